@@ -89,8 +89,10 @@ lockstep_library(lockstep PREFIX lockstep SHARED lockstep STATIC static
   DESCRIPTION "replicated data and coordination inside a program"
   OBJECTS lockstep_embedded_registry
   HEADER lockstep.h SOURCE src/host/real/library.c src/host/real/cpg/cpg.c src/host/stations/simulate.c
-    src/group/calls_use.c src/group/marshal.c
-  MODULES base contract placement service storage node access front group host_fronts host_stations host_real
+    src/saga/sagas.c
+    src/group/calls_use.c src/group/marshal.c src/group/logical_clocks.c
+    src/host/real/checkpoints/checkpoints.c
+  MODULES saga base contract placement service storage node access front group host_fronts host_stations host_real
   PARTS ${fronts} protocol check
   NEEDS ${UV_STATIC_LDFLAGS} ${ISAL_STATIC_LDFLAGS} ${LZF_STATIC_LDFLAGS} ${SODIUM_STATIC_LDFLAGS}
     ${SSL_STATIC_LDFLAGS} -lpthread -lm)
@@ -102,10 +104,12 @@ lockstep_library(lockstep-check PREFIX lockstep_check SHARED check STATIC check_
 # ---- process groups, which are in liblockstep, and the headers that stand in for libcpg's ----
 
 install(FILES ${PROJECT_SOURCE_DIR}/include/lockstep_group.h ${PROJECT_SOURCE_DIR}/include/lockstep_call.h
+  ${PROJECT_SOURCE_DIR}/include/lockstep_logging.h
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/lockstep-cpg DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 lockstep_manual(lockstep_group)
 lockstep_manual(lockstep_calls)
+lockstep_manual(lockstep_logging)
 lockstep_manual(lockstep_cpg)
 add_library(lockstep_cpg INTERFACE)
 target_include_directories(lockstep_cpg INTERFACE
@@ -117,6 +121,34 @@ add_library(lockstep::cpg ALIAS lockstep_cpg)
 install(TARGETS lockstep_cpg EXPORT lockstep)
 configure_file(${PROJECT_SOURCE_DIR}/packaging/lockstep-cpg.pc.in ${PROJECT_BINARY_DIR}/lockstep-cpg.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/lockstep-cpg.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+
+# ---- logical clocks, which are in liblockstep ----
+
+install(FILES ${PROJECT_SOURCE_DIR}/include/lockstep_clock.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+lockstep_manual(lockstep_clocks)
+
+# ---- sagas, which are in liblockstep ----
+
+install(FILES ${PROJECT_SOURCE_DIR}/include/lockstep_saga.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+lockstep_manual(lockstep_saga)
+
+# ---- checkpoints of programs; what they need of MPI is in a header, and is compiled with the program ----
+
+install(FILES ${PROJECT_SOURCE_DIR}/include/lockstep_checkpoint.h ${PROJECT_SOURCE_DIR}/include/lockstep_checkpoint_mpi.h
+  DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+lockstep_manual(lockstep_checkpoints)
+if(LOCKSTEP_TESTS)
+  add_executable(checkpoint_cost ${PROJECT_SOURCE_DIR}/bench/checkpoint_cost.c)
+  target_link_libraries(checkpoint_cost PRIVATE lockstep_shared)
+  find_package(MPI QUIET COMPONENTS C)
+  if(MPI_C_FOUND)
+    add_executable(checkpoint_flow ${PROJECT_SOURCE_DIR}/examples/checkpoint_flow.c)
+    set_target_properties(checkpoint_flow PROPERTIES C_STANDARD 99 RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/examples)
+    target_link_libraries(checkpoint_flow PRIVATE lockstep_shared MPI::MPI_C)
+    add_executable(mpi_calls ${PROJECT_SOURCE_DIR}/tests/mpi_calls.c)
+    target_link_libraries(mpi_calls PRIVATE MPI::MPI_C Threads::Threads)
+  endif()
+endif()
 
 # ---- the package for CMake ----
 
@@ -139,7 +171,8 @@ if(LOCKSTEP_TESTS)
   target_link_libraries(call_member PRIVATE lockstep_shared)
   add_executable(cpg_load ${PROJECT_SOURCE_DIR}/bench/cpg_load.c)
   target_link_libraries(cpg_load PRIVATE lockstep_cpg)
-  foreach(example embed event_loop group_counter group_chat group_work_list find_a_bug call_account)
+  foreach(example saga_order
+      embed event_loop group_counter group_chat group_work_list find_a_bug call_account logged_pipeline)
     add_executable(${example} ${PROJECT_SOURCE_DIR}/examples/${example}.c)
     set_target_properties(${example} PROPERTIES
       C_STANDARD 99 RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/examples)

@@ -35,7 +35,7 @@ function(script_test file line)
       set(tier ${word})
     elseif(word MATCHES "^timeout=([0-9]+)$")
       set(timeout ${CMAKE_MATCH_1})
-    elseif(word MATCHES "^(computes|online|alone)$")
+    elseif(word MATCHES "^(computes|builds|online|alone)$")
       set(kind ${word})
     elseif(word MATCHES "^after=(.+)$")
       list(APPEND fixtures ${CMAKE_MATCH_1})
@@ -77,10 +77,11 @@ function(script_test file line)
   set(properties COST 1000) # ctest starts the costly tests first
   if(missing)
     set(command sh -c "echo 'skipped: CMake did not find what ${missing} needs' && exit 77")
-  elseif(kind STREQUAL "computes")
-    # They are started first and one after another, and take what the other tests leave of the processors.
+  elseif(kind MATCHES "^(computes|builds)$")
+    # They are started first, and take what the other tests leave of the processors. One of each kind runs at a time, so
+    # that no processor is idle while a test or a build has work for only one.
     list(PREPEND command nice -n 19)
-    set(properties RESOURCE_LOCK background COST 10000)
+    set(properties RESOURCE_LOCK ${kind} COST 10000)
   elseif(kind STREQUAL "online" OR no_own_network)
     list(APPEND properties RESOURCE_LOCK machine)
   else()

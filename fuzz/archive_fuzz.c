@@ -34,7 +34,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct archive_record record;
     struct revival *revival = NULL;
     struct span rest = {data, size};
-    while (archive_walk(rest, &walked) == ARCHIVE_AT_SAVED)
+    while (walked.size < size &&
+           archive_walk(span_of(data + walked.size, size - walked.size), &walked) <= ARCHIVE_AT_SAVED)
         continue;
     while (archive_next(&rest, &record) && archive_follow(&place, &record) == OK)
         if (record.group == 0 && !revive(&revival, &record))

@@ -1,10 +1,12 @@
 /* All that a member of calls reads. The input is taken as marshaled values, as a journal, and as a row of steps, each a
- * byte that says what, a byte of size, and so many bytes: records before the start, then messages, calls and ticks. */
+ * byte that says what, a byte of size, and so many bytes: records before the start, then messages, calls and ticks.
+ * The same input then drives message logging (logger_fuzzing.h). */
 #include <stdlib.h>
 
 #include "base/panic.h"
 #include "group/journal.h"
 #include "lockstep_call.h"
+#include "logger_fuzzing.h"
 #include "protocol/call/rpc.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -143,6 +145,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     invariant(rpc_restore_all(&rpc, buffer_span(&records)), "a checkpoint can be read");
     rpc_free(&rpc);
     buffer_free(&records);
+    fuzz_loggers(heap, span_of(data, size));
     invariant(heap_used(heap) == 0, "all memory is given back");
     return 0;
 }

@@ -3,6 +3,7 @@
 -- never come back, so their rule needs this addition.)
 -- Disagrees with --break restart-is-mistake: timeout2=250
 scenario "a member that restarts was rightly suspected: the timeout stays"
+picture { show = "timeout2", hide = "HEARTBEAT from P1" }
 
 group { protocol = "adaptive-heartbeat", nodes = 2, elections = { "100ms", "100ms" } }
 
@@ -14,4 +15,5 @@ for _ = 1, 2 do
     restart("P2")
     wait "P1 has suspects=none"
     expect("P1 has timeout2=150 life2>" .. life)
+    print "P1 still waits 150 ms"
 end

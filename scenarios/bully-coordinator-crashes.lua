@@ -8,12 +8,15 @@ group { protocol = "bully", nodes = 4, elections = { "200ms", "200ms", "200ms", 
 wait "100ms"
 expect "P1 has coordinator=4 epoch=4"
 ask("P1", "PUBLISH jobs first"):answers "OK"
+wait "5ms"
 
+picture { from = "here" }
 crash("P4")
 local lost = ask("P1", "PUBLISH jobs second")
 wait "P3 leads with term=7"
 lost:is_open()
 wait "P1 has coordinator=3 epoch=7"
+wait "5ms"
 ask("P2", "PUBLISH jobs third"):answers "OK"
 
 restart("P4")

@@ -2,12 +2,16 @@
 -- second round and leaves out what it said directly. The values of loyal members still come out right; but two loyal
 -- members may hold different values for the traitor. With the direct value in its place they do not.
 scenario "the majority of the vectors alone splits loyal members, and the corrected rule does not"
+picture { hide = "clients" }
 
 -- A script of the adversary's that splits them.
 local SCRIPT = 3
 
 local function story(breaks)
-    group { protocol = "byzantine-vectors", nodes = 4, breaks = breaks }
+    group {
+        protocol = "byzantine-vectors", nodes = 4, breaks = breaks,
+        title = #breaks > 0 and "by the majority of the vectors alone" or "with the direct value too",
+    }
     if #breaks > 0 then
         violates "BV-2"
     end

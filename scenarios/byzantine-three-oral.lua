@@ -5,12 +5,13 @@
 -- Disagrees with --break one-round-less: IC1
 -- Disagrees with --break last-word: IC2
 scenario "oral messages and one traitor: four generals agree, three cannot"
+picture { hide = "clients", show = "vector" }
 
 -- A script of the adversary's that lies about what the others have said.
 local SCRIPT = 1
 
 local function story(nodes)
-    group { protocol = "oral-messages", nodes = nodes }
+    group { protocol = "oral-messages", nodes = nodes, title = nodes .. " generals" }
     wait "100ms"
     adversary(nodes, 1, SCRIPT)
     wait "150ms"

@@ -3,6 +3,7 @@
 -- section 4). Without the check of signatures a loyal member's value gets lost.
 -- Disagrees with --break accept-forged: IC2
 scenario "with signatures three members agree although one is a traitor"
+picture { hide = "clients" }
 
 -- A script of the adversary's that changes what the others have signed.
 local SCRIPT = 8

@@ -3,13 +3,14 @@
 -- outlasts a crash only if the callee has stored it. Deferred, it goes on and polls.
 -- Disagrees with --break promise-not-stored: total=1
 scenario "one-way, asynchronous and deferred calls"
+picture { show = "ACCEPTED", hide = "locks" }
 
-local function begin()
-    group { protocol = "remote-call", nodes = 2 }
+local function begin(title)
+    group { protocol = "remote-call", nodes = 2, title = title }
     wait "100ms"
 end
 
-begin()
+begin "one-way: the first request is lost"
 lose("1 sends REQUEST", 1)
 ask(1, "CALL 2 add maybe one-way"):answers "sent"
 ask(1, "CALL 2 add maybe one-way"):answers "sent"
@@ -17,7 +18,7 @@ wait "500ms"
 expect "2 has total=1"
 
 for _, case in ipairs { { "at-most-once", 0 }, { "exactly-once", 1 } } do
-    begin()
+    begin("asynchronous, " .. case[1])
     ask(1, "CALL 2 work " .. case[1] .. " asynchronous"):answers "accepted"
     expect "2 has total=0 locks=1"
     crash(1)
@@ -26,7 +27,7 @@ for _, case in ipairs { { "at-most-once", 0 }, { "exactly-once", 1 } } do
     expect("2 has total=" .. case[2])
 end
 
-begin()
+begin "deferred: a quick call overtakes"
 local slow = ask(1, "CALL 2 work at-most-once")
 wait "1 sends POLL"
 ask(1, "CALL 2 add at-most-once"):answers "1"

@@ -2,51 +2,54 @@
 -- the client crashes. The client sees the first. The next three are the same silence to it, message for message, while
 -- the server has done nothing, half, and all. Tanenbaum and van Steen, "Distributed Systems", on RPC semantics.
 scenario "five classes of failure, of which the client cannot tell the second, third and fourth apart"
+picture { runs = { 1, 2, 3, 4, 5 }, names = { "client", "server" } }
 
-local function begin()
-    group { protocol = "remote-call", nodes = 2 }
+local function begin(title)
+    group { protocol = "remote-call", nodes = 2, title = title }
     wait "1s"
 end
 
-begin()
+begin "1: no server is found"
+picture { show = "LOCATE" }
 ask(1, "CALL any missing at-most-once"):fails "UNLOCATED"
 crash(2)
 ask(1, "CALL 2 add at-most-once"):fails "UNLOCATED"
 expect("1 sends REQUEST", 0)
 
 -- All that the client does and hears of a call, with the times.
-local function seen_by_client(procedure, failure)
-    begin()
+local function seen_by_client(title, failure)
+    begin(title)
     local seen = {}
     for _, message in ipairs { "LOCATE", "HERE", "REQUEST", "POLL", "ACCEPTED", "RESULT", "FORGOTTEN" } do
         when("1 receives " .. message, function(it) seen[#seen + 1] = message .. "<" .. it.at_ns end)
         when("1 sends " .. message, function(it) seen[#seen + 1] = message .. ">" .. it.at_ns end)
     end
-    local call = ask(1, "CALL 2 " .. procedure .. " at-most-once")
+    local call = ask(1, "CALL 2 add at-most-once")
     failure()
     call:is_lost()
     return table.concat(seen, " ")
 end
 
-local request_lost = seen_by_client("add", function() lose "1 sends REQUEST" end)
+local request_lost = seen_by_client("2: the request is lost", function() lose "1 sends REQUEST" end)
 expect("2 notes executes", 0)
 
-local server_crashed = seen_by_client("add", function()
+local server_crashed = seen_by_client("3: the server crashes", function()
     wait "2 notes executes"
     cut { 2 } -- its machine goes with it, and closes no connection
     crash(2)
 end)
 expect("2 notes executes", 1)
+picture { to = "here" }
 restart(2)
 wait "2 has total=0"
 
-local reply_lost = seen_by_client("add", function() lose "2 sends RESULT" end)
+local reply_lost = seen_by_client("4: the reply is lost", function() lose "2 sends RESULT" end)
 expect("2 notes executes", 1)
 expect "2 has total=1"
 expect(count "2 receives REQUEST" > 5, "the request came often, and was executed once")
 expect(request_lost == server_crashed and server_crashed == reply_lost, "the client has seen the same three times")
 
-begin()
+begin "5: the client crashes"
 ask(1, "CALL 2 work at-most-once")
 wait "2 has locks=1"
 crash(1)

@@ -4,24 +4,27 @@
 -- Disagrees with --break quantum-not-renewed: ABORTED
 -- Disagrees with --break quantum-never-ends: rolls back
 scenario "expiration needs nothing of a dead caller, but a good quantum and good clocks"
+picture { runs = { 2, 3, 4, 5 } }
 
-local function call(procedure)
-    group { protocol = "remote-call", nodes = 2 }
+local function call(procedure, title)
+    group { protocol = "remote-call", nodes = 2, title = title }
     wait "500ms"
     local asked = ask(1, "CALL 2 " .. procedure .. " at-most-once expiration")
     wait "2 has locks=1"
     return asked
 end
 
-call("work"):answers "1" -- after four quanta
+call("work", "the caller lives"):answers "1" -- after four quanta
 
-call "hold"
+call("hold", "the caller dies")
 crash(1)
 wait("2 notes rolls back", "360ms") -- a quantum and a tick
 
 local function locks_after_the_wait(drift)
-    call "hold"
-    clock_drift(2, drift)
+    call("hold", drift == 0 and "its next life waits a quantum" or "the callee's clock is slow")
+    if drift ~= 0 then
+        clock_drift(2, drift)
+    end
     crash(1, "1ms")
     wait "1 starts"
     ask(1, "CALL 2 add at-most-once expiration"):answers "1"
@@ -30,7 +33,7 @@ end
 expect(locks_after_the_wait(0) == 0, "the next life meets no orphan")
 expect(locks_after_the_wait(-500000000) == 1, "where time runs half as fast, it does")
 
-local waited_for = call "work"
+local waited_for = call("work", "the caller only pauses")
 pause(1, "450ms")
 waited_for:fails "ABORTED"
 expect "2 has locks=0 total=0"

@@ -4,8 +4,8 @@
 -- Disagrees with --break call-not-logged: CALLING
 scenario "extermination kills what the log names, and nothing else"
 
-local function call(procedure)
-    group { protocol = "remote-call", nodes = 3 }
+local function call(procedure, title)
+    group { protocol = "remote-call", nodes = 3, title = title }
     wait "100ms"
     ask(1, "CALL 2 " .. procedure .. " at-most-once extermination")
     wait "1 stores CALLING"
@@ -13,7 +13,7 @@ local function call(procedure)
     wait "20ms"
 end
 
-call "work"
+call("work", "the log names the orphan")
 crash(1, "20ms")
 wait "2 receives KILL from 1"
 wait("2 has locks=0", "1ms")
@@ -22,6 +22,7 @@ wait "2s"
 expect "2 has total=0"
 
 -- The price.
+picture { to = "here" }
 disk_stall(1)
 ask(1, "CALL 2 add at-most-once extermination")
 wait "300ms"
@@ -29,7 +30,7 @@ expect("1 sends REQUEST with number=1", 1) -- that of the former life
 ask(1, "CALL 2 add at-most-once"):answers "1"
 
 -- A partition.
-call "hold"
+call("hold", "a partition protects it")
 cut { 1 }
 crash(1, "20ms")
 wait "3s"
@@ -38,7 +39,7 @@ heal()
 wait "2 has locks=0"
 
 -- A grand-orphan.
-call "relay"
+call("relay", "a grandorphan lives on")
 crash(1, "20ms")
 wait "2 has locks=0"
 expect "3 has locks=1"

@@ -4,7 +4,10 @@
 scenario "gentle reincarnation spares what has an owner, if it can reach it"
 
 local function orphan(claimed, cut_off)
-    group { protocol = "remote-call", nodes = 3 }
+    group {
+        protocol = "remote-call", nodes = 3,
+        title = cut_off and "its owner is cut off" or claimed and "P3 claims it" or "nobody claims it",
+    }
     wait "100ms"
     ask(1, "CALL 2 work at-most-once gentle")
     wait "2 has locks=1"

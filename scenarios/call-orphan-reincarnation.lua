@@ -5,14 +5,14 @@
 -- Disagrees with --break epoch-kills-all: ORPH-2
 scenario "reincarnation kills all of an earlier epoch, wanted or not"
 
-local function call(procedure)
-    group { protocol = "remote-call", nodes = 3 }
+local function call(procedure, title)
+    group { protocol = "remote-call", nodes = 3, title = title }
     wait "100ms"
     ask(1, "CALL 2 " .. procedure .. " at-most-once reincarnation")
     wait "2 has locks=1"
 end
 
-call "hold"
+call("hold", "the call of P3 is spared")
 ask(3, "CALL 2 work at-most-once reincarnation")
 wait "2 has locks=2"
 crash(1, "20ms")
@@ -22,14 +22,14 @@ wait "2 has locks=0 total=1" -- that of the other caller
 expect("1 stores CALLING", 0)
 
 -- Member 3 has taken over the job that it was called for.
-call "work"
+call("work", "a claim does not help")
 ask(3, "CLAIM"):answers "OK"
 crash(1, "20ms")
 wait "2 notes rolls back"
 wait "2s"
 expect "2 has total=0"
 
-call "hold"
+call("hold", "the caller never comes back")
 crash(1)
 wait "5s"
 expect "2 has locks=1"

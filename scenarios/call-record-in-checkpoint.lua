@@ -9,11 +9,14 @@ wait "100ms"
 lose "2 sends RESULT to 1"
 local first = ask(1, "CALL 2 add exactly-once")
 wait "2 has total=1"
+picture { to = "here" }
 for total = 2, 12 do
     ask(3, "CALL 2 add exactly-once"):answers(tostring(total))
 end
+picture { from = "here" }
 wait "2 has checkpointing=no"
 wait "100ms"
+print "eleven more calls have run, and a checkpoint has replaced the log"
 crash(2, "20ms")
 heal()
 first:answers "1"

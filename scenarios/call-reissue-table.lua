@@ -3,6 +3,7 @@
 -- Each of the 24 cells is a run of its own, and counts what was printed. Tanenbaum and van Steen, "Distributed
 -- Systems", on server crashes. An effect outside cannot be stored with its completion record, so nothing helps.
 scenario "the order of a crash against the strategy of reissue: none prints exactly once in all cases"
+picture { runs = { 1, 8, 14, 23 }, names = { "client", "server" }, hide = "executes,total,locks" }
 
 local events = { M = "1 receives RESULT", P = "2 notes prints" }
 local strategies = {
@@ -13,8 +14,8 @@ local strategies = {
 }
 
 -- order: what the server does, such as { "M", "P" }; done: how much of that comes before its crash.
-local function cell(order, done, reissues)
-    group { protocol = "remote-call", nodes = 2, clients = 2 }
+local function cell(order, done, reissues, title)
+    group { protocol = "remote-call", nodes = 2, clients = 2, title = title }
     wait "100ms"
     local call = "CALL 2 " .. (order[1] == "P" and "print-first" or "print-last") .. " maybe"
     ask(1, call)
@@ -45,7 +46,7 @@ for row, strategy in ipairs(strategies) do
     for _, order in ipairs { { "M", "P" }, { "P", "M" } } do
         local right = 0
         for done = 2, 0, -1 do
-            local outcome = cell(order, done, strategy[2])
+            local outcome = cell(order, done, strategy[2], name(order, done) .. ", reissue " .. strategy[1])
             right = right + (outcome == "OK" and 1 or 0)
             rows[row] = rows[row] .. string.format("%-7s", outcome)
             head = head .. (row == 1 and string.format("%-7s", name(order, done)) or "")

@@ -5,9 +5,10 @@
 -- Disagrees with --break life-not-checked: RPC-AMO
 -- Disagrees with --break completion-not-stored: RPC-EO
 scenario "maybe, at least once, at most once and exactly once, when a result is lost and when the callee crashes"
+picture { runs = { 1, 2, 3, 4, 5, 6, 7, 8 }, hide = "clients,executes" }
 
 local function story(semantics, crashes, answer, total)
-    group { protocol = "remote-call", nodes = 2 }
+    group { protocol = "remote-call", nodes = 2, title = semantics .. (crashes and ", with a crash" or "") }
     wait "100ms"
     lose("2 sends RESULT", 1)
     local call = ask(1, "CALL 2 add " .. semantics)

@@ -4,7 +4,10 @@
 scenario "an answer names what it answers"
 
 local function story(breaks)
-    group { protocol = "remote-call", nodes = 2, breaks = breaks }
+    group {
+        protocol = "remote-call", nodes = 2, breaks = breaks,
+        title = #breaks > 0 and "results are not matched" or "results are matched by number",
+    }
     wait "100ms"
     local late = delay("2 sends RESULT", "400ms")
     local first = ask(1, "CALL 2 add at-most-once")

@@ -12,6 +12,7 @@ wait "100ms"
 ask(1, "DEPOSIT anna 100"):answers "100"
 wait { "2 delivers", "3 delivers", "4 delivers", "5 delivers" }
 
+picture { from = "here" }
 cut { 4, 5 }
 -- The two, which refuse in cap-partition.
 ask(4, "WITHDRAW anna 70"):answers "30"
@@ -34,6 +35,9 @@ heal()
 -- 4's is honoured.
 wait { "4 has from2=2", "5 has from2=2", "1 has from4=1", "2 has from4=1", "3 has from4=1" }
 for node = 1, 5 do
+    if node == 2 then
+        picture { to = "here" }
+    end
     ask(node, "BALANCE anna"):answers "40"
     ask(node, "BALANCE anna/reversed"):answers "80"
 end

@@ -9,6 +9,7 @@ wait "1 leads"
 ask(1, "SET x before"):answers "OK"
 wait { "4 has commit=2", "5 has commit=2" }
 
+picture { from = "here" }
 cut { 4, 5 }
 wait { "4 follows nobody", "5 follows nobody" }
 local write = ask(4, "SET x minority")

@@ -4,15 +4,17 @@
 -- Disagrees with --break channel-not-recorded: CL-2
 -- Disagrees with --break marker-not-first: CL-1
 scenario "a snapshot of tokens in flight finds all of them, in processes and channels"
+picture { hide = "clients,deliveries,REPORT,snapshot" }
 
 group { protocol = "chandy-lamport", nodes = 3, latency = "20ms" }
 
 wait "500ms"
 local snapshot = ask(1, "SNAPSHOT")
-print "DATA with kind=1 is a marker: a token that arrives between recording and marker is in the channel"
+print "a token that crosses the cut is recorded as being in its channel"
 wait { "1 notes state recorded", "2 notes state recorded", "3 notes state recorded" }
 wait { "1 notes snapshot complete here", "2 notes snapshot complete here", "3 notes snapshot complete here" }
 
+picture { to = "here" }
 local held, travelling = 0, 0
 for _, part in ipairs(snapshot:answer()) do
     local node, channels = part[1], part[4]

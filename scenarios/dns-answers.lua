@@ -1,6 +1,7 @@
 -- The DNS front answers TXT from the keys of one prefix. A name without a key does not exist (RFC 1035, 4.1.1), one
 -- without a record of the type has no data (RFC 2308), and what does not fit a datagram must be asked for over TCP.
 scenario "DNS answers from keys, with the rights of its user"
+picture { hide = "messages" }
 
 group { protocol = "raft", fronts = "dns,dns-zone=example.org,dns-prefix=txt:,dns-user=dns" }
 wait "S1 leads"

@@ -1,6 +1,7 @@
 -- A transaction over two groups is prepared in one, and the other is slow to decide. A DNS query for a key of that
 -- transaction can know neither the old value nor the new one, so it waits, as a GET does.
 scenario "a DNS query waits for the outcome of a prepared transaction"
+picture { hide = "STEP" }
 
 group { protocol = "raft", nodes = 5, service = "kv+groups", fronts = "dns,dns-prefix=dns:" }
 wait "S1 leads"
@@ -14,6 +15,7 @@ ask("S4", "dns/udp TXT primary.lockstep"):fails "SERVFAIL" -- it has no member o
 ask("S1", "TX.BEGIN", 15):answers "OK"
 ask("S1", "INCR home:changes", 15):answers "1"
 ask("S1", "SET dns:primary new", 15):answers "OK"
+picture { from = "here" }
 pause("S4", "150ms")
 pause("S5", "150ms")
 local commit = ask("S1", "TX.COMMIT", 15)

@@ -8,6 +8,7 @@ wait "S1 leads"
 ask("S1", "SET dns:primary old"):answers "OK"
 ask("S1", "dns/udp TXT primary.lockstep"):answers "old"
 
+picture { from = "here" }
 cut { 1 }
 local stale = ask("S1", "dns/udp TXT primary.lockstep")
 local leader = wait("any leads").node
@@ -16,6 +17,7 @@ ask("S3", "dns/udp TXT primary.lockstep"):answers "new"
 stale:fails "SERVFAIL"
 
 -- When the node dies, a connection breaks, and a datagram just gets no answer.
+picture { to = "here" }
 local stream, datagram = ask("S1", "dns/tcp TXT primary.lockstep"), ask("S1", "dns/udp TXT primary.lockstep")
 wait "5ms"
 crash("S1")

@@ -3,6 +3,7 @@
 -- crashes need three rounds: one round less, and P3 and P4 decide differently (Lynch 1996, 6.2 and 6.7).
 -- Disagrees with --break one-round-less: FLD-2
 scenario "two crashes, one a round: after k + 1 = 3 rounds all that are left know the same"
+picture { hide = "clients", show = "decision" }
 
 group { protocol = "flooding", nodes = 4 }
 wait "250ms"

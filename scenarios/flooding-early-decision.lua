@@ -4,9 +4,13 @@
 -- Rodrigues 2011, 5.1).
 -- Disagrees with --break decide-at-once: FLD-2
 scenario "who has heard all decides at once; if it dies before it has told, the others may decide otherwise"
+picture { hide = "clients", show = "decision" }
 
 local function story(p2_dies, decision)
-    group { protocol = "flooding-early", nodes = 4 }
+    group {
+        protocol = "flooding-early", nodes = 4,
+        title = p2_dies and "P2 dies before it has told" or "P2 tells the others",
+    }
     wait "250ms"
     lose "P1 sends PROPOSAL to P3"
     lose "P1 sends PROPOSAL to P4"

@@ -4,6 +4,7 @@
 -- messages are neither bounded in delay nor ordered, one crash keeps every protocol from agreeing).
 -- Disagrees with --break one-round-less: FLD-2
 scenario "delays without a bound: the rounds end before the messages that matter have come"
+picture { hide = "clients", show = "decision" }
 
 group { protocol = "flooding", nodes = 4 }
 wait "250ms"

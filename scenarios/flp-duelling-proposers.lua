@@ -5,6 +5,7 @@
 -- Disagrees with --break accept-lower-ballot: PAX-2
 -- Disagrees with --break quorum-too-small: delivers with index>=1
 scenario "an adversary that only delays messages keeps three servers from ever deciding"
+picture { hide = "clients,HEARTBEAT,FORWARD,ACCEPTED,FOLLOWER,CANDIDATE" }
 
 local DUELS = 6
 
@@ -13,9 +14,10 @@ group { protocol = "paxos", nodes = 3, elections = { "200ms", "200ms", "200ms" }
 local undecided = never "any delivers with index>=1"
 local proposals = delay("any sends ACCEPT with records>0", "900ms")
 local refusal
-refusal = when("any sends NACK", function()
+refusal = when("any receives NACK", function()
     refusal:stop()
-    print "the first proposal arrives, and is refused"
+    print "the first proposal comes too late, and so will the others"
+    picture { to = "here" }
 end)
 local silence
 for duel = 1, DUELS do

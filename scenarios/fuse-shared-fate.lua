@@ -3,6 +3,7 @@
 -- nothing (Dunagan et al. 2004).
 -- Disagrees with --break no-repair: never any notes is notified with value=5
 scenario "one member's crash is the whole group's; a delegate's is nobody's"
+picture { hide = "SOFT" }
 
 group {
     protocol = "fuse", nodes = 7,
@@ -19,3 +20,4 @@ wait "1600ms"
 expect("any notes is notified with value=1", 6)
 expect "P5 has group5=star"
 expect "P3 has group5=star"
+print "group 1 had all seven; group 5, of P5 and P3, had P2 only as a delegate, and goes on"

@@ -10,8 +10,20 @@ local trust = never "any notes suspects"
 wait "200ms"
 cut_link(1, 3)
 cut_link(3, 1)
-wait({ "P1 has suspects=none cut=3", "P3 has suspects=none cut=1" }, "1s")
+wait "110ms"
+picture { to = "here" }
+wait("P1 has suspects=none cut=3", "1s")
+picture { from = "here" }
+print "P3's counter still rises at P1: only the link has failed"
+picture { to = "here" }
+wait("P3 has suspects=none cut=1", "1s")
 trust:stop()
 
+wait "10ms"
+picture { from = "here" }
 crash("P3")
+wait "100ms"
+picture { to = "here" }
 wait("P1 has suspects=3 cut=none gone=3", "1s")
+picture { from = "here" }
+print "the counter stands still, and P2 misses it too: P3 is gone"

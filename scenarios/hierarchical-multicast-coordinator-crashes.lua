@@ -4,6 +4,7 @@
 -- Disagrees with --break ack-for-itself: 1 has first1=2
 -- Disagrees with --break no-adoption: 4 has delivered=2
 scenario "a coordinator repairs for its subgroup; when it dies, its parent does"
+picture { hide = "P3,P6,P7,clients" }
 
 group { protocol = "hierarchical-multicast", nodes = 7 }
 
@@ -22,6 +23,7 @@ expect "1 has first1=2"
 crash(2)
 wait "1 notes takes for silent with value=2"
 wait "4 has delivered=2 parent1=1"
+picture { to = "here" }
 
 restart(2)
 wait "1 has first1=3 children1=2"

@@ -2,6 +2,7 @@
 -- wrong, so the group's time goes on from where it stopped. When the third node is back, it jumps to the right time.
 -- A lease that began in between loses no more than an eighth of its TTL by that, and still ends.
 scenario "the group's time jumps, and a lease goes on"
+picture { hide = "messages" }
 
 group { protocol = "raft", nodes = 3 }
 
@@ -17,6 +18,8 @@ restart(1)
 restart(2)
 wait "2 follows 1"
 
+picture { from = "here" }
+print "the clock of S2 is an hour behind, and all three were down for 20 s"
 local old = ask(1, "LOCK.ACQUIRE account TTL 8000 DETACHED"):answer()
 local waiter = ask(2, "LOCK.ACQUIRE account TTL 8000 DETACHED WAIT 0")
 restart(3)

@@ -2,17 +2,20 @@
 -- The first goes on as if it still held the lock: its plain write undoes the other's, and one under GUARD is refused.
 -- A lease alone excludes nobody who is late; the resource must check a token (Burrows 2006: sequencers).
 scenario "a holder that paused writes late: without fencing an update is lost"
+picture { hide = "messages" }
 
 local function late_write(guarded)
-    group { protocol = "raft", nodes = 3 }
+    group { protocol = "raft", nodes = 3, title = guarded and "with a fencing token" or "without fencing" }
     local function write(node, token, value)
         return ask(node, (guarded and "GUARD account " .. token .. " " or "") .. "SET balance " .. value)
     end
 
     wait "3 follows 1"
     ask(1, "SET balance 100"):answers "OK"
+    picture { from = "here" }
     local old = ask(2, "LOCK.ACQUIRE account TTL 1000"):answer()
     ask(2, "GET balance"):answers "100"
+    print "the holder, at S2, pauses beyond its lease"
 
     local waiter = ask(3, "LOCK.ACQUIRE account TTL 1000 WAIT 0")
     wait "900ms"

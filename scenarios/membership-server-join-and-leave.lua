@@ -2,12 +2,14 @@
 -- membership): who has joined gets all that follows, who has left nothing. Who crashes says no goodbye, and must be
 -- missed.
 scenario "a goodbye, a join and a crash, each between two messages"
+picture { names = { "server", "P2", "P3", "P4" }, hide = "timeouts" }
 
 group { protocol = "membership-server", nodes = 4, elections = { "200ms", "200ms", "200ms", "200ms" } }
 
 wait "100ms"
 ask("P4", "LEAVE"):answers "OK"
 wait "P2 has members=2,3"
+wait "5ms"
 ask("P2", "PUBLISH news one"):answers "OK"
 ask("P4", "PUBLISH news mine"):fails "ERR"
 expect "P4 has role=away delivered=1"
@@ -20,3 +22,4 @@ crash("P3")
 wait "100ms"
 expect "P2 has members=2,3,4"
 wait "P2 has members=2,4"
+wait "5ms"

@@ -1,6 +1,7 @@
 -- P1 and P4 send two messages each. P2 is nearer to P1, P3 nearer to P4. FIFO order keeps each sender's pair, and lets
 -- the two receivers disagree on who was first; no atomic version does (van Steen and Tanenbaum, "Distributed systems").
 scenario "two senders: FIFO order lets receivers differ, a total order does not"
+picture { runs = { 1, 3 }, hide = "clients,faults,NAK,TOKEN" }
 
 -- The origins of what P2 and P3 deliver first.
 local function first_delivered()
@@ -19,7 +20,7 @@ local function first_delivered()
     return first("P2"), first("P3")
 end
 
-group { protocol = "fifo-multicast", nodes = 4 }
+group { protocol = "fifo-multicast", nodes = 4, title = "FIFO" }
 local at_p2, at_p3 = first_delivered()
 expect(at_p2 == 1 and at_p3 == 4, "P2 begins with m1, and P3 with m3")
 
@@ -28,9 +29,9 @@ local function agree()
     expect(at_p2 == at_p3, "P2 and P3 begin with the same")
 end
 
-group { protocol = "atomic-multicast", nodes = 4 }
+group { protocol = "atomic-multicast", nodes = 4, title = "total order" }
 agree()
-group { protocol = "fifo-atomic-multicast", nodes = 4 }
+group { protocol = "fifo-atomic-multicast", nodes = 4, title = "FIFO and total order" }
 agree()
-group { protocol = "causal-atomic-multicast", nodes = 4 }
+group { protocol = "causal-atomic-multicast", nodes = 4, title = "causal and total order" }
 agree()

@@ -2,6 +2,7 @@
 -- delivers them the other way round. Under FIFO order P3 holds the second back (Hadzilacos and Toueg 1993).
 -- Disagrees with --break fifo-not-held: delivers
 scenario "two messages of one sender arrive in either order, unless the order is FIFO"
+picture { hide = "NAK" }
 
 local function two_messages()
     wait "P3 has view=1"
@@ -13,10 +14,10 @@ local function two_messages()
     expect "P2 delivers with index=1 number=1"
 end
 
-group { protocol = "fifo-multicast", nodes = 3 }
+group { protocol = "fifo-multicast", nodes = 3, title = "FIFO" }
 two_messages()
 expect "P3 delivers with index=1 number=1"
 
-group { protocol = "reliable-multicast", nodes = 3 }
+group { protocol = "reliable-multicast", nodes = 3, title = "unordered" }
 two_messages()
 expect "P3 delivers with index=1 number=2"

@@ -4,6 +4,7 @@
 -- Disagrees with --break no-session: 3 sends NAK
 -- Disagrees with --break lost-untold: 3 notes lost
 scenario "a session shows that the last message is missing; what has left the buffer is said to be lost"
+picture { show = "SESSION" }
 
 group { protocol = "nak-multicast", nodes = 3 }
 
@@ -13,11 +14,14 @@ ask(1, "PUBLISH news last"):answers "OK"
 wait "3 sends NAK"
 wait "3 has delivered=1"
 
+picture { to = "here" }
 local away = lose "1 sends DATA to 3"
 for i = 1, 40 do
     ask(1, "PUBLISH news " .. i):answers "OK"
 end
 away:stop()
+picture { from = "here" }
+print "P3 has missed 40 more messages, of which the sender keeps 32"
 wait "3 notes lost with value=8"
 wait "3 has delivered=33 done1=41"
 expect("2 sends NAK", 0)

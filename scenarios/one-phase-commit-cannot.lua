@@ -1,6 +1,7 @@
 -- The coordinator says DO and asks nobody. While all hold the same they can, or cannot, alike. Then P3 restarts with
 -- empty books: it cannot pay out, has no message to say so, and the others have paid (AC1, and AC3 with it).
 scenario "one-phase commit: a participant that cannot do it has no way to say so"
+picture { hide = "HERE" }
 
 group { protocol = "one-phase-commit", nodes = 3 }
 
@@ -10,8 +11,10 @@ ask("P2", "WITHDRAW anna 500"):fails "ERR"
 wait "10ms"
 expect("any enters ABORT", 3)
 
+picture { from = "here" }
 crash("P3", "10ms")
 wait "2s"
+print "anna has 100, but P3 has come back with empty books"
 never "P3 sends ASK"
 violates "AC1"
 ask("P1", "WITHDRAW anna 60"):answers "40"

@@ -2,6 +2,7 @@
 -- survivors decide without the dead: commit if they can find every vote (Gray and Lamport 2006, section 4.2).
 -- Disagrees with --break reports-ignored: TOTAL
 scenario "any member crashes at each step: the other two acceptors decide"
+picture { runs = { 2, 4, 9 } }
 
 local steps = {
     { "P1", "P1 enters coordinator: WAIT", total = "0" },
@@ -23,7 +24,7 @@ local steps = {
 
 for _, step in ipairs(steps) do
     local victim, at = step[1], step[2]
-    group { protocol = "paxos-commit", nodes = 3, clients = 5 }
+    group { protocol = "paxos-commit", nodes = 3, clients = 5, title = victim .. " crashes when " .. at }
     wait "100ms"
     if step.lost then
         lose(step.lost)
@@ -33,6 +34,7 @@ for _, step in ipairs(steps) do
     crash(victim)
 
     wait "3s"
+    picture { to = "here" }
     for _, node in ipairs { "P1", "P2", "P3" } do
         if node ~= victim then
             expect(node .. " has role=idle")

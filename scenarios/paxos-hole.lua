@@ -4,6 +4,7 @@
 -- section 3).
 -- Disagrees with --break no-gap-filling: applied>=3
 scenario "a hole that a leader left is filled with a no-op, and what lies behind it is kept"
+picture { show = "slots", hide = "ACCEPTED" }
 
 group { protocol = "paxos", nodes = 5 }
 
@@ -12,6 +13,7 @@ ask("S1", "SET x old"):answers "OK"
 wait { "S2 has commit=1", "S3 has commit=1", "S4 has commit=1", "S5 has commit=1" }
 
 -- The first of two proposals never leaves S1; the second reaches all, but what they say of it finds S1 dead.
+picture { from = "here" }
 local first = lose "S1 sends ACCEPT with records>0"
 local gone = ask("S1", "SET x gone")
 wait "S1 has top=2 stored=3"
@@ -29,6 +31,7 @@ expect("any stores ENTRY with slot=2 origin=0")
 kept:answers "4"
 ask(leader, "GET x"):answers "old+"
 
+picture { to = "here" }
 restart("S1")
 wait "S1 has commit>=3 applied>=3"
 ask("S1", "GET x"):answers "old+"

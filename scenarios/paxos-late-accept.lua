@@ -10,6 +10,7 @@ wait "S1 leads with term=1"
 ask("S1", "SET x old"):answers "OK"
 wait { "S2 has commit=1", "S3 has commit=1" }
 
+picture { from = "here" }
 delay("S1 sends ACCEPT with records>0", "5s")
 local late = ask("S1", "SET x late")
 wait "S1 has top=2 stored=3"

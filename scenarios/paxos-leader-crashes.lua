@@ -4,12 +4,18 @@
 -- of.
 -- Disagrees with --break choose-own-value: GET x
 scenario "the leader crashes at each point of a proposal"
+picture { runs = { 1, 2 } }
 
 local function crashes(after, survives)
-    group { protocol = "paxos", nodes = 3 }
+    group {
+        protocol = "paxos", nodes = 3,
+        title = (after.S2 and after.S3 and "each" or after.S2 and "S2" or after.S3 and "S3" or "nobody")
+            .. " has accepted",
+    }
     wait "S1 leads with term=1"
     ask("S1", "SET x old"):answers "OK"
     wait { "S2 has commit=1", "S3 has commit=1" }
+    picture { from = "here" }
     for _, other in ipairs { "S2", "S3" } do
         if not after[other] then
             lose("S1 sends ACCEPT to " .. other .. " with records>0")
@@ -26,6 +32,7 @@ local function crashes(after, survives)
     local leader = wait("any leads with term>1").node
     write:is_lost()
     ask(leader, "GET x"):answers(survives)
+    picture { to = "here" }
     restart("S1")
     ask(leader, "INCR n"):answers "1"
     wait("S1 has leader=" .. leader .. " applied=" .. (survives == "new" and 3 or 2))

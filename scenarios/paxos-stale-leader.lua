@@ -3,12 +3,14 @@
 -- 2001, 2.2; MPX-4). The takeover is that phase 1: what the old leader proposed is chosen first.
 -- Disagrees with --break read-without-round: GET x
 scenario "a leader that is taken for dead can neither choose nor serve reads any more"
+picture { hide = "ACCEPTED,PROMISE" }
 
 group { protocol = "paxos", nodes = 5 }
 
 wait "S1 leads with term=1"
 ask("S1", "SET x old"):answers "OK"
 
+picture { from = "here" }
 cut { "S1", "S2" }
 local chosen = never "S1 delivers with index>1"
 local write = ask("S1", "SET x lost")
@@ -24,6 +26,7 @@ expect "S1 has promised=1.1 commit=1"
 read:fails "CLUSTERDOWN"
 chosen:stop()
 
+picture { to = "here" }
 heal()
 wait("S1 has leader=" .. new)
 wait "S1 has applied=2"

@@ -3,10 +3,11 @@
 -- Disagrees with --break quorum-too-small: PAX-D
 scenario "two servers of which one is suspected: neither goes on alone"
 
-group { protocol = "paxos", nodes = 2 }
+group { protocol = "paxos", nodes = 2, title = "a quorum is both" }
 wait "S1 leads with term=1"
 ask("S1", "SET x old"):answers "OK"
 wait "S2 has commit=1"
+picture { from = "here" }
 cut { "S1" } -- both live, and each takes the other for dead
 local one = ask("S1", "SET x one")
 local other = ask("S2", "SET x two")
@@ -18,12 +19,13 @@ for _, claim in ipairs(alone) do
 end
 heal()
 other:answers "OK"
+picture { to = "here" }
 local value = ask("S2", "GET x"):answer()
 expect(value == "one" or value == "two", "one of the two came last, for both servers")
 ask("S1", "GET x"):answers(value)
 
 -- The same with one less than a majority: S1 executes what only S1 has.
-group { protocol = "paxos", nodes = 2, breaks = { "quorum-too-small" } }
+group { protocol = "paxos", nodes = 2, breaks = { "quorum-too-small" }, title = "a quorum is one" }
 violates "PAX-D"
 wait "S1 leads with term=1"
 ask("S1", "SET x one")

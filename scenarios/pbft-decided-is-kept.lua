@@ -4,6 +4,7 @@
 -- liar needs in the next view change, and the null request would replace a write that was acknowledged.
 -- Disagrees with --break decided-offered-again: PBFT-2
 scenario "a lying primary cannot offer another request at a number that its view has decided"
+picture { hide = "S1,clients,faults,timeouts,executed,REQUEST,PREPARE,COMMIT,PRE-PREPARE 1 null,PRE-PREPARE 3" }
 
 group { protocol = "pbft", nodes = 4, elections = { "200ms", "200ms", "200ms", "200ms" } }
 
@@ -19,6 +20,8 @@ ask("S4", "SET x second"):answers "OK"
 wait "S2 has executed=2"
 
 -- S1 is cut off, and S2 becomes the primary.
+picture { from = "here" }
+print "number 2 is committed, but S3 lacks its request"
 cut { 1 }
 attack("S2", "replace-decided")
 ask("S4", "SET y 1")
@@ -27,6 +30,9 @@ wait "10ms"
 crash("S3", "10ms")
 wait "S3 starts"
 wait "S3 receives PRE_PREPARE from S2 with view=2 number=2 digest0=0"
+wait "10ms"
+print "S3 does not accept: view 2 has decided number 2"
+picture { to = "here" }
 
 -- In view 3 the liar claims that the null request has prepared. That decides nothing until S1 is back.
 wait "S3 receives VIEW_CHANGE from S2 with view=3"

@@ -3,6 +3,12 @@
 -- backups lose their patience, and the next primary has the request executed, once and alike everywhere.
 -- Disagrees with --break no-prepare-phase: never any stores PREPARED with view=1
 scenario "an equivocating primary gets nothing prepared, and loses its office"
+picture {
+    hide = {
+        "REQUEST,COMMIT,PREPARE to S1,PREPARE from S1,PREPARE from S4",
+        "VIEW-CHANGE to S1,VIEW-CHANGE to S3,VIEW-CHANGE to S4",
+    },
+}
 
 group { protocol = "pbft", nodes = 4 }
 
@@ -11,15 +17,19 @@ wait "20ms"
 ask("S2", "INCR n"):answers "1"
 wait { "S2 has executed=1", "S3 has executed=1", "S4 has executed=1" }
 
+picture { from = "here" }
 attack("S1", "equivocate", 1)
 lose "S1 sends PRE_PREPARE to S4"
 local prepared = never "any stores PREPARED with view=1"
 local request = ask("S2", "INCR n")
 wait { "S2 stores ACCEPTED with number=2", "S3 stores ACCEPTED with number=2" }
+wait "10ms"
+print "S2 and S3 have heard different things, so their PREPAREs do not match"
 wait "any notes VIEW CHANGE"
 wait "S2 notes NEW VIEW"
 wait "S3 notes NEW VIEW"
 prepared:stop()
 request:answers "2"
+picture { to = "here" }
 wait { "S3 has view=2 index=2", "S4 has view=2 index=2" }
 ask("S4", "GET n"):answers "2"

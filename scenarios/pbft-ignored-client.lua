@@ -3,6 +3,7 @@
 -- primary orders the request. The primary's other clients were served in the meantime.
 -- Disagrees with --break view-change-without-certificates: never S2 sends NEW_VIEW
 scenario "a primary that ignores a client loses its office"
+picture { hide = "PREPARE,COMMIT,VIEW_CHANGE_ACK,VIEW-CHANGE to S1,VIEW-CHANGE to S3,VIEW-CHANGE to S4" }
 
 group { protocol = "pbft", nodes = 4 }
 
@@ -24,4 +25,5 @@ early:stop()
 unheard:stop()
 wait "S2 notes NEW VIEW"
 ignored:answers "OK"
+picture { to = "here" }
 ask("S4", "GET x"):answers "ignored"

@@ -4,6 +4,7 @@
 -- nobody had prepared, becomes a null request, so that number 4 can execute.
 -- Disagrees with --break view-change-without-certificates: never S2 sends NEW_VIEW
 scenario "a request that one replica executed keeps its number in the next view, and a hole is filled"
+picture { hide = "REQUEST,PREPARE,COMMIT,VIEW_CHANGE_ACK,executed,rejected:" }
 
 group { protocol = "pbft", nodes = 4 }
 
@@ -26,6 +27,8 @@ wait "S1 sends PRE_PREPARE to S4 with number=3"
 hole:stop()
 local later = ask("S3", "APPEND x -")
 wait { "S2 stores PREPARED with number=4", "S4 stores PREPARED with number=4" }
+picture { from = "here" }
+print "S3 alone has executed 2; 3 reached nobody; 4 is prepared"
 attack("S1", "false-certificates")
 for _, rule in ipairs(deaf) do
     rule:stop()
@@ -39,5 +42,8 @@ wait "S2 notes NEW VIEW"
 expect "S2 stores ACCEPTED with view=2 number=2 digest0!=0"
 expect "S2 stores ACCEPTED with view=2 number=3 digest0=0 digest1=0"
 expect "S2 stores ACCEPTED with view=2 number=4 digest0!=0"
+wait "2ms"
+print "view 2 keeps the requests at 2 and 4, and puts a null request at 3"
 wait { "S2 has executed>=5", "S3 has executed>=5", "S4 has executed>=5" }
+picture { to = "here" }
 ask("S4", "GET x"):answers "first+-lost"

@@ -3,6 +3,7 @@
 -- The two that know better are slower. With the rule nobody is believed, and the read gets a place in the order.
 -- Disagrees with --break looks-by-k+1: EXISTS x with 1
 scenario "one replica is behind and one lies: a read is not believed until 2k+1 agree"
+picture { hide = "PRE-PREPARE,PREPARE,COMMIT" }
 
 group { protocol = "pbft", nodes = 4, gateways = 1 }
 wait "G5 is up"
@@ -13,6 +14,8 @@ for _, other in ipairs { "R1", "R2", "R3" } do
     cut_link(other, "R4", "100ms")
 end
 ask("G5", "SET x 1"):answers "OK"
+picture { from = "here" }
+print "S4 has missed SET x 1"
 answers("R3", "2s", 1000, 20) -- of this lie, 0 for 1
 slow_link("R1", "G5", "2s", "20ms")
 slow_link("R2", "G5", "2s", "20ms")

@@ -18,6 +18,8 @@ end
 wait { "S2 has stable>=32 executed=41", "S3 has stable>=32 executed=41" }
 expect "S2 has accepted=0"                            -- what is below is forgotten
 
+picture { from = "here" }
+print "S4 has missed 40 requests, and S1 lies about its checkpoint"
 restart("S4")
 local fooled = never "S4 notes adopts the state after"
 wait "S4 receives CHECKPOINT from S1"
@@ -25,5 +27,6 @@ wait { "S4 receives CHECKPOINT from S2", "S4 receives CHECKPOINT from S3" }
 fooled:stop()
 wait "S4 notes adopts the state after"
 wait "S4 has executed>=41"
+picture { to = "here" }
 ask("S4", "GET n"):answers "40"
 ask("S4", "GET x"):answers "first"

@@ -3,9 +3,10 @@
 -- request before S2 and to another before S3, and both commit what they heard. Four lose a view, and nothing else.
 -- Disagrees with --break no-prepare-phase: PBFT-1
 scenario "three replicas with one traitor are not safe, four are"
+picture { hide = "REQUEST,PREPARE,COMMIT,VIEW-CHANGE to S1,VIEW-CHANGE to S3,VIEW-CHANGE to S4" }
 
 local function lied_to(nodes)
-    group { protocol = "pbft", nodes = nodes }
+    group { protocol = "pbft", nodes = nodes, title = nodes .. " replicas" }
     wait { "S1 starts", "S2 starts", "S3 starts" }
     wait "20ms"
     attack("S1", "equivocate", 1)

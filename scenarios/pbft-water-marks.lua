@@ -3,6 +3,7 @@
 -- becomes stable, so the primary stops at the high water mark, 2K above, however much it is asked.
 -- Disagrees with --break checkpoint-without-proof: never any notes stable
 scenario "numbers end at the high water mark until a checkpoint is stable"
+picture { hide = "PREPARE,COMMIT,CHECKPOINT 16,CHECKPOINT to S2,CHECKPOINT to S3,CHECKPOINT to S4" }
 
 group { protocol = "pbft", nodes = 4 }
 
@@ -15,10 +16,13 @@ for i = 1, 32 do
 end
 wait { "S1 has executed=32 stable=0 next=33", "S2 has executed=32 stable=0" }
 
+picture { from = "here" }
+print "32 requests are executed, and no checkpoint is stable"
 local over = ask("S2", "INCR n")
 wait "100ms"
 over:is_open()
 expect "S1 has executed=32 next=33"
+print "33 lies above the high water mark, so the primary waits"
 alone:stop()
 
 silence:stop()

@@ -2,11 +2,16 @@
 -- crash it suspects P3 first (Hayashibara, Defago, Yared and Katayama 2004).
 -- Disagrees with --break tail-by-subtraction: P1 has suspects=3
 scenario "the timeout follows the intervals that were seen"
+picture { hide = "messages from P1,messages to P2,messages to P3" }
 
 group { protocol = "phi-accrual", nodes = 3, elections = { "100ms", "100ms", "100ms" } }
 
 local trust = never "any notes suspects"
-for _ = 1, 20 do
+for round = 1, 20 do
+    if round == 20 then
+        picture { from = "here" }
+        print "every third heartbeat of P2 to P1 has been lost, 19 times so far"
+    end
     wait("P1 receives HEARTBEAT from P2", 2)
     lose("P2 sends HEARTBEAT to P1", 1)
 end

@@ -2,15 +2,21 @@
 -- answer in time does not mean that a process has failed (van Steen and Tanenbaum, chapter 8, failure detection).
 -- Disagrees with --break no-allowance: FD-A
 scenario "a member that is merely slow is taken for dead"
+picture { hide = "PING from P2,PONG from P1" }
 
 group { protocol = "ping", nodes = 2, elections = { "100ms", "100ms" } }
 
 wait "75ms"
 local late = delay("P2 sends PONG", "40ms")
-wait "500ms"
+print "answers take 40 ms"
+wait "125ms"
+picture { to = "here" }
+wait "375ms"
 expect("any notes suspects", 0)
 late:stop()
 
+picture { from = "here" }
+print "answers take 160 ms"
 delay("P2 sends PONG", "160ms")
 violates "FD-A"
 wait("P1 notes suspects with value=2", "250ms")

@@ -14,6 +14,7 @@ wait "P2 receives DECISION from P1"
 wait "3s"
 ask("P3", "TOTAL"):answers "100"
 
+picture { to = "here" }
 never "any sends DECISION_REQUEST"
 ask("P1", "OPEN bert 7"):answers "OK"
 ask("P1", "TRANSFER bert anna 7"):answers "OK"

@@ -5,12 +5,13 @@
 scenario "without write-back, a read returns an older value than the read before it"
 
 local function read_twice(settings, second_answer)
-    group { protocol = "weighted-quorums", nodes = 3, with = settings }
+    group { protocol = "weighted-quorums", nodes = 3, with = settings, title = settings }
     wait "100ms"
 
     ask(1, "SET x old"):answers "OK"
     wait { "2 has copies=[x:old@1.1] unstored=0", "3 has copies=[x:old@1.1] unstored=0" }
 
+    picture { from = "here" }
     lose "1 sends INSTALL"
     local write = ask(1, "SET x new")
     wait "1 has copies=[x:new@2.1] unstored=0"

@@ -10,6 +10,7 @@ ask(1, "SET x a"):answers "OK"
 wait "3 has copies=[x:a@1.1] unstored=0"
 
 -- The third member misses a write, and its one vote is too few to read.
+picture { from = "here" }
 cut { 3 }
 ask(2, "SET x b"):answers "OK"
 ask(3, "GET x"):fails "CLUSTERDOWN"

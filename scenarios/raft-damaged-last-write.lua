@@ -3,12 +3,18 @@
 -- so S2 doubts: its vote counts only where all vote. Only if a member stays away does the write count as torn.
 -- Disagrees with --break damaged-end-cut: never any leads
 scenario "a damaged last write is not taken for a torn one while another member can tell"
+picture { runs = { 1 } }
 
 local function power_cut(left_out, stop_third)
-    group { protocol = "raft", nodes = 3 }
+    group {
+        protocol = "raft", nodes = 3,
+        title = left_out and "only S1 and S2 have it"
+            or stop_third == damage_end and "S3 is damaged too" or "S1 stays away",
+    }
     wait "S1 leads"
     ask("S1", "SET x old"):answers "OK"
     wait "200ms"
+    picture { from = "here" }
     if left_out then
         lose "S1 sends APPEND to S3"
     end
@@ -33,6 +39,7 @@ restart("S1")
 wait "2s"
 heal()
 ask("S2", "GET x"):answers "new"
+picture { to = "here" }
 wait "100ms"
 crash("S1")
 ask("S3", "INCR n"):answers "1"

@@ -12,6 +12,7 @@ local forwards = duplicate "any sends FORWARD"
 
 wait "S1 leads"
 ask("S2", "INCR n"):answers "1"
+picture { to = "here" }
 ask("S3", "INCR n"):answers "2"
 ask("S2", "GET n"):answers "2"
 expect(forwards:count() == 2, "two commands were forwarded twice")

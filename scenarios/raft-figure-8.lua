@@ -5,10 +5,10 @@
 -- Disagrees with --break commit-old-term: S1 has commit=0
 -- Disagrees with --break vote-any-log: S3 sends VOTE_ACK to S5
 scenario "an entry of an old term on a majority is not committed by counting"
+picture { runs = { 3 }, show = "log,commit", hide = "messages,PRE-VOTE,HEARTBEAT,VOTE,APPEND,CANDIDATE,clients,cuts" }
 
--- From here on nobody else's requests for votes arrive.
 local silenced = {}
-local function only(candidate)
+local function only(candidate) -- from here on nobody else's requests for votes arrive
     for node = 1, 5 do
         if silenced[node] then
             silenced[node]:stop()
@@ -17,28 +17,30 @@ local function only(candidate)
     end
 end
 
--- Up to the figure's part (c): S1 leads again, and its entry 2 of term 1 lies on S1, S2 and S3.
-local function entry_2_on_a_majority(breaks)
+local function entry_2_on_a_majority(title, breaks)
     group {
-        protocol = "raft", nodes = 5, append_bytes = 1, breaks = breaks,
+        protocol = "raft", nodes = 5, append_bytes = 1, breaks = breaks, title = title,
         elections = { "100ms", "1s", "1s", "1s", "150ms" },
     }
     only(1)
     wait "S1 leads with term=1"
     wait { "S2 has commit=1", "S5 has commit=1" }
-    cut { "S1", "S2" }                                -- (a)
+    picture { from = "here" }
+    print "(a) entry 2 of term 1 reaches S2 alone; a log shows index.term"
+    cut { "S1", "S2" }
     ask("S1", "SET x 1")
     wait "S2 has log=[1.1,2.1]"
     wait "10ms"
     crash("S1")
-
-    only(5)                                           -- (b)
+    print "(b) S5 is elected, and has another entry 2"
+    only(5)
     lose "S5 sends APPEND"
     wait "S5 leads with term=2"
     wait "S5 has log=[1.1,2.2] written=4 stored=4"
     crash("S5")
 
-    wait "500ms"                                      -- (c)
+    wait "500ms"
+    print "(c) S1 is elected again, and copies its entry 2 to S3"
     heal()
     only(1)
     lose "S1 sends APPEND to S4 with records>0"
@@ -49,8 +51,8 @@ local function entry_2_on_a_majority(breaks)
     wait "S1 sends APPEND to S3 with prev_index=2"
 end
 
--- (d) S1 crashes, S5 is elected by S3 and S4, and its entry replaces the other everywhere.
 local function entry_2_is_replaced()
+    print "(d) S3 and S4 elect S5, whose entry 2 replaces it"
     cut { "S1", "S2" }
     crash("S1")
     only(5)
@@ -60,14 +62,13 @@ local function entry_2_is_replaced()
     restart("S1")
     wait { "S1 has log=[1.1,2.2,3.4] commit=3", "S2 has log=[1.1,2.2,3.4] commit=3" }
 end
-
-entry_2_on_a_majority()
+entry_2_on_a_majority "entry 2 is not committed, and is replaced"
 expect "S1 has commit=0"
 entry_2_is_replaced()
 ask("S1", "GET x"):answers "nil"
 
 -- (e) When S1 has an entry of its own term on a majority, entry 2 is committed with it, and S5 cannot be elected.
-entry_2_on_a_majority()
+entry_2_on_a_majority "entry 3 commits it, and S5 cannot win"
 heal()
 wait "S1 has commit=3"
 cut { "S1", "S2" }
@@ -82,9 +83,8 @@ local leader = wait("any leads with term>3").node
 ask(leader, "GET x"):answers "1"
 wait "S5 has commit=4"
 elected:stop()
-
 -- The same without the rule: S1 commits entry 2 in part (c), and it is lost.
-entry_2_on_a_majority { "commit-old-term" }
+entry_2_on_a_majority("if counting commits entry 2, a committed entry is replaced", { "commit-old-term" })
 expect "S1 has commit=2"
 violates "RAFT-4"
 entry_2_is_replaced()

@@ -3,6 +3,7 @@
 -- which took the command from a client, hands it in again under the same number: it stands in the log twice and
 -- executes once (6.3).
 scenario "the leader crashes when a majority has the entry: it survives, and executes once"
+picture { show = "log", hide = "PRE-VOTE,YES,ACK,S5" }
 
 group { protocol = "raft", nodes = 5 }
 
@@ -22,6 +23,7 @@ wait "S2 leads with term=2"
 expect("any delivers with index=2", 0)
 wait("any delivers with index=2", 4)
 request:answers "1"
+picture { to = "here" }
 ask("S2", "GET n"):answers "1"
 
 restart("S1")

@@ -1,6 +1,7 @@
 -- Two members campaign at the same instant and share the votes evenly: nobody has a majority, the term passes
 -- without a leader, and drawn timeouts break the tie in the next one. Ongaro 2014, 3.4.
 scenario "a split vote: a term without a leader, and then one with"
+picture { hide = "faults" }
 
 group { protocol = "raft", nodes = 4, elections = { "200ms", "1s", "1s", "200ms" } }
 
@@ -24,4 +25,5 @@ expect "4 has role=candidate term=1 granted=3,4"
 local leader = wait("any leads").node
 expect(state(leader).term > 1, "a later term has a leader")
 leaderless:stop()
+picture { to = "here" }
 ask(2, "SET x 1"):answers "OK"

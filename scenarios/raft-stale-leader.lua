@@ -3,12 +3,14 @@
 -- 2014, 6.2 (a leader that hears no majority steps down) and 6.4 (reads need a round).
 -- Disagrees with --break read-without-round: GET x
 scenario "a leader that is cut off neither commits nor serves reads"
+picture { hide = "YES,ACK" }
 
 group { protocol = "raft", nodes = 5 }
 
 wait "S1 leads with term=1"
 ask("S1", "SET x old"):answers "OK"
 
+picture { from = "here" }
 cut { "S1", "S2" }
 local committed = never "S1 delivers with index>2"
 local write = ask("S1", "SET x lost")
@@ -24,6 +26,7 @@ read:fails "CLUSTERDOWN"
 write:is_lost()
 committed:stop()
 
+picture { to = "here" }
 heal()
 wait("S1 has leader=" .. new .. " commit=4")
 ask("S1", "GET x"):answers "new"

@@ -2,6 +2,7 @@
 -- Paxos", 2008). S4 is filled first. S1, which leads and is left out, dies as soon as the successor has a leader: each
 -- command has executed once, and S2 and S4 are a majority, which they would not have been before.
 scenario "the leader is replaced by a new node: the successor goes on from its state"
+picture { hide = "messages from S1,messages to S1,FORWARD from S3,PRE-VOTE" }
 
 group { protocol = "raft", nodes = 4, founders = 3 }
 
@@ -11,8 +12,12 @@ admit("S4")
 wait "500ms"
 ask("S4", "INCR n"):answers "2"
 
+picture { from = "here" }
+print "S4 has a copy of the state; S1, S2 and S3 agree to stop"
 members({ 2, 3, 4 }, 4)
 local meanwhile = ask("S2", "INCR n")
+wait "S4 sends VOTE with term=1"
+print "the old group has stopped, and S2, S3 and S4 are its successor"
 wait "S4 leads with term=1"
 crash("S1")
 meanwhile:answers "3"

@@ -15,6 +15,7 @@ wait { "2 has delivered=2", "3 has delivered=2", "4 has delivered=2", "5 has del
 expect(count "any sends REQUEST to 1" <= 2, "at most two of the four ask")
 expect("any sends REPAIR to 5", 1)
 
+wait "1ms"
 lose "1 sends SESSION"
 lose("1 sends DATA to 5", 1)
 ask(1, "PUBLISH news three"):answers "OK"

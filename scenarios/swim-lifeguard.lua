@@ -2,16 +2,22 @@
 -- them for dead. Under Lifeguard it notices that its helpers are silent too, and that nobody confirms what it says
 -- (Dadgar, Phillips and Currey 2018).
 scenario "one ill member takes the healthy for dead, unless it doubts itself"
+picture { hide = "messages,PING_REQ,PING,ACK,timeouts,accuses P5,suspects P5,trusts" }
 
 for _, breaks in ipairs { { "no-local-health", "no-confirmations", "no-buddy" }, {} } do
-    group { protocol = "swim", nodes = 5, breaks = breaks, elections = { "100ms", "100ms", "100ms", "100ms", "100ms" } }
+    group {
+        protocol = "swim", nodes = 5, breaks = breaks, elections = { "100ms", "100ms", "100ms", "100ms", "100ms" },
+        title = #breaks > 0 and "plain SWIM" or "with Lifeguard",
+    }
     wait "300ms"
     cut({ 5 }, "1s", 2)
     wait "4s"
     expect("P5 has suspects=none")
     if #breaks > 0 then
         expect("P5 notes suspects", 4)
+        print "P5 has taken all four for dead"
     else
         expect("P5 notes suspects", 0)
+        print "P5 has slowed down, and taken nobody for dead"
     end
 end

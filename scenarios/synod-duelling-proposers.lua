@@ -5,9 +5,13 @@
 -- is always late.
 -- Disagrees with --break no-back-off: P1 notes decided
 scenario "two proposers take each other's ballots for ever, unless they back off"
+picture { runs = { 1 } }
 
 local function duel(rules_off)
-    group { protocol = "synod", nodes = 3, breaks = rules_off }
+    group {
+        protocol = "synod", nodes = 3, breaks = rules_off,
+        title = #rules_off > 0 and "without back-off" or "with back-off",
+    }
     wait "100ms"
     ask("P1", "PROPOSE 1")
     wait "P2 sends PROMISE to P1 with round=1"
@@ -16,7 +20,10 @@ end
 
 duel { "no-back-off" }
 local undecided = never "any notes decided"
-wait("any notes gives its ballot up", 1000)
+wait("any notes gives its ballot up", 3)
+print "and so on, a thousand times"
+picture { to = "here" }
+wait("any notes gives its ballot up", 997)
 expect(state(1).round > 400 and state(2).round > 400, "hundreds of ballots, in turn")
 expect "P1 has waiting=1" -- its client
 undecided:stop()

@@ -7,9 +7,13 @@
 -- Disagrees with --break promise-not-stored: PAX-4
 -- Disagrees with --break amnesiac-votes: PAX-4
 scenario "an acceptor that forgets its promise in a crash lets two values be decided"
+picture { runs = { 1, 2 } }
 
 local function story(rules_off, loses_disk)
-    group { protocol = "synod", nodes = 3, breaks = rules_off }
+    group {
+        protocol = "synod", nodes = 3, breaks = rules_off,
+        title = (loses_disk and "P3 loses its disk" or "P3 restarts") .. (#rules_off > 0 and " and forgets" or ""),
+    }
     wait "100ms"
     for _, type in ipairs { "PREPARE", "ACCEPT" } do -- P1 and P2 hear nothing of each other
         lose("P1 sends " .. type .. " to P2")

@@ -2,6 +2,7 @@
 -- has reached PRECOMMIT. It agrees when it is back (Skeen 1981; Bernstein, Hadzilacos and Goodman 1987, 7.5).
 -- Disagrees with --break timeout-table: AC1
 scenario "any member crashes at each step: the others decide without it"
+picture { runs = { 3, 5 } }
 
 local steps = {
     { "P1", "P1 enters coordinator: WAIT", total = "0" },
@@ -24,7 +25,7 @@ local steps = {
 
 for _, step in ipairs(steps) do
     local victim, at = step[1], step[2]
-    group { protocol = "three-phase-commit", nodes = 3, clients = 5 }
+    group { protocol = "three-phase-commit", nodes = 3, clients = 5, title = victim .. " crashes when " .. at }
     wait "100ms"
     if step.lost then
         lose(step.lost)
@@ -34,6 +35,7 @@ for _, step in ipairs(steps) do
     crash(victim)
 
     wait "3s"
+    picture { to = "here" }
     for _, survivor in ipairs { "P2", victim == "P1" and "P3" or "P1" } do
         expect(survivor .. " has role=idle")
         ask(survivor, "TOTAL"):answers(step.total)

@@ -2,6 +2,7 @@
 -- itself: the one in PRECOMMIT commits and the one that is READY aborts (Bernstein, Hadzilacos and Goodman 1987, 7.5).
 -- Paxos Commit meets the same faults at the same point, and only its majority decides.
 scenario "a partition, or a false suspicion, splits three-phase commit and not commit by consensus"
+picture { runs = { 1, 2 } }
 
 local function partition()
     cut { 1 }
@@ -22,13 +23,13 @@ local function strike(fault)
 end
 
 for _, fault in ipairs { partition, lateness } do
-    group { protocol = "three-phase-commit", nodes = 3, clients = 1 }
+    group { protocol = "three-phase-commit", nodes = 3, clients = 1, title = "three-phase commit" }
     strike(fault)
     violates "AC1"
     wait { "P1 enters coordinator: COMMIT", "P2 enters ABORT" }
     expect("any crashes", 0)
 
-    group { protocol = "paxos-commit", nodes = 3, clients = 1 }
+    group { protocol = "paxos-commit", nodes = 3, clients = 1, title = "Paxos commit" }
     strike(fault)
     wait "3s"
     heal()

@@ -2,11 +2,15 @@
 -- only. Here the coordinator dies when 0, 1, … n of its n participants have PREPARE_COMMIT: by the table n-1 of these
 -- n+1 runs end both ways, with no message late. With the termination protocol of Skeen 1981 none does.
 scenario "the table of timeouts splits the outcome, and the termination protocol does not"
+picture { runs = { 5, 6 } }
 
 local N = 4
 
 local function story(breaks, reached)
-    group { protocol = "three-phase-commit", nodes = 1 + N, clients = 1, breaks = breaks }
+    group {
+        protocol = "three-phase-commit", nodes = 1 + N, clients = 1, breaks = breaks,
+        title = #breaks > 0 and "by the table of timeouts" or "by the termination protocol",
+    }
     wait "100ms"
     for node = 2 + reached, 1 + N do
         lose("P1 sends PREPARE_COMMIT to P" .. node)

@@ -3,6 +3,7 @@
 -- told of (Schneider 1990, section 3; TMR with triplicated voters: each gateway is one).
 -- Disagrees with --break believe-first: INCR n with 12
 scenario "one of three members answers wrongly: masked, and reported"
+picture { hide = "APPEND,ACK,FORWARD" }
 
 group { protocol = "raft", nodes = 3, gateways = 1, vote = 3 }
 
@@ -12,10 +13,12 @@ ask("G4", "SET n 10"):answers "OK"
 expect "G4 has wrong=0,0,0"
 
 -- A follower: all of its answers are wrong for a while. Reads have a place in the order, so they are compared too.
+picture { from = "here" }
 answers("S2", "2s", 1000, 1)
 ask("G4", "INCR n"):answers "11"
 ask("G4", "GET n"):answers "11"
 wait "G4 has wrong=0,2,0"
+picture { to = "here" }
 wait "2500ms"
 
 -- The leader: it makes the order, but what the others executed is their own.

@@ -9,6 +9,7 @@ ask("S1", "GROUP.CREATE orders PROTOCOL raft MEMBERS 1,4,5 PREFIX order:"):answe
 ask("S1", "GROUP.CREATE stock PROTOCOL raft MEMBERS 1,2,3 PREFIX stock:"):answers "OK"
 wait "2s"
 ask("S1", "SET stock:lamp 3"):answers "OK"
+picture { from = "here" }
 ask("S1", "TX.BEGIN", 1):answers "OK"
 ask("S1", "INCR order:lamps", 1):answers "1"
 ask("S1", "DECR stock:lamp", 1):answers "2"
@@ -16,7 +17,10 @@ ask("S1", "DECR stock:lamp", 1):answers "2"
 crash("S4")
 crash("S5")
 ask("S1", "TX.COMMIT", 1):is_lost()
-for _ = 1, 2 do
+for round = 1, 2 do
+    if round == 2 then
+        picture { to = "here" }
+    end
     ask("S2", "GET stock:lamp"):fails "TRYAGAIN"
     ask("S3", "SET stock:lamp 9"):fails "TRYAGAIN"
     ask("S2", "SET stock:chair 1"):answers "OK"
@@ -24,6 +28,7 @@ for _ = 1, 2 do
 end
 ask("S2", "GET stock:lamp"):fails "TRYAGAIN"
 
+picture { from = "here" }
 restart("S4")
 wait "4s"
 local orders, stock = ask("S4", "INCRBY order:lamps 0"):answer(), ask("S2", "INCRBY stock:lamp 0"):answer()

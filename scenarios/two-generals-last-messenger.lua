@@ -2,12 +2,16 @@
 -- ever said; its sender cannot know whether it arrived, and attacks. If it is the one that gets lost, that general
 -- attacks alone. With no messenger at all nobody ever attacks (Gray 1978, 5.8.3.3.1; Halpern and Moses 1990).
 scenario "for any bound on messages there is a run in which one general attacks alone, or none ever attacks"
+picture { runs = { 6, 12, 18 } }
 
 local BOUND_MAX = 6
 
 -- What the two have decided when every message has arrived or is lost.
 local function story(r, lost)
-    group { protocol = "two-generals", nodes = 2 }
+    group {
+        protocol = "two-generals", nodes = 2,
+        title = r .. " letters, " .. (lost == 0 and "none is lost" or "letter " .. lost .. " is lost"),
+    }
     wait "100ms"
     if lost > 0 then
         lose((lost % 2 == 1 and "G1" or "G2") .. " sends LETTER with number=" .. lost)

@@ -3,13 +3,19 @@
 -- 1981; Bernstein, Hadzilacos and Goodman 1987, 7.4.
 -- Disagrees with --break decide-alone: blocked: asks for the decision
 scenario "the coordinator crashes with all participants READY: they block, and its log decides"
+picture { hide = "DECISION_REQUEST from P1" }
 
 -- decided: did the coordinator store COMMIT before it died?
 local function story(decided, balance)
-    group { protocol = "two-phase-commit", nodes = 3 }
+    group {
+        protocol = "two-phase-commit", nodes = 3,
+        title = decided and "after it has stored COMMIT" or "before it has decided",
+    }
     wait "100ms"
     ask("P1", "OPEN anna 100"):answers "OK"
+    wait "5ms"
 
+    picture { from = "here" }
     lose "P1 sends GLOBAL_COMMIT with sequence=2"
     ask("P1", "OPEN bert 7")
     wait { "P2 enters READY with value=2", "P3 enters READY with value=2" }
@@ -31,6 +37,7 @@ local function story(decided, balance)
     restart("P1")
     local state = decided and "COMMIT" or "ABORT"
     wait { "P2 enters " .. state .. " with value=2", "P3 enters " .. state .. " with value=2" }
+    picture { to = "here" }
     ask("P2", "TOTAL"):answers(balance)
     ask("P3", "TOTAL"):answers(balance)
 end

@@ -2,6 +2,7 @@
 -- on it commits. Meanwhile the others are blocked exactly if all are READY (Bernstein, Hadzilacos and Goodman 1987,
 -- 7.4; Mohan, Lindsay and Obermarck 1986).
 scenario "the coordinator crashes at each step: its log decides, and only those who are all READY wait for it"
+picture { runs = { 3, 9 }, hide = "DECISION_REQUEST from P1,UNDECIDED to P1" }
 
 local steps = {
     { at = "P1 enters coordinator: WAIT", total = "0" },
@@ -18,7 +19,7 @@ local steps = {
 }
 
 local function story(protocol, step)
-    group { protocol = protocol, nodes = 3 }
+    group { protocol = protocol, nodes = 3, title = "when " .. step.at }
     wait "100ms"
     if step.lost then
         lose(step.lost)
@@ -34,6 +35,7 @@ local function story(protocol, step)
     heal()
     restart("P1")
     wait "3s"
+    picture { to = "here" }
     for node = 1, 3 do
         ask(node, "TOTAL"):answers(step.total)
     end

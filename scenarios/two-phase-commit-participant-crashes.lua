@@ -2,6 +2,7 @@
 -- From then on it comes back READY or decided, and does what the others did, once (Bernstein, Hadzilacos and Goodman
 -- 1987, 7.4).
 scenario "a participant crashes at each step: it aborts the transaction before READY is stored, and follows it after"
+picture { runs = { 3, 5, 7 } }
 
 local steps = {
     { at = "P1 enters coordinator: WAIT", total = "0" },
@@ -15,7 +16,7 @@ local steps = {
 }
 
 local function story(protocol, step)
-    group { protocol = protocol, nodes = 3 }
+    group { protocol = protocol, nodes = 3, title = "when " .. step.at }
     wait "100ms"
     if step.lost then
         lose(step.lost)
@@ -33,6 +34,7 @@ local function story(protocol, step)
     heal()
     restart("P2")
     wait "3s"
+    picture { to = "here" }
     for node = 1, 3 do
         ask(node, "TOTAL"):answers(step.total)
     end

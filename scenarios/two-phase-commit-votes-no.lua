@@ -15,6 +15,7 @@ expect("P3 enters READY", 1)
 wait "P3 has from1=ABORT(1) from2=ABORT(1)"
 expect("any delivers", 0)
 
+picture { to = "here" }
 ask("P1", "OPEN anna 100"):answers "OK"
 wait "P3 enters COMMIT with value=2"
 ask("P3", "TOTAL"):answers "100"

@@ -1,8 +1,9 @@
 -- Five members are cut into two and three. Where views need a majority the two take no messages, and join again as new
 -- members. Where they do not, both parts go on, and merge with different pasts (Chockler, Keidar and Vitenberg 2001).
 scenario "under a partition only the majority goes on, or else every part"
+picture { hide = "FLUSH,INSTALL,TOKEN,STATE" }
 
-group { protocol = "virtual-synchrony", nodes = 5 }
+group { protocol = "virtual-synchrony", nodes = 5, title = "only the primary partition goes on" }
 wait "P5 has view=1"
 cut { 1, 2 }
 wait { "P3 has members=3,4,5", "P1 has role=waiting" }
@@ -12,7 +13,7 @@ heal()
 wait "P1 notes joins"
 expect "P1 has members=1,2,3,4,5 delivered=0"
 
-group { protocol = "partitionable-synchrony", nodes = 5 }
+group { protocol = "partitionable-synchrony", nodes = 5, title = "every partition goes on" }
 wait "P5 has view=1"
 cut { 1, 2 }
 wait { "P3 has members=3,4,5", "P1 has members=1,2" }

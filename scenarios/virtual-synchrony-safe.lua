@@ -2,6 +2,7 @@
 -- the others never learn; as safe, it waits for them (Moser, Amir, Melliar-Smith and Agarwal 1994).
 -- Disagrees with --break safe-on-receipt: P1 delivers
 scenario "only a safe message is certain to reach the survivors"
+picture { hide = "TOKEN" }
 
 local function cut_off_while_sending()
     wait "P3 has view=1"
@@ -11,10 +12,10 @@ local function cut_off_while_sending()
     expect("P2 delivers", 0)
 end
 
-group { protocol = "virtual-synchrony", nodes = 3 }
+group { protocol = "virtual-synchrony", nodes = 3, title = "a safe message" }
 cut_off_while_sending()
 expect("P1 delivers", 0)
 
-group { protocol = "causal-atomic-multicast", nodes = 3 }
+group { protocol = "causal-atomic-multicast", nodes = 3, title = "an ordinary message" }
 cut_off_while_sending()
 expect("P1 delivers", 1)

@@ -3,7 +3,10 @@
 scenario "a message of a member that crashes reaches all or none"
 
 local function dies_sending(reaches_one)
-    group { protocol = "virtual-synchrony", nodes = 4 }
+    group {
+        protocol = "virtual-synchrony", nodes = 4,
+        title = reaches_one and "it has reached one" or "it has reached nobody",
+    }
     wait { "P3 has view=1", "P4 has view=1" }
     lose "P3 sends DATA to P1"
     lose "P3 sends DATA to P2"
@@ -20,6 +23,7 @@ end
 dies_sending(true)
 dies_sending(false)
 
+picture { to = "here" }
 ask("P1", "PUBLISH news meanwhile"):answers "OK"
 restart("P3")
 wait "P3 has members=1,2,3,4"

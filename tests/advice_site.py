@@ -234,7 +234,7 @@ class Site:
         for command, number in steps:
             for variable in re.findall(r"\$([A-Z_]+)", command):
                 assert f"\n${variable} is " in self.said, f"${variable} is not explained"
-            repeatable = command.startswith(("redis-cli", "lockstep member"))
+            repeatable = command.startswith(("redis-cli", "lockstep member", "lockstep scrub"))
             self[number].type(f"patiently {command}" if repeatable else command)
         followed.add(name)
 

@@ -26,7 +26,8 @@ import traceback
 
 from advice_site import PATIENCE_S, Site, followed
 from support.program import PROGRAM
-from support.resp import Client, ask
+from support.resp import Client, ask, talk
+from support.rot import falsify_log, flip
 from support.waiting import until
 from watching_cluster import Network, lockstep
 
@@ -440,7 +441,32 @@ def a_node_gives_wrong_answers(site):
     replaced(site, three, 4)
 
 
+@case
+def two_members_differ(site):
+    one, two = site.start(2)
+    one.insist("SET", "balance", "1000-exactly")
+    two.kill()
+    falsify_log(two.data, b"1000-exactly")
+    two.start()
+    until("it has executed that",
+          lambda: "0000-exactly" in (talk(two.port, "READONLY", "GET balance") or []), PATIENCE_S)
+    for node in (one, two):
+        node.insist("LOCKSTEP", "SCRUB")
+    steps = site.await_remedy("data-differs", "written again")
+    one.insist("SET", "balance", "1000")
+    site.run("data-differs", steps)
+
+
 # ---- disks ----
+
+
+@case
+def a_file_has_rotted(site):
+    one, = site.start(1)
+    flip(one.data / "identity", 100)
+    one.insist("LOCKSTEP", "SCRUB")
+    until("it is repaired", lambda: one.status()["scrub"]["repaired_files"], PATIENCE_S)
+    site.follow("rot", "is sound")
 
 
 @case
@@ -521,6 +547,19 @@ def the_data_is_on_tmpfs(site):
     one, = site.start(1)
     one.type("export WATCHING_NO_TMPFS=1")
     site.follow("data-on-tmpfs", "matters")
+
+
+@case
+def a_mirror_is_gone(site):
+    one, = site.start(1, mirror="second")
+
+    def is_filled():
+        return all(side["current"] for side in one.status()["mirror"])
+
+    until("the mirror is filled", is_filled, PATIENCE_S)
+    (one.folder / "second").rename(one.folder / "taken-out")
+    site.follow("mirror-degraded", "is missing")
+    until("the mirror is filled again", is_filled, PATIENCE_S)
 
 
 # ---- transactions ----

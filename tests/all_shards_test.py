@@ -70,11 +70,43 @@ def check_scripts(client):
     assert all(isinstance(settled(client, "OBJECT", "FREQ", key), int) for key in sorted(KEYS)[:40])
 
 
+def check_scripts_without_keys(client):
+    incr = ("EVAL", "return redis.call('incr', ARGV[1])", "0")
+    replies = client((*incr, "a"), "PUBSUB NUMPAT", (*incr, "b"), "INCR a", (*incr, "a"), "DEL a b")
+    if not any(str(reply).startswith(("-INDETERMINATE", "-CLUSTERDOWN", "-TRYAGAIN")) for reply in replies):
+        assert replies == [1, 0, 1, 2, 3, 2], replies
+    strays = "redis.call('set', 'b', 1) return redis.call('get', 'a')"
+    assert settled(client, "EVAL", strays, "0").startswith("-CROSSGROUP")
+    assert settled(client, "DEL", "a", "b") == 0
+
+
+def check_changes_in_multi(client, other):
+    source = "return KEYS[1]"
+    sha = hashlib.sha1(source.encode(), usedforsecurity=False).hexdigest()
+    changes = ("CONFIG SET maxmemory-policy allkeys-lru", "FUNCTION FLUSH")
+    assert client("WATCH k1") == "OK" and settled(other, "SET", "k1", "k1") == "OK"
+    assert client("MULTI", *changes, "EXEC")[-1] is None
+    assert settled(client, "FCALL", "read", "1", "k2") == "k2"
+    commands = (("SCRIPT", "LOAD", source), f"EVALSHA {sha} 1 a", f"SCRIPT EXISTS {sha} 0", *changes)
+    until("it commits", lambda: client("MULTI", *commands, "EXEC")[-1] == [sha, "a", [1, 0], "OK", "OK"])
+    for key in sorted(KEYS)[:40]:
+        assert settled(client, "FCALL", "read", "1", key).startswith("-ERR Function not found")
+        assert isinstance(settled(client, "OBJECT", "IDLETIME", key), int)
+
+
+def check_options_reach_all_shards(follower, client):
+    follower.kill()
+    follower.cluster.options = [*follower.cluster.options, "--maxmemory-policy", "allkeys-lfu"]
+    follower.start()
+    for key in sorted(KEYS)[:40]:
+        until("the shard has the setting", lambda key=key: isinstance(client(("OBJECT", "FREQ", key)), int))
+
+
 def check_databases(client, digest):
     assert settled(client, "DEBUG", "DIGEST") == digest
     assert f"db0:keys={len(KEYS)},expires=0" in settled(client, "INFO", "keyspace")
     assert settled(client, "RANDOMKEY") in KEYS
-    if client("SWAPDB 0 1") == "OK":  # it may not be repeated
+    if client("SWAPDB 0 1") == "OK":  # a second one would swap back
         assert settled(client, "DBSIZE") == 0
         assert settled(client, "SELECT", "1") == "OK"
         assert settled(client, "DBSIZE") == len(KEYS)
@@ -105,4 +137,8 @@ with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster
         reader.join()
         assert not reader.wrong, reader.wrong[0]
     check_scripts(Client(follower.port))
+    check_scripts_without_keys(Client(follower.port))
+    check_changes_in_multi(Client(follower.port), client)
+    check_options_reach_all_shards(follower, client)
+    until("the follower serves again", lambda: ask(follower.port, "EXISTS", "k1") == 1)
     check_databases(Client(follower.port), digest)

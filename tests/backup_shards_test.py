@@ -1,19 +1,25 @@
 #!/usr/bin/python3
 # test: long
 """A sharded cluster is saved while it splits and moves shards, and is then restored and recovered."""
+import binascii
+import hashlib
 import pathlib
+import shutil
 import subprocess
 import threading
 
-from backup_test import Site, periods
+from backup_test import SMALL, Site, periods
 from gateway_cluster import refused, run
 from support.followers import add_followers
+from support.ports import free_ports
 from support.program import PROGRAM
 from support.resp import ask, encoded, talk
 from support.waiting import until
 
 CHAIN = ["b", "c", "d", "a"]  # in slots 3300, 7365, 11298 and 15495: one key in each quarter
 KEYS = {f"key:{number}": str(number) for number in range(60)}
+SCRIPT = "return 7"
+SCRIPT_SHA = hashlib.sha1(SCRIPT.encode()).hexdigest()
 HOLD = ("--hold", "1s", "--patience", "2m")
 
 
@@ -80,13 +86,66 @@ def check_export_and_import(site, port):
     assert values(port, [*KEYS, "b"]) == [*KEYS.values(), "new"]
     assert talk(port, "EXPIRETIME a", *(f"FCALL seven 1 {key}" for key in CHAIN)) == [4102444800, 7, 7, 7, 7]
     commands = pathlib.Path(site.root, "commands.aof")
-    commands.write_bytes(encoded("SET a 1") + encoded("SWAPDB 0 1"))
-    assert "cluster with shards" in refused("import", str(commands), "--replace", "-p", str(port))
+    history = ["SET c 1", "FLUSHALL", "SET a 1", "SET b 1", "SWAPDB 0 1", ("FUNCTION", "LOAD", library),
+               "FUNCTION DELETE kept", ("FUNCTION", "LOAD", library.replace("7", "8")), "SET d 1"]
+    commands.write_bytes(b"".join(encoded(each) for each in history))
+    run("import", str(commands), "--replace", "-p", str(port))
+    assert talk(port, "KEYS *", "FCALL seven 1 b", "SELECT 1", "MGET a b c") == [["d"], 8, "OK", ["1", "1", None]]
 
 
 def end(site):
     for server in site.servers:
         server.kill()
+
+
+def copy_of(site, node):
+    until("the node has the keys", lambda: values(node.port, KEYS))
+    node.kill()
+    copy = shutil.copytree(node.data, site.folder() + "/copy", ignore=shutil.ignore_patterns(".handover"))
+    node.start()
+    return copy
+
+
+def check_lost_shard(site, recover):
+    """No survivor has shard-2, with the upper half of the slots."""
+    assert "nothing of slots 8192 to 16383 of shard-2" in refused(*recover, "--data", site.folder())
+    data = site.folder()
+    assert "slots 8192 to 16383 are lost" in run(*recover, "--data", data, "--empty", "shard-2")
+    port = site.serve(data)
+    kept = {key: value for key, value in KEYS.items() if binascii.crc_hqx(key.encode(), 0) % 16384 < 8192}
+    assert values(port, KEYS) == [kept.get(key) for key in KEYS]
+    assert sorted(ask(port, "KEYS", "key:*")) == sorted(kept)
+    assert ask(port, "EVALSHA", SCRIPT_SHA, "1", "a") == 7
+    put(port, "a", "new")
+    split(port, "shard-2", 12288, "shard-5")
+    assert values(port, ["a"]) == ["new"]
+    end(site)
+
+
+def check_stale_copy(site, recover, stale, done):
+    """The slots of shard-2 are left only in a copy of default from before the first split."""
+    data = site.folder()
+    assert "shard-2: no copy of it is left" in run(*recover, stale, "--data", data)
+    port = site.serve(data)
+    assert values(port, KEYS) == list(KEYS.values())
+    chain = [int(each) for each in values(port, CHAIN)]
+    assert chain[:2] == [done, done] and max(chain[2:]) < done, (chain, done)
+    assert sorted(ask(port, "KEYS", "key:*")) == sorted(KEYS)
+    end(site)
+
+
+def check_many_nodes(site):
+    """More nodes than may vote. Nodes 1 to 6 are enough to have all copies of the four shards."""
+    data = site.folder()
+    assert "--join" in run("restore", site.file, "--data", data, "--nodes", "17")
+    port, sixth = site.serve(data, 5), free_ports(1)
+    site.servers.append(site.start("server", "--listen", f"127.0.0.1:{sixth}", "--join", f"127.0.0.1:{port}",
+                                   "--data", f"{data}/node-6", *SMALL))
+    assert values(sixth, CHAIN) == ["new"] * len(CHAIN)
+    site.servers[3].kill()  # the shard on nodes 4 to 6 now needs the follower's vote
+    for key in CHAIN:
+        put(sixth, key, "newer")
+    end(site)
 
 
 def main():
@@ -96,11 +155,13 @@ def main():
         for key, value in KEYS.items():
             put(port, key, value)
         until("the balancer is paused", lambda: ask(port, "SHARD.PAUSE") == "OK")
+        until("a script is loaded", lambda: ask(port, "SCRIPT", "LOAD", SCRIPT) == SCRIPT_SHA)
         chain = Chain(port)
         chain.start()
         site.callback(chain.stop.set)
         chain.advance()
         site.save(port, *HOLD)
+        before_splits = copy_of(site, cluster.nodes[2])
 
         # The first shard's stream begins with an empty state, and the last one's with an ancestor's checkpoint.
         split(port, "default", 0, "shard-1")
@@ -138,10 +199,13 @@ def main():
         split(port, "shard-2", 12288, "shard-4")  # it stays reserved, since the parent's only member is gone
         cluster.end()
         recover = ("recover", "--former-nodes", "1,2,3,4", "--nodes", "1", *(node.data for node in cluster.nodes))
-        assert "nothing of shard-2" in refused(*recover, "--data", site.folder(), "--empty", "shard-2")
         data = site.folder()
         assert "shard-4 was under way, and is undone" in run(*recover, followers[0].data, "--data", data)
         check(site.serve(data), chain.done, chain.done)
+        end(site)
+        check_lost_shard(site, recover)
+        check_stale_copy(site, recover, before_splits, chain.done)
+        check_many_nodes(site)
 
 
 if __name__ == "__main__":

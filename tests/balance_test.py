@@ -30,7 +30,7 @@ def check():
         until("a write", lambda key=key: any(ask(PORT + node, "SET", str(key), "1") == "OK" for node in range(4)))
     until("the keys are counted", lambda: sum(shard["keys"] for shard in shards()) == 20)
     assert "never merge" in run("shard", "split", "--into", 2, status=1)
-    assert "1000" in run("shard", "split", "--into", 1001, status=1)
+    assert "2000" in run("shard", "split", "--into", 2001, status=2)
     run("shard", "pause")
     run("member", "drain", 4)
     assert all(shard["members"] == [1, 2, 3] for shard in shards())

@@ -1,8 +1,8 @@
 #!/bin/sh
-# test: long computes unsanitized timeout=2400 --preset release
-# test: long computes unsanitized timeout=2400 --preset asan
-# test: long computes unsanitized timeout=2400 --preset fuzz
-# test: long computes unsanitized timeout=2400 --preset o0
+# test: long builds unsanitized timeout=2400 --preset release
+# test: long builds unsanitized timeout=2400 --preset asan
+# test: long builds unsanitized timeout=2400 --preset fuzz
+# test: long builds unsanitized timeout=2400 --preset o0
 # Makes one of the other builds that the long tests share, in $LOCKSTEP_BUILD/presets/NAME. A test asks for one with
 # `with=NAME` or `after=build_NAME`.
 #
@@ -14,6 +14,7 @@ build=$LOCKSTEP_BUILD/presets/$preset
 target=all
 case $preset in
 release) set -- -DLOCKSTEP_DEBUG_INFO=-g1 ;; # the same machine code as with -g, and quicker to make
+fuzz) set -- -DLOCKSTEP_SANITIZE_OPTIMISATION=-O0 && target=fuzzers ;; # optimising would take longer than fuzzing
 o0) set -- -DCMAKE_C_COMPILER=clang -DCMAKE_C_FLAGS_DEBUG=-g0 && target=lockstep ;;
 *) set -- ;;
 esac

@@ -2,13 +2,16 @@
 """Checks `lockstep check` with histories whose verdict is known, and `lockstep bench` against a server of this script's
 own, which answers errors, splits its answers and hangs up."""
 
+import binascii
 import json
 import os
 import re
+import signal
 import socketserver
 import subprocess
 import tempfile
 import threading
+import time
 import unittest
 
 SOURCE = os.environ.get("LOCKSTEP_SOURCE") or os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
@@ -185,6 +188,9 @@ class Handler(socketserver.StreamRequestHandler):
                 return
             if self.server.mode == "errors" and answered % 2 == 0:
                 self.wfile.write(b"-CLUSTERDOWN no leader\r\n")
+            elif words[0] == b"CLUSTER":
+                self.wfile.write(b"*%d\r\n" % len(self.server.ranges) + b"".join(
+                    b"*3\r\n:%d\r\n:%d\r\n*2\r\n$0\r\n\r\n:%d\r\n" % each for each in self.server.ranges))
             elif words[0] == b"EXEC":
                 self.wfile.write(b"*2\r\n+OK\r\n" + (b"-OOM full\r\n" if answered % 8 == 0 else b"$1\r\n*\r\n"))
             elif words[0] == b"GET":
@@ -201,16 +207,22 @@ class Server(socketserver.ThreadingTCPServer):
     allow_reuse_address = True
 
 
-class Bench(unittest.TestCase):
-    def setUp(self):
-        self.server = Server(("127.0.0.1", 0), Handler)
-        self.server.mode, self.server.commands, self.server.lock = "", [], threading.Lock()
-        self.port = str(self.server.server_address[1])
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+def slot(key):
+    return binascii.crc_hqx(key[1:key.index(b"}")] if key.startswith(b"{") else key, 0) % 16384
 
-    def tearDown(self):
-        self.server.shutdown()
-        self.server.server_close()
+
+class Bench(unittest.TestCase):
+    def serve(self):
+        server = Server(("127.0.0.1", 0), Handler)
+        server.mode, server.commands, server.lock = "", [], threading.Lock()
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        return server
+
+    def setUp(self):
+        self.server = self.serve()
+        self.port = str(self.server.server_address[1])
 
     def bench(self, *options, status=0):
         result = run("bench", "-p", self.port, "-q", *options)
@@ -246,10 +258,41 @@ class Bench(unittest.TestCase):
         self.assertEqual(self.server.commands[-4:], [[b"MULTI"], [b"SET", key, b"abcde"],
                                                      [b"SET", b"p" * 32 + key[4:], b"abcde"], [b"EXEC"]])
 
+    def test_keys_of_one_command_are_spread_over_the_slots(self):
+        self.assertEqual(self.bench("-t", "mset", "--spread", "4", "-n", "1", "-c", "1", "-d", "3")["replies"], 1)
+        self.bench("-t", "mget", "--spread", "4", "-n", "1", "-c", "1")
+        mset, mget = self.server.commands
+        self.assertEqual((mset[0], mset[2::2], mget), (b"MSET", [b"abc"] * 4, [b"MGET", *mset[1::2]]))
+        self.assertEqual([slot(key) // 4096 for key in mget[1:]], [0, 1, 2, 3])
+
+    def test_each_master_of_a_cluster_gets_its_own_keys(self):
+        one, two = self.serve(), self.serve()
+        ports = one.server_address[1], two.server_address[1]
+        self.server.ranges = [(0, 999, ports[0]), (1000, 4999, ports[1]), (5000, 16383, ports[0])]
+        self.bench("--cluster", "-t", "fill", "-k", "321", "-n", "999", "-c", "2", "-P", "5")
+        self.assertEqual(sorted(words[1] for words in one.commands + two.commands),
+                         [b"key:%012d" % n for n in range(321)])
+        self.bench("--cluster", "-t", "incr", "-n", "200", "-c", "4")
+        for server in (one, two):
+            self.assertEqual({(words[0], 1000 <= slot(words[1]) < 5000) for words in server.commands},
+                             {(b"SET", server is two), (b"INCR", server is two)})
+        self.assertIn("-c must be at least 2", run("bench", "-p", self.port, "--cluster", "-c", "1").stderr)
+        del self.server.ranges[1]
+        self.assertIn("no master for slot 1000", run("bench", "-p", self.port, "--cluster").stderr)
+
     def test_errors_are_counted(self):
         self.server.mode = "errors"
         figures = self.bench("-n", "100", "-c", "1", "-t", "incr")
         self.assertEqual((figures["replies"], figures["errors"]), (100, 50))
+
+    def test_an_interrupted_run_reports(self):
+        with subprocess.Popen([PROGRAM, "bench", "-p", self.port, "-q", "-c", "1", "-s", "600"], stdout=subprocess.PIPE,
+                              text=True) as load:
+            while len(self.server.commands) < 2 and load.poll() is None:
+                time.sleep(0.01)
+            load.send_signal(signal.SIGINT)
+            self.assertRegex(load.communicate(timeout=60)[0], r"replies=[1-9]")
+        self.assertEqual(load.returncode, 0)
 
     def test_nothing_there(self):
         self.server.mode = "hang up"
@@ -264,7 +307,8 @@ class Bench(unittest.TestCase):
         self.assertGreater(figures["lost"], 2)
 
     def test_usage(self):
-        for arguments in (("-p", "0"), ("-t", "sleep"), ("-c",), ("-c", "x"), ("--nonsense",)):
+        for arguments in (("-p", "0"), ("-t", "sleep"), ("-c",), ("-c", "x"), ("--nonsense",),
+                          ("--cluster", "-t", "mget"), ("--spread", "65")):
             self.assertEqual(run("bench", *arguments).returncode, 2, arguments)
 
 

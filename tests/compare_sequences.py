@@ -24,6 +24,7 @@ LIMITS = {"hash-max-listpack-entries": 512, "hash-max-listpack-value": 64, "set-
 SCRIPTS = [b"return redis.pcall(unpack(ARGV))", b"redis.setresp(3) return redis.pcall(unpack(ARGV))"]
 READERS = {"string": "GET key", "list": "LRANGE key 0 -1", "hash": "HGETALL key", "set": "SMEMBERS key",
            "zset": "ZRANGE key 0 -1 WITHSCORES", "stream": "XINFO STREAM key FULL COUNT 0"}
+OVER_DATABASES = (b"DBSIZE", b"KEYS", b"SCAN", b"RANDOMKEY", b"FLUSHDB", b"FLUSHALL", b"SWAPDB")
 PAYLOAD = b"<what the other server dumped>"
 
 Sequence = collections.namedtuple("Sequence", "protocol limits depth events steps")
@@ -39,6 +40,14 @@ def command(line):
 
 def shown(words):
     return " ".join(word.decode() if re.fullmatch(rb"[!-~]+", word) else '"%s"' % repr(word)[2:-1] for word in words)
+
+
+def with_declared_keys(words):
+    """For a cluster with shards: a script declares all its arguments as keys, and leaves whole databases alone."""
+    if words[0] != b"EVAL":
+        return words
+    inner = words[3:]
+    return inner if inner[0].upper() in OVER_DATABASES else [*words[:2], b"%d" % len(inner), *inner, *inner]
 
 
 def draw_step(rng, families, ways):
@@ -77,8 +86,8 @@ def draw_sequence(seed, names):
 class Pair:
     """The other server, and lockstep."""
 
-    def __init__(self, ports):
-        self.ports = ports
+    def __init__(self, ports, sharded=False):
+        self.ports, self.sharded = ports, sharded
         self.clients = [Client(port) for port in ports]
         about = self.clients[0].call([b"HELLO"])
         self.server = Server(about[about.index(b"server") + 1].decode(),
@@ -86,7 +95,8 @@ class Pair:
         self.compared = 0
 
     def sent(self, step):
-        return [each for words in step for each in sent_for(self.server, words)]
+        sent = [each for words in step for each in sent_for(self.server, words)]
+        return list(map(with_declared_keys, sent)) if self.sharded else sent
 
     def ask(self, commands):
         """A pair of answers for each command."""
@@ -136,6 +146,8 @@ class Pair:
     def compare_events(self, listeners):
         self.ask([command("PUBLISH end end")])
         heard = [list(iter(lambda: listener.read()[2:], [b"end", b"end"])) for listener in listeners]
+        if self.sharded:  # only the events of one key have an order
+            heard = [sorted(events, key=lambda event: event[1]) for events in heard]
         self.judge([b"PSUBSCRIBE", b"*"], heard)
 
     def begin(self, sequence):
@@ -212,13 +224,13 @@ def report(pair, sequence, difference):
     print(f"  at {shown(words)}\n    redis:    {theirs}\n    lockstep: {ours}", flush=True)
 
 
-def compare_sequences(ports, seeds, only):
+def compare_sequences(ports, seeds, only, sharded=False):
     """Returns how many differ. `only`: names of families and ways, or None for all that the other server has."""
-    pair = Pair(ports)
+    pair = Pair(ports, sharded)
     names = only or [name for name in [*FAMILIES, *WAYS] if has_family(pair.server, name)]
     failures = 0
     for seed in seeds:
-        again = f"--seed {seed} --sequences 1 --only {' '.join(names)}"
+        again = f"--seed {seed} --sequences 1 --only {' '.join(names)}" + (" --shards 12" if sharded else "")
         sequence = draw_sequence(seed, names)
         try:
             difference = pair.run(sequence)

@@ -4,6 +4,7 @@
 
 Leaves screenshots in the build directory. Exit status 77: it cannot run here, and why.
 """
+import contextlib
 import filecmp
 import os
 import pathlib
@@ -36,24 +37,32 @@ def install():
         skip("npm cannot install playwright-core and eslint")
 
 
+@contextlib.contextmanager
+def up(port, http_port, *options):
+    """Runs a cluster, and gives the two lines with which it says that it is ready."""
+    with tempfile.TemporaryDirectory() as data, subprocess.Popen(
+            [PROGRAM, "up", "--no-restart", "--port", str(port), "--http-port", str(http_port), "--data", data,
+             *options], stdout=subprocess.PIPE, text=True) as process:
+        try:
+            yield [process.stdout.readline(), process.stdout.readline()]
+        finally:
+            process.terminate()
+
+
 def main():
     browser = os.environ.get("LOCKSTEP_CHROMIUM") or shutil.which("chromium")
     if browser is None or shutil.which("npm") is None:
         skip("it needs chromium and npm")
     install()
     subprocess.run(["node_modules/.bin/eslint", "."], cwd=WORK, check=True)
-    port = free_ports(6)
+    port = free_ports(14)
     os.environ.update(LOCKSTEP_REQUIREPASS="sesame", REDISCLI_AUTH="sesame", LOCKSTEP_LOG_SIZE="16mb")
     # The first port for HTTP is taken, so node 1 does without.
-    with tempfile.TemporaryDirectory() as data, socket.create_server(("127.0.0.1", port + 3)):
-        command = [PROGRAM, "up", "--no-restart", "--port", str(port), "--http-port", str(port + 3), "--data", data]
-        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as up:
-            try:
-                said = [up.stdout.readline(), up.stdout.readline()]
-                assert said[1] == f"dashboard: http://127.0.0.1:{port + 4}/\n", said
-                subprocess.run(["node", "dashboard_test.mjs", browser, str(port), str(port + 3)], cwd=WORK, check=True)
-            finally:
-                up.terminate()
+    with socket.create_server(("127.0.0.1", port + 3)), up(port, port + 3) as said:
+        assert said[1] == f"dashboard: http://127.0.0.1:{port + 4}/\n", said
+        with up(port + 6, port + 10, "--nodes", "4", "--shards", "2"):
+            ports = map(str, (port, port + 3, port + 6, port + 10))
+            subprocess.run(["node", "dashboard_test.mjs", browser, *ports], cwd=WORK, check=True)
 
 
 if __name__ == "__main__":

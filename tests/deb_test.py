@@ -144,6 +144,18 @@ def removing_keeps_the_data(machine):
     machine.run(f"test -e {MODE}; dpkg --purge lockstep; test ! -e {MODE}")
 
 
+def a_second_node_runs_beside_the_first(machine):
+    page = (SOURCE / "docs/operating/shards.md").read_text()
+    settings = re.search(r'as "instance" -->\n```\n(.*?)^```$', page, re.M | re.S)[1]
+    machine.path("/etc/lockstep/b.conf").write_text(re.sub(r"10\.0\.0\.\d", "127.0.0.1", settings))
+    machine.run("systemctl start lockstep; lockstep shard split --into 2; systemctl enable --now lockstep@b")
+    assert machine.run("systemd-analyze verify --recursive-errors=no lockstep@b.service") == ""
+    machine.insist("lockstep shard status | grep -E '^ +2 +2 .* 8192 +east +up'")
+    machine.run("systemctl restart lockstep@b; test -n \"$(ls /var/lib/lockstep-b)\"")
+    assert machine.insist("redis-cli -e -p 7002 GET kept") == "yes"
+    assert "cluster_enabled:0" in machine.run("redis-cli -p 7002 INFO cluster")
+
+
 def life_of_a_package(packages):
     with machine_with(packages, 6) as machine:
         installing_starts_nothing(machine)
@@ -155,6 +167,9 @@ def life_of_a_package(packages):
         an_upgrade_keeps_connections(machine)
         only_a_first_installation_chooses_the_mode(machine)
         removing_keeps_the_data(machine)
+        machine.run("dpkg --install lockstep_*.deb")
+        a_second_node_runs_beside_the_first(machine)
+        machine.run("dpkg --remove lockstep; ! pgrep --exact lockstep")
 
 
 def library(packages):

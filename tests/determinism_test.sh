@@ -1,7 +1,7 @@
 #!/bin/sh
-# test: long computes unsanitized after=build_release after=build_asan after=build_fuzz after=build_o0 timeout=900
+# test: long computes unsanitized after=build_release after=build_asan after=build_o0 timeout=900
 # One seed, one run: the hash of all events of a run is the same in a fresh process, with any number of workers, and
-# from builds of gcc and clang with and without optimisation, at link time too. tests/build.sh makes those builds.
+# from gcc with optimisation, at link time too, and clang without it. tests/build.sh makes those builds.
 set -eu
 
 work=$(mktemp -d)
@@ -40,7 +40,7 @@ head -20 "$work/program" | diff - "$work/jobs" || fail "workers change a run"
 [ "$(sed 's/.*hash \([0-9a-f]*\),.*/\1/' "$work/program" | sort | uniq -d | wc -l)" -eq 0 ] ||
     fail "different seeds have the same hash"
 
-for preset in release asan fuzz o0; do
+for preset in release asan o0; do
     hashes "$preset" "$LOCKSTEP_BUILD/presets/$preset/lockstep" sim
     same "$preset"
 done

@@ -72,8 +72,7 @@ def check_svg(path, sent, again):
     check(heads == ["n1", "n2", "n3"], f"{path} has the members {heads}")
     check(not list(root.iter(SVG + "script")), f"{path} has scripts")
     check_legible(path, root)
-    legend = {text.text for text in root.iter(SVG + "text")}
-    check({"APPEND", "VOTE", "LEADER"} <= legend, f"{path} has no legend")
+    check(all(word in words_of(root) for word in ("APPEND term=", "VOTE term=", "LEADER")), f"{path} lacks fields")
 
 
 def check_shiviz(path, stored):
@@ -143,33 +142,23 @@ def words_of(element):
 
 
 def check_legible(name, root):
-    """No text lies on another, under an arrow or beyond the edge; no arrow runs through the end of its sister."""
+    """No text lies on another or beyond the edge, and no arrow is drawn over words."""
+    sizes = {"title": 18, "heading": 14, "head": 16, "time": 11, "is": 11}
     boxes = []
-    for text in root.iter(SVG + "text"):
-        words, kind = "".join(text.itertext()), text.get("class", "").split(" ")[0]
-        width = len(words) * 0.603 * {"title": 12, "head": 14}.get(kind, 10.5)
-        left = float(text.get("x")) - width * {"time": 1, "head": 0.5}.get(kind, 0)
-        check(left >= 0 and left + width <= float(root.get("width")), f"{name}: '{words}' is beyond the edge")
-        boxes.append((float(text.get("y")), left, left + width, words))
+    for part in [root, *groups_of(root, "run")]:
+        dx, dy = map(float, re.findall(r"-?[\d.]+", part.get("transform", "0 0")))
+        for text in part.findall(SVG + "text") if part is root else part.iter(SVG + "text"):
+            words, kind = "".join(text.itertext()), text.get("class", "").split(" ")[0]
+            width = len(words) * 0.602 * sizes.get(kind, 13)
+            left = dx + float(text.get("x")) - width * {"time": 1, "head": 0.5, "is": 0.5}.get(kind, 0)
+            check(left >= 0 and left + width <= float(root.get("width")), f"{name}: '{words}' is beyond the edge")
+            boxes.append((dy + float(text.get("y")), left, left + width, words))
+        order = "".join("a" if group.get("class", "").startswith("message") else "t" for group in part
+                        if group.get("class", "").startswith(("message", "event", "mark")))
+        check("ta" not in order, f"{name}: an arrow is drawn over words")
     for a, b in itertools.combinations(boxes, 2):
         if abs(a[0] - b[0]) < 11 and a[1] < b[2] and b[1] < a[2]:
             check(False, f"{name}: '{a[3]}' and '{b[3]}' cover each other")
-    order = "".join("a" if group.get("class", "").startswith("message") else "t" for group in root.iter(SVG + "g"))
-    check("ta" not in order, f"{name}: an arrow is drawn over words")
-    captions = {(float(group[1].get("cx")), float(group[1].get("cy"))): words_of(group)
-                for group in groups_of(root, "event")}
-    fans = collections.defaultdict(list)
-    for title, path, *_ in groups_of(root, "message"):
-        x, y, *rest = map(float, re.findall(r"-?[\d.]+", path.get("d")))
-        if (x, y) in captions and "Q" in path.get("d"):
-            check(title.text.split()[0] in captions[x, y], f"{name}: {title.text} has no label")
-            fans[x, y, title.text.rsplit(", n", 1)[0]].append(rest)
-    for (x, y, message), fan in fans.items():
-        for (_, bend, far_x, far_y), (_, _, near_x, near_y) in itertools.permutations(fan, 2):
-            t = (near_x - x) / (far_x - x)
-            if 0 < t < 1 and (near_x, near_y) in captions:
-                passes = (1 - t) ** 2 * y + 2 * t * (1 - t) * bend + t * t * far_y
-                check(abs(passes - near_y) > 4, f"{name}: {message} at {y} looks like a relay")
 
 
 def scenario(folder, *arguments, **more):
@@ -178,30 +167,62 @@ def scenario(folder, *arguments, **more):
     return ElementTree.parse(path).getroot(), said.decode()
 
 
-def check_scenarios(folder):
-    """Every scenario's picture can be read, and reaches the violation or else the end."""
-    words = {}
-    for path in glob.glob(os.path.join(SOURCE, "scenarios", "*.lua")):
-        name = os.path.basename(path)[:-4]
-        root, said = scenario(folder, path)
-        words[name] = words_of(root)
-        check_legible(name, root)
-        if re.search(r" ok  \S+ breaks ", said):
-            check(groups_of(root, "violation"), f"{name}: the run that violates is not drawn")
-        else:
-            check(not re.search(r"and [1-9]\d* later rows", words[name]), f"{name}: the end is missing")
-    for name, points in {"raft-figure-8": ["--run 3", "commit-old-term", "S5 leads with term=2", "RAFT-4"],
-                         "byzantine-three-generals": ["VALUE altered by n3", "member 1 heard"],
-                         "cap-partition": ["suspects n4", "trusts n4", "CLUSTERDOWN"],
-                         "cap-partition-available": ["asks WITHDRAW anna 80", "hears 30"],
-                         "paxos-late-accept": ["heartbeats and repetitions", "NACK asked=1"],
-                         "pbft-water-marks": ["rows left out", "has not answered INCR n", "hears :33"]}.items():
+def texts_of(root, kind):
+    return [text.text for text in root.iter(SVG + "text") if text.get("class", "").split(" ")[0] == kind]
+
+
+def check_lessons(roots):
+    words = {name: words_of(root) for name, root in roots.items()}
+    for name, points in {"multicast-causal": ["m1 [1,0,0]", "holds back m2", "delivers m1, m2", "view {1,2,3}"],
+                         "virtual-synchrony-sender-crashes": ["view {1,2,4}"],
+                         "two-phase-commit-blocks": ["WAIT", "READY", "blocked", "before it has decided"],
+                         "byzantine-three-generals": ["P3 lies: VALUE", "member 1 heard"],
+                         "transaction-coordinator-dies": ["PREPARE ", "PREPARED", "DECIDE", "COMMITTED", "ABORTED"],
+                         "pbft-equivocating-primary": ["lies: PRE-PREPARE 2"],
+                         "pbft-decided-is-kept": ["lies: PRE-PREPARE 2 null"],
+                         "pbft-forged-requests": ["lies: REQUEST"],
+                         "swim-suspicion": ["accuses P3", "objects", "ACK (P3 is alive)", "suspects P3"],
+                         "lock-paused-holder": ["GUARD account \u03b1", "\u21d2 \u03b2"],
+                         "logical-clocks": ["ts(m3)=60 C=61", "ts(m4)=69 C=70", "C=16 [1 1 0]", "C=20 [0 0 1]"],
+                         "raft-figure-8": ["RAFT-4"]}.items():
         for point in points:
             check(point in words[name], f"{name} does not show '{point}'")
-    beats = words["paxos-late-accept"].count("BEAT_ACK")
-    every = words_of(scenario(folder, "paxos-late-accept", "--from", "0")[0]).count("BEAT_ACK")
-    check(4 * beats < every, f"{beats} of {every} heartbeats are drawn")
-    check("\u2713" not in words_of(scenario(folder, "raft-split-vote", "--hide", "script")[0]), "the script shows")
+    for name, text in words.items():
+        check(not re.search(r"\d{10}", text), f"{name} shows a huge number")
+    check("ACK 1" not in words["raft-leader-crash-before-replication"], "the answer to a heartbeat is drawn")
+    check(not groups_of(roots["pbft-three-replicas"], "message lost"), "what a lie replaces is drawn as lost")
+    check(texts_of(roots["hierarchical-multicast-coordinator-crashes"], "head") == ["P1", "P2", "P4", "P5"],
+          "hidden members have lines")
+    check(all("n1 to" not in group[0].text for group in groups_of(roots["adaptive-heartbeat-learns"], "message")),
+          "the messages of a hidden sender are drawn")
+    check("default" in texts_of(roots["transaction-coordinator-dies"], "head"), "the group `default` has another name")
+    check("FLUSH" not in words["multicast-causal"], "a picture begins with the group's start")
+    check("APPEND" not in words["transaction-coordinator-dies"], "a transaction shows the appends that carry it")
+    check(texts_of(roots["transaction-coordinator-dies"], "said").count("TX.BEGIN") == 2, "each of two runs asks once")
+    lost = [group[0].text for group in groups_of(roots["nak-multicast-last-message"], "message lost")]
+    check(any(title.startswith("DATA") for title in lost), "the lost message of a story is not drawn")
+    check(not groups_of(roots["two-phase-commit-decision-forced"], "message lost"), "a restart loses messages")
+    colours = collections.defaultdict(set)
+    for root in roots.values():
+        for text in root.iter(SVG + "text"):
+            if re.fullmatch(r"label t\d", text.get("class", "")) and re.fullmatch(r"[A-Z_]+", text.text):
+                colours[text.text].add(text.get("class"))
+    check(len(colours) > 20 and all(len(seen) == 1 for seen in colours.values()), f"colours differ: {colours}")
+
+
+def check_scenarios(folder):
+    """Every scenario's picture can be read, and its runs have headings."""
+    roots = {}
+    for path in glob.glob(os.path.join(SOURCE, "scenarios", "*.lua")):
+        name = os.path.basename(path)[:-4]
+        root = roots[name] = scenario(folder, path)[0]
+        check_legible(name, root)
+        title, runs = " ".join(texts_of(root, "title")), len(groups_of(root, "run"))
+        check(title and ".lua" not in title and SOURCE not in title, f"{name} has the title '{title}'")
+        check(runs == 1 or len(texts_of(root, "heading")) >= runs - 1, f"{name}: runs lack headings")
+    check_lessons(roots)
+    every = words_of(scenario(folder, "paxos-late-accept", "--from", "0")[0])
+    check("BEAT_ACK" in every and "BEAT_ACK" not in words_of(roots["paxos-late-accept"]), "--from hides heartbeats")
 
 
 def check_choice_of_run(folder):
@@ -213,9 +234,10 @@ def check_choice_of_run(folder):
     with open(path, "w", encoding="utf-8") as file:
         file.write(script)
     words = words_of(scenario(folder, path, status=1)[0])
-    check("--run 2" in words and "\u2718 expected: odd" in words, "the run that disagrees is not drawn")
+    check("run 2: raft" in words and "\u2718 expected: odd" in words, "the run that disagrees is not drawn")
     root, _ = scenario(folder, "/dev/stdin", status=1, input_bytes=script.encode())
-    check("\u2713 odd" in words_of(root), "of a script from a pipe the first run is not drawn")
+    check("run 2" not in words_of(root) and "LEADER" in words_of(root),
+          "of a script from a pipe the first run is not drawn")
 
 
 def check_errors(folder):

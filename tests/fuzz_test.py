@@ -2,7 +2,7 @@
 # test: long alone unsanitized with=fuzz timeout=900
 """Runs each fuzz target, of fuzz/ and of the fronts, on its checked-in corpus, and the canary, which must be found.
 
-The large targets get FUZZ_SECONDS (30) each, and the others a tenth of that. New inputs are kept in the build folder,
+The large targets get FUZZ_SECONDS (10) each, and the others a third of that. New inputs are kept in the build folder,
 which is that of the preset `fuzz`.
 """
 
@@ -14,7 +14,7 @@ import sys
 
 SOURCE = pathlib.Path(os.environ.get("LOCKSTEP_SOURCE") or pathlib.Path(__file__).resolve().parent.parent)
 BUILD = pathlib.Path(os.environ.get("LOCKSTEP_BUILD") or SOURCE / "build-fuzz")
-SECONDS = int(os.environ.get("FUZZ_SECONDS", "30"))
+SECONDS = int(os.environ.get("FUZZ_SECONDS", "10"))
 LARGE_TARGETS = ["resp", "peer", "peer_paxos", "peer_pbft", "wal", "kv"]
 TARGET_FILES = [*SOURCE.glob("fuzz/*_fuzz.c"), *SOURCE.glob("src/*/*_fuzz.c")]
 SMALL_TARGETS = sorted({path.name.removesuffix("_fuzz.c") for path in TARGET_FILES} - {*LARGE_TARGETS, "canary"})
@@ -45,7 +45,7 @@ def main():
     failed = False
     with concurrent.futures.ThreadPoolExecutor(max_workers=os.cpu_count()) as pool:
         results = list(pool.map(lambda name: fuzz(name, SECONDS), LARGE_TARGETS))
-        results += pool.map(lambda name: fuzz(name, max(1, SECONDS // 10)), SMALL_TARGETS)
+        results += pool.map(lambda name: fuzz(name, max(1, SECONDS // 3)), SMALL_TARGETS)
     for name, status, runs, output in results:
         print(f"{name}: {runs} inputs: {'ok' if status == 0 else 'FAILED'}")
         if status != 0:

@@ -39,14 +39,14 @@ def status(port):
 def run(*arguments):
     """A command that must work; what it printed."""
     result = subprocess.run([PROGRAM, *arguments], capture_output=True, text=True, check=False, timeout=30)
-    assert result.returncode == 0, f"lockstep {' '.join(arguments)}: {result.stderr}"
+    assert result.returncode == 0, f"lockstep {' '.join(map(str, arguments))}: {result.stderr}"
     return result.stdout.strip()
 
 
 def refused(*arguments):
     """What a command says that must not work."""
     result = subprocess.run([PROGRAM, *arguments], capture_output=True, text=True, check=False, timeout=30)
-    assert result.returncode != 0, f"lockstep {' '.join(arguments)} was not refused"
+    assert result.returncode != 0, f"lockstep {' '.join(map(str, arguments))} was not refused"
     return result.stderr
 
 

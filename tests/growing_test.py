@@ -1,20 +1,24 @@
 #!/usr/bin/python3
-"""Transfers between accounts and a job queue, while a sharded cluster grows and shrinks, and nodes are killed."""
+# test: long timeout=600
+"""Transfers between accounts and a job queue, while a sharded cluster grows from 3 to 9 machines and shrinks again.
+
+Nodes are killed on the way, and once a whole zone. --seed chooses which, and when.
+"""
+import argparse
 import contextlib
 import itertools
-import json
 import random
-import subprocess
 import tempfile
 import threading
+import time
 
 from support.cluster import Cluster
-from support.followers import add_followers, listing
-from support.program import PROGRAM
-from support.resp import Client, ask
+from support.followers import listing
+from support.resp import Client, ask, talk
+from support.shards import PATIENCE_S, Operator
 from support.waiting import until
 
-SHARDS, BALANCE, PAUSE_S, PATIENCE_S = 6, 1000, 0.02, 90
+SHARDS, BALANCE, BACKLOG_MAX, PAUSE_S = 9, 1000, 50, 0.02
 ACCOUNTS = [f"account:{number}" for number in range(12)]
 UNCERTAIN = ("-INDETERMINATE", "-CLUSTERDOWN", "-TRYAGAIN", "-LOADING")
 
@@ -80,6 +84,8 @@ class Queue:
         self.numbers, self.accepted, self.taken = itertools.count(), [], []
 
     def produce(self, client):
+        if call(client, "LLEN jobs") >= BACKLOG_MAX:  # however long the test runs, the rest is soon finished
+            return
         job = str(next(self.numbers))
         call(client, f"LPUSH jobs {job}")
         self.accepted.append(job)
@@ -89,8 +95,11 @@ class Queue:
             self.taken.append(job)
 
     def check(self, port):
-        until("the queue is empty", lambda: ask(port, "LMOVE", "jobs", "finished", "RIGHT", "LEFT") is None
-              and ask(port, "LLEN", "jobs") == 0)
+        def is_emptied():
+            talk(port, *["LMOVE jobs finished RIGHT LEFT"] * 50)
+            return ask(port, "LLEN", "jobs") == 0
+
+        until("the queue is empty", is_emptied, PATIENCE_S)
         finished = read(port, "LRANGE", "finished", "0", "-1")
         assert len(set(finished)) == len(finished), "a job was finished twice"
         assert self.taken and len(set(self.taken)) == len(self.taken), "a job was handed out twice"
@@ -101,29 +110,13 @@ def read(port, *words):
     return until(words[0], lambda: isinstance(reply := ask(port, *words), list) and reply)
 
 
-def run(cluster, *words):
-    """Each of these commands may be repeated after a failure, as when a leader changes."""
-    def succeeds():
-        done = subprocess.run([PROGRAM, *map(str, words), "-p", str(cluster.ports[0])], capture_output=True, text=True,
-                              timeout=PATIENCE_S, check=False)
-        if done.returncode != 0:
-            print(words, done.stdout, done.stderr)
-        return done.returncode == 0 and done
-    return until(str(words), succeeds).stdout
+def zone_of(number):
+    return number % 3
 
 
-def shards(cluster):
-    return json.loads(run(cluster, "shard", "list", "-o", "json"))
-
-
-def hosts(cluster):
-    return {node for shard in shards(cluster) for node in shard["members"]}
-
-
-def leader_of_default(cluster):
-    number = until("default has a leader", lambda: listing(cluster.nodes[0])["groups"][0]["leader"],
-                   despite=(KeyError, ValueError))
-    return cluster.processes[number - 1]
+def leader_of_default(operator):
+    return operator.node(until("default has a leader", lambda: listing(operator.running()[0])["groups"][0]["leader"],
+                               despite=(KeyError, ValueError)))
 
 
 def go_on(workers):
@@ -138,53 +131,77 @@ def direct(workers, nodes):
     go_on(workers)
 
 
-def crash(node, workers):
-    node.kill()
-    go_on(workers)
-    node.start()
+def grow_and_shrink(operator, workers, draw):
+    cluster = operator.cluster
 
+    def crash(*nodes):
+        """Each worker, and `default`, must go on without these nodes."""
+        time.sleep(draw.random() / 2)
+        for node in nodes:
+            node.kill()
+        go_on(workers)
+        operator.run("shard", "resume")
+        for node in nodes:
+            node.start()
+        for node in nodes:
+            until(f"node {node.number} is back", lambda node=node: read(node.port, "MGET", *ACCOUNTS))
 
-def grow_and_shrink(cluster, workers):
-    run(cluster, "shard", "split", "--into", SHARDS)
+    until("a split begins", lambda: ask(cluster.ports[0], "SHARD.SPLIT", "INTO", str(SHARDS)) == "OK")
+    crash(draw.choice(cluster.nodes))
+    until("the split is finished", lambda: len(operator.shards()) == SHARDS, PATIENCE_S)
     slots = [ask(cluster.ports[0], "CLUSTER", "KEYSLOT", key) for key in ("jobs", "finished")]
-    assert any(min(slots) < shard["first_slot"] <= max(slots) for shard in shards(cluster)), slots
-    go_on(workers)
-    joined = add_followers(cluster, 3)
+    assert any(min(slots) < shard["first_slot"] <= max(slots) for shard in operator.shards()), slots
+    operator.join(6)
     direct(workers, cluster.processes)
-    crash(cluster.nodes[1], workers)
-    until("each node has shards", lambda: run(cluster, "shard", "rebalance") is not None and len(hosts(cluster)) == 6)
-    crash(joined[0], workers)
-    until("a drain begins", lambda: ask(cluster.ports[0], "SHARD.DRAIN", "6") == "OK")
-    crash(leader_of_default(cluster), workers)
-    cluster.wait_ready("after the third crash")
-    until("the cluster finishes the drain", lambda: 6 not in hosts(cluster), PATIENCE_S)
+    crash(draw.choice(cluster.processes))
+    until("each node is given shards", lambda: len(operator.hosts()) == 9, PATIENCE_S)
+    zone = draw.randrange(3)
+    crash(*[node for node in cluster.processes if zone_of(node.number) == zone])
+    until("a drain begins", lambda: ask(cluster.ports[0], "SHARD.DRAIN", "9") == "OK")
+    crash(leader_of_default(operator))
+    until("the cluster finishes the drain", lambda: 9 not in operator.hosts(), PATIENCE_S)
     direct(workers, cluster.nodes)
-    run(cluster, "member", "replace", 5, 4)
-    run(cluster, "member", "remove", 4, 6)
-    until("all shards are back", lambda: [shard["members"] for shard in shards(cluster)] == [[1, 2, 3]] * SHARDS)
+    operator.run("member", "replace", 7, 4)
+    with operator.begin("member", "remove", 4, 5, 6, 8, 9) as interrupted:
+        crash(draw.choice(cluster.nodes))
+        interrupted.kill()
+    operator.run("member", "remove", 4, 5, 6, 8, 9)
+    until("all shards are back", lambda: [shard["members"] for shard in operator.shards()] == [[1, 2, 3]] * SHARDS)
     go_on(workers)
+
+
+def check(operator, draw):
+    cluster, queue = operator.cluster, Queue()
+    port = cluster.ports[0]
+    for account in ACCOUNTS:
+        until("an account is opened", lambda account=account: ask(port, "SET", account, str(BALANCE)) == "OK")
+    workers = [Worker(cluster.nodes, step) for step in (transfer, transfer, audit, queue.produce, queue.consume)]
+    try:
+        grow_and_shrink(operator, workers, draw)
+    except BaseException:
+        print(*(operator.attempt("shard", verb)[1] for verb in ("list", "status")))
+        for node in cluster.processes:
+            print(f"node {node.number}, ended by itself: {node.died()}: {node.last_words()}")
+        raise
+    for worker in workers:
+        worker.ending.set()
+    for worker in workers:
+        worker.join(PATIENCE_S)
+        assert worker.has_done(1) and not worker.is_alive()
+    assert sum(map(int, read(port, "MGET", *ACCOUNTS))) == BALANCE * len(ACCOUNTS)
+    queue.check(port)
+    print(", ".join(f"{worker.step.__name__}: {worker.done}" for worker in workers))
 
 
 def main():
-    with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft", "--log-size", "16mb") as cluster:
-        port, queue = cluster.ports[0], Queue()
-        for account in ACCOUNTS:
-            until("an account is opened", lambda account=account: ask(port, "SET", account, str(BALANCE)) == "OK")
-        workers = [Worker(cluster.nodes, step) for step in (transfer, transfer, audit, queue.produce, queue.consume)]
-        try:
-            grow_and_shrink(cluster, workers)
-        except BaseException:
-            for node in cluster.processes:
-                print(f"node {node.number}, ended by itself: {node.died()}: {node.last_words()}")
-            raise
-        for worker in workers:
-            worker.ending.set()
-        for worker in workers:
-            worker.join(PATIENCE_S)
-            assert worker.has_done(1) and not worker.is_alive()
-        assert sum(map(int, read(port, "MGET", *ACCOUNTS))) == BALANCE * len(ACCOUNTS)
-        queue.check(port)
-        print(", ".join(f"{worker.step.__name__}: {worker.done}" for worker in workers))
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seed", type=int, default=1)
+    draw = random.Random(parser.parse_args().seed)
+    with tempfile.TemporaryDirectory() as folder:
+        operator = Operator(Cluster(folder, "raft", "--log-size", "16mb"),
+                            lambda number: ["--machine", f"m{number}", "--zone", f"z{zone_of(number)}"])
+        with operator.cluster:
+            check(operator, draw)
 
 
 main()

@@ -43,7 +43,10 @@ def languages_here(languages):
 def compile_alone(root, header, flags):
     """Compiles a file that holds nothing but the include, twice, since headers must guard themselves. Returns the
     complaint, or None."""
-    text = f'#include "{header}"\n#include "{header}"\n'
+    text = f'#include "{header}"\n#include "{header}"\ntypedef int for_headers_of_macros_alone;\n'
+    if header.endswith("_mpi.h"):  # mpi.h is the user's, so its own warnings do not count
+        found = subprocess.check_output(["pkg-config", "--cflags-only-I", "mpi-c"], text=True)
+        flags = [*flags, "-DOMPI_SKIP_MPICXX", *found.replace("-I", "-isystem").split()]
     command = [COMPILER, *flags, *WARNINGS, f"-I{root}/src", f"-I{root}/include", "-"]
     run = subprocess.run(command, input=text, capture_output=True, text=True)
     if run.returncode == 0:

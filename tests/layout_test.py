@@ -32,6 +32,7 @@ FLOORS = [
     FRONTS,
     ["host"],
     ["lab", "admin"],
+    ["saga"],
     ["cli"],
     ["testing"],  # test doubles: test code on any floor may include them
 ]
@@ -65,6 +66,8 @@ PART_USES = {
     "level": ["identity"],
     "remote": ["succession", "speech"],
     "shard": ["succession"],
+    "presence": ["succession"],
+    "scrub": ["directory", "identity"],
 }
 PART_STATE = re.compile(r"\bPART_([a-z]\w*)\b|&([a-z]\w*)_part\b")
 

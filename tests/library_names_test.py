@@ -17,9 +17,9 @@ FLOORS = ["base", "contract", "protocol", "service", "storage", "node", "host/re
 
 # A program is never told of these: only servers and gateways have what they are about.
 OF_SERVERS = {"--adversary", "--detector", "--gateways", "--hold-level", "--join", "--keys", "--lab",
-              "--log-size", "--logfile", "--memory-limit", "--retry-entry", "--signatures",
+              "--log-size", "--logfile", "--memory-limit", "--mirror", "--retry-entry", "--signatures",
               "--threads", "--vote", "--client-mode", "--cluster-client-port", "--sentinel-master-name",
-              "--tls-port"}
+              "--replica", "--replica-groups", "--site", "--tls-port", "--lease"}
 
 STRING = re.compile(r'"(?:[^"\\\n]|\\.)*"')
 TYPED = re.compile(r"`[^`]*`")

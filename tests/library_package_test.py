@@ -135,6 +135,27 @@ def calls(work, prefix):
     program = f"{work}/account"
     run(COMPILER, "-o", program, f"{SOURCE}/examples/call_account.c", "-Wl,--as-needed", "-l:liblockstep.a", *flags)
     assert "cannot locate" in subprocess.run([program, "2", "", "5"], capture_output=True, text=True).stderr
+    run(COMPILER, "-o", program, f"{SOURCE}/examples/saga_order.c", "-Wl,--as-needed", "-l:liblockstep.a", *flags)
+    assert "HOST:PORT" in subprocess.run([program, "", "shop", "work"], capture_output=True, text=True).stderr
+
+
+def logging(work, prefix):
+    pkg_config = {"PKG_CONFIG_PATH": f"{prefix}/lib/pkgconfig"}
+    flags = run("pkg-config", "--static", "--cflags", "--libs", "lockstep", environment=pkg_config).split()
+    program, example = f"{work}/pipeline", f"{SOURCE}/examples/logged_pipeline.c"
+    run(COMPILER, "-o", program, example, "-Wl,--as-needed", "-l:liblockstep.a", *flags)
+    refused = subprocess.run([program, "2", "", "hopeful", f"{work}/log"], capture_output=True, text=True)
+    assert "options.scheme must be" in refused.stderr, refused.stderr
+
+
+def checkpoints(work, prefix):
+    """The archive has them too, and needs no MPI; the manual builds the example for MPI with the shared library."""
+    pkg_config = {"PKG_CONFIG_PATH": f"{prefix}/lib/pkgconfig"}
+    flags = run("pkg-config", "--static", "--cflags", "--libs", "lockstep", environment=pkg_config).split()
+    run(COMPILER, "-o", f"{work}/cost", f"{SOURCE}/bench/checkpoint_cost.c", "-Wl,--as-needed",
+        "-l:liblockstep.a", *flags)
+    assert "BLOCKED" in run(f"{work}/cost", f"{work}/checkpoints", "1", "1")
+    assert "mpi" not in run("ldd", f"{prefix}/lib/liblockstep.so").replace(prefix, "")
 
 
 def by_cmake(folder, find, **environment):
@@ -179,6 +200,8 @@ def main():
         checkers(work, prefix)
         groups(work, prefix)
         calls(work, prefix)
+        logging(work, prefix)
+        checkpoints(work, prefix)
         repository = f"{work}/repository"
         commit = repository_of_this_tree(repository)
         by_cmake(f"{work}/fetched", FETCH.format(repository=repository, commit=commit),

@@ -95,7 +95,9 @@ def monitors_see_all_writes(cluster, name):
     assert [sure(monitor.hear()), monitor.hear()] == [0, "OK"]
     script = f"return redis.call('incr', '{name}')"
     sure(sure(talk(cluster.port(2), ["SELECT", "3"], ["EVAL", script, "0"]))[1])
-    assert monitor.hear().endswith(f' [3 node-2:0] "eval" "{script}" "0"')
+    while '"function" "restore"' in (heard := monitor.hear()):
+        pass  # a node copies the functions into the group that was just created
+    assert heard.endswith(f' [3 node-2:0] "eval" "{script}" "0"'), heard
     assert monitor.hear().endswith(f' [3 lua] "incr" "{name}"')
 
 

@@ -75,7 +75,7 @@ def look_up(command):
     if found := re.search(r"(?:^|[ /])lockstep ([a-z]+)(.*)", command):
         if f"\n  {found[1]} " not in help_of():
             raise Wrong(f"{command}: no such subcommand")
-        known = help_of(found[1])
+        known = help_of(found[1], *found[2].split()[:1])  # `plan shards` has options of its own
     elif found := re.match(r"((?:bench|tests|tools)/[\w.]+) (.*)", command):
         known = (SOURCE / found[1]).read_text(encoding="utf-8")
     else:

@@ -3,6 +3,9 @@
 # Each rule that the laboratory can switch off is missed within a bounded number of seeds, by the property that it is
 # there for; with all rules in place the same seeds violate nothing. Rules and properties are the exhibits' needs.
 #
+# Random runs take minutes to miss four of PBFT's rules, so those are tried only if pbft is named. pbft_attack_test.c
+# breaks each of them with an attack that aims at it.
+#
 # usage: mutants_test.sh [PROTOCOL...]
 set -eu
 
@@ -33,15 +36,18 @@ explored() {
 tasks=$("$LOCKSTEP_PROGRAM" protocols --output json | python3 -c '
 import json, sys
 protocols = {protocol["name"]: protocol for protocol in json.load(sys.stdin)}
+aimed_at = ["commit-quorum-2k", "view-change-without-certificates", "checkpoint-without-proof", "request-unproven"]
 for name in sys.argv[1:] or protocols:
     protocol = protocols[name]
     for rule in protocol["ablations"]:
         if rule not in [need["rule"] for need in protocol["needs"]] + protocol["spares"]:
             sys.exit(f"mutants: the exhibit of {name} has {rule} neither among its needs nor among its spares")
     for need in protocol["needs"]:
-        print(need["missed"], name, need["rule"], need["breaks"])
-    # Seeds: proofs are slow, and those that multicast are many versions of little code.
-    print("whole", name, 4 if protocol["masks"] == "arbitrary" or protocol["question"] == "cast" else 40)
+        if sys.argv[1:] or name != "pbft" or need["rule"].removeprefix("pbft:") not in aimed_at:
+            print(need["missed"], name, need["rule"], need["breaks"])
+    # Seeds: proofs are slow, and those that multicast, log or keep copies are many versions of little code.
+    few = protocol["masks"] == "arbitrary" or protocol["question"] in ("cast", "logging", "copies")
+    print("whole", name, 4 if few else 12)
 ' "$@")
 
 # whole PROTOCOL SEEDS

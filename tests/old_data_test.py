@@ -19,14 +19,16 @@ format-8.tar.xz has level 9: the commands of Redis 8.8 and Valkey 9.1, the state
 that are blocked until they can claim an entry.
 format-9.tar.xz has level 10, and was written by --make-shards: shards with checkpoints of their own and of their
 ancestors, a follower of `default`, a setting of the balancer, and a backup of all that.
+format-10.tar.xz was written by --make-increments: one node with an incremental checkpoint, and a backup of it.
 A later format gets an archive of its own in the same way, and a place in ARCHIVES; those before it stay.
 
-usage: old_data_test.py [--only PROTOCOL] [--make ARCHIVE] [--make-shards ARCHIVE]
+usage: old_data_test.py [--only PROTOCOL] [--make ARCHIVE] [--make-shards ARCHIVE] [--make-increments ARCHIVE]
 """
 from __future__ import annotations
 
 import argparse
 import hashlib
+import json
 import os
 import shlex
 import shutil
@@ -49,7 +51,7 @@ from support.resp import Client
 from support.waiting import until
 from transactions_test import until_waiting
 
-ARCHIVES = {f"format-{version}": version for version in range(1, 10)}
+ARCHIVES = {f"format-{version}": version for version in range(1, 11)}
 # Nodes are known by their addresses, so data opens at the ports at which it was stored.
 PORT = 9071
 NODES = {"raft": 3, "paxos": 3, "pbft": 4}
@@ -60,6 +62,7 @@ SHARDS, SHARD_NODES = {"shard-1": 0, "shard-3": 4096, "shard-2": 8192}, 4
 CLIENT_KEYS = "5a" * 64
 FAR_AHEAD = 4102444800  # the year 2100
 YEAR_S = 365 * 86400
+LARGE_BYTES = 5 << 20  # enough data for incremental checkpoints
 
 # What is stored before the checkpoint, and what after it, in the log alone.
 BEFORE = {
@@ -386,6 +389,30 @@ def make_shards(root: str, protocol: str) -> None:
         cluster.kill()
 
 
+def increments_after_save(client: Client) -> int:
+    assert client("SAVE") == "OK"
+    return json.loads(client("LOCKSTEP STATUS"))["counters"]["checkpoints_incremental"]
+
+
+def make_increments(root: str, _protocol: str) -> None:
+    """The base has a database that is flushed later, one that is swapped, and values that change or go."""
+    cluster = Up(root, PORT, "--nodes", "1")
+    try:
+        client = Client(PORT)
+        with connect(PORT) as other:
+            other.mset(BEFORE)
+            assert client("SELECT 1", f"SETRANGE large {LARGE_BYTES - 1} x", "RPUSH list a",
+                          "SELECT 2", "SET flushed 1")
+            assert increments_after_save(client) == 0
+            other.mset({key: value for key, value in STORED.items() if BEFORE.get(key) != value})
+            assert client("FLUSHDB", "SWAPDB 1 4", "SELECT 4", "RPUSH list b", "SELECT 0", "DEL removed")
+            assert increments_after_save(client) == 1
+        run("backup", "save", os.path.join(root, "backup"), "-p", str(PORT))
+        cluster.stop()
+    finally:
+        cluster.kill()
+
+
 def make_archive(path: str, root: str, protocols: list[str], maker=make) -> None:
     for protocol in protocols:
         folder = os.path.join(root, protocol)
@@ -604,10 +631,44 @@ def shards_are_restored(root: str, _protocol: str, _version: int) -> None:
     shards_have_it_all(root, 1)
 
 
+def increments_open(root: str, _protocol: str, _version: int) -> None:
+    cluster = Up(root, PORT, "--nodes", "1")
+    try:
+        compare(PORT, STORED)
+        found = Client(PORT)("DBSIZE", "SELECT 4", "STRLEN large", "LRANGE list 0 -1", "SELECT 2", "DBSIZE")
+        assert found == [len(STORED), "OK", LARGE_BYTES, ["a", "b"], "OK", 0], found
+    finally:
+        cluster.kill()
+
+
+def increments_are_restored(root: str, protocol: str, version: int) -> None:
+    shutil.rmtree(os.path.join(root, "data"))
+    run("restore", os.path.join(root, "backup"), "--data", os.path.join(root, "data"), "--nodes", "1")
+    increments_open(root, protocol, version)
+
+
+def increments_wait_for_level_10(root: str, _protocol: str, _version: int) -> None:
+    """Until then the release before must be able to read all checkpoints."""
+    with unittest.mock.patch.dict(os.environ, LOCKSTEP_HOLD_LEVEL="yes"):
+        cluster = Up(root, PORT)
+    try:
+        wait_served("raft")
+        client = Client(PORT)
+        assert client(f"SETRANGE large {LARGE_BYTES - 1} x") == LARGE_BYTES
+        for _ in range(3):
+            assert client("SET small 1") == "OK" and increments_after_save(client) == 0
+        until("an increment follows the level",
+              lambda: client("LOCKSTEP RAISE", "SET small 1")[1] == "OK" and increments_after_save(client) > 0)
+    finally:
+        cluster.kill()
+
+
 def check(archive: str, protocol: str, version: int) -> None:
     held = [stays_at_its_level] * (version == 4) + [streams_wait_for_level_9] * (version == 7)
     held += [is_saved_before_the_level_rises] * (version == 1 and protocol == "raft")
-    for part in [shards_open, shards_are_restored] if version == 9 else [opens_whole, opens_alone, *held]:
+    held += [increments_wait_for_level_10] * (version == 8)
+    special = {9: [shards_open, shards_are_restored], 10: [increments_open, increments_are_restored]}
+    for part in special.get(version, [opens_whole, opens_alone, *held]):
         if part is opens_alone and protocol == "pbft":
             continue  # there is no checkpoint in it, and what was ordered behind one others have to confirm
         root = tempfile.mkdtemp(prefix="lockstep-old-data-")
@@ -626,15 +687,17 @@ def main() -> None:
     parser.add_argument("--only", choices=NODES, help="of the protocols")
     parser.add_argument("--make", metavar="ARCHIVE", help="write it with this program, which is to be a released one")
     parser.add_argument("--make-shards", metavar="ARCHIVE", help="the same for a cluster with shards")
+    parser.add_argument("--make-increments", metavar="ARCHIVE", help="the same for an incremental checkpoint")
     options = parser.parse_args()
     if not os.access(PROGRAM, os.X_OK):
         sys.exit(f"old_data_test: there is no program {PROGRAM}; set LOCKSTEP_PROGRAM")
     until(f"ports {PORT} to {PORT + 4}, and those 10000 above, are free", ports_are_free, 120)
     protocols = [options.only] if options.only else list(NODES)
-    if options.make_shards:
-        with tempfile.TemporaryDirectory(prefix="lockstep-old-data-") as root:
-            make_archive(options.make_shards, root, ["raft"], make_shards)
-        return
+    for path, maker in (options.make_shards, make_shards), (options.make_increments, make_increments):
+        if path:
+            with tempfile.TemporaryDirectory(prefix="lockstep-old-data-") as root:
+                make_archive(path, root, ["raft"], maker)
+            return
     if options.make:
         root = tempfile.mkdtemp(prefix="lockstep-old-data-")
         clocks_ahead(root)

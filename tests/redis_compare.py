@@ -7,6 +7,7 @@
     redis_compare.py [LOCKSTEP] [--seed N] [--steps N]    starts both servers itself
     redis_compare.py --ports REDIS LOCKSTEP [...]         uses two that run already (they are flushed)
     redis_compare.py --newer redis|valkey [...]           only the sequences, against Redis 8.8 or Valkey 9.1
+    redis_compare.py --shards N [...]                     lockstep has so many shards
 
 The same stream of commands, first a script that covers every command with its errors, then a random one, goes to both
 over RESP2. Answers must be equal byte for byte, but for the permitted deviations, each of which has a name below and is
@@ -819,7 +820,7 @@ def compare(redis_port, our_port, seed, steps):
 def compare_all(ports, options):
     differs = options.only is None and compare(*ports, options.seed, options.steps)
     seeds = range(options.seed, options.seed + options.sequences)
-    return 1 if compare_sequences(ports, seeds, options.only) or differs else 0
+    return 1 if compare_sequences(ports, seeds, options.only, options.shards > 0) or differs else 0
 
 
 def main():
@@ -833,6 +834,7 @@ def main():
                         help="nothing but sequences: of these, or of all that the other server has")
     parser.add_argument("--server", help="the program to compare with in place of redis-server, such as valkey-server")
     parser.add_argument("--newer", choices=["redis", "valkey"], help="the server that tools/setup-conda installs")
+    parser.add_argument("--shards", type=int, default=0, help="to split lockstep into, or that it has with --ports")
     options = parser.parse_args()
     if options.newer:
         options.server = conda_program(options.newer, f"{options.newer}-server")
@@ -860,6 +862,9 @@ def main():
                                            os.path.join(directory, "data")], **quiet))
         wait_for(redis_port, processes[0])
         wait_for(our_port, processes[1])
+        if options.shards:
+            subprocess.run([options.lockstep, "shard", "split", "--into", str(options.shards), "-p", str(our_port)],
+                           check=True, timeout=300, **quiet)
         return compare_all([redis_port, our_port], options)
     finally:
         for process in processes:

@@ -10,7 +10,9 @@ import threading
 
 import redis
 from support.cluster import Cluster
+from support.ports import free_ports
 from support.program import PROGRAM
+from support.resp import Client, ask
 from support.waiting import until
 
 PATIENCE_S = 60
@@ -166,10 +168,62 @@ def check_transactions(cluster):
         assert all(connect(other).get(key) == str(node.number) for other in cluster.nodes for key in "ab")
 
 
+def check_memory(cluster):
+    """Only the memory of the nodes that have a key counts. The third node has a, and the others have b."""
+    def refuses(node, *words):
+        return str(ask(node.port, *words)).startswith("-OOM")
+
+    for full, refused, taken in ((cluster.nodes[:2], "b", "a"), (cluster.nodes[2:], "a", "b")):
+        for node in full:
+            connect(node).config_set("maxmemory", 1)
+        for node in cluster.nodes:
+            until("a full shard refuses", lambda node=node, key=refused: refuses(node, "SET", key, "1"))
+            until("the other takes writes", lambda node=node, key=taken: ask(node.port, "SET", key, "1") == "OK")
+            until("a command for both is refused", lambda node=node: refuses(node, "MSET", "a", "1", "b", "1"))
+        for node in full:
+            connect(node).config_set("maxmemory", 0)
+    until("all take writes", lambda: all(ask(node.port, "MSET", "a", "1", "b", "1") == "OK" for node in cluster.nodes))
+
+
+def check_rights(cluster):
+    """A script is held to its user's rights in a remote shard, and the client's node logs the denial."""
+    third = cluster.nodes[2]
+    assert ask(third.port, "ACL", "SETUSER", "shop", "on", "nopass", "~a", "~b", "+@all") == "OK"
+    shop = Client(third.port)
+    assert shop("AUTH shop any", "CLIENT SETNAME till") == ["OK", "OK"]
+    for number, keys in enumerate((["1", "b"], ["2", "a", "b"])):
+        assert "ACL failure" in shop(["EVAL", f"return redis.call('get', '{{b}}{number}')", *keys])
+    sha = shop(["SCRIPT", "LOAD", "return redis.call('get', '{b}2')"])
+    assert "ACL failure" in shop(f"EVALSHA_RO {sha} 1 b")
+    assert shop.multi("SET a 2", "SET {b}3 2").startswith("-EXECABORT")
+    entries = [dict(zip(entry[::2], entry[1::2])) for entry in shop("ACL LOG")]
+    assert [entry["object"] for entry in entries] == ["{b}3", "{b}2", "{b}1", "{b}0"], entries
+    assert all("name=till" in entry["client-info"] for entry in entries), entries
+    assert not any(ask(node.port, "ACL", "LOG") for node in cluster.nodes[:2])
+
+
+def with_cluster_ports(folder, protocol):
+    cluster, port = Cluster(folder, protocol), free_ports(3)
+    for node in cluster.nodes:
+        node.more = ["--cluster-client-port", str(port + node.number - 1)]
+    return cluster
+
+
+def check_counting(cluster):
+    """A cluster client that starts at a port in mode `both` adds up each key once."""
+    def counts_once():
+        with redis.RedisCluster("127.0.0.1", cluster.nodes[2].port, socket_timeout=PATIENCE_S) as client:
+            masters = client.get_primaries()
+            found = [key for master in masters for key in client.keys("?", target_nodes=master)]
+            return len(masters) == 2 and sorted(found) == [b"a", b"b"]
+
+    until("each key counts once", counts_once, despite=(redis.RedisError, redis.exceptions.RedisClusterException))
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--protocol", default="raft")
-    with tempfile.TemporaryDirectory() as folder, Cluster(folder, parser.parse_args().protocol) as cluster:
+    with tempfile.TemporaryDirectory() as folder, with_cluster_ports(folder, parser.parse_args().protocol) as cluster:
         first = connect(cluster.nodes[0])
         until("notifications are on", lambda: attempt(lambda: first.config_set("notify-keyspace-events", "KA")))
         until("balancing is off", lambda: attempt(lambda: first.execute_command("SHARD.PAUSE")))
@@ -182,6 +236,9 @@ def main():
             check_dead_node(cluster)
             check_failover(cluster)
             check_transactions(cluster)
+            check_counting(cluster)
+            check_memory(cluster)
+            check_rights(cluster)
         except BaseException:
             for node in cluster.nodes:
                 print(f"node {node.number}: {node.last_words()}")

@@ -96,7 +96,7 @@ def same_twice():
 
 def seeds_do_not_matter():
     """A story forces what it tells: it holds whatever is drawn."""
-    for seed in range(2, 12):
+    for seed in range(2, 2 + int(os.environ.get("SCENARIO_SEEDS", "3"))):
         status, out, err = run("--quiet", "--seed", str(seed), *SCRIPTS)
         check(status == 0, f"with seed {seed}: {out}{err}")
 

@@ -1,13 +1,21 @@
 #!/usr/bin/python3
-"""What cluster clients and the monitoring tools see of a sharded cluster: three voters and a follower."""
+# test: online
+"""What cluster clients and the monitoring tools see of a sharded cluster: three voters and a follower, with TLS between
+them. The clients of ioredis and node-redis keep writing while shards split and move, and while a node is killed."""
+import contextlib
+import hashlib
 import json
+import os
 import subprocess
 import tempfile
+import unittest
 
 import redis
 
-from support.cluster import Cluster
+from support import npm
+from support.cluster import Cluster, Gateway
 from support.followers import add_followers
+from support.ports import free_ports
 from support.program import PROGRAM
 from support.resp import Client, ask
 from support.waiting import until
@@ -39,7 +47,7 @@ def each_key_counts_once(port):
         masters = client.get_primaries()
         listed = [key for master in masters for key in client.keys("k*", target_nodes=master)]
         size = sum(client.dbsize(target_nodes=master) for master in masters)
-        others = [key for master in masters for key in client.keys("ready:*", target_nodes=master)]
+        others = [key for master in masters for key in client.keys("[^k]*", target_nodes=master)]
         return (len(masters) > 1 and sorted(listed) == sorted(client.scan_iter("k*")) == sorted(KEYS) and
                 size == len(KEYS) + len(set(others)) and client.cluster_countkeysinslot(client.keyslot("k7")) == 1 and
                 client.cluster_get_keys_in_slot(client.keyslot("k7"), 5) == ["k7"])
@@ -76,22 +84,130 @@ def check_redirection(nodes):
     until("a MOVED names the new leader", is_redirected, despite=(IndexError, OSError))
 
 
-def check(cluster):
+def replica_reads_writes(nodes):
+    """It is not promised, so one try may fail. A replica that reads before it hears of the commit fails nearly all."""
+    first = shards(nodes[0].port)[0]
+    leader = Client(nodes[first["leader"] - 1].port)
+    replica = Client(nodes[next(number for number in first["members"] if number != first["leader"]) - 1].port)
+    replica("READONLY")
+    return all(leader(f"SET {{k2}} {number}") == "OK" and replica("GET {k2}") == str(number) for number in range(10))
+
+
+def has_one_subscriber(port, nodes):
+    """Clients add PUBSUB up over the nodes."""
+    with contextlib.closing(Client(port)) as subscriber:
+        subscriber("SUBSCRIBE counted")
+        return (sum(ask(node.port, "PUBSUB", "NUMSUB", "counted")[1] for node in nodes) == 1 and
+                [name for node in nodes for name in ask(node.port, "PUBSUB", "CHANNELS", "c*")] == ["counted"])
+
+
+def monitor_keeps_capitals(port):
+    with contextlib.closing(Client(port)) as monitor:
+        assert monitor("MONITOR") == "OK" and ask(port, "GET", "watched") is None
+        while "watched" not in (line := monitor.hear()):
+            pass
+        return line.endswith('"GET" "watched"')
+
+
+def check_topics(voter, follower):
+    until("the topic exists", lambda: ask(voter.port, "GROUP.CREATE", "news", "SERVICE", "topic", "PREFIX", "n:") and
+          ask(follower.port, "PUBLISH", "n:a", "first") == 0)
+    large = "x" * 200_000
+
+    def both_hear_both():
+        subscribers = [Client(node.port) for node in (voter, follower)]
+        return (all(subscriber("SUBSCRIBE n:b") == ["subscribe", "n:b", 1] for subscriber in subscribers) and
+                all(isinstance(ask(node.port, "PUBLISH", "n:b", large), int) for node in (voter, follower)) and
+                all(subscriber.hear() == ["message", "n:b", large] for subscriber in 2 * subscribers))
+
+    until("a voter and a follower hear each other", both_hear_both, despite=OSError)
+
+
+def check_gateway(cluster):
+    gateway = Gateway(cluster, 1)
+    gateway.number, gateway.port, gateway.more = 101, free_ports(1), ["--vote", "3"]
+    gateway.data = os.path.join(cluster.folder, "gateway")
+    gateway.log = gateway.data + ".log"
+    cluster.processes = cluster.processes + [gateway]
+    until("the gateway is enrolled", lambda: ask(cluster.nodes[0].port, "GROUP.ENROL", "101") == "OK")
+    gateway.start()
+    source = "return #KEYS"
+    sha = hashlib.sha1(source.encode(), usedforsecurity=False).hexdigest()
+    for _ in range(2):
+        until("the gateway runs a script", lambda: ask(gateway.port, "EVAL", source, "1", "b") == 1)
+        for _ in range(3):
+            until("another shard has it too", lambda: ask(gateway.port, "EVALSHA", sha, "1", "a") == 1)
+        until("the scripts are flushed", lambda: ask(gateway.port, "SCRIPT", "FLUSH") == "OK")
+
+    def shards_at(node):
+        rows = [dict(zip(row[::2], row[1::2])) for row in ask(node.port, "SHARD.LIST")]
+        return [(row["name"], row["members"], row["leader"], row["keys"] > 0) for row in rows]
+
+    until("the gateway has the figures", lambda: shards_at(gateway) == shards_at(cluster.nodes[0]), despite=KeyError)
+
+
+def start_libraries(stack, nodes):
+    try:
+        npm.install_packages()
+    except unittest.SkipTest as reason:
+        print(f"without ioredis and node-redis: {reason}")
+        return []
+    npm.copy_sources()
+    seeds = [f"127.0.0.1:{node.port}" for node in nodes]
+    processes = [subprocess.Popen(["node", npm.WORK / "shard_client.mjs", package, *seeds], text=True,
+                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+                 for package in ("ioredis-6", "redis-6")]
+    for process in processes:
+        stack.enter_context(process)
+        stack.callback(process.kill)
+    return processes
+
+
+def libraries_are_well(processes, when):
+    def is_well(process):
+        print(file=process.stdin, flush=True)
+        verdict = process.stdout.readline().strip()
+        assert verdict == "ok", verdict
+        return True
+
+    for process in processes:
+        until(f"{process.args[2]} is well {when}", lambda process=process: is_well(process), 60, AssertionError)
+
+
+def check(cluster, stack):
     port = cluster.nodes[0].port
+    libraries = start_libraries(stack, cluster.nodes)
+    libraries_are_well(libraries, "before the split")
     until("the split", lambda: run(PROGRAM, "shard", "split", "--into", SHARDS, "-p", port).returncode == 0)
     nodes = cluster.nodes + add_followers(cluster, 1)
     until("the follower leads a shard", lambda: any(each["leader"] == 4 for each in shards(port)), seconds=90)
     until("all maps name the leaders", lambda: maps_name_leaders(nodes))
     until("each key counts once", lambda: each_key_counts_once(port), despite=PASSING)
+    until("a replica reads what the master has acknowledged", lambda: replica_reads_writes(nodes),
+          despite=(IndexError, OSError))
     until("CLUSTERSCAN finds each key", lambda: clusterscan(nodes[3].port) == sorted(KEYS))
     until("redis-cli accepts the cluster",
           lambda: run("redis-cli", "--cluster", "check", f"127.0.0.1:{port}").returncode == 0)
+    until("redis-benchmark runs", lambda: run("redis-benchmark", "--cluster", "-p", port, "-c", 4, "-n", 200, "-t",
+                                              "incr,lpush", "-q").stdout.count("requests per second") == 2)
+    until("a subscriber counts once", lambda: has_one_subscriber(port, nodes), despite=(OSError, TypeError))
+    until("MONITOR shows a command as it was sent", lambda: monitor_keeps_capitals(port),
+          despite=(AssertionError, OSError))
+    until("MEMORY MALLOC-STATS is no error", lambda: str(ask(port, "MEMORY", "MALLOC-STATS")).startswith("Stats not"))
+    libraries_are_well(libraries, "after the moves")
+    check_topics(nodes[0], nodes[3])
     check_monitoring(port)
+    check_gateway(cluster)
     check_redirection(nodes)
     nodes.pop().kill()
     until("the maps leave the dead node out", lambda: maps_name_leaders(nodes))
     until("each key still counts once", lambda: each_key_counts_once(port), despite=PASSING)
+    libraries_are_well(libraries, "after the kill")
 
 
-with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft", "--client-mode", "cluster") as running:
-    check(running)
+with contextlib.ExitStack() as ending:
+    folder = ending.enter_context(tempfile.TemporaryDirectory())
+    subprocess.run([PROGRAM, "certificates", "--hosts", "127.0.0.1"], cwd=folder, check=True, stdout=subprocess.DEVNULL)
+    TLS = ["--tls-cluster", "yes", "--tls-cert-file", f"{folder}/tls/node-1.crt", "--tls-key-file",
+           f"{folder}/tls/node-1.key", "--tls-ca-cert-file", f"{folder}/tls/ca.crt"]
+    check(ending.enter_context(Cluster(folder, "raft", "--client-mode", "cluster", *TLS)), ending)

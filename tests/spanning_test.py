@@ -69,7 +69,6 @@ def check_commands(client, other):
     expect(0, "MSETNX a 1 b 1")
     assert "wrong number of arguments" in settled(client, "MSET a 1 b")
     expect(2, "RPUSH a x y")
-    assert "CROSSGROUP" in settled(client, "SORT a BY weight_* ALPHA")
     expect("x", "LMOVE a d LEFT LEFT")
     assert "WRONGTYPE" in settled(client, "LMOVE a b LEFT LEFT")
     expect([3, "PONG", ["3", "1"], 0], "MULTI", "INCR b", "PING", "MGET b c", "PUBLISH news x", "EXEC")
@@ -83,6 +82,85 @@ def check_commands(client, other):
     expect(["5", "0"], "MGET b c")
 
 
+def check_databases(client, other):
+    def expect(reply, *commands):
+        got = settled(client, *commands)
+        assert got == reply, (commands, got)
+
+    expect("OK", "FLUSHALL")
+    expect("OK", "MSET a 1 b 2 c 3")
+    commands = ("DEL a", "DBSIZE", "SWAPDB 0 5", "DBSIZE", "SET d 4", "RENAME d e", "KEYS *", "SCAN 0", "RANDOMKEY")
+    expect([1, 2, "OK", 0, "OK", "OK", ["e"], ["0", ["e"]], "e"], "MULTI", *commands, "EXEC")
+    expect([None, "4"], "MGET b e")
+    expect(["OK", "OK", "OK", 0, "OK", 1],
+           "MULTI", "SET f 1", "SWAPDB 0 5", "FLUSHDB", "DBSIZE", "SET b 5", "DBSIZE", "EXEC")
+    expect([None, "5", None], "MGET a b c")
+    expect(["4", "1"], "SELECT 5", "MGET e f")
+    assert "out of range" in settled(client, "SWAPDB 0 16")
+    for _ in range(2):
+        expect([2, "OK", 1], "MULTI", "DBSIZE", "SWAPDB 0 5", "DBSIZE", "ONCE swap EXEC")
+    expect("OK", "WATCH b")
+    assert settled(other, "SELECT 5", "FLUSHDB") == "OK"
+    expect(None, "MULTI", "FLUSHALL", "EXEC")
+    expect(2, "SELECT 0", "DBSIZE")
+
+
+def check_undeclared_keys(client):
+    def expect(reply, *commands):
+        got = settled(client, *commands)
+        assert got == reply, (commands, got)
+
+    expect(3, "RPUSH list a b c")
+    expect("OK", "MSET weight_a 3 weight_b 1 weight_c 2 name_a A name_b B")
+    expect(["B", None, "A"], "SORT list BY weight_* GET name_*")
+    expect(["OK", 3], "MULTI", "SET weight_a 0", "SORT list BY weight_* STORE sorted", "EXEC")
+    expect(["a", "b", "c"], "LRANGE sorted 0 -1")
+    for source, target in (("name_a", "name_b"), ("name_b", "name_a")):
+        expect(1, f"COPY {source} {target} DB 7")
+    expect(["OK", 1], "MULTI", "RENAME weight_a moved", "MOVE moved 7", "EXEC")
+    expect(["B", "A", "0"], "SELECT 7", "MGET name_a name_b moved")
+
+
+def check_events(client, listener):
+    assert settled(client, "CONFIG SET notify-keyspace-events KA") == "OK"
+    assert listener("PSUBSCRIBE __keyspace@7__:*")[0] == "psubscribe"
+    assert settled(client, "RENAME name_a name_b") == "OK"
+    assert settled(client, "RENAME name_b name_a") == "OK"
+    assert settled(client, "DEL name_a") == 1 and settled(client, "SET name_b last") == "OK"
+    events = [listener.hear()[3] for _ in range(6)]
+    assert sorted(events) == ["del", "rename_from", "rename_from", "rename_to", "rename_to", "set"], events
+
+
+def check_guards(client):
+    def expect(reply, *commands):
+        got = settled(client, *commands)
+        assert got == reply, (commands, got)
+
+    door, gate = (settled(client, f"LOCK.ACQUIRE {name} TTL 600000") for name in ("door", "gate"))
+    expect("OK", f"GUARD door {door} GUARD gate {gate} MSET g 1 h 1")
+    for _ in range(2):
+        expect(2, f"ONCE guarded GUARD door {door} INCR g")
+    expect(1, f"LOCK.RELEASE door {door}")
+    assert "STALE" in settled(client, f"GUARD gate {gate} GUARD door {door} INCR g")
+    replies = settled(client, "MULTI", f"GUARD door {door} DEL g h", f"GUARD gate {gate} RENAME g i", "INCR h", "EXEC")
+    assert "STALE" in replies[0] and replies[1:] == ["OK", 2], replies
+    expect([None, "2", "2"], "MGET g h i")
+
+
+def swap(port, stop):
+    client = Client(port)
+    while not stop.wait(0.01):
+        settled(client, "SWAPDB 8 9")
+
+
+def read_swapped(port, stop, wrong):
+    client = Client(port)
+    while not stop.wait(0.01):
+        values = settled(client, "SELECT 8", ("MGET", *KEYS[:40]))
+        if len(set(values)) != 1:
+            wrong.append(values)
+
+
 with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster:
     first, second, _ = cluster.nodes
     split(first.port, "default", 0, "shard-1")
@@ -92,19 +170,29 @@ with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster
     assert settled(early, "WATCH b") == "OK"
     stop, rounds, wrong = threading.Event(), [], []
     split(first.port, "shard-1", 16384 * (SHARDS - 2) // SHARDS, "shard-3")
-    writer = threading.Thread(target=write_and_read, args=(second.port, stop, rounds, wrong), daemon=True)
-    reader = threading.Thread(target=read_one_value, args=(first.port, stop, wrong), daemon=True)
-    writer.start()
-    reader.start()
+    assert settled(Client(first.port), "SELECT 8", ("MSET", *(word for key in KEYS for word in (key, "8")))) == "OK"
+    threads = [
+        threading.Thread(target=write_and_read, args=(second.port, stop, rounds, wrong), daemon=True),
+        threading.Thread(target=read_one_value, args=(first.port, stop, wrong), daemon=True),
+        threading.Thread(target=swap, args=(first.port, stop), daemon=True),
+        threading.Thread(target=read_swapped, args=(second.port, stop, wrong), daemon=True),
+    ]
+    for thread in threads:
+        thread.start()
     for number in range(4, SHARDS + 1):
         split(first.port, "shard-1", 16384 * (SHARDS + 1 - number) // SHARDS, f"shard-{number}")
     before = len(rounds)
     until("the writer goes on", lambda: len(rounds) > before + 3)
     stop.set()
-    writer.join()
-    reader.join()
+    for thread in threads:
+        thread.join()
     assert not wrong, wrong[0]
     assert settled(early, "MULTI", "GET b", "EXEC") is None
     assert settled(early, "ONCE early MSETNX b 1 c 1") == 1
     check_reads_take_no_locks(Client(first.port), Client(second.port))
     check_commands(Client(first.port), Client(second.port))
+    check_databases(Client(first.port), Client(second.port))
+    client = Client(first.port)
+    check_undeclared_keys(client)
+    check_events(client, Client(first.port, timeout_s=60))
+    check_guards(Client(second.port))

@@ -40,7 +40,7 @@ class Cluster:
         self.process = subprocess.Popen(
             [PROGRAM, "up", "--port", str(port), "--data", os.path.join(root, "data"), *options],
             stdout=self.log, stderr=subprocess.STDOUT)
-        until("ready", lambda: f"ready: redis-cli -p {port}" in self.output())
+        until("ready", lambda: f"ready: redis-cli -p {port}" in self.output(), 120)
 
     def output(self):
         with open(self.log.name, encoding="utf-8") as file:
@@ -129,7 +129,9 @@ def nonsense_is_refused_at_once(root, port):
     for sentence, *options in [
             ("3k+1 = 4", "--nodes", "3", "--protocol", "pbft"), ("there is no protocol 'nonsense'", "--protocol", "nonsense"),
             ("--signatures is for protocols that mask nodes that lie", "--signatures", "yes"),
-            ("needs total order", "--protocol", "anti-entropy"), ("a number from 1 to 9, not '99'", "--nodes", "99"),
+            ("needs total order", "--protocol", "anti-entropy"), ("a number from 1 to 160, not '161'", "--nodes", "161"),
+            ("pbft has at most 16 nodes", "--protocol", "pbft", "--nodes", "17"),
+            ("would go beyond 65535", "--nodes", "20", "--port", "65520"),
             ("there is no option '--foo';", "--foo"), ("a value is missing after '--data'", "--data", "")]:
         status, text = up(root, port, *options)
         assert status == 2 and text.count("\n") == 1 and sentence in text, (options, status, text)
@@ -150,6 +152,17 @@ def a_foreign_cluster_is_not_its_own(root):
     shutil.rmtree(os.path.join(root, "data"))
 
 
+def many_nodes_follow_five(root):
+    port = free_ports(17)
+    for value in "1", "2":  # the second time it starts on its data
+        cluster = Cluster(root, port, "--nodes", "17", "--no-http")
+        until("a write at the last node", lambda value=value: ask(port + 16, "SET", "a", value) == "+OK")
+        nodes = json.loads(until("the list of nodes", lambda: ask(port, "MEMBER.LIST")))["nodes"]
+        assert [node["node"] for node in nodes if node["follower"]] == list(range(6, 18)), nodes
+        cluster.stop()
+    shutil.rmtree(os.path.join(root, "data"))
+
+
 def alive(pid):
     try:
         with open(f"/proc/{pid}/stat", encoding="utf-8") as file:
@@ -163,6 +176,7 @@ def main():
     try:
         nonsense_is_refused_at_once(root, free_ports(3))
         a_foreign_cluster_is_not_its_own(root)
+        many_nodes_follow_five(root)
         check(root)
     except BaseException:
         for name in ("up.log", "data/node-1.log", "data/node-2.log", "data/node-3.log"):

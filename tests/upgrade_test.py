@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# test: long computes timeout=2400 --build
+# test: long builds timeout=2400 --build
 # test: long after=upgrade_test_build timeout=900 --release 90cee35 --protocol raft
 # test: long after=upgrade_test_build timeout=900 --release 90cee35 --protocol paxos
 # test: long after=upgrade_test_build timeout=900 --release 90cee35 --protocol pbft

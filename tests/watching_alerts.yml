@@ -43,3 +43,15 @@ tests:
       - expr: count by (job) (ALERTS{alertstate="firing"})
         eval_time: 28h
         exp_samples: [{labels: '{job="sick"}', value: 1}]
+  - interval: 4m
+    input_series:
+      - {series: 'lockstep_scrub_unrepaired_files{instance="sick"}', values: 1+0x1100}
+      - {series: 'lockstep_scrub_unrepaired_files{instance="well"}', values: 0+0x1093 1+0x7}
+      - {series: 'lockstep_scrub_last_pass_timestamp_seconds{instance="sick"}', values: 60+0x1100}
+      - {series: 'lockstep_scrub_last_pass_timestamp_seconds{instance="well"}', values: 0+0x1100}
+      - {series: 'lockstep_uptime_seconds{instance="sick"}', values: 0+240x1100}
+      - {series: 'lockstep_uptime_seconds{instance="well"}', values: 60+0x1100}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing"})
+        eval_time: 73h
+        exp_samples: [{labels: '{instance="sick"}', value: 2}]

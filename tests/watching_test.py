@@ -49,6 +49,7 @@ def check_metrics(node):
     assert metric(node, 'has_leader{group="default",protocol="raft"}') == 1
     until("writes are counted", lambda: metric(node, 'wal_fsync_duration_seconds_bucket{le="+Inf"}') > writes)
     until("round trips are timed", lambda: metric(node, 'peer_round_trip_seconds_sum{peer="2"}') > 0)
+    until("the drift is measured", lambda: "\nlockstep_clock_drift_ratio " in node.get("/metrics")[1])
     text = node.get("/metrics")[1]
     assert "secret" not in text and r'cluster="a\"b\\c"' in text, text
     sampled = set(re.findall(r"^lockstep_\w+", text, re.M))
@@ -57,7 +58,8 @@ def check_metrics(node):
         assert wanted and wanted <= sampled, (path, wanted - sampled)
     empty = set(re.findall(r"^# TYPE (\w+) (?:gauge|counter)", text, re.M)) - sampled
     assert empty == {"lockstep_peer_wrong_answers_total", "lockstep_tls_certificate_expires_in_seconds",
-                     "lockstep_tls_reload_failed", "lockstep_last_backup_age_seconds"}, empty
+                     "lockstep_tls_reload_failed", "lockstep_last_backup_age_seconds",
+                     "lockstep_replica_lag_seconds"}, empty
 
 
 def check_with_promtool(folder, node):
@@ -93,6 +95,11 @@ def check_clock_and_settings(asked, sick):
     sick.suffer(clock_s=-90)
     named(asked, "wrong-clock", sick.number, "90 s behind", "chrony")
     assert not asked.finds("wrong-clock", asked.number)
+    until("it is left out", lambda: asked.client.execute_command("LOCKSTEP CLOCK")[15] == 2)
+    assert metric(asked, "clock_bound_seconds") < 2 and metric(sick, "clock_falseticker") == 1
+    assert abs(metric(sick, "clock_offset_seconds") + 90) <= metric(sick, "clock_bound_seconds") - 89.9
+    table = lockstep("status", "--clocks", "-p", asked.port).stdout
+    assert re.search(rf"^{sick.number} .* 2 of 3 +falseticker$", table, re.M), table
     said = lockstep("doctor", "-p", asked.port)
     assert said.returncode == 1 and "warning wrong-clock: " in said.stdout and "\n    Run chrony" in said.stdout, said
     sick.suffer()

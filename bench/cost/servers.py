@@ -2,6 +2,8 @@
 
 import argparse
 import itertools
+import math
+import re
 import socket
 import subprocess
 import time
@@ -24,6 +26,9 @@ class System(Protocol):
     def port(self) -> int:
         """Of the server that takes writes."""
 
+    def pids(self) -> list[int]:
+        """Of its servers."""
+
     def resident_mib(self) -> float:
         """Of one of its servers."""
 
@@ -42,6 +47,23 @@ class Bench(Protocol):
 
     def section(self, title: str, text: str, head: list[str], rows: list[list[str]]) -> None:
         """Prints a result."""
+
+
+def figures_of(line: str) -> dict[str, float]:
+    return {name: float(value) for name, value in re.findall(r"(\w+)=([\d.]+)", line)}
+
+
+def median_interval(values: list[float]) -> tuple[float, float]:
+    """Ends between which the median of what was drawn lies, at 95 %: order statistics by the sign test."""
+    ordered, count = sorted(values), len(values)
+    outside, below = 0.0, 0
+    while below < count // 2:
+        outside += math.comb(count, below) / 2 ** count
+        if outside > 0.025:
+            break
+        below += 1
+    below = max(below - 1, 0)
+    return ordered[below], ordered[count - 1 - below]
 
 
 def encode(line: str) -> bytes:
@@ -63,7 +85,10 @@ class Client:
         number = int(line[1:])
         if line[0] == "*":
             return [self.answer() for _ in range(number)]
-        return number if line[0] == ":" else None if number < 0 else self.answers.read(number + 2)[:-2].decode()
+        return number if line[0] == ":" else None if number < 0 else self.text(number)
+
+    def text(self, size: int) -> str:
+        return self.answers.read(size + 2)[:-2].decode(errors="replace")
 
     def ask(self, line: str) -> Any:
         self.socket.sendall(encode(line))

@@ -5,6 +5,7 @@ group { protocol = "raft", nodes = 3 }
 
 wait "S1 leads with term=1"
 wait "S2 has last=1"
+wait "5ms"
 ask("S1", "SET city Rome"):answers "OK"
 crash("S1")
 local leader = wait("any leads with term=2").node

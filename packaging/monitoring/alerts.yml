@@ -58,3 +58,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "no backup of {{ $labels.job }} has been saved for more than a day: run lockstep backup save"
+      - alert: LockstepFileStaysDamaged
+        expr: lockstep_scrub_unrepaired_files > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot replace a damaged file: do not restart it, and run lockstep doctor"
+      - alert: LockstepScrubIsOld
+        expr: time() - lockstep_scrub_last_pass_timestamp_seconds > 3 * 86400 and lockstep_uptime_seconds > 3 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not read its files back for three days: see --scrub-interval and --scrub-rate"

@@ -106,6 +106,7 @@ bool node_roster(const struct node *node, uint32_t group, struct roster *out) { 
 uint64_t node_roster_changes(const struct node *node) { return 0; }
 bool node_group_number(const struct node *node, uint32_t place, uint32_t *group) { return false; }
 bool node_leaves_group(const struct node *node, uint32_t group) { return false; }
+const struct replica *node_replica(const struct node *node, uint32_t id) { return NULL; }
 const struct directory *node_directory(const struct node *node)
 {
     static const struct directory empty;

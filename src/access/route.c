@@ -44,6 +44,12 @@ bool route_is_member(const struct access *access, uint32_t group, uint32_t node)
     return node_roster(access->node, group, &roster) ? roster_has(&roster, node, SEAT_MEMBER) : group == 0;
 }
 
+bool route_has_copy(const struct access *access, const struct directory_group *group, uint32_t node)
+{
+    const struct replica *replica = node_replica(access->node, node);
+    return (replica != NULL && replica_copies(replica, group)) || route_is_member(access, group->number, node);
+}
+
 enum route_reach route_reach(const struct access *access, const struct caller *caller, uint32_t group)
 {
     if (group == 0 || (node_reach_group(access->node, group) && !route_came_late(access, caller, group)))

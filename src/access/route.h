@@ -42,6 +42,8 @@ enum route_reach route_reach(const struct access *access, const struct caller *c
 bool route_is_gateway(const struct access *access);
 /* By the newest roster. */
 bool route_is_member(const struct access *access, uint32_t group, uint32_t node);
+/* Is that node a member of the group, or a replica that follows it? */
+bool route_has_copy(const struct access *access, const struct directory_group *group, uint32_t node);
 
 /* ---- groups that this node leaves ---- */
 

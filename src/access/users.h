@@ -14,6 +14,7 @@ struct known_user {
     bool restricted; /* there is something that it may not do */
     bool succeeded;  /* in a copy that is being replaced: another user has its name now */
     uint64_t limits[USER_LIMIT_COUNT];
+    struct consistency consistency;
     struct request_limits parsing;
     uint32_t connections; /* that are logged in */
     int64_t paid_ns;      /* for its limit on the rate of commands */

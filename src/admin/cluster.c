@@ -186,3 +186,13 @@ enum cluster_outcome cluster_status(struct cluster_link *link, json_t **out)
     json_decref(status);
     return fail(link, CLUSTER_UNKNOWN, "the answer of %s is not the status of a node", link->address);
 }
+
+void cluster_slots_address(const char *asked, const struct resp_value *node, char *out, size_t size)
+{
+    const char *host = node->items[0].text;
+    long long port = node->items[1].integer;
+    if (host == NULL || host[0] == '\0' || strcmp(host, "?") == 0)
+        snprintf(out, size, "%.*s:%lld", (int)(strrchr(asked, ':') - asked), asked, port);
+    else
+        snprintf(out, size, strchr(host, ':') != NULL ? "[%s]:%lld" : "%s:%lld", host, port);
+}

@@ -67,6 +67,10 @@ enum cluster_outcome cluster_ask(struct cluster_link *link, const char *const *w
 enum cluster_outcome cluster_judge(struct cluster_link *link, const struct resp_value *answer);
 bool cluster_error_is(const struct cluster_link *link, const char *beginning);
 
+/* The address of a node in the reply to CLUSTER SLOTS, which has at least a host and a port. A node whose host is
+ * unknown is on the host of the address that was asked. */
+void cluster_slots_address(const char *asked, const struct resp_value *node, char *out, size_t size);
+
 /* Reads LOCKSTEP STATUS into an object that the caller frees. All its numbers are reals. */
 enum cluster_outcome cluster_status(struct cluster_link *link, json_t **out);
 

@@ -35,6 +35,8 @@ static void group_read(const json_t *object, struct group_view *out)
         .commit = number_of(object, "commit"),
         .applied = number_of(object, "applied"),
         .lag = number_of(object, "lag"),
+        .source = (uint32_t)number_of(object, "source"),
+        .lag_ms = json_object_get(object, "lag_ms") != NULL ? (int64_t)number_of(object, "lag_ms") : -1,
         .voter = voter == NULL || json_is_true(voter),
         .ordered = json_is_true(json_object_get(object, "ordered")) &&
                    !json_is_false(json_object_get(object, "member")),
@@ -100,6 +102,8 @@ void node_view_read(struct node_view *out, const json_t *root)
     const json_t *groups = json_object_get(root, "groups");
     for (size_t i = 0; i < json_array_size(groups) && out->group_count < NODE_VIEW_GROUPS_MAX; i++)
         group_read(json_array_get(groups, i), &out->groups[out->group_count++]);
+    out->replica = json_is_true(json_object_get(root, "replica"));
+    text_of(root, "site", out->site, sizeof out->site);
     const json_t *peers = json_object_get(root, "peers");
     for (size_t i = 0; i < json_array_size(peers) && out->peer_count < NODE_VIEW_PEERS_MAX; i++)
         peer_read(json_array_get(peers, i), &out->peers[out->peer_count++]);

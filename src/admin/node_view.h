@@ -9,7 +9,7 @@
 #include "admin/cluster.h"
 
 enum {
-    NODE_VIEW_GROUPS_MAX = 1024,
+    NODE_VIEW_GROUPS_MAX = 2048,
     NODE_VIEW_PEERS_MAX = 192,
     NODE_VIEW_TRANSACTIONS_MAX = 16,
     NODE_VIEW_TEXT_SIZE_MAX = 64,
@@ -23,6 +23,8 @@ struct group_view {
     uint64_t instance, term; /* each change of members begins an instance, whose terms start anew */
     uint32_t leader;         /* 0: it knows of none */
     uint64_t commit, applied, lag;
+    uint32_t source; /* that feeds a follower or replica; 0: it is none */
+    int64_t lag_ms;  /* of such a one; negative: not known */
     bool voter;
     bool ordered; /* this is a member of a group that has one log, and so should know a leader */
 };
@@ -54,6 +56,8 @@ struct node_view {
     char waits[NODE_VIEW_SENTENCE_SIZE_MAX];   /* what it waits for before it takes part; "": nothing */
     uint32_t node;                             /* 0: not known */
     int64_t pid;
+    bool replica;
+    char site[NODE_VIEW_TEXT_SIZE_MAX];
     char release[NODE_VIEW_TEXT_SIZE_MAX], commit[NODE_VIEW_TEXT_SIZE_MAX];
     uint32_t level, level_newest, level_held_by; /* 0: none, or not told */
     int64_t clock_error_ms;                      /* ahead of the others' clocks; 0: by less than a second */

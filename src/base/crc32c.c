@@ -4,6 +4,7 @@
 #include <isa-l/crc.h>
 
 #include "base/bytes.h"
+#include "base/vector_state.h"
 
 /* ISA-L takes an int. */
 #define STEP_SIZE_MAX ((size_t)1 << 30)
@@ -40,6 +41,7 @@ __attribute__((noinline)) static uint32_t of_any(uint32_t seed, const void *data
         at += step;
         size -= step;
     }
+    vector_state_clean();
     return ~crc;
 }
 

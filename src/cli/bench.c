@@ -93,6 +93,14 @@ static void print_report(const struct bench_options *options, const struct bench
                result->gap_seconds * 1e3, result->gap_at_seconds);
 }
 
+volatile sig_atomic_t bench_interrupted;
+
+static void interrupt(int number)
+{
+    (void)number;
+    bench_interrupted = 1;
+}
+
 static int bench(int argc, char **argv)
 {
     struct bench_options options = {
@@ -102,15 +110,20 @@ static int bench(int argc, char **argv)
         .value_size = 100,
         .keys = 100000,
         .prefix = "two:",
+        .spread = 8,
         .seed = 1,
     };
     subcommand_read(&cli_bench, &options, argc, argv);
     list_addresses(&options);
-    if (options.load == BENCH_FILL && options.requests == 0)
+    bool several_keys = options.load == BENCH_MULTI || options.load == BENCH_MSET || options.load == BENCH_MGET;
+    if (options.cluster && (several_keys || options.failover))
+        subcommand_refuse(&cli_bench, "--cluster goes with -t set, get, incr, mixed or fill, and not with --failover");
+    if (options.load == BENCH_FILL && (options.requests == 0 || (options.cluster && options.requests > options.keys)))
         options.requests = options.keys;
     /* A number of requests alone is no reason to stop earlier; an hour is only for a server that hangs. */
     if (options.seconds < 0)
         options.seconds = options.requests > 0 ? 3600 : 10;
+    sigaction(SIGINT, &(struct sigaction){.sa_handler = interrupt, .sa_flags = (int)SA_RESETHAND}, NULL);
     static struct bench_result result;
     bool measured = options.failover ? bench_failover_run(&options, &result) : bench_load_run(&options, &result);
     if (options.quiet)
@@ -139,10 +152,14 @@ static const struct option options[] = {
      .help = "of warming up, which are not counted (0)"},
     {NULL, 'd', OPTION_NUMBER, "BYTES", AT(value_size), 1, 1 << 20, .help = "size of values"},
     {NULL, 'k', OPTION_NUMBER, "COUNT", AT(keys), 1, 4000000000, .help = "different keys"},
-    {NULL, 't', OPTION_WORD, "set|get|incr|mixed|fill|multi", AT(load),
+    {NULL, 't', OPTION_WORD, "set|get|incr|mixed|fill|multi|mset|mget", AT(load),
      .help = "mixed: half set, half get; fill: set each key once; multi: a transaction of two sets, each of half the size"},
     {"prefix", 0, OPTION_OWN, "TEXT", AT(prefix), .take = take_prefix,
      .help = "of the second key of multi, which chooses its group (two:); the first begins with key:"},
+    {"spread", 0, OPTION_NUMBER, "COUNT", AT(spread), 1, BENCH_SPREAD_MAX,
+     .help = "keys of each mset and mget, whose hash tags spread them evenly over the slots"},
+    {"cluster", 0, OPTION_ON, NULL, AT(cluster),
+     .help = "read CLUSTER SLOTS once, connect to the masters, and send each only keys of its slots"},
     {"failover", 0, OPTION_ON, NULL, AT(failover),
      .help = "increment through every port at once, whatever fails meanwhile, and report the longest time without a success"},
     {"seed", 0, OPTION_NUMBER, "N", AT(seed), 1, 4000000000, .help = "of the choice of keys"},
@@ -154,5 +171,5 @@ const struct subcommand cli_bench = {
     "bench", "measure a running cluster", bench, .options = options,
     .about =
         "Loads a server that speaks RESP (lockstep, Redis) from one thread: each connection sends a batch of requests,\n"
-        "waits for all replies, and sends the next. Prints throughput and latencies. The exit status is 1 when nothing\n"
-        "could be measured."};
+        "waits for all replies, and sends the next. Prints throughput and latencies, also after Ctrl-C. The exit status\n"
+        "is 1 when nothing could be measured."};

@@ -147,10 +147,10 @@ bool bench_failover_run(const struct bench_options *options, struct bench_result
     }
     run.begin_ns = run.success_ns = bench_now_ns();
     uint64_t end_ns = run.begin_ns + (uint64_t)(options->seconds * (double)NS_PER_S);
-    while (bench_now_ns() < end_ns)
+    while (!bench_interrupted && bench_now_ns() < end_ns)
         turn(&run);
     success(&run, bench_now_ns()); /* a gap that lasts to the end counts */
-    result->seconds = options->seconds;
+    result->seconds = (double)(run.success_ns - run.begin_ns) / (double)NS_PER_S;
     for (uint32_t at = 0; at < options->address_count; at++)
         if (run.writers[at].wire.fd >= 0)
             bench_close(&run.writers[at].wire);

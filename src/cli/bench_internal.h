@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_CLI_BENCH_INTERNAL_H
 #define LOCKSTEP_CLI_BENCH_INTERNAL_H
 
+#include <signal.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -10,8 +11,9 @@
 #include "cli/bench_histogram.h"
 
 enum { BENCH_ADDRESSES_MAX = 16, BENCH_ERROR_SIZE = 256, BENCH_PREFIX_SIZE_MAX = 32 };
+enum { BENCH_KEY_DIGITS = 12, BENCH_SPREAD_MAX = 64 };
 
-enum bench_load { BENCH_SET, BENCH_GET, BENCH_INCR, BENCH_MIXED, BENCH_FILL, BENCH_MULTI };
+enum bench_load { BENCH_SET, BENCH_GET, BENCH_INCR, BENCH_MIXED, BENCH_FILL, BENCH_MULTI, BENCH_MSET, BENCH_MGET };
 
 struct bench_options {
     const char *host, *ports; /* of -h and -p; NULL: not given */
@@ -24,7 +26,8 @@ struct bench_options {
     uint64_t keys;
     enum bench_load load;
     const char *prefix; /* of a transaction's second key */
-    bool failover, quiet;
+    uint32_t spread;    /* keys of an MSET or MGET */
+    bool cluster, failover, quiet;
     uint64_t seed;
 };
 
@@ -38,11 +41,42 @@ struct bench_result {
     struct bench_histogram latencies;
 };
 
+extern volatile sig_atomic_t bench_interrupted; /* by Ctrl-C, which ends a run early */
+
 /* Runs to the end. False, with a sentence in result->error, when it could not even begin or lost everything. */
 bool bench_load_run(const struct bench_options *options, struct bench_result *result);
 bool bench_failover_run(const struct bench_options *options, struct bench_result *result);
 
 uint64_t bench_now_ns(void);
+
+/* Writes a key's number over BENCH_KEY_DIGITS zeros. */
+static inline void bench_put_digits(char *zeros, uint64_t number)
+{
+    for (char *digit = zeros + BENCH_KEY_DIGITS; number > 0; number /= 10)
+        *--digit = (char)('0' + number % 10);
+}
+
+struct bench_master {
+    char address[CLUSTER_ADDRESS_SIZE];
+    uint32_t *keys; /* the numbers of those in its slots */
+    uint64_t key_count, filled;
+    uint32_t connections;
+};
+
+struct bench_cluster {
+    struct bench_master *masters;
+    uint32_t count;
+    uint32_t *keys;
+};
+
+/* Asks the first address for the slots, and deals out the connections and the keys with that prefix. False with a
+ * sentence. `out` begins as zero, and is freed in either case. */
+bool bench_cluster_read(const struct bench_options *options, const char *prefix, struct bench_cluster *out,
+                        char why[BENCH_ERROR_SIZE]);
+struct bench_master *bench_cluster_master(const struct bench_cluster *cluster, uint32_t connection);
+void bench_cluster_free(struct bench_cluster *cluster);
+/* A prefix whose hash tag is in the middle of the `place`th of `count` equal ranges of slots. */
+void bench_spread_prefix(uint32_t place, uint32_t count, char out[BENCH_PREFIX_SIZE_MAX]);
 
 struct bench_wire {
     int fd;                     /* does not block; -1: closed */

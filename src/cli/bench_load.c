@@ -15,8 +15,7 @@
 #include "cli/bench_internal.h"
 
 enum {
-    KEY_DIGITS = 12,
-    FRAME_SIZE = 256,   /* all of a request but its values */
+    FRAME_SIZE = 256,   /* all of a request but its values, for each key of an MSET or MGET */
     MULTI_PRELUDES = 3, /* OK, QUEUED, QUEUED */
     EVENTS_MAX = 128,
     READ_SIZE = 256 << 10,
@@ -26,11 +25,12 @@ enum {
 /* A request's bytes, with the places of the digits of its keys. */
 struct template {
     char *bytes;
-    size_t size, digits_at[2], key_count;
+    size_t size, digits_at[BENCH_SPREAD_MAX], key_count;
 };
 
 struct connection {
     struct bench_wire wire;
+    struct bench_master *master; /* NULL without --cluster */
     char *out;
     size_t out_size, out_sent;
     uint32_t waiting; /* replies */
@@ -45,25 +45,20 @@ struct load {
     struct template templates[2];
     uint32_t template_count; /* 2: one of them at random for each request */
     struct random random;
+    struct bench_cluster cluster;
     struct connection *connections;
     uint32_t open_count;
     int epoll;
-    uint64_t issued, next_key;
+    uint64_t issued, filled;
     uint64_t begin_ns, warm_ns, end_ns;
     char *in;
 };
 
-static void template_add_word(struct template *out, const char *word)
-{
-    out->size += (size_t)sprintf(out->bytes + out->size, "*1\r\n$%zu\r\n%s\r\n", strlen(word), word);
-}
-
 /* Without a value if its size is 0. */
-static void template_add(struct template *out, const char *command, const char *prefix, uint32_t value_size)
+static void template_add_key(struct template *out, const char *prefix, uint32_t value_size)
 {
     char *at = out->bytes + out->size;
-    at += sprintf(at, "*%d\r\n$%zu\r\n%s\r\n$%zu\r\n%s", value_size > 0 ? 3 : 2, strlen(command), command,
-                  strlen(prefix) + KEY_DIGITS, prefix);
+    at += sprintf(at, "$%zu\r\n%s", strlen(prefix) + BENCH_KEY_DIGITS, prefix);
     out->digits_at[out->key_count++] = (size_t)(at - out->bytes);
     at += sprintf(at, "%012d\r\n", 0);
     if (value_size > 0) {
@@ -75,51 +70,88 @@ static void template_add(struct template *out, const char *command, const char *
     out->size = (size_t)(at - out->bytes);
 }
 
+static void template_add_name(struct template *out, const char *command, uint32_t keys, uint32_t value_size)
+{
+    out->size += (size_t)sprintf(out->bytes + out->size, "*%u\r\n$%zu\r\n%s\r\n", 1 + keys * (value_size > 0 ? 2 : 1),
+                                 strlen(command), command);
+}
+
+static void template_add_word(struct template *out, const char *word)
+{
+    template_add_name(out, word, 0, 0);
+}
+
+static void template_add(struct template *out, const char *command, const char *prefix, uint32_t value_size)
+{
+    template_add_name(out, command, 1, value_size);
+    template_add_key(out, prefix, value_size);
+}
+
+static void template_add_spread(struct template *out, const char *command, uint32_t keys, uint32_t value_size)
+{
+    template_add_name(out, command, keys, value_size);
+    for (uint32_t place = 0; place < keys; place++) {
+        char prefix[BENCH_PREFIX_SIZE_MAX];
+        bench_spread_prefix(place, keys, prefix);
+        template_add_key(out, prefix, value_size);
+    }
+}
+
+static const char *prefix_of(const struct bench_options *options)
+{
+    return options->load == BENCH_INCR ? "ctr:" : "key:";
+}
+
 static bool templates_make(struct load *load)
 {
     const struct bench_options *options = load->options;
     struct template *first = &load->templates[0];
     load->template_count = options->load == BENCH_MIXED ? 2 : 1;
+    const char *prefix = prefix_of(options);
+    size_t keys = options->load == BENCH_MSET || options->load == BENCH_MGET ? options->spread : 1;
     for (uint32_t i = 0; i < load->template_count; i++)
-        if ((load->templates[i].bytes = malloc(FRAME_SIZE + (size_t)options->value_size)) == NULL)
+        if ((load->templates[i].bytes = malloc(keys * (FRAME_SIZE + (size_t)options->value_size))) == NULL)
             return false;
     if (options->load == BENCH_INCR) {
-        template_add(first, "INCR", "ctr:", 0);
+        template_add(first, "INCR", prefix, 0);
     } else if (options->load == BENCH_GET) {
-        template_add(first, "GET", "key:", 0);
+        template_add(first, "GET", prefix, 0);
+    } else if (options->load == BENCH_MSET) {
+        template_add_spread(first, "MSET", options->spread, options->value_size);
+    } else if (options->load == BENCH_MGET) {
+        template_add_spread(first, "MGET", options->spread, 0);
     } else if (options->load == BENCH_MULTI) {
         template_add_word(first, "MULTI");
-        template_add(first, "SET", "key:", (options->value_size + 1) / 2);
+        template_add(first, "SET", prefix, (options->value_size + 1) / 2);
         template_add(first, "SET", options->prefix, (options->value_size + 1) / 2);
         template_add_word(first, "EXEC");
     } else {
-        template_add(first, "SET", "key:", options->value_size);
+        template_add(first, "SET", prefix, options->value_size);
     }
     if (options->load == BENCH_MIXED)
-        template_add(&load->templates[1], "GET", "key:", 0);
+        template_add(&load->templates[1], "GET", prefix, 0);
     return true;
 }
 
 /* Appends one request; returns its size. */
-static size_t request_put(struct load *load, char *to)
+static size_t request_put(struct load *load, struct bench_master *master, char *to)
 {
     const struct template *template = &load->templates[0];
-    uint64_t key = load->next_key;
+    uint64_t key, keys = master != NULL ? master->key_count : load->options->keys;
     if (load->options->load == BENCH_FILL) {
-        load->next_key = key + 1 < load->options->keys ? key + 1 : 0;
+        key = master != NULL ? master->filled++ : load->filled++ % keys;
     } else {
         uint64_t draw = random_u64(&load->random);
         /* The low bits choose the request, the high ones the key: a multiplication takes the place of a division. */
         if (load->template_count == 2)
             template = &load->templates[draw & 1];
-        key = (uint64_t)(((draw >> 32) * (load->options->keys & UINT32_MAX)) >> 32);
+        key = (uint64_t)(((draw >> 32) * (keys & UINT32_MAX)) >> 32);
     }
     memcpy(to, template->bytes, template->size);
     char *digits = to + template->digits_at[0];
-    for (char *digit = digits + KEY_DIGITS; key > 0; key /= 10)
-        *--digit = (char)('0' + key % 10);
-    if (template->key_count == 2)
-        memcpy(to + template->digits_at[1], digits, KEY_DIGITS);
+    bench_put_digits(digits, master != NULL ? master->keys[key] : key);
+    for (size_t i = 1; i < template->key_count; i++)
+        memcpy(to + template->digits_at[i], digits, BENCH_KEY_DIGITS);
     return template->size;
 }
 
@@ -165,11 +197,14 @@ static void issue(struct load *load, struct connection *connection, uint64_t now
     uint64_t count = load->options->pipeline;
     if (load->options->requests > 0 && count > load->options->requests - load->issued)
         count = load->options->requests - load->issued;
+    const struct bench_master *master = connection->master;
+    if (master != NULL && load->options->load == BENCH_FILL && count > master->key_count - master->filled)
+        count = master->key_count - master->filled;
     if (count == 0)
         return;
     size_t size = 0;
     for (uint64_t at = 0; at < count; at++)
-        size += request_put(load, connection->out + size);
+        size += request_put(load, connection->master, connection->out + size);
     load->issued += count;
     connection->out_size = size;
     connection->out_sent = 0;
@@ -224,8 +259,10 @@ static bool connections_open(struct load *load)
         request_size = load->templates[1].size;
     for (uint32_t at = 0; at < options->connections; at++) {
         struct connection *connection = &load->connections[at];
-        if (!bench_connect(options, options->addresses[at % options->address_count], &connection->wire,
-                           load->result->error))
+        connection->master = options->cluster ? bench_cluster_master(&load->cluster, at) : NULL;
+        const char *address = options->cluster ? connection->master->address
+                                               : options->addresses[at % options->address_count];
+        if (!bench_connect(options, address, &connection->wire, load->result->error))
             return false;
         connection->reader.preludes = options->load == BENCH_MULTI ? MULTI_PRELUDES : 0;
         connection->out = malloc(request_size * options->pipeline);
@@ -254,7 +291,7 @@ static void loop(struct load *load)
     uint64_t now_ns = load->begin_ns;
     for (uint32_t at = 0; at < load->options->connections; at++)
         issue(load, &load->connections[at], now_ns);
-    while (!finished(load, now_ns)) {
+    while (!bench_interrupted && !finished(load, now_ns)) {
         int count = epoll_wait(load->epoll, events, EVENTS_MAX, WAIT_MS);
         for (int at = 0; at < count; at++) {
             struct connection *connection = events[at].data.ptr;
@@ -282,13 +319,16 @@ static void load_free(struct load *load)
     free(load->templates[0].bytes);
     free(load->templates[1].bytes);
     free(load->in);
+    bench_cluster_free(&load->cluster);
 }
 
 bool bench_load_run(const struct bench_options *options, struct bench_result *result)
 {
     struct load load = {.options = options, .result = result, .in = malloc(READ_SIZE)};
     random_seed(&load.random, options->seed);
-    bool ready = load.in != NULL && templates_make(&load) && connections_open(&load);
+    bool ready = load.in != NULL && templates_make(&load) &&
+                 (!options->cluster || bench_cluster_read(options, prefix_of(options), &load.cluster, result->error)) &&
+                 connections_open(&load);
     if (ready) {
         load.begin_ns = bench_now_ns();
         load.warm_ns = load.begin_ns + (uint64_t)(options->warm_seconds * (double)NS_PER_S);

@@ -17,9 +17,12 @@ extern const struct subcommand cli_server, cli_gateway, cli_keys, cli_up, cli_st
     cli_version;
 extern const struct subcommand cli_level;
 extern const struct subcommand cli_measure;
-extern const struct subcommand cli_plan_placement; /* `plan` hands over to it */
-extern const struct subcommand cli_doctor, cli_top;
-extern const struct subcommand cli_member, cli_leader, cli_shard;
+extern const struct subcommand cli_saga;
+extern const struct subcommand cli_plan_placement, cli_plan_shards, cli_plan_checkpoint; /* `plan` hands over to them */
+/* The one of those two that `lockstep plan WORD` means, or NULL. */
+const struct subcommand *plan_variant(const char *word);
+extern const struct subcommand cli_doctor, cli_top, cli_scrub;
+extern const struct subcommand cli_member, cli_leader, cli_site, cli_shard;
 extern const struct subcommand cli_backup, cli_restore, cli_recover;
 
 /* Adds the options that the fronts declare (access/front_kind.h) to those of a node. Once, before any is read. */

@@ -11,6 +11,7 @@
 #include "cli/config_rewrite.h"
 #include "cli/words.h"
 #include "host/real/socket.h"
+#include "service/users/consistency_level.h"
 
 /* ---- the file ---- */
 
@@ -222,6 +223,8 @@ static const char *text_problem(struct config *config, const struct option *opti
         return config_text(lines, "%s '%.200s' is not an address, since %s: expected host:port", name, text, fault);
     if (strcmp(option->value, "PORT") == 0 && !words_whole(text, 0, UINT16_MAX, &number))
         return config_text(lines, "%s takes a number up to 65535, not '%.200s'", name, text);
+    if (strcmp(name, "consistency") == 0 && !consistency_parse(span_string(text), &(struct consistency){0}))
+        return config_text(lines, "%s is " CONSISTENCY_EXPECTED ", not '%.200s'", name, text);
     struct option choice = {.kind = OPTION_WORD, .value = option->value, .size = sizeof number};
     char sentence[512];
     if (of_tls && strchr(option->value, '|') != NULL && !option_set(&number, &choice, text, sentence, sizeof sentence))

@@ -49,6 +49,7 @@ int config_check(const char *command, const struct config *config)
     options.log = print_note;
     config_report_notes(config, &notes);
     bool good = check_writable(command, "data directory", options.data, true);
+    good = check_writable(command, "mirror", options.mirror, true) && good;
     good = check_writable(command, "logfile", options.log_file, false) && good;
     if (options.data == NULL) {
         report(&notes, REPORT_WARNING, "no data directory is named, so the node needs --data when it starts");

@@ -7,6 +7,8 @@
 #include "cli/cli.h"
 #include "cli/config.h"
 #include "host/real/crew.h"
+#include "node/node_scrub.h"
+#include "protocol/consensus/shared/lease.h"
 
 #define AT(field) OPTION_AT(struct host_options, field)
 #define MIB (UINT64_C(1) << 20)
@@ -31,7 +33,8 @@ static const char *take_participant(void *field, const struct option *option, co
 }
 
 struct option config_options[CONFIG_OPTIONS_MAX] = {
-    {"id", 0, OPTION_NUMBER, "N", AT(id), 1, 999999999, .help = "number of this node, from 1 on, different on every node"},
+    {"id", 0, OPTION_NUMBER, "N", AT(id), 1, 999999999,
+     .help = "number of this node, from 1 on, different on every node"},
     {"listen", 0, OPTION_TEXT, "HOST:PORT", AT(listen), .help = "for clients"},
     {"advertise", 0, OPTION_TEXT, "HOST:PORT", AT(advertise),
      .help = "at which clients elsewhere reach this node, if that is not --listen"},
@@ -54,7 +57,15 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"join", 0, OPTION_TEXT, "HOST:PORT,...", AT(join), .only = "server",
      .help = "with an empty directory: joins the cluster that has this port for clients, and gets number, protocol, "
              "peers and keys from it; with --id, comes back as that node. See `lockstep help member`"},
+    {"replica", 0, OPTION_YES_NO, "yes|no", AT(replica), .only = "server",
+     .help = "beside --join: the node keeps a copy of the groups and serves clients, but never votes"},
+    {"replica-groups", 0, OPTION_LIST, "NAME,...", AT(replica_groups), .only = "server",
+     .help = "that a replica follows beside default, if not all; a name may end in *, as in shard-*"},
+    {"site", 0, OPTION_TEXT, "NAME", AT(site), .only = "server",
+     .help = "of a replica; the replicas of one site feed each other, so that the site gets each byte once"},
     {"data", 0, OPTION_TEXT, "DIR", AT(data), .help = "data directory, used by one process at a time"},
+    {"mirror", 0, OPTION_TEXT, "DIR", AT(mirror), .only = "server",
+     .help = "an empty directory on another disk, which gets a second copy of the data; either disk may then fail"},
     {"cluster-name", 0, OPTION_TEXT, "NAME", AT(cluster_name),
      .help = "nodes of clusters with different names refuse one another"},
     {"zone", 0, OPTION_TEXT, "NAME", AT(zone), 1, .only = "server",
@@ -87,7 +98,8 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"init-without", 0, OPTION_LIST, "3,4,...", AT(init_without), .only = "server",
      .help = "beside --init: nodes that need not have said so; they are filled from the others when they come"},
     {"accept-loss", 0, OPTION_TEXT, "WORD", AT(accept_loss), .only = "server",
-     .help = "a cluster of one starts although data is damaged, and goes on without it: the word that its refusal names"},
+     .help =
+         "a cluster of one starts although data is damaged, and goes on without it: the word that its refusal names"},
     {"retry-entry", 0, OPTION_LIST, "GROUP:INDEX,...", AT(retry_entry), .only = "server",
      .help = "execute these entries of the log although the node has crashed twice in each"},
     {"take-over", 0, OPTION_YES_NO, "yes|no", AT(take_over),
@@ -149,20 +161,38 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"outage", 0, OPTION_WORD, "fail|wait", AT(outage_waits),
      .help = "what commands do while no majority can be reached: fail within the request timeout, or wait until their "
              "client disconnects. Blocking commands and subscriptions always wait"},
+    {"consistency", 0, OPTION_TEXT, "LEVEL", AT(consistency),
+     .help = "of reads, unless their connection or user has chosen one: linearizable (the default), session, "
+             "bounded:MS or eventual. With the last three this node may answer from its own copy"},
     {"heartbeat", 0, OPTION_TIME, "TIME", AT(heartbeat_ns), NS_PER_MS, 60 * NS_PER_S,
      .help = "between two signs of life of the leader"},
     {"election-timeout", 0, OPTION_TIME, "TIME", AT(election_timeout_ns), 2 * NS_PER_MS, 600 * NS_PER_S,
-     .help = "silence of the leader after which a follower campaigns, drawn from once to twice this; at least twice the "
-             "heartbeat"},
+     .help =
+         "silence of the leader after which a follower campaigns, drawn from once to twice this; at least twice the "
+         "heartbeat"},
+    {"lease", 0, OPTION_TIME, "TIME", AT(lease_ns), 0, LEASE_MS_MAX * NS_PER_MS, .only = "server",
+     .help = "leaders of default and of shards hold leases of this length, and answer reads without a message; "
+             "failover takes that much longer, and a paused virtual machine can read stale data. At least twice the "
+             "heartbeat; 0: no leases"},
     {"detector", 0, OPTION_TEXT, "NAME", AT(detector), .only = "server",
-     .help = "the failure detector that this node lives by, such as heartbeat, phi-accrual or swim; it judges the nodes "
-             "that have the same. With silence a leader suspects who does not answer it"},
+     .help =
+         "the failure detector that this node lives by, such as heartbeat, phi-accrual or swim; it judges the nodes "
+         "that have the same. With silence a leader suspects who does not answer it"},
     {"segment-size", 0, OPTION_BYTES, "SIZE", AT(segment_bytes), MIB, 4 * GIB,
      .help = "of a file of the log, at most; a sixteenth of --log-size where that is less"},
     {"log-size", 0, OPTION_BYTES, "SIZE", AT(log_bytes), 0, 1024 * GIB, .only = "server",
-     .help = "that the log takes on the disk, for data that is not much larger, at least 16mb; 0: 256mb, or a quarter of "
-             "the disk where that is less"},
-    {"max-value-size", 0, OPTION_BYTES, "SIZE", AT(value_bytes_max), 1024, FRONT_VALUE_BYTES_MAX, .help = "of one argument of a command"},
+     .help =
+         "that the log takes on the disk, for data that is not much larger, at least 16mb; 0: 256mb, or a quarter of "
+         "the disk where that is less"},
+    {"scrub-interval", 0, OPTION_SECONDS, "TIME", AT(scrub_interval_ns), 0, 366 * 24 * 3600 * NS_PER_S,
+     .only = "server",
+     .help =
+         "between two passes in which the node reads its files back, and has the groups that it leads compare their "
+         "data; 0: only when `lockstep scrub` asks"},
+    {"scrub-rate", 0, OPTION_BYTES, "SIZE", AT(scrub_rate_bytes), SCRUB_RATE_BYTES_MIN, SCRUB_RATE_BYTES_MAX,
+     .only = "server", .help = "that such a pass reads in a second, and compares"},
+    {"max-value-size", 0, OPTION_BYTES, "SIZE", AT(value_bytes_max), 1024, FRONT_VALUE_BYTES_MAX,
+     .help = "of one argument of a command"},
     {"maxmemory", 0, OPTION_BYTES, "SIZE", AT(memory_bytes_max), 0, FRONT_MAXMEMORY_MAX, .only = "server",
      .help = "of data, after which keys are evicted or writes are refused with OOM; 0: no limit"},
     {"memory-limit", 0, OPTION_BYTES, "SIZE", AT(memory_limit), 0, 65536 * GIB,
@@ -173,11 +203,13 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"max-connections", 0, OPTION_NUMBER, "N", AT(clients_max), 1, 1000000, .also = "maxclients",
      .help = "of clients at the same time"},
     {"threads", 0, OPTION_NUMBER, "N", AT(threads), 1, CREW_THREADS_MAX, .also = "io-threads",
-     .help = "that read, parse and answer clients' requests, TLS included, and execute different groups at the same time; "
-             "1: only the one that orders. Up to one for each core that is free"},
+     .help =
+         "that read, parse and answer clients' requests, TLS included, and execute different groups at the same time; "
+         "1: only the one that orders. Up to one for each core that is free"},
     {"poll-time", 0, OPTION_TIME, "TIME", AT(poll_ns), 0, NS_PER_MS,
-     .help = "for which a node that serves few clients looks for input before it sleeps, as long as input comes that soon; "
-             "0: it sleeps at once"},
+     .help =
+         "for which a node that serves few clients looks for input before it sleeps, as long as input comes that soon; "
+         "0: it sleeps at once"},
     {"logfile", 0, OPTION_TEXT, "FILE", AT(log_file),
      .help = "gets the messages that go to standard error too; it may be moved away at any time, and is made again"},
     {"loglevel", 0, OPTION_WORD, LOG_LEVEL_WORDS, AT(log_settings.level),

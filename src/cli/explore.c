@@ -33,6 +33,8 @@ static void print_config(const struct explore_config *config)
            : config->doubling ? "doubling"
                               : "any",
            config->synchronous ? ", synchronous" : config->skew ? ", skew" : "");
+    if (config->settings[0] != '\0')
+        printf(", with %s", config->settings);
     if (config->values > 0)
         printf(", values %u to %u", config->value_first, config->value_first + config->values - 1);
     for (uint32_t i = 0, first = 1; i < config->nodes; i++)

@@ -143,6 +143,15 @@ static const char *take_channel(void *field, const struct option *option, const 
     return good ? NULL : "any, fifo, doubling or rounds";
 }
 
+static const char *take_setting(void *field, const struct option *option, const char *value)
+{
+    const char *why = settings_add_all(field, span_string(value));
+    (void)option;
+    if (why != NULL)
+        subcommand_refuse(&cli_explore, "--with takes NAME=VALUE, and not '%s': %s", value, why);
+    return NULL;
+}
+
 static const char *take_traitors(void *field, const struct option *option, const char *value)
 {
     uint64_t node, *traitors = field;
@@ -233,6 +242,8 @@ static void settle_plot(struct explore_options *all)
 
 static const struct option options[] = {
     {"nodes", 0, OPTION_NUMBER, "N", AT(nodes), 0, EXPLORE_NODES_MAX, .help = "members (at most 5)"},
+    {"with", 0, OPTION_OWN, "NAME=VALUE", AT(settings), .take = take_setting,
+     .help = "a setting of the protocol, such as the program of mpi; may be given several times"},
     {"requests", 0, OPTION_NUMBER, "N", AT(requests), 0, EXPLORE_REQUESTS_MAX,
      .help = "clients' requests (at most 8), each to any member"},
     {"request-at", 0, OPTION_NUMBER, "N", AT(request_at), 0, EXPLORE_NODES_MAX, .help = "all of them to this node"},
@@ -323,4 +334,5 @@ const struct subcommand cli_explore = {
         "protocols that agree in rounds with --channel rounds --values 2: flooding with 4 nodes and 2 crashes,\n"
         "byzantine-vectors and oral-messages with 4 and signed-messages with 3 of which the last one is a traitor;\n"
         "three-phase-commit with 3, --channel rounds and a crash; paxos-commit with 3 and --channel doubling;\n"
+        "mpi with 3 and --channel fifo;\n"
         "others with 2 nodes and --channel any. All of these end within seconds. Defaults below are those of raft."};

@@ -17,10 +17,13 @@ static const struct subcommand *const commands[] = {
     &cli_status,
     &cli_doctor,
     &cli_top,
+    &cli_scrub,
     &cli_level,
     &cli_member,
     &cli_leader,
+    &cli_site,
     &cli_shard,
+    &cli_saga,
     &cli_backup,
     &cli_restore,
     &cli_recover,
@@ -77,8 +80,8 @@ static int help(int argc, char **argv)
         return unknown(argv[1]);
     char word[] = "--help";
     char *arguments[] = {argv[1], word, NULL};
-    if (found == &cli_plan && argc > 2 && strcmp(argv[2], "placement") == 0)
-        found = &cli_plan_placement;
+    if (found == &cli_plan && argc > 2 && plan_variant(argv[2]) != NULL)
+        found = plan_variant(argv[2]);
     return found->run(2, arguments);
 }
 

@@ -6,6 +6,7 @@
 #include "cli/subcommand.h"
 #include "cli/pictures.h"
 
+/* clang-format off */
 #define PICTURE_OPTIONS(who, type, field)                                                                              \
     {"trace", 0, OPTION_TEXT, "FILE", OPTION_AT(type, field.trace_path), 1,                                            \
      .help = "one line for each event and effect; FILE.jsonl: stored for `lockstep diagram`"},                         \
@@ -22,7 +23,9 @@
      .help = "at most so many rows in the diagram (default: 150, with --from or --to 2000)"},                          \
     {"hide", 0, OPTION_TEXT, "LIST", OPTION_AT(type, field.diagram.hide), 1,                                           \
      .help = "messages that the diagram leaves out: names such as HEARTBEAT, comma-separated"},                        \
+    {"lamport", 0, OPTION_ON, NULL, OPTION_AT(type, field.diagram.lamport), .help = "Lamport times in the diagram"},   \
     {"vectors", 0, OPTION_ON, NULL, OPTION_AT(type, field.diagram.vectors), .help = "vector timestamps in the diagram"}
+/* clang-format on */
 
 const char *picture_take(void *pictures, const struct option *option, const char *value);
 

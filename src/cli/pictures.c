@@ -93,7 +93,9 @@ static int write_form(enum form form, const struct pictures *pictures, const str
     case FORM_STORED:
         return trace_write(trace, out) ? 0 : 2;
     case FORM_SVG:
-        return (int)diagram_write_svg(trace, &pictures->diagram, out);
+        return (int)(pictures->run_count == 0 ? diagram_write_svg(trace, &pictures->diagram, out)
+                                              : diagram_write_runs((const struct trace *const *)pictures->runs,
+                                                                   pictures->run_count, &pictures->diagram, out));
     case FORM_HTML:
         return (int)diagram_write_html(trace, out);
     case FORM_SHIVIZ:
@@ -158,6 +160,17 @@ int pictures_begin(const char *who, struct pictures *pictures, const char *title
     return CLI_OK;
 }
 
+struct world_tracer pictures_add_run(struct pictures *pictures, bool main)
+{
+    struct trace *trace = main ? &pictures->trace : &pictures->others[pictures->run_count];
+    pictures->runs[pictures->run_count++] = trace;
+    if (!main) {
+        trace_init(trace, pictures->heap);
+        trace->title = trace_string(trace, trace_text(&pictures->trace, pictures->trace.title));
+    }
+    return trace_tracer(trace);
+}
+
 static int end_text(const char *who, struct pictures *pictures)
 {
     if (pictures->text.out == NULL)
@@ -176,6 +189,9 @@ int pictures_draw(const char *who, const struct pictures *pictures, struct trace
                 trace->item_count);
     if (!trace->finished && !trace_finish(trace))
         return no_memory(who, "the trace");
+    for (uint32_t i = 0; i < pictures->run_count; i++)
+        if (!pictures->runs[i]->finished && !trace_finish(pictures->runs[i]))
+            return no_memory(who, "the trace");
     int worst = CLI_OK;
     if (write_file(who, pictures, trace, stored ? pictures->trace_path : NULL, FORM_STORED) != CLI_OK ||
         write_file(who, pictures, trace, pictures->diagram_path, FORM_SVG) != CLI_OK ||

@@ -24,6 +24,9 @@ struct pictures {
     struct diagram_options diagram;
     struct heap *heap; /* NULL: nothing is wanted */
     struct trace trace;
+    struct trace others[DIAGRAM_RUNS_MAX]; /* of a scenario: more runs, for the diagram alone */
+    struct trace *runs[DIAGRAM_RUNS_MAX];  /* that the diagram shows, in their order; none: it shows `trace` */
+    uint32_t run_count;
     struct trace_text text;
     struct world_tracer tracers[2]; /* what the tracer of the run tells on to */
 };
@@ -37,6 +40,9 @@ bool pictures_wanted(const struct pictures *pictures);
  * stands above the pictures: the command that makes the run again. CLI_OK, or CLI_FAILED after a message. */
 int pictures_begin(const char *who, struct pictures *pictures, const char *title, const char *protocol,
                    struct world_tracer *tracer);
+/* Adds a run to the diagram: the `main` one, which the tracer of pictures_begin hears, or another, for which this gives
+ * the tracer. At most DIAGRAM_RUNS_MAX. */
+struct world_tracer pictures_add_run(struct pictures *pictures, bool main);
 /* Writes the files, and frees everything. CLI_OK, or CLI_FAILED after a message. */
 int pictures_end(const char *who, struct pictures *pictures);
 

@@ -128,12 +128,21 @@ static int work_out(struct plan_report *report)
     return status;
 }
 
+const struct subcommand *plan_variant(const char *word)
+{
+    static const struct subcommand *const variants[] = {&cli_plan_placement, &cli_plan_shards, &cli_plan_checkpoint};
+    for (size_t i = 0; i < sizeof variants / sizeof variants[0]; i++)
+        if (strcmp(word, variants[i]->name + strlen("plan ")) == 0)
+            return variants[i];
+    return NULL;
+}
+
 int plan_run(int argc, char **argv)
 {
     static struct plan_report report;
     struct plan_arguments arguments;
-    if (argc > 1 && strcmp(argv[1], "placement") == 0)
-        return cli_plan_placement.run(argc - 1, argv + 1);
+    if (argc > 1 && plan_variant(argv[1]) != NULL)
+        return plan_variant(argv[1])->run(argc - 1, argv + 1);
     plan_arguments_read(&arguments, argc, argv);
     report.arguments = &arguments;
     int status = work_out(&report);

@@ -34,7 +34,7 @@ static const char *take_time_or_never(void *field, const struct option *option, 
     return plan_duration_parse(value, field) ? NULL : TIMES ", or never";
 }
 
-static const char *take_time(void *field, const struct option *option, const char *value)
+const char *plan_take_time(void *field, const struct option *option, const char *value)
 {
     double seconds;
     (void)option;
@@ -67,7 +67,7 @@ static const struct option options[] = {
     {"signatures", 0, OPTION_ON, NULL, ASKED(signatures), .help = "messages are signed, and nobody can forge that"},
     {"partition", 0, OPTION_WORD, "none|refuse|answer", ASKED(partition),
      .help = "when the network is cut, a side without a quorum is to refuse, or to answer all the same"},
-    {"mttf", 0, OPTION_OWN, "TIME", GROUP(mttf_s), .take = take_time, .help = "mean time until a node fails"},
+    {"mttf", 0, OPTION_OWN, "TIME", GROUP(mttf_s), .take = plan_take_time, .help = "mean time until a node fails"},
     {"mttr", 0, OPTION_OWN, "TIME", GROUP(mttr_s), .take = take_time_or_never,
      .help = "mean time until it is back, with its disk; never: it is not repaired"},
     {"disk-mttf", 0, OPTION_OWN, "TIME", GROUP(disk_mttf_s), .take = take_time_or_never,
@@ -76,7 +76,7 @@ static const struct option options[] = {
      .help = "mean time until it is replaced and filled again (default: as --mttr)"},
     {"crews", 0, OPTION_NUMBER, "N", GROUP(crews), 1, 1000,
      .help = "repairs at a time (default: as many as there are members)"},
-    {"mission", 0, OPTION_OWN, "TIME", AT(arguments.mission_s), .take = take_time,
+    {"mission", 0, OPTION_OWN, "TIME", AT(arguments.mission_s), .take = plan_take_time,
      .help = "the probability of a loss is told for this long (default: 1y)"},
     {"protocol", 0, OPTION_TEXT, "PROTOCOL", AT(arguments.protocol), 1,
      .help = "model a group of this protocol (default: the first that can)"},
@@ -143,4 +143,6 @@ const struct subcommand cli_plan = {
         "can. A TIME is like 4y, 2h, 1d12h or 250ms: y (365.25 days), w, d, h, m, s, ms. A group of up to 25 members\n"
         "can be modelled.\n"
         "\n"
-        "`lockstep plan placement FILE` chooses sites for replicas instead; see `lockstep help plan placement`."};
+        "`lockstep plan placement FILE` chooses sites for replicas instead; see `lockstep help plan placement`.\n"
+        "`lockstep plan checkpoint` says how often a job should take one; see `lockstep help plan checkpoint`.\n"
+        "`lockstep plan shards` places shards on machines and zones; see `lockstep help plan shards`."};

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "cli/option.h"
 #include "lab/plan/plan_feasible.h"
 #include "lab/plan/plan_model.h"
 #include "lab/plan/plan_protocols.h"
@@ -46,6 +47,8 @@ struct plan_report {
 
 /* Reads the options; a mistake ends the process. */
 void plan_arguments_read(struct plan_arguments *out, int argc, char **argv);
+/* Reads a duration of plan_duration.h, but not "never", into a double (struct option). */
+const char *plan_take_time(void *field, const struct option *option, const char *value);
 int plan_run(int argc, char **argv);
 
 void plan_print_text(const struct plan_report *report);

@@ -120,35 +120,72 @@ static void read_arguments(struct arguments *arguments, int argc, char **argv)
 
 /* ---- running ---- */
 
-/* Which run is worth a picture is known only at the end, so the script is rehearsed in silence; but not one from a
- * pipe, which can be read once. */
-static void choose_run(const struct arguments *arguments, struct scenario_options *options, char *title, size_t size)
+/* The runs that the diagram shows: the one that is asked for or disagrees, else those that the script names, else the
+ * first ones. The telling run is among them unless the script says otherwise. */
+static uint32_t choose_runs(const struct arguments *arguments, const struct scenario_report *report, uint32_t *runs)
 {
-    struct scenario_options rehearsal = *options;
-    struct scenario_report report = {0};
+    enum { USUAL_MAX = 4 };
+    runs[0] = arguments->run > 0 ? arguments->run - 1 : report->telling_run;
+    if (arguments->run > 0 || report->verdict != SCENARIO_AGREES || report->runs == 0 ||
+        arguments->pictures.diagram.window || arguments->pictures.diagram_path == NULL)
+        return 1;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < report->shown_count; i++)
+        if (report->shown_runs[i] < report->runs)
+            runs[count++] = report->shown_runs[i];
+    if (count > 0)
+        return count;
+    for (; count < report->runs && count < USUAL_MAX; count++)
+        runs[count] = count;
+    if (report->telling_run >= count)
+        runs[count - 1] = report->telling_run;
+    return count;
+}
+
+/* Which runs are worth a picture is known only at the end, so the script is rehearsed in silence; but not one from a
+ * pipe, which can be read once. */
+static void rehearse(struct scenario_options options, struct scenario_report *report)
+{
     struct stat file;
-    char which[32] = "";
-    rehearsal.out = NULL;
-    if (stat(options->path, &file) == 0 && S_ISREG(file.st_mode))
-        scenario_run(&rehearsal, &report);
+    options.out = NULL;
+    *report = (struct scenario_report){0};
+    if (stat(options.path, &file) == 0 && S_ISREG(file.st_mode))
+        scenario_run(&options, report);
+}
+
+/* Traces all runs but the one that all files show, which is left to the caller. */
+static int begin_pictures(struct arguments *arguments, struct scenario_options *options)
+{
+    struct pictures *pictures = &arguments->pictures;
+    struct scenario_report report;
+    uint32_t runs[SCENARIO_SHOWN_MAX];
+    char title[sizeof report.title];
+    const char *slash = strrchr(options->path, '/'), *name = slash != NULL ? slash + 1 : options->path;
+    rehearse(*options, &report);
+    snprintf(title, sizeof title, "%.*s", (int)strcspn(name, "."), name);
+    int status = pictures_begin("run", pictures, report.title[0] != '\0' ? report.title : title, "", &options->tracer);
+    uint32_t count = status == CLI_OK ? choose_runs(arguments, &report, runs) : 0;
     options->traced_run = arguments->run > 0 ? arguments->run - 1 : report.telling_run;
-    if (report.runs > 1)
-        snprintf(which, sizeof which, " --run %u", options->traced_run + 1);
-    snprintf(title, size, "lockstep run %s%s%s%s", options->path, which, report.title[0] != '\0' ? ": " : "",
-             report.title);
+    pictures->diagram.runs = report.runs;
+    for (uint32_t i = 0; i < count; i++) {
+        struct scenario_options other = *options;
+        other.tracer = pictures_add_run(pictures, runs[i] == options->traced_run);
+        if (runs[i] == options->traced_run)
+            continue;
+        other.traced_run = runs[i];
+        rehearse(other, &report);
+    }
+    return status;
 }
 
 static int run_one(struct arguments *arguments, const char *path)
 {
-    char title[PATH_SIZE + 256] = "";
     struct scenario_options options = {.path = path,
                                        .breaks = arguments->breaks,
                                        .seed = arguments->seed_given ? &arguments->seed : NULL,
                                        .out = arguments->quiet ? NULL : stdout};
     struct scenario_report report;
-    if (pictures_wanted(&arguments->pictures))
-        choose_run(arguments, &options, title, sizeof title);
-    int status = pictures_begin("run", &arguments->pictures, title, "", &options.tracer);
+    int status = pictures_wanted(&arguments->pictures) ? begin_pictures(arguments, &options) : CLI_OK;
     if (status != CLI_OK)
         return status;
     scenario_run(&options, &report);
@@ -196,7 +233,7 @@ static const struct option options[] = {
     {"seed", 0, OPTION_OWN, "S", 0, 0, .take = take_seed, .help = "of what is still drawn, in place of the script's"},
     {"quiet", 0, OPTION_ON, NULL, AT(quiet), .help = "one line a scenario"},
     {"run", 0, OPTION_NUMBER, "N", AT(run), 1, 1000,
-     .help = "which run pictures show, where a script sets up several groups (default: the one that goes wrong)"},
+     .help = "which run pictures show, where a script sets up several groups (default: the one that goes wrong; a diagram shows several)"},
     PICTURE_OPTIONS("run", struct arguments, pictures),
     {0}};
 

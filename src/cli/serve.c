@@ -24,6 +24,7 @@
 #include "cli/watch/watch.h"
 #include "front/handover/handover.h"
 #include "host/real/host.h"
+#include "host/real/promotion/promotion.h"
 
 /* Each client takes a descriptor, and CONFIG SET maxclients may ask for more of them later. */
 static void raise_descriptor_limit(void)
@@ -158,7 +159,7 @@ static void begin(struct serving *serving)
         takeover_taken(serving->predecessor);
     if (systemd_is_there()) /* it does not say whether a stop is a restart */
         (void)real_host_hand_over(host);
-    takeover_open(&serving->door, host, serving->options.data);
+    takeover_open(&serving->door, host);
     uv_timer_init(real_host_loop(host), &serving->tick);
     serving->tick.data = serving;
     uv_timer_start(&serving->tick, on_tick, TICK_MS, TICK_MS);
@@ -193,8 +194,10 @@ static int run(struct serving *serving)
     if (status != OK) {
         say(serving, REPORT_ERROR, "%s", serving->why[0] != '\0' ? serving->why : error_text(status));
         systemd_start_failed();
-        /* A service manager is not to try a refused join again. */
-        return status == ERROR_PERMISSION && serving->options.join != NULL ? CLI_USAGE : CLI_FAILED;
+        /* A service manager is not to try a refused join again, or a node of a superseded cluster. */
+        bool lasts = (status == ERROR_PERMISSION && serving->options.join != NULL) ||
+                     superseded_is_marked(&serving->options, serving->why, sizeof serving->why);
+        return lasts ? CLI_USAGE : CLI_FAILED;
     }
     struct real_host *host = serving->host;
     if (host == NULL)

@@ -144,13 +144,15 @@ static const char *take_breaks(void *field, const struct option *option, const c
 #define AT(field) OPTION_AT(struct sim_options, field)
 
 enum {
-    REPLAYED = 15
+    REPLAYED = 18
 }; /* so many of them change what happens in a run, so they belong to the command that replays it */
 
 static const struct option sim_table[] = {
     {"nodes", 0, OPTION_NUMBER, "N", AT(campaign.world.node_count), 1, NODES_MAX, .help = "nodes"},
     {"founders", 0, OPTION_NUMBER, "N", AT(campaign.world.founders), 0, NODES_MAX,
      .help = "only so many of the nodes found the group; the others join, and its members and leader are changed again and again (default: all, for good)"},
+    {"mirror", 0, OPTION_YES_NO, "yes|no", AT(campaign.world.mirrored),
+     .help = "each node has its data on two disks, of which one at a time fails, decays or is replaced; no node loses both"},
     {"gateways", 0, OPTION_NUMBER, "N", AT(campaign.world.gateways), 0, NODES_MAX - 1,
      .help = "processes beside the nodes through which all clients ask: they believe an answer when enough members gave "
              "the same (default: clients ask the nodes)"},
@@ -161,6 +163,11 @@ static const struct option sim_table[] = {
      .help = "desk, in the place of kv: clients wait and listen, and the service calls another group and a connector"},
     {"workload", 0, OPTION_OWN, "NAME", AT(campaign.world.workload), .take = take_workload,
      .help = "what clients of kv ask: strings (the default), or all, which draws commands of all families"},
+    {"increments", 0, OPTION_ON, NULL, AT(campaign.world.increments),
+     .help = "nodes write incremental checkpoints of kv, as real ones do only when they have much data"},
+    {"scrub", 0, OPTION_WORD, "no|yes|rot", AT(campaign.world.scrub),
+     .help = "the nodes scrub without pause, and each false alarm is a violation; with rot, bits of their memory and "
+             "files flip too"},
     {"fronts", 0, OPTION_OWN, "LIST", AT(campaign.world.fronts), .take = take_fronts,
      .help = "fronts that each node runs beside RESP, separated by commas, each followed by any OPTION=VALUE; clients "
              "send some of their reads through them"},
@@ -198,7 +205,8 @@ static void add_to_replay(void *into, const struct option *option, const char *v
     struct sim_options *options = into;
     size_t length = strlen(options->replay);
     if (option - sim_table < REPLAYED)
-        snprintf(options->replay + length, sizeof options->replay - length, " --%s %s", option->name, value);
+        snprintf(options->replay + length, sizeof options->replay - length, " --%s%s%s", option->name,
+                 option->kind == OPTION_ON ? "" : " ", option->kind == OPTION_ON ? "" : value);
 }
 
 static void check_together(const struct sim_options *options)
@@ -224,6 +232,9 @@ static void check_together(const struct sim_options *options)
          "--history is of clients that read and write keys, as those of raft, paxos and pbft do"},
         {world->workload == WORKLOAD_ALL && strcmp(world->service->name, "kv") != 0,
          "--workload all is for the service kv, as under raft, paxos and pbft"},
+        {world->scrub != SCRUB_NEVER && !(world->protocol->traits.one_log && strcmp(world->service->name, "kv") == 0),
+         "--scrub is for the service kv under raft, paxos and pbft"},
+        {world->mirrored && world->founders > 0, "--mirror and --founders do not go together"},
         {world->k > world->node_count, "--k is more than there are nodes"},
         {world->dead > world->node_count, "--dead is more than there are nodes"},
         {!world_gateways_fit(world, gateways, sizeof gateways), gateways},

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <strings.h>
 
-enum { FILE_BYTES_MAX = 64 << 20, CELLS_MAX = PLAN_SITES_MAX + 3 };
+enum { FILE_BYTES_MAX = 64 << 20, CELLS_MAX = PLAN_SITES_MAX + 16 };
 static const double NUMBER_MAX = 1e15;
 
 struct reader {
@@ -20,7 +20,9 @@ struct reader {
     char separator;
     char *cells[CELLS_MAX];
     uint32_t cell_count;
-    uint32_t demand_column, column_count;
+    uint32_t demand_column, client_column, column_count;
+    uint32_t site_columns[CELLS_MAX];
+    const char *titles[CELLS_MAX];
 };
 
 static bool refuse(const struct reader *reader, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -155,6 +157,15 @@ static bool is_header(struct reader *reader, char *line)
     return false;
 }
 
+static bool is_for_remarks(const char *title)
+{
+    static const char *const titles[] = {"note", "notes", "remark", "remarks", "comment", "comments"};
+    for (size_t i = 0; i < sizeof titles / sizeof titles[0]; i++)
+        if (strcasecmp(title, titles[i]) == 0)
+            return true;
+    return false;
+}
+
 static bool read_header(struct reader *reader, char **rest, struct site_table *out)
 {
     char *line;
@@ -165,13 +176,23 @@ static bool read_header(struct reader *reader, char **rest, struct site_table *o
         return refuse(reader,
                       "it has no header such as `client,demand,SITE,SITE`; the sites follow the column `demand`");
     }
-    out->sites.site_count = reader->column_count - reader->demand_column - 1;
-    if (out->sites.site_count > PLAN_SITES_MAX || reader->column_count == CELLS_MAX)
+    uint32_t count = 0;
+    for (uint32_t column = 0; column < reader->column_count; column++) {
+        reader->titles[column] = reader->cells[column];
+        if (strcasecmp(reader->titles[column], "client") == 0)
+            reader->client_column = column;
+        else if (column > reader->demand_column && !is_for_remarks(reader->titles[column]))
+            reader->site_columns[count++] = column;
+    }
+    out->sites.site_count = count;
+    if (count == 0)
+        return refuse(reader, "no site follows the column `demand`");
+    if (count > PLAN_SITES_MAX || reader->column_count == CELLS_MAX)
         return refuse(reader, "there are more than the limit of %d sites", PLAN_SITES_MAX);
-    for (uint32_t site = 0; site < out->sites.site_count; site++) {
-        out->names[site] = reader->cells[reader->demand_column + 1 + site];
+    for (uint32_t site = 0; site < count; site++) {
+        out->names[site] = reader->titles[reader->site_columns[site]];
         if (*out->names[site] == '\0')
-            return refuse(reader, "column %u has no name of a site", reader->demand_column + site + 2);
+            return refuse(reader, "column %u has no name of a site", reader->site_columns[site] + 1);
         for (uint32_t earlier = 0; earlier < site; earlier++)
             if (strcmp(out->names[earlier], out->names[site]) == 0)
                 return refuse(reader, "the site '%.40s' has two columns", out->names[site]);
@@ -179,19 +200,36 @@ static bool read_header(struct reader *reader, char **rest, struct site_table *o
     return true;
 }
 
+/* The columns before `demand` describe the client. One with numbers may be meant as a site, unless it has no title, as
+ * a column of row numbers does not. */
+static bool has_no_early_site(const struct reader *reader)
+{
+    for (uint32_t column = 0; column < reader->demand_column; column++) {
+        const char *cell = reader->cells[column], *title = reader->titles[column];
+        if (column != reader->client_column && *title != '\0' && !is_for_remarks(title) && *cell != '\0' &&
+            cell[strspn(cell, "0123456789.,")] == '\0')
+            return refuse(reader,
+                          "the column '%.40s' has numbers, but stands before `demand`; move it behind that if it is a "
+                          "site, or else delete it",
+                          title);
+    }
+    return true;
+}
+
 static bool read_row(const struct reader *reader, const struct site_table *table, double *demand, double *distances)
 {
-    char *const *cells = reader->cells + reader->demand_column;
-    if (reader->cell_count != reader->column_count)
+    if (reader->cell_count <= reader->site_columns[table->sites.site_count - 1] ||
+        reader->cell_count > reader->column_count)
         return refuse(reader,
                       "it has %u cells, and the header has %u; each client needs a demand and a distance to "
                       "every site",
                       reader->cell_count, reader->column_count);
-    if (reader->demand_column > 0 && strcasecmp(reader->cells[0], "total") == 0)
+    if (reader->client_column < reader->cell_count && strcasecmp(reader->cells[reader->client_column], "total") == 0)
         return refuse(reader, "a row of totals would count as a client; delete it, or give the client another name");
-    bool good = read_number(reader, cells[0], "demand", demand);
+    bool good = has_no_early_site(reader) &&
+                read_number(reader, reader->cells[reader->demand_column], "demand", demand);
     for (uint32_t site = 0; good && site < table->sites.site_count; site++)
-        good = read_number(reader, cells[1 + site], table->names[site], &distances[site]);
+        good = read_number(reader, reader->cells[reader->site_columns[site]], table->names[site], &distances[site]);
     return good;
 }
 

@@ -14,6 +14,7 @@
 #include "cli/cli.h"
 #include "cli/reach_options.h"
 #include "cli/watch/can_stop.h"
+#include "cli/watch/clock_rows.h"
 #include "cli/watch/quorums.h"
 #include "cli/watch/shard_rows.h"
 #include "cli/watch/survey.h"
@@ -27,7 +28,8 @@ enum { SHARD_ROWS_MAX = 64 };
 struct cluster {
     struct node_view *nodes;
     size_t count;
-    json_t *shards; /* shard_rows.h */
+    json_t *shards;  /* shard_rows.h */
+    json_t *figures; /* of the nodes, in their order */
 };
 
 /* "2,3" or "-": who suspects the node, or does not reach it. */
@@ -68,7 +70,8 @@ static void add_summary(struct table *table, const struct cluster *cluster, cons
         leads += group->leader == node->node;
         leaderless += group->leader == 0;
         silent += !group->voter;
-        if (group == node->groups || ((group->leader == 0 || !group->voter) && rows++ < TROUBLED_ROWS_MAX))
+        bool should_vote = !group->voter && group->source == 0;
+        if (group == node->groups || ((group->leader == 0 || should_vote) && rows++ < TROUBLED_ROWS_MAX))
             add_row(table, cluster, node, group);
     }
     table_row(table,
@@ -98,6 +101,32 @@ static void print_table(const struct cluster *cluster)
     }
     table_write(&table, false, stdout);
     table_clear(&table);
+}
+
+/* The group in which a replica is furthest behind; one whose lag is not known comes first. NULL: it has no copy. */
+static const struct group_view *latest_copy(const struct node_view *node)
+{
+    const struct group_view *worst = NULL;
+    for (const struct group_view *group = node->groups; group < node->groups + node->group_count; group++)
+        if (strcmp(group->role, "replica") == 0 && (worst == NULL || (uint64_t)group->lag_ms > (uint64_t)worst->lag_ms))
+            worst = group;
+    return worst;
+}
+
+static void print_replicas(const struct cluster *cluster)
+{
+    for (const struct node_view *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
+        const struct group_view *group = node->reachable && node->replica ? latest_copy(node) : NULL;
+        if (group == NULL)
+            continue;
+        printf("replica %" PRIu32 "%s%s ", node->node, node->site[0] != '\0' ? " at site " : "", node->site);
+        int64_t tenths = group->lag_ms / 100 + 1;
+        if (group->lag_ms < 0)
+            printf("has not caught up with group %s yet\n", group->name);
+        else
+            printf("is at most %.1f s behind (group %s, fed by node %" PRIu32 ")\n", (double)tenths / 10, group->name,
+                   group->source);
+    }
 }
 
 static void print_builds(const struct cluster *cluster)
@@ -139,6 +168,7 @@ static void print_troubles(const struct cluster *cluster)
 
 static void print_clocks(const struct cluster *cluster)
 {
+    clock_summary_print(stdout, cluster->figures);
     for (size_t i = 0; i < cluster->count; i++) {
         int64_t error_ms = cluster->nodes[i].clock_error_ms;
         if (error_ms != 0)
@@ -221,6 +251,10 @@ static json_t *groups_json(const struct node_view *node)
                                                 "commit", (json_int_t)group->commit, "applied",
                                                 (json_int_t)group->applied, "lag", (json_int_t)group->lag, "voter",
                                                 (int)group->voter, "instance", (json_int_t)group->instance));
+        if (group->source != 0)
+            json_object_set_new(json_array_get(groups, i), "source", json_integer(group->source));
+        if (group->lag_ms >= 0)
+            json_object_set_new(json_array_get(groups, i), "lag_ms", json_integer(group->lag_ms));
     }
     return groups;
 }
@@ -264,9 +298,12 @@ static void print_json(const struct cluster *cluster)
             json_object_set_new(object, "level_newest", json_integer(node->level_newest));
             json_object_set_new(object, "level_held_by", json_integer(node->level_held_by));
             json_object_set_new(object, "last_fsync_us", json_integer(node->last_fsync_us));
+            if (node->replica)
+                json_object_set_new(object, "site", json_string(node->site));
             json_object_set_new(object, "groups", groups_json(node));
             json_object_set_new(object, "transactions", transactions_json(node));
             json_object_set_new(object, "clock_error_ms", json_integer(node->clock_error_ms));
+            json_object_set(object, "clock", figure_at(json_array_get(cluster->figures, i), "clock"));
             json_object_set_new(object, "troubles", troubles_json(node));
             json_object_set_new(object, "waits", json_string(node->waits));
             json_object_set_new(object, "wrong_answers_of", wrong_answers_json(node));
@@ -345,7 +382,7 @@ struct wish {
     const char *group; /* NULL: all */
     uint32_t can_stop; /* 0: the table is wanted */
     int64_t wait_ns;
-    bool json;
+    bool json, clocks;
 };
 
 static int complain(enum cluster_outcome outcome, const char *why)
@@ -357,7 +394,7 @@ static int complain(enum cluster_outcome outcome, const char *why)
     return CLI_FAILED;
 }
 
-/* The caller frees the nodes and the shards. */
+/* The caller frees the nodes, the shards and the figures. */
 static enum cluster_outcome read_cluster(struct cluster *out, char why[CLUSTER_WHY_SIZE])
 {
     json_t *nodes;
@@ -371,6 +408,7 @@ static enum cluster_outcome read_cluster(struct cluster *out, char why[CLUSTER_W
     for (size_t i = 0; out->nodes != NULL && i < out->count; i++)
         node_view_read(&out->nodes[i], json_array_get(nodes, i));
     out->shards = out->nodes != NULL ? shard_rows_of(nodes) : NULL;
+    out->figures = out->nodes != NULL ? json_incref(nodes) : NULL;
     json_decref(nodes);
     snprintf(why, CLUSTER_WHY_SIZE, "there is no memory for the answers");
     return out->nodes != NULL ? CLUSTER_OK : CLUSTER_REFUSED;
@@ -380,6 +418,7 @@ static void print_cluster(const struct cluster *cluster)
 {
     print_table(cluster);
     shard_rows_print(stdout, cluster->shards, SHARD_ROWS_MAX);
+    print_replicas(cluster);
     print_builds(cluster);
     print_waits(cluster);
     print_troubles(cluster);
@@ -405,10 +444,13 @@ static int show(const struct wish *wish, bool last)
         result = TRY_AGAIN;
     else if (!found)
         fprintf(stderr, "lockstep status: no node that answers has a group '%s'; GROUP.LIST names them\n", wish->group);
+    else if (wish->clocks && !wish->json)
+        clock_rows_print(stdout, cluster.figures);
     else
         (wish->json ? print_json : print_cluster)(&cluster);
     free(cluster.nodes);
     json_decref(cluster.shards);
+    json_decref(cluster.figures);
     return result;
 }
 
@@ -439,6 +481,8 @@ static int status(int argc, char **argv)
     subcommand_read(&cli_status, &wish, argc, argv);
     if (wish.can_stop != 0 && wish.group != NULL)
         subcommand_refuse(&cli_status, "--can-stop looks at all groups of the node, so it takes no --group");
+    if (wish.clocks && (wish.can_stop != 0 || wish.group != NULL))
+        subcommand_refuse(&cli_status, "--clocks shows nodes, so it takes neither --group nor --can-stop");
     int64_t until_ns = clock_monotone_ns() + wish.wait_ns;
     for (bool first = true;; first = false) {
         int result = (wish.can_stop != 0 ? answer_can_stop : show)(&wish, clock_monotone_ns() >= until_ns);
@@ -453,6 +497,8 @@ static int status(int argc, char **argv)
 static const struct option options[] = {
     ADDRESS_OPTIONS,
     {"group", 'g', OPTION_TEXT, "NAME", OPTION_AT(struct wish, group), 1, .help = "this one only"},
+    {"clocks", 0, OPTION_ON, NULL, OPTION_AT(struct wish, clocks),
+     .help = "show each node's offset, drift and error bound against the other clocks instead"},
     {"can-stop", 0, OPTION_NUMBER, "NODE", OPTION_AT(struct wish, can_stop), 1, 999999999,
      .help = "say only whether all groups keep a quorum if this node is stopped now, and if not, why"},
     {"wait", 0, OPTION_SECONDS, "TIME", OPTION_AT(struct wish, wait_ns), 0, 86400 * NS_PER_S,

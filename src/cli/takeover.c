@@ -113,12 +113,14 @@ static void on_knock(void *context, int fd, const struct socket_address *from)
         close(fd);
 }
 
-void takeover_open(struct takeover_door *door, struct real_host *host, const char *data)
+static void listen_at_home(struct takeover_door *door)
 {
+    struct real_host *host = door->host;
+    const char *data = real_host_home(host);
     int directory = open(data, O_PATH | O_DIRECTORY | O_CLOEXEC);
     int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     struct sockaddr_un address = address_in(directory);
-    *door = (struct takeover_door){.host = host, .directory = directory, .successor = -1};
+    door->directory = directory;
     (void)unlinkat(directory, SOCKET_NAME, 0);
     bool listens = fchmod(fd, 0600) == 0 && bind(fd, (struct sockaddr *)&address, sizeof address) == 0 &&
                    listen(fd, 8) == 0;
@@ -133,7 +135,7 @@ void takeover_open(struct takeover_door *door, struct real_host *host, const cha
     close(directory);
 }
 
-void takeover_close(struct takeover_door *door)
+static void stop_listening(struct takeover_door *door)
 {
     if (door->acceptor == NULL)
         return;
@@ -141,6 +143,25 @@ void takeover_close(struct takeover_door *door)
     acceptor_close(door->acceptor);
     door->acceptor = NULL;
     close(door->directory);
+}
+
+static void on_moved(void *context)
+{
+    stop_listening(context);
+    listen_at_home(context);
+}
+
+void takeover_open(struct takeover_door *door, struct real_host *host)
+{
+    *door = (struct takeover_door){.host = host, .successor = -1};
+    listen_at_home(door);
+    real_host_follow_home(host, on_moved, door);
+}
+
+void takeover_close(struct takeover_door *door)
+{
+    real_host_follow_home(door->host, NULL, NULL);
+    stop_listening(door);
 }
 
 void takeover_send(int successor, const struct parcel *parcel)
@@ -207,7 +228,9 @@ int takeover_ask(const struct host_options *options, char *why, size_t why_size)
 {
     int status = ERROR_CLOSED; /* if it has died, the next try finds nobody */
     for (int try = 0; try < ASK_TRIES && status == ERROR_CLOSED; try++) {
-        int fd = knock(options->data, why, why_size);
+        int fd = host_has_mirror(options) ? knock(options->mirror, why, why_size) : ERROR_NOT_FOUND;
+        if (fd < 0) /* the socket is in the mirror only while the data directory is away */
+            fd = knock(options->data, why, why_size);
         if (fd < 0 || (status = receive(fd, options, why, why_size)) == OK)
             return fd;
         close(fd);

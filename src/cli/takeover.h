@@ -25,7 +25,7 @@ struct takeover_door {
 
 /* While the host has the directory. It stops the host for a successor that fits. Where there can be no socket, the log
  * is told. */
-void takeover_open(struct takeover_door *door, struct real_host *host, const char *data);
+void takeover_open(struct takeover_door *door, struct real_host *host);
 /* Before the host is destroyed. */
 void takeover_close(struct takeover_door *door);
 void takeover_send(int successor, const struct parcel *parcel);

@@ -24,12 +24,15 @@
 enum {
     POLL_MS = 500,
     GROUPS_A_POLL = 100, /* a node needs about a millisecond to tell of so many */
+    NODES_A_POLL = 10,
     READY_POLL_MS = 50,
     SETTLED_MS = 500,
     SHARDS_S = 300,
     ASK_TIMEOUT_MS = 400,
     PATH_SIZE = 4096,
-    LINE_SIZE = 256,
+    PORT_LAST = 65535,
+    DOWN_SIZE = 5 * UP_NODES_MAX + 16,
+    LINE_SIZE = DOWN_SIZE + 160,
     HTTP_PORT_ABOVE = 1080, /* no round number: those are where a second cluster is put */
 };
 
@@ -40,6 +43,7 @@ struct up {
     bool no_http;
     bool terminal;
     bool ready;
+    int served;             /* nodes that is_ready has passed */
     char line[LINE_SIZE];   /* the status shown last */
     uint64_t last_commit;
     int64_t last_commit_ns;
@@ -68,7 +72,7 @@ static bool all_run(const struct up_cluster *cluster)
     int64_t now_ns = clock_monotone_ns();
     for (int i = 0; i < up_process_count(cluster); i++) {
         const struct up_node *node = &cluster->nodes[i];
-        if (node->removed)
+        if (node->removed || node->waits)
             continue;
         if (node->pid == 0 || (node->starts > 1 && now_ns - node->started_ns < SETTLED_MS * NS_PER_MS))
             return false;
@@ -101,17 +105,30 @@ static enum cluster_outcome try_read(struct cluster_login login, const struct up
 /* Does a linearizable read work, and is it our cluster that answers? The data may have users that forbid the read. A
  * node holds a command back until it has read the users from the cluster, so its refusal shows a working cluster too.
  */
-static bool is_ready(const struct up_cluster *cluster)
+static bool serves(const struct up_node *node)
 {
-    const struct up_node *first = first_process(cluster);
     struct node_view view;
-    if (!all_run(cluster) || !ask_own(first, &view))
+    if (!ask_own(node, &view))
         return false;
     struct cluster_login login = cluster_login_of_process(ASK_TIMEOUT_MS);
     if (view.denied)
         login.user = login.password = NULL;
-    enum cluster_outcome outcome = try_read(login, first);
+    enum cluster_outcome outcome = try_read(login, node);
     return outcome == CLUSTER_OK || outcome == CLUSTER_DENIED;
+}
+
+/* The followers are asked in turn, until each has served once. */
+static bool is_ready(struct up *up)
+{
+    const struct up_cluster *cluster = &up->cluster;
+    if (!all_run(cluster) || !serves(first_process(cluster)))
+        return false;
+    for (; up->served < cluster->count && !cluster->nodes[up->served].waits; up->served++) {
+        const struct up_node *node = &cluster->nodes[up->served];
+        if (up_node_follows(cluster, node) && !node->removed && !serves(node))
+            return false;
+    }
+    return true;
 }
 
 struct summary {
@@ -119,7 +136,7 @@ struct summary {
     uint64_t instance, term, commit;
     uint32_t groups;
     bool denied; /* a node refuses the login */
-    char down[96];
+    char down[DOWN_SIZE];
 };
 
 static bool is_outdated(const struct group_view *group, const struct summary *known)
@@ -176,9 +193,9 @@ static void show(struct up *up)
         return;
     }
     look(&up->cluster, &summary);
-    up->polls_to_skip = summary.groups / GROUPS_A_POLL;
+    up->polls_to_skip = summary.groups / GROUPS_A_POLL + (uint32_t)up->cluster.count / NODES_A_POLL;
     bool views = up->cluster.gateway; /* then it is who orders, not who knows */
-    char leader[64], down[128] = "all nodes up", line[LINE_SIZE];
+    char leader[64], down[DOWN_SIZE + 8] = "all nodes up", line[LINE_SIZE];
     snprintf(leader, sizeof leader, views ? "no primary" : "no leader");
     if (summary.denied)
         snprintf(leader, sizeof leader, "leader not shown without a login in REDISCLI_AUTH");
@@ -201,6 +218,46 @@ static void show(struct up *up)
 
 /* ---- running ---- */
 
+static bool start(struct up_cluster *cluster, struct up_node *node)
+{
+    char why[PATH_SIZE + 128];
+    node->waits = false;
+    if (up_node_start(cluster, node, why, sizeof why))
+        return true;
+    fprintf(stderr, "lockstep up: %s\n", why);
+    return false;
+}
+
+/* Only a node that has never run is admitted, so one that was removed stays out. */
+static bool admit(const struct up_cluster *cluster, const struct up_node *node)
+{
+    char path[PATH_SIZE], first[32], id[16], address[32];
+    snprintf(path, sizeof path, "%s/node-%" PRIu32, cluster->data, node->id);
+    snprintf(first, sizeof first, "127.0.0.1:%d", first_process(cluster)->port);
+    snprintf(id, sizeof id, "%" PRIu32, node->id);
+    snprintf(address, sizeof address, "127.0.0.1:%d", real_host_peer_port(node->port));
+    const struct shard_client client = {.command = "up", .addresses = first};
+    return access(path, F_OK) == 0 ||
+           shard_tell(&client, (const char *const[]){"MEMBER.ADMIT", id, address, "FOLLOWER", NULL});
+}
+
+static bool followers_wait(const struct up_cluster *cluster)
+{
+    return cluster->nodes[cluster->count - 1].waits;
+}
+
+/* All are admitted before one starts, since each admission is told to all nodes that run. */
+static bool start_followers(struct up_cluster *cluster)
+{
+    bool good = true;
+    for (int i = 0; good && i < cluster->count; i++)
+        good = !cluster->nodes[i].waits || admit(cluster, &cluster->nodes[i]);
+    for (int i = 0; good && i < cluster->count; i++)
+        good = !cluster->nodes[i].waits || start(cluster, &cluster->nodes[i]);
+    return good;
+}
+
+/* The followers of a new cluster wait until it can admit them. */
 static bool start_all(struct up *up)
 {
     struct up_cluster *cluster = &up->cluster;
@@ -209,12 +266,11 @@ static bool start_all(struct up *up)
         *node = (struct up_node){.id = (uint32_t)i + 1, .port = up_node_port(cluster, i)};
         if (i == cluster->count)
             node->port = cluster->port;
-        char why[PATH_SIZE + 128];
-        if (!up_node_start(cluster, node, why, sizeof why)) {
-            fprintf(stderr, "lockstep up: %s\n", why);
-            return false;
-        }
+        node->waits = cluster->init && up_node_follows(cluster, node);
     }
+    for (int i = 0; i < up_process_count(cluster); i++)
+        if (!cluster->nodes[i].waits && !start(cluster, &cluster->nodes[i]))
+            return false;
     return true;
 }
 
@@ -225,7 +281,7 @@ static bool failed_at_start(struct up *up)
         return false;
     for (int i = 0; i < up_process_count(&up->cluster); i++) {
         const struct up_node *node = &up->cluster.nodes[i];
-        if (node->pid == 0 && !node->removed && (node->starts > 1 || !up->cluster.restart)) {
+        if (node->pid == 0 && !node->waits && !node->removed && (node->starts > 1 || !up->cluster.restart)) {
             char last[1024];
             up_node_last_words(&up->cluster, node, last, sizeof last);
             fprintf(stderr, "lockstep up: %s %u does not come up: %s%s\n", up_process_kind(&up->cluster, node), node->id,
@@ -263,7 +319,7 @@ static bool make_shards(const struct up *up)
     char address[32], count[16];
     snprintf(address, sizeof address, "127.0.0.1:%d", first_process(&up->cluster)->port);
     snprintf(count, sizeof count, "%" PRIu32, up->shards);
-    const struct shard_client client = {"up", address, SHARDS_S * NS_PER_S};
+    struct shard_client client = {"up", address, SHARDS_S * NS_PER_S, .quiet = true};
     json_t *shards = shard_ask(&client, (const char *const[]){"SHARD.LIST", NULL});
     bool enough = json_array_size(shards) >= up->shards;
     json_decref(shards);
@@ -290,7 +346,9 @@ static int watch(struct up *up, const sigset_t *signals)
             return CLI_OK;
         }
         up_nodes_restart(&up->cluster);
-        if (!up->ready && is_ready(&up->cluster)) {
+        if (followers_wait(&up->cluster) && is_ready(up) && !start_followers(&up->cluster))
+            return CLI_FAILED;
+        if (!up->ready && !followers_wait(&up->cluster) && is_ready(up)) {
             up->ready = true;
             /* A directory that vanishes from now on was not a new one. */
             if (up->cluster.init && !up_data_mark(up->cluster.data, up->cluster.count, UP_ROOT_USED))
@@ -345,14 +403,27 @@ static int run(struct up *up)
 static void check(struct up_cluster *cluster)
 {
     const char *name = cluster->protocol != NULL ? cluster->protocol : "raft";
+    uint32_t voters = up_voters_among((uint32_t)cluster->count);
     char why[1024];
     struct host_options node;
+    const struct option *lease = subcommand_option(&cli_server, "lease", 5);
+    if (cluster->lease != NULL && !option_set(&node, lease, cluster->lease, why, sizeof why))
+        subcommand_refuse(&cli_up, "--lease %s", why);
     const struct option *log_size = subcommand_option(&cli_server, "log-size", 8);
     if (cluster->log_size != NULL && !option_set(&node, log_size, cluster->log_size, why, sizeof why))
         subcommand_refuse(&cli_up, "--log-size %s", why);
-    if (real_host_check_protocol(name, (uint32_t)cluster->count, cluster->signatures, why, sizeof why) != OK)
+    if (protocol_find(name) != NULL && protocol_find(name)->masks == MASKS_ARBITRARY &&
+        voters < (uint32_t)cluster->count)
+        subcommand_refuse(&cli_up, "a cluster that runs %s has at most %d nodes", name, ROSTER_MEMBERS_MAX);
+    if (real_host_check_protocol(name, voters, cluster->signatures, why, sizeof why) != OK)
         subcommand_refuse(&cli_up, "%s", why);
     cluster->gateway = protocol_find(name)->masks == MASKS_ARBITRARY;
+    if (cluster->port + up_process_count(cluster) - 1 > PORT_LAST ||
+        cluster->cluster_port + up_process_count(cluster) - 1 > PORT_LAST)
+        subcommand_refuse(&cli_up, "the ports of %d nodes would go beyond %d; begin with a lower one", cluster->count,
+                          PORT_LAST);
+    if (cluster->log_size == NULL && voters < (uint32_t)cluster->count)
+        cluster->log_size = "16mb";
 }
 
 /* All nodes would take the same port from the variable, so it is read here as the first one. */
@@ -382,6 +453,9 @@ static int up_run(int argc, char **argv)
     if (up.shards > 0 && up.cluster.gateway)
         subcommand_refuse(&cli_up, "--shards needs Raft or Paxos, not %s", up.cluster.protocol);
     check_client_modes(&up);
+    const char *mirror = getenv("LOCKSTEP_MIRROR"); /* all nodes would take it for their own */
+    if (up.cluster.mirror == NULL && mirror != NULL && mirror[0] != '\0')
+        up.cluster.mirror = mirror;
     if (up.no_http || up.cluster.http_port == 0)
         up.cluster.http_port = up.no_http ? 0 : up.cluster.port + HTTP_PORT_ABOVE;
     return run(&up);
@@ -390,7 +464,8 @@ static int up_run(int argc, char **argv)
 #define AT(field) OPTION_AT(struct up, field)
 
 static const struct option options[] = {
-    {"nodes", 0, OPTION_NUMBER, "N", AT(cluster.count), 1, UP_NODES_MAX, .help = "how many"},
+    {"nodes", 0, OPTION_NUMBER, "N", AT(cluster.count), 1, UP_NODES_MAX,
+     .help = "how many; of more than 16, five vote in default and the others follow it"},
     {"shards", 0, OPTION_NUMBER, "N", AT(shards), 0, DIRECTORY_GROUPS_MAX,
      .help = "over which the keys are spread; 0: all stay in the group default"},
     {"port", 0, OPTION_NUMBER, "PORT", AT(cluster.port), 1, 65526,
@@ -404,12 +479,16 @@ static const struct option options[] = {
      .help = "the first of one more row of ports for clients, in cluster mode (default: none)"},
     {"no-http", 0, OPTION_ON, NULL, AT(no_http), .help = "open no such ports"},
     {"data", 0, OPTION_TEXT, "DIR", AT(cluster.data), 1, .help = "root of the nodes' data directories, keys and logs"},
+    {"mirror", 0, OPTION_TEXT, "DIR", AT(cluster.mirror), 1, .help = "root of the nodes' mirrors, on another disk"},
     {"protocol", 0, OPTION_TEXT, "raft|paxos|pbft", AT(cluster.protocol), 1,
      .help = "by which the nodes agree (default: raft)"},
     {"signatures", 0, OPTION_YES_NO, "yes|no", AT(cluster.signatures),
      .help = "prove messages by signatures rather than MACs, under pbft"},
+    {"lease", 0, OPTION_TEXT, "TIME", AT(cluster.lease), 1,
+     .help = "leaders answer reads under leases of this length; see `lockstep help server` (default: none)"},
     {"log-size", 0, OPTION_TEXT, "SIZE", AT(cluster.log_size), 1,
-     .help = "that each node's log takes on the disk, for little data (default: 256mb, or a quarter of the disk)"},
+     .help = "that each node's log takes on the disk, for little data (default: 256mb, or a quarter of the disk; "
+             "16mb with more than 16 nodes)"},
     {"tls", 0, OPTION_ON, NULL, AT(cluster.tls),
      .help = "clients and nodes connect with TLS only; certificates are made in DIR/tls, and stay there"},
     {"fresh", 0, OPTION_ON, NULL, AT(fresh), .help = "begin with empty data: removes the nodes' directories below DIR first"},

@@ -11,6 +11,7 @@
 
 #include "cli/up_keys.h"
 #include "host/real/durable.h"
+#include "host/real/mirror/side_files.h"
 
 enum { PATH_SIZE = 4096 };
 
@@ -48,6 +49,16 @@ static void remove_data(const char *root)
     rmdir(path);
     snprintf(path, sizeof path, "%s/cluster", root);
     unlink(path);
+}
+
+static void remove_mirrors(const char *root)
+{
+    char path[PATH_SIZE];
+    for (int id = 1; id <= UP_NODES_MAX; id++) {
+        snprintf(path, sizeof path, "%s/node-%d", root, id);
+        if (side_has_note(path))
+            remove_node_directory(path);
+    }
 }
 
 /* The number of nodes that the root was made for; 0: it is new; -1: it cannot be read. */
@@ -102,6 +113,8 @@ bool up_data_prepare(struct up_cluster *cluster, bool fresh)
     }
     if (fresh)
         remove_data(cluster->data);
+    if (fresh && cluster->mirror != NULL)
+        remove_mirrors(cluster->mirror);
     enum up_root state;
     int nodes = marker_read(cluster->data, &state);
     bool unused = state != UP_ROOT_USED;

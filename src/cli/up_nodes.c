@@ -42,6 +42,11 @@ static bool is_gateway(const struct up_cluster *cluster, const struct up_node *n
     return node == &cluster->nodes[cluster->count];
 }
 
+bool up_node_follows(const struct up_cluster *cluster, const struct up_node *node)
+{
+    return !is_gateway(cluster, node) && node->id > up_voters_among((uint32_t)cluster->count);
+}
+
 const char *up_process_kind(const struct up_cluster *cluster, const struct up_node *node)
 {
     return is_gateway(cluster, node) ? "gateway" : "node";
@@ -59,7 +64,8 @@ static void log_path(const struct up_cluster *cluster, const struct up_node *nod
 
 /* The command line of a child. */
 struct command_line {
-    char id[16], listen[32], data[PATH_SIZE_MAX], keys[PATH_SIZE_MAX], peers[PEERS_SIZE_MAX], client[16], http_port[16];
+    char id[16], listen[32], data[PATH_SIZE_MAX], mirror[PATH_SIZE_MAX], keys[PATH_SIZE_MAX], peers[PEERS_SIZE_MAX],
+        client[16], http_port[16];
     char memory[24], cluster_port[16];
     struct up_tls_paths tls;
     const char *words[WORDS_MAX + 1];
@@ -76,9 +82,17 @@ static void add(struct command_line *command, const char *name, const char *valu
 static void peers_print(const struct up_cluster *cluster, char *out, size_t size)
 {
     size_t length = 0;
-    for (int i = 0; i < cluster->count; i++)
+    for (int i = 0; i < cluster->count && !up_node_follows(cluster, &cluster->nodes[i]); i++)
         length += (size_t)snprintf(out + length, size - length, "%s%d=127.0.0.1:%d", i > 0 ? "," : "", i + 1,
                                    real_host_peer_port(up_node_port(cluster, i)));
+}
+
+static void contacts_print(const struct up_cluster *cluster, char *out, size_t size)
+{
+    size_t length = 0;
+    for (int i = 0; i < cluster->count && !up_node_follows(cluster, &cluster->nodes[i]); i++)
+        length += (size_t)snprintf(out + length, size - length, "%s127.0.0.1:%d", i > 0 ? "," : "",
+                                   up_node_port(cluster, i));
 }
 
 static void add_tls(const struct up_cluster *cluster, const struct up_node *node, struct command_line *out)
@@ -94,17 +108,21 @@ static void add_tls(const struct up_cluster *cluster, const struct up_node *node
 
 static void command_fill(const struct up_cluster *cluster, const struct up_node *node, struct command_line *out)
 {
-    bool gateway = is_gateway(cluster, node);
+    bool gateway = is_gateway(cluster, node), follows = up_node_follows(cluster, node);
     snprintf(out->id, sizeof out->id, "%u", node->id);
     snprintf(out->listen, sizeof out->listen, "127.0.0.1:%d", node->port);
     snprintf(out->data, sizeof out->data, "%s/%s-%u", cluster->data, up_process_kind(cluster, node), node->id);
     snprintf(out->keys, sizeof out->keys, "%s/keys/node-%u", cluster->data, node->id);
     snprintf(out->client, sizeof out->client, "%d", cluster->count + 1);
-    peers_print(cluster, out->peers, sizeof out->peers);
+    (follows ? contacts_print : peers_print)(cluster, out->peers, sizeof out->peers);
     add(out, "lockstep", gateway ? "gateway" : "server");
     add(out, "--id", out->id);
     add(out, "--listen", out->listen);
     add(out, "--data", out->data);
+    if (cluster->mirror != NULL && !gateway) {
+        snprintf(out->mirror, sizeof out->mirror, "%s/node-%u", cluster->mirror, node->id);
+        add(out, "--mirror", out->mirror);
+    }
     snprintf(out->http_port, sizeof out->http_port, "%d", node->http_port);
     add(out, "--http-port", out->http_port);
     snprintf(out->cluster_port, sizeof out->cluster_port, "%d", cluster->cluster_port + node->port - cluster->port);
@@ -117,10 +135,10 @@ static void command_fill(const struct up_cluster *cluster, const struct up_node 
     snprintf(out->memory, sizeof out->memory, "%llu", memory > HOST_MEMORY_MIN ? memory : HOST_MEMORY_MIN);
     add(out, "--memory-limit", out->memory);
     if (cluster->count > 1)
-        add(out, "--peers", out->peers);
-    if (cluster->init && !gateway)
+        add(out, follows ? "--join" : "--peers", out->peers);
+    if (cluster->init && !gateway && !follows)
         add(out, "--init", NULL);
-    if (cluster->protocol != NULL)
+    if (cluster->protocol != NULL && !follows)
         add(out, "--protocol", cluster->protocol);
     if (cluster->gateway)
         add(out, "--keys", out->keys);
@@ -130,6 +148,8 @@ static void command_fill(const struct up_cluster *cluster, const struct up_node 
         add_tls(cluster, node, out);
     if (cluster->signatures)
         add(out, "--signatures", NULL);
+    if (cluster->lease != NULL && !gateway)
+        add(out, "--lease", cluster->lease);
     if (cluster->log_size != NULL && !gateway)
         add(out, "--log-size", cluster->log_size);
 }
@@ -329,7 +349,7 @@ void up_nodes_restart(struct up_cluster *cluster)
     for (int i = 0; i < up_process_count(cluster); i++) {
         struct up_node *node = &cluster->nodes[i];
         char why[PATH_SIZE_MAX + 128];
-        if (node->pid != 0 || node->removed || !cluster->restart || node->restart_at_ns > now_ns)
+        if (node->pid != 0 || node->waits || node->removed || !cluster->restart || node->restart_at_ns > now_ns)
             continue;
         if (!up_node_start(cluster, node, why, sizeof why)) {
             fprintf(stderr, "lockstep up: %s\n", why);

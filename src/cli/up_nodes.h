@@ -7,7 +7,16 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-enum { UP_NODES_MAX = 9 };
+#include "node/roster.h"
+
+enum { UP_NODES_MAX = ROSTER_NODES_MAX };
+
+/* How many of a new cluster's nodes vote in `default`. The others follow it. */
+static inline uint32_t up_voters_among(uint32_t count)
+{
+    enum { VOTERS_AMONG_MANY = 5 };
+    return count <= ROSTER_MEMBERS_MAX ? count : VOTERS_AMONG_MANY;
+}
 
 struct up_node {
     uint32_t id;
@@ -18,6 +27,7 @@ struct up_node {
     int64_t restart_at_ns;  /* not running: when to start it again */
     int64_t backoff_ns;     /* between its last end and the start after it */
     uint64_t starts;
+    bool waits;   /* a follower that is started once the voters are ready */
     bool removed; /* from the cluster, so it has ended for good */
 };
 
@@ -33,7 +43,9 @@ struct up_cluster {
     bool restart;
     bool tls;
     const char *data; /* root */
+    const char *mirror; /* root of the mirrors; NULL: there are none */
     bool signatures;  /* rather than MACs */
+    const char *lease;    /* of each node, as text; NULL: none */
     const char *log_size; /* of each node, as text; NULL: the nodes choose */
     const char *protocol; /* by which the nodes agree; NULL: as `lockstep server` by itself */
     char *program;    /* path of this program */
@@ -41,6 +53,8 @@ struct up_cluster {
 
 /* The nodes, and the gateway. */
 int up_process_count(const struct up_cluster *cluster);
+/* Does it join the nodes that began the cluster? */
+bool up_node_follows(const struct up_cluster *cluster, const struct up_node *node);
 /* "node" or "gateway". */
 const char *up_process_kind(const struct up_cluster *cluster, const struct up_node *node);
 /* Of a node's clients, by its place. */

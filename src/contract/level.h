@@ -18,7 +18,7 @@
  *   8   the directory keeps settings for a group's protocol
  *   9   the key-value service has the commands and options of Redis 8.8 and Valkey 9.1; nodes tell each other their
  *       ports for clients of Redis Cluster
- *  10   shards
+ *  10   shards; incremental checkpoints; scrubbing; read replicas, consistency levels and leased reads
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
@@ -38,6 +38,11 @@ enum {
     LEVEL_SETTINGS = 8,
     LEVEL_REDIS_8 = 9,
     LEVEL_SHARDS = 10,
+    LEVEL_INCREMENTS = 10,
+    LEVEL_SCRUB = 10, /* members compare digests of their state */
+    LEVEL_REPLICAS = 10,
+    LEVEL_CONSISTENCY = 10,
+    LEVEL_LEASES = 10,
     LEVEL_NEWEST = 10,
 };
 

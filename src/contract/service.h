@@ -111,6 +111,7 @@ enum {
     OP_LEAVE,
     OP_MARKER,
     OP_RESUME, /* is for the service again */
+    OP_SCRUB,  /* is not */
     OP_SERVICE_FIRST = 16
 };
 
@@ -135,6 +136,20 @@ struct service_figures {
 };
 
 enum { SERVICE_FORESEEN = 16 };
+
+/* A place in a service's state, which means the same on all members. All zeros is the beginning. */
+struct service_place {
+    uint32_t table;
+    uint64_t position, offset;
+};
+
+/* A part of the state, from some place on. */
+struct service_slice {
+    uint64_t digest;
+    uint64_t bytes; /* that it has cost to look at */
+    bool is_last;
+    struct service_place next; /* where the next slice begins, unless this is the last */
+};
 
 /* A command that a service declares for itself. Those of the keyspace are in service/commands.def instead. */
 struct service_command {
@@ -186,6 +201,15 @@ struct service {
     bool (*checkpoint_next)(void *self, struct buffer *out, size_t bytes);
     void (*checkpoint_end)(void *self);
 
+    /* Of a service that can write only what has changed; else all three are NULL. The first two stand in the place of
+     * checkpoint_begin. A *base* has the usual bytes, and the service notes what changes from then on, until the next
+     * base or a restore (false: it cannot, and this is a plain checkpoint). An *increment* has what changed since the
+     * base. It is restored from its own bytes, then a u64 and so many bytes to pass over, then the bytes of the base.
+     * `unchanged_bytes` is about how much of bytes_used an increment would leave to the base now. */
+    bool (*checkpoint_begin_base)(void *self);
+    void (*checkpoint_begin_increment)(void *self);
+    uint64_t (*unchanged_bytes)(const void *self);
+
     /* The other way: restore_begin empties the service, restore_next takes any run of whole pieces' bytes in order
      * (split anywhere; the service keeps what is incomplete), restore_end says that all is there. False: malformed. */
     void (*restore_begin)(void *self);
@@ -194,6 +218,9 @@ struct service {
 
     /* A digest of the whole state, equal on members that applied the same; cost grows with the state. */
     uint64_t (*digest)(void *self);
+    /* The same of about `bytes` of the state from any place on, at a cost that does not depend on the rest. Members of
+     * different builds compare it, so it may change only with a level. NULL: the members are not compared. */
+    struct service_slice (*slice)(void *self, struct service_place from, uint64_t bytes);
 
     /* Bytes and items, for INFO and for limits. */
     uint64_t (*bytes_used)(const void *self);

@@ -26,6 +26,9 @@ bool settings_find(const char *settings, const char *name, struct span *value);
 /* Is the name one of a list that ends with NULL? The list may be NULL. */
 bool settings_name_is_among(struct span name, const char *const *names);
 
+/* The part of spec_check that concerns the settings. OK, or ERROR_INVALID and a sentence. */
+int spec_check_settings(const struct group_spec *spec, char *why, size_t why_size);
+
 /* The largest k, up to that of the specification, that its protocol accepts with these settings; 0 if there is none.
  * It is the k of a group for which nobody has named one. */
 uint32_t settings_most_faults(const struct group_spec *spec);

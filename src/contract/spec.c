@@ -104,7 +104,7 @@ static int refuse_setting(const struct group_spec *spec, struct span name, char 
     return ERROR_INVALID;
 }
 
-static int check_settings(const struct group_spec *spec, char *why, size_t why_size)
+int spec_check_settings(const struct group_spec *spec, char *why, size_t why_size)
 {
     struct span rest = span_string(spec->settings != NULL ? spec->settings : ""), name, value;
     while (settings_next(&rest, &name, &value))
@@ -161,7 +161,7 @@ int spec_check(const struct group_spec *spec, char *why, size_t why_size)
         return refuse(spec, "it has no protocol", why, why_size);
     int status = check_members(spec, why, why_size);
     if (status == OK && spec->served_by == NULL) /* the settings are for the members' protocol */
-        status = check_settings(spec, why, why_size);
+        status = spec_check_settings(spec, why, why_size);
     if (status != OK || spec->service == NULL)
         return status;
     if (spec->service->needs_reads != spec->protocol->traits.reads)

@@ -5,6 +5,7 @@
 
 #include "base/heap_move.h"
 #include "base/panic.h"
+#include "front/consistency/read_session.h"
 #include "front/front_internal.h"
 #include "front/resp_writer.h"
 #include "service/kv/kv_room.h"
@@ -316,7 +317,8 @@ static void all_answered(struct connection *connection)
         buffer_free(&connection->blocking);
     if (connection->held)
         connection->active_ns = connection->front->now_ns;
-    connection->barrier = connection->held = connection->blocks = connection->head_awaited = false;
+    connection->barrier = connection->scatters = connection->held = connection->blocks = connection->head_awaited =
+        false;
     connection->patience.until_ns = connection->patience.again_ns = 0;
     if (connection->ending)
         connection_list_add(connection, LIST_READY);
@@ -483,7 +485,8 @@ void connection_shrink(struct connection *connection)
 size_t connection_memory(const struct connection *connection)
 {
     return sizeof *connection + connection->output.capacity + connection->parser.rest.capacity +
-           connection->parser.capacity * sizeof(struct resp_piece) + connection->slot_capacity * sizeof(struct slot);
+           connection->parser.capacity * sizeof(struct resp_piece) + connection->slot_capacity * sizeof(struct slot) +
+           read_session_memory(connection->session);
 }
 
 /* ---- for the host ---- */

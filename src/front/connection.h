@@ -45,6 +45,7 @@ struct slot {
     uint8_t room, room_needed; /* for its answer: what it carries, and what it was deferred for; or 0 */
     uint8_t kind, meaning;
     uint16_t op;
+    uint16_t key_slot; /* plus 1: of the first key that a script without declared keys has named; or 0 */
     bool answered;
     bool deferred : 1, awaits : 1; /* it is to be handed in again; it has been, to wait (tx/defer.c) */
     bool only_reads : 1;           /* it is a transaction without a write */
@@ -52,6 +53,7 @@ struct slot {
     bool upper;                    /* its name came in capitals */
     bool resp3;  /* the protocol when the request came */
     bool silent; /* CLIENT REPLY OFF or SKIP: nothing is sent */
+    uint32_t group; /* of a request that went straight to a group other than `default`; else 0 */
 };
 
 enum connection_list {
@@ -63,6 +65,7 @@ enum connection_list {
     LIST_POSTPONED, /* stopped until some time (front_pause.c) */
     LIST_TRIED,     /* has trials that failed (front_trial.h) */
     LIST_DEFERRED,  /* has deferred requests, and none with the node (tx/defer.c) */
+    LIST_BATCHED,   /* has a stretch that waits for the next batch (tx/batch.c) */
     LIST_USERS,     /* stopped until the cluster has told its users (rights/rights_learn.c) */
     LIST_MEMORY,    /* waits for space in the reserve (front_reserve.h) */
     /* For listen/listen_order.c: */
@@ -192,6 +195,7 @@ struct connection {
     bool no_touch, no_evict;
     bool takes_redirects; /* it has said CLIENT CAPA redirect */
     bool readonly;
+    uint8_t consistency; /* enum consistency_kind: that of its reads now */
     uint8_t lacks;       /* enum lack: hardly anything is done for it until it has that */
     bool silent;         /* CLIENT REPLY OFF */
     uint8_t silent_next; /* answers that CLIENT REPLY SKIP still suppresses: its own and the next one */
@@ -207,15 +211,24 @@ struct connection {
     bool shared;         /* connection_share */
     bool tls;
     bool at_cluster_port;
-    bool lags;       /* its unsent output has been above the soft limit since lags_ns */
-    bool asks_again; /* its input begins with a request that was withdrawn */
+    bool asks_again;      /* its input begins with a request that was withdrawn */
+    bool lags : 1;        /* its unsent output has been above the soft limit since lags_ns */
+    bool wants_input : 1; /* it waits in LIST_MEMORY for a request that is arriving */
+    bool unread : 1;      /* the reserve has no space for more of its input while it is stalled */
 
-    bool head_awaited;        /* the request before the deferred ones has had its turn */
-    uint16_t lists;           /* a bit for each that it is in */
-    uint32_t deferred;        /* slots */
-    struct patience patience; /* of theirs */
+    bool head_awaited; /* the request before the deferred ones has had its turn */
+    uint16_t lists;    /* a bit for each that it is in */
+    uint32_t deferred; /* slots */
+    uint32_t last_write_group;
+    struct patience patience; /* of the deferred slots */
     uint32_t stretch;         /* the last so many of them are to run as one transaction (tx/stretch.c), */
     bool gathers;             /* which has not begun, so that more may join */
+    uint8_t leads;            /* so many more times it begins a stretch with its first command */
+    bool scatters;            /* its requests are at several shards, and more may join (cluster/cluster_scatter.c) */
+    uint8_t exec_room;        /* that its last transaction was deferred for; 0: none */
+    uint32_t slot_changes;    /* node_slot_changes, when its oldest request was routed */
+    uint32_t stretch_group;   /* of all commands of the stretch, or GROUP_SEVERAL */
+    struct connection *rider; /* the next connection whose stretch is in the same batch (tx/batch.c) */
 
     struct transaction *transaction;
     struct coordinator *coordinator; /* tx/coordinator.h */
@@ -228,13 +241,9 @@ struct connection {
     uint64_t tie;                /* its number for services (front_tie.c); 0: none knows it */
     struct buffer blocking;  /* its command that may wait, for SLOWLOG: the node does not keep it until the answer */
     int64_t held_ns;         /* since when it waits */
-    struct buffer withdrawn; /* the same as a request, while it is taken back (handover/) */
     struct arrival *arrival; /* NULL unless it comes from another process, and has not gone on yet */
+    struct read_session *session; /* consistency/read_session.h; NULL until it is needed */
     uint64_t last_write_index;
-    uint32_t last_write_group;
-    uint8_t exec_room; /* that its last transaction was deferred for; 0: none */
-    bool wants_input;  /* it waits in LIST_MEMORY for a request that is arriving */
-    bool unread;       /* the reserve has no space for more of its input while it is stalled */
     char *asked_group; /* by GROUP.INFO; NULL before the first */
 
     char *peer, *local, *name, *library_name, *library_version;

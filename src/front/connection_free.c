@@ -20,9 +20,9 @@ void connection_free(struct connection *connection)
     listener_free(connection);
     audit_forget(connection);
     errand_free(connection);
-    buffer_free(&connection->withdrawn);
     heap_free(front->heap, connection->arrival);
     heap_free(front->heap, connection->order);
+    heap_free(front->heap, connection->session);
     heap_free(front->heap, connection->asked_group);
     buffer_free(&connection->blocking);
     front_wait_free(connection);

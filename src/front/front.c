@@ -86,6 +86,7 @@ struct front *front_create(struct heap *heap, struct node *node, const struct fr
         heap_free(heap, front);
         return NULL;
     }
+    front->local_reads = (struct local_reads){.at_gateway = route_is_gateway(&front->access), .due_ns = INT64_MAX};
     reserve_init(front);
     front_stats_init(front);
     listening_init(front);
@@ -130,6 +131,7 @@ void front_destroy(struct front *front)
     buffer_free(&front->other);
     access_free(&front->access);
     heap_free(front->heap, front->probes.list);
+    heap_free(front->heap, front->local_reads.copies);
     heap_free(front->heap, front->handover.marks);
     heap_free(front->heap, front->places);
     heap_free(front->heap, front);
@@ -186,7 +188,6 @@ static struct connection *connection_create(struct front *front)
     resp_parser_init(&connection->parser, front->heap);
     buffer_init(&connection->output, front->heap);
     buffer_init(&connection->blocking, front->heap);
-    buffer_init(&connection->withdrawn, front->heap);
     front_login_begin(connection);
     return connection;
 }
@@ -305,8 +306,11 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     trials_turn(front);
     reserve_turn(front, resume_with_memory);
     ask_turn(&front->access);
+    if (now_ns >= front->local_reads.due_ns)
+        freshness_turn(front);
     span_wait_turn(front);
     defer_turn(front);
+    batch_turn(front);
     tx_turn(front, requested || front->access.handed_in);
     outside_turn(front);
     resume_all(front);
@@ -330,8 +334,12 @@ int64_t front_next_timer_ns(const struct front *front)
     int64_t next = front_wait_next_ns(front);
     if (ask_next_ns(&front->access) < next)
         next = ask_next_ns(&front->access);
+    if (front->local_reads.due_ns < next)
+        next = front->local_reads.due_ns;
     if (defer_next_ns(front) < next)
         next = defer_next_ns(front);
+    if (batch_next_ns(front) < next)
+        next = batch_next_ns(front);
     if (span_wait_next_ns(front) < next)
         next = span_wait_next_ns(front);
     if (front->listening.flow_until_ns > 0 && front->listening.flow_until_ns < next)

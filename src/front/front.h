@@ -68,9 +68,13 @@ struct front_host {
     const struct front_tls_door *tls; /* front_tls.h */
     /* The monotone clock, now; else the time of the turn stands for it. */
     int64_t (*clock_ns)(void *context);
+    /* The same for the age of a copy alone (consistency/freshness.h); else clock_ns tells that. */
+    int64_t (*age_clock_ns)(void *context);
     void (*look)(void *context, struct front_process *out);
     /* Appends members to the JSON object of LOCKSTEP STATUS, each behind a comma. */
     void (*figures)(void *context, struct buffer *out);
+    /* Appends lines to the section Persistence of INFO. */
+    void (*persistence)(void *context, struct buffer *out);
     /* What is wrong with the connection to that node; of node 0, what strangers did. "": nothing. */
     const char *(*trouble)(void *context, uint32_t node);
     /* A node is to be admitted, by a client that reached this one at `local`: the port for nodes must be open. */

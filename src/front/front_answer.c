@@ -2,6 +2,7 @@
  * connection that can go on now is only put in a list. */
 #include "base/panic.h"
 #include "front/cluster/cluster.h"
+#include "front/consistency/read_session.h"
 #include "front/front_errand.h"
 #include "front/front_text.h"
 #include "front/front_trial.h"
@@ -14,10 +15,11 @@ static void settle(struct connection *connection, const struct slot *slot, const
 {
     caller_answered(&connection->caller, slot->kind != SLOT_READ);
     bool writes = slot->meaning == MEANING_WRITE || slot->meaning == MEANING_EXEC;
+    uint32_t group = slot->group != 0 ? slot->group : connection->caller.group;
     if (writes && answer->kind == ANSWER_VALUE &&
-        (connection->caller.group != connection->last_write_group || answer->index > connection->last_write_index)) {
+        (group != connection->last_write_group || answer->index > connection->last_write_index)) {
         connection->last_write_index = answer->index;
-        connection->last_write_group = connection->caller.group; /* all that are unanswered are of this group */
+        connection->last_write_group = group;
     }
 }
 
@@ -80,18 +82,16 @@ void front_ordered(void *context, uint64_t cookie)
         front_unstall(connection);
 }
 
-/* The commands of a transaction, whose answers are the elements of its own. */
-static void count_transaction(struct front *front, const struct answer *answer)
+void front_count_transaction(struct front *front, struct command exec, struct span answer)
 {
-    struct command exec;
     uint64_t count;
     size_t head_size;
-    if (!resp_aggregate(answer->bytes, &count, &head_size) || !node_answered_command(front->node, &exec))
+    if (!resp_aggregate(answer, &count, &head_size))
         return; /* null: nothing was executed */
     (void)command_unwrap(&exec, &exec);
     if (exec.op != OP_EXEC)
         return;
-    struct span results = span_of(answer->bytes.data + head_size, answer->bytes.size - head_size);
+    struct span results = span_from(answer, head_size);
     struct span rest = exec.arguments, argument;
     (void)argument_next(&rest, &argument); /* what is watched */
     for (struct command inner; count > 0 && argument_next(&rest, &argument) && command_next(&argument, &inner);
@@ -143,8 +143,9 @@ static void count_answer(struct connection *connection, uint32_t sequence, const
     }
     int64_t took_ns = end_ns - answer->taken_ns;
     front_count_command(front, slot->op, fate, took_ns);
-    if (slot->meaning == MEANING_EXEC)
-        count_transaction(front, answer);
+    struct command exec;
+    if (slot->meaning == MEANING_EXEC && node_answered_command(front->node, &exec))
+        front_count_transaction(front, exec, answer->bytes);
     if (took_ns >= front->command_logs[LOG_OF_SLOW].threshold && fate != FATE_REJECTED)
         note_answered(connection, slot, LOG_OF_SLOW, took_ns);
     if ((int64_t)answer->bytes.size >= front->command_logs[LOG_OF_REPLIES].threshold && fate != FATE_REJECTED)
@@ -166,12 +167,15 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
 {
     struct front *front = context;
     if (ask_has_cookie(cookie)) { /* that of a connection has a generation, which is never 0 */
+        read_session_hear_ask(front, cookie, answer);
         ask_answered(&front->access, cookie, answer);
         return;
     }
     struct connection *connection = connection_of_cookie(front, cookie);
     invariant(connection != NULL && connection->pending > 0, "the node answers what the front has asked, once");
     connection->pending--;
+    if (read_session_tracks(connection, answer->group) && answer->source != SOURCE_NONE)
+        read_session_hear(connection, answer);
     if (front->script_unclaimed)
         claim_script(connection, cookie, answer);
     uint32_t sequence;

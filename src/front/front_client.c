@@ -236,6 +236,8 @@ void front_client_help(struct front_call *call, struct buffer *reply)
         "CLIENT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
         "CAPA <capability> [<capability> ...]",
         "    Tells what the client can handle.",
+        "CONSISTENCY [LINEARIZABLE|SESSION|BOUNDED <milliseconds>|EVENTUAL|DEFAULT]",
+        "    Tells or chooses how fresh this connection's reads are.",
         "GETNAME",
         "    Name of this connection.",
         "ID",
@@ -261,6 +263,8 @@ void front_client_help(struct front_call *call, struct buffer *reply)
         "    Tells the name or version of the client library.",
         "SETNAME <name>",
         "    Gives this connection a name.",
+        "TOKEN [<token>]",
+        "    Returns this connection's session as a token, or adds such a token to it.",
         "HELP",
         "    Prints this help.",
     };

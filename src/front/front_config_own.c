@@ -3,6 +3,7 @@
 
 #include "base/number.h"
 #include "base/time.h"
+#include "front/consistency/consistency.h"
 #include "front/front_config.h"
 #include "front/front_text.h"
 #include "front/log/log_config.h"
@@ -26,6 +27,7 @@ enum parameter {
     PARAMETER_MAXMEMORY,
     PARAMETER_SCOPE,
     PARAMETER_OUTAGE,
+    PARAMETER_CONSISTENCY,
     PARAMETER_CHANNELS,
     PARAMETER_CLIENTS_MEMORY,
     PARAMETER_RATE_MAX,
@@ -60,6 +62,7 @@ static const struct own_parameter {
     {"maxmemory", PARAMETER_MAXMEMORY},
     {"database-scope", PARAMETER_SCOPE},
     {"outage", PARAMETER_OUTAGE},
+    {"consistency", PARAMETER_CONSISTENCY},
     {"requirepass", PARAMETER_PASSWORD},
     {"acl-pubsub-default", PARAMETER_CHANNELS},
     {"maxmemory-clients", PARAMETER_CLIENTS_MEMORY},
@@ -120,6 +123,9 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
         return;
     case PARAMETER_OUTAGE:
         front_print(out, "%s", options->outage_waits ? "wait" : "fail");
+        return;
+    case PARAMETER_CONSISTENCY:
+        consistency_config_print(front, out);
         return;
     case PARAMETER_SAVE:
         front_print(out, "%s", front->save);
@@ -386,6 +392,8 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         if (ok && commit)
             front->options.outage_waits = front_same(value, "wait");
         return ok;
+    case PARAMETER_CONSISTENCY:
+        return consistency_config_set(front, value, commit, why);
     case PARAMETER_SAVE:
         if (value.size >= sizeof front->save || !are_save_points(value)) {
             snprintf(why, WHY_SIZE_MAX, "Invalid save parameters");

@@ -2,6 +2,7 @@
  * those of Redis 7.0. */
 #include "base/number.h"
 #include "front/cluster/cluster.h"
+#include "front/consistency/consistency.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
 #include "front/tx/tx.h"
@@ -139,7 +140,7 @@ void front_reset(struct front_call *call, struct buffer *reply)
     front_untie(connection);
     listener_free(connection);
     connection->resp3 = false;
-    connection->readonly = false;
+    consistency_reset(connection);
     connection->caller.db = 0;
     connection->no_touch = connection->no_evict = false;
     connection->lacks &= LACKS_SEAT | LACKS_HINT;
@@ -159,13 +160,13 @@ void front_quit(struct front_call *call, struct buffer *reply)
 
 void front_readonly(struct front_call *call, struct buffer *reply)
 {
-    call->connection->readonly = true;
+    consistency_set_readonly(call->connection, true);
     cluster_review(call->connection);
     (void)reply_simple(reply, "OK");
 }
 
 void front_readwrite(struct front_call *call, struct buffer *reply)
 {
-    call->connection->readonly = false;
+    consistency_set_readonly(call->connection, false);
     (void)reply_simple(reply, "OK");
 }

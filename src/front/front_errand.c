@@ -1,5 +1,6 @@
 /* Errands (front_errand.h). Each question is an ask, and has a slot, of which the client hears nothing. */
 #include "front/front_errand.h"
+#include "front/consistency/consistency.h"
 #include "node/node_shards.h"
 
 static struct errand_part part_for(struct heap *heap, uint32_t group)
@@ -66,13 +67,12 @@ static void part_done(const struct ask *ask, const struct answer *answer)
     front_answer_for_node(ask->context, ask->cookie, answer);
 }
 
-/* A READONLY connection's read, on this node's own state. */
+/* A read on this node's own state, if the connection's level allows that. */
 static bool part_read_here(struct connection *connection, struct errand_part *part, struct span command)
 {
     buffer_clear(&part->answer);
-    part->reached = connection->readonly && command_by_op(connection->last_op)->kind == COMMAND_READ &&
-                    node_read_local(connection->front->node, part->group, command, &part->answer) &&
-                    !await_is_deferred(buffer_span(&part->answer));
+    part->reached = command_by_op(connection->last_op)->kind == COMMAND_READ &&
+                    consistency_read_here(connection, part->group, command, &part->answer);
     if (!part->reached)
         buffer_clear(&part->answer);
     return part->reached;

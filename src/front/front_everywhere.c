@@ -3,12 +3,18 @@
  *
  * Groups have no common order. So a change is first handed in when each has just answered a read, and then to all at
  * once. If one fails in between, the client is told so, and repeats it. What must happen at one instant (a transaction)
- * is refused. So is SWAPDB beside a prefix group, since it cannot be repeated. Shards: shards/all_shards.h. */
+ * is refused. So is SWAPDB beside a prefix group, since it cannot be repeated.
+ *
+ * With shards all of them may be in a MULTI, and a change of whole databases is always a transaction (tx/tx_stages.c).
+ * For the rest see shards/all_shards.h. */
 #include "base/hash.h"
 #include "base/number.h"
 #include "front/front_text.h"
 #include "front/members/membership.h"
 #include "front/shards/all_shards.h"
+#include "front/shards/join.h"
+#include "front/shards/sharded.h"
+#include "front/tx/tx.h"
 
 bool front_group_has_keys(const struct directory_group *group)
 {
@@ -64,10 +70,36 @@ static struct resp_command words_for_groups(const struct front_call *call)
 }
 
 /* The scope `default-group` leaves them out, but never the shards. */
+bool front_covers_prefix_groups(const struct front *front, uint16_t op)
+{
+    return !tx_is_over_database(op) || op >= OP_TYPES_FIRST || front_covers_all_groups(front);
+}
+
 static bool covers_prefix_groups(const struct front_call *call)
 {
-    return scans_all_groups(call) || (call->spec->key_flags & KEYS_OF_ALL_GROUPS) == 0 ||
-           call->spec->op >= OP_TYPES_FIRST || front_covers_all_groups(call->front);
+    return scans_all_groups(call) || front_covers_prefix_groups(call->front, call->spec->op);
+}
+
+/* Can one transaction hold all groups that it covers? */
+static bool suits_transaction(const struct front_call *call)
+{
+    struct front *front = call->front;
+    const struct directory *directory = node_directory(front->node);
+    if (!shards_hide_groups(front) || scans_all_groups(call))
+        return false;
+    for (uint32_t i = 0; i < directory->count && covers_prefix_groups(call); i++)
+        if (front_group_has_keys(&directory->groups[i]) &&
+            node_calls_hindered(front->node, 0, directory->groups[i].number) != NULL)
+            return false;
+    return true;
+}
+
+bool front_everywhere_may_queue(const struct front_call *call)
+{
+    if (!front_keys_are_spread(call->front) || suits_transaction(call))
+        return true;
+    /* While the first split is under way, `default` has all keys or refuses the transaction. */
+    return !shards_hide_groups(call->front) && !has_prefix_groups(call->front);
 }
 
 bool front_goes_everywhere(const struct front_call *call)
@@ -101,7 +133,8 @@ static enum front_outcome ask_all(struct front_call *call, front_control *then)
         (void)front_config_encode(call, command);
     else
         (void)front_encode(command, call->spec->op, front_flags(call->connection), &words, 1);
-    return all_shards_ask(call, call->spec->kind == COMMAND_READ, then);
+    return call->spec->op == OP_FUNCTION_LOAD ? all_shards_load_library(call, then)
+                                              : all_shards_ask(call, call->spec->kind == COMMAND_READ, then);
 }
 
 /* ---- changing ---- */
@@ -110,6 +143,8 @@ static enum front_outcome changed(struct front_call *call)
 {
     const struct errand *errand = call->connection->errand;
     const struct errand_part *failed = errand_failure(errand);
+    if (call->spec->op == OP_SCRIPT_FLUSH)
+        shard_scripts_forget(call->front);
     if (failed == NULL && call->spec->op == OP_CONFIG_SET)
         return front_execute_plain(call, front_config_set);
     bool alike = true;
@@ -132,6 +167,8 @@ static enum front_outcome change(struct front_call *call)
     for (uint32_t i = 0; i < errand->count; i++)
         if (!errand->parts[i].reached)
             return front_refuse_with(call, buffer_span(&errand->parts[i].answer));
+    if (tx_is_over_database(call->spec->op) && suits_transaction(call))
+        return tx_span_call(call);
     /* Once there are shards, the only new groups with keys are heirs, and the errand finds those by itself. */
     if (!errand->sharded &&
         directory_next_number(resp_content(buffer_span(&errand->parts[0].answer))) > errand->next_group)
@@ -145,19 +182,11 @@ static enum front_outcome change(struct front_call *call)
  * cursors is the next. Those that went further are cut back to it: at the first key that they name when asked from
  * there. So cursors mean the same whichever groups come and go. */
 
-static struct span scan_keys(const struct buffer *answer, uint64_t *cursor)
-{
-    struct span rest = resp_elements(buffer_span(answer));
-    if (!front_number(resp_content(resp_next(&rest)), cursor))
-        *cursor = 0;
-    return resp_elements(rest);
-}
-
 static uint64_t scan_least(const struct errand *errand)
 {
     uint64_t least = 0, cursor;
     for (uint32_t i = 0; i < errand->count; i++) {
-        (void)scan_keys(&errand->parts[i].kept, &cursor);
+        (void)join_scan_keys(buffer_span(&errand->parts[i].kept), &cursor);
         if (cursor != 0 && (least == 0 || cursor < least))
             least = cursor;
     }
@@ -180,8 +209,9 @@ static enum front_outcome scan_answer(struct front_call *call)
     uint64_t count = 0, cursor;
     buffer_clear(keys);
     for (uint32_t i = 0; i < errand->count; i++) {
-        struct span later = scan_keys(&errand->parts[i].answer, &cursor); /* none after an error: keys come twice */
-        count += gather(keys, scan_keys(&errand->parts[i].kept, &cursor), resp_next(&later));
+        struct span later = join_scan_keys(buffer_span(&errand->parts[i].answer), &cursor); /* none after an error:
+                                                                                                   keys come twice */
+        count += gather(keys, join_scan_keys(buffer_span(&errand->parts[i].kept), &cursor), resp_next(&later));
     }
     char digits[NUMBER_INTEGER_SIZE_MAX];
     buffer_clear(value);
@@ -216,44 +246,19 @@ static enum front_outcome scan_further(struct front_call *call)
 
 /* ---- other reads ---- */
 
-static void join_sizes(const struct errand *errand, struct buffer *out)
+static void join_answers(const struct front_call *call, struct buffer *out)
 {
-    uint64_t sum = 0, size;
+    const struct front *front = call->front;
+    const struct errand *errand = call->connection->errand;
+    struct span answers[FRONT_GROUPS_MAX];
     for (uint32_t i = 0; i < errand->count; i++)
-        if (front_number(resp_content(buffer_span(&errand->parts[i].answer)), &size))
-            sum += size;
-    (void)reply_integer(out, (int64_t)sum);
-}
-
-static void join_keys(const struct errand *errand, struct buffer *keys, struct buffer *out)
-{
-    uint64_t count = 0;
-    buffer_clear(keys);
-    for (uint32_t i = 0; i < errand->count; i++)
-        count += gather(keys, resp_elements(buffer_span(&errand->parts[i].answer)), (struct span){0});
-    (void)reply_array(out, count);
-    (void)reply_append(out, buffer_span(keys));
-}
-
-static void choose_key(const struct errand *errand, uint64_t random, struct buffer *out)
-{
-    uint32_t chosen = 0, found = 0;
-    for (uint32_t i = 0; i < errand->count; i++)
-        if (errand->parts[i].answer.data[0] == '$' && hash_mix(random, i) % ++found == 0)
-            chosen = i;
-    (void)reply_append(out, buffer_span(&errand->parts[chosen].answer));
-}
-
-/* Arrays of 0 and 1, as of SCRIPT EXISTS: a place has the digit `prevailing` if any group says so. */
-static void join_truths(const struct errand *errand, uint8_t prevailing, struct buffer *out)
-{
-    (void)reply_append(out, buffer_span(&errand->parts[0].answer));
-    for (uint32_t i = 1; i < errand->count; i++) {
-        const struct buffer *other = &errand->parts[i].answer;
-        for (size_t at = 0; at < out->size && at < other->size; at++)
-            if (other->data[at] == prevailing)
-                out->data[at] = prevailing;
-    }
+        answers[i] = buffer_span(&errand->parts[i].answer);
+    /* In a sharded cluster EVALSHA fetches a script from whichever group has it. */
+    if (call->spec->op == OP_SCRIPT_EXISTS)
+        join_truths(answers, errand->count, errand->sharded ? '1' : '0', out);
+    else
+        join_from_groups(call->spec->op, answers, errand->count,
+                         hash_mix(front->options.seed, front->counters.commands), out);
 }
 
 static enum front_outcome join(struct front_call *call)
@@ -267,14 +272,7 @@ static enum front_outcome join(struct front_call *call)
     if (op == OP_SCAN)
         return scan_further(call);
     buffer_clear(&front->value);
-    if (op == OP_DBSIZE)
-        join_sizes(errand, &front->value);
-    else if (op == OP_KEYS)
-        join_keys(errand, &front->text, &front->value);
-    else if (op == OP_RANDOMKEY)
-        choose_key(errand, hash_mix(front->options.seed, front->counters.commands), &front->value);
-    else /* a node of a sharded cluster fetches a script from whichever group has it */
-        join_truths(errand, errand->sharded && !route_is_gateway(&front->access) ? '1' : '0', &front->value);
+    join_answers(call, &front->value);
     return answer(call, &front->value);
 }
 
@@ -295,7 +293,8 @@ static const struct directory_group *group_elsewhere(const struct connection *co
 enum front_outcome front_everywhere(struct front_call *call)
 {
     struct front *front = call->front;
-    if ((call->spec->op == OP_SWAPDB && has_prefix_groups(front)) || front_multi_open(call->connection))
+    if ((call->spec->op == OP_SWAPDB && has_prefix_groups(front) && !suits_transaction(call)) ||
+        front_multi_open(call->connection))
         return front_refuse(call, "CROSSGROUP this concerns several groups, which cannot act at one instant as SWAPDB "
                                   "and transactions must; nothing was executed");
     const struct directory_group *missing = covers_prefix_groups(call) ? group_elsewhere(call->connection) : NULL;

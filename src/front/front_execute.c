@@ -6,7 +6,9 @@
 #include <stdio.h>
 
 #include "front/cluster/cluster.h"
+#include "front/consistency/consistency.h"
 #include "front/front_errand.h"
+#include "front/front_memory.h"
 #include "front/front_text.h"
 #include "front/front_trial.h"
 #include "front/front_wrapper.h"
@@ -39,28 +41,6 @@ static enum front_outcome reject(struct front_call *call, const char *error)
     return FRONT_DONE;
 }
 
-/* A READONLY connection's read, on this node's own state. False: it has none now, or order asks for another way. */
-static bool read_here(struct front_call *call, uint32_t group)
-{
-    struct front *front = call->front;
-    struct connection *connection = call->connection;
-    if (!connection->readonly || connection->caller.reads > 0 || connection->caller.updates > 0)
-        return false;
-    buffer_clear(&front->other);
-    buffer_clear(&front->value);
-    front->listening.reader = connection;
-    bool done = front_encode_call(&front->other, call) &&
-                node_read_local(front->node, group, buffer_span(&front->other), &front->value);
-    front->listening.reader = NULL;
-    if (!done || await_is_deferred(buffer_span(&front->value)))
-        return false;
-    call->reply_size = (uint32_t)front->value.size;
-    connection_answer_new(connection, buffer_span(&front->value));
-    if (connection->listener != NULL && handover_lags(front))
-        listen_outdated(connection);
-    return true;
-}
-
 static enum front_outcome too_large(struct front_call *call)
 {
     call->front->counters.over_limit[USER_REQUEST]++;
@@ -74,10 +54,17 @@ static enum front_outcome too_large(struct front_call *call)
 /* The call cannot be submitted now. It begins a stretch (tx/stretch.c), or its connection stalls. */
 static enum front_outcome hold_back(struct front_call *call, uint32_t group, bool read)
 {
-    if (call->connection->caller.group != group && stretch_takes(call, group))
-        return stretch_add(call);
+    if (call->connection->scatters)
+        return front_stall(call->connection, STALL_BARRIER);
+    if (call->connection->caller.group != group && call->connection->pending > 0 && stretch_takes(call, group))
+        return stretch_add(call, group);
     (void)front_may_submit(call->connection, group, read);
     return FRONT_STALL;
+}
+
+static bool may_have_patterns(uint16_t op)
+{
+    return op == OP_SORT || op == OP_SORT_RO || command_wraps(op);
 }
 
 static enum front_outcome submit(struct front_call *call)
@@ -93,6 +80,8 @@ static enum front_outcome submit(struct front_call *call)
         return tx_spans(call)                ? tx_span_call(call)
                : tx_is_spanning_script(call) ? tx_script(call)
                                              : reject(call, error);
+    if (may_have_patterns(call->spec->op) && tx_spans(call))
+        return tx_span_call(call);
     if (call->spec->op == OP_ONCE_ACK && tx_ack_may_span(call, group))
         return tx_ack(call, group);
     if (front_op_subscribes(call->spec->op))
@@ -105,11 +94,18 @@ static enum front_outcome submit(struct front_call *call)
         return front_block(call, group);
     if (to_topic)
         return topic_publish(call, &topic);
-    if (read && connection->readonly && read_here(call, group))
-        return FRONT_DONE;
+    enum front_outcome outcome;
+    if (read && consistency_is_weak(connection) && consistency_takes_read(call, group, &outcome))
+        return outcome;
     read = read && call->spec->op != OP_TOUCH; /* the use of a key is replicated */
+    if (connection->leads > 0 && connection_unanswered(connection) == 0 && stretch_takes(call, group))
+        return stretch_add(call, group);
     bool tried = kv_may_be_futile(call->spec->op) && trial_is_promising(call, group);
-    if (!tried && caller_must_wait(&front->access, &connection->caller, group, read) != CALLER_GOES)
+    if (group != 0 && connection_unanswered(connection) == 0)
+        cluster_note_routing(connection);
+    if (!tried &&
+        (connection->scatters || caller_must_wait(&front->access, &connection->caller, group, read) != CALLER_GOES) &&
+        !cluster_scatter(call, group, read))
         return hold_back(call, group, read);
     uint64_t size = laid_out.size > 0 ? laid_out.size : front_encoded_size(&call->words, 1);
     if (size > front->access.command_bytes_max)
@@ -138,7 +134,9 @@ static enum front_outcome submit(struct front_call *call)
         return FRONT_DONE;
     }
     front_set_room(bundle->data + command_at, promise.room);
-    reserve_promise(connection, connection_slot(connection, sequence), promise);
+    struct slot *slot = connection_slot(connection, sequence);
+    slot->group = group;
+    reserve_promise(connection, slot, promise);
     node_request_commit(front->node, group, !by_log, connection_cookie(connection, sequence));
     front_submitted(connection, group, by_log);
     connection->caller.trials += tried;
@@ -229,7 +227,8 @@ static enum front_outcome execute_any(struct front_call *call)
         return front_refuse(call, elsewhere);
     if (!listen_allows(call, &front->value))
         return front_refuse_value(call);
-    if (front->full && needs_memory(call)) {
+    front_choose_memory(call);
+    if ((front->memory_flags & KV_FLAG_FULL) != 0 && needs_memory(call)) {
         (void)reply_error(&front->value, "OOM command not allowed when used memory > 'maxmemory'.");
         return front_refuse_value(call);
     }
@@ -244,6 +243,8 @@ static enum front_outcome execute_any(struct front_call *call)
 static enum front_outcome execute_audited(struct front_call *call, bool resumed)
 {
     struct audit_attempt attempt = audit_attempt_begin(call->connection);
+    if (resumed)
+        front_choose_memory(call);
     enum front_outcome outcome = resumed ? errand_go_on(call) : execute_any(call);
     if (call->connection->audited != NULL)
         audit_attempt_end(call, attempt, outcome == FRONT_DONE);
@@ -295,7 +296,9 @@ static enum front_outcome front_dispatch(struct front_call *call)
         return front_level_ask(call, group, front_dispatch);
     if (!collects && cluster_hides_keys(call))
         return front_execute_plain(call, cluster_reply_no_keys);
-    if (front_goes_everywhere(call) && (!collects || front_keys_are_spread(front)))
+    if (!collects && cluster_counts_own_channels(call))
+        return cluster_own_channels(call);
+    if (front_goes_everywhere(call) && (!collects || !front_everywhere_may_queue(call)))
         return front_everywhere(call);
     if (shard_script_may_be_missing(call))
         return shard_script_spread(call, front_dispatch);
@@ -354,7 +357,7 @@ __attribute__((always_inline)) static inline enum front_outcome execute(struct f
     const struct resp_command *command = &preview->words;
     if (connection_unanswered(connection) >= front->options.pipeline_max)
         return front_stall(connection, STALL_PIPELINE);
-    if (connection->pending == 0)
+    if (connection->pending == 0 && !connection->gathers)
         connection->heavy_words = 0;
     else if (connection->heavy_words > HEAVY_WORDS_MAX)
         return front_stall(connection, STALL_BARRIER);
@@ -366,13 +369,14 @@ __attribute__((always_inline)) static inline enum front_outcome execute(struct f
     call.spec = resumed ? command_by_op(connection->last_op) : preview->spec;
     bool usual = !resumed && call.spec != NULL && call.spec->kind != COMMAND_FRONT && !front_multi_open(connection) &&
                  connection->coordinator == NULL && connection->lacks == 0 && front->writes_paused_ns == 0 &&
-                 !listener_subscribes(connection) && !front->full && command_arity_suits(call.spec, command->count) &&
-                 goes_straight(&call);
+                 !listener_subscribes(connection) && !front->checks_memory &&
+                 command_arity_suits(call.spec, command->count) && goes_straight(&call);
     connection->last_upper = preview->upper;
     if (usual)
         connection->last_op = call.spec->op;
     /* What is done here may take long, too. */
-    bool timed = (!usual || connection->readonly) && call.spec != NULL && front_takes_long(front, call.spec->op);
+    bool timed = (!usual || consistency_is_weak(connection)) && call.spec != NULL &&
+                 front_takes_long(front, call.spec->op);
     int64_t begun_ns = timed ? front_clock_ns(front, 0) : 0;
     uint32_t pending = connection->pending;
     uint64_t errors = front->errors;
@@ -393,7 +397,8 @@ __attribute__((always_inline)) static inline enum front_outcome execute(struct f
 
 enum front_outcome front_execute(struct front *front, struct connection *connection, const struct preview *preview)
 {
-    if (!connection->barrier || connection_unanswered(connection) == 0 || listen_may_follow(connection, preview->spec))
+    if (!connection->barrier || connection_unanswered(connection) == 0 ||
+        (connection->scatters ? stretch_suits(preview->spec) : listen_may_follow(connection, preview->spec)))
         return execute(front, connection, preview, submit);
     if (connection->gathers && stretch_suits(preview->spec))
         return execute(front, connection, preview, stretch_join);

@@ -82,9 +82,8 @@ enum front_outcome front_group_drop(struct front_call *call)
     if (span_equal(call_argument(call, 1), span_string("default")))
         return front_group_error(call, "ERR the group default holds the directory of groups and cannot be dropped");
     const struct directory_group *group = directory_find(node_directory(call->front->node), call_argument(call, 1));
-    const char *needed = group != NULL ? directory_shards_need(node_directory(call->front->node), group) : NULL;
-    if (needed != NULL)
-        return front_group_error(call, needed);
+    if (group != NULL && directory_is_shard(group))
+        return drop(call); /* for the directory's refusal, without closing the shard to transactions */
     if (group != NULL && front_members_change(call->front, group->number) && has_live_member(call, group->number))
         return front_group_error(call, "ERR the members of that group are being changed; wait for that, or give it up "
                                        "with `lockstep member cancel`");

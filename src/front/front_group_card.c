@@ -96,6 +96,7 @@ static void put_default(struct front *front, struct buffer *reply)
     struct card card = {.name = spec->name,
                         .protocol = protocol->name,
                         .service = asks ? kv_groups_service.name : spec->service->name, /* it has a directory */
+                        .settings = spec->settings,
                         .k = asks ? protocol_faults_masked(protocol, spec->member_count) : spec->k,
                         .member_count = spec->member_count,
                         .members = spec->members,
@@ -116,10 +117,12 @@ static void put_info(struct front *front, const struct directory *directory, con
     } else {
         const struct directory_group *around = directory_around(directory, group);
         const char *owner = around != NULL ? around->name : group->prefix_size > 0 ? "default" : "";
+        struct node_group_status first = {0};
+        (void)node_group_status(front->node, 0, &first);
         struct card card = {.name = group->name,
                             .protocol = group->protocol,
                             .service = group->service,
-                            .settings = group->settings,
+                            .settings = directory_is_shard(group) ? first.spec->settings : group->settings,
                             .number = group->number,
                             .k = group->k,
                             .member_count = group->member_count,

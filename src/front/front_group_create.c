@@ -1,10 +1,13 @@
 /* GROUP.CREATE, as far as the programs that are present decide: is there such a protocol and service, do they suit one
  * another and the number of members, is it allowed. What the replicated state decides (names, prefixes, limits) is
  * checked where the command is delivered (service/directory/kv_groups.h). */
+#include "front/shards/all_shards.h"
+#include "front/shards/shard_prefix.h"
 #include "front/front_group.h"
 #include "front/front_text.h"
 #include "front/members/membership.h"
 #include "front/topics/topics.h"
+#include "protocol/consensus/shared/lease.h"
 #include "protocol/registry.h"
 #include "service/directory/kv_groups.h"
 #include "service/register/register.h"
@@ -99,6 +102,9 @@ static const char *check_followers(const struct front *front, const struct wish 
 {
     struct cluster_node listed;
     for (uint32_t i = 0; i < wish->spec.member_count; i++)
+        if (node_is_replica(front->node, wish->members[i]))
+            return "ERR one of these members is a replica, which gets no vote; leave it out";
+    for (uint32_t i = 0; i < wish->spec.member_count; i++)
         if (node_cluster_node(front->node, wish->members[i], &listed) && !listed.ready &&
             (listed.seat.flags & SEAT_FOLLOWS) != 0)
             return "TRYAGAIN one of these members has not finished joining the cluster; start it, or wait for it";
@@ -185,6 +191,16 @@ static const char *check_spec(struct front *front, struct wish *wish)
     return front_error_text(front);
 }
 
+/* Heartbeats are an option of each node, so the protocol cannot check this itself. */
+static const char *check_lease(const struct front *front, const struct group_spec *first, const struct wish *wish)
+{
+    if (node_levels(front->node).agreed < LEVEL_LEASES)
+        return "ERR leases need all nodes of the cluster upgraded and connected, and its level raised to 10";
+    if (lease_length_ns(wish->settings) < 2 * first->tuning.heartbeat_ns)
+        return "ERR a lease must be at least twice the heartbeat, since heartbeats renew it; give a longer one";
+    return NULL;
+}
+
 static const char *check_node(const struct front_call *call)
 {
     if (route_is_gateway(&call->front->access))
@@ -223,8 +239,11 @@ static const char *check(struct front_call *call, struct wish *wish)
         error = check_protocol(front, status.spec, wish->spec.protocol);
     if (error == NULL)
         error = check_spec(front, wish);
+    const struct protocol *protocol = wish->spec.protocol;
+    if (error == NULL && protocol->settings == lease_settings && wish->settings[0] != '\0')
+        error = check_lease(front, status.spec, wish);
     if (error == NULL && node_levels(front->node).agreed < LEVEL_SETTINGS &&
-        (wish->settings[0] != '\0' || wish->spec.protocol->settings != NULL))
+        (wish->settings[0] != '\0' || (protocol->settings != NULL && !protocol_is_consensus(protocol))))
         return "ERR a protocol that has settings needs all nodes of the cluster upgraded and connected, and its level "
                "raised to 8";
     return error;
@@ -264,5 +283,7 @@ enum front_outcome front_group_create(struct front_call *call)
         return topic_create(call);
     if (error != NULL || (error = check(call, &wish)) != NULL)
         return front_group_error(call, error);
+    if (wish.prefix.size > 0 && front_has_shards(call->front))
+        return shard_prefix_create(call, encode, &wish);
     return front_group_update(call, encode, &wish);
 }

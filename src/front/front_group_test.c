@@ -307,7 +307,7 @@ static void test_lab_protocols_are_taken_where_allowed(void **state)
     assert_has(client_answer(&f.w, f.c, "GROUP.CREATE x PROTOCOL chandy-lamport\r\n"), "service kv needs total order");
     assert_has(client_answer(&f.w, f.c, "GROUP.CREATE x PROTOCOL nosuch\r\n"), "two-phase-commit");
     assert_has(client_answer(&f.w, f.c, "GROUP.CREATE x PROTOCOL raft WITH R 2\r\n"),
-               "-ERR group x: protocol raft has no setting 'R'; it takes none");
+               "-ERR group x: protocol raft has no setting 'R'; it takes lease");
     assert_has(client_answer(&f.w, f.c, "GROUP.CREATE x WITH R 2 PROTOCOL raft WITH r 3\r\n"), "given twice");
     assert_has(client_answer(&f.w, f.c, "GROUP.CREATE x PROTOCOL raft WITH R=2 W=2\r\n"), "a name and a value");
     assert_has(client_answer(&f.w, f.c, "GROUP.CREATE x PROTOCOL raft WITH R\r\n"), "[WITH setting value]");

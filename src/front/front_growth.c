@@ -67,7 +67,7 @@ static bool has_room(const struct front *front, uint64_t bytes)
 static bool admit(const struct front_call *call)
 {
     struct growth *growth = &call->connection->growth;
-    if (call->connection->pending == 0)
+    if (call->connection->pending == 0 && !call->connection->gathers)
         *growth = (struct growth){0};
     if ((call->spec->flags & CMD_DENYOOM) == 0)
         return true;

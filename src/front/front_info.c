@@ -5,6 +5,7 @@
 #include "base/number.h"
 #include "base/time.h"
 #include "front/cluster/cluster.h"
+#include "front/consistency/consistency.h"
 #include "front/front_config.h"
 #include "front/front_text.h"
 #include "front/sentinel/sentinel.h"
@@ -178,6 +179,8 @@ static void section_persistence(struct front *front, struct buffer *out)
                 (unsigned long long)node_counters(front->node)->checkpoints);
     front_print(out, "aof_enabled:1\r\naof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\n"
                      "aof_last_bgrewrite_status:ok\r\naof_last_write_status:ok\r\n");
+    if (front->options.host.persistence != NULL)
+        front->options.host.persistence(front->options.host.context, out);
 }
 
 static void section_stats(struct front *front, struct buffer *out)
@@ -311,6 +314,7 @@ static void section_lockstep(struct front *front, struct buffer *out)
                 (long long)(counters->max_sync_ns / NS_PER_US),
                 (long long)(node_clock_error_ns(front->node, node_id(front->node)) / NS_PER_MS));
     tx_print_info(front, out);
+    consistency_print_info(front, out);
     struct node_group_status status;
     uint32_t group;
     for (uint32_t place = 0; node_group_number(front->node, place, &group); place++)

@@ -45,6 +45,7 @@
  *     front_upkeep.c       what groups are told unasked
  *     front_group.c        GROUP.…
  *     cluster/             what clients of Redis Cluster are told
+ *     consistency/         which reads this node answers from its own copy
  *     sentinel/            SENTINEL and its events
  *
  * A command of the front is either *plain*: it writes one RESP3 value and may change its connection, wherever it is
@@ -56,6 +57,7 @@
 #include "base/bytes.h"
 #include "contract/reply.h"
 #include "front/connection.h"
+#include "front/consistency/freshness.h"
 #include "front/front.h"
 #include "front/front_preview.h"
 #include "front/front_probe.h"
@@ -162,6 +164,15 @@ struct coordinators {
     uint64_t count; /* of all that were begun */
 };
 
+/* Pipelines over several shards that run as transactions (tx/batch.c). */
+struct batches {
+    const struct connection *latest; /* has the batch that began last; NULL: that has ended */
+    int64_t awaited_until_ns;        /* the next may have to wait for it until then, */
+    int64_t cautious_until_ns;       /* and does before this time, since there was a conflict */
+    uint32_t strikes;                /* rise while most batches conflict all the same */
+    uint32_t queued_left;            /* so many more batches queue with those of other nodes */
+};
+
 /* Blocking commands over several shards, the oldest first (block/span_wait.h). */
 struct span_waits {
     struct span_wait *first, *last;
@@ -203,6 +214,8 @@ struct front {
 
     uint16_t memory_flags;     /* enum kv_flag */
     bool full;                 /* there is more data than memory_bytes_max: as of the last turn */
+    bool memory_varies;        /* `memory_flags` depend on the command's keys (front_memory.h) */
+    bool checks_memory;        /* either of those */
     int64_t client_timeout_ns; /* CONFIG timeout; 0: none */
     struct front_counters counters;
     struct command_figures commands[FRONT_OPS_MAX]; /* by op */
@@ -223,13 +236,19 @@ struct front {
     struct listening listening;
     struct rights rights;
     struct audit audit;
+    struct loaded_script {
+        uint32_t crc; /* of its SHA-1 */
+        int64_t until_ns;
+    } loaded_scripts[16];  /* at a gateway: those that all shards had a moment ago (shards/shard_scripts.c) */
     bool script_unclaimed; /* a script has done something that is to be put down to the client of the next reply */
     struct handover handover;
     int64_t leaving_look_ns;   /* when to see again whether a node that leaves still has clients */
     struct sentinel *sentinel; /* sentinel/sentinel.h; NULL until a client of the cluster has used Sentinel */
     int64_t sentinel_ns;       /* when it looks at the cluster next */
     struct coordinators coordinators;
+    struct batches batches;
     struct span_waits span_waits;
+    struct local_reads local_reads;
     struct outside *outside; /* tx/outside.c; NULL: there are no participants */
     enum { SCOPE_BY_BIRTH, SCOPE_ALL_GROUPS, SCOPE_DEFAULT_GROUP } scope; /* CONFIG database-scope */
     char save[128];            /* CONFIG save, as it was set */
@@ -240,9 +259,13 @@ struct front {
     char idle[FRONT_IDLE_MAX][FRONT_IDLE_SIZE]; /* values of config_idle; empty: not set */
     struct shared_settings heard, wished;       /* from `default`; by this node's options */
     uint64_t wished_places;                     /* bits: the names that those used */
-    int64_t upkeep_ns;                          /* none before */
-    bool upkeep_done;                           /* all is told, or under way, */
-    uint64_t upkeep_changes;                    /* as of these node_group_changes */
+    struct wish_round {                         /* shards/shard_wishes.c */
+        bool due, asks, at_default;
+        uint32_t slot; /* the first whose shard has not been told */
+    } wish_round;
+    int64_t upkeep_ns;       /* none before */
+    bool upkeep_done;        /* all is told, or under way, */
+    uint64_t upkeep_changes; /* as of these node_group_changes */
     struct access access;
 };
 
@@ -419,7 +442,11 @@ uint32_t front_key_groups(const struct front *front, uint32_t groups[FRONT_GROUP
 /* Does any group but `default` own keys? */
 bool front_keys_are_spread(const struct front *front);
 bool front_covers_all_groups(const struct front *front);
+/* Does that command, which concerns all shards, also concern the groups with a prefix? */
+bool front_covers_prefix_groups(const struct front *front, uint16_t op);
 bool front_goes_everywhere(const struct front_call *call);
+/* May such a command be part of a MULTI? */
+bool front_everywhere_may_queue(const struct front_call *call);
 front_control front_everywhere;
 
 /* front_level.c: of groups that are served here. */
@@ -430,7 +457,7 @@ enum front_outcome front_level_ask(struct front_call *call, uint32_t group, fron
 /* The same pair for the commands of LEVEL_REDIS_8, also when they are wrapped. */
 bool front_redis_8_unknown(struct front_call *call, uint32_t *group);
 enum front_outcome front_redis_8_ask(struct front_call *call, uint32_t group, front_control *then);
-front_plain front_lockstep_raise;
+front_plain front_lockstep_raise, front_lockstep_scrub;
 /* The error with which a group has just answered a command, or a better one if the cause is the group's level. */
 struct span front_explain_error(struct connection *connection, uint16_t op, struct span error);
 /* The answer as it is, unless it says that the group does not know a command of LEVEL_TRANSACTIONS. */
@@ -450,6 +477,8 @@ front_control front_group_enrol, front_group_expel, front_group_clients, front_g
 struct span front_group_answer(struct connection *connection, struct span value, enum slot_meaning meaning);
 
 /* front_answer.c */
+/* Counts the commands of an EXEC, alone or under ONCE, by the elements of its answer. */
+void front_count_transaction(struct front *front, struct command exec, struct span answer);
 void front_answer(void *context, uint64_t cookie, const struct answer *answer);
 /* Answers a request of a connection as the node would, for a request that the node does not have under that cookie. */
 static inline void front_answer_for_node(struct front *front, uint64_t cookie, const struct answer *answer)
@@ -617,7 +646,7 @@ front_control front_lockstep_probe;
 front_plain front_command, front_command_count, front_command_info, front_command_docs, front_command_list,
     front_command_getkeys, front_command_help, front_lastsave;
 front_plain front_config_get, front_config_set, front_config_resetstat, front_config_rewrite, front_config_help;
-front_plain front_lolwut, front_module_list;
+front_plain front_lolwut, front_malloc_stats, front_module_list;
 /* The spec of "name" or "name|subcommand"; NULL when there is none. */
 const struct command_spec *front_command_named(struct span name);
 /* The field client_address of JSON, as this client reaches it; "" for a node without one, or that was never here. */

@@ -10,6 +10,7 @@
 #include "base/panic.h"
 #include "front/front_wrapper.h"
 #include "front/resp_writer.h"
+#include "front/shards/sharded.h"
 #include "front/tx/tx.h"
 #include "service/kv/kv_room.h"
 
@@ -128,7 +129,9 @@ void front_multi_add_group(struct transaction *transaction, uint32_t group)
 static const char *join(struct front_call *call, struct transaction *transaction)
 {
     uint32_t group = GROUP_SEVERAL;
-    const char *error = front_crosses(call) ? NULL : front_route(call->connection, call->spec, &call->words, &group);
+    const char *error = front_crosses(call) || tx_spans(call)
+                            ? NULL
+                            : front_route(call->connection, call->spec, &call->words, &group);
     if (error == NULL)
         front_multi_add_group(transaction, group);
     return error;
@@ -159,6 +162,8 @@ void front_multi_queue(struct front_call *call)
             transaction->failed = true;
         transaction->count++;
         transaction->part_count++;
+        if (shards_hide_groups(call->front))
+            transaction->group = GROUP_SEVERAL;
     }
     /* The front's own commands keep their names, which tell their subcommands. */
     uint32_t first = local ? 0 : 1;
@@ -416,9 +421,7 @@ static enum front_outcome exec(struct front_call *call)
     if ((transaction->publishes || notifies) && listen_order_holds(connection, group_of(transaction) == 0))
         return FRONT_STALL;
     if (transaction->group == GROUP_SEVERAL)
-        return directory_is_sharded(node_directory(call->front->node)) && !transaction->subscribes
-                   ? exec_over_shards(call)
-                   : tx_exec(call);
+        return shards_hide_groups(call->front) && !transaction->subscribes ? exec_over_shards(call) : tx_exec(call);
     const char *error = front_reach(call->connection, group_of(transaction), (struct span){0});
     if (error != NULL) { /* the group was dropped meanwhile */
         front_multi_reset(connection);

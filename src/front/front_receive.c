@@ -1,4 +1,5 @@
 /* From the bytes of a connection to its commands, until they end or one of them must wait. */
+#include "front/consistency/consistency.h"
 #include "front/front_internal.h"
 
 enum { SCRATCH_KEPT_MAX = 1 << 20 }; /* bytes of a shared buffer that are kept for the next use */
@@ -19,12 +20,14 @@ static void protocol_error(struct front *front, struct connection *connection)
 static uint32_t process(struct front *front, struct connection *connection, struct span input,
                         const struct preview *previews, uint32_t count)
 {
-    uint32_t taken = 0;
+    uint32_t taken = 0, weak_count = 0;
     while (!connection->ending && connection->stall == STALL_NONE) {
         if (front->handover.leaves && connection->errand == NULL) {
             front_stall(connection, STALL_HANDOVER);
             break;
         }
+        if (consistency_is_weak(connection) && weak_count++ % SERVICE_FORESEEN == 0)
+            consistency_read_ahead(connection, input);
         struct preview parsed;
         const struct preview *preview = &parsed;
         enum resp_status status = RESP_COMMAND;

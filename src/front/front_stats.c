@@ -157,6 +157,11 @@ void front_database_add(struct database_figures *sum, const struct database_figu
             (int64_t)((double)(part->left_ms - sum->left_ms) * ((double)part->expiring / (double)sum->expiring));
 }
 
+static uint64_t sum_or_max(uint64_t one, uint64_t other, bool max)
+{
+    return !max ? one + other : one > other ? one : other;
+}
+
 static bool figures_sum(const struct front *front, struct service_figures *out)
 {
     *out = (struct service_figures){0};
@@ -171,8 +176,10 @@ static bool figures_sum(const struct front *front, struct service_figures *out)
         any = true;
         out->awaited += figures.awaited;
         out->needed += figures.needed;
-        out->scripts += figures.scripts;
-        out->script_bytes += figures.script_bytes;
+        /* Shards have copies of the same scripts, and run them one at a time. */
+        bool copies = listed != NULL && directory_is_shard(listed);
+        out->scripts = sum_or_max(out->scripts, figures.scripts, copies);
+        out->script_bytes = sum_or_max(out->script_bytes, figures.script_bytes, copies);
         out->changes += figures.changes;
         out->discarded += figures.discarded;
         out->freed += figures.freed;
@@ -230,11 +237,4 @@ void front_stats_reset(struct front *front)
     (void)figures_sum(front, &front->figures_before);
     front->counters = (struct front_counters){.clients = front->counters.clients};
     front->marks[front->mark_place] = mark_now(front);
-}
-
-void front_look_at_memory(struct front *front)
-{
-    enum node_memory memory = node_memory(front->node, front->options.memory_bytes_max);
-    front->full = memory == MEMORY_FULL;
-    front->memory_flags = front->full ? KV_FLAG_FULL : memory == MEMORY_EVICTS ? KV_FLAG_EVICT : 0;
 }

@@ -2,11 +2,14 @@
 #include "base/number.h"
 #include "base/time.h"
 #include "front/cluster/cluster.h"
+#include "front/front_clock.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
+#include "front/members/membership.h"
 #include "front/sentinel/sentinel.h"
 #include "front/shards/shard_status.h"
 #include "front/tx/tx.h"
+#include "node/node_leadership.h"
 #include "node/node_members.h"
 
 void front_time(struct front_call *call, struct buffer *reply)
@@ -125,7 +128,14 @@ static void group_json(const struct front *front, uint32_t group, const struct n
     front_print(out, ",");
     name_text(out, "service", status->spec->service->name);
     front_print(out, ",");
-    name_text(out, "role", member->role);
+    struct node_copy copy;
+    bool is_copy = node_copy(front->node, group, &copy);
+    bool is_replica = is_copy && node_replica(front->node, node_id(front->node)) != NULL;
+    name_text(out, "role", is_replica ? "replica" : member->role);
+    if (is_copy)
+        name_number(out, "source", copy.source);
+    if (is_copy && copy.lag_ns >= 0)
+        name_number(out, "lag_ms", (uint64_t)(copy.lag_ns / NS_PER_MS));
     name_number(out, "term", member->term);
     configuration_json(front, group, out);
     name_number(out, "leader", member->orderer);
@@ -151,6 +161,8 @@ static void group_json(const struct front *front, uint32_t group, const struct n
     name_boolean(out, "checkpointing", status->checkpointing);
     name_boolean(out, "adopting", status->adopting);
     name_boolean(out, "rests", status->rests);
+    struct node_leadership leadership;
+    name_boolean(out, "leased", node_leadership(front->node, group, &leadership) && leadership.leased);
     front_print(out, ",\"members\":%u,\"progress\":[", status->spec->member_count);
     struct member_progress progress;
     for (uint32_t place = 0; node_member_progress(front->node, group, place, &progress); place++)
@@ -191,6 +203,8 @@ static void peers_json(const struct front_call *call, struct buffer *out)
 {
     const struct front *front = call->front;
     bool gateway = route_is_gateway(&front->access);
+    const struct clock_report clocks = node_clock_report(front->node);
+    front_print_clock(&clocks, out);
     front_print(out, ",\"gateway\":%s,\"peers\":[", gateway ? "true" : "false");
     struct node_peer_status peer;
     for (uint32_t place = 0; node_peer_status(front->node, place, &peer); place++) {
@@ -214,7 +228,9 @@ static void peers_json(const struct front_call *call, struct buffer *out)
         name_number(out, "output_bytes", peer.output_bytes);
         name_number(out, "dropped", peer.dropped);
         front_print(out, ",\"clock_error_ms\":%lld", clock_error_ms(front, peer.node));
+        front_print_peer_clock(front, &clocks, peer.node, out);
         name_boolean(out, "gateway", peer.client);
+        front_print_replica(front, peer.node, out);
         if (peer.contact != NULL)
             contact_json(peer.contact, front->now_ns, out);
         name_trouble(front, peer.node, out);
@@ -240,6 +256,8 @@ static void node_counters_json(const struct node_counters *counters, struct buff
     name_number(out, "indeterminate", counters->indeterminate);
     name_number(out, "resubmitted", counters->resubmitted);
     name_number(out, "checkpoints", counters->checkpoints);
+    name_number(out, "checkpoints_incremental", counters->increments);
+    name_number(out, "checkpoint_bytes", counters->checkpoint_bytes);
     name_number(out, "checkpoints_failed", counters->checkpoints_failed);
     name_number(out, "adoptions", counters->adoptions);
     front_print(out, ",\"rejected\":{");
@@ -302,6 +320,7 @@ static void status_json(const struct front_call *call, struct buffer *out)
     cluster_id_json(front, out);
     refusals_json(front, out);
     member_intent_print(&front->intent, out);
+    front_print_replica(front, node_id(front->node), out);
     name_number(out, "incarnation", node_incarnation(front->node));
     front_print(out, ",");
     front_print_client_address(call, call->connection != NULL ? front_own_address(call->connection) : span_string(""),
@@ -371,17 +390,28 @@ void front_lockstep_help(struct front_call *call, struct buffer *reply)
         "LOCKSTEP <subcommand>. Subcommands are:",
         "STATUS",
         "    State of this node, its groups and its peers, as JSON.",
+        "CLOCK",
+        "    This node's time, with its offset, drift and error bound against the other nodes' clocks.",
         "RAISE",
         "    Proposes the newest level that all nodes speak, although it is held back.",
         "JOURNAL <group> <seconds>",
         "    What the member of that group did lately, packed for the dashboard's diagram.",
         "PROBE START|RESULT",
         "    Begins a read in each group that is not idle, or lists those reads that have not succeeded.",
+        "SCRUB [<bytes a second>]",
+        "    Makes this node check its files, and compare the groups that it leads.",
         "HELP",
         "    Prints this help.",
     };
     (void)call;
     front_reply_lines(reply, lines, sizeof lines / sizeof lines[0]);
+}
+
+/* Redis' reply where it is built without jemalloc. */
+void front_malloc_stats(struct front_call *call, struct buffer *reply)
+{
+    (void)call;
+    (void)reply_verbatim(reply, span_string("Stats not supported for the current allocator"));
 }
 
 void front_lolwut(struct front_call *call, struct buffer *reply)

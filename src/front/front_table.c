@@ -3,6 +3,8 @@
  * This file names all of them, so nothing that they use may call it. The others look commands up through `struct
  * front`, which gets these two functions when it is made. */
 #include "front/cluster/cluster.h"
+#include "front/consistency/consistency.h"
+#include "front/front_clock.h"
 #include "front/front_internal.h"
 #include "front/members/membership.h"
 #include "front/sentinel/sentinel.h"
@@ -52,6 +54,7 @@ static const struct {
     {OP_CLIENT_PAUSE, front_client_pause},
     {OP_CLIENT_UNPAUSE, front_client_unpause},
     {OP_CLIENT_NO_TOUCH, front_client_no_touch},
+    {OP_CLIENT_CONSISTENCY, front_client_consistency},
     {OP_WAITAOF, front_wait_in_transaction},
     {OP_BGSAVE, front_bgsave},
     {OP_BGREWRITEAOF, front_bgsave},
@@ -59,6 +62,7 @@ static const struct {
     {OP_BACKUP_STATE, front_backup},
     {OP_BACKUP_LOG, front_backup},
     {OP_BACKUP_MARK, front_backup},
+    {OP_MEMORY_MALLOC_STATS, front_malloc_stats},
     {OP_LOLWUT, front_lolwut},
     {OP_LATENCY_LATEST, front_latency_latest},
     {OP_LATENCY_HISTORY, front_latency_history},
@@ -102,9 +106,11 @@ static const struct {
     {OP_CLUSTER_SAVECONFIG, cluster_ok},
     {OP_ASKING, cluster_ok},
     {OP_LOCKSTEP_STATUS, front_lockstep_status},
+    {OP_LOCKSTEP_CLOCK, front_lockstep_clock},
     {OP_LOCKSTEP_JOURNAL, front_lockstep_journal},
     {OP_LOCKSTEP_HELP, front_lockstep_help},
     {OP_LOCKSTEP_RAISE, front_lockstep_raise},
+    {OP_LOCKSTEP_SCRUB, front_lockstep_scrub},
     {OP_MEMBER_LIST, front_member_list},
     {OP_GROUP_VIEW, front_group_view},
     {OP_GROUP_MEMBERS, front_group_view_members},
@@ -158,6 +164,8 @@ front_control *front_control_of(uint16_t op)
         return front_watch;
     case OP_CLIENT_UNBLOCK:
         return front_client_unblock;
+    case OP_CLIENT_TOKEN:
+        return front_client_token;
     case OP_ACL_SETUSER:
     case OP_ACL_DELUSER:
     case OP_ACL_LOAD:

@@ -3,6 +3,7 @@
  * What follows such a request waits for its answer, unless both subscribe. GROUP.ASK also waits for those before it,
  * so the answer that makes a connection listen is in its output before the first push. */
 #include "front/front_group.h"
+#include "front/front_lesson.h"
 
 static struct connection *find(const struct front *front, uint64_t tie)
 {
@@ -88,6 +89,8 @@ enum front_outcome front_group_ask(struct front_call *call)
     const char *error = front_reach(call->connection, group, name);
     if (error != NULL)
         return front_group_error(call, error);
+    if (listed != NULL && lesson_has_commands(listed))
+        return lesson_ask(call, listed);
     if (!takes_words(front, group))
         return front_group_error(call,
                                  "ERR that group takes no words here: it needs a service such as desk, a protocol "

@@ -5,6 +5,7 @@
  * And before a handover: that the leases of its clients are not to end with it, however long it stays away. */
 #include "base/time.h"
 #include "front/front_config.h"
+#include "front/shards/all_shards.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
 
@@ -139,7 +140,7 @@ void front_upkeep_turn(struct front *front)
     bool done = front->upkeep_done && front->upkeep_changes == changes && !front->handover.leaves;
     if (done || front->now_ns < front->upkeep_ns)
         return;
-    uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups), untold = 0;
+    uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups), untold = shard_wishes_tell(front);
     for (uint32_t i = 0; i < count; i++) {
         struct known_group *known = known_group_of(&front->access, groups[i]);
         if (groups[i] != 0 && directory_is_shard(directory_find_number(node_directory(front->node), groups[i])))

@@ -3,6 +3,7 @@
 #include "base/number.h"
 #include "front/front_errand.h"
 #include "front/front_group.h"
+#include "front/shards/sharded.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/kv_value.h"
 
@@ -81,7 +82,7 @@ static bool encode_for(const struct front_call *call, struct errand_part *part)
 static enum front_outcome watch_in_groups(struct front_call *call)
 {
     uint32_t groups[FRONT_GROUPS_MAX], count = 0;
-    uint32_t most = directory_is_sharded(node_directory(call->front->node)) ? FRONT_GROUPS_MAX : TX_GROUPS_MAX;
+    uint32_t most = shards_tx_groups_max(call->front);
     for (uint32_t place = 1; place < call->words.count; place++) {
         uint32_t group = front_group_of_key(call->front, call_argument(call, place)), known = 0;
         while (known < count && groups[known] != group)

@@ -125,7 +125,7 @@ bool calls_receive(struct lockstep_station *station, const struct header *header
     for (struct lockstep_calls *calls = station->calls; calls != NULL; calls = calls->next)
         if (calls->group == header->position)
             return hear(calls, header->sender, header->incarnation, header->type, span_of(body, header->length));
-    return true;
+    return logging_receive(station, header, body);
 }
 
 /* ---- out ---- */

@@ -157,8 +157,8 @@ static int open_journal(struct lockstep_calls *calls, struct text *why)
     struct lockstep_station *station = calls->station;
     struct buffer bytes;
     buffer_init(&bytes, station->heap);
-    int error = station->door.journals->open(station->door.context, calls->options.data, &bytes, &calls->file, why->out,
-                                             why->size);
+    int error = station->door.journals->open(station->door.context, calls->options.data, "calls", &bytes, &calls->file,
+                                             why->out, why->size);
     if (error == OK && bytes.size > 0)
         error = read_journal(calls, buffer_span(&bytes), why);
     buffer_free(&bytes);
@@ -275,8 +275,9 @@ int lockstep_calls_open(struct lockstep_station *station, const char *name,
     return error;
 }
 
-void station_close_calls(struct lockstep_station *station)
+void station_close_journals(struct lockstep_station *station)
 {
+    logging_close(station);
     while (station->calls != NULL) {
         struct lockstep_calls *calls = station->calls;
         station->calls = calls->next;

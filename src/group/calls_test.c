@@ -26,9 +26,10 @@ static struct program {
 
 /* ---- the disk: a directory is the id of its station ---- */
 
-static int open_disk(void *context, const char *name, struct buffer *bytes, void **file, char *why, size_t why_size)
+static int open_disk(void *context, const char *name, const char *file_name, struct buffer *bytes, void **file,
+                     char *why, size_t why_size)
 {
-    (void)context, (void)why, (void)why_size;
+    (void)context, (void)file_name, (void)why, (void)why_size;
     struct buffer *disk = *file = &programs[atoi(name)].disk;
     return buffer_append(bytes, disk->data, disk->size) ? OK : ERROR_NO_MEMORY;
 }
@@ -126,7 +127,7 @@ static void start(uint32_t id)
 
 static int set_up(void **state)
 {
-    static const struct journal_door disks = {open_disk, write_disk, close_disk};
+    static const struct journal_door disks = {.open = open_disk, .write = write_disk, .close = close_disk};
     *state = aligned_alloc(HEAP_ALIGNMENT, REGION_SIZE);
     trio_init(&trio, heap_init(*state, REGION_SIZE), (struct station_options){.datagram_bytes_max = 1400});
     trio.journals = &disks;
@@ -381,7 +382,7 @@ static void a_torn_write_is_dropped_and_damage_is_refused(void **state)
     struct lockstep_station *station = trio.seats[1].station;
     for (size_t at = 1; at < ends[2]; at++) {
         for (int damaged = 0; damaged < 2; damaged++) {
-            station_close_calls(station);
+            station_close_journals(station);
             buffer_clear(disk);
             buffer_append(disk, whole, damaged ? ends[2] : at);
             disk->data[at] ^= (uint8_t)damaged;

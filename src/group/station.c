@@ -23,6 +23,11 @@ void station_exit(struct lockstep_station *station)
         station->door.unlock(station->door.context);
 }
 
+void station_share(struct lockstep_station *station)
+{
+    station->shared = true;
+}
+
 void station_wake(struct lockstep_station *station)
 {
     if (station->turn_due)
@@ -432,6 +437,15 @@ static bool has_work(struct lockstep_station *station)
            (station->backlog.slow == NULL && !backlog_is_empty(&station->backlog));
 }
 
+/* The parts of a turn that call the program without the backlog. Returns when they are due again. */
+static int64_t serve_program(struct lockstep_station *station)
+{
+    multicast_offer_room(station);
+    logging_turn(station);
+    int64_t calls_ns = calls_turn(station), logging_ns = logging_next_ns(station);
+    return calls_ns < logging_ns ? calls_ns : logging_ns;
+}
+
 int64_t station_turn(struct lockstep_station *station, int64_t now_ns)
 {
     begin_input(station, now_ns);
@@ -445,9 +459,7 @@ int64_t station_turn(struct lockstep_station *station, int64_t now_ns)
     step(station, &(struct event){.kind = EVENT_TURN});
     backlog_turn(station);
     bool away = station->backlog.slow != NULL;
-    if (!away)
-        multicast_offer_room(station);
-    int64_t next_ns = away ? INT64_MAX : calls_turn(station);
+    int64_t next_ns = away ? INT64_MAX : serve_program(station);
     if (station->failure != NULL)
         return INT64_MAX;
     station->turn_due = false;

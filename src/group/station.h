@@ -61,7 +61,7 @@ struct station_door {
     void (*unlock)(void *context);
     /* After each message that the program was given. One input may bring thousands, and no timer fires among them. */
     void (*delivered)(void *context);
-    const struct journal_door *journals; /* for calls that have a directory */
+    const struct journal_door *journals; /* for message logging, and for calls that have a directory */
     /* Within station_turn: a slow callback is due. The host calls station_slow_call_run and then _end, now or later.
      * Until the second it goes on giving the station datagrams and turns, from another thread if need be, and those
      * call nothing of the program. NULL: the callback is called like any other. */
@@ -79,11 +79,14 @@ struct station_door {
 int station_create(struct heap *heap, const struct station_options *options, const struct station_door *door,
                    int64_t now_ns, struct lockstep_station **out, const char **why);
 
-/* Before the heap ends: lets go of the directories of its calls. */
-void station_close_calls(struct lockstep_station *station);
+/* Before the heap ends: lets go of the directories of its calls and its message logging. */
+void station_close_journals(struct lockstep_station *station);
 
 /* Between two signs of life. */
 int64_t station_heartbeat_ns(const struct lockstep_station *station);
+
+/* From now on several threads may call it. Before, input to message logging saves itself the lock. */
+void station_share(struct lockstep_station *station);
 
 /* The door's context. */
 void *station_host(const struct lockstep_station *station);

@@ -8,6 +8,7 @@
  *   transfer.c    its state, out and in
  *   backlog.c     callbacks that wait behind a slow one
  *   calls*.c      calls to procedures, which go past all that (calls_internal.h)
+ *   logging*.c    message logging, which does so too (logging_internal.h)
  *
  * Light groups over one heavy group follow Glade, Birman, Cooper and van Renesse, "Light-weight process groups in the
  * Isis system" (1993). A light view is made only at a heavy one, so it is a point in the stream for every order.
@@ -146,6 +147,7 @@ struct lockstep_station {
     const char *const *rules_off;
     uint32_t tag;
     bool partitionable;
+    bool shared; /* among threads */
     size_t queue_bytes_max;
     uint32_t datagram_bytes_max;
     const char *failure;
@@ -190,7 +192,8 @@ struct lockstep_station {
     struct keepers keepers;
     struct backlog backlog;
 
-    struct lockstep_calls *calls; /* a list */
+    struct lockstep_calls *calls;     /* a list */
+    struct lockstep_logging *logging; /* another */
 };
 
 static inline uint32_t set_of(uint32_t place)
@@ -296,6 +299,15 @@ bool calls_receive(struct lockstep_station *station, const struct header *header
 /* Returns when the next is due. */
 int64_t calls_turn(struct lockstep_station *station);
 void calls_renew(struct lockstep_station *station);
+
+/* ---- logging.c, logging_open.c ---- */
+
+/* A datagram of CALLS_SLOT that is for no calls. False: it cannot be decoded. */
+bool logging_receive(struct lockstep_station *station, const struct header *header, const uint8_t *body);
+void logging_turn(struct lockstep_station *station);
+int64_t logging_next_ns(const struct lockstep_station *station);
+bool logging_is_idle(const struct lockstep_station *station);
+void logging_close(struct lockstep_station *station);
 
 /* ---- transfer.c ---- */
 

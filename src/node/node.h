@@ -50,11 +50,19 @@ enum answer_kind {
     ANSWER_COUNT,         /* count: of members that have it stored */
 };
 
+enum answer_source {
+    SOURCE_NONE,      /* it is no value, or no group has given it */
+    SOURCE_INDEXED,   /* a state of the group at the answer's index has all that the command has done or seen */
+    SOURCE_UNINDEXED, /* the group has given it, perhaps from a later state */
+};
+
 struct answer {
     enum answer_kind kind;
+    uint32_t group;    /* unless its source is SOURCE_NONE */
     struct span bytes; /* borrowed for the call */
     uint64_t index;
     bool unnoticed; /* it comes from a checkpoint, so there were no notices of its delivery */
+    uint8_t source; /* enum answer_source */
     uint32_t count;
     int64_t taken_ns, now_ns; /* the turns in which the request was taken and is answered; 0 for a count */
 };
@@ -217,6 +225,10 @@ struct node_options {
     uint64_t wal_segment_bytes; /* 0: default of production */
     uint64_t log_bytes;         /* that the log takes on the disk, at most, for data that is not much more than that; 0:
                                    as members ask for checkpoints by themselves */
+    int64_t scrub_interval_ns;  /* between two passes of scrubbing (node_scrub.h); 0: only when asked */
+    uint64_t scrub_rate_bytes;  /* a second; 0: the default */
+    uint32_t scrub_slice_bytes; /* of a state that are compared at once; 0: the default */
+    uint64_t increment_data_bytes_min; /* a group with less data writes whole checkpoints only; 0: all groups do */
     uint32_t wal_writes_inflight_max;
     int64_t doubt_ns;           /* see event_start */
     int64_t request_timeout_ns; /* a request's deadline */
@@ -550,7 +562,8 @@ struct node_counters {
     uint64_t refused_full;   /* of `refused`: a disk had no room */
     uint64_t executed_ahead; /* of `updates` and `reads`: in a job of the crew */
     uint64_t checkpoints, checkpoints_failed, adoptions;
-    int checkpoint_error; /* why the last of checkpoints_failed did */
+    uint64_t increments, checkpoint_bytes; /* among `checkpoints`; of content in the files of all those */
+    int checkpoint_error;                  /* why the last of checkpoints_failed did */
     uint64_t rejected[REJECT_COUNT];
     int64_t last_sync_ns; /* latency of the last durable write */
     int64_t max_sync_ns;

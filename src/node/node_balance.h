@@ -14,12 +14,15 @@ struct group_figures {
     uint32_t group, leader; /* 0: it has none */
     uint64_t bytes, keys;
     uint32_t ops, load; /* commands per second: now, and averaged over several seconds */
+    uint16_t end_slot;  /* of the shard when these were measured */
+    bool sheds;         /* it has split, and `bytes` still counts keys of the other half */
 };
 
 struct node_figures {
     uint32_t node, health; /* enum placement_health */
     uint64_t machine, capacity_bytes, used_bytes;
     char zone[ZONE_SIZE];
+    uint64_t split_capacity_bytes, surplus_bytes; /* as in placement_node */
 };
 
 /* NULL if nothing is known. Valid until the next turn. */

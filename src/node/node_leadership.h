@@ -10,6 +10,7 @@ struct node_leadership {
     uint64_t term;
     uint32_t quorum, reached; /* counts of members; this node reaches itself */
     uint64_t unreached;       /* a bit for each place in spec->members */
+    bool leased;              /* this node leads, and serves reads under a lease */
 };
 
 /* False if the group has no leader by its protocol, or if this node is not one of its members yet. */

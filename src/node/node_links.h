@@ -8,6 +8,8 @@
 
 #include "node/node.h"
 
+/* Does the node know of such a peer? */
+bool node_has_peer(const struct node *node, uint32_t id);
 /* Should there be a connection to that peer? */
 bool node_peer_is_wanted(const struct node *node, uint32_t id);
 /* Is it connected only while it is needed? */

@@ -1,7 +1,8 @@
-/* What a node makes of its maxmemory. */
+/* What a node makes of its maxmemory, and what it needs beside its data. */
 #ifndef LOCKSTEP_NODE_NODE_MAXMEMORY_H
 #define LOCKSTEP_NODE_NODE_MAXMEMORY_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct node;
@@ -11,5 +12,16 @@ struct node_maxmemory {
     uint64_t held;   /* lower if the node has too little memory for that */
 };
 struct node_maxmemory node_maxmemory(const struct node *node);
+
+/* The second copies that splits have made (memory/node_surplus.c). */
+struct node_surplus {
+    uint64_t duplicate_bytes; /* of node_data_bytes */
+    uint64_t bytes;           /* the same with those that are dropped, but that a restart would load again */
+    uint64_t budget_bytes;    /* the most that data and surplus may take together; 0: no limit */
+};
+struct node_surplus node_surplus(const struct node *node);
+/* A copy that is made from a hosted group's checkpoint and log passes through the most data that those hold. True if
+ * that is much more than the group has now. */
+bool node_data_has_shrunk(const struct node *node, uint32_t group);
 
 #endif

@@ -44,6 +44,17 @@ uint32_t node_cluster_nodes(const struct node *node, uint32_t out[ROSTER_NODES_M
 bool node_cluster_node(const struct node *node, uint32_t id, struct cluster_node *out);
 /* Is that node a follower of the first group? */
 bool node_follows(const struct node *node, uint32_t id);
+/* What the cluster has recorded of a replica, also of a promoted one; NULL: nothing. Valid until the next turn. */
+const struct replica *node_replica(const struct node *node, uint32_t id);
+/* Is it a replica to clients? A promoted one is not, nor is one that still votes in the first group. */
+bool node_is_replica(const struct node *node, uint32_t id);
+/* This node's copy of a group in which it has no seat. */
+struct node_copy {
+    uint32_t source; /* the node that feeds it */
+    int64_t lag_ns;  /* it has all that was committed so long ago; negative: not known */
+};
+/* False: it has a seat there, or no copy. */
+bool node_copy(const struct node *node, uint32_t group, struct node_copy *out);
 /* Plans the voters of the first group. Followers among them are promoted, and voters that are left out stay as
  * followers. The group then tolerates as many failures as its voters allow. */
 bool node_plan_voters(struct node *node, const uint32_t *voters, uint32_t count, uint64_t cookie,
@@ -54,6 +65,9 @@ bool node_plan_voters(struct node *node, const uint32_t *voters, uint32_t count,
 /* Gives a node, whose number is above the roster's highest, a seat in the first group; or one that has a seat another
  * address or key. With the flag SEAT_FOLLOWS, a node that has no vote becomes a follower. */
 bool node_admit(struct node *node, const struct seat *seat, uint64_t cookie, char why[NODE_WHY_SIZE]);
+/* The same for a replica. A node that has seats keeps them until it is planned away, and then its copies. */
+bool node_admit_replica(struct node *node, const struct seat *seat, const struct replica *replica, uint64_t cookie,
+                        char why[NODE_WHY_SIZE]);
 /* Makes one leave that was admitted and is no member of any group. */
 bool node_dismiss(struct node *node, uint32_t id, uint64_t cookie, char why[NODE_WHY_SIZE]);
 

@@ -19,13 +19,23 @@ bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, u
  * neither `default` nor a shard. */
 const struct kv_shard *node_shard(const struct node *node, uint32_t group);
 
+/* The door through which a replica serves the remote members of other nodes. */
+enum { GUEST_DOOR = NODE_DOORS_MAX - 2 };
+
 /* May requests for that group be begun at this node now? In a sharded cluster this makes a remote member for a Raft or
  * Paxos group that is not hosted. node_hosts and node_group_status speak only of replicas. */
 bool node_reach_group(struct node *node, uint32_t group);
 /* Would a request for that group leave this node at once? Not while the node knows no leader of it. */
 bool node_knows_orderer(const struct node *node, uint32_t group);
+/* Has this node's replica received updates from a leader that it has not executed yet? */
+bool node_has_unexecuted(const struct node *node, uint32_t group);
 /* Can this node do without a replica of that group, so that its clients need not go when it leaves the group? */
 bool node_reaches_remotely(const struct node *node, uint32_t group);
+/* How the data stands to maxmemory at the node that executes this node's requests for that group. A remote member
+ * learns that with each answer. */
+enum node_memory node_group_memory(const struct node *node, uint32_t group);
+/* May that differ from node_memory for some group? */
+bool node_memory_varies(const struct node *node);
 /* Do all remote members get the notices that the doors want, from now on? */
 bool node_notices_flow(const struct node *node);
 

@@ -53,6 +53,7 @@ enum member_moment {
     MEMBER_OVERTAKEN,    /* its sessions know a later start of this node than the present one */
     MEMBER_SAVE_BEGUN,   /* of a checkpoint */
     MEMBER_SAVED,        /* the checkpoint is durable */
+    MEMBER_REPLACED,     /* its whole state has been replaced, and a part may now give it another role */
     MEMBER_LOADED,       /* its state is that of a checkpoint, its own or another member's */
     MEMBER_ADOPTED,      /* after MEMBER_LOADED, if the checkpoint was another member's */
     MEMBER_ADOPT_FAILED,
@@ -166,8 +167,8 @@ struct node_part {
     int64_t (*patience_ns)(const struct member *member);
     /* The newest roster of a group that the node has heard of; NULL if the members have never changed. */
     const struct roster *(*roster)(const struct node *node, uint32_t group);
-    /* Is the state that the member has just loaded that of another group (member.is_twin)? */
-    bool (*is_twin)(const struct member *member);
+    /* How much of the member's data another group here has too, for a while. Only that group's copy counts as data. */
+    uint64_t (*duplicate_bytes)(const struct member *member);
     /* True while another group depends on this member's last checkpoint, and on its being where it is. The second must
      * be a function of the replicated state. */
     bool (*forbids_checkpoint)(struct member *member);
@@ -193,6 +194,8 @@ struct node_part {
     void (*guest_notices)(struct member *member, const struct delivery *delivery, const struct notices *notices,
                           uint64_t cookie);
     void (*guest_news)(struct member *member, enum guest_news news, const struct asker_id *asker, struct span bytes);
+    /* The session table has no room for the reply to that update of a remote member. */
+    void (*keep_large_reply)(struct member *member, const struct bundle *bundle, uint64_t number, struct span reply);
 };
 
 #define PART_DECLARE(name) extern const struct node_part name##_part;

@@ -21,6 +21,8 @@
     PART(shard)      /* splits a shard in two */ \
     PART(remote)     /* asks the groups that the node does not host, and serves nodes that do so */ \
     PART(balance)    /* places shards and their leaders */ \
+    PART(prefix)     /* makes shards forget the prefixes that no group has */ \
+    PART(scrub)      /* reads the files back, and compares the members' states */ \
     /* end of the list */
 /* clang-format on */
 

@@ -26,7 +26,7 @@ static void no_two_parts_execute_the_same_command(void **state)
 {
     (void)state;
     for (unsigned op = 0; op <= OP_SERVICE_FIRST; op++) {
-        int owners = op == OP_TICK || op >= OP_RESUME; /* the service's */
+        int owners = op == OP_TICK || op == OP_RESUME || op == OP_SERVICE_FIRST; /* the service's */
         for (int i = 0; i < PART_COUNT; i++)
             owners += node_parts[i]->execute != NULL && op >= node_parts[i]->op_first && op <= node_parts[i]->op_last;
         assert_in_range(owners, 0, 1);

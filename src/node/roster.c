@@ -4,6 +4,9 @@
  *   seat   = u32 node, u64 start, u8 flags, u8 size of key, u8 size of address, key, address */
 #include "node/roster.h"
 
+#include "protocol/registry.h"
+#include "service/directory/directory.h"
+
 #define AT(field) offsetof(struct roster, field)
 static const size_t numbers[] = {AT(instance),     AT(k),         AT(first),         AT(planned_k),
                                  AT(planned_first), AT(highest),   AT(departed),      AT(former_count),
@@ -32,10 +35,61 @@ int roster_place(const struct roster *roster, uint32_t node)
 
 int followers_place(const struct followers *followers, uint32_t node)
 {
-    for (uint32_t i = 0; followers != NULL && i < followers->count; i++)
-        if (followers->nodes[i] == node)
-            return (int)i;
-    return -1;
+    uint32_t low = 0, count = followers != NULL ? followers->count : 0;
+    for (uint32_t high = count; low < high;) {
+        uint32_t middle = low + (high - low) / 2;
+        if (followers->nodes[middle] < node)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < count && followers->nodes[low] == node ? (int)low : -1;
+}
+
+bool replica_follows(const struct replica *replica, const char *group)
+{
+    for (const char *at = replica->groups; *at != '\0'; at += *at == ',') {
+        size_t size = 0;
+        while (group[size] != '\0' && at[size] == group[size])
+            size++;
+        if (at[size] == '*' || (group[size] == '\0' && (at[size] == ',' || at[size] == '\0')))
+            return true;
+        while (*at != '\0' && *at != ',')
+            at++;
+    }
+    return replica->groups[0] == '\0';
+}
+
+bool replica_copies(const struct replica *replica, const struct directory_group *group)
+{
+    const struct protocol *protocol = replica_follows(replica, group->name) ? protocol_find(group->protocol) : NULL;
+    return protocol != NULL && protocol_is_consensus(protocol) && protocol->masks != MASKS_ARBITRARY;
+}
+
+static bool is_of_name(uint8_t c)
+{
+    return (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || c == '-' || c == '_' || c == '.' ||
+           c == '+';
+}
+
+const char *replica_site_fault(struct span site)
+{
+    bool good = site.size < REPLICA_SITE_SIZE;
+    for (size_t i = 0; good && i < site.size; i++)
+        good = is_of_name(site.data[i]);
+    return good ? NULL : "the name of a site has at most 31 letters, digits and any of - _ . +";
+}
+
+const char *replica_groups_fault(struct span groups)
+{
+    bool good = groups.size < REPLICA_GROUPS_SIZE;
+    for (size_t i = 0; good && i < groups.size; i++) {
+        uint8_t c = groups.data[i], next = i + 1 < groups.size ? groups.data[i + 1] : ',';
+        good = c == ',' ? i > 0 && next != ',' : c == '*' ? next == ',' : is_of_name(c);
+    }
+    return good ? NULL
+                : "the groups of a replica are names with commas between, in at most 95 bytes; a name may end in *, as "
+                  "in shard-*";
 }
 
 bool roster_has(const struct roster *roster, uint32_t node, enum seat_flag flag)

@@ -49,14 +49,36 @@ struct roster {
     struct seat seats[ROSTER_SEATS_MAX]; /* ascending */
 };
 
+enum { REPLICA_SITE_SIZE = 32, REPLICA_GROUPS_SIZE = 96 }; /* with their zeros */
+enum { REPLICA_BYTES_MAX = 8 + REPLICA_SITE_SIZE + REPLICA_GROUPS_SIZE };
+
+/* A node that keeps a copy of the Raft and Paxos groups in which it has no seat, and is given no seat in any. */
+struct replica {
+    uint32_t node;
+    bool promoted;                    /* it may be given seats after all, since its site has become the main one */
+    char site[REPLICA_SITE_SIZE];     /* the replicas of one site feed each other */
+    char groups[REPLICA_GROUPS_SIZE]; /* names with commas between, each of which may end in *; empty: all */
+};
+
+/* For a group beside the first, which every replica follows. */
+bool replica_follows(const struct replica *replica, const char *group);
+/* The same, if the group's protocol allows it. */
+struct directory_group;
+bool replica_copies(const struct replica *replica, const struct directory_group *group);
+/* These return NULL, or what is wrong with the text. */
+const char *replica_site_fault(struct span site);
+const char *replica_groups_fault(struct span groups);
+
 /* The nodes that replicate the first group for good, and have no seat in it. The list changes only together with the
  * roster, and has its version. There are no followers where members may be Byzantine, so they need no keys. */
 struct followers {
     uint32_t count;
     uint32_t nodes[ROSTER_NODES_MAX]; /* ascending */
     char addresses[ROSTER_NODES_MAX][ROSTER_ADDRESS_SIZE];
+    uint32_t replica_count;
+    struct replica replicas[ROSTER_NODES_MAX]; /* ascending; one stays here while it has a seat in the first group */
 };
-enum { FOLLOWERS_BYTES_MAX = 8 + ROSTER_NODES_MAX * (4 + ROSTER_ADDRESS_SIZE) };
+enum { FOLLOWERS_BYTES_MAX = 16 + ROSTER_NODES_MAX * (4 + ROSTER_ADDRESS_SIZE + REPLICA_BYTES_MAX) };
 
 /* The place of a node in the list, or -1. A list that is NULL is empty. */
 int followers_place(const struct followers *followers, uint32_t node);

@@ -120,11 +120,17 @@ static void enter_group(struct work *work, const struct placement_group *group)
         enter_move(work, group, &group->planned);
     if (group->splitting)
         enter_split(work, group);
+    for (uint32_t i = 0; i < group->members.count && group->sheds; i++)
+        account_of(work, group->members.nodes[i])->leaving_bytes += group->bytes;
+    work->unsettled |= group->sheds;
     standing->taken = group->planned.count > 0 || group->splitting || group->leader == 0;
 }
 
+/* A node that has been silent since the others started has named no machine. It counts as one of its own, or else the
+ * loss of a machine could put two copies on another. That does not hold if all the others share one machine. */
 static void count_domains(struct work *work)
 {
+    uint32_t unknown = 0;
     const struct placement_node *nodes = work->cluster->nodes, *end = nodes + work->cluster->node_count;
     for (const struct placement_node *node = nodes; node < end; node++) {
         bool new_machine = node->machine != 0, new_live_machine = is_usable(node), new_live_zone = is_usable(node);
@@ -137,7 +143,9 @@ static void count_domains(struct work *work)
         work->machine_count += new_machine;
         work->live_machine_count += new_live_machine;
         work->live_zone_count += new_live_zone;
+        unknown += node->machine == 0;
     }
+    work->machine_count += work->machine_count > 1 ? unknown : 0;
 }
 
 void work_end(struct work *work, struct heap *heap)

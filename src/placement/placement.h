@@ -53,6 +53,11 @@ enum placement_health {
     PLACEMENT_DEAD, /* it has been down for so long that its copies are replaced */
 };
 
+static inline const char *placement_health_name(enum placement_health health)
+{
+    return health == PLACEMENT_UP ? "up" : health == PLACEMENT_DOWN ? "down" : "dead";
+}
+
 struct placement_node {
     uint32_t id;
     enum placement_health health;
@@ -60,6 +65,8 @@ struct placement_node {
     uint64_t zone;                       /* equal numbers mean the same zone */
     uint64_t machine;                    /* the same; 0: not known */
     uint64_t capacity_bytes, used_bytes; /* for data; a capacity of 0 means no limit */
+    /* For data together with the second copies of splits; 0: the same as for data. And what such copies take now. */
+    uint64_t split_capacity_bytes, surplus_bytes;
 };
 
 enum placement_kind {
@@ -78,6 +85,7 @@ struct placement_group {
     struct placement_members requested; /* by the operator, or none */
     uint32_t leader;                    /* 0: none; it is the planned one during a reconfiguration */
     bool splitting;
+    bool sheds;  /* it has just split, and its bytes and load still include the other half's */
     bool fresh;  /* its leader is so new that it should stay for now */
     bool pinned; /* the operator has placed it, so it is not moved for the sake of evenness */
     uint64_t bytes;
@@ -102,6 +110,7 @@ static inline void placement_cut(struct placement_cuts *cuts, uint32_t slot)
 struct placement_goals {
     bool automatic;       /* false: only rules 1 and 2 apply */
     bool thorough;        /* all rules apply, and rule 6 also evens out small differences */
+    bool one_threshold;   /* for the laboratory: rules 5 and 6 have no margins */
     uint32_t copies;      /* of each shard */
     uint32_t moves_max;   /* steps that copy data at the same time */
     uint32_t groups_max;  /* beside `default` */
@@ -173,6 +182,8 @@ int placement_next(const struct placement_cluster *cluster, struct heap *heap, s
 /* A sentence such as "move from 1,2,3 to 1,2,4, because node 3 is dead". The group is as it was before the step. */
 const char *placement_describe(const struct placement_group *group, const struct placement_step *step,
                                char out[PLACEMENT_TEXT_SIZE]);
+/* What the group is in the middle of, such as "moving 20 MiB from 1,2,3 to 1,2,4". False if there is nothing. */
+bool placement_describe_change(const struct placement_group *group, char out[PLACEMENT_TEXT_SIZE]);
 
 /* ---- requests of the operator ---- */
 

@@ -35,10 +35,10 @@ static bool may_leave(const struct work *work, const struct placement_group *gro
 static const struct account *find_taker(const struct work *work, const struct placement_group *group,
                                         const struct account *from, int64_t weight_limit, struct placement_members *out)
 {
-    uint32_t cost = UINT32_MAX;
+    uint32_t cost = UINT32_MAX, percent = work->goals->one_threshold ? FULL_PERCENT : ROOMY_PERCENT;
     for (uint32_t i = 0; i < work->usable_count && work->order[i]->weight < weight_limit; i++) {
         const struct account *to = work->order[i];
-        if (placement_has(&group->members, to->node->id) || !account_has_room(to, group->bytes, ROOMY_PERCENT))
+        if (placement_has(&group->members, to->node->id) || !account_has_room(to, group->bytes, percent))
             continue;
         cost = cost != UINT32_MAX ? cost : members_cost(work, &group->members);
         *out = group->members;

@@ -94,7 +94,7 @@ static inline bool applies_all_rules(const struct work *work)
 static inline int64_t least_gap(const struct work *work, int64_t weight, int64_t heavier)
 {
     int64_t own = weight + weight / 4, margin = work->goals->thorough ? 0 : heavier * MARGIN_PERCENT / 100;
-    return own > margin ? own : margin;
+    return work->goals->one_threshold ? weight : own > margin ? own : margin;
 }
 
 /* placement_members.c */

@@ -69,12 +69,14 @@ void placement_apply(struct placement_cluster *cluster, const struct placement_s
 
 static void complete_pending(struct placement_cluster *cluster)
 {
+    for (uint32_t i = 0; i < cluster->node_count; i++)
+        cluster->nodes[i].surplus_bytes = 0;
     for (struct placement_group *group = cluster->groups; group < cluster->groups + cluster->group_count; group++) {
         if (group->planned.count > 0)
             apply_move(cluster, group, &group->planned);
         if (group->leader != 0 && !placement_has(&group->members, group->leader))
             group->leader = group->members.nodes[0];
-        group->splitting = group->fresh = false;
+        group->splitting = group->sheds = group->fresh = false;
     }
 }
 
@@ -157,11 +159,17 @@ static void print_reason(const struct placement_group *group, const struct place
         snprintf(out, size, ", because node %" PRIu32 " %s", step->node, of_node[step->reason]);
     else if (plain[step->reason] != NULL)
         snprintf(out, size, ", %s", plain[step->reason]);
-    else
+    else if (step->action == PLACEMENT_REFUSE_MOVE)
         snprintf(out, size,
-                 ", because node %" PRIu32 " has no room for %s copy of its %" PRIu64
+                 ", because node %" PRIu32 " has no room for a copy of its %" PRIu64
                  " MiB; raise --maxmemory or --memory-limit there, or free some memory",
-                 step->node, step->action == PLACEMENT_REFUSE_MOVE ? "a" : "a second", (group->bytes >> 20) + 1);
+                 step->node, (group->bytes >> 20) + 1);
+    else
+        snprintf(
+            out, size,
+            ", because node %" PRIu32 " has no room for a second copy of its %" PRIu64
+            " MiB; restart its members one by one with a --memory-limit of three times their data, or free some memory",
+            step->node, (group->bytes >> 20) + 1);
 }
 
 const char *placement_describe(const struct placement_group *group, const struct placement_step *step,
@@ -171,4 +179,25 @@ const char *placement_describe(const struct placement_group *group, const struct
     if (size >= 0 && size < PLACEMENT_TEXT_SIZE)
         print_reason(group, step, out + size, PLACEMENT_TEXT_SIZE - (size_t)size);
     return out;
+}
+
+bool placement_describe_change(const struct placement_group *group, char out[PLACEMENT_TEXT_SIZE])
+{
+    char from[LIST_SIZE], to[LIST_SIZE];
+    uint64_t mib = group->bytes >> 20;
+    list_of(&group->members, from);
+    list_of(&group->planned, to);
+    if (group->planned.count > 0 && !placement_same(&group->planned, &group->members))
+        snprintf(out, PLACEMENT_TEXT_SIZE, "moving %" PRIu64 " MiB from %.100s to %.100s", mib, from, to);
+    else if (group->planned.count > 0)
+        snprintf(out, PLACEMENT_TEXT_SIZE, "transferring leadership to %" PRIu32, group->leader);
+    else if (group->splitting)
+        snprintf(out, PLACEMENT_TEXT_SIZE, "splitting %" PRIu64 " MiB", mib);
+    else if (group->sheds)
+        snprintf(out, PLACEMENT_TEXT_SIZE, "dropping the keys that it has given away in a split");
+    else if (group->kind != PLACEMENT_FIXED && group->leader == 0)
+        snprintf(out, PLACEMENT_TEXT_SIZE, "waiting for the nodes %s to elect a leader", from);
+    else
+        return false;
+    return true;
 }

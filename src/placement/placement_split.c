@@ -11,12 +11,21 @@ enum {
     LARGE_BYTES_MIN = 64 << 20, /* a small capacity does not lower the limit of a shard's size below this */
 };
 
+/* The surplus of earlier splits counts twice, since the second copy may begin from a checkpoint that still has it. */
+static bool has_room_to_split(const struct account *account, uint64_t bytes)
+{
+    const struct placement_node *node = account->node;
+    uint64_t capacity = node->split_capacity_bytes != 0 ? node->split_capacity_bytes : node->capacity_bytes;
+    uint64_t taken = node->used_bytes + 2 * node->surplus_bytes + account->arriving_bytes;
+    return capacity == 0 || taken + bytes <= capacity / 100 * BRIM_PERCENT;
+}
+
 /* The member that lacks room for a second copy, or 0. */
 static uint32_t cramped_member(const struct work *work, const struct placement_group *group)
 {
     for (uint32_t i = 0; i < group->members.count; i++) {
         const struct account *account = account_of(work, group->members.nodes[i]);
-        if (account->node->health == PLACEMENT_UP && !account_has_room(account, group->bytes, BRIM_PERCENT))
+        if (account->node->health == PLACEMENT_UP && !has_room_to_split(account, group->bytes))
             return account->node->id;
     }
     return 0;
@@ -50,7 +59,7 @@ void split_as_requested(struct work *work, const struct placement_group *group)
         return;
     uint32_t cramped = cramped_member(work, group);
     const struct account *account = cramped != 0 ? account_of(work, cramped) : NULL;
-    if (account != NULL && account->leaving_bytes > 0) /* room is about to be freed */
+    if (account != NULL && account->leaving_bytes + account->node->surplus_bytes > 0) /* room is about to be freed */
         standing_of(work, group)->taken = work->unsettled = true;
     else if (account != NULL || work->groups_left == 0)
         work_take(work, group,
@@ -84,7 +93,8 @@ static bool is_hot(const struct work *work, const struct placement_group *group)
 
 void split_if_overgrown(struct work *work, const struct placement_group *group)
 {
-    if (group->kind != PLACEMENT_SHARD || work->groups_left == 0 || members_absent(work, &group->members) != 0)
+    if (group->kind != PLACEMENT_SHARD || group->sheds || work->groups_left == 0 ||
+        members_absent(work, &group->members) != 0)
         return;
     bool large = is_large(work, group);
     if (!large && !is_hot(work, group))

@@ -12,7 +12,7 @@
 #include "base/test_seed.h"
 #include "placement/placement.h"
 
-enum { NODES_MAX = 128, GROUPS_MAX = 1001, MIB = 1 << 20 };
+enum { NODES_MAX = 128, GROUPS_MAX = 1001, MIB = 1 << 20, ROUNDS = 300 };
 
 static struct placement_node nodes[NODES_MAX];
 static struct placement_group groups[GROUPS_MAX];
@@ -150,6 +150,9 @@ static void a_dead_machine_does_not_put_two_copies_on_another(void **state)
     assert_int_equal(copies_on(5) + copies_on(6), 4);
     int count = placement_next(&cluster, heap, steps);
     assert_true(count >= 4 && steps[count - 1].action == PLACEMENT_WAIT);
+    nodes[4].machine = nodes[5].machine = 0; /* as after a restart of all the others */
+    settle();
+    assert_int_equal(copies_on(5) + copies_on(6), 4);
 }
 
 static void a_drain_and_a_move_go_on_while_paused(void **state)
@@ -203,8 +206,30 @@ static void large_and_hot_shards_split_if_there_is_room(void **state)
     assert_true(count > 0 && steps[count - 1].action == PLACEMENT_WAIT);
     assert_non_null(strstr(placement_describe(&groups[2], &steps[count - 1], text), "node 2 has no room for a second"));
     nodes[1].capacity_bytes = 2000 * MIB;
+    nodes[1].split_capacity_bytes = 1500 * MIB;
+    nodes[1].surplus_bytes = 300 * MIB; /* of an earlier split */
+    count = placement_next(&cluster, heap, steps);
+    assert_true(count > 0 && steps[count - 1].action == PLACEMENT_WAIT);
+    nodes[1].surplus_bytes = 0;
     settle();
     assert_int_equal(cluster.group_count, 7);
+}
+
+static void the_other_half_of_a_split_does_not_count(void **state)
+{
+    (void)state;
+    found(3, 1, 1);
+    shard(2);
+    add_nodes(1, 1, 1);
+    cluster.goals.split_bytes = 300 * MIB;
+    for (uint32_t i = 1; i <= 2; i++) {
+        fill(&groups[i], 400 * MIB);
+        groups[i].sheds = true;
+    }
+    assert_int_equal(placement_next(&cluster, heap, steps), 0); /* neither is large */
+    nodes[0].capacity_bytes = 900 * MIB;
+    placement_cut(&cluster.goals.cuts, 100);
+    assert_int_equal(placement_next(&cluster, heap, steps), 0); /* node 1 is not full, and will have room to split */
 }
 
 static void a_full_node_gives_copies_away(void **state)
@@ -277,6 +302,83 @@ static void random_clusters_become_safe_and_stay_put(void **state)
     }
 }
 
+static void count_step(void *count, const struct placement_group *group, const struct placement_step *step)
+{
+    (void)group;
+    (void)step;
+    assert_in_range(++*(int *)count, 0, 5000);
+}
+
+/* A node runs placement_settle for a dry run and for a drain, so it must end whatever the cluster is like. */
+static void any_cluster_comes_to_rest(void **state)
+{
+    (void)state;
+    struct random random;
+    random_seed(&random, test_seed("placement_test"));
+    for (int round = 0; round < ROUNDS; round++) {
+        found(1 + (uint32_t)random_below(&random, 9), 1, 1);
+        shard(1 + (uint32_t)random_below(&random, 12));
+        add_nodes((uint32_t)random_below(&random, 6), 1, 1);
+        for (uint32_t i = 1; i < cluster.group_count; i++) {
+            fill(&groups[i], random_below(&random, 200) * MIB);
+            groups[i].load = random_below(&random, 30000);
+            groups[i].pinned = random_below(&random, 8) == 0;
+            for (uint32_t left = random_below(&random, 8) == 0 ? 3 : 0; left > 0; left--)
+                placement_add(&groups[i].requested, 1 + (uint32_t)random_below(&random, cluster.node_count));
+        }
+        for (struct placement_node *node = nodes; node < nodes + cluster.node_count; node++) {
+            node->zone = random_below(&random, 4);
+            node->machine = random_below(&random, 6);
+            node->health = random_below(&random, 4) == 0 ? (enum placement_health)random_below(&random, 3)
+                                                         : PLACEMENT_UP;
+            node->draining = random_below(&random, 8) == 0;
+            node->capacity_bytes = random_below(&random, 8) * 200 * MIB;
+        }
+        cluster.goals.copies = 1 + (uint32_t)random_below(&random, PLACEMENT_COPIES_MAX);
+        cluster.goals.automatic = random_below(&random, 2) == 0;
+        cluster.goals.thorough = random_below(&random, 2) == 0;
+        assert_true(placement_settle(&cluster, heap, count_step, &(int){0}) >= 0);
+    }
+}
+
+/* The load of each shard wavers by a twentieth. Returns the steps of the last swings. */
+static int steps_under_wavering_load(bool one_threshold)
+{
+    int late = 0;
+    found(4, 1, 1);
+    shard(13);
+    cluster.goals.one_threshold = one_threshold;
+    for (uint32_t swing = 0; swing < 12; swing++) {
+        for (uint32_t i = 1; i < cluster.group_count; i++)
+            groups[i].load = 1000 + 10 * i + (i + swing) % 2 * 50;
+        int count = settle();
+        late += swing >= 8 ? count : 0;
+    }
+    return late;
+}
+
+/* Node 1 is full, and with another copy each other node would be nearly so. */
+static int steps_among_nearly_full_nodes(bool one_threshold)
+{
+    found(4, 1, 1);
+    shard(16);
+    cluster.goals.one_threshold = one_threshold;
+    for (uint32_t i = 1; i <= 16; i++)
+        fill(&groups[i], 10 * MIB);
+    for (uint32_t i = 0; i < 4; i++)
+        nodes[i].capacity_bytes = (i == 0 ? 145 : 165) * MIB;
+    return settle();
+}
+
+static void both_thresholds_are_needed(void **state)
+{
+    (void)state;
+    assert_int_equal(steps_under_wavering_load(false), 0);
+    assert_true(steps_under_wavering_load(true) > 0);
+    assert_int_equal(steps_among_nearly_full_nodes(false), 0);
+    assert_true(steps_among_nearly_full_nodes(true) > 0);
+}
+
 static void a_hundred_nodes_take_a_thousand_shards(void **state)
 {
     (void)state;
@@ -301,10 +403,13 @@ int main(void)
         cmocka_unit_test(a_drain_and_a_move_go_on_while_paused),
         cmocka_unit_test(a_move_to_a_node_that_is_down_is_given_up),
         cmocka_unit_test(large_and_hot_shards_split_if_there_is_room),
+        cmocka_unit_test(the_other_half_of_a_split_does_not_count),
+        cmocka_unit_test(any_cluster_comes_to_rest),
         cmocka_unit_test(a_full_node_gives_copies_away),
         cmocka_unit_test(the_rate_of_moves_is_limited),
         cmocka_unit_test(leaders_of_fixed_groups_spread),
         cmocka_unit_test(random_clusters_become_safe_and_stay_put),
+        cmocka_unit_test(both_thresholds_are_needed),
         cmocka_unit_test(a_hundred_nodes_take_a_thousand_shards),
     };
     heap = heap_create_system(64 << 20);

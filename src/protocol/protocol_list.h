@@ -7,8 +7,8 @@
 struct protocol; /* contract/protocol.h */
 
 /* Marks the protocols that mask lying members. A program's node never runs one: its group `default` runs Raft or Paxos,
- * and such a cluster refuses them. The other protocols for study stay in the library, because a server with `--lab yes`
- * can make a program's node a member of their groups. */
+ * and such a cluster refuses them. Lessons are marked too, except those that a release had in the library,
+ * where a server with `--lab yes` can make a program's node a member of their groups. */
 #ifdef LOCKSTEP_EMBEDDED
 #define NOT_IN_LIBRARY(entry)
 #else
@@ -59,7 +59,30 @@ struct protocol; /* contract/protocol.h */
     X(srm)                                                                                                             \
     X(hierarchical_multicast)                                                                                          \
     X(remote_call)                                                                                                     \
+    NOT_IN_LIBRARY(X(mpi))                                                                                             \
     X(weighted_quorums)                                                                                                \
+    NOT_IN_LIBRARY(X(independent_checkpoints))                                                                         \
+    NOT_IN_LIBRARY(X(coordinated_checkpoints))                                                                         \
+    NOT_IN_LIBRARY(X(restricted_checkpoints))                                                                          \
+    NOT_IN_LIBRARY(X(coffee_shop))                                                                                     \
+    NOT_IN_LIBRARY(X(pessimistic_logging))                                                                             \
+    NOT_IN_LIBRARY(X(optimistic_logging))                                                                              \
+    NOT_IN_LIBRARY(X(causal_logging))                                                                                  \
+    NOT_IN_LIBRARY(X(sender_based_logging))                                                                            \
+    NOT_IN_LIBRARY(X(primary_backup))                                                                                  \
+    NOT_IN_LIBRARY(X(local_write))                                                                                     \
+    NOT_IN_LIBRARY(X(active_replication))                                                                              \
+    NOT_IN_LIBRARY(X(conits))                                                                                          \
+    NOT_IN_LIBRARY(X(causal_memory))                                                                                   \
+    NOT_IN_LIBRARY(X(weak_consistency))                                                                                \
+    NOT_IN_LIBRARY(X(entry_consistency))                                                                               \
+    NOT_IN_LIBRARY(X(session_guarantees))                                                                              \
+    NOT_IN_LIBRARY(X(cache_invalidation))                                                                              \
+    NOT_IN_LIBRARY(X(cache_update))                                                                                    \
+    NOT_IN_LIBRARY(X(dynamic_replication))                                                                             \
+    NOT_IN_LIBRARY(X(cristian))                                                                                        \
+    NOT_IN_LIBRARY(X(ntp))                                                                                             \
+    NOT_IN_LIBRARY(X(berkeley))                                                                                        \
     /* a new one goes above this line */
 
 #endif

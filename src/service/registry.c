@@ -14,8 +14,14 @@
     X(kv_groups_service)                                                                                               \
     X(topic_service)                                                                                                   \
     X(club_service)                                                                                                    \
+    X(job_service)                                                                                                     \
     X(calls_service)                                                                                                   \
+    X(relay_service)                                                                                                   \
+    X(copies_service)                                                                                                  \
     X(register_service)                                                                                                \
+    X(letters_service)                                                                                                 \
+    X(coffee_service)                                                                                                  \
+    X(clock_service)                                                                                                   \
     X(none_service)
 
 #define SERVICE_DECLARE(object) extern const struct service object;

@@ -2,7 +2,8 @@
  *
  * FILES. "checkpoint-<group>-<index, 20 digits>", with ".tmp" behind while it is being written. The two youngest of a
  * group are kept: if the youngest cannot be read any more, the one before it serves where the log still reaches back
- * so far, which the caller sees from keep_from.
+ * so far, which the caller sees from keep_from. Those two may have the same base, so the two youngest whole ones are
+ * kept as well, which the youngest head names.
  *
  * FILE. A head of one block, then the content in frames of 64 KiB: u32 crc, u32 size, u64 number, and 65520 bytes of
  * content (fewer in the last frame, which ends with zeros at a whole block). So any piece can be verified alone before
@@ -11,7 +12,14 @@
  *
  *   head: 0 u32 crc of the rest of the block    4 u16 version    6 u16 origin    8 u64 magic "LKCHECKP"
  *        16 u32 group  20 u32 node  24 u64 cluster  32 u64 index  40 u64 keep_from
- *        48 u64 part size  56 u64 table size  64 u64 size  72 u64 digest  80 4 u64 seal, then zeros
+ *        48 u64 part size  56 u64 table size  64 u64 size  72 u64 digest  80 4 u64 seal
+ *       112 u64 spare index  120 u64 index, 128 u64 size and 136 u64 digest of the base, then zeros
+ *
+ * INCREMENTS have a head of version 2, and whole checkpoints one of version 1. An increment's content is its own
+ * frames, all of them full, followed by the entire content of its base; size and digest are those of all that. So it is
+ * read, sent to a peer and stored there like any other content. What is not to be loaded, the filling of the last frame
+ * and the base's part and table, is announced by its length (contract/service.h). Since frames stay frames, the digest
+ * follows from the hashes of the base's frames, without reading them.
  *
  * ORIGIN. Only the node that writes a file knows whether its content came from a peer: the content is the same bytes
  * then, and may even be the node's own from before its disk was lost. 1: taken here; 2: adopted; 0: not told, as builds
@@ -40,7 +48,7 @@
 
 #define HEAD_MAGIC UINT64_C(0x504b434548434b4c)
 
-enum { HEAD_VERSION = 1, INDEX_DIGITS = 20 };
+enum { VERSION_WHOLE = 1, VERSION_INCREMENT = 2, INDEX_DIGITS = 20, KEPT_YOUNGEST = 2 };
 enum { ORIGIN_UNTOLD, ORIGIN_OWN, ORIGIN_ADOPTED };
 
 size_t checkpoint_frame_size(size_t content)
@@ -82,10 +90,15 @@ int checkpoint_frame_check(const uint8_t *frame, uint32_t seed, uint64_t number,
     return load_u32(frame) == crc32c(seed, frame + 4, FRAME_HEADER_SIZE + content - 4) ? OK : ERROR_CORRUPT;
 }
 
-uint64_t checkpoint_digest_add(uint64_t digest, const uint8_t *content, size_t size)
+uint64_t checkpoint_frame_hash(const uint8_t *content, size_t size)
 {
     static const uint64_t key[2] = {UINT64_C(0x6c6f636b73746570), UINT64_C(0x636865636b706f69)};
-    return hash_mix(digest, hash_keyed(key, content, size));
+    return hash_keyed(key, content, size);
+}
+
+uint64_t checkpoint_digest_add(uint64_t digest, const uint8_t *content, size_t size)
+{
+    return hash_mix(digest, checkpoint_frame_hash(content, size));
 }
 
 uint64_t checkpoint_digest_close(uint64_t digest, const struct checkpoint_head *head)
@@ -130,7 +143,7 @@ static enum part_origin origin_decode(uint16_t told)
 void checkpoint_head_encode(const struct checkpoint_head *head, uint8_t out[FILE_HEAD_SIZE])
 {
     memset(out, 0, FILE_HEAD_SIZE);
-    store_u16(out + 4, HEAD_VERSION);
+    store_u16(out + 4, head->base.index != 0 ? VERSION_INCREMENT : VERSION_WHOLE);
     store_u16(out + 6, origin_encode(head->origin));
     store_u64(out + 8, HEAD_MAGIC);
     store_u32(out + 16, head->group);
@@ -144,14 +157,27 @@ void checkpoint_head_encode(const struct checkpoint_head *head, uint8_t out[FILE
     store_u64(out + 72, head->digest);
     for (size_t i = 0; i < 4; i++)
         store_u64(out + 80 + 8 * i, head->sealed ? head->seal.digest[i] : 0);
+    store_u64(out + 112, head->spare_index);
+    store_u64(out + 120, head->base.index);
+    store_u64(out + 128, head->base.size);
+    store_u64(out + 136, head->base.digest);
     store_u32(out, crc32c(0, out + 4, FILE_HEAD_SIZE - 4));
+}
+
+static bool base_is_sane(const struct checkpoint_head *head, uint16_t version)
+{
+    if (version == VERSION_WHOLE)
+        return head->base.index == 0 && head->base.size == 0;
+    return head->base.index > 0 && head->base.index < head->index && head->base.size < head->size &&
+           checkpoint_own_size(head) % FRAME_CONTENT == 0;
 }
 
 int checkpoint_head_decode(const uint8_t in[FILE_HEAD_SIZE], struct checkpoint_head *out)
 {
     if (load_u64(in + 8) != HEAD_MAGIC || load_u32(in) != crc32c(0, in + 4, FILE_HEAD_SIZE - 4))
         return ERROR_CORRUPT;
-    if (load_u16(in + 4) != HEAD_VERSION)
+    uint16_t version = load_u16(in + 4);
+    if (version != VERSION_WHOLE && version != VERSION_INCREMENT)
         return ERROR_VERSION;
     *out = (struct checkpoint_head){
         .group = load_u32(in + 16),
@@ -164,6 +190,8 @@ int checkpoint_head_decode(const uint8_t in[FILE_HEAD_SIZE], struct checkpoint_h
         .size = load_u64(in + 64),
         .digest = load_u64(in + 72),
         .origin = origin_decode(load_u16(in + 6)),
+        .spare_index = load_u64(in + 112),
+        .base = {load_u64(in + 120), load_u64(in + 128), load_u64(in + 136)},
     };
     uint64_t any = 0;
     for (size_t i = 0; i < 4; i++)
@@ -172,7 +200,22 @@ int checkpoint_head_decode(const uint8_t in[FILE_HEAD_SIZE], struct checkpoint_h
     out->seal.size = out->sealed ? out->size : 0;
     bool sane = out->size <= UINT64_MAX / 4 && out->part_size <= out->size &&
                 out->table_size <= out->size - out->part_size;
-    return sane ? OK : ERROR_CORRUPT;
+    return sane && base_is_sane(out, version) ? OK : ERROR_CORRUPT;
+}
+
+static uint64_t whole_index(const struct checkpoint_head *head)
+{
+    return head->base.index != 0 ? head->base.index : head->index;
+}
+
+void checkpoint_follow(struct checkpoint_head *head, const struct checkpoint_head *previous)
+{
+    head->spare_index = whole_index(head) == whole_index(previous) ? previous->spare_index : whole_index(previous);
+}
+
+bool checkpoint_is_kept(const struct checkpoint_head *youngest, uint32_t place, uint64_t index)
+{
+    return place < KEPT_YOUNGEST || (index != 0 && (index == youngest->base.index || index == youngest->spare_index));
 }
 
 void checkpoint_name(char out[DISK_NAME_SIZE_MAX], uint32_t group, uint64_t index, bool temporary)

@@ -1,7 +1,9 @@
 /* Checkpoints beside the log: interface. The format opens checkpoint.c.
  *
  * A checkpoint of a group is one file. It is written piece by piece to a temporary name, synced, renamed, and read
- * back (verified) before anyone is told that it is durable; the two youngest are kept. */
+ * back (verified) before anyone is told that it is durable. A file is *whole*, or an *increment*, whose content goes on
+ * with that of a whole one, its *base*. Readers see one run of bytes either way. The two youngest checkpoints are kept,
+ * and the two youngest whole ones. */
 #ifndef LOCKSTEP_STORAGE_CHECKPOINT_H
 #define LOCKSTEP_STORAGE_CHECKPOINT_H
 
@@ -9,6 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/buffer.h"
 #include "base/bytes.h"
 #include "base/heap.h"
 #include "base/sha256.h"
@@ -28,7 +31,20 @@ struct checkpoint_head {
     enum part_origin origin; /* PART_ADOPTED: the content came from a peer */
     bool sealed;         /* the seal is computed while the content is written */
     struct sha256_seal seal; /* of content, sizes and index: identifies them to who trusts nobody */
+    struct {
+        uint64_t index, size, digest; /* all 0 in a whole one */
+    } base;
+    uint64_t spare_index; /* the whole one before this one, or before its base; 0: none is known */
 };
+
+/* The bytes of content that are in this very file. */
+static inline uint64_t checkpoint_own_size(const struct checkpoint_head *head)
+{
+    return head->size - head->base.size;
+}
+
+/* Sets spare_index in a head whose index and base.index are known, from the group's checkpoint before it. */
+void checkpoint_follow(struct checkpoint_head *head, const struct checkpoint_head *previous);
 
 /* ---- writing one ---- */
 struct checkpoint_writer;
@@ -59,8 +75,24 @@ int checkpoint_step(struct checkpoint_writer *writer);
 /* True when checkpoint_step has something to do now, rather than wait for the disk. */
 bool checkpoint_wants_step(const struct checkpoint_writer *writer);
 
+/* ---- writing an increment ---- */
+/* What an increment must know of its base in order not to read it. */
+struct checkpoint_base {
+    struct checkpoint_head head;
+    struct buffer hashes; /* of its frames */
+};
+/* From the writer of a whole checkpoint that is complete. False: there was no memory for it. */
+bool checkpoint_take_base(struct checkpoint_writer *writer, struct checkpoint_base *out);
+/* Also of one that is all zero. */
+void checkpoint_base_free(struct checkpoint_base *base);
+/* Appends what ends an increment of `size` bytes so far: a u64, which counts the bytes between itself and the service's
+ * pieces in the base, and the first of those. False when `out` is full. */
+bool checkpoint_gap_write(const struct checkpoint_base *base, uint64_t size, struct buffer *out);
+/* After the gap was added, and right before checkpoint_finish. */
+void checkpoint_add_base(struct checkpoint_writer *writer, const struct checkpoint_base *base);
+
 /* ---- reading one ---- */
-/* Finds the youngest valid checkpoint of the group and removes leftovers (temporary files, third oldest). 0,
+/* Finds the youngest valid checkpoint of the group and removes leftovers (temporary files, old ones). 0,
  * ERROR_NOT_FOUND (there is none), ERROR_CORRUPT (files are there but none is valid), ERROR_WRONG_CLUSTER,
  * ERROR_VERSION; `why` then says which file. All of its content is verified. When the youngest is damaged, this is the
  * one before it, `why` names those that are damaged, and nothing is removed: the caller sees from keep_from whether the
@@ -72,11 +104,15 @@ int checkpoint_latest(struct heap *heap, struct disk *disk, uint64_t cluster, ui
 int checkpoint_set_aside(struct disk *disk, uint32_t group, uint64_t index, uint64_t *youngest);
 /* Removes all files of the group, unfinished ones too; nobody reads or writes one of them. 0 or a negative error. */
 int checkpoint_remove_all(struct disk *disk, uint32_t group);
-/* Removes the group's finished files but that of `index`, to make room. 0 or a negative error. */
-int checkpoint_remove_others(struct disk *disk, uint32_t group, uint64_t index);
+/* Removes the finished files of its group that this checkpoint does not need, to make room. 0 or a negative error. */
+int checkpoint_remove_others(struct disk *disk, const struct checkpoint_head *head);
+/* Reads all of a checkpoint once, its base too. 0, ERROR_CORRUPT, ERROR_WRONG_CLUSTER or what checkpoint_open says. */
+int checkpoint_verify(struct heap *heap, struct disk *disk, uint64_t cluster, uint32_t group, uint64_t index,
+                      struct checkpoint_head *head);
 /* The groups that have files, ascending, the first `size` of them. 0 or a negative error. */
 int checkpoint_groups(struct disk *disk, uint32_t *out, uint32_t size, uint32_t *count);
-/* Reads `size` bytes of the content of a valid checkpoint at an offset. */
+/* Reads `size` bytes of the content of a valid checkpoint at an offset. One whose base is missing, or is another file
+ * than it was, is ERROR_CORRUPT. */
 struct checkpoint_reader;
 int checkpoint_open(struct checkpoint_reader **out, struct heap *heap, struct disk *disk, uint32_t group,
                     uint64_t index, struct checkpoint_head *head);

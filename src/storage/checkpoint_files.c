@@ -32,16 +32,16 @@ int checkpoint_remove_all(struct disk *disk, uint32_t group)
     return OK;
 }
 
-int checkpoint_remove_others(struct disk *disk, uint32_t group, uint64_t index)
+int checkpoint_remove_others(struct disk *disk, const struct checkpoint_head *head)
 {
     uint64_t indexes[REMOVED_AT_ONCE];
-    uint32_t found;
+    uint32_t found, group = head->group;
     int result = checkpoint_indexes(disk, group, false, indexes, REMOVED_AT_ONCE, &found);
     for (uint32_t i = 0; result == OK && i < found && i < REMOVED_AT_ONCE; i++) {
         char name[DISK_NAME_SIZE_MAX];
         checkpoint_name(name, group, indexes[i], false);
         struct disk_request request = {.op = DISK_REMOVE, .name = name};
-        if (indexes[i] != index)
+        if (indexes[i] != head->index && (head->base.index == 0 || indexes[i] != head->base.index))
             result = disk->now(disk, &request);
     }
     return result;

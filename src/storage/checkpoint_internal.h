@@ -12,6 +12,7 @@ enum {
     FRAME_CONTENT = FRAME_SIZE - FRAME_HEADER_SIZE,
     VERIFY_SIZE = 16 * FRAME_SIZE, /* read back at once: 1 MiB */
     READ_SIZE_MAX = 1 << 20,
+    KEPT_FILES_MAX = 4,
 };
 
 /* Bytes that `content` bytes take up in whole frames, the last one cut to whole blocks. */
@@ -29,6 +30,7 @@ void checkpoint_frame_seal(uint8_t *frame, uint32_t seed, uint64_t number, size_
 int checkpoint_frame_check(const uint8_t *frame, uint32_t seed, uint64_t number, size_t content);
 
 /* The digest grows by the content of one frame after the other, and is closed at the end. */
+uint64_t checkpoint_frame_hash(const uint8_t *content, size_t size);
 uint64_t checkpoint_digest_add(uint64_t digest, const uint8_t *content, size_t size);
 uint64_t checkpoint_digest_close(uint64_t digest, const struct checkpoint_head *head);
 /* The content was added: writes the head's seal. */
@@ -41,6 +43,9 @@ int checkpoint_head_decode(const uint8_t in[FILE_HEAD_SIZE], struct checkpoint_h
 void checkpoint_name(char out[DISK_NAME_SIZE_MAX], uint32_t group, uint64_t index, bool temporary);
 /* True for a checkpoint of that group. */
 bool checkpoint_name_parse(const char *name, uint32_t group, uint64_t *index, bool *temporary);
+
+/* Is the file of that index kept, which has `place` younger ones, the youngest with this head? */
+bool checkpoint_is_kept(const struct checkpoint_head *youngest, uint32_t place, uint64_t index);
 
 /* The indexes for which the group has files, youngest first, at most `size` of them; `*count` all there are. */
 int checkpoint_indexes(struct disk *disk, uint32_t group, bool temporary, uint64_t *out, uint32_t size,

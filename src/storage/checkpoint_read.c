@@ -5,13 +5,18 @@
 #include "storage/aside.h"
 #include "storage/checkpoint_internal.h"
 
-enum { CANDIDATES_MAX = 8, KEPT_COUNT = 2 };
+enum { CANDIDATES_MAX = 8 };
+
+struct file {
+    struct checkpoint_head head;
+    uint32_t handle, seed;
+    bool is_open;
+};
 
 struct checkpoint_reader {
     struct heap *heap;
     struct disk *disk;
-    struct checkpoint_head head;
-    uint32_t handle, seed;
+    struct file own, base;
     uint8_t *scratch;
     void *scratch_block;
     size_t scratch_size;
@@ -30,97 +35,127 @@ static int scratch_reserve(struct checkpoint_reader *reader, size_t size)
     return OK;
 }
 
-static int head_read(struct checkpoint_reader *reader, uint32_t group, uint64_t index)
+static int head_read(struct checkpoint_reader *reader, struct file *file, uint32_t group, uint64_t index)
 {
     uint64_t size = 0;
-    int result = reader->disk->size(reader->disk, reader->handle, &size);
+    int result = reader->disk->size(reader->disk, file->handle, &size);
     if (result == OK && size < FILE_HEAD_SIZE)
         return ERROR_CORRUPT;
     if (result == OK)
         result = scratch_reserve(reader, FILE_HEAD_SIZE);
     if (result == OK)
-        result = reader->disk->read(reader->disk, reader->handle, 0, reader->scratch, FILE_HEAD_SIZE);
+        result = reader->disk->read(reader->disk, file->handle, 0, reader->scratch, FILE_HEAD_SIZE);
     if (result == OK)
-        result = checkpoint_head_decode(reader->scratch, &reader->head);
+        result = checkpoint_head_decode(reader->scratch, &file->head);
     if (result != OK)
         return result;
-    bool right = reader->head.group == group && reader->head.index == index &&
-                 size >= FILE_HEAD_SIZE + checkpoint_frames_size(reader->head.size);
-    reader->seed = checkpoint_seed(&reader->head);
+    bool right = file->head.group == group && file->head.index == index &&
+                 size >= FILE_HEAD_SIZE + checkpoint_frames_size(checkpoint_own_size(&file->head));
+    file->seed = checkpoint_seed(&file->head);
     return right ? OK : ERROR_CORRUPT;
 }
 
+static int file_open(struct checkpoint_reader *reader, struct file *file, uint32_t group, uint64_t index)
+{
+    char name[DISK_NAME_SIZE_MAX];
+    checkpoint_name(name, group, index, false);
+    int result = reader->disk->open(reader->disk, name, false, &file->handle);
+    file->is_open = result == OK;
+    return result == OK ? head_read(reader, file, group, index) : result;
+}
+
+static int base_open(struct checkpoint_reader *reader)
+{
+    const struct checkpoint_head *own = &reader->own.head, *base = &reader->base.head;
+    int result = file_open(reader, &reader->base, own->group, own->base.index);
+    if (result != OK)
+        return result == ERROR_NOT_FOUND ? ERROR_CORRUPT : result;
+    bool right = base->base.index == 0 && base->size == own->base.size && base->digest == own->base.digest;
+    return right ? OK : ERROR_CORRUPT;
+}
+
+/* If it fails at the base, `head` is that of the increment all the same. */
 int checkpoint_open(struct checkpoint_reader **out, struct heap *heap, struct disk *disk, uint32_t group,
                     uint64_t index, struct checkpoint_head *head)
 {
     struct checkpoint_reader *reader = heap_alloc_zero(heap, sizeof *reader);
     if (reader == NULL)
         return ERROR_NO_MEMORY;
-    char name[DISK_NAME_SIZE_MAX];
-    checkpoint_name(name, group, index, false);
     reader->heap = heap;
     reader->disk = disk;
-    int result = disk->open(disk, name, false, &reader->handle);
-    if (result != OK) {
-        heap_free(heap, reader);
-        return result;
-    }
-    result = head_read(reader, group, index);
-    if (result != OK) {
+    int result = file_open(reader, &reader->own, group, index);
+    if (result == OK)
+        *head = reader->own.head;
+    if (result == OK && head->base.index != 0)
+        result = base_open(reader);
+    if (result == OK)
+        *out = reader;
+    else
         checkpoint_reader_free(reader);
-        return result;
-    }
-    *head = reader->head;
-    *out = reader;
-    return OK;
+    return result;
 }
 
-static size_t frame_content(const struct checkpoint_reader *reader, uint64_t frame)
+static size_t frame_content(const struct file *file, uint64_t frame)
 {
-    uint64_t left = reader->head.size - frame * FRAME_CONTENT;
+    uint64_t left = checkpoint_own_size(&file->head) - frame * FRAME_CONTENT;
     return left < FRAME_CONTENT ? (size_t)left : FRAME_CONTENT;
+}
+
+/* Reads frames of one file into the scratch, behind `before` full ones. The contents move together at its front. */
+static int frames_read(struct checkpoint_reader *reader, const struct file *file, uint64_t first, uint64_t last,
+                       size_t before)
+{
+    uint8_t *frames = reader->scratch + before * FRAME_SIZE, *together = reader->scratch + before * FRAME_CONTENT;
+    size_t span = (size_t)(last - first) * FRAME_SIZE + checkpoint_frame_size(frame_content(file, last));
+    int result = reader->disk->read(reader->disk, file->handle, checkpoint_frame_offset(first), frames, span);
+    for (uint64_t frame = first; result == OK && frame <= last; frame++) {
+        const uint8_t *at = frames + (frame - first) * FRAME_SIZE;
+        size_t content = frame_content(file, frame);
+        result = checkpoint_frame_check(at, file->seed, frame, content);
+        if (result == OK)
+            memmove(together, at + FRAME_HEADER_SIZE, content);
+        together += content;
+    }
+    return result == ERROR_INVALID ? ERROR_CORRUPT : result;
 }
 
 int checkpoint_read(struct checkpoint_reader *reader, uint64_t offset, size_t size, struct span *bytes)
 {
+    const struct checkpoint_head *head = &reader->own.head;
     *bytes = span_of(NULL, 0);
-    if (offset >= reader->head.size || size == 0)
+    if (offset >= head->size || size == 0)
         return OK;
     if (size > READ_SIZE_MAX)
         size = READ_SIZE_MAX;
-    if (size > reader->head.size - offset)
-        size = (size_t)(reader->head.size - offset);
+    if (size > head->size - offset)
+        size = (size_t)(head->size - offset);
     uint64_t first = offset / FRAME_CONTENT, last = (offset + size - 1) / FRAME_CONTENT;
-    size_t span = (size_t)(last - first) * FRAME_SIZE + checkpoint_frame_size(frame_content(reader, last));
-    int result = scratch_reserve(reader, span);
-    if (result == OK)
-        result = reader->disk->read(reader->disk, reader->handle, checkpoint_frame_offset(first), reader->scratch,
-                                    span);
-    /* The contents move together at the front of the scratch. */
-    size_t together = 0;
-    for (uint64_t frame = first; result == OK && frame <= last; frame++) {
-        const uint8_t *at = reader->scratch + (frame - first) * FRAME_SIZE;
-        size_t content = frame_content(reader, frame);
-        result = checkpoint_frame_check(at, reader->seed, frame, content);
-        if (result == OK)
-            memmove(reader->scratch + together, at + FRAME_HEADER_SIZE, content);
-        together += content;
-    }
+    uint64_t left = head->size - last * FRAME_CONTENT;
+    uint64_t own_frames = (checkpoint_own_size(head) + FRAME_CONTENT - 1) / FRAME_CONTENT;
+    size_t own = first >= own_frames ? 0 : (size_t)((last < own_frames ? last + 1 : own_frames) - first);
+    int result = scratch_reserve(reader, (size_t)(last - first) * FRAME_SIZE +
+                                             checkpoint_frame_size(left < FRAME_CONTENT ? left : FRAME_CONTENT));
+    if (result == OK && own > 0)
+        result = frames_read(reader, &reader->own, first, first + own - 1, 0);
+    if (result == OK && last >= own_frames)
+        result = frames_read(reader, &reader->base, first + own - own_frames, last - own_frames, own);
     if (result == OK)
         *bytes = span_of(reader->scratch + (offset - first * FRAME_CONTENT), size);
-    return result == ERROR_INVALID ? ERROR_CORRUPT : result;
+    return result;
 }
 
 void checkpoint_reader_free(struct checkpoint_reader *reader)
 {
-    reader->disk->close(reader->disk, reader->handle);
+    if (reader->own.is_open)
+        reader->disk->close(reader->disk, reader->own.handle);
+    if (reader->base.is_open)
+        reader->disk->close(reader->disk, reader->base.handle);
     heap_free(reader->heap, reader->scratch_block);
     heap_free(reader->heap, reader);
 }
 
-/* Reads all of it once. */
-static int checkpoint_verify(struct heap *heap, struct disk *disk, uint64_t cluster, uint32_t group, uint64_t index,
-                             struct checkpoint_head *head)
+int checkpoint_verify(struct heap *heap, struct disk *disk, uint64_t cluster, uint32_t group, uint64_t index,
+                      struct checkpoint_head *head)
 {
     struct checkpoint_reader *reader;
     int result = checkpoint_open(&reader, heap, disk, group, index, head);
@@ -142,7 +177,8 @@ static int checkpoint_verify(struct heap *heap, struct disk *disk, uint64_t clus
     return result;
 }
 
-static int leftovers_remove(struct disk *disk, uint32_t group, const uint64_t *finished, uint32_t count)
+static int leftovers_remove(struct disk *disk, uint32_t group, const struct checkpoint_head *youngest,
+                            const uint64_t *finished, uint32_t count)
 {
     char name[DISK_NAME_SIZE_MAX];
     struct disk_request request = {.op = DISK_REMOVE, .name = name};
@@ -153,9 +189,10 @@ static int leftovers_remove(struct disk *disk, uint32_t group, const uint64_t *f
         checkpoint_name(name, group, temporary[i], true);
         result = disk->now(disk, &request);
     }
-    for (uint32_t i = KEPT_COUNT; result == OK && i < count; i++) {
+    for (uint32_t i = 0; result == OK && i < count; i++) {
         checkpoint_name(name, group, finished[i], false);
-        result = disk->now(disk, &request);
+        if (!checkpoint_is_kept(youngest, i, finished[i]))
+            result = disk->now(disk, &request);
     }
     return result;
 }
@@ -165,12 +202,29 @@ static bool is_damage(int result)
     return result == ERROR_CORRUPT || result == ERROR_IO;
 }
 
-/* Names the damaged ones, which are the youngest `count`. */
-static void damage_name(uint32_t group, const uint64_t *indexes, uint32_t count, char *why, size_t why_size)
+/* What is wrong with the base of the youngest checkpoint, if that is damaged; NULL: nothing. `good` is the place of the
+ * youngest one that can be used, so those before it were tried. */
+static const char *base_fault(const uint64_t *indexes, uint32_t count, uint32_t good, uint64_t base_index)
 {
-    char name[DISK_NAME_SIZE_MAX];
+    uint32_t place = 0;
+    while (place < count && indexes[place] != base_index)
+        place++;
+    return base_index == 0 ? NULL : place == count ? "missing" : place < good ? "damaged" : NULL;
+}
+
+/* Names the damaged ones, which are the youngest `damaged`. */
+static void damage_name(uint32_t group, const uint64_t *indexes, uint32_t count, uint32_t damaged, uint64_t base_index,
+                        char *why, size_t why_size)
+{
+    char name[DISK_NAME_SIZE_MAX], base[DISK_NAME_SIZE_MAX];
+    const char *fault = base_fault(indexes, count, damaged, base_index);
     checkpoint_name(name, group, indexes[0], false);
-    (void)snprintf(why, why_size, count > 1 ? "%s and %u before it are damaged" : "%s is damaged", name, count - 1);
+    checkpoint_name(base, group, base_index, false);
+    if (fault != NULL)
+        (void)snprintf(why, why_size, "%s is %s, and %s has only the changes since", base, fault, name);
+    else
+        (void)snprintf(why, why_size, damaged > 1 ? "%s and %u before it are damaged" : "%s is damaged", name,
+                       damaged - 1);
 }
 
 int checkpoint_latest(struct heap *heap, struct disk *disk, uint64_t cluster, uint32_t group,
@@ -186,21 +240,24 @@ int checkpoint_latest(struct heap *heap, struct disk *disk, uint64_t cluster, ui
     if (count > CANDIDATES_MAX)
         count = CANDIDATES_MAX;
     uint32_t damaged = 0;
+    uint64_t base_index = 0; /* of the youngest */
     result = ERROR_NOT_FOUND;
+    head->base.index = 0;
     for (; damaged < count; damaged++) {
         result = checkpoint_verify(heap, disk, cluster, group, indexes[damaged], head);
+        base_index = damaged == 0 ? head->base.index : base_index;
         /* Only damage makes an older one the best there is. */
         if (!is_damage(result))
             break;
     }
     if (damaged > 0 && (result == OK || damaged == count)) {
-        damage_name(group, indexes, damaged, why, why_size);
+        damage_name(group, indexes, count, damaged, base_index, why, why_size);
         return result == OK ? OK : ERROR_CORRUPT;
     }
     if (result == OK)
-        return leftovers_remove(disk, group, indexes, count);
+        return leftovers_remove(disk, group, head, indexes, count);
     if (result == ERROR_NOT_FOUND)
-        return leftovers_remove(disk, group, indexes, 0) == OK ? ERROR_NOT_FOUND : ERROR_IO;
+        return leftovers_remove(disk, group, head, indexes, 0) == OK ? ERROR_NOT_FOUND : ERROR_IO;
     char name[DISK_NAME_SIZE_MAX];
     checkpoint_name(name, group, indexes[damaged], false);
     (void)snprintf(why, why_size, "%s cannot be used: %s", name,

@@ -1,14 +1,15 @@
 /* Writing a checkpoint: a row of steps, each begun when what the one before asked of the disk is complete.
  *
  * FILL, then after checkpoint_finish: LAST frame, HEAD, SYNC, FETCH and VERIFY (a bounded part at each call), RENAME,
- * NAMED, CLEAN (the third oldest goes), DONE. At the first failure nothing more is begun; it is reported once the disk
+ * NAMED, CLEAN (old files go), DONE. At the first failure nothing more is begun; it is reported once the disk
  * holds none of the writer's memory any more. */
 #include "base/buffer.h"
 #include "base/error.h"
+#include "base/hash.h"
 #include "base/panic.h"
 #include "storage/checkpoint_internal.h"
 
-enum { SLOT_COUNT = 2, KEPT_COUNT = 2 };
+enum { SLOT_COUNT = 2, HASH_SIZE = 8, GAP_HEAD_SIZE = 8 };
 
 enum writer_state {
     STATE_FILL,
@@ -41,6 +42,7 @@ struct checkpoint_writer {
     uint64_t frames;    /* written or being written */
     uint64_t content;   /* bytes taken by checkpoint_add */
     uint64_t digest;
+    struct buffer hashes; /* of the frames; fewer if there was no memory */
     struct sha256 sha; /* of a sealed one */
     uint64_t verified; /* bytes of frames read back */
     uint8_t *scratch;  /* for reading back */
@@ -103,6 +105,7 @@ int checkpoint_begin(struct checkpoint_writer **out, struct heap *heap, struct d
     /* Tokens of a writer that was given up for the same group begin elsewhere. */
     writer->serial = (uint16_t)(writer->seed >> 8);
     buffer_init(&writer->tail, heap);
+    buffer_init(&writer->hashes, heap);
     checkpoint_name(writer->name, head->group, head->index, true);
     checkpoint_name(writer->name_to, head->group, head->index, false);
     struct disk_request request = {.op = DISK_REMOVE, .name = writer->name};
@@ -134,7 +137,11 @@ static void frames_submit(struct checkpoint_writer *writer, uint8_t *memory, voi
 static void frame_seal(struct checkpoint_writer *writer, uint8_t *frame, size_t content)
 {
     checkpoint_frame_seal(frame, writer->seed, writer->frames, content);
-    writer->digest = checkpoint_digest_add(writer->digest, frame + FRAME_HEADER_SIZE, content);
+    uint64_t hash = checkpoint_frame_hash(frame + FRAME_HEADER_SIZE, content);
+    writer->digest = hash_mix(writer->digest, hash);
+    uint8_t *kept = buffer_grow(&writer->hashes, HASH_SIZE);
+    if (kept != NULL)
+        store_u64(kept, hash);
     if (writer->head.sealed)
         sha256_add(&writer->sha, frame + FRAME_HEADER_SIZE, content);
     writer->frames++;
@@ -168,6 +175,47 @@ int checkpoint_add(struct checkpoint_writer *writer, struct span bytes)
     if (bytes.size > 0 && !buffer_append(&writer->tail, bytes.data, bytes.size))
         return ERROR_NO_MEMORY;
     return OK;
+}
+
+/* ---- increments ---- */
+
+bool checkpoint_take_base(struct checkpoint_writer *writer, struct checkpoint_base *out)
+{
+    invariant(writer->state == STATE_DONE && writer->head.base.index == 0, "a base is whole and durable");
+    if (writer->hashes.size != writer->frames * HASH_SIZE)
+        return false;
+    *out = (struct checkpoint_base){.head = writer->head, .hashes = writer->hashes};
+    buffer_init(&writer->hashes, writer->heap);
+    return true;
+}
+
+void checkpoint_base_free(struct checkpoint_base *base)
+{
+    if (base->hashes.heap != NULL)
+        buffer_free(&base->hashes);
+    *base = (struct checkpoint_base){0};
+}
+
+bool checkpoint_gap_write(const struct checkpoint_base *base, uint64_t size, struct buffer *out)
+{
+    size_t filling = (size_t)((FRAME_CONTENT - (size + GAP_HEAD_SIZE) % FRAME_CONTENT) % FRAME_CONTENT);
+    uint8_t *at = buffer_grow(out, GAP_HEAD_SIZE + filling);
+    if (at == NULL)
+        return false;
+    store_u64(at, filling + base->head.part_size + base->head.table_size);
+    memset(at + GAP_HEAD_SIZE, 0, filling);
+    return true;
+}
+
+void checkpoint_add_base(struct checkpoint_writer *writer, const struct checkpoint_base *base)
+{
+    invariant(writer->content % FRAME_CONTENT == 0 && !writer->head.sealed,
+              "an increment has full frames, and no seal");
+    writer->head.base.index = base->head.index;
+    writer->head.base.size = base->head.size;
+    writer->head.base.digest = base->head.digest;
+    for (size_t at = 0; at < base->hashes.size; at += HASH_SIZE)
+        writer->digest = hash_mix(writer->digest, load_u64(base->hashes.data + at));
 }
 
 /* ---- finishing ---- */
@@ -272,12 +320,15 @@ static void rename_begin(struct checkpoint_writer *writer)
 /* Removes one of the files that are older than those kept; true when there is none. */
 static bool clean_begin(struct checkpoint_writer *writer)
 {
-    uint64_t indexes[KEPT_COUNT + 1];
-    uint32_t count = 0;
-    int result = checkpoint_indexes(writer->disk, writer->head.group, false, indexes, KEPT_COUNT + 1, &count);
-    if (result != OK || count <= KEPT_COUNT)
+    uint64_t indexes[KEPT_FILES_MAX + 1];
+    uint32_t count = 0, place = 0;
+    if (checkpoint_indexes(writer->disk, writer->head.group, false, indexes, KEPT_FILES_MAX + 1, &count) != OK)
         return true;
-    checkpoint_name(writer->name, writer->head.group, indexes[KEPT_COUNT], false);
+    while (place < count && checkpoint_is_kept(&writer->head, place, indexes[place]))
+        place++;
+    if (place == count)
+        return true;
+    checkpoint_name(writer->name, writer->head.group, indexes[place], false);
     struct disk_request request = {.op = DISK_REMOVE, .name = writer->name};
     writer_submit(writer, &request, NULL);
     return false;
@@ -353,7 +404,7 @@ int checkpoint_finish(struct checkpoint_writer *writer, const struct checkpoint_
     writer->head.table_size = head->table_size;
     writer->head.digest = head->digest;
     writer->head.seal = head->seal;
-    writer->head.size = writer->content;
+    writer->head.size = writer->content + writer->head.base.size;
     bool sizes_right = (head->size == 0 || head->size == writer->content) && head->part_size <= writer->content &&
                        head->table_size <= writer->content - head->part_size;
     if (!sizes_right && writer->error == OK)
@@ -405,5 +456,6 @@ void checkpoint_writer_free(struct checkpoint_writer *writer)
         heap_free(writer->heap, writer->slots[slot].block);
     heap_free(writer->heap, writer->scratch_block);
     buffer_free(&writer->tail);
+    buffer_free(&writer->hashes);
     heap_free(writer->heap, writer);
 }

@@ -71,6 +71,10 @@ struct disk {
     int (*list)(struct disk *disk, void (*visit)(void *context, const char *name), void *context);
     /* Bytes that can still be allocated; UINT64_MAX if unknown. */
     uint64_t (*room)(struct disk *disk);
+
+    /* Two disks behind one door (mirror/mirror.h) tell these; a single disk leaves them zero. */
+    bool may_be_stale;        /* one was found without the other, which may have gone on and hold more */
+    uint64_t repaired_blocks; /* that reads have found damaged on one, and written again from the other */
 };
 
 /* How the host tells of a completion: status 0 or a negative error. The host calls node_disk_complete, which hands the

@@ -169,7 +169,7 @@ static const struct copy *copy_best(const struct copy copies[COPY_COUNT])
     return &copies[copies[1].status == OK];
 }
 
-int identity_read(struct disk *disk, struct heap *heap, struct identity *out)
+static int copies_read(struct disk *disk, struct heap *heap, bool needs_both, struct identity *out)
 {
     uint32_t handle;
     int result = disk->open(disk, file_name, false, &handle);
@@ -183,7 +183,7 @@ int identity_read(struct disk *disk, struct heap *heap, struct identity *out)
             copy_read(disk, handle, i, block, &copies[i]);
         const struct copy *best = copy_best(copies);
         *out = best->identity;
-        result = best->status;
+        result = needs_both && copies[0].status != copies[1].status ? ERROR_CORRUPT : best->status;
         if (result != OK && (copies[0].status == ERROR_VERSION || copies[1].status == ERROR_VERSION))
             result = ERROR_VERSION;
     } else {
@@ -192,6 +192,17 @@ int identity_read(struct disk *disk, struct heap *heap, struct identity *out)
     disk->close(disk, handle);
     heap_free(heap, memory);
     return result;
+}
+
+int identity_read(struct disk *disk, struct heap *heap, struct identity *out)
+{
+    return copies_read(disk, heap, false, out);
+}
+
+int identity_check(struct disk *disk, struct heap *heap)
+{
+    struct identity identity;
+    return copies_read(disk, heap, true, &identity);
 }
 
 static int copies_write(struct disk *disk, uint32_t handle, const struct identity *identity, uint8_t *block)

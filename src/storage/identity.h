@@ -56,6 +56,8 @@ struct identity {
 
 /* 0, ERROR_NOT_FOUND (a new directory), ERROR_CORRUPT (neither copy is good), ERROR_VERSION. */
 int identity_read(struct disk *disk, struct heap *heap, struct identity *out);
+/* The same results, but 0 only if both copies are good. */
+int identity_check(struct disk *disk, struct heap *heap);
 int identity_write(struct disk *disk, struct heap *heap, const struct identity *identity);
 
 #endif

@@ -162,6 +162,21 @@ int inventory_read(struct disk *disk, struct heap *heap, struct inventory *out)
     return result;
 }
 
+int inventory_check(const struct inventory_file *file, uint32_t handle)
+{
+    struct inventory_file other = {.disk = file->disk, .heap = file->heap, .handle = handle};
+    uint64_t size = 0;
+    int result = copies_read(&other, NULL);
+    if (result == OK)
+        result = file->disk->size(file->disk, handle, &size);
+    if (result == OK && other.number != file->number)
+        result = ERROR_CORRUPT;
+    if (result == OK && size <= copy_offset(true, 0)) /* a long file may have places that were never written */
+        result = copy_read(&other, copy_offset(false, (file->number + 1) % COPY_COUNT));
+    inventory_close(&other);
+    return result;
+}
+
 /* Hands the next writing to that function of the disk. */
 static int copy_write(struct inventory_file *file, const struct inventory *inventory,
                       int (*hand)(struct disk *disk, const struct disk_request *request))

@@ -20,6 +20,10 @@
 enum { INVENTORY_GROUPS_MAX = 2048, INVENTORY_LOSSES_MAX = 4096 };
 enum { INVENTORY_GROUPS_FEW = 64, INVENTORY_LOSSES_FEW = 60 }; /* what builds below LEVEL_TRANSACTIONS read */
 
+/* In the place of a checkpoint's index: the group's state here was wrong, and so may be all that it has stored before
+ * `missed_from`. That holds until it has a checkpoint again. */
+#define INVENTORY_DISTRUSTED UINT64_MAX
+
 /* A group that has stored something here. */
 struct inventory_group {
     uint32_t group;
@@ -62,6 +66,9 @@ int inventory_open(struct inventory_file *out, struct disk *disk, struct heap *h
 /* Begins another writing, none being under way; its token has the owner DISK_TOKEN_INVENTORY. What fails is made good
  * by the next one: what was written before still holds. Returns 0, or the error of a writing that failed at once. */
 int inventory_write(struct inventory_file *file, const struct inventory *inventory);
+/* Reads the file under another handle, while no writing is under way. 0 if the last writing is there, and no other copy
+ * is known to be bad; else ERROR_CORRUPT, or the error that kept it from being read. */
+int inventory_check(const struct inventory_file *file, uint32_t handle);
 void inventory_complete(struct inventory_file *file);
 /* The disk must have done with its memory, or be gone. */
 void inventory_close(struct inventory_file *file);

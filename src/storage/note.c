@@ -66,6 +66,16 @@ static int check(const uint8_t *in, uint64_t cluster, uint32_t node)
     return suits ? OK : ERROR_CORRUPT;
 }
 
+bool note_is_whole(struct span file)
+{
+    const uint8_t *in = file.data;
+    if (file.size < BLOCK_SIZE || check(in, load_u64(in + 16), load_u32(in + 24)) != OK)
+        return false;
+    size_t size = (size_t)load_u16(in + 4) * BLOCK_SIZE;
+    return size == BLOCK_SIZE ||
+           (size <= file.size && load_u32(in + 28) == crc32c(0, in + BLOCK_SIZE, size - BLOCK_SIZE));
+}
+
 /* Appends what the blocks behind the first hold. */
 static int read_rest(struct disk *disk, uint32_t handle, const uint8_t *first, struct buffer *out)
 {

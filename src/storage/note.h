@@ -6,6 +6,7 @@
 #ifndef LOCKSTEP_STORAGE_NOTE_H
 #define LOCKSTEP_STORAGE_NOTE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -23,5 +24,8 @@ int note_write(struct disk *disk, struct heap *heap, const char *name, uint64_t 
 /* Reads it into `out`, whose heap is used. 0; ERROR_NOT_FOUND; ERROR_CORRUPT; ERROR_VERSION; ERROR_WRONG_CLUSTER;
  * ERROR_WRONG_NODE; ERROR_NO_MEMORY. */
 int note_read(struct disk *disk, const char *name, uint64_t cluster, uint32_t node, struct buffer *out);
+
+/* Do the bytes of a file begin with a whole note, whoever's it is? */
+bool note_is_whole(struct span file);
 
 #endif

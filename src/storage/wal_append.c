@@ -11,7 +11,7 @@ static uint64_t next_offset(const struct wal_segment *segment)
 static bool fits(const struct wal_segment *segment, uint64_t span)
 {
     uint64_t offset = next_offset(segment);
-    return segment->image != NULL && offset <= segment->size && span <= segment->size - offset;
+    return segment->image != NULL && !segment->closed && offset <= segment->size && span <= segment->size - offset;
 }
 
 static void record_write(struct wal *wal, struct wal_segment *segment, const struct header *plain, struct span head,

@@ -49,6 +49,7 @@ struct wal_segment {
     uint64_t live;           /* index entries that point here */
     uint32_t listed_in;      /* number of the segment whose head lists this one as released; 0: none */
     bool head_durable;
+    bool closed;  /* it is damaged, and takes no more records */
     bool unfiled; /* the disk had no room for its file: it is in memory alone, and `handle` is none */
 };
 
@@ -125,6 +126,8 @@ struct wal {
     uint32_t spare_count;
     uint32_t spares_coming; /* requests under way that end in a spare */
     uint32_t next_number;
+    void (*renamed)(void *context, uint32_t from, uint32_t to); /* may be NULL */
+    void *renamed_context;
     struct wal_range holes[WAL_HOLES_MAX];
     uint32_t hole_count;
 

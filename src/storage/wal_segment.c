@@ -194,13 +194,14 @@ static int segment_recycle(struct wal *wal, size_t place)
     struct wal_segment *segment = wal->segments[place];
     uint32_t number = segment->number, handle = segment->handle;
     uint64_t size = segment->size;
+    bool is_reusable = !segment->closed; /* else it may have a sector that cannot be read */
     wal_segment_free(wal, segment);
     wal->segment_count--;
     wal->counters.segment_bytes -= size;
     memmove(&wal->segments[place], &wal->segments[place + 1],
             (wal->segment_count - place) * sizeof(struct wal_segment *));
     wal->counters.segments = wal->segment_count;
-    return wal_spare_recycle(wal, number, handle, size);
+    return wal_spare_recycle(wal, number, handle, is_reusable ? size : 0);
 }
 
 static bool younger_head_durable(const struct wal *wal, size_t place)

@@ -5,6 +5,7 @@
  * allocated as "new-<number>" and renamed when all of it is written, so that a file of the log is never half there. */
 #include "base/error.h"
 #include "base/panic.h"
+#include "storage/file_check.h"
 #include "storage/wal_internal.h"
 
 static int disk_failed(struct wal *wal, int status)
@@ -28,6 +29,12 @@ static int spare_submit(struct wal *wal, struct wal_request *request, const stru
     return wal_spare_complete(wal, request, status == DISK_DONE ? OK : status);
 }
 
+static void tell_renamed(const struct wal *wal, uint32_t from, uint32_t to)
+{
+    if (wal->renamed != NULL)
+        wal->renamed(wal->renamed_context, from, to);
+}
+
 static int rename_submit(struct wal *wal, const char *prefix, uint32_t number, bool recycles)
 {
     uint64_t token;
@@ -40,6 +47,7 @@ static int rename_submit(struct wal *wal, const char *prefix, uint32_t number, b
     wal_name(request->name, prefix, number);
     wal_name(request->name_to, "log", request->number);
     wal->spares_coming++;
+    tell_renamed(wal, number, request->number);
     struct disk_request disk_request = {
         .op = DISK_RENAME, .name = request->name, .name_to = request->name_to, .token = token};
     return spare_submit(wal, request, &disk_request);
@@ -147,7 +155,7 @@ static int allocate_complete(struct wal *wal, uint32_t number, int status)
 static int rename_complete(struct wal *wal, const struct wal_request *request, int status)
 {
     wal->spares_coming--;
-    if (status == ERROR_NO_SPACE) {
+    if (status == ERROR_NO_SPACE || (status == ERROR_NOT_FOUND && request->recycles)) { /* somebody has deleted it */
         uint32_t number = 0;
         const char *prefix = wal_name_parse(request->name, "log", &number) ? "log" : "new";
         (void)wal_name_parse(request->name, prefix, &number);
@@ -328,7 +336,25 @@ int wal_spare_give(struct wal *wal, uint64_t size, uint32_t number, uint32_t *ha
         return disk_failed(wal, result);
     }
     *handle = spare.handle;
+    tell_renamed(wal, spare.number, number);
     return OK;
+}
+
+int wal_spare_discard(struct wal *wal, uint32_t number)
+{
+    char name[DISK_NAME_SIZE_MAX];
+    uint32_t place = 0;
+    while (place < wal->spare_count && wal->spares[place].number != number)
+        place++;
+    if (place == wal->spare_count)
+        return OK;
+    wal_name(name, "log", number);
+    int result = wal->disk->now(wal->disk, &(struct disk_request){.op = DISK_REMOVE, .name = name});
+    if (result == ERROR_NO_SPACE)
+        return result;
+    wal->disk->close(wal->disk, wal->spares[place].handle); /* after any other error its name may be gone, too */
+    spare_drop(wal, place);
+    return result == OK ? wal_spares_ahead(wal) : disk_failed(wal, result);
 }
 
 int wal_spare_create_first(struct wal *wal, const struct wal_head *head)

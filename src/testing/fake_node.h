@@ -4,551 +4,17 @@
 #ifndef LOCKSTEP_TESTING_FAKE_NODE_H
 #define LOCKSTEP_TESTING_FAKE_NODE_H
 
-#include <stdlib.h>
-
-#include <stdio.h>
-
-#include "base/error.h"
 #include "base/heap_system.h"
-#include "base/number.h"
-#include "base/panic.h"
-#include "contract/reply.h"
-#include "front/front.h"
-#include "node/node_shards.h"
-#include "node/backup/node_backup.h"
-#include "node/node_balance.h"
+#include "node/node_leadership.h"
+#include "node/node_copy.h"
+#include "node/node_clocks.h"
+#include "node/node_scrub.h"
 #include "node/node_referrals.h"
 #include "node/node_tie.h"
 #include "node/node_topics.h"
-#include "node/shard/shard_leaders.h"
-#include "service/commands.h"
-
-enum { FAKE_KEYS_MAX = 64, FAKE_REQUESTS_MAX = 4096 };
-
-struct fake_entry {
-    char key[64];
-    size_t key_size;
-    uint8_t *value; /* from malloc: NULL is no entry */
-    size_t value_size;
-    uint64_t version;
-};
-
-struct fake_request {
-    uint64_t cookie;
-    size_t offset, size; /* of its command in the lane's bytes */
-};
-
-struct fake_lane {
-    struct buffer bytes;
-    size_t command_at;
-    struct fake_request *requests; /* those not answered yet, in order */
-    uint32_t count;
-    bool building;
-};
-
-struct fake_count {
-    uint64_t cookie, index;
-};
-
-struct node {
-    struct heap *heap;
-    struct node_door door;
-    struct group_spec spec;
-    struct protocol protocol;
-    struct service service;
-    struct node_counters counters;
-    struct fake_lane lanes[2]; /* updates, reads */
-    struct fake_entry entries[FAKE_KEYS_MAX];
-    struct fake_count counts[1024];
-    uint32_t count_requests;
-    uint64_t index;
-    uint32_t level, agreed_level; /* as this node has it, and as the group does */
-    uint16_t last_flags;          /* of the last SET or INCR */
-    uint32_t stored_by; /* what counts are answered with */
-    uint64_t executed_updates, executed_reads, executed_local, counts_asked;
-    uint32_t room[2];   /* requests that may be unanswered */
-    bool hold[2];       /* answer nothing of that lane */
-    bool hold_counts;
-    bool updating; /* what is executed came through the log */
-    bool no_local_reads, leaderless, follower;
-    struct directory directory;
-    uint32_t leaves, let_go; /* bits of groups */
-    struct member_plan plan; /* the last that was asked for */
-    struct seat admitted;
-    uint32_t hosted;    /* bits of groups beside 0 that have a member here */
-    uint32_t last_group; /* of the last request that was begun */
-    const char *refuse; /* answer updates with this text */
-    int64_t now_ns, taken_ns; /* told with answers */
-    struct service_figures figures;
-    bool no_figures;
-    struct node_saving saving;
-    struct span answering; /* the command that is being answered */
-    enum answer_kind refuse_kind;
-    bool refuses_reads; /* `refuse` is the answer to reads too */
-};
-
-static inline struct node *fake_node_create(struct heap *heap)
-{
-    struct node *node = calloc(1, sizeof *node);
-    invariant(node != NULL, "the test has memory");
-    node->heap = heap;
-    node->protocol.name = "raft";
-    node->service.name = "kv";
-    node->spec = (struct group_spec){.name = "main", .self = 1, .member_count = 3, .protocol = &node->protocol,
-                                     .service = &node->service};
-    spec_defaults(&node->spec.tuning);
-    directory_init(&node->directory, heap);
-    node->stored_by = 3;
-    node->level = node->agreed_level = LEVEL_NEWEST;
-    node->figures.databases[0].keys = 5;
-    node->room[0] = node->room[1] = FAKE_REQUESTS_MAX;
-    for (int lane = 0; lane < 2; lane++) {
-        buffer_init(&node->lanes[lane].bytes, heap);
-        node->lanes[lane].requests = calloc(FAKE_REQUESTS_MAX, sizeof(struct fake_request));
-    }
-    return node;
-}
-
-static inline void fake_node_destroy(struct node *node)
-{
-    for (int i = 0; i < FAKE_KEYS_MAX; i++)
-        free(node->entries[i].value);
-    for (int lane = 0; lane < 2; lane++) {
-        buffer_free(&node->lanes[lane].bytes);
-        free(node->lanes[lane].requests);
-    }
-    directory_free(&node->directory);
-    free(node);
-}
-
-/* ---- its service ---- */
-
-static inline struct fake_entry *fake_find(struct node *node, struct span key, bool make)
-{
-    struct fake_entry *unused = NULL;
-    for (int i = 0; i < FAKE_KEYS_MAX; i++) {
-        struct fake_entry *entry = &node->entries[i];
-        if (entry->value != NULL && span_equal(span_of(entry->key, entry->key_size), key))
-            return entry;
-        if (entry->value == NULL && unused == NULL)
-            unused = entry;
-    }
-    if (!make || unused == NULL || key.size > sizeof unused->key)
-        return NULL;
-    if (key.size > 0)
-        memcpy(unused->key, key.data, key.size);
-    unused->key_size = key.size;
-    return unused;
-}
-
-static inline void fake_set(struct node *node, struct span key, struct span value)
-{
-    struct fake_entry *entry = fake_find(node, key, true);
-    if (entry == NULL)
-        return;
-    free(entry->value);
-    entry->value = malloc(value.size + 1);
-    invariant(entry->value != NULL, "the test has memory");
-    if (value.size > 0)
-        memcpy(entry->value, value.data, value.size);
-    entry->value_size = value.size;
-    entry->version = node->index;
-}
-
-static inline void fake_execute(struct node *node, const struct command *command, struct buffer *reply);
-
-static inline void fake_exec(struct node *node, const struct command *command, struct buffer *reply)
-{
-    struct span rest = command->arguments, watched = {0}, part;
-    (void)argument_next(&rest, &watched);
-    while (watched.size >= 12) {
-        uint64_t version = load_u64(watched.data);
-        uint32_t size = load_u32(watched.data + 8);
-        const struct fake_entry *entry = fake_find(node, span_of(watched.data + 12, size), false);
-        if ((entry == NULL ? 0 : entry->version) != version) {
-            (void)reply_null(reply);
-            return;
-        }
-        watched = span_of(watched.data + 12 + size, watched.size - 12 - size);
-    }
-    (void)reply_array(reply, command->argc - 1);
-    while (argument_next(&rest, &part)) {
-        struct command inner;
-        invariant(command_open(part, &inner), "an argument of EXEC is a whole command");
-        fake_execute(node, &inner, reply);
-    }
-}
-
-/* A string stands for a list of one element. */
-static inline void fake_pop(const struct node *node, struct fake_entry *entry, struct buffer *reply)
-{
-    if (entry == NULL) {
-        (void)reply_null(reply);
-    } else if (!node->updating) {
-        (void)reply_error(reply, "ERR a command that writes was delivered as a read");
-    } else {
-        (void)reply_bulk(reply, span_of(entry->value, entry->value_size));
-        free(entry->value);
-        entry->value = NULL;
-    }
-}
-
-static inline void fake_increment(struct node *node, struct span key, struct buffer *reply)
-{
-    const struct fake_entry *entry = fake_find(node, key, false);
-    int64_t value = 0;
-    if (entry != NULL && !number_parse_i64(span_of(entry->value, entry->value_size), &value)) {
-        (void)reply_error(reply, "ERR value is not an integer or out of range");
-        return;
-    }
-    char digits[NUMBER_INTEGER_SIZE_MAX];
-    fake_set(node, key, span_of(digits, number_print_i64(digits, value + 1)));
-    (void)reply_integer(reply, value + 1);
-}
-
-static inline void fake_execute(struct node *node, const struct command *command, struct buffer *reply)
-{
-    struct span rest = command->arguments, key = {0}, value = {0};
-    (void)argument_next(&rest, &key);
-    const struct fake_entry *entry = fake_find(node, key, false);
-    switch ((enum command_op)command->op) {
-    case OP_SET:
-        node->last_flags = command->flags;
-        (void)argument_next(&rest, &value);
-        fake_set(node, key, value);
-        (void)reply_simple(reply, "OK");
-        return;
-    case OP_GET:
-        if (entry == NULL)
-            (void)reply_null(reply);
-        else
-            (void)reply_bulk(reply, span_of(entry->value, entry->value_size));
-        return;
-    case OP_LPOP:
-        fake_pop(node, fake_find(node, key, false), reply);
-        return;
-    case OP_INCR:
-        node->last_flags = command->flags;
-        fake_increment(node, key, reply);
-        return;
-    case OP_GROUP_DIRECTORY: {
-        uint8_t bytes[DIRECTORY_BYTES_MAX];
-        (void)reply_bulk(reply, span_of(bytes, directory_encode(&node->directory, bytes)));
-        return;
-    }
-    case OP_SETTINGS:
-        (void)(node->agreed_level >= LEVEL_TYPES ? reply_map(reply, 0) : reply_error(reply, "ERR unknown command"));
-        return;
-    case OP_KEYS: /* a set, to see it translated */
-        (void)reply_set(reply, 1);
-        (void)reply_double(reply, 1.5);
-        return;
-    case OP_WATCH:
-        (void)reply_array(reply, command->argc);
-        do {
-            entry = fake_find(node, key, false);
-            (void)reply_integer(reply, entry == NULL ? 0 : (int64_t)entry->version);
-        } while (argument_next(&rest, &key));
-        return;
-    case OP_EXEC:
-        fake_exec(node, command, reply);
-        return;
-    default:
-        (void)reply_error(reply, "ERR the fake does not know it");
-        return;
-    }
-}
-
-/* ---- its turn ---- */
-
-static inline void fake_answer_one(struct node *node, bool read, const struct fake_request *request)
-{
-    struct fake_lane *lane = &node->lanes[read];
-    struct command command;
-    invariant(command_open(span_of(lane->bytes.data + request->offset, request->size), &command),
-              "the front hands in whole commands");
-    struct buffer reply;
-    buffer_init(&reply, node->heap);
-    if (!read)
-        node->index++;
-    if (read)
-        node->executed_reads++;
-    else
-        node->executed_updates++;
-    struct answer answer = {
-        .kind = ANSWER_VALUE, .index = node->index, .taken_ns = node->taken_ns, .now_ns = node->now_ns};
-    if (node->refuse != NULL && (!read || node->refuses_reads)) {
-        answer.kind = node->refuse_kind;
-        answer.bytes = span_string(node->refuse);
-    } else {
-        node->updating = !read;
-        fake_execute(node, &command, &reply);
-        node->updating = false;
-        answer.bytes = buffer_span(&reply);
-    }
-    node->answering = command.whole;
-    node->door.answer(node->door.context, request->cookie, &answer);
-    node->answering = (struct span){0};
-    buffer_free(&reply);
-}
-
-/* Answers the first `count` requests of a lane. */
-static inline void fake_answer(struct node *node, bool read, uint32_t count)
-{
-    struct fake_lane *lane = &node->lanes[read];
-    if (count > lane->count)
-        count = lane->count;
-    for (uint32_t i = 0; i < count; i++)
-        fake_answer_one(node, read, &lane->requests[i]);
-    lane->count -= count;
-    memmove(lane->requests, lane->requests + count, lane->count * sizeof *lane->requests);
-    if (lane->count == 0)
-        buffer_clear(&lane->bytes);
-}
-
-/* All unanswered reads become updates (node/node.h). */
-static inline void fake_order_reads(struct node *node)
-{
-    struct fake_lane *from = &node->lanes[1], *to = &node->lanes[0];
-    for (uint32_t i = 0; i < from->count; i++) {
-        struct fake_request request = from->requests[i];
-        invariant(to->count < FAKE_REQUESTS_MAX, "a test asks little");
-        struct span command = span_of(from->bytes.data + request.offset, request.size);
-        request.offset = to->bytes.size;
-        invariant(buffer_append(&to->bytes, command.data, command.size), "the test has memory");
-        to->requests[to->count++] = request;
-        node->door.ordered(node->door.context, request.cookie);
-    }
-    from->count = 0;
-    buffer_clear(&from->bytes);
-}
-
-static inline void fake_answer_counts(struct node *node)
-{
-    uint32_t count = node->count_requests;
-    node->count_requests = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        struct answer answer = {.kind = ANSWER_COUNT, .count = node->stored_by};
-        node->door.answer(node->door.context, node->counts[i].cookie, &answer);
-    }
-}
-
-static inline void fake_turn(struct node *node)
-{
-    if (!node->hold[0])
-        fake_answer(node, false, UINT32_MAX);
-    if (!node->hold[1])
-        fake_answer(node, true, UINT32_MAX);
-    if (!node->hold_counts)
-        fake_answer_counts(node);
-}
+#include "testing/fake_cluster.h"
 
 /* ---- what the front calls ---- */
-
-const struct directory *node_directory(const struct node *node)
-{
-    return &node->directory;
-}
-
-bool node_roster(const struct node *node, uint32_t group, struct roster *out)
-{
-    static const uint32_t all[] = {1, 2, 3};
-    const struct directory_group *listed = directory_find_number(&node->directory, group);
-    bool found = listed != NULL ? roster_found(out, listed->members, listed->member_count, listed->k)
-                 : node->spec.members != NULL
-                     ? group == 0 && roster_found(out, node->spec.members, node->spec.member_count, node->spec.k)
-                     : group == 0 && roster_found(out, all, 3, 1);
-    if (found && group < 32 && (node->leaves >> group & 1) != 0)
-        roster_seat(out, 1)->flags = SEAT_LEAVES;
-    return found;
-}
-
-uint32_t node_cluster_nodes(const struct node *node, uint32_t out[ROSTER_NODES_MAX])
-{
-    struct roster roster;
-    if (!node_roster(node, 0, &roster))
-        return 0;
-    for (uint32_t i = 0; i < roster.seat_count; i++)
-        out[i] = roster.seats[i].node;
-    return roster.seat_count;
-}
-
-bool node_cluster_node(const struct node *node, uint32_t id, struct cluster_node *out)
-{
-    struct roster roster;
-    if (!node_roster(node, 0, &roster) || roster_place(&roster, id) < 0)
-        return false;
-    *out = (struct cluster_node){roster.seats[roster_place(&roster, id)], .up = id <= 2, .ready = true};
-    return true;
-}
-
-bool node_follows(const struct node *node, uint32_t id)
-{
-    (void)node;
-    (void)id;
-    return false;
-}
-
-bool node_leaves_group(const struct node *node, uint32_t group)
-{
-    struct roster roster;
-    return node_roster(node, group, &roster) && roster_has(&roster, 1, SEAT_LEAVES);
-}
-
-uint64_t node_data_bytes(const struct node *node)
-{
-    (void)node;
-    return 12345;
-}
-
-uint64_t node_group_changes(const struct node *node)
-{
-    return node->directory.version << 32 | node->hosted;
-}
-
-uint64_t node_roster_changes(const struct node *node)
-{
-    return node->leaves;
-}
-
-bool node_is_filled(const struct node *node, uint32_t group, uint32_t id)
-{
-    return node_hosts(node, group) && id == 1;
-}
-
-void node_let_go(struct node *node, uint32_t group)
-{
-    node->let_go |= 1U << group;
-}
-
-bool node_plan_check(const struct node *node, const struct member_plan *plan, char why[NODE_WHY_SIZE])
-{
-    (void)node;
-    (void)plan;
-    strcpy(why, "ERR the node refuses");
-    return false;
-}
-
-bool node_plan(struct node *node, const struct member_plan *plan, uint64_t cookie, char why[NODE_WHY_SIZE])
-{
-    (void)cookie;
-    node->plan = *plan;
-    return node_plan_check(node, plan, why);
-}
-
-bool node_admit(struct node *node, const struct seat *seat, uint64_t cookie, char why[NODE_WHY_SIZE])
-{
-    (void)cookie;
-    node->admitted = *seat;
-    return node_plan_check(node, NULL, why);
-}
-
-bool node_dismiss(struct node *node, uint32_t id, uint64_t cookie, char why[NODE_WHY_SIZE])
-{
-    return node_admit(node, &(struct seat){.node = id}, cookie, why);
-}
-
-bool node_hosts(const struct node *node, uint32_t group)
-{
-    return group == 0 || (group < 32 && (node->hosted >> group & 1) != 0);
-}
-
-bool node_reach_group(struct node *node, uint32_t group)
-{
-    return node_hosts(node, group);
-}
-
-bool node_knows_orderer(const struct node *node, uint32_t group)
-{
-    return node_hosts(node, group) && !node->leaderless;
-}
-
-void node_follow_heir(struct node *node, uint32_t heir)
-{
-    (void)node, (void)heir;
-}
-
-bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, uint64_t cookie, char why[NODE_WHY_SIZE])
-{
-    (void)node, (void)parent, (void)first_slot, (void)cookie;
-    snprintf(why, NODE_WHY_SIZE, "ERR the fake node has no shards");
-    return false;
-}
-
-/* The fake node has no balancer. */
-bool node_describe_cluster(const struct node *node, struct heap *heap, struct placement_cluster *out)
-{
-    (void)node, (void)heap;
-    *out = (struct placement_cluster){0};
-    return false;
-}
-
-bool node_figures_are_whole(const struct node *node)
-{
-    (void)node;
-    return false;
-}
-
-const struct node_figures *node_figures_of(const struct node *node, uint32_t id)
-{
-    (void)node, (void)id;
-    return NULL;
-}
-
-const struct group_figures *node_group_figures(const struct node *node, uint32_t group)
-{
-    (void)node, (void)group;
-    return NULL;
-}
-
-uint32_t node_group_leader(const struct node *node, uint32_t group)
-{
-    struct node_group_status status;
-    return node_group_status(node, group, &status) ? status.member.orderer : 0;
-}
-
-int64_t node_shard_leader_changed_ns(const struct node *node)
-{
-    (void)node;
-    return 0;
-}
-
-bool node_goal_at(const struct node *node, uint64_t place, struct goal_entry *out)
-{
-    (void)node, (void)place, (void)out;
-    return false;
-}
-
-uint64_t node_balance_setting(const struct node *node, enum balance_setting setting)
-{
-    (void)node, (void)setting;
-    return 0;
-}
-
-bool goals_command(struct buffer *out, struct span list)
-{
-    (void)out, (void)list;
-    return false;
-}
-
-bool node_notices_flow(const struct node *node)
-{
-    (void)node;
-    return true;
-}
-
-bool node_reaches_remotely(const struct node *node, uint32_t group)
-{
-    (void)node, (void)group;
-    return false;
-}
-
-bool node_group_number(const struct node *node, uint32_t place, uint32_t *group)
-{
-    (void)node;
-    *group = place;
-    return place == 0;
-}
 
 bool node_request_room(const struct node *node, uint32_t group, bool read)
 {
@@ -611,6 +77,24 @@ bool node_read_local(struct node *node, uint32_t group, struct span bytes, struc
     return true;
 }
 
+bool node_copy_directory_version(const struct node *node, uint64_t index, uint64_t *version)
+{
+    (void)node, (void)index, (void)version;
+    return false;
+}
+
+bool node_copy_index(const struct node *node, uint32_t group, uint64_t *index)
+{
+    (void)group;
+    *index = node->index;
+    return !node->no_local_reads;
+}
+
+void node_copy_foresee(const struct node *node, uint32_t group, struct span commands)
+{
+    (void)node, (void)group, (void)commands;
+}
+
 bool node_users_version(const struct node *node, uint64_t *out)
 {
     *out = 0;
@@ -622,6 +106,26 @@ int64_t node_clock_error_ns(const struct node *node, uint32_t id)
     (void)node;
     (void)id;
     return 0;
+}
+
+struct clock_report node_clock_report(const struct node *node)
+{
+    (void)node;
+    return (struct clock_report){.compared = 1};
+}
+
+struct clock_reading node_clock_reading(const struct node *node, uint32_t id)
+{
+    (void)node;
+    (void)id;
+    return (struct clock_reading){0};
+}
+
+bool node_clock_is_false(const struct clock_report *report, const struct clock_reading *reading)
+{
+    (void)report;
+    (void)reading;
+    return false;
 }
 
 bool node_waits(const struct node *node, char *out, size_t size)
@@ -743,6 +247,12 @@ struct node_levels node_levels(const struct node *node)
     return (struct node_levels){.agreed = node->level, .spoken = LEVEL_NEWEST};
 }
 
+void node_scrub_ask(struct node *node, uint64_t rate_bytes)
+{
+    (void)node;
+    (void)rate_bytes;
+}
+
 void node_level_ask(struct node *node)
 {
     node->level = LEVEL_NEWEST;
@@ -814,6 +324,14 @@ uint64_t node_command_bytes_max(const struct node *node)
     return node_group_status(node, 0, &status) ? status.spec->tuning.command_bytes_max : 0;
 }
 
+bool node_leadership(const struct node *node, uint32_t group, struct node_leadership *out)
+{
+    (void)node;
+    (void)group;
+    (void)out;
+    return false;
+}
+
 int64_t node_travel_ns(const struct node *node)
 {
     (void)node;
@@ -880,31 +398,6 @@ const char *reject_text(enum reject reason)
 {
     (void)reason;
     return "reason";
-}
-
-/* ---- it has nothing for backups ---- */
-
-int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *out)
-{
-    (void)node, (void)group, (void)out;
-    return ERROR_NOT_FOUND;
-}
-
-int node_backup_state(struct node *node, uint32_t group, uint64_t index, uint64_t offset, struct buffer *out)
-{
-    (void)node, (void)group, (void)index, (void)offset, (void)out;
-    return ERROR_NOT_FOUND;
-}
-
-int node_backup_deliveries(struct node *node, uint32_t group, uint64_t after, uint64_t last, struct buffer *out)
-{
-    return node_backup_state(node, group, after, last, out);
-}
-
-bool node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms)
-{
-    (void)node, (void)round, (void)hold_ms;
-    return false;
 }
 
 /* ---- a world of one front, for tests ---- */

@@ -589,9 +589,11 @@ bool bench_carry(struct bench *bench, uint32_t from, uint32_t to)
     if (bytes.size == 0) return false;
     uint8_t *copy = malloc(bytes.size);
     invariant(copy != NULL, "a test has memory");
+    bench->receiver = to;
     size_t size = let_through(bench, bytes, copy);
     node_output_sent(sender->node, to, bytes.size);
-    if (receiver->node != NULL) {
+    /* A node closes an idle connection by itself, and what is on its way then is lost. */
+    if (receiver->node != NULL && node_peer_welcome(receiver->node, from)) {
         give(bench, receiver, from, copy, size);
         machine_turn(receiver);
     }

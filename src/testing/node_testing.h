@@ -135,6 +135,7 @@ struct bench {
     struct machine machines[BENCH_NODES_MAX];
     /* True takes a message from the network; NULL loses nothing. `position` is of a fragment, else 0. */
     bool (*lose)(struct bench *bench, const struct header *header);
+    uint32_t receiver; /* of the message that `lose` is asked about */
     uint64_t lost;
     uint64_t word; /* the test's own */
     size_t piece_bytes; /* how a receiver gets the bytes: so many at a time; 0 is all */

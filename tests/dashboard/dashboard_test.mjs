@@ -1,9 +1,11 @@
-// usage: node dashboard_test.mjs CHROMIUM PORT HTTP_PORT, those of node 1 of three; that one serves no HTTP.
+// usage: node dashboard_test.mjs CHROMIUM PORT HTTP_PORT SHARDED_PORT SHARDED_HTTP_PORT
+// The ports are those of node 1 of two clusters. The first has three nodes, of which node 1 serves no HTTP. The second
+// has four nodes and two shards.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { chromium } from "playwright-core";
 
-const [executablePath, port, httpPort] = process.argv.slice(2);
+const [executablePath, port, httpPort, shardedPort, shardedHttpPort] = process.argv.slice(2);
 const run = (program, node, ...words) => String(execFileSync(program, ["-p", Number(port) + node - 1, ...words]));
 const ask = (node, ...words) => run("redis-cli", node, ...words);
 const status = (node) => JSON.parse(ask(node, "LOCKSTEP", "STATUS"));
@@ -69,4 +71,23 @@ if (answer.startsWith("INDETERMINATE")) await shows("#doubts", "answered INDETER
 else assert.match(answer, /^CLUSTERDOWN/);
 process.kill(status(watched).pid, "SIGKILL");
 await shows("#trouble", "the figures are old");
+await context.close();
+
+// The map of the shards, and what changes in it.
+const tell = (...words) => String(execFileSync("redis-cli", ["-e", "-p", shardedPort, ...words]));
+const map = await browser.newPage({ httpCredentials: { username: "default", password: "sesame" } });
+const inMap = (selector, hasText) => map.locator(selector, { hasText }).first().waitFor();
+map.on("pageerror", (failure) => assert.fail(failure));
+tell("SHARD.PAUSE");
+await map.goto(`http://127.0.0.1:${shardedHttpPort}/`);
+await inMap("#map", /balancing is paused.*node 4.*of [\d.]+ [MG]iB/);
+await map.locator("#map rect.leads").nth(1).waitFor();
+await map.locator("#map rect.copy").nth(3).waitFor();
+const [first] = JSON.parse(tell("LOCKSTEP", "STATUS")).shards;
+const taker = [1, 2, 3, 4].find((node) => !first.members.includes(node));
+tell("SHARD.MOVE", first.name, taker);
+await inMap("#changes p", new RegExp(`${first.name} has moved from ${first.members} to .*${taker}`));
+tell("SHARD.SPLIT", first.name);
+await inMap("#changes p", `${first.name} has split at slot 4096`);
+await map.screenshot({ path: "shards.png", fullPage: true });
 await browser.close();

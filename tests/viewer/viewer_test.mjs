@@ -45,22 +45,21 @@ equal(
 equal(await tab.locator("#members .choice").count(), expected.lines, "members in the list");
 equal(await tab.locator("#marks .violation").count(), expected.violations, "broken properties in the list");
 
-// ---- what the diagram's legend names has the same colour in the page, by day and by night ----
+// ---- a message that the diagram labels has the same colour in the page, by day and by night ----
 if (diagram) {
   const other = await browser.newPage();
   await other.goto(pathToFileURL(diagram).href);
   for (const colorScheme of ["light", "dark"]) {
     await other.emulateMedia({ colorScheme });
     const legend = await other.evaluate(() =>
-      [...document.querySelectorAll("svg > :is(path, rect) + text:not([class])")].map((text) => [
-        text.textContent,
-        getComputedStyle(text.previousElementSibling).fill,
-      ]),
+      [...document.querySelectorAll("text.label:not(.grave)")]
+        .map((text) => [text.textContent.split(/[ ,]/)[0], getComputedStyle(text).fill])
+        .filter(([name]) => /^[A-Z_]+$/.test(name)),
     );
     const swatches = await tab.evaluate(() =>
       [...document.querySelectorAll(".choice i")].map((i) => [i.nextSibling.textContent, getComputedStyle(i).backgroundColor]),
     );
-    check(legend.length >= 3, `the legend has only ${legend}`);
+    check(new Map(legend).size >= 3, `the diagram labels only ${legend}`);
     for (const [name, colour] of legend) equal(new Map(swatches).get(name), colour, `${name} in the ${colorScheme} page`);
     await tab.keyboard.press("d");
   }

@@ -3,6 +3,8 @@
 const INTERVAL_MS = 1000;
 const PATIENCE_MS = 10000;
 const TREND_POINTS = 120;
+const CHANGES_MAX = 6;
+const LABELS_MAX = 32;
 
 const byId = (id) => document.getElementById(id);
 
@@ -118,6 +120,9 @@ function findingCard({ severity, name, node, what, advice, remedies, variables }
   return card;
 }
 
+const diagramLink = ({ name }) =>
+  element("a", { href: `diagram?group=${encodeURIComponent(name)}`, target: "_blank" }, "diagram");
+
 function groupTable(groups) {
   return table(groups, "No member answers.", {
     name: (group) => element("b", {}, group.name),
@@ -131,8 +136,85 @@ function groupTable(groups) {
     committed: (group) => count(group.commit),
     keys: (group) => count(group.keys),
     data: (group) => bytes(group.bytes),
-    "": ({ name }) => element("a", { href: `diagram?group=${encodeURIComponent(name)}`, target: "_blank" }, "diagram"),
+    "": diagramLink,
   });
+}
+
+// ---- shards ----
+
+// A row of the map has a column for each shard, in the order of the slots. `draw` gives the attributes of a shard's
+// rectangle and a hint, or nothing.
+function strip(shards, draw) {
+  const step = 100 / shards.length;
+  const rectangle = (shard, place) => {
+    const { hint, ...attributes } = draw(shard) ?? {};
+    const where = { x: `${place * step}%`, width: `${step * (shards.length > 400 ? 1 : 0.86)}%`, height: "100%" };
+    return hint ? [shape("rect", { ...where, ...attributes }, shape("title", {}, `${shard.name}: ${hint}`))] : [];
+  };
+  return shape("svg", {}, ...shards.flatMap(rectangle));
+}
+
+function barRow(shards, title, field, format) {
+  const most = Math.max(0, ...shards.map((shard) => shard[field] ?? 0));
+  const bar = (shard) => {
+    const height = (100 * (shard[field] ?? 0)) / (most || 1);
+    return { class: "bar", y: `${100 - height}%`, height: `${height}%`, hint: format(shard[field]) };
+  };
+  return [element("b", {}, title), element("small", {}, `up to ${format(most)}`), strip(shards, bar)];
+}
+
+function copyOn(node, { members, moving, leader }) {
+  if (!members.includes(node)) return moving.includes(node) ? { class: "warning", hint: "a copy arrives" } : null;
+  if (moving.length > 0 && !moving.includes(node)) return { class: "leaves", hint: "this copy leaves" };
+  if (!leader) return { class: "critical", hint: "there is no leader" };
+  return node === leader ? { class: "leads", hint: "the leader" } : { class: "copy", hint: "a copy" };
+}
+
+function nodeRow(shards, { node, zone, state, bytes: used, capacity }) {
+  const name = element("span", {}, element("b", {}, `node ${node}`), " ", element("small", {}, zone));
+  const meter = element("meter", { max: capacity, low: 0.7 * capacity, high: 0.8 * capacity, optimum: 0, value: used });
+  const memory = element("span", {}, meter, " ", element("small", {}, `${bytes(used)} of ${bytes(capacity)}`));
+  const copies = strip(shards, (shard) => copyOn(node, shard));
+  if (state !== "up") copies.classList.add("absent");
+  return [name, state === "up" ? memory : element("span", {}, pill("critical", state)), copies];
+}
+
+function shardMap(shards, { automatic, nodes }) {
+  const middle = (place) => `${(100 * (place + 0.43)) / shards.length}%`;
+  const label = ({ group }, place) => shape("text", { x: middle(place), y: "75%" }, group);
+  const mode = automatic ? "" : pill("warning", "balancing is paused");
+  const legend = [pill("leads", "leader"), pill("", "copy"), pill("warning", "arrives"), pill("leaves", "leaves")];
+  const byZone = nodes.toSorted((one, other) => one.zone.localeCompare(other.zone) || one.node - other.node);
+  return [
+    element("small", {}, `${count(shards.length)} in the order of slots`),
+    element("span", {}, mode),
+    shape("svg", {}, ...(shards.length > LABELS_MAX ? [] : shards.map(label))),
+    ...barRow(shards, "data", "bytes", bytes),
+    ...barRow(shards, "commands a second", "ops", count),
+    ...byZone.flatMap((node) => nodeRow(shards, node)),
+    element("p", {}, ...legend),
+  ];
+}
+
+// A small shard moves between two looks, so finished moves and splits are found by comparing those.
+let earlierShards = new Map();
+let finished = [];
+
+function changeLines(shards) {
+  const time = new Date().toLocaleTimeString();
+  for (const { name, members, last_slot } of shards) {
+    const before = earlierShards.get(name);
+    if (before?.last_slot > last_slot) finished.unshift([time, `${name} has split at slot ${last_slot + 1}`]);
+    if (before && `${before.members}` !== `${members}`)
+      finished.unshift([time, `${name} has moved from ${before.members} to ${members}`]);
+  }
+  earlierShards = new Map(shards.map((shard) => [shard.name, shard]));
+  finished = finished.slice(0, CHANGES_MAX);
+  const doing = ({ state, members, moving }) => (state === "moving" ? `moving from ${members} to ${moving}` : state);
+  const changing = shards.filter(({ state }) => state !== "ok");
+  const running = changing.map((shard) => ["now", `${shard.name} is ${doing(shard)}`]);
+  const line = ([when, what]) => element("p", {}, element("small", {}, when), " ", what);
+  return [...running, ...finished].slice(0, CHANGES_MAX).map(line);
 }
 
 // A shard's size is drawn as a share of the largest one's.
@@ -152,8 +234,11 @@ function shardTable(shards) {
     data: (shard) => element("span", {}, element("meter", { max, value: shard.bytes ?? 0 }), " ", bytes(shard.bytes)),
     "commands per second": (shard) => count(shard.ops),
     state: (shard) => pill(tones[shard.state] ?? "warning", shard.state),
+    "": diagramLink,
   });
 }
+
+// ---- the network and the clients ----
 
 function linkPill(link) {
   if (!link) return "";
@@ -198,13 +283,16 @@ function showVerdict(tone, text) {
 
 function show(overview) {
   const { findings, shards = [] } = overview;
-  byId("shards").parentElement.hidden = shards.length === 0;
+  for (const id of ["map", "shards"]) byId(id).parentElement.hidden = shards.length === 0;
+  const shardNames = new Set(shards.map(({ name }) => name));
   const parts = {
     cluster: [new Text(overview.cluster)],
     findings: findings.map(findingCard),
     members: overview.members.map((member) => memberCard(member, overview)),
+    map: shards.length === 0 ? [] : shardMap(shards, overview.balancer),
+    changes: changeLines(shards),
     shards: shards.length === 0 ? [] : [shardTable(shards)],
-    groups: [groupTable(overview.groups)],
+    groups: [groupTable(overview.groups.filter(({ name }) => !shardNames.has(name)))],
     links: [linkTable(overview.links)],
     slow: [slowTable(overview.slow)],
     doubts: [doubtTable(overview.doubts)],

@@ -46,8 +46,7 @@ function readTrace() {
     strings: data.strings,
     lines: data.lines,
     spans: data.spans,
-    messages: data.messages,
-    states: data.states,
+    colours: data.colours,
     routine: column(data.routine, Uint8Array),
     count: items.count,
     at: column(items.at, Float64Array),
@@ -90,15 +89,15 @@ function stateOf(note) {
   return at < 0 ? null : note.slice(at + 3);
 }
 
-/* The program lists names in the order of their colours; those beyond its list have the last one. */
-const colourOf = (names, name) => (names.indexOf(name) + 8) % 8;
+/* The program gives each string a colour, by what it means as the name of a message or of a state. */
+const colourOf = (name) => Number(trace.colours[name] ?? 0);
 
 /* Kinds of messages by name. */
 const messageKinds = (() => {
   const kinds = new Map();
   for (let a = 0; a < trace.arrowCount; a++) {
     const name = trace.deedName[trace.arrowDeed[a]];
-    if (!kinds.has(name)) kinds.set(name, { name, colour: colourOf(trace.messages, string(name)), count: 0, on: true });
+    if (!kinds.has(name)) kinds.set(name, { name, colour: colourOf(name), count: 0, on: true });
     kinds.get(name).count++;
   }
   for (let i = 0; i < trace.count; i++)
@@ -106,7 +105,7 @@ const messageKinds = (() => {
     if (trace.kind[i] === MESSAGE && !kinds.has(trace.name[i]))
       kinds.set(trace.name[i], {
         name: trace.name[i],
-        colour: colourOf(trace.messages, string(trace.name[i])),
+        colour: colourOf(trace.name[i]),
         count: 1,
         on: true,
       });
@@ -133,7 +132,7 @@ const states = (() => {
       if (trace.deedKind[d] !== NOTE) continue;
       const state = stateOf(string(trace.deedName[d]));
       if (state === null) continue;
-      if (!colours.has(state)) colours.set(state, colourOf(trace.states, state));
+      if (!colours.has(state)) colours.set(state, colourOf(trace.deedName[d]));
       close(line, i);
       open[line] = { from: i, state, colour: colours.get(state) };
     }

@@ -1,6 +1,9 @@
 /* lockstep backup save: each group's checkpoint unless the archive has one, then its deliveries up to a point.
  *
- * A pass that fails is begun again, with whichever nodes are there, from where the archive stands. */
+ * A pass that fails is begun again, with whichever nodes are there, from where the archive stands.
+ *
+ * A follower that begins a new file goes on with the former one until the new one can be restored. The two then
+ * overlap, so no second is missing between them. */
 #include "cli/backup/backup_save.h"
 
 #include <signal.h>
@@ -10,6 +13,7 @@
 #include "base/crc32c.h"
 #include "cli/backup/backup_time.h"
 #include "cli/backup/donors.h"
+#include "cli/backup/series.h"
 
 enum { AGAIN_MS = 25, FOLLOW_MS = 1000, KEEP_S = 1, POINTLESS_SAVES = 5 };
 
@@ -18,8 +22,11 @@ enum { TELL_S = 10 }; /* how often a backup that follows tells the nodes, each o
 struct saving {
     uint64_t tell_ns;
     const struct backup_wish *wish;
-    const char *path;
-    struct donors donors;
+    struct series *series;     /* NULL: files were named */
+    struct backup_paths paths; /* of its file in the series, */
+    int64_t begun_ns;          /* and that file's time */
+    struct saving *former;     /* which this one takes over from, or NULL */
+    struct donors *donors;
     struct offers offers;
     struct backup_writer writer;
     uint64_t size_before;
@@ -46,23 +53,27 @@ static struct archive_group *archived(struct saving *saving, const struct offer 
     return archive_group_of(&saving->writer.place, offer->origin.group);
 }
 
+static void save(struct saving *saving, bool exact);
+
 static void keep_streams(struct saving *saving)
 {
     if (uv_hrtime() - saving->kept_ns < KEEP_S * NS_PER_S)
         return;
     for (const struct offer *offer = saving->offers.list; offer < saving->offers.list + saving->offers.count; offer++)
         if (archived(saving, offer) != NULL)
-            donors_keep(&saving->donors, offer, archived(saving, offer)->index);
+            donors_keep(saving->donors, offer, archived(saving, offer)->index);
+    if (saving->former != NULL)
+        save(saving->former, false);
     saving->kept_ns = uv_hrtime();
 }
 
 /* Always false: the pass is over. */
 static bool begin_anew(struct saving *saving, const struct offer *offer, const char *reason)
 {
-    snprintf(saving->donors.why, sizeof saving->donors.why, "group %s %s", offer->origin.name, reason);
+    snprintf(saving->donors->why, sizeof saving->donors->why, "group %s %s", offer->origin.name, reason);
     if (saving->writer.place.saved_ns > 0)
         moving_say("%s: saving all data anew. Times between %s and the cluster's last checkpoint cannot be restored",
-                   saving->donors.why, time_text(saving->writer.place.saved_ns).text);
+                   saving->donors->why, time_text(saving->writer.place.saved_ns).text);
     backup_abandon(&saving->writer);
     saving->writer.place.group_count = 0;
     return false;
@@ -76,7 +87,7 @@ static void write_base(struct saving *saving, const struct offer *offer, const s
     if (saving->writer.place.group_count == 0)
         backup_write(&saving->writer, ARCHIVE_CHAPTER, 0, (struct span){0});
     backup_write(&saving->writer, ARCHIVE_GROUP, base->origin.group, archive_base_encode(base, bytes));
-    donors_keep(&saving->donors, offer, base->index);
+    donors_keep(saving->donors, offer, base->index);
     keep_streams(saving);
 }
 
@@ -85,7 +96,7 @@ static bool copy_piece(struct saving *saving, const struct offer *offer, uint64_
                        uint8_t head[STATE_PIECE_HEAD_SIZE])
 {
     struct resp_value piece;
-    if (donors_fetch(&saving->donors, offer, "BACKUP.STATE", offer->checkpoint, offset, &piece) != OK)
+    if (donors_fetch(saving->donors, offer, "BACKUP.STATE", offer->checkpoint, offset, &piece) != OK)
         return false;
     bool fits = piece.size > STATE_PIECE_HEAD_SIZE &&
                 (offset == 0 || memcmp(head, piece.text, STATE_PIECE_HEAD_SIZE) == 0);
@@ -142,7 +153,7 @@ static bool has_gone_back(struct saving *saving, const struct offer *offer)
     if (offer->index < group->index)
         return offer->origin.group == 0 && offer->witnesses == 1; /* others may lag */
     if (group->last_first == 0 ||
-        donors_fetch(&saving->donors, offer, "BACKUP.LOG", group->last_first - 1, group->index, &last) != OK)
+        donors_fetch(saving->donors, offer, "BACKUP.LOG", group->last_first - 1, group->index, &last) != OK)
         return false;
     bool differs = crc32c(0, last.text, last.size) != group->last_crc;
     resp_value_free(&last);
@@ -154,7 +165,7 @@ static bool copy_deliveries(struct saving *saving, const struct offer *offer, ui
     uint64_t began_ns = uv_hrtime();
     for (const struct archive_group *group = archived(saving, offer); group->index < last;) {
         struct resp_value next;
-        int error = donors_fetch(&saving->donors, offer, "BACKUP.LOG", group->index, last, &next);
+        int error = donors_fetch(saving->donors, offer, "BACKUP.LOG", group->index, last, &next);
         if (error == ERROR_NOT_FOUND)
             return begin_anew(saving, offer, "has a log that no longer reaches back to the backup");
         if (error != OK)
@@ -201,7 +212,7 @@ static bool has_point(struct saving *saving)
     saving->version = offers->directory.version;
     const struct offer *splitting = splitting_group(offers);
     if (splitting != NULL) {
-        snprintf(saving->donors.why, sizeof saving->donors.why,
+        snprintf(saving->donors->why, sizeof saving->donors->why,
                  "there is no point over all groups until the split of %s has ended. See `lockstep status`",
                  splitting->origin.name);
         return false;
@@ -210,11 +221,11 @@ static bool has_point(struct saving *saving)
         return true;
     uint32_t hold_ms = (uint32_t)(saving->wish->hold_ns / NS_PER_MS);
     if (first->round < saving->round_min || saving->mark_ns <= uv_hrtime()) {
-        donors_mark(&saving->donors, first, hold_ms);
+        donors_mark(saving->donors, first, hold_ms);
         saving->mark_ns = uv_hrtime() + MARKER_INTERVAL_MS * NS_PER_MS * 3 / 4; /* out of step with the nodes' own */
     }
     snprintf(
-        saving->donors.why, sizeof saving->donors.why,
+        saving->donors->why, sizeof saving->donors->why,
         "there is no point over all groups: %s does not end a marker within %u ms. See `lockstep status`; under heavy "
         "load, or on slow disks or networks, raise --hold",
         (late != NULL ? late : first)->origin.name, hold_ms);
@@ -235,17 +246,49 @@ static bool has_reached_cut(struct saving *saving)
         return true;
     if (saving->cut_ns == 0)
         saving->cut_ns = fastest->now_ns;
-    snprintf(saving->donors.why, sizeof saving->donors.why,
+    snprintf(saving->donors->why, sizeof saving->donors->why,
              "the clock of group %s is behind that of group %s. Set the nodes' clocks right", slowest->origin.name,
              fastest->origin.name);
     return false;
 }
 
+static bool is_due(const struct saving *saving, int64_t begun_ns)
+{
+    int64_t every_ns = saving->wish->new_file_ns;
+    return every_ns > 0 && saving->offers.list[0].now_ns - begun_ns >= every_ns;
+}
+
+static bool open_in_series(struct saving *saving, int64_t begun_ns, bool may_decline)
+{
+    saving->begun_ns = begun_ns;
+    series_paths(saving->series, begun_ns, &saving->paths);
+    return backup_append(&saving->writer, &saving->paths, &saving->wish->form, may_decline);
+}
+
+/* Adds to the newest file, unless a new one is due or that one is not whole. */
+static void open_series(struct saving *saving)
+{
+    struct series *series = saving->series;
+    const struct offer *first = saving->offers.list;
+    if (saving->former == NULL)
+        series_take(series, first->origin.cluster, &saving->wish->form);
+    int64_t newest_ns = series->count > 0 ? series->times[series->count - 1] : 0;
+    if (newest_ns > 0 && saving->former == NULL && !is_due(saving, newest_ns)) {
+        if (open_in_series(saving, newest_ns, true))
+            return;
+        moving_warn("%s is not whole, so a new file is begun", saving->paths.list[0]);
+    }
+    (void)open_in_series(saving, series_add(series, first->now_ns), false);
+}
+
 static void open_archive(struct saving *saving)
 {
     const struct directory *directory = &saving->offers.directory;
-    backup_append(&saving->writer, saving->path);
-    saving->size_before = saving->writer.saved.size;
+    if (saving->series != NULL)
+        open_series(saving);
+    else
+        (void)backup_append(&saving->writer, &saving->wish->paths, &saving->wish->form, false);
+    saving->size_before = backup_size(&saving->writer);
     for (uint32_t i = 0; i < directory->count; i++) {
         const struct directory_group *group = &directory->groups[i];
         if (!group_has_stream(group))
@@ -265,13 +308,13 @@ static bool prepare(struct saving *saving)
                     saving->writer.name);
     for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
         bool known = archived(saving, offer) != NULL;
-        if (known && saving->compared != saving->donors.connections && has_gone_back(saving, offer))
+        if (known && saving->compared != saving->donors->connections && has_gone_back(saving, offer))
             return begin_anew(saving, offer, "has gone back, and lacks what the backup has");
         if (!known && !copy_state(saving, offer))
             return false;
         complete = complete && known;
     }
-    saving->compared = saving->donors.connections;
+    saving->compared = saving->donors->connections;
     keep_streams(saving);
     return complete;
 }
@@ -280,7 +323,7 @@ static bool prepare(struct saving *saving)
 static bool pass(struct saving *saving, bool exact)
 {
     struct offers *offers = &saving->offers;
-    if (!donors_look(&saving->donors, offers) || !prepare(saving))
+    if (!donors_look(saving->donors, offers) || !prepare(saving))
         return false;
     bool timed = offers->count > 1 && offers->list[0].lacks_markers;
     bool marked = directory_needs_markers(&offers->directory) && !timed &&
@@ -297,10 +340,10 @@ static bool pass(struct saving *saving, bool exact)
         return false;
     backup_commit(&saving->writer, timed ? saving->cut_ns : now_ns);
     if (exact || (saving->pointless == 0 && uv_hrtime() >= saving->tell_ns)) {
-        donors_tell_saved(&saving->donors, offers->list);
+        donors_tell_saved(saving->donors, offers->list);
         saving->tell_ns = uv_hrtime() + TELL_S * NS_PER_S;
     }
-    donors_let_go(&saving->donors);
+    donors_let_go(saving->donors);
     return true;
 }
 
@@ -313,10 +356,10 @@ static void save(struct saving *saving, bool exact)
         if (saving->failing_ns == 0)
             saving->failing_ns = uv_hrtime();
         int64_t failing_ns = (int64_t)(uv_hrtime() - saving->failing_ns);
-        if (!saving->donors.hopeful || failing_ns > saving->wish->remote.patience_ns)
-            moving_fail("%s", saving->donors.why);
+        if (!saving->donors->hopeful || failing_ns > saving->wish->remote.patience_ns)
+            moving_fail("%s", saving->donors->why);
         if (!told && failing_ns > 2 * NS_PER_S) {
-            fprintf(stderr, "lockstep backup: still trying: %s\n", saving->donors.why);
+            fprintf(stderr, "lockstep backup: still trying: %s\n", saving->donors->why);
             told = true;
         }
         uv_sleep(told ? 4 * AGAIN_MS : AGAIN_MS);
@@ -328,9 +371,9 @@ static void save(struct saving *saving, bool exact)
 
 static void tell_saved(const struct saving *saving)
 {
-    const struct archive_place *saved = &saving->writer.saved;
-    moving_say("saved up to %s: %s has %" PRIu64 " bytes, %" PRIu64 " of them new", time_text(saved->saved_ns).text,
-               saving->writer.name, saved->size, saved->size - saving->size_before);
+    uint64_t size = backup_size(&saving->writer);
+    moving_say("saved up to %s: %s has %" PRIu64 " bytes, %" PRIu64 " of them new",
+               time_text(saving->writer.saved.saved_ns).text, saving->writer.name, size, size - saving->size_before);
 }
 
 /* A follower goes on saving without points, but none of that can be restored until there is one. */
@@ -350,28 +393,71 @@ static void watch_points(struct saving *saving)
                 late->origin.name);
 }
 
-void backup_save(const struct backup_wish *wish, const char *path)
+/* ---- files ---- */
+
+static struct saving *saving_begin(const struct backup_wish *wish, struct donors *donors, struct series *series)
 {
-    static struct saving saving;
-    saving.wish = wish;
-    saving.path = path;
-    directory_init(&saving.offers.directory, moving_heap());
-    donors_name(&saving.donors, addresses_of_process());
+    struct saving *saving = moving_allocate(sizeof *saving);
+    saving->wish = wish;
+    saving->donors = donors;
+    saving->series = series;
+    directory_init(&saving->offers.directory, moving_heap());
+    return saving;
+}
+
+static void saving_end(struct saving *saving)
+{
+    tell_saved(saving);
+    backup_write_end(&saving->writer);
+    series_paths_free(&saving->paths);
+    directory_free(&saving->offers.directory);
+    heap_free(moving_heap(), saving);
+}
+
+/* Only after the first save to a file. All of that file has then just been read from its disks and found whole, and it
+ * has a point, so the only whole backup is never dropped. */
+static void drop_old_files(const struct saving *saving)
+{
+    if (saving->wish->keep_ns > 0)
+        series_drop(saving->series, saving->writer.saved.saved_ns - saving->wish->keep_ns);
+}
+
+static struct saving *begin_new_file(struct saving *former)
+{
+    struct saving *saving = saving_begin(former->wish, former->donors, former->series);
+    saving->former = former;
+    save(saving, true);
+    saving->former = NULL;
+    save(former, true);
+    saving_end(former);
+    moving_say("following in %s", saving->writer.name);
+    drop_old_files(saving);
+    return saving;
+}
+
+void backup_save(const struct backup_wish *wish, struct series *series)
+{
+    static struct donors donors;
+    struct saving *saving = saving_begin(wish, &donors, series);
+    donors_name(&donors, addresses_of_process());
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN);
-    save(&saving, true);
+    save(saving, true);
+    drop_old_files(saving);
     if (wish->follow) {
         signal(SIGINT, on_signal);
         signal(SIGTERM, on_signal);
-        tell_saved(&saving);
+        tell_saved(saving);
         moving_say("following, until Ctrl-C");
     }
     for (bool last = !wish->follow; !last;) {
         for (int slept_ms = 0; slept_ms < FOLLOW_MS && !interrupted; slept_ms += AGAIN_MS)
             uv_sleep(AGAIN_MS);
         last = interrupted;
-        save(&saving, last || wish->hold_ns > MARKER_HOLD_MS * NS_PER_MS);
-        watch_points(&saving);
+        save(saving, last || wish->hold_ns > MARKER_HOLD_MS * NS_PER_MS);
+        watch_points(saving);
+        if (!last && saving->pointless == 0 && is_due(saving, saving->begun_ns))
+            saving = begin_new_file(saving);
     }
-    tell_saved(&saving);
+    saving_end(saving);
 }

@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_CLI_BACKUP_BACKUP_SAVE_H
 #define LOCKSTEP_CLI_BACKUP_BACKUP_SAVE_H
 
+#include "cli/backup/series.h"
 #include "cli/moving/remote.h"
 
 struct backup_wish {
@@ -9,8 +10,13 @@ struct backup_wish {
     bool follow;
     int64_t hold_ns;
     uint32_t json;
+    struct backup_paths paths;
+    struct secret secret;
+    struct backup_form form;
+    int64_t new_file_ns, keep_ns; /* in a series; 0: never, and for ever */
 };
 
-void backup_save(const struct backup_wish *wish, const char *path);
+/* `series` is NULL if the paths are files. */
+void backup_save(const struct backup_wish *wish, struct series *series);
 
 #endif

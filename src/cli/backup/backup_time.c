@@ -90,3 +90,22 @@ const char *time_take(void *field, const struct option *option, const char *valu
     *(int64_t *)field = seconds * NS_PER_S + (milliseconds + 1) * NS_PER_MS - 1;
     return NULL;
 }
+
+const char *age_take(void *field, const struct option *option, const char *value)
+{
+    static const struct {
+        const char *name;
+        int64_t seconds;
+    } units[] = {{"s", 1}, {"min", 60}, {"h", 3600}, {"d", 86400}, {"w", 7 * 86400}};
+    const int64_t seconds_max = 36500 * INT64_C(86400);
+    char *end;
+    long long count = strtoll(value, &end, 10);
+    (void)option;
+    for (size_t i = 0; i < sizeof units / sizeof *units && isdigit((unsigned char)*value); i++) {
+        if (strcasecmp(end, units[i].name) == 0 && count > 0 && count <= seconds_max / units[i].seconds) {
+            *(int64_t *)field = count * units[i].seconds * NS_PER_S;
+            return NULL;
+        }
+    }
+    return "a whole number with one of the units s, min, h, d and w, such as 12h or 30d, up to 36500d";
+}

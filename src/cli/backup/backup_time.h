@@ -15,4 +15,8 @@ struct time_text time_text(int64_t time_ns);
  * without a zone is refused, since a wrong guess would restore another hour. */
 const char *time_take(void *field, const struct option *option, const char *value);
 
+/* For OPTION_OWN, into int64_t nanoseconds: how long files last, such as 12h or 30d. The unit is required, and `m` is
+ * none, since who means months or a number of files would lose backups. */
+const char *age_take(void *field, const struct option *option, const char *value);
+
 #endif

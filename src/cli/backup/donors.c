@@ -28,31 +28,50 @@ enum offer_field {
 
 /* Answers to one question, by donor. */
 struct tally {
-    uint64_t from;
+    struct donor_set from;
     struct resp_value answers[DONORS_MAX];
 };
 
-/* The first place from `from` on whose bit is set, or DONORS_MAX. */
-static uint32_t next_of(uint64_t bits, uint32_t from)
+/* ---- sets of donors ---- */
+
+static const struct donor_set nobody;
+
+static bool has(struct donor_set set, uint32_t place)
 {
-    while (from < DONORS_MAX && (bits >> from & 1) == 0)
+    return (set.words[place / 64] >> place % 64 & 1) != 0;
+}
+
+static struct donor_set with(struct donor_set set, uint32_t place)
+{
+    set.words[place / 64] |= UINT64_C(1) << place % 64;
+    return set;
+}
+
+static struct donor_set without(struct donor_set set, uint32_t place)
+{
+    set.words[place / 64] &= ~(UINT64_C(1) << place % 64);
+    return set;
+}
+
+/* The first place in the set from `from` on, or DONORS_MAX. */
+static uint32_t next_of(struct donor_set set, uint32_t from)
+{
+    while (from < DONORS_MAX && !has(set, from))
         from++;
     return from;
 }
 
-#define EACH(i, bits)                                                                                                  \
-    uint32_t i = next_of(bits, 0);                                                                                     \
+#define EACH(i, set)                                                                                                   \
+    uint32_t i = next_of(set, 0);                                                                                      \
     i < DONORS_MAX;                                                                                                    \
-    i = next_of(bits, i + 1)
+    i = next_of(set, i + 1)
 
-static uint64_t bit(uint32_t place)
+static uint32_t count_of(struct donor_set set)
 {
-    return UINT64_C(1) << place;
-}
-
-static uint32_t count_of(uint64_t bits)
-{
-    return (uint32_t)__builtin_popcountll(bits);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < DONORS_MAX / 64; i++)
+        count += (uint32_t)__builtin_popcountll(set.words[i]);
+    return count;
 }
 
 /* ---- one donor ---- */
@@ -126,7 +145,7 @@ static int ask(struct donors *donors, uint32_t place, struct tally *tally, const
         outcome = cluster_ask(&donor->link, words, answer);
     int error = outcome == CLUSTER_OK ? OK : note_failure(donors, &donor->link, outcome);
     if (error == OK)
-        tally->from |= bit(place);
+        tally->from = with(tally->from, place);
     else if (uv_hrtime() - began_ns > NS_PER_S)
         donor->rest_until_ns = uv_hrtime() + REST_S * NS_PER_S;
     return error;
@@ -134,11 +153,14 @@ static int ask(struct donors *donors, uint32_t place, struct tally *tally, const
 
 /* ---- believing ---- */
 
-static void keep_only(struct tally *tally, uint64_t kept)
+static void keep_only(struct tally *tally, struct donor_set kept)
 {
-    for (EACH(i, tally->from & ~kept))
+    for (EACH(i, tally->from)) {
+        if (has(kept, i))
+            continue;
         resp_value_free(&tally->answers[i]);
-    tally->from &= kept;
+        tally->from = without(tally->from, i);
+    }
 }
 
 static struct span bytes_of(const struct resp_value *answer)
@@ -152,13 +174,16 @@ static uint64_t number_of(const struct tally *tally, uint32_t place, enum offer_
 }
 
 /* The most that have sent the same bytes. */
-static uint64_t agreeing(const struct tally *tally)
+static struct donor_set agreeing(const struct tally *tally)
 {
-    uint64_t most = 0;
-    for (EACH(i, tally->from & ~most)) {
-        uint64_t alike = bit(i);
-        for (EACH(j, tally->from & ~alike))
-            alike |= span_equal(bytes_of(&tally->answers[i]), bytes_of(&tally->answers[j])) ? bit(j) : 0;
+    struct donor_set most = nobody;
+    for (EACH(i, tally->from)) {
+        struct donor_set alike = nobody;
+        if (has(most, i))
+            continue;
+        for (EACH(j, tally->from))
+            if (i == j || span_equal(bytes_of(&tally->answers[i]), bytes_of(&tally->answers[j])))
+                alike = with(alike, j);
         most = count_of(alike) > count_of(most) ? alike : most;
     }
     return most;
@@ -213,7 +238,7 @@ static uint32_t slots_end(const struct tally *tally, uint32_t witnesses)
 /* ---- looking ---- */
 
 /* A node that is known under two addresses counts once. */
-static void gather_offers(struct donors *donors, uint64_t asked, uint64_t group, struct tally *tally)
+static void gather_offers(struct donors *donors, struct donor_set asked, uint64_t group, struct tally *tally)
 {
     for (EACH(i, asked)) {
         if (ask(donors, i, tally, "BACKUP.OFFER", 1, &group) != OK)
@@ -223,9 +248,10 @@ static void gather_offers(struct donors *donors, uint64_t asked, uint64_t group,
             donors->list[i].roster_changes = number_of(tally, i, AT_CHANGES);
             donors->list[i].may_leave = true;
         }
-        for (EACH(j, tally->from & ~bit(i)))
+        for (EACH(j, without(tally->from, i)))
             counts = counts && number_of(tally, j, AT_NODE) != number_of(tally, i, AT_NODE);
-        keep_only(tally, counts ? UINT64_MAX : ~bit(i));
+        if (!counts)
+            keep_only(tally, without(tally->from, i));
         donors->hopeful |= counts;
     }
 }
@@ -248,7 +274,7 @@ static bool believe_offer(struct donors *donors, struct tally *tally, const char
     if (!enough && donors->hopeful)
         snprintf(donors->why, sizeof donors->why, "%u nodes offer group %s alike, and %u must; name all with --address",
                  count_of(tally->from), name, needed);
-    keep_only(tally, 0);
+    keep_only(tally, nobody);
     return enough;
 }
 
@@ -282,26 +308,26 @@ static bool look_at_first(struct donors *donors, struct offers *out)
     struct tally directories = {0}, offers = {0};
     for (uint32_t i = 0; i < donors->count; i++) {
         if (ask(donors, i, &directories, "GROUP.DIRECTORY", 0, NULL) == OK)
-            gather_offers(donors, bit(i), 0, &offers);
-        if (i + 1 == donors->count && offers.from != 0) {
+            gather_offers(donors, with(nobody, i), 0, &offers);
+        if (i + 1 == donors->count && count_of(offers.from) > 0) {
             count_witnesses(donors, &offers);
             find_others(donors, next_of(offers.from, 0));
         }
     }
     out->list[0].witnesses = donors->witnesses;
     keep_only(&directories, offers.from);
-    uint64_t alike = agreeing(&directories);
-    bool believed = offers.from != 0 &&
+    struct donor_set alike = agreeing(&directories);
+    bool believed = count_of(offers.from) > 0 &&
                     believe_offer(donors, &offers, "default", 2 * donors->witnesses - 1, out->list) &&
                     count_of(alike) >= donors->witnesses &&
                     directory_decode(bytes_of(&directories.answers[next_of(alike, 0)]), &out->directory);
-    keep_only(&directories, 0);
+    keep_only(&directories, nobody);
     return believed;
 }
 
 /* A member that has answered a read has executed all that its group had acknowledged. With markers this is not needed.
  * Nodes that are no members refuse the read, so the answers do not matter. */
-static void catch_up(struct donors *donors, uint64_t asked, const struct directory_group *group)
+static void catch_up(struct donors *donors, struct donor_set asked, const struct directory_group *group)
 {
     char key[sizeof group->prefix + 1];
     snprintf(key, sizeof key, "%.*s", (int)group->prefix_size, (const char *)group->prefix);
@@ -311,6 +337,19 @@ static void catch_up(struct donors *donors, uint64_t asked, const struct directo
         if (link->client != NULL && cluster_ask(link, (const char *[]){"EXISTS", key, NULL}, &answer) == CLUSTER_OK)
             resp_value_free(&answer);
     }
+}
+
+/* A large cluster has many shards, and few nodes have each. `former` is from the last look. False: ask all. */
+static bool gather_from_former_hosts(struct donors *donors, const struct directory_group *group,
+                                     const struct offer *former, struct tally *tally)
+{
+    uint32_t count = count_of(former->hosts);
+    if (!former->origin.is_shard || former->origin.group != group->number || count < group->member_count)
+        return false;
+    gather_offers(donors, former->hosts, group->number, tally);
+    if (count_of(tally->from) < count)
+        keep_only(tally, nobody);
+    return count_of(tally->from) > 0;
 }
 
 bool donors_look(struct donors *donors, struct offers *out)
@@ -326,7 +365,8 @@ bool donors_look(struct donors *donors, struct offers *out)
         struct offer *offer = &out->list[out->count++];
         if (out->list[0].lacks_markers)
             catch_up(donors, out->list[0].hosts, group);
-        gather_offers(donors, out->list[0].hosts, group->number, &tally);
+        if (!gather_from_former_hosts(donors, group, offer, &tally))
+            gather_offers(donors, out->list[0].hosts, group->number, &tally);
         bool raised = reached(&tally, AT_LIARS, 1) > group->k; /* the directory has the k of its founders */
         uint32_t most = protocol_find(group->protocol)->masks > MASKS_TIMING ? (raised ? DONORS_MAX : 2 * group->k + 1)
                                                                              : 1;
@@ -350,14 +390,14 @@ int donors_fetch(struct donors *donors, const struct offer *offer, const char *c
         behind += error == ERROR_BUSY;
         if (error == OK && count_of(agreeing(&tally)) >= offer->witnesses) {
             *out = tally.answers[i];
-            keep_only(&tally, bit(i));
+            keep_only(&tally, with(nobody, i));
             return OK;
         }
     }
     if (count_of(tally.from) >= offer->witnesses)
         snprintf(donors->why, sizeof donors->why, "no %u nodes send the same of group %s", offer->witnesses,
                  offer->origin.name);
-    keep_only(&tally, 0);
+    keep_only(&tally, nobody);
     return gone >= offer->witnesses && gone > behind ? ERROR_NOT_FOUND : ERROR_BUSY;
 }
 
@@ -366,7 +406,7 @@ void donors_keep(struct donors *donors, const struct offer *offer, uint64_t afte
     struct tally tally = {0};
     for (EACH(i, offer->hosts))
         (void)ask(donors, i, &tally, "BACKUP.LOG", 3, (uint64_t[]){offer->origin.group, after, after});
-    keep_only(&tally, 0);
+    keep_only(&tally, nobody);
 }
 
 void donors_mark(struct donors *donors, const struct offer *first, uint32_t hold_ms)
@@ -377,7 +417,7 @@ void donors_mark(struct donors *donors, const struct offer *first, uint32_t hold
         refused += ask(donors, i, &tally, "BACKUP.MARK", 2, (uint64_t[]){first->round + 1, hold_ms}) == ERROR_INVALID;
     if (refused == count_of(first->hosts))
         moving_fail("%s", donors->why);
-    keep_only(&tally, 0);
+    keep_only(&tally, nobody);
 }
 
 void donors_tell_saved(struct donors *donors, const struct offer *first)

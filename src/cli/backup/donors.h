@@ -6,7 +6,12 @@
 #include "admin/cluster.h"
 #include "cli/backup/backup_file.h"
 
-enum { DONORS_MAX = 64 };
+enum { DONORS_MAX = 192 }; /* all nodes of a cluster, and some of them under a second address */
+
+/* A bit for each place in the list of donors. */
+struct donor_set {
+    uint64_t words[DONORS_MAX / 64];
+};
 
 struct donor {
     struct cluster_link link;
@@ -27,7 +32,7 @@ struct donors {
 /* What is believed of a group. */
 struct offer {
     struct group_origin origin;
-    uint64_t hosts; /* a bit for each donor that has it */
+    struct donor_set hosts; /* that have it */
     uint32_t witnesses;
     uint64_t checkpoint, index, round;
     uint64_t whole_end; /* of that round; 0: it is not whole */

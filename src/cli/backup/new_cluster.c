@@ -14,6 +14,7 @@
 #include "cli/words.h"
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"
+#include "host/real/promotion/promotion.h"
 #include "protocol/registry.h"
 #include "service/directory/directory_shards.h"
 #include "service/registry.h"
@@ -23,8 +24,11 @@ enum { WHY_SIZE = 512, SHARD_COPIES_MIN = 3 };
 struct new_cluster {
     struct refounding refounding;
     uint32_t count, former_count;
+    uint32_t voters; /* the first nodes; the others are followers of the first group */
     uint32_t shards_seated;
-    struct disk *disks[ROSTER_MEMBERS_MAX];
+    struct revival *first;
+    bool is_empty_shard[DIRECTORY_GROUPS_MAX]; /* by its place in the directory */
+    struct disk *disks[ROSTER_NODES_MAX];
 };
 
 static char unfinished[PATH_MAX];
@@ -134,7 +138,7 @@ static void seat_shard(struct new_cluster *cluster, struct directory_group *shar
     shard->k = (shard->member_count - 1) / 2;
 }
 
-/* A group of some of the nodes keeps them, if the new cluster has their numbers; any other gets all. */
+/* A group of some of the nodes keeps them, if the new cluster has their numbers; any other gets all voters. */
 static void seat_group(struct new_cluster *cluster, struct directory_group *group)
 {
     const struct protocol *first = cluster->refounding.protocol;
@@ -146,15 +150,16 @@ static void seat_group(struct new_cluster *cluster, struct directory_group *grou
         memset(group->protocol, 0, sizeof group->protocol);
         snprintf(group->protocol, sizeof group->protocol, "%s", first->name);
     }
-    if (group->member_count < cluster->former_count && group->members[group->member_count - 1] <= cluster->count)
+    if (group->number != 0 && group->member_count < cluster->former_count &&
+        group->members[group->member_count - 1] <= cluster->count)
         return;
-    for (group->member_count = 0; group->member_count < cluster->count; group->member_count++)
+    for (group->member_count = 0; group->member_count < cluster->voters; group->member_count++)
         group->members[group->member_count] = group->member_count + 1;
     struct group_spec spec = {.name = group->name,
                               .self = 1,
                               .members = group->members,
                               .member_count = group->member_count,
-                              .k = group_has_stream(group) ? cluster->count - 1 : group->k,
+                              .k = group_has_stream(group) ? cluster->voters - 1 : group->k,
                               .protocol = protocol_find(group->protocol),
                               .service = service_find(group->service),
                               .settings = group->settings};
@@ -162,59 +167,87 @@ static void seat_group(struct new_cluster *cluster, struct directory_group *grou
     spec_defaults(&spec.tuning);
     while (spec.protocol == NULL || spec.service == NULL || spec_check(&spec, why, sizeof why) != OK)
         if (spec.k-- == 0)
-            moving_fail("group %s cannot run on %" PRIu32 " nodes: %s", group->name, cluster->count, why);
+            moving_fail("group %s cannot run on %" PRIu32 " nodes: %s", group->name, cluster->voters, why);
     group->k = spec.k;
 }
 
-/* The copies of a recovery end at different moments, and a split may lie between them. */
-static void require_listed_slots(const struct new_cluster *cluster, const struct revival *revival)
+static void write_copies(const struct new_cluster *cluster, const struct directory_group *group,
+                         struct revival *revival)
 {
-    struct revival_status status = revival_status(revival);
-    uint32_t listed = directory_slots_end(&cluster->refounding.directory, status.origin->group);
-    if (status.slots_end < listed)
-        moving_fail("group %s has given slots %" PRIu32 " to %" PRIu32 " to a shard that these copies lack; add the "
-                    "data directory of another node, or restore a backup",
-                    status.origin->name, status.slots_end, listed - 1);
-    if (status.slots_end > listed)
-        moving_fail("the copy of group %s is from before it gave slots %" PRIu32 " to %" PRIu32 " to another shard; "
-                    "add the data directory of another of its members, or restore a backup",
-                    status.origin->name, listed, status.slots_end - 1);
+    if (group->number == 0)
+        revival_set_followers(revival, cluster->voters + 1, cluster->count);
+    for (uint32_t node = 1; node <= cluster->count; node++) {
+        if (group->number != 0 && !directory_has_member(group, node))
+            continue;
+        if (moving_progress_due())
+            moving_say("group %s: writing node %" PRIu32, group->name, node);
+        require_written(revival_write(revival, cluster->disks[node - 1], node), node);
+    }
+}
+
+/* The group has been seated. */
+static void refound(struct new_cluster *cluster, const struct directory_group *group, struct revival *revival)
+{
+    struct roster roster;
+    struct tx_settled settled;
+    (void)roster_found(&roster, group->members, group->member_count, group->k);
+    moving_require_memory(!directory_is_shard(group) || revival_become_shard(revival, group, &cluster->refounding));
+    moving_require_memory(revival_refound(revival, &roster, &cluster->refounding, &settled));
+    if (settled.committed + settled.aborted > 0)
+        moving_say("group %s: of its transactions in doubt, %" PRIu64 " are committed and %" PRIu64 " aborted",
+                   group->name, settled.committed, settled.aborted);
+    write_copies(cluster, group, revival);
 }
 
 static void write_group(struct new_cluster *cluster, struct directory_group *group, struct revival *revival)
 {
     struct roster roster;
-    struct tx_settled settled;
     if (revival == NULL) {
         seat_group(cluster, group);
         moving_say("group %s: begins empty, under %s on %" PRIu32 " of the nodes", group->name, group->protocol,
                    group->member_count);
         return;
     }
-    require_listed_slots(cluster, revival);
     revival_roster(revival, &roster);
     group->member_count = roster_list(&roster, SEAT_MEMBER, group->members);
     group->k = roster.k;
     seat_group(cluster, group);
-    (void)roster_found(&roster, group->members, group->member_count, group->k);
-    moving_require_memory(revival_refound(revival, &roster, &cluster->refounding, &settled));
-    if (settled.committed + settled.aborted > 0)
-        moving_say("group %s: of its transactions in doubt, %" PRIu64 " are committed and %" PRIu64 " aborted",
-                   group->name, settled.committed, settled.aborted);
-    for (const uint32_t *node = group->members; node < group->members + group->member_count; node++) {
-        if (moving_progress_due())
-            moving_say("group %s: writing node %" PRIu32, group->name, *node);
-        require_written(revival_write(revival, cluster->disks[*node - 1], *node), *node);
-    }
+    refound(cluster, group, revival);
     moving_say("group %s: %" PRIu64 " keys, under %s on %" PRIu32 " of the nodes", group->name, revival_items(revival),
                group->protocol, group->member_count);
-    revival_free(revival);
+    if (revival != cluster->first)
+        revival_free(revival);
+}
+
+/* Even an empty shard needs the cluster's scripts, users and parameters, so it is made of the first group's state,
+ * after that has been written. */
+static void write_empty_shards(struct new_cluster *cluster)
+{
+    const struct directory *directory = &cluster->refounding.directory;
+    for (uint32_t i = 0; i < directory->count; i++) {
+        if (!cluster->is_empty_shard[i])
+            continue;
+        moving_require_memory(revival_drop_keys(cluster->first));
+        refound(cluster, &directory->groups[i], cluster->first);
+    }
+}
+
+static void end_splits(struct directory *directory, const struct group_source *source)
+{
+    for (uint32_t i = directory->count; i-- > 0;) {
+        const struct directory_group *group = &directory->groups[i];
+        if (group->shard.standing != SHARD_RESERVED)
+            continue;
+        bool born = source->has_taken_slots != NULL && source->has_taken_slots(source->context, group);
+        moving_say("the split that makes %s was under way, and is %s", group->name, born ? "finished" : "undone");
+        directory_end_split(directory, group->number, born);
+    }
 }
 
 /* A group is written once the homes of its transactions in doubt have been read. A few have a home that is younger than
  * themselves. They are put aside until all have been read, so that only one at a time takes memory. In a recovery
  * any group may be the one that knows of a commit, and all are in memory anyway. */
-static void write_listed_groups(struct new_cluster *cluster, group_source *source, void *context)
+static void write_listed_groups(struct new_cluster *cluster, const struct group_source *source)
 {
     struct directory *directory = &cluster->refounding.directory;
     struct {
@@ -222,17 +255,10 @@ static void write_listed_groups(struct new_cluster *cluster, group_source *sourc
         struct revival *revival;
     } aside[DIRECTORY_GROUPS_MAX];
     uint32_t aside_count = 0;
-    for (uint32_t i = 0; i < directory->count;) {
+    for (uint32_t i = 0; i < directory->count; i++) {
         struct directory_group *group = &directory->groups[i];
-        struct revival *revival = group_has_stream(group) ? source(context, group) : NULL;
-        if (group->shard.standing == SHARD_RESERVED) {
-            moving_say("the split that makes %s was under way, and is %s", group->name,
-                       revival != NULL ? "finished" : "undone");
-            directory_end_split(directory, group->number, revival != NULL);
-            if (revival == NULL)
-                continue; /* the next group has its place now */
-        }
-        i++;
+        struct revival *revival = group_has_stream(group) ? source->state_of(source->context, group) : NULL;
+        cluster->is_empty_shard[i] = revival == NULL && directory_is_shard(group);
         moving_require_memory(revival == NULL || revival_note_commits(revival, &cluster->refounding));
         if (revival == NULL || (cluster->refounding.at_one_point && !revival_awaits_younger_group(revival))) {
             write_group(cluster, group, revival);
@@ -243,7 +269,7 @@ static void write_listed_groups(struct new_cluster *cluster, group_source *sourc
     }
     for (uint32_t i = 0; i < aside_count; i++)
         write_group(cluster, aside[i].group,
-                    aside[i].revival != NULL ? aside[i].revival : source(context, aside[i].group));
+                    aside[i].revival != NULL ? aside[i].revival : source->state_of(source->context, aside[i].group));
 }
 
 /* ---- all of it ---- */
@@ -255,9 +281,8 @@ static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *
     char why[WHY_SIZE], path[PATH_MAX];
     revival_roster(first, &former);
     cluster->former_count = former.seat_count;
-    cluster->shards_seated = 0;
-    uint32_t all = former.seat_count + revival_follower_count(first);
-    cluster->count = wish->nodes != 0 ? wish->nodes : all < ROSTER_MEMBERS_MAX ? all : ROSTER_MEMBERS_MAX;
+    cluster->count = wish->nodes != 0 ? wish->nodes : former.seat_count + revival_follower_count(first);
+    cluster->voters = up_voters_among(cluster->count);
     cluster->refounding = (struct refounding){
         .cluster = host_draw_seed() | 1,
         .protocol = wish->protocol != NULL ? protocol_find(wish->protocol) : status.origin->protocol,
@@ -270,13 +295,27 @@ static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *
     moving_require_memory(directory_copy(&cluster->refounding.directory, status.directory));
     if (status.directory->shard_count > 0 && masks_lies(cluster->refounding.protocol))
         moving_fail("--protocol %s: the cluster has shards, which need raft or paxos", wish->protocol);
-    if (real_host_check_protocol(cluster->refounding.protocol->name, cluster->count, false, why, sizeof why) != OK)
+    if (cluster->voters < cluster->count && masks_lies(cluster->refounding.protocol))
+        moving_fail("--nodes %" PRIu32 ": a cluster that runs %s has at most %d nodes", cluster->count,
+                    cluster->refounding.protocol->name, ROSTER_MEMBERS_MAX);
+    if (real_host_check_protocol(cluster->refounding.protocol->name, cluster->voters, false, why, sizeof why) != OK)
         moving_fail("%s; give more --nodes, or another --protocol", why);
     for (uint32_t node = 1; node <= cluster->count; node++) {
         new_cluster_path(path, "node", node);
         cluster->disks[node - 1] = new_cluster_disk(path);
         if (directory_expel(&cluster->refounding.directory, node))
             moving_say("gateway %" PRIu32 " is no longer enrolled, since a node has its number", node);
+    }
+}
+
+static void write_predecessor(const struct new_cluster *cluster, struct span text)
+{
+    char directory[PATH_MAX], path[PATH_MAX];
+    for (uint32_t node = 1; text.size > 0 && node <= cluster->count; node++) {
+        new_cluster_path(directory, "node", node);
+        join_path(path, directory, PREDECESSOR_FILE);
+        if (!durable_replace(path, text, 0600))
+            moving_fail("cannot write %s: %s", path, strerror(errno));
     }
 }
 
@@ -297,20 +336,28 @@ static void finish(const struct new_cluster *cluster, const char *data)
     backup_sync_name(data);
     moving_say("%s/node-N is the data directory for `lockstep server --id N --protocol %s%s`", data,
                cluster->refounding.protocol->name, cluster->count > 1 ? " --peers ..." : "");
-    if (cluster->count <= UP_NODES_MAX)
-        moving_say("To start all here:\n  lockstep up --data %s --nodes %" PRIu32 " --protocol %s",
-                   words_for_shell(data, quoted, sizeof quoted), cluster->count, cluster->refounding.protocol->name);
+    if (cluster->voters < cluster->count)
+        moving_say("Nodes 1 to %" PRIu32
+                   " vote in default, and only they belong in --peers. Start the other nodes with "
+                   "--join instead.",
+                   cluster->voters);
+    moving_say("To start all here:\n  lockstep up --data %s --nodes %" PRIu32 " --protocol %s",
+               words_for_shell(data, quoted, sizeof quoted), cluster->count, cluster->refounding.protocol->name);
 }
 
-void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, group_source *source, void *context)
+void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, const struct group_source *source)
 {
-    struct new_cluster cluster;
+    struct new_cluster cluster = {.first = first};
     struct directory_group own = {.name = "default", .service = "kv"};
     lay_out(&cluster, wish, first);
     moving_require_memory(revival_note_commits(first, &cluster.refounding));
-    write_listed_groups(&cluster, source, context);
+    end_splits(&cluster.refounding.directory, source);
+    write_listed_groups(&cluster, source);
     snprintf(own.protocol, sizeof own.protocol, "%s", cluster.refounding.protocol->name);
     write_group(&cluster, &own, first); /* last, for its state holds the others' members */
+    write_empty_shards(&cluster);
+    revival_free(first);
     partial_report(&cluster.refounding);
+    write_predecessor(&cluster, wish->predecessor);
     finish(&cluster, wish->data);
 }

@@ -10,9 +10,10 @@
 
 struct new_cluster_wish {
     const char *data;
-    uint32_t nodes;       /* 0: as many as the former had */
-    const char *protocol; /* NULL: the former's */
-    bool at_one_point;    /* the groups' states are those of one instant */
+    uint32_t nodes;          /* 0: as many as the former had */
+    const char *protocol;    /* NULL: the former's */
+    bool at_one_point;       /* the groups' states are those of one instant */
+    struct span predecessor; /* the text of that file (predecessor.h); empty: the former cluster is left alone */
 };
 
 /* For a table of options whose structure has the field `cluster`. */
@@ -20,7 +21,7 @@ struct new_cluster_wish {
 #define NEW_CLUSTER_OPTIONS(type)                                                                                      \
     {"data", 0, OPTION_TEXT, "DIR", OPTION_AT(type, cluster.data), 1,                                                  \
      .help = "new or empty; it gets the data directories node-1, node-2, ..."},                                        \
-    {"nodes", 0, OPTION_NUMBER, "N", OPTION_AT(type, cluster.nodes), 1, ROSTER_MEMBERS_MAX,                            \
+    {"nodes", 0, OPTION_NUMBER, "N", OPTION_AT(type, cluster.nodes), 1, ROSTER_NODES_MAX,                              \
      .help = "of the new cluster; else as many as the former had"},                                                    \
     {"protocol", 0, OPTION_TEXT, "PROTOCOL", OPTION_AT(type, cluster.protocol), 1,                                     \
      .help = "raft, paxos or pbft; else that of the former"}
@@ -32,10 +33,16 @@ void new_cluster_begin(const struct new_cluster_wish *wish);
 void new_cluster_path(char out[PATH_MAX], const char *kind, uint32_t number);
 struct disk *new_cluster_disk(const char *path);
 
-/* Gives the state of a group with a stream, which is freed after use; NULL: it begins empty, or it is a reserved shard
- * that has not taken its slots. It is asked a second time for a group whose state revival_put_aside has freed. */
-typedef struct revival *group_source(void *context, const struct directory_group *group);
-void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, group_source *source, void *context);
+struct group_source {
+    void *context;
+    /* Gives the state of a group with a stream, which is freed after use; NULL: it begins empty. A shard's state may be
+     * that of an ancestor, if it has all of the shard's keys. It is asked a second time for a group whose state
+     * revival_put_aside has freed. */
+    struct revival *(*state_of)(void *context, const struct directory_group *group);
+    /* Whether the split for which that shard is reserved must be finished. Without this function all are undone. */
+    bool (*has_taken_slots)(void *context, const struct directory_group *heir);
+};
+void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, const struct group_source *source);
 
 void join_path(char out[PATH_MAX], const char *directory, const char *name);
 /* As readdir, but an error ends the program instead of the list. */

@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "contract/level.h"
 #include "host/real/host_internal.h"
+#include "node/backup/backup_rules.h"
 
 static const int64_t STALE_NS_MAX = MARKER_INTERVAL_MS * NS_PER_MS; /* behind a round that is no point */
 
@@ -27,7 +28,8 @@ static const struct revival_memory reading_memory = {make_region, heap_destroy_s
 
 struct reading {
     const struct chapter *chapter;
-    struct span records, deliveries; /* that are left */
+    struct record_cursor cursor;
+    struct span deliveries; /* that are left of the last record */
     uint32_t group;
     struct revival *revival; /* NULL: the chapter has not come to the group */
     int64_t saved_ns;        /* the first one */
@@ -36,7 +38,7 @@ struct reading {
 
 static struct reading reading_of(const struct chapter *chapter, uint32_t group)
 {
-    return (struct reading){.chapter = chapter, .records = chapter->bytes, .group = group, .told_ns = uv_hrtime()};
+    return (struct reading){.chapter = chapter, .cursor = chapter->begin, .group = group, .told_ns = uv_hrtime()};
 }
 
 static void require(const struct reading *reading, const char *failure)
@@ -54,22 +56,34 @@ static void take_record(struct reading *reading, const struct archive_record *re
         require(reading, revival_load(reading->revival, span_of(record->body.data + 8, record->body.size - 8)));
     else if (record->kind == ARCHIVE_DELIVERIES)
         reading->deliveries = record->body;
-    else if (record->kind == ARCHIVE_SAVED && reading->saved_ns == 0)
+    else if (record->kind == ARCHIVE_SAVED)
         reading->saved_ns = (int64_t)load_u64(record->body.data);
     if (reading->revival == NULL || uv_hrtime() - reading->told_ns < NS_PER_S)
         return;
-    size_t size = reading->chapter->bytes.size;
-    fprintf(stderr, "group %s: at %zu of %zu MiB\n", revival_status(reading->revival).origin->name,
-            (size - reading->records.size) >> 20, size >> 20);
+    uint64_t begin = reading->chapter->begin.at;
+    fprintf(stderr, "group %s: at %" PRIu64 " of %" PRIu64 " MiB\n", revival_status(reading->revival).origin->name,
+            (reading->cursor.at - begin) >> 20, (reading->chapter->end - begin) >> 20);
     reading->told_ns = uv_hrtime();
+}
+
+static bool is_wanted(const struct reading *reading, const struct archive_record *record)
+{
+    if (record->kind == ARCHIVE_SAVED)
+        return reading->revival != NULL && reading->saved_ns == 0;
+    return record->group == reading->group;
 }
 
 static bool next_delivery(struct reading *reading, struct stream_delivery *out)
 {
+    const struct chapter *chapter = reading->chapter;
     struct archive_record record;
-    while (reading->deliveries.size == 0 && archive_next(&reading->records, &record))
-        if (record.kind == ARCHIVE_SAVED ? reading->revival != NULL : record.group == reading->group)
-            take_record(reading, &record);
+    for (struct record_cursor at = reading->cursor;
+         reading->deliveries.size == 0 && chapter_next(chapter, &reading->cursor, &record); at = reading->cursor) {
+        if (!is_wanted(reading, &record))
+            continue;
+        record.body = chapter->source->body(chapter->source, at);
+        take_record(reading, &record);
+    }
     return stream_next(&reading->deliveries, out);
 }
 
@@ -89,6 +103,7 @@ struct candidate {
 struct candidates {
     struct candidate *list;
     uint32_t count, capacity;
+    bool ignores_slots; /* MARKER_SLOTS_UNCHECKED */
 };
 
 static struct candidate *add_candidate(struct candidates *all, uint64_t round, int64_t time_ns, uint32_t others)
@@ -175,7 +190,8 @@ static void note_whole(struct candidates *all, uint32_t *at, uint32_t group, con
         return;
     struct candidate *candidate = &all->list[(*at)++];
     for (uint32_t i = 0; i < candidate->point.count; i++) {
-        if (candidate->point.groups[i].group != group || candidate->point.groups[i].slots_end != slots_end)
+        if (candidate->point.groups[i].group != group ||
+            (candidate->point.groups[i].slots_end != slots_end && !all->ignores_slots))
             continue;
         candidate->point.groups[i].index = marker->index;
         candidate->missing--;
@@ -209,7 +225,7 @@ static struct revival *survey_group(const struct chapter *chapter, uint32_t grou
         require(&reading, revival_apply(reading.revival, &delivery));
         status = revival_status(reading.revival);
         time_ns = delivery.time_ns;
-        if (marker_is_whole(&status.marker) && status.marker.index >= base && !before.is_twin)
+        if (marker_is_whole(&status.marker) && status.marker.index >= base && !before.of_ancestor)
             note_whole(all, &at, group, &status.marker, before.slots_end);
     }
 }
@@ -243,11 +259,11 @@ static void choose(const struct candidates *all, int64_t saved_ns, int64_t until
 
 void survey_chapter(const struct chapter *chapter, int64_t until_ns, struct survey *out)
 {
-    struct candidates all = {0};
+    struct candidates all = {.ignores_slots = rules_include(chapter->rules_off, MARKER_SLOTS_UNCHECKED)};
     struct archive_record record;
     struct revival *revival = NULL;
     *out = (struct survey){0};
-    for (struct span rest = chapter->bytes; archive_next(&rest, &record);) {
+    for (struct record_cursor cursor = chapter->begin; chapter_next(chapter, &cursor, &record);) {
         if (record.kind != ARCHIVE_GROUP)
             continue;
         revival_free(revival);

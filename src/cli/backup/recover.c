@@ -12,8 +12,11 @@
 #include <uv.h>
 
 #include "base/hash.h"
+#include "base/heap_system.h"
 #include "cli/backup/backup_time.h"
-#include "cli/backup/new_cluster.h"
+#include "cli/backup/copies.h"
+#include "cli/backup/copy_chapter.h"
+#include "cli/backup/predecessor.h"
 #include "cli/backup/skipping.h"
 #include "cli/cli.h"
 #include "host/real/clock.h"
@@ -21,8 +24,8 @@
 #include "host/real/host_internal.h"
 #include "node/node_members.h"
 #include "protocol/registry.h"
-#include "service/directory/directory_shards.h"
 #include "service/directory/kv_groups.h"
+#include "storage/mirror/mirror.h"
 
 struct wish {
     struct new_cluster_wish cluster;
@@ -30,6 +33,7 @@ struct wish {
     uint64_t memory_bytes_max;
     const char *empty;
     struct skip_wish skip;
+    bool promote;
 };
 
 struct survivor {
@@ -44,12 +48,12 @@ struct survivor {
 
 struct recovery {
     struct wish wish;
-    struct survivor survivors[ROSTER_MEMBERS_MAX];
+    struct survivor *survivors;
+    struct node *nodes[ROSTER_NODES_MAX]; /* of the survivors */
     uint32_t count;
+    struct copies copies;
     struct last_resort *last_resort;
 };
-
-/* ---- opening ---- */
 
 static void copy_file(const char *directory, const char *copy, const char *name)
 {
@@ -66,6 +70,26 @@ static void copy_file(const char *directory, const char *copy, const char *name)
         moving_fail("cannot copy %s to %s: %s", from, to, strerror(error < 0 ? -error : errno));
 }
 
+/* Of two mirrored directories one is named, and it cannot say whether the other is newer. */
+static struct disk *check_side(struct disk *disk, const char *path)
+{
+    char why[512];
+    enum mirror_word word;
+    struct heap *heap = heap_create_system((size_t)1 << 20);
+    if (heap == NULL)
+        moving_fail("there is no memory to read %s", path);
+    int error = mirror_check_single(disk, heap, path, &word, why, sizeof why);
+    heap_destroy_system(heap);
+    if (word == MIRROR_SAYS_FILLING)
+        moving_fail("%s was being filled from its mirror and is not whole; name the other directory", path);
+    if (error != OK)
+        fprintf(stderr,
+                "lockstep recover: warning: %s is one of two mirrored directories; if the node has logged that it is "
+                "away, the other one is newer\n",
+                path);
+    return disk;
+}
+
 static struct disk *open_copy(const char *path, uint32_t number)
 {
     char copy[PATH_MAX];
@@ -80,7 +104,7 @@ static struct disk *open_copy(const char *path, uint32_t number)
     for (const struct dirent *entry; (entry = next_entry(directory, path)) != NULL;)
         copy_file(path, copy, entry->d_name);
     closedir(directory);
-    return new_cluster_disk(copy);
+    return check_side(new_cluster_disk(copy), path);
 }
 
 /* As host/real/host_node.c makes it from a server's options. */
@@ -160,79 +184,104 @@ static void open_survivor(struct recovery *recovery, const char *path)
     error = node_create(&survivor->node, heap, &survivor->options, why, sizeof why);
     if (error != OK)
         moving_fail("cannot open %s with these --former-nodes: %s", path, why[0] != '\0' ? why : error_text(error));
+    recovery->nodes[recovery->count - 1] = survivor->node;
     check_former(survivor);
     for (uint32_t i = 0; node_finding(survivor->node, i) != NULL; i++)
         moving_say("%s: %s", path, node_finding(survivor->node, i));
+    copies_add(&recovery->copies, survivor->node, path);
 }
 
-/* ---- choosing ---- */
+/* ---- --at-point ---- */
 
-/* A deposed leader's log may be the longer, but not the younger. One that ends with its checkpoint tells no time. */
-static bool is_ahead(struct revival_status one, struct revival_status other)
+struct last_point {
+    struct copy_chapter copies;
+    struct survey survey;
+};
+
+static struct revival *state_at_point(void *context, const struct directory_group *group)
 {
-    bool timed = one.time_ns != 0 && other.time_ns != 0 && one.time_ns != other.time_ns;
-    return timed ? one.time_ns > other.time_ns : one.index > other.index;
+    struct last_point *point = context;
+    for (uint32_t place = 1; place < point->survey.last.count; place++)
+        if (point->survey.last.groups[place].group == group->number)
+            return survey_revive(&point->copies.chapter, &point->survey, place);
+    return NULL; /* it has no stream */
 }
 
-static struct revival *best_copy(const struct recovery *recovery, uint32_t group)
+/* False: there is no such point, and nothing was written. */
+static bool write_last_point(const struct recovery *recovery)
 {
-    struct revival *best = NULL;
-    struct revival_status status = {0};
-    const char *path = "";
-    for (const struct survivor *survivor = recovery->survivors; survivor < recovery->survivors + recovery->count;
-         survivor++) {
-        struct revival *copy = revival_salvage(survivor->node, group, moving_heap());
-        if (node_failure(survivor->node) != NULL)
-            moving_fail("%s: %s", survivor->path, node_failure(survivor->node));
-        if (copy == NULL || !is_ahead(revival_status(copy), status))
-            continue;
-        best = copy;
-        status = revival_status(copy);
-        path = survivor->path;
+    struct new_cluster_wish cluster = recovery->wish.cluster;
+    struct last_point point;
+    copy_chapter_make(&point.copies, recovery->nodes, recovery->count);
+    survey_chapter(&point.copies.chapter, INT64_MAX, &point.survey);
+    if (point.survey.last.count == 0)
+        return false;
+    moving_say("all groups go back to their last common point, of %s; what was written later is lost",
+               time_text(point.survey.last.time_ns).text);
+    cluster.at_one_point = true;
+    new_cluster_write(&cluster, survey_revive(&point.copies.chapter, &point.survey, 0),
+                      &(struct group_source){.context = &point, .state_of = state_at_point});
+    return true;
+}
+
+static bool leaves_out(const struct wish *wish)
+{
+    return wish->empty != NULL || wish->skip.fatal || wish->skip.entries != NULL;
+}
+
+/* A promotion prefers a common point, but does not fail for lack of one. */
+static void write_cluster(struct recovery *recovery)
+{
+    static const char no_point[] = "these directories have no point that is common to all groups, since they lack a "
+                                   "group or one has just written a checkpoint";
+    const struct wish *wish = &recovery->wish;
+    struct revival *first = copies_choose_first(&recovery->copies);
+    if (wish->cluster.at_one_point || (wish->promote && !leaves_out(wish))) {
+        if (write_last_point(recovery))
+            return;
+        if (wish->cluster.at_one_point)
+            moving_fail("%s; name other directories, or leave --at-point out", no_point);
+        moving_say("%s; so each group ends where its own copy ends", no_point);
     }
-    if (best != NULL)
-        moving_say("group %s: %s reaches index %" PRIu64 " (%s); what was written later is lost", status.origin->name,
-                   path, status.index, status.time_ns != 0 ? time_text(status.time_ns).text : "its checkpoint");
-    return best;
+    const struct group_source source = copies_source(&recovery->copies);
+    new_cluster_write(&wish->cluster, first, &source);
 }
 
-static struct revival *salvage(void *context, const struct directory_group *group)
+/* ---- --promote ---- */
+
+static void prepare_promotion(struct recovery *recovery)
 {
-    const struct recovery *recovery = context;
-    struct revival *best = best_copy(recovery, group->number);
-    if (best != NULL || group->shard.standing == SHARD_RESERVED)
-        return best;
-    if (directory_is_shard(group))
-        moving_fail("these directories have nothing of %s, which has slots %" PRIu32 " to %" PRIu32 ". A shard cannot "
-                    "begin empty; add the data directory of one of its members, or restore a backup",
-                    group->name, group->shard.first_slot, group->shard.end_slot - 1);
-    for (const char *at = recovery->wish.empty; at != NULL && *at != '\0'; at += strspn(at, ",")) {
-        if (span_equal(span_of(at, strcspn(at, ",")), span_string(group->name)))
-            return NULL;
-        at += strcspn(at, ",");
-    }
-    moving_fail("these directories have nothing of group %s; add that of one of its members, or give up its data with "
-                "--empty %s",
-                group->name, group->name);
+    for (const struct survivor *each = recovery->survivors; each < recovery->survivors + recovery->count; each++)
+        if (node_replica(each->node, each->identity.node) == NULL)
+            moving_fail("%s is not the directory of a replica; name those of the standby site, or leave --promote out",
+                        each->path);
+    recovery->wish.cluster.predecessor = predecessor_describe(recovery->nodes, recovery->count);
 }
+
+/* ---- the command ---- */
 
 static int recover(int argc, char **argv)
 {
     static struct recovery recovery;
     struct wish *wish = &recovery.wish;
     int count = subcommand_read(&cli_recover, wish, argc, argv);
-    if (count < 1 || count > ROSTER_MEMBERS_MAX || wish->cluster.data == NULL || wish->former.seat_count == 0)
-        subcommand_refuse(&cli_recover, "name 1 to 16 data directories, their cluster's --former-nodes, and a new "
+    if (count < 1 || count > ROSTER_NODES_MAX || wish->cluster.data == NULL || wish->former.seat_count == 0)
+        subcommand_refuse(&cli_recover, "name 1 to 160 data directories, their cluster's --former-nodes, and a new "
                                         "directory with --data");
+    if (wish->cluster.at_one_point && leaves_out(wish))
+        subcommand_refuse(&cli_recover, "--at-point takes all groups as they were, so it goes with neither --empty nor "
+                                        "--skip");
     moving_begin_small("recover");
     new_cluster_begin(&wish->cluster);
     recovery.last_resort = skipping_begin(&wish->skip, argv + 1, count);
+    recovery.survivors = heap_alloc_zero(moving_heap(), (size_t)count * sizeof *recovery.survivors);
+    moving_require_memory(recovery.survivors != NULL);
+    recovery.copies.empty = wish->empty;
     for (int i = 1; i <= count; i++)
         open_survivor(&recovery, argv[i]);
-    struct revival *first = best_copy(&recovery, 0);
-    if (first == NULL)
-        moving_fail("these directories have nothing of group default; take another node's, or restore a backup");
-    new_cluster_write(&wish->cluster, first, salvage, &recovery);
+    if (wish->promote)
+        prepare_promotion(&recovery);
+    write_cluster(&recovery);
     skipping_end();
     return CLI_OK;
 }
@@ -243,10 +292,10 @@ static const char *take_nodes(void *field, const struct option *option, const ch
     (void)option;
     for (char *end;; value = end + 1) {
         unsigned long node = strtoul(value, &end, 10);
-        if (node == 0 || node > DIRECTORY_CLIENT_NODE_MAX || (*end != ',' && *end != '\0') ||
-            roster->seat_count == ROSTER_MEMBERS_MAX)
-            return "up to 16 numbers of nodes, such as 1,2,3";
-        roster_seat(roster, (uint32_t)node)->flags = SEAT_MEMBER;
+        if (node == 0 || node > DIRECTORY_CLIENT_NODE_MAX || (*end != ',' && *end != '\0'))
+            return "numbers of nodes, such as 1,2,3";
+        if (roster->seat_count < ROSTER_MEMBERS_MAX) /* a cluster with more has recorded its nodes */
+            roster_seat(roster, (uint32_t)node)->flags = SEAT_MEMBER;
         if (*end == '\0')
             return NULL;
     }
@@ -258,7 +307,11 @@ static const struct option options[] = {
     {"former-maxmemory", 0, OPTION_BYTES, "SIZE", OPTION_AT(struct wish, memory_bytes_max), 0, INT64_MAX,
      .help = "under pbft: its --maxmemory, so that what it refused stays refused"},
     {"empty", 0, OPTION_LIST, "GROUP,...", OPTION_AT(struct wish, empty), 1,
-     .help = "groups that may begin empty, since none of their members is left"},
+     .help = "groups and shards that may begin empty, since none of their members is left"},
+    {"at-point", 0, OPTION_ON, NULL, OPTION_AT(struct wish, cluster.at_one_point),
+     .help = "take all groups as they were at their last common instant, so that no transaction is torn"},
+    {"promote", 0, OPTION_ON, NULL, OPTION_AT(struct wish, promote),
+     .help = "promote these replicas of a standby site; the new cluster stops the former one's nodes for good"},
     {"skip", 0, OPTION_ON, NULL, OPTION_AT(struct wish, skip.fatal),
      .help = "leave out the commands in which one of these nodes has crashed twice"},
     {"skip-entry", 0, OPTION_LIST, "GROUP:INDEX,...", OPTION_AT(struct wish, skip.entries), 1,

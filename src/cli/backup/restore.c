@@ -1,6 +1,7 @@
 /* lockstep restore: a new cluster from a backup. */
 #include "cli/backup/backup_time.h"
 #include "cli/backup/new_cluster.h"
+#include "cli/backup/series.h"
 #include "cli/cli.h"
 
 #define LATEST INT64_MAX
@@ -8,37 +9,108 @@
 struct wish {
     struct new_cluster_wish cluster;
     int64_t at_ns;
+    struct secret secret;
 };
 
 struct chosen {
     const struct chapter *chapter;
     struct survey survey;
+    int64_t before_ns; /* if there is no point: the last time before that has one; 0: none */
 };
 
 /* A chapter may begin before the one in front of it ends, so the first that was saved late enough may not be the only.
  */
-static void choose(const struct backup_reader *reader, int64_t at_ns, struct chosen *out)
+static bool choose(const struct backup_reader *reader, int64_t at_ns, struct chosen *out)
 {
     const struct chapter *last = reader->chapters + reader->chapter_count - 1;
-    int64_t wanted_ns = at_ns - at_ns % NS_PER_MS, before_ns = 0;
-    if (wanted_ns > last->saved_ns)
-        backup_refuse_damage(reader);
+    int64_t wanted_ns = at_ns - at_ns % NS_PER_MS;
     for (out->chapter = at_ns == LATEST ? last : reader->chapters; out->chapter <= last; out->chapter++) {
         if (at_ns != LATEST && out->chapter->saved_ns < wanted_ns) {
-            before_ns = out->chapter->saved_ns;
+            out->before_ns = out->chapter->saved_ns;
             continue;
         }
         survey_chapter(out->chapter, at_ns, &out->survey);
         if (out->survey.period_count == 0)
             break;
-        before_ns = out->survey.periods[out->survey.period_count - 1].to_ns;
-        if (at_ns == LATEST || before_ns >= wanted_ns)
-            return;
+        out->before_ns = out->survey.periods[out->survey.period_count - 1].to_ns;
+        if (at_ns == LATEST || out->before_ns >= wanted_ns)
+            return true;
         revival_free(out->survey.first);
     }
+    return false;
+}
+
+static _Noreturn void refuse_time(const struct backup_reader *reader, int64_t at_ns, int64_t before_ns)
+{
     moving_fail("%s has no point for %s%s%s; `lockstep backup check` lists the times that it has", reader->name,
                 at_ns == LATEST ? "its last save" : time_text(at_ns).text, before_ns > 0 ? ", but reaches up to " : "",
                 before_ns > 0 ? time_text(before_ns).text : "");
+}
+
+static bool is_lost_to_damage(const struct backup_reader *reader, int64_t at_ns)
+{
+    return reader->damaged && at_ns - at_ns % NS_PER_MS > reader->saved.saved_ns;
+}
+
+static bool find_in_file(struct backup_reader *reader, int64_t at_ns, struct chosen *out)
+{
+    if (is_lost_to_damage(reader, at_ns))
+        backup_refuse_damage(reader);
+    if (!reader->damaged && reader->unfinished > 0)
+        moving_say("%s ends in an unfinished save, which is left out", reader->name);
+    return choose(reader, at_ns, out);
+}
+
+static bool read_in_series(struct backup_reader *reader, const struct backup_paths *paths, const struct wish *wish)
+{
+    if (backup_try_read(reader, paths, &wish->secret))
+        return true;
+    if (reader->damaged)
+        moving_warn("%s %s, and is left out", reader->name, reader->damage);
+    else
+        moving_say("%s has no complete save, and is left out", reader->name);
+    return false;
+}
+
+/* A damaged file may have had later saves, so nobody gets an earlier state without asking for it. */
+static _Noreturn void refuse_latest(const struct backup_reader *reader, const struct chosen *chosen)
+{
+    moving_fail("the latest state cannot be restored; `lockstep restore --at %s` restores the last one of %s",
+                time_text(chosen->before_ns).text, reader->name);
+}
+
+/* A time is in the last file that was begun before it, unless that one's first save was unfinished or came later; then
+ * it is in an earlier one. The next file reaches back to the cluster's checkpoint, so it may have the time, too. */
+static void find_in_series(const struct series *series, const struct wish *wish, struct backup_reader *reader,
+                           struct chosen *out)
+{
+    struct backup_paths paths = {0};
+    uint32_t next = 0, tried = 0;
+    bool passed_damage = false;
+    while (next < series->count && series->times[next] <= wish->at_ns)
+        next++;
+    for (uint32_t place = next; place-- > 0 && tried < 2; backup_read_end(reader)) {
+        series_paths(series, series->times[place], &paths);
+        if (!read_in_series(reader, &paths, wish)) {
+            passed_damage = passed_damage || reader->damaged;
+            continue;
+        }
+        if (find_in_file(reader, wish->at_ns, out)) {
+            if (passed_damage && wish->at_ns == LATEST)
+                refuse_latest(reader, out);
+            return;
+        }
+        if (wish->at_ns == LATEST)
+            refuse_time(reader, LATEST, 0);
+        tried += reader->saved.saved_ns < wish->at_ns ? 2 : 1;
+    }
+    if (next < series->count) {
+        series_paths(series, series->times[next], &paths);
+        if (read_in_series(reader, &paths, wish) && find_in_file(reader, wish->at_ns, out))
+            return;
+    }
+    reader->name = series->directories.list[0];
+    refuse_time(reader, wish->at_ns, out->before_ns);
 }
 
 static struct revival *revive(void *context, const struct directory_group *group)
@@ -56,17 +128,24 @@ static int restore(int argc, char **argv)
 {
     struct wish wish = {.cluster.at_one_point = true, .at_ns = LATEST};
     struct backup_reader reader;
-    struct chosen chosen;
-    if (subcommand_read(&cli_restore, &wish, argc, argv) != 1 || wish.cluster.data == NULL)
+    struct chosen chosen = {0};
+    int count = subcommand_read(&cli_restore, &wish, argc, argv);
+    if (count == 0 || wish.cluster.data == NULL)
         subcommand_refuse(&cli_restore, "name one backup, and a new directory with --data");
     moving_begin_small("restore");
-    backup_read(&reader, argv[1]);
+    const struct backup_paths paths = backup_paths_of(argv + 1, count, &wish.secret);
+    struct series *series = series_open(&paths, true);
+    secret_read(&wish.secret);
+    if (series == NULL)
+        backup_read(&reader, &paths, &wish.secret);
     new_cluster_begin(&wish.cluster);
-    if (!reader.damaged && reader.saved.size < reader.bytes.size)
-        moving_say("%s ends in an unfinished save, which is left out", reader.name);
-    choose(&reader, wish.at_ns, &chosen);
+    if (series != NULL)
+        find_in_series(series, &wish, &reader, &chosen);
+    else if (!find_in_file(&reader, wish.at_ns, &chosen))
+        refuse_time(&reader, wish.at_ns, chosen.before_ns);
     moving_say("restoring the state of %s", time_text(chosen.survey.last.time_ns).text);
-    new_cluster_write(&wish.cluster, survey_revive(chosen.chapter, &chosen.survey, 0), revive, &chosen);
+    new_cluster_write(&wish.cluster, survey_revive(chosen.chapter, &chosen.survey, 0),
+                      &(struct group_source){.context = &chosen, .state_of = revive});
     return CLI_OK;
 }
 
@@ -74,15 +153,17 @@ static const struct option options[] = {
     NEW_CLUSTER_OPTIONS(struct wish),
     {"at", 0, OPTION_OWN, "TIME", OPTION_AT(struct wish, at_ns), .take = time_take,
      .help = "leave out what was written later: 2027-01-31T14:05:09Z, or seconds since 1970"},
+    SECRET_OPTIONS(struct wish),
     {0}};
 
 const struct subcommand cli_restore = {
     "restore",
     "make a new cluster from a backup, as of any second in it",
     restore,
-    .argument = "FILE",
+    .argument = "FILE...",
     .options = options,
     .about =
         "Writes the data directories of a new cluster; FILE may be - for standard input. Run it once, and\n"
         "move each directory to its machine: two runs make two clusters. No running cluster is needed or changed.\n"
-        "Keys keep their deadlines, so those that have passed meanwhile expire at the start."};
+        "Keys keep their deadlines, so those that have passed meanwhile expire at the start.\n"
+        "Of a backup in pieces, name any K or more. In directories of backups, it finds the file that has the time."};

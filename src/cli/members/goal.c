@@ -107,13 +107,15 @@ static enum asked plan(struct census *census, const struct goal *goal, const str
     snprintf(version, sizeof version, "%" PRIu64, group->version);
     snprintf(leader, sizeof leader, "%" PRIu32, goal->leader);
     snprintf(k, sizeof k, "%" PRIu32, goal->k);
-    const char *words[11] = {"MEMBER.PLAN", group->name, node_set_print(&wanted, members), "VERSION", version, "LEADER",
+    const char *words[12] = {"MEMBER.PLAN", group->name, node_set_print(&wanted, members), "VERSION", version, "LEADER",
                              leader};
     const char **more = words + 7;
     if (goal->k != PLAN_K_KEPT) {
         *more++ = "K";
         *more++ = k;
     }
+    if (goal->stays)
+        *more++ = "STAY";
     *more = check ? "CHECK" : NULL;
     return census_command(census, group, words);
 }

@@ -15,6 +15,7 @@ struct goal {
     uint32_t k;      /* PLAN_K_KEPT: as the group has it */
     uint32_t leader; /* 0: any */
     bool cancels;    /* a plan for something else; otherwise that is an error */
+    bool stays;      /* those that go from `default` become its followers */
 };
 
 struct pursuit {

@@ -50,6 +50,33 @@ static bool is_like(const struct listed_node *node, const struct seat *own)
            memcmp(node->seat.key, own->key, sizeof own->key) == 0;
 }
 
+static const char *or_empty(const char *text)
+{
+    return text != NULL ? text : "";
+}
+
+/* A switch of sites leaves the command lines of the replicas that it promotes as they are. */
+static bool is_promoted(const struct listed_node *node)
+{
+    return node != NULL && node->replica.node != 0 && node->replica.promoted;
+}
+
+static bool has_role(const struct listed_node *node, const struct join_wish *wish)
+{
+    if (!wish->replica || is_promoted(node))
+        return true;
+    return listed_node_is_replica(node) && strcmp(node->replica.site, or_empty(wish->site)) == 0 &&
+           strcmp(node->replica.groups, or_empty(wish->groups)) == 0;
+}
+
+static bool has_seat(const struct member_view *view, uint32_t node)
+{
+    for (const struct listed_group *group = view->groups; group < view->groups + view->group_count; group++)
+        if (node_set_has(&group->members, node) || node_set_has(&group->planned, node))
+            return true;
+    return false;
+}
+
 static uint32_t choose_number(const struct member_view *view, const struct seat *own)
 {
     for (const struct listed_node *node = view->nodes; node < view->nodes + view->node_count; node++)
@@ -59,12 +86,17 @@ static uint32_t choose_number(const struct member_view *view, const struct seat 
     return view->next;
 }
 
-static enum asked admit(struct census *census, const struct seat *own, bool replace)
+static enum asked admit(struct census *census, const struct join_wish *wish, const struct seat *own,
+                        const struct listed_node *seated)
 {
+    bool replace = seated != NULL;
     char number[16], key[2 * PROOF_KEY_SIZE + 1];
     snprintf(number, sizeof number, "%u", own->node);
     sodium_bin2hex(key, sizeof key, own->key, sizeof own->key);
-    const char *const words[] = {"MEMBER.ADMIT", number, own->address, "KEY", key, replace ? "REPLACE" : NULL, NULL};
+    const char *words[12] = {"MEMBER.ADMIT", number, own->address, "KEY", key, replace ? "REPLACE" : NULL};
+    const char *const as_replica[] = {"REPLICA", "SITE", or_empty(wish->site), "GROUPS", or_empty(wish->groups)};
+    if (wish->replica && !is_promoted(seated))
+        memcpy(words + 5 + replace, as_replica, sizeof as_replica);
     enum asked asked = census_command(census, census_group(census, 0), words);
     return asked == ASKED_DONE ? ASKED_AGAIN : asked; /* the next look shows it */
 }
@@ -136,8 +168,13 @@ static enum asked attempt(struct census *census, const struct join_wish *wish, s
                  own.node, seated->client_address);
         return seated->follower || census_view_of(census, own.node) != NULL ? ASKED_REFUSED : ASKED_AGAIN;
     }
-    if (!is_like(seated, &own))
-        return admit(census, &own, seated != NULL);
+    if (!has_role(seated, wish) && has_seat(view, own.node)) {
+        snprintf(census->why, sizeof census->why, "node %u has a vote, so it is no replica; leave --replica out",
+                 own.node);
+        return ASKED_REFUSED;
+    }
+    if (!is_like(seated, &own) || !has_role(seated, wish))
+        return admit(census, wish, &own, seated);
     take_over(view, own.node, out);
     return ASKED_DONE;
 }

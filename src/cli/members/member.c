@@ -63,6 +63,9 @@ static bool find_nodes(struct pursuit *pursuit, const struct wish *wish)
             return pursuit_fail(pursuit, "the cluster has no node %u; `lockstep member list` shows them",
                                 wish->go.nodes[i]);
     for (uint32_t i = 0; i < wish->come.count; i++) {
+        if (listed_node_is_replica(member_view_node(census_witness(census, 0), wish->come.nodes[i])))
+            return pursuit_fail(pursuit, "node %u is a replica, and gets no vote; join another node without --replica",
+                                wish->come.nodes[i]);
         while (!census_is_up(census, wish->come.nodes[i]) && clock_monotone_ns() < until_ns) {
             census_pause();
             (void)census_take(census);
@@ -154,7 +157,7 @@ static bool keeps_no_shard(struct pursuit *pursuit, uint32_t node)
  */
 static bool drain_leavers(struct pursuit *pursuit, const struct wish *wish)
 {
-    const struct shard_client client = {"member", addresses_of_process(), pursuit->timeout_ns};
+    struct shard_client client = {"member", addresses_of_process(), .timeout_ns = pursuit->timeout_ns};
     const struct node_set *nodes = &wish->go;
     struct census *census = &pursuit->census;
     for (uint32_t i = 0; i < wish->come.count; i++)
@@ -256,10 +259,10 @@ static bool change(struct pursuit *pursuit, const struct wish *wish)
 
 static bool drain(const struct pursuit *pursuit, const char *node, bool undo)
 {
-    const struct shard_client client = {"member", addresses_of_process(), pursuit->timeout_ns};
-    (void)pursuit_node(pursuit, node);
+    struct shard_client client = {"member", addresses_of_process(), .timeout_ns = pursuit->timeout_ns};
+    uint32_t id = pursuit_node(pursuit, node);
     if (!shard_tell(&client, (const char *const[]){"SHARD.DRAIN", node, undo ? "UNDO" : NULL, NULL}) ||
-        (!undo && !shard_await(&client)))
+        (!undo && !(shard_await(&client) && shard_is_drained(&client, id))))
         return false;
     printf(undo ? "node %s may have shards again\n" : "node %s is drained\n", node);
     return true;

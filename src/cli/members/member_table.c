@@ -11,13 +11,32 @@ static const char *standing(const struct listed_group *first, const struct liste
 {
     uint32_t node = listed->seat.node;
     if (listed->follower)
-        return "follower";
+        return listed_node_is_replica(listed) ? "replica" : "follower";
     return node_set_has(&first->members, node) ? "member" : node_set_has(&first->leaving, node) ? "leaving" : "learner";
 }
 
 static const char *or_dash(const char *text)
 {
     return text[0] != '\0' ? text : "-";
+}
+
+static void print_replicas(const struct member_view *view)
+{
+    struct table table = {.alignment = ""};
+    uint32_t count = 0;
+    table_row(&table, "REPLICA\tSITE\tFOLLOWS");
+    for (const struct listed_node *node = view->nodes; node < view->nodes + view->node_count; node++) {
+        if (!listed_node_is_replica(node))
+            continue;
+        table_row(&table, "%u\t%s\t%s", node->seat.node, or_dash(node->replica.site),
+                  node->replica.groups[0] != '\0' ? node->replica.groups : "all groups");
+        count++;
+    }
+    if (count > 0) {
+        table_write(&table, false, stdout);
+        putchar('\n');
+    }
+    table_clear(&table);
 }
 
 static void print_table(const struct pursuit *pursuit, const struct member_view *view)
@@ -31,6 +50,7 @@ static void print_table(const struct pursuit *pursuit, const struct member_view 
     table_write(&table, false, stdout);
     table_clear(&table);
     putchar('\n');
+    print_replicas(view);
     table_row(&table, "GROUP\tPROTOCOL\tK\tLEADER\tMEMBERS\tPLANNED\tLEAVING");
     for (uint32_t i = 0; (group = pursuit_group(pursuit, i)) != NULL; i++) {
         char texts[4][NODE_SET_TEXT_SIZE];
@@ -65,8 +85,14 @@ static json_t *group_json(const struct listed_group *group)
 
 static json_t *node_json(const struct listed_group *first, const struct listed_node *node)
 {
-    return json_pack("{s:I, s:s, s:s, s:s, s:b}", "node", (json_int_t)node->seat.node, "address", node->client_address,
-                     "peer_address", node->seat.address, "standing", standing(first, node), "up", (int)node->connected);
+    json_t *object = json_pack("{s:I, s:s, s:s, s:s, s:b}", "node", (json_int_t)node->seat.node, "address",
+                               node->client_address, "peer_address", node->seat.address, "standing",
+                               standing(first, node), "up", (int)node->connected);
+    if (node->replica.node != 0) {
+        json_object_set_new(object, "site", json_string(node->replica.site));
+        json_object_set_new(object, "follows", json_string(node->replica.groups));
+    }
+    return object;
 }
 
 static void print_json(const struct pursuit *pursuit, const struct member_view *view)

@@ -86,6 +86,10 @@ static void node_read(const json_t *object, struct listed_node *out)
     copy_word(object, "client_address", out->client_address, sizeof out->client_address);
     out->connected = json_is_true(json_object_get(object, "connected"));
     out->follower = json_is_true(json_object_get(object, "follower"));
+    const json_t *replica = json_object_get(object, "replica");
+    out->replica = (struct replica){replica != NULL ? out->seat.node : 0, .promoted = json_is_false(replica)};
+    copy_word(object, "site", out->replica.site, sizeof out->replica.site);
+    copy_word(object, "follows", out->replica.groups, sizeof out->replica.groups);
 }
 
 /* Those with that flag; NULL: all. */
@@ -157,6 +161,11 @@ const struct listed_node *member_view_node(const struct member_view *view, uint3
         if (view->nodes[i].seat.node == node)
             return &view->nodes[i];
     return NULL;
+}
+
+bool listed_node_is_replica(const struct listed_node *node)
+{
+    return node != NULL && node->replica.node != 0 && !node->replica.promoted;
 }
 
 bool listed_group_masks_lies(const struct listed_group *group)

@@ -22,6 +22,7 @@ struct listed_node {
     struct seat seat;
     char client_address[MEMBERS_ADDRESS_SIZE_MAX];
     bool connected, follower;
+    struct replica replica; /* node 0: it is none, and never was */
 };
 
 struct listed_group {
@@ -52,6 +53,8 @@ bool member_view_read(struct member_view *out, const char *json, size_t size);
 /* NULL: it lists none of that number. */
 const struct listed_group *member_view_group(const struct member_view *view, uint32_t number);
 const struct listed_node *member_view_node(const struct member_view *view, uint32_t node);
+/* False also for NULL, and for one that was promoted. */
+bool listed_node_is_replica(const struct listed_node *node);
 bool listed_group_masks_lies(const struct listed_group *group);
 bool listed_group_can_change(const struct listed_group *group);
 

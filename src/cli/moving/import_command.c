@@ -231,10 +231,9 @@ static void repeat_unsupported(struct shard *shard, const struct request_words *
 }
 
 /* Each shard of a Redis Cluster has its own copy of the libraries, so the same change comes once from each. */
-static bool repeat_library(struct shard *shard, const struct request_words *words)
+static bool repeat_library(struct requests *writes, const struct request_words *words)
 {
-    struct requests *writes = &shard->import->batch.writes;
-    if (shard->alone || !request_says(words, 0, "FUNCTION") || words->count < 3)
+    if (!request_says(words, 0, "FUNCTION") || words->count < 3)
         return false;
     if (request_says(words, 1, "LOAD"))
         requests_add(writes, "FUNCTION LOAD REPLACE %b", words->at[words->count - 1]);
@@ -255,22 +254,39 @@ static bool may_fail(const struct shard *shard, const struct request_words *word
     return request_says(words, 0, "XIDMPRECORD") || (skipped && IS_ONE_OF(words, "RENAME", "RENAMENX"));
 }
 
+/* A sharded cluster takes it only outside of a transaction, so it may be executed twice. A second DELETE then fails. */
+static void repeat_library_alone(struct shard *shard, const struct request_words *words)
+{
+    struct batch *batch = &shard->import->batch;
+    struct resp_value answers;
+    batch_commit(batch);
+    for (uint64_t since_ns = 0;; remote_pause(batch->remote, &since_ns)) {
+        if (!repeat_library(&batch->remote->requests, words))
+            requests_repeat(&batch->remote->requests, words);
+        if (remote_try(batch->remote, &answers))
+            break;
+    }
+    if (resp_value_is_error(answer_at(&answers, 0)) && !request_says(words, 1, "DELETE"))
+        moving_fail("the cluster refuses FUNCTION %s: %s", moving_quoted(words->at[1]), answer_at(&answers, 0)->text);
+    resp_value_free(&answers);
+}
+
 static void repeat_write(struct shard *shard, struct request_words *words)
 {
     struct import *import = shard->import;
     struct batch *batch = &import->batch;
     struct rewriting rewriting;
-    if (batch->sharded && IS_ONE_OF(words, "FLUSHALL", "FLUSHDB", "SWAPDB", "FUNCTION"))
-        moving_fail("the source has executed %s, which an import cannot repeat in a cluster with shards. Import a "
-                    "newer snapshot, or import into a cluster without shards and split that afterwards",
-                    moving_quoted(words->at[0]));
+    if (batch->sharded && request_says(words, 0, "FUNCTION")) {
+        repeat_library_alone(shard, words);
+        return;
+    }
     rewrite_command(words, &rewriting);
     import->keys_held |= rewriting.key_held;
     import->fields_held |= rewriting.fields_held;
     if (import->unsupported.count > 0)
         clear_destination(shard, words);
     batch_select(batch, concerns_no_database(words) ? 0 : shard->db);
-    if (rewriting.dropped || repeat_library(shard, words))
+    if (rewriting.dropped || (!shard->alone && repeat_library(&batch->writes, words)))
         return;
     if (may_fail(shard, words))
         batch_allow_error(batch);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/buffer.h"
+#include "base/heap.h"
 
 void moving_begin(const char *subcommand);
 /* The same for who needs most of a limited address space for other things than moving_heap. */
@@ -15,6 +16,9 @@ void moving_begin_small(const char *subcommand);
 _Noreturn void moving_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* What a failure leaves behind from now on, as a second line of its message; NULL: nothing. */
 void moving_leaves(const char *sentence);
+
+/* A line of standard error. */
+void moving_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* A line of standard output; of progress, at most one a second. */
 void moving_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
@@ -29,6 +33,15 @@ struct heap *moving_heap(void);
 /* To a buffer that may be all zeros. */
 void moving_append(struct buffer *buffer, struct span bytes);
 void moving_require_memory(bool enough);
+
+/* Zeros, from moving_heap. */
+static inline void *moving_allocate(size_t size)
+{
+    void *bytes = heap_alloc_zero(moving_heap(), size);
+    if (bytes == NULL)
+        moving_fail("there is not enough memory");
+    return bytes;
+}
 
 /* The descriptor of a file without a name in TMPDIR. */
 int moving_spool(void);

@@ -1,6 +1,7 @@
 /* Questions to a running Redis: where it stands, and which shards its Redis Cluster has (source.h). */
 #include <stdlib.h>
 
+#include "admin/cluster.h"
 #include "base/array.h"
 #include "base/error.h"
 #include "cli/moving/source.h"
@@ -130,17 +131,11 @@ struct shards {
     uint32_t count, capacity;
 };
 
-/* Of a node in CLUSTER SLOTS. One that has no host is on the host that was asked. */
 static void write_address(const struct source *named, const struct resp_value *node, char out[SOURCE_ADDRESS_SIZE])
 {
     if (node->count < 2)
         moving_fail("%s does not answer CLUSTER SLOTS as Redis does", source_address(named));
-    const char *host = node->items[0].text, *asked = source_address(named);
-    int64_t port = node->items[1].integer;
-    if (host == NULL || host[0] == '\0' || strcmp(host, "?") == 0)
-        snprintf(out, SOURCE_ADDRESS_SIZE, "%.*s:%" PRId64, (int)(strrchr(asked, ':') - asked), asked, port);
-    else
-        snprintf(out, SOURCE_ADDRESS_SIZE, strchr(host, ':') != NULL ? "[%s]:%" PRId64 : "%s:%" PRId64, host, port);
+    cluster_slots_address(source_address(named), node, out, SOURCE_ADDRESS_SIZE);
 }
 
 /* A range is its first slot, its last slot, its master, and its replicas. */

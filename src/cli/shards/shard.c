@@ -6,17 +6,13 @@
 #include "cli/cli.h"
 #include "cli/reach_options.h"
 #include "cli/shards/shard_client.h"
+#include "service/directory/directory.h"
 
 struct wish {
     struct shard_client client;
-    const char *into;
+    uint32_t into; /* 0: not given */
     bool dry_run, json;
 };
-
-static long long number_of(const json_t *object, const char *name)
-{
-    return json_integer_value(json_object_get(object, name));
-}
 
 static const char *text_of(const json_t *object, const char *name)
 {
@@ -39,9 +35,10 @@ static void print_list(const json_t *shards)
              : "The cluster has no shards; `lockstep shard split --into N` makes some.");
     for (size_t i = 0; i < json_array_size(shards); i++) {
         const json_t *shard = json_array_get(shards, i), *moving = json_object_get(shard, "moving");
-        printf("%-10s %5lld-%-6lld %7lld %11lld %9.1f %9lld  ", text_of(shard, "name"), number_of(shard, "first_slot"),
-               number_of(shard, "last_slot"), number_of(shard, "leader"), number_of(shard, "keys"),
-               (double)number_of(shard, "bytes") / (1 << 20), number_of(shard, "ops"));
+        printf("%-10s %5lld-%-6lld %7lld %11lld %9.1f %9lld  ", text_of(shard, "name"),
+               shard_number(shard, "first_slot"), shard_number(shard, "last_slot"), shard_number(shard, "leader"),
+               shard_number(shard, "keys"), (double)shard_number(shard, "bytes") / (1 << 20),
+               shard_number(shard, "ops"));
         int width = print_nodes(json_object_get(shard, "members"));
         printf("%*s %s%s", width < 15 ? 15 - width : 0, "", text_of(shard, "state"),
                json_array_size(moving) > 0 ? " to " : "");
@@ -65,20 +62,21 @@ static void print_steps(const json_t *steps)
 static void print_status(const json_t *status)
 {
     const json_t *nodes = json_object_get(status, "nodes");
-    printf("automatic balancing is %s; steps pending: %lld\n", number_of(status, "automatic") != 0 ? "on" : "off",
-           number_of(status, "pending"));
+    printf("automatic balancing is %s; steps pending: %lld\n", shard_number(status, "automatic") != 0 ? "on" : "off",
+           shard_number(status, "pending"));
     printf("copies %lld, moves %lld, split-bytes %lld, split-ops %lld, dead-after-ms %lld\n",
-           number_of(status, "copies"), number_of(status, "moves"), number_of(status, "split-bytes"),
-           number_of(status, "split-ops"), number_of(status, "dead-after-ms"));
+           shard_number(status, "copies"), shard_number(status, "moves"), shard_number(status, "split-bytes"),
+           shard_number(status, "split-ops"), shard_number(status, "dead-after-ms"));
+    print_lines("now: ", json_object_get(status, "running"));
     print_lines("next: ", json_object_get(status, "next"));
     print_lines("waiting: ", json_object_get(status, "obstacles"));
     print_lines("given up: ", json_object_get(status, "failures"));
     puts("\nNODE  SHARDS   LEADS       MIB        OF  ZONE          STATE");
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
-        printf("%4lld %7lld %7lld %9lld %9lld  %-13s %s%s\n", number_of(node, "node"), number_of(node, "shards"),
-               number_of(node, "leads"), number_of(node, "bytes") >> 20, number_of(node, "capacity") >> 20,
-               text_of(node, "zone"), text_of(node, "state"), number_of(node, "draining") != 0 ? ", draining" : "");
+        printf("%4lld %7lld %7lld %9lld %9lld  %-13s %s%s\n", shard_number(node, "node"), shard_number(node, "shards"),
+               shard_number(node, "leads"), shard_number(node, "bytes") >> 20, shard_number(node, "capacity") >> 20,
+               text_of(node, "zone"), text_of(node, "state"), shard_number(node, "draining") != 0 ? ", draining" : "");
     }
 }
 
@@ -93,25 +91,33 @@ static bool show(const struct wish *wish, const char *command, const char *word,
     return reply != NULL;
 }
 
-static bool change(const struct wish *wish, const char *const *words)
+static bool await(struct wish *wish)
 {
-    return shard_tell(&wish->client, words) && shard_await(&wish->client) && show(wish, "SHARD.LIST", NULL, print_list);
+    return shard_await(&wish->client) && show(wish, "SHARD.LIST", NULL, print_list);
 }
 
-static bool carry_out(const struct wish *wish, const char *verb, char **arguments, int count)
+static bool change(struct wish *wish, const char *const *words)
+{
+    return shard_tell(&wish->client, words) && await(wish);
+}
+
+static bool carry_out(struct wish *wish, const char *verb, char **arguments, int count)
 {
     const char *first = count > 0 ? arguments[0] : NULL, *second = count > 1 ? arguments[1] : NULL;
     bool splits = strcmp(verb, "split") == 0, rebalances = strcmp(verb, "rebalance") == 0 && count == 0;
-    if ((wish->into != NULL && !splits) || (wish->dry_run && !rebalances))
+    char into[16];
+    snprintf(into, sizeof into, "%u", wish->into != 0 ? wish->into : 2);
+    if ((wish->into != 0 && !splits) || (wish->dry_run && !rebalances))
         subcommand_refuse(&cli_shard, "--into goes with `split`, and --dry-run with `rebalance`");
     if (strcmp(verb, "list") == 0 && count == 0)
         return show(wish, "SHARD.LIST", NULL, print_list);
     if (strcmp(verb, "status") == 0 && count == 0)
         return show(wish, "SHARD.STATUS", NULL, print_status);
-    if (splits && count == 0 && wish->into != NULL)
-        return change(wish, (const char *const[]){"SHARD.SPLIT", "INTO", wish->into, NULL});
-    if (splits && count == 1)
-        return change(wish, (const char *const[]){"SHARD.SPLIT", first, "INTO", wish->into ? wish->into : "2", NULL});
+    if (splits && count == 0 && wish->into != 0)
+        return change(wish, (const char *const[]){"SHARD.SPLIT", "INTO", into, NULL});
+    if (splits && count == 1) /* a repetition would split the first of the pieces again */
+        return shard_tell_once(&wish->client, (const char *const[]){"SHARD.SPLIT", first, "INTO", into, NULL}) &&
+               await(wish);
     if (strcmp(verb, "move") == 0 && (count == 2 || count == 3))
         return change(wish, (const char *const[]){"SHARD.MOVE", first, second, count == 3 ? arguments[2] : NULL, NULL});
     if (rebalances)
@@ -135,6 +141,7 @@ static int shard(int argc, char **argv)
     struct wish wish = {.client = {"shard", .timeout_ns = 3600 * NS_PER_S}};
     int count = subcommand_read(&cli_shard, &wish, argc, argv);
     wish.client.addresses = addresses_of_process();
+    wish.client.quiet = wish.json;
     return carry_out(&wish, count > 0 ? argv[1] : "", argv + 2, count - 1) ? CLI_OK : CLI_FAILED;
 }
 
@@ -142,11 +149,11 @@ static int shard(int argc, char **argv)
 
 static const struct option options[] = {
     ADDRESS_OPTIONS,
-    {"into", 0, OPTION_TEXT, "N", AT(into), 1, .help = "how many shards a split is to give"},
+    {"into", 0, OPTION_NUMBER, "N", AT(into), 1, DIRECTORY_GROUPS_MAX, .help = "how many shards a split is to give"},
     {"dry-run", 0, OPTION_ON, NULL, AT(dry_run), .help = "print the steps of rebalance, and take none"},
     {"timeout", 0, OPTION_SECONDS, "TIME", AT(client.timeout_ns), NS_PER_MS, 86400 * NS_PER_S,
      .help = "to wait for a change; the cluster goes on with it after that"},
-    {"output", 'o', OPTION_WORD, "table|json", AT(json), .help = "of list, status and a dry run"},
+    {"output", 'o', OPTION_WORD, "table|json", AT(json), .help = "of what it prints at the end"},
     REACH_OPTIONS,
     {0}};
 

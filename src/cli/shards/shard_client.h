@@ -10,13 +10,21 @@ struct shard_client {
     const char *command;   /* the subcommand's name, for messages */
     const char *addresses; /* admin/addresses.h */
     int64_t timeout_ns;    /* of shard_await */
+    bool quiet;            /* standard output is for a program, so progress goes to standard error */
+    char others[2048];     /* more nodes to ask, which shard_await finds */
 };
 
 /* Sends words that end with NULL. Returns the reply, which the caller frees, or NULL. */
 json_t *shard_ask(const struct shard_client *client, const char *const *words);
 /* The same for a command whose reply is OK. */
 bool shard_tell(const struct shard_client *client, const char *const *words);
+/* The same for one that must not be repeated if it may have taken effect. */
+bool shard_tell_once(const struct shard_client *client, const char *const *words);
+/* A number in a reply; 0 if it has none of that name. */
+long long shard_number(const json_t *object, const char *name);
 /* Prints progress until nothing is pending. False if a request was given up, or the time is over. */
-bool shard_await(const struct shard_client *client);
+bool shard_await(struct shard_client *client);
+/* False if that node still has a copy of some shard. */
+bool shard_is_drained(const struct shard_client *client, uint32_t node);
 
 #endif

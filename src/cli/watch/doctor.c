@@ -3,6 +3,7 @@
 
 #include "base/time.h"
 #include "cli/cli.h"
+#include "cli/watch/clock_rows.h"
 #include "cli/watch/findings.h"
 #include "cli/watch/terminal.h"
 #include "host/real/clock.h"
@@ -57,6 +58,7 @@ static void print_summary(const json_t *nodes, const json_t *findings)
             printf("no reads were tried at node %u: it runs an older release, or the user lacks +lockstep|probe\n",
                    figure_id(node, "node"));
     }
+    clock_summary_print(stdout, nodes);
     printf("examined groups, disks, network, clocks and settings of %zu of %zu nodes: ", examined,
            json_array_size(nodes));
     if (count == 0)

@@ -11,20 +11,21 @@
 #include "cli/watch/survey.h"
 
 enum { DAY_S = 86400, CERTIFICATE_DAYS = 14 };
+enum { DRIFT_PPM_MAX = 500 }; /* NTP cannot correct a clock that drifts more */
 
 #define FINDING_ROW(id, name, kind, severity) {name, kind, severity},
 static const struct {
     const char *name, *kind, *severity;
-} table[] = {FINDINGS(FINDING_ROW)};
+} declared[] = {FINDINGS(FINDING_ROW)};
 
 const char *finding_kind(enum finding finding)
 {
-    return table[finding].kind;
+    return declared[finding].kind;
 }
 
 const char *finding_severity(enum finding finding)
 {
-    return table[finding].severity;
+    return declared[finding].severity;
 }
 
 json_t *finding_add(const struct exam *exam, enum finding finding, uint32_t node, const char *format, ...)
@@ -35,9 +36,9 @@ json_t *finding_add(const struct exam *exam, enum finding finding, uint32_t node
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     const char *end = strrchr(text, '\n'), *advice = end != NULL ? end + 1 : "";
-    json_t *made = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:[], s:{}}", "name", table[finding].name, "kind",
-                             table[finding].kind, "severity", table[finding].severity, "node", (json_int_t)node, "what",
-                             printable(text, end != NULL ? (size_t)(end - text) : strlen(text)), "advice",
+    json_t *made = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o, s:[], s:{}}", "name", declared[finding].name, "kind",
+                             declared[finding].kind, "severity", declared[finding].severity, "node", (json_int_t)node,
+                             "what", printable(text, end != NULL ? (size_t)(end - text) : strlen(text)), "advice",
                              printable(advice, strlen(advice)), "remedies", "variables");
     return json_array_append_new(exam->found, made) == 0 ? made : NULL;
 }
@@ -56,10 +57,14 @@ static bool differs_from_most(const json_t *node)
 static void look_at_clock(const struct exam *exam, const json_t *node, uint32_t id)
 {
     double error_ms = figure(node, "clock_error_ms");
+    double drift_ppm = figure(node, "clock.drift_ppb") / 1000;
     struct phrase what = {"differs from most others by over a second, and no majority agrees"};
     if (fabs(error_ms) > 0)
         what = phrase_of("is %s %s the others'", amount_of_us(fabs(error_ms) * 1000).text,
                          error_ms > 0 ? "ahead of" : "behind");
+    else if (fabs(drift_ppm) - figure(node, "clock.drift_error_ppb") / 1000 > DRIFT_PPM_MAX)
+        what = phrase_of("runs %.0f ppm %s than the others', and is within %s of them", fabs(drift_ppm),
+                         drift_ppm > 0 ? "faster" : "slower", amount_of_us(figure(node, "clock.bound_us")).text);
     else if (!differs_from_most(node))
         return;
     struct advice advice = {exam, finding_add(exam, FINDING_WRONG_CLOCK, id,
@@ -136,11 +141,12 @@ json_t *findings_of(const json_t *nodes)
     findings_of_groups(&exam);
     findings_of_members(&exam);
     findings_of_network(&exam);
+    findings_of_scrubbing(&exam);
     findings_of_settings(&exam);
     findings_of_transactions(&exam);
     for (size_t i = 0; i < FINDING_COUNT; i++)
         FOR_EACH (finding, exam.found)
-            if (strcmp(figure_text(finding, "name"), table[i].name) == 0)
+            if (strcmp(figure_text(finding, "name"), declared[i].name) == 0)
                 json_array_append(sorted, finding);
     json_decref(exam.found);
     json_decref(groups);

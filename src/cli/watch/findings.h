@@ -23,8 +23,11 @@
     X(PAUSED, "paused", "paused", "critical")                                                                          \
     X(MEMORY_FULL, "memory-full", "setting", "critical")                                                               \
     X(WRONG_ANSWERS, "wrong-answers", "wrong-answers", "critical")                                                     \
+    X(DATA_DIFFERS, "data-differs", "data-differs", "critical")                                                        \
     X(IN_DOUBT, "in-doubt", "in-doubt", "critical")                                                                    \
+    X(MIRROR, "mirror-degraded", "mirror-degraded", "warning")                                                         \
     X(SLOW_DISK, "slow-disk", "slow-disk", "warning")                                                                  \
+    X(ROT, "rot", "rot", "warning")                                                                                    \
     X(GRAY_PEER, "gray-peer", "gray-peer", "warning")                                                                  \
     X(BAD_LINK, "bad-link", "bad-link", "warning")                                                                     \
     X(WRONG_CLOCK, "wrong-clock", "wrong-clock", "warning")                                                            \
@@ -94,6 +97,7 @@ void findings_of_disks(const struct exam *exam);
 void findings_of_groups(const struct exam *exam);
 void findings_of_members(const struct exam *exam);
 void findings_of_network(const struct exam *exam);
+void findings_of_scrubbing(const struct exam *exam);
 void findings_of_settings(const struct exam *exam);
 void findings_of_transactions(const struct exam *exam);
 

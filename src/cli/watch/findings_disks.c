@@ -1,5 +1,6 @@
 /* Findings about a node's disk (findings.h). */
 #include <math.h>
+#include <string.h>
 
 #include "cli/watch/remedies.h"
 #include "cli/watch/tally.h"
@@ -19,11 +20,21 @@ bool disk_is_stalled(const json_t *node)
     return figure(node, "disk.waiting_us") > DISK_STALLED_US;
 }
 
+/* The figures of the directory whose disk has the least room. */
+static const json_t *fullest_of(const json_t *node)
+{
+    const json_t *fullest = figure_at(node, "disk");
+    FOR_EACH (side, figure_at(node, "mirror"))
+        if (figure_holds(side, "current") && figure(side, "free_bytes") < figure(fullest, "free_bytes"))
+            fullest = side;
+    return fullest;
+}
+
 /* A log that refuses what does not fit keeps its last bytes for ever. */
 bool disk_is_full(const json_t *node)
 {
-    return figure_holds(node, "disk.full") ||
-           (figure(node, "disk.log_room_bytes") < LOG_ROOM_MIN && figure(node, "disk.free_bytes") < SEGMENT_BYTES);
+    return figure_holds(node, "disk.full") || (figure(node, "disk.log_room_bytes") < LOG_ROOM_MIN &&
+                                               figure(fullest_of(node), "free_bytes") < SEGMENT_BYTES);
 }
 
 static void look_at_writes(const struct exam *exam, const json_t *node, uint32_t id)
@@ -55,8 +66,9 @@ static void look_at_writes(const struct exam *exam, const json_t *node, uint32_t
 /* Of the three findings about space, a node gets only the most serious. */
 static json_t *finding_of_room(const struct exam *exam, const json_t *node, uint32_t id, const json_t *unsaved)
 {
-    const char *directory = figure_text(node, "disk.directory");
-    double free_bytes = figure(node, "disk.free_bytes"), bytes = figure(node, "disk.bytes");
+    const json_t *disk = fullest_of(node);
+    const char *directory = figure_text(disk, "directory");
+    double free_bytes = figure(disk, "free_bytes"), bytes = figure(disk, "bytes");
     double little_bytes = fmin(bytes * ROOM_LITTLE_PERCENT / 100, ROOM_AMPLE_GIB * 0x1p30);
     bool for_checkpoint = !(free_bytes < figure(node, "info.used_memory_dataset"));
     if (disk_is_full(node))
@@ -87,7 +99,7 @@ static void look_at_room(const struct exam *exam, const json_t *node, uint32_t i
         if (figure_holds(group, "checkpoint_failed"))
             json_array_append(unsaved, group);
     json_t *finding = finding_of_room(exam, node, id, unsaved);
-    if (finding != NULL)
+    if (finding != NULL && figure_at(node, "mirror") == NULL)
         remedy_move((struct advice){exam, finding}, node, "If no room can be made");
     json_decref(unsaved);
 }
@@ -103,11 +115,42 @@ static void look_at_medium(const struct exam *exam, const json_t *node, uint32_t
     remedy_move((struct advice){exam, finding}, node, "If the data matters");
 }
 
+static void look_at_side(const struct exam *exam, uint32_t id, const json_t *side, const json_t *other)
+{
+    const char *path = figure_text(side, "path"), *other_path = figure_text(other, "path");
+    if (strcmp(figure_text(side, "state"), "filling") == 0) {
+        finding_add(exam, FINDING_MIRROR, id,
+                    "node %u is filling %.300s, with %s of %s to go; until then its only copy is %.300s\n"
+                    "Wait, and leave both disks in place.",
+                    id, path, amount_of_bytes(figure(side, "left_bytes")).text,
+                    amount_of_bytes(figure(side, "total_bytes")).text, other_path);
+    } else if (!figure_holds(side, "current")) {
+        struct advice advice = {
+            exam, finding_add(exam, FINDING_MIRROR, id,
+                              "node %u has its only copy in %.300s, because %.300s is away: %.300s\n"
+                              "Repair or replace that disk (dmesg). The node fills the directory by itself, once it is "
+                              "empty or has its former contents.",
+                              id, other_path, path, figure_text(side, "reason"))};
+        remedy_begin(advice, "If a sound disk is mounted, and the directory is missing");
+        remedy_step(advice, id, "mkdir -p -m 0750 %s", shell_word(path).text);
+        remedy_step(advice, id, "chown --reference=%s %s", shell_word(other_path).text, shell_word(path).text);
+    } else if (figure_holds(side, "in_memory") && strcmp(figure_text(side, "side"), "mirror") == 0) {
+        finding_add(
+            exam, FINDING_TMPFS, id,
+            "the mirror of node %u is %.300s, on tmpfs: after a reboot the node cannot tell whether its data is "
+            "current\nPut the mirror on a disk.",
+            id, path);
+    }
+}
+
 void findings_of_disks(const struct exam *exam)
 {
     FOR_EACH (node, exam->nodes) {
         look_at_writes(exam, node, figure_id(node, "node"));
         look_at_room(exam, node, figure_id(node, "node"));
         look_at_medium(exam, node, figure_id(node, "node"));
+        const json_t *sides = figure_at(node, "mirror");
+        for (size_t i = 0; i < 2 && json_array_size(sides) == 2; i++)
+            look_at_side(exam, figure_id(node, "node"), json_array_get(sides, i), json_array_get(sides, 1 - i));
     }
 }

@@ -208,11 +208,19 @@ static void add_no_read(const struct exam *exam, const json_t *node, const json_
     step_restart(advice, node, NULL);
 }
 
+/* The balancer's moves and transfers each leave a shard without a leader for a moment. The node's status was read after
+ * a read had succeeded in the group, so that moment has only just begun. */
+static bool changes_leader(const json_t *node, const json_t *own)
+{
+    return figure_at(node, "shards") != NULL && figure_holds(node, "reads_tried") &&
+           figure_at(own, "read_failure") == NULL;
+}
+
 static void look_at_service(const struct exam *exam, const json_t *node)
 {
     json_t *leaderless = json_array(), *unread = json_array();
     FOR_EACH (own, figure_at(node, "groups")) {
-        bool no_leader = figure_holds(own, "ordered") && figure_id(own, "leader") == 0;
+        bool no_leader = figure_holds(own, "ordered") && figure_id(own, "leader") == 0 && !changes_leader(node, own);
         if ((no_leader || figure_at(own, "read_failure") != NULL) && !is_explained(exam, node, own))
             json_array_append(no_leader ? leaderless : unread, own);
     }

@@ -259,8 +259,10 @@ static void look_at_votes(const struct exam *exam, const json_t *intent, const j
     json_t *mute = json_array();
     FOR_EACH (own, figure_at(node, "groups")) {
         bool member = !json_is_false(figure_at(own, "member"));
-        if (!member && figure_id(own, "group") == 0 && !figure_holds(node, "leaves") &&
-            !figure_holds(own, "follower") && !(sees_others(exam) && is_planned(exam, intent, id)))
+        /* A node that joined before the first split is given shards just as a follower is. */
+        bool needs_no_vote = figure_holds(own, "follower") || figure_at(node, "shards") != NULL;
+        if (!member && figure_id(own, "group") == 0 && !figure_holds(node, "leaves") && !needs_no_vote &&
+            !(sees_others(exam) && is_planned(exam, intent, id)))
             look_at_learner(exam, id);
         if (member && (!figure_holds(own, "voter") || figure_holds(own, "doubts")))
             json_array_append(mute, own);

@@ -14,6 +14,7 @@ enum {
     ROUND_TRIPS_A_TIMEOUT = 4, /* that must fit into an election timeout */
     ROUND_TRIPS_MIN = 3,       /* the first ones wait for a node that is starting */
     SILENT_MS = 3000,          /* nodes ask each other every second */
+    STALE_MS = 10000,          /* an idle connection has been closed, so its round trips are no longer measured */
 };
 
 static bool peer_is_heard(const json_t *peer)
@@ -37,7 +38,7 @@ struct link_fault link_fault(const json_t *node, const json_t *peer)
         snprintf(fault.text, sizeof fault.text, "connected, but silent for %s", amount_of_us(silent_ms * 1000).text);
     else if (figure_holds(peer, "flapping"))
         snprintf(fault.text, sizeof fault.text, "the connection broke three times within a minute");
-    else if (figure(peer, "round_trips.count") >= ROUND_TRIPS_MIN &&
+    else if (figure(peer, "round_trips.count") >= ROUND_TRIPS_MIN && !(figure(peer, "round_trips.age_ms") > STALE_MS) &&
              usual_us * ROUND_TRIPS_A_TIMEOUT > figure(node, "settings.election_timeout_us"))
         fault.round_trip_us = usual_us;
     if (fault.round_trip_us > 0)

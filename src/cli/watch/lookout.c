@@ -13,7 +13,7 @@
 #include "host/real/socket.h"
 #include "service/commands.h"
 
-enum { DOOR = NODE_DOORS_MAX - 1, HEAP_BYTES = 1 << 20 };
+enum { DOOR = NODE_DOORS_MAX - 1, HEAP_BYTES = 8 << 20 /* a status takes about 700 bytes for each shard */ };
 
 /* Questions of one kind are numbered; an answer is one to all that were asked when it was begun. */
 struct questions {

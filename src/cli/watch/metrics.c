@@ -10,8 +10,8 @@
 #include "cli/watch/findings.h"
 
 enum { LABEL_SIZE = 1024 };
-enum scope { NODE, GROUP, SHARD, PEER, FAMILY };
-enum unit { PLAIN, MS, US, TRUTH, DURATIONS };
+enum scope { NODE, GROUP, SHARDED_NODE, SHARD, PEER, SIDE, FAMILY };
+enum unit { PLAIN, MS, US, PPB, TRUTH, DURATIONS };
 
 /* One whose name ends in _total is a counter. One whose figure is missing is left out. */
 static const struct metric {
@@ -32,6 +32,7 @@ static const struct metric {
     {"level", GROUP, PLAIN, "level", .help = "Level that the group has agreed on"},
     {"commit_index", GROUP, PLAIN, "commit", .help = "Highest index known to be committed"},
     {"applied_index", GROUP, PLAIN, "applied", .help = "Highest index executed here"},
+    {"replica_lag_seconds", GROUP, MS, "lag_ms", .help = "Age of the copy at a replica or follower, at most"},
     {"checkpoint_index", GROUP, PLAIN, "checkpoint_index", .help = "Index of the latest durable checkpoint"},
     {"pending_updates", GROUP, PLAIN, "pending_updates", .help = "Writes not yet answered"},
     {"pending_reads", GROUP, PLAIN, "pending_reads", .help = "Reads not yet answered"},
@@ -43,6 +44,7 @@ static const struct metric {
     {"shard_keys", SHARD, PLAIN, "keys", .help = "Keys of a shard that this node leads"},
     {"shard_data_bytes", SHARD, PLAIN, "bytes", .help = "Memory that one copy of a shard takes, which this node leads"},
     {"shard_commands_per_second", SHARD, PLAIN, "ops", .help = "Load of a shard that this node leads"},
+    {"balancer_automatic", SHARDED_NODE, PLAIN, "balancer.automatic", .help = "Whether shards move by themselves; 0 while paused"},
 
     {"peer_connected", PEER, PLAIN, "connected", .help = "Whether there is a connection to the peer"},
     {"peer_suspected", PEER, PLAIN, "suspected", .help = "Whether the failure detector suspects the peer"},
@@ -62,8 +64,29 @@ static const struct metric {
     {"disk_size_bytes", NODE, PLAIN, "disk.bytes", .help = "Size of the data directory's file system"},
     {"disk_free_bytes", NODE, PLAIN, "disk.free_bytes", .help = "Room on the data directory's file system"},
     {"checkpoints_total", NODE, PLAIN, "counters.checkpoints", .help = "Checkpoints written"},
+    {"checkpoints_incremental_total", NODE, PLAIN, "counters.checkpoints_incremental",
+     .help = "Checkpoints written that hold only what changed"},
+    {"checkpoint_written_bytes_total", NODE, PLAIN, "counters.checkpoint_bytes", .help = "Bytes of checkpoints written"},
     {"checkpoints_failed_total", NODE, PLAIN, "counters.checkpoints_failed", .help = "Checkpoints given up"},
     {"checkpoints_adopted_total", NODE, PLAIN, "counters.adoptions", .help = "Checkpoints taken from other nodes"},
+
+    {"scrub_passes_total", NODE, PLAIN, "scrub.passes", .help = "Passes in which all files were read back"},
+    {"scrub_last_pass_timestamp_seconds", NODE, MS, "scrub.last_pass_ms", .help = "When the last one ended; 0: none has"},
+    {"scrub_read_bytes_total", NODE, PLAIN, "scrub.read_bytes", .help = "Bytes of files read back"},
+    {"scrub_damaged_files_total", NODE, PLAIN, "scrub.damaged_files", .help = "Files found damaged or missing"},
+    {"scrub_unrepaired_files", NODE, PLAIN, "scrub.unrepaired", .help = "Damaged files that are not replaced yet"},
+    {"scrub_compared_bytes_total", NODE, PLAIN, "scrub.compared_bytes", .help = "Bytes of data compared with other members"},
+    {"scrub_partial_slices_total", NODE, PLAIN, "scrub.slices_partial", .help = "Slices that not all members compared"},
+    {"scrub_differences_total", NODE, PLAIN, "scrub.differences", .help = "Slices in which another member differed"},
+    {"scrub_outvoted_groups", NODE, PLAIN, "scrub.groups_outvoted", .help = "Groups in which this node differs from the majority"},
+    {"scrub_disputed_groups", NODE, PLAIN, "scrub.groups_disputed", .help = "Groups whose members differ without a majority"},
+    {"scrub_refilled_groups", NODE, PLAIN, "scrub.refills", .help = "Groups whose data this start gave up because it differed"},
+    {"mirror_current", SIDE, PLAIN, "current", .help = "Whether this side of the mirror has everything"},
+    {"mirror_refill_left_bytes", SIDE, PLAIN, "left_bytes", .help = "Bytes that are still to be copied to this side"},
+    {"mirror_free_bytes", SIDE, PLAIN, "free_bytes", .help = "Room on this side's file system"},
+    {"mirror_failures_total", SIDE, PLAIN, "failures", .help = "Times that this side went away"},
+    {"mirror_refills_total", SIDE, PLAIN, "refills", .help = "Times that this side was filled"},
+    {"mirror_repaired_blocks_total", SIDE, PLAIN, "repaired_blocks", .help = "Blocks written again from the other side"},
 
     {"last_backup_timestamp_seconds", NODE, MS, "last_backup.time_ms", .help = "When the last backup was saved; 0: never"},
     {"last_backup_age_seconds", NODE, MS, "last_backup.age_ms", .help = "Time since the last backup was saved"},
@@ -97,6 +120,11 @@ static const struct metric {
 
     {"uptime_seconds", NODE, MS, "uptime_ms", .help = "Time since the node started"},
     {"clock_error_seconds", NODE, MS, "clock_error_ms", .help = "Lead over the clocks of a majority; 0 within a second"},
+    {"clock_offset_seconds", NODE, US, "clock.offset_us", .help = "Lead over the median of the clocks that agree"},
+    {"clock_drift_ratio", NODE, PPB, "clock.drift_ppb", .help = "Seconds gained on that median in a second"},
+    {"clock_bound_seconds", NODE, US, "clock.bound_us", .help = "No clock that agrees with the majority is further away"},
+    {"clock_falseticker", NODE, TRUTH, "clock.falseticker", .help = "Whether this clock contradicts a majority"},
+    {"peer_clock_offset_seconds", PEER, US, "clock.offset_us", .help = "Lead of the peer's clock over this one"},
     {"resident_memory_bytes", NODE, PLAIN, "info.used_memory_rss", .help = "Memory of the process"},
     {"maxmemory_bytes", NODE, PLAIN, "info.maxmemory", .help = "The setting maxmemory; 0: no limit"},
     {"cpu_user_seconds_total", NODE, PLAIN, "info.used_cpu_user", .help = "Processor time in the program"},
@@ -154,6 +182,7 @@ static void write_figure(FILE *out, const struct metric *metric, const json_t *o
                          const char *const *labels)
 {
     double value = figure(object, path) / (metric->unit == MS ? 1e3 : metric->unit == US ? 1e6 : 1);
+    value /= metric->unit == PPB ? 1e9 : 1;
     if (metric->unit == DURATIONS && figure_at(object, path) != NULL)
         write_histogram(out, metric->name, labels, figure_at(object, path));
     else if (!isnan(value))
@@ -173,12 +202,15 @@ static void write_family(FILE *out, const struct metric *metric, json_t *fields)
 
 static void write_metric(FILE *out, const struct metric *metric, const json_t *figures)
 {
-    if (metric->scope == SHARD && figure_at(figures, "shards") == NULL)
+    if ((metric->scope == SHARD || metric->scope == SHARDED_NODE) && figure_at(figures, "shards") == NULL)
+        return;
+    if (metric->scope == SIDE && figure_at(figures, "mirror") == NULL)
         return;
     const char *type = strstr(metric->name, "_total") != NULL ? "counter" : "gauge";
     write_head(out, metric->name, metric->unit == DURATIONS ? "histogram" : type, metric->help);
     switch (metric->scope) {
     case NODE:
+    case SHARDED_NODE:
         write_figure(out, metric, figures, metric->path, LABELS(NULL));
         break;
     case GROUP:
@@ -196,6 +228,10 @@ static void write_metric(FILE *out, const struct metric *metric, const json_t *f
             struct amount id = amount_of_count(figure(peer, "node"));
             write_figure(out, metric, peer, metric->path, LABELS("peer", id.text));
         }
+        break;
+    case SIDE:
+        FOR_EACH (side, figure_at(figures, "mirror"))
+            write_figure(out, metric, side, metric->path, LABELS("side", figure_text(side, "side")));
         break;
     case FAMILY:
         write_family(out, metric, figure_at(figures, metric->path));

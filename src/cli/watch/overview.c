@@ -64,11 +64,14 @@ static const json_t *member_of(const json_t *node, uint32_t group)
     return figure_holds(node, "gateway") ? NULL : figure_find(figure_at(node, "groups"), "group", group);
 }
 
-/* Who knows a leader, then who has seen most committed. Terms come last: they begin anew with new members. */
+/* Who knows a leader, then who votes and so knows the term, then who has seen most committed. Terms come last: they
+ * begin anew with new members. */
 static bool knows_better(const json_t *member, const json_t *other)
 {
     if (figure_holds(member, "leader") != figure_holds(other, "leader"))
         return figure_holds(member, "leader");
+    if (figure_holds(member, "voter") != figure_holds(other, "voter"))
+        return figure_holds(member, "voter");
     const char *by = figure(member, "commit") != figure(other, "commit") ? "commit" : "term";
     return figure(member, by) > figure(other, by);
 }
@@ -159,7 +162,7 @@ json_t *overview_of(const json_t *nodes)
             if (!figure_holds(peer, "gateway"))
                 add_link(links, node, peer);
     }
-    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "cluster", printable(cluster, strlen(cluster)),
+    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "cluster", printable(cluster, strlen(cluster)),
                      "findings", findings_of(nodes), "members", members, "groups", groups, "links", links, "doubts",
-                     doubts, "slow", slow, "shards", shard_rows_of(nodes));
+                     doubts, "slow", slow, "shards", shard_rows_of(nodes), "balancer", shard_balancer_of(nodes));
 }

@@ -58,6 +58,16 @@ unsigned page_livez(struct page *page)
                         1);
 }
 
+/* A read in `default` says nothing of the other groups that a replica follows. */
+static const char *unfilled_copy(const json_t *figures)
+{
+    FOR_EACH (group, figure_at(figures, "groups"))
+        if (strcmp(figure_text(group, "role"), "replica") == 0 &&
+            (figure_id(group, "leader") == 0 || figure_holds(group, "adopting")))
+            return "the replica has not caught up with one of its groups yet";
+    return NULL;
+}
+
 unsigned page_readyz(struct page *page)
 {
     if (page_unseen(page) != NULL)
@@ -71,6 +81,7 @@ unsigned page_readyz(struct page *page)
         {"log", found(findings, FINDING_FULL_DIRECTORY)},
         {"staying", json_is_true(json_object_get(page->look.figures, "leaves")) ? "it leaves its cluster" : NULL},
         {"vote", found(findings, FINDING_NO_VOTE)},
+        {"copies", unfilled_copy(page->look.figures)},
         {"certificate", certificate_fault(page->look.figures)},
     };
     unsigned status = write_checks(page, checks, sizeof checks / sizeof checks[0]);

@@ -7,14 +7,14 @@
 #include "lab/measure/table.h"
 
 /* Every node lists all shards. The one that has applied the most of `default` has the newest directory. */
-static const json_t *best_list(const json_t *nodes)
+static const json_t *best_informed(const json_t *nodes)
 {
     const json_t *best = NULL;
     double most = -1;
     FOR_EACH (node, nodes) {
         double applied = figure(json_array_get(figure_at(node, "groups"), 0), "applied");
         if (figure_at(node, "shards") != NULL && applied > most) {
-            best = figure_at(node, "shards");
+            best = node;
             most = applied;
         }
     }
@@ -30,26 +30,66 @@ static json_t *integers_of(const json_t *numbers)
     return integers;
 }
 
+static void copy_numbers(json_t *row, const json_t *from, const char *const *names)
+{
+    for (; *names != NULL; names++)
+        if (figure(from, *names) >= 0 && figure(from, *names) < 0x1p63)
+            json_object_set_new(row, *names, json_integer((json_int_t)figure(from, *names)));
+}
+
 static json_t *row_of(const json_t *shard)
 {
-    static const char *const numbers[] = {"group", "first_slot", "last_slot", "leader", "keys", "bytes", "ops"};
+    static const char *const numbers[] = {"group", "first_slot", "last_slot", "leader", "keys", "bytes", "ops", NULL};
     const char *name = figure_text(shard, "name"), *state = figure_text(shard, "state");
     json_t *row = json_pack("{s:o, s:o, s:o, s:o}", "name", printable(name, strlen(name)), "state",
                             printable(state, strlen(state)), "members", integers_of(figure_at(shard, "members")),
                             "moving", integers_of(figure_at(shard, "moving")));
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
-        if (figure(shard, numbers[i]) >= 0 && figure(shard, numbers[i]) < 0x1p63)
-            json_object_set_new(row, numbers[i], json_integer((json_int_t)figure(shard, numbers[i])));
+    copy_numbers(row, shard, numbers);
     return row;
 }
 
 json_t *shard_rows_of(const json_t *nodes)
 {
     json_t *rows = json_array();
-    const json_t *shards = best_list(nodes);
+    const json_t *shards = figure_at(best_informed(nodes), "shards");
     FOR_EACH (shard, shards)
         json_array_append_new(rows, row_of(shard));
     return rows;
+}
+
+json_t *shard_balancer_of(const json_t *nodes)
+{
+    const json_t *balancer = figure_at(best_informed(nodes), "balancer");
+    json_t *rows = json_array();
+    FOR_EACH (node, figure_at(balancer, "nodes")) {
+        const char *zone = figure_text(node, "zone"), *state = figure_text(node, "state");
+        json_t *row = json_pack("{s:o, s:o}", "zone", printable(zone, strlen(zone)), "state",
+                                printable(state, strlen(state)));
+        copy_numbers(row, node, (const char *const[]){"node", "bytes", "capacity", NULL});
+        json_array_append_new(rows, row);
+    }
+    return json_pack("{s:b, s:o}", "automatic", figure_holds(balancer, "automatic"), "nodes", rows);
+}
+
+/* Where not all rows fit, those that are not `ok` come first, and then the busiest. */
+static bool matters_more(const json_t *row, const json_t *other)
+{
+    bool is_ok = strcmp(figure_text(row, "state"), "ok") == 0,
+         other_is_ok = strcmp(figure_text(other, "state"), "ok") == 0;
+    return is_ok != other_is_ok ? other_is_ok : figure(row, "ops") > figure(other, "ops");
+}
+
+static json_t *chosen_rows(const json_t *rows, size_t rows_max)
+{
+    json_t *chosen = json_array();
+    FOR_EACH (row, rows) {
+        size_t place = json_array_size(chosen);
+        while (json_array_size(rows) > rows_max && place > 0 && matters_more(row, json_array_get(chosen, place - 1)))
+            place--;
+        json_array_insert(chosen, place, row);
+        json_array_remove(chosen, rows_max);
+    }
+    return chosen;
 }
 
 static struct phrase listed(const char *before, const json_t *ids)
@@ -67,8 +107,8 @@ void shard_rows_print(FILE *out, const json_t *rows, size_t rows_max)
         return;
     struct table table = {.alignment = "lllrrrrl"};
     table_row(&table, "SHARD\tSLOTS\tMEMBERS\tLEADER\tKEYS\tDATA\tCMD/S\tSTATE");
-    for (size_t i = 0; i < count && i < rows_max; i++) {
-        const json_t *row = json_array_get(rows, i);
+    json_t *chosen = chosen_rows(rows, rows_max);
+    FOR_EACH (row, chosen) {
         table_row(&table, "%s\t%u-%u\t%s\t%s\t%s\t%s\t%s\t%s%s", figure_text(row, "name"), figure_id(row, "first_slot"),
                   figure_id(row, "last_slot"), listed("", figure_at(row, "members")).text,
                   amount_of_count(figure_holds(row, "leader") ? figure(row, "leader") : NAN).text,
@@ -76,9 +116,10 @@ void shard_rows_print(FILE *out, const json_t *rows, size_t rows_max)
                   amount_of_count(figure(row, "ops")).text, figure_text(row, "state"),
                   listed(" to ", figure_at(row, "moving")).text);
     }
+    json_decref(chosen);
     putc('\n', out);
     table_write(&table, false, out);
     table_clear(&table);
     if (count > rows_max)
-        fprintf(out, "and %zu more; `lockstep shard list` shows all\n", count - rows_max);
+        fprintf(out, "and %zu more that are no busier; `lockstep shard list` shows all\n", count - rows_max);
 }

@@ -126,7 +126,12 @@ static void print_overview(FILE *out, const json_t *overview)
         terminal_finding(out, finding);
     print_table(out, members, figure_at(overview, "members"));
     shard_rows_print(out, figure_at(overview, "shards"), ROWS_MAX);
-    print_table(out, groups, figure_at(overview, "groups"));
+    json_t *others = json_array();
+    FOR_EACH (group, figure_at(overview, "groups"))
+        if (figure_find(figure_at(overview, "shards"), "group", figure_id(group, "group")) == NULL)
+            json_array_append(others, group);
+    print_table(out, groups, others);
+    json_decref(others);
     print_links(out, figure_at(overview, "links"));
     print_table(out, doubts, figure_at(overview, "doubts"));
     print_table(out, slow, figure_at(overview, "slow"));

@@ -7,6 +7,8 @@
  *     cluster_keys.c       the commands that look for the keys of slots
  *     cluster_spare.c      what the spare master does differently (slot_map.h)
  *     cluster_share.c      which keys a node of a sharded cluster reports
+ *     cluster_channels.c   which subscribers it reports
+ *     cluster_scatter.c    a pipeline at several shards at once
  *     cluster_hint.c       when a client is told to load the map again */
 #ifndef LOCKSTEP_FRONT_CLUSTER_CLUSTER_H
 #define LOCKSTEP_FRONT_CLUSTER_CLUSTER_H
@@ -52,7 +54,13 @@ bool cluster_shows_no_keys(const struct connection *connection);
 bool cluster_hides_keys(const struct front_call *call);
 front_plain cluster_reply_no_keys;
 
-/* ---- a node's share of the keys, in a sharded cluster ---- */
+/* ---- a node's share, in a sharded cluster ---- */
+
+/* In cluster mode such a node behaves as one node of a Redis Cluster, and not as the whole database. */
+bool cluster_speaks_for_itself(const struct connection *connection);
+/* Is it a PUBSUB that cluster_own_channels must answer? */
+bool cluster_counts_own_channels(const struct front_call *call);
+front_control cluster_own_channels;
 
 /* For KEYS, SCAN, DBSIZE and RANDOMKEY in cluster mode: removes the groups whose keys another master reports. Returns
  * how many are left; `default` always is. */
@@ -61,6 +69,13 @@ uint32_t cluster_keep_share(const struct connection *connection, uint32_t *group
 uint32_t cluster_share_from(const struct connection *connection, uint32_t slot);
 /* INFO keyspace of that share. False: nothing was appended, because the connection sees all keys. */
 bool cluster_print_share(const struct connection *connection, struct buffer *out);
+
+/* ---- pipelines ---- */
+
+/* The connection has nothing unanswered, and a command has been routed. */
+void cluster_note_routing(struct connection *connection);
+/* May the call go to its shard while other shards have yet to answer the connection? Then the connection scatters. */
+bool cluster_scatter(const struct front_call *call, uint32_t group, bool read);
 
 /* ---- hints ---- */
 

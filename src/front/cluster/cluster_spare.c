@@ -3,7 +3,6 @@
 #include "front/cluster/cluster.h"
 #include "front/cluster/slot_map.h"
 #include "front/front_text.h"
-#include "service/directory/directory_shards.h"
 
 static bool is_spare(const struct slot_map *map)
 {
@@ -12,8 +11,7 @@ static bool is_spare(const struct slot_map *map)
 
 bool cluster_shows_no_keys(const struct connection *connection)
 {
-    if (cluster_mode_of(connection) != CLIENT_MODE_CLUSTER ||
-        directory_is_sharded(node_directory(connection->front->node)) ||
+    if (cluster_mode_of(connection) != CLIENT_MODE_CLUSTER || cluster_speaks_for_itself(connection) ||
         (connection->name != NULL && strcmp(connection->name, TOOL_CONNECTION_NAME) == 0))
         return false;
     struct slot_map map;

@@ -23,15 +23,23 @@ static void set_address(const struct connection *asker, struct map_node *node, s
     node->port = front_number(port, &number) ? (uint32_t)number : 0;
 }
 
-static struct map_node own_node(const struct connection *asker, const struct node_group_status *status)
+/* In mode `both` each master would report all keys, so the map of shards names the ports in cluster mode, if any. */
+static bool prefers_cluster_ports(const struct connection *asker, const struct slot_map *map)
+{
+    return map->by_shards && cluster_mode_of(asker) == CLIENT_MODE_BOTH;
+}
+
+static struct map_node own_node(const struct connection *asker, const struct slot_map *map,
+                                const struct node_group_status *status)
 {
     const struct front *front = asker->front;
     struct map_node self = {.id = node_id(front->node), .self = true, .reached = true, .followed = true};
     self.stored_index = status->member.last_index;
+    self.only_reads = node_is_replica(front->node, self.id);
     set_address(asker, &self, front_own_address(asker));
     if (self.port == 0)
         set_address(asker, &self, span_string(asker->local));
-    if (asker->at_cluster_port)
+    if (asker->at_cluster_port || (prefers_cluster_ports(asker, map) && front->options.cluster_port != 0))
         self.port = front->options.advertised_cluster_port;
     return self;
 }
@@ -43,14 +51,19 @@ bool slot_map_reaches(const struct front *front, const struct node_peer_status *
 
 /* A client in cluster mode is sent only to ports in that mode, and if possible to the kind of port that it came to. A
  * cluster port takes TLS and plain connections as the node's other ports do. */
-static struct map_node peer_node(const struct connection *asker, const struct node_peer_status *peer)
+static struct map_node peer_node(const struct connection *asker, const struct slot_map *map,
+                                 const struct node_peer_status *peer)
 {
     const struct front *front = asker->front;
     struct map_node node = {
         .id = peer->node, .reached = slot_map_reaches(front, peer), .heard_ns = peer->last_heard_ns};
+    node.only_reads = node_is_replica(front->node, node.id);
     set_address(asker, &node, front_peer_address(asker, peer));
     bool keeps_port = peer->cluster_mode && (!asker->at_cluster_port || peer->cluster_port == 0);
-    if (node.port != 0 && cluster_mode_of(asker) == CLIENT_MODE_CLUSTER && !keeps_port)
+    bool changes_port = cluster_mode_of(asker) == CLIENT_MODE_CLUSTER
+                            ? !keeps_port
+                            : peer->cluster_port != 0 && prefers_cluster_ports(asker, map);
+    if (node.port != 0 && changes_port)
         node.port = peer->cluster_port;
     struct member_progress progress;
     for (uint32_t i = 0; !node.followed && node_member_progress(front->node, 0, i, &progress); i++) {
@@ -63,7 +76,8 @@ static struct map_node peer_node(const struct connection *asker, const struct no
 /* In a sharded cluster the followers of `default` serve clients as its members do. */
 static bool belongs_in_map(const struct front *front, const struct slot_map *map, uint32_t id)
 {
-    return route_is_member(&front->access, 0, id) || (map->by_shards && node_follows(front->node, id));
+    return route_is_member(&front->access, 0, id) || (map->by_shards && node_follows(front->node, id)) ||
+           node_is_replica(front->node, id);
 }
 
 static void find_who_is_in_all_groups(const struct front *front, struct slot_map *map)
@@ -142,7 +156,7 @@ static uint32_t best_usable(const struct slot_map *map, uint32_t leader)
 {
     const struct map_node *best = NULL;
     for (const struct map_node *node = map->nodes; node < map->nodes + map->node_count; node++)
-        if (node->usable && (best == NULL || merit(map, node, leader) > merit(map, best, leader)))
+        if (node->usable && !node->only_reads && (best == NULL || merit(map, node, leader) > merit(map, best, leader)))
             best = node;
     return best != NULL ? best->id : 0;
 }
@@ -180,19 +194,19 @@ void slot_map_of(const struct connection *asker, struct slot_map *out)
     bool hosted = node_group_status(front->node, 0, &status), gateway = route_is_gateway(&front->access);
     memset(out, 0, offsetof(struct slot_map, nodes)); /* the arrays are large, and mostly unused */
     out->epoch = status.member.term;
-    out->nodes[out->node_count++] = own_node(asker, &status);
+    out->by_shards = !gateway && directory_is_sharded(node_directory(front->node));
+    out->nodes[out->node_count++] = own_node(asker, out, &status);
     out->has_quorum = hosted && reaches_quorum(front, &status, gateway);
     if (gateway) { /* its clients must not trust a single member, so it names none */
         out->serves = out->nodes[0].usable = out->has_quorum;
         assign_slots(out, out->serves ? out->nodes[0].id : 0);
         return;
     }
-    out->by_shards = directory_is_sharded(node_directory(front->node));
     struct node_peer_status peer;
     for (uint32_t place = 0; out->node_count < SLOT_MAP_NODES_MAX && node_peer_status(front->node, place, &peer);
          place++)
         if (!peer.client && belongs_in_map(front, out, peer.node))
-            out->nodes[out->node_count++] = peer_node(asker, &peer);
+            out->nodes[out->node_count++] = peer_node(asker, out, &peer);
     out->serves = out->has_quorum && has_leader(out, &status) && !status.adopting;
     mark_usable(front, out, &status);
     out->nodes[0].usable |= out->node_count == 1; /* the clients of a cluster of one can only wait for it */

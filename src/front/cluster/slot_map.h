@@ -32,6 +32,7 @@ struct map_node {
     bool self;
     bool reached;       /* it is connected, and was heard lately */
     bool usable;        /* clients are sent to it */
+    bool only_reads;    /* it is a read replica, which is never a master */
     bool in_all_groups; /* with keys */
     bool followed;      /* stored_index is known */
     uint64_t stored_index;

@@ -16,7 +16,7 @@ static uint32_t lowest_usable(const struct slot_map *map)
 {
     uint32_t lowest = 0;
     for (const struct map_node *node = map->nodes; node < map->nodes + map->node_count; node++)
-        if (node->usable && (lowest == 0 || node->id < lowest))
+        if (node->usable && !node->only_reads && (lowest == 0 || node->id < lowest))
             lowest = node->id;
     return lowest;
 }
@@ -42,31 +42,45 @@ static const struct directory_group *shard_after(const struct directory *directo
     return slot < SLOT_COUNT ? directory_find_number(directory, directory_slot_owner(directory, slot)) : NULL;
 }
 
-/* A replica follows the master of the first shard of which it has a copy, or the first master if it has none. */
-static void assign_replicas(const struct front *front, struct slot_map *map)
+/* The node with the lowest id that has no role yet, among the members of `roster` unless that is NULL. */
+static struct map_node *first_free(struct slot_map *map, const struct roster *roster)
+{
+    struct map_node *first = NULL;
+    for (struct map_node *node = map->nodes; node < map->nodes + map->node_count; node++)
+        if (node->master == 0 && (first == NULL || node->id < first->id) &&
+            (roster == NULL || roster_has(roster, node->id, SEAT_MEMBER)))
+            first = node;
+    return first;
+}
+
+/* Gives one more replica to each master that `served` does not mark, and marks it. */
+static void deal_replicas(const struct front *front, struct slot_map *map, bool with_copy, bool *served)
 {
     const struct directory *directory = node_directory(front->node);
-    struct map_node *end = map->nodes + map->node_count;
-    uint32_t replicas = 0;
-    for (struct map_node *node = map->nodes; node < end; node++) {
-        node->master = map->range_count == 0 || slot_map_range_of(map, node->id) != NULL ? node->id : 0;
-        replicas += node->master == 0;
-    }
     struct roster roster;
-    for (const struct slot_range *range = map->ranges; replicas > 0 && range < map->ranges + map->range_count;
-         range++) {
-        if (!node_roster(front->node, directory_slot_owner(directory, range->first), &roster))
+    for (uint32_t i = 0; i < map->range_count && first_free(map, NULL) != NULL; i++) {
+        const struct slot_range *range = &map->ranges[i];
+        bool *has_one = &served[slot_map_node(map, range->master) - map->nodes];
+        if (*has_one ||
+            (with_copy && !node_roster(front->node, directory_slot_owner(directory, range->first), &roster)))
             continue;
-        for (struct map_node *node = map->nodes; node < end; node++) {
-            if (node->master == 0 && roster_has(&roster, node->id, SEAT_MEMBER)) {
-                node->master = range->master;
-                replicas--;
-            }
-        }
+        struct map_node *replica = first_free(map, with_copy ? &roster : NULL);
+        if (replica != NULL)
+            replica->master = range->master;
+        *has_one = replica != NULL;
     }
-    for (struct map_node *node = map->nodes; node < end; node++)
-        if (node->master == 0)
-            node->master = map->ranges[0].master;
+}
+
+/* The masters get equally many replicas, and first those that have a copy of one of their shards. */
+static void assign_replicas(const struct front *front, struct slot_map *map)
+{
+    for (struct map_node *node = map->nodes; node < map->nodes + map->node_count; node++)
+        node->master = map->range_count == 0 || slot_map_range_of(map, node->id) != NULL ? node->id : 0;
+    while (first_free(map, NULL) != NULL) {
+        bool served[SLOT_MAP_NODES_MAX] = {0};
+        deal_replicas(front, map, true, served);
+        deal_replicas(front, map, false, served);
+    }
 }
 
 void slot_map_assign_shards(const struct front *front, struct slot_map *map)

@@ -65,18 +65,19 @@ static void put_newest_id(const struct connection *connection, struct span key, 
     struct front *front = connection->front;
     const struct span words[] = {key, span_string("+"), span_string("-"), span_string("COUNT"), span_string("1")};
     buffer_clear(&front->other);
-    buffer_clear(&front->value);
     bool whole = command_begin(&front->other, OP_XREVRANGE, connection->caller.db | KV_FLAG_NO_TOUCH, 5) == 0;
     for (size_t i = 0; i < 5; i++)
         whole = whole && command_argument(&front->other, words[i]);
     if (!whole)
         return;
     command_end(&front->other, 0);
-    if (!node_read_local(front->node, connection->caller.group, buffer_span(&front->other), &front->value))
-        return;
-    struct span entries = resp_elements(buffer_span(&front->value));
-    struct span entry = entries.size > 0 ? resp_elements(entries) : span_string("$1\r\n0\r\n");
-    (void)reply_append(out, resp_next(&entry));
+    struct buffer reply = {.heap = front->heap}; /* front.value holds the answer that is being delivered */
+    if (node_read_local(front->node, connection->caller.group, buffer_span(&front->other), &reply)) {
+        struct span entries = resp_elements(buffer_span(&reply));
+        struct span entry = entries.size > 0 ? resp_elements(entries) : span_string("$1\r\n0\r\n");
+        (void)reply_append(out, resp_next(&entry));
+    }
+    buffer_free(&reply);
 }
 
 static struct span copy_word(struct span *words, struct buffer *out)
@@ -143,9 +144,6 @@ static void put_request(const struct connection *connection, struct command comm
 
 void handover_withdraw(struct connection *connection)
 {
-    struct command command;
-    if (command_open(buffer_span(&connection->blocking), &command))
-        put_request(connection, command, &connection->withdrawn);
     connection_slot(connection, connection->tail - 1)->meaning = MEANING_WITHDRAWN;
     front_untie(connection);
     connection->front->access.handed_in = true;
@@ -154,7 +152,11 @@ void handover_withdraw(struct connection *connection)
 void handover_withdrawn(struct connection *connection, const struct answer *answer)
 {
     if (answer->kind == ANSWER_REFUSED) {
-        ask_again(connection, &connection->withdrawn);
+        struct buffer request = {.heap = connection->front->heap};
+        struct command command;
+        if (command_open(buffer_span(&connection->blocking), &command))
+            put_request(connection, command, &request);
+        ask_again(connection, &request);
         connection->asks_again = true;
     } else if (answer->kind == ANSWER_VALUE) {
         connection->last_write_group = connection->caller.group;

@@ -1,5 +1,6 @@
 /* The bytes of a handover: a magic word, u32 HANDOVER_FORMAT, u32 CRC32C of the rest, and fields. A field is a u64, or
- * a u64 size and so many bytes. Any change of the fields is a new format.
+ * a u64 size and so many bytes. Any change of the fields is a new format, but for optional ones at the end of a
+ * connection's record: a build that does not know them closes that connection.
  *
  * One function both writes and reads a row of fields, so the two cannot differ. */
 #ifndef LOCKSTEP_FRONT_HANDOVER_FORMAT_H

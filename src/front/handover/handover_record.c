@@ -1,4 +1,6 @@
 /* The fields of one connection (handover_format.h). */
+#include "front/consistency/consistency.h"
+#include "front/consistency/read_session.h"
 #include "front/handover/handover_format.h"
 
 static bool reads(const struct packing *packing)
@@ -119,8 +121,8 @@ static void packing_listener(struct packing *packing, struct connection *connect
     tracking->stamp = ++connection->front->listening.stamps;
 }
 
-/* Last, since what it listens to is held against its user's rights. The name alone would not do: it may have gone to
- * somebody else between the two processes. */
+/* Behind the listener, since what it listens to is held against its user's rights. The name alone would not do: it may
+ * have gone to somebody else between the two processes. */
 static void packing_login(struct packing *packing, struct connection *connection)
 {
     if (!packing_flag(packing, (connection->lacks & LACKS_LOGIN) == 0))
@@ -129,6 +131,32 @@ static void packing_login(struct packing *packing, struct connection *connection
     struct span hash = packing_bytes(packing, connection_password_hash(connection));
     if (reads(packing) && !packing->failed)
         packing->failed = !connection_log_in(connection, user, hash);
+}
+
+/* These fields are left out unless the connection has a use for them, so that a build without them can take over all
+ * others. */
+static void packing_session(struct packing *packing, struct connection *connection)
+{
+    struct consistency chosen = connection->session != NULL ? connection->session->chosen : (struct consistency){0};
+    if (reads(packing) && packing->in.size == 0) {
+        read_session_forget(connection);
+        return;
+    }
+    if (!reads(packing) && chosen.kind == CONSISTENCY_DEFAULT && connection->consistency != CONSISTENCY_SESSION)
+        return;
+    struct buffer token = {.heap = connection->front->heap};
+    chosen.kind = (enum consistency_kind)packing_number(packing, chosen.kind, CONSISTENCY_EVENTUAL);
+    chosen.bound_ms = (uint32_t)packing_number(packing, chosen.bound_ms, CONSISTENCY_BOUND_MS_MAX);
+    packing->failed |= (chosen.kind == CONSISTENCY_BOUNDED) != (chosen.bound_ms > 0) ||
+                       (!reads(packing) && !session_token_print(connection, &token));
+    struct span text = packing_bytes(packing, buffer_span(&token));
+    if (reads(packing) && !packing->failed && read_session_of(connection) != NULL) {
+        connection->session->chosen = chosen;
+        consistency_review(connection);
+        if (session_token_take(connection, text) != NULL) /* a gateway does not know its cluster yet */
+            read_session_forget(connection);
+    }
+    buffer_free(&token);
 }
 
 void packing_connection(struct packing *packing, struct connection *connection)
@@ -146,4 +174,6 @@ void packing_connection(struct packing *packing, struct connection *connection)
     if (packing_flag(packing, connection->listener != NULL))
         packing_listener(packing, connection);
     packing_login(packing, connection);
+    packing_session(packing, connection);
+    consistency_review(connection);
 }

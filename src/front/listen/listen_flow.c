@@ -3,13 +3,14 @@
  *
  * A shard that is down must not keep everybody from listening, so the wait ends after the request timeout. */
 #include "front/front_internal.h"
+#include "front/shards/sharded.h"
 #include "node/node_shards.h"
 
 bool listen_flow_holds(struct connection *connection, enum audience_kind kind)
 {
     struct front *front = connection->front;
     int64_t *until_ns = &front->listening.flow_until_ns;
-    if (!directory_is_sharded(node_directory(front->node)) || listen_refusal(connection) != NULL ||
+    if (!shards_move_keys(node_directory(front->node)) || listen_refusal(connection) != NULL ||
         !listener_join(connection, kind, span_string("")) || node_notices_flow(front->node))
         return false;
     if (*until_ns == 0)

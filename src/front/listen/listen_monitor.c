@@ -1,7 +1,9 @@
 /* MONITOR (listening.h): a line for each command that this node executes, in that order. */
+#include <ctype.h>
 #include <stdio.h>
 
 #include "base/time.h"
+#include "front/cluster/cluster.h"
 #include "front/front_group.h"
 #include "front/front_text.h"
 #include "front/front_wrapper.h"
@@ -74,10 +76,14 @@ void listen_show_own(const struct front_call *call)
     line_end(front);
 }
 
-static void show(struct front *front, unsigned db, const char *who, uint16_t op, struct span arguments)
+static void show(struct front *front, unsigned db, const char *who, uint16_t op, struct span arguments, bool upper)
 {
+    struct buffer *line = &front->listening.push;
     line_begin(front, db, who);
+    size_t at = line->size;
     line_add(front, span_string(command_by_op(op)->name));
+    for (; upper && at < line->size; at++)
+        line->data[at] = (uint8_t)toupper(line->data[at]);
     for (struct span argument; argument_next(&arguments, &argument);)
         line_add(front, argument);
     line_end(front);
@@ -88,6 +94,7 @@ void listen_show_delivered(struct front *front, struct span notices, const struc
     char node[32]; /* programs expect a host and a port */
     snprintf(node, sizeof node, "node-%u:0", origin);
     const char *who = asker != NULL ? asker->peer : node;
+    bool upper = asker != NULL && asker->last_upper && cluster_speaks_for_itself(asker);
     unsigned db = 0;
     bool transaction = false, opened = asker != NULL; /* its MULTI has been shown */
     for (struct command notice, command; command_next(&notices, &notice);) {
@@ -99,15 +106,15 @@ void listen_show_delivered(struct front *front, struct span notices, const struc
         if (spec == NULL || spec->kind == COMMAND_FRONT || (spec->flags & CMD_ADMIN) != 0)
             continue;
         if (transaction && !opened)
-            show(front, db, who, OP_MULTI, (struct span){0});
+            show(front, db, who, OP_MULTI, (struct span){0}, upper);
         opened = true;
         struct buffer room = {.heap = front->heap};
         front_script_strip(&command);
         front_wrapper_flatten(&command, &room);
-        show(front, db, notice.flags != 0 ? "lua" : who, spec->parent != 0 ? spec->parent : spec->op,
-             command.arguments);
+        show(front, db, notice.flags != 0 ? "lua" : who, spec->parent != 0 ? spec->parent : spec->op, command.arguments,
+             upper && notice.flags == 0);
         buffer_free(&room);
     }
     if (transaction && opened)
-        show(front, db, who, OP_EXEC, (struct span){0});
+        show(front, db, who, OP_EXEC, (struct span){0}, upper);
 }

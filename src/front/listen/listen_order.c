@@ -16,7 +16,7 @@
  * byte once. The search does not parse, so a value that reads "subscribe" can make a publisher wait needlessly. */
 #include "base/time.h"
 #include "front/front_config.h"
-#include "front/front_internal.h"
+#include "front/front_rules.h"
 #include "front/front_text.h"
 #include "front/listen/listen_rules.h"
 
@@ -25,8 +25,7 @@ static const int64_t SETTING_AGE_NS_MAX = 100 * NS_PER_MS;
 
 static bool is_off(const struct front *front)
 {
-    struct node_group_status status;
-    return node_group_status(front->node, 0, &status) && rule_is_off(status.spec, SAFEGUARD_SUBSCRIBE_FIRST);
+    return front_rule_is_off(front, SAFEGUARD_SUBSCRIBE_FIRST);
 }
 
 /* Where the connection's next command begins. */

@@ -4,12 +4,15 @@
 #include "front/front_text.h"
 #include "front/sentinel/sentinel.h"
 #include "front/topics/topics.h"
+#include "node/node_members.h"
 #include "service/kv/kv_glob.h"
 
 /* A node that joins or leaves the cluster gets no messages of topics. */
 static bool would_miss(const struct front *front, unsigned kind, struct span name)
 {
-    return topic_is_heard_by(front, kind, name) && !route_is_member(&front->access, 0, node_id(front->node));
+    uint32_t self = node_id(front->node);
+    return topic_is_heard_by(front, kind, name) && !route_is_member(&front->access, 0, self) &&
+           !node_follows(front->node, self);
 }
 
 void listen_subscribed(struct connection *asker, const struct command *notice)

@@ -54,6 +54,7 @@ bool audit_covers(uint16_t op)
     case OP_SHARD_RESUME:
     case OP_SHARD_SET:
     case OP_LOCKSTEP_RAISE:
+    case OP_LOCKSTEP_SCRUB:
     case OP_TX_RESOLVE:
     case OP_FLUSHALL:
     case OP_FLUSHDB:

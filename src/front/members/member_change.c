@@ -9,12 +9,15 @@ static const char at_gateway[] = "ERR a gateway changes no members; ask one of t
 /* Of one of the commands. */
 struct change {
     struct seat seat;
+    struct replica replica; /* node 0: the seat is not a replica's */
     struct member_plan plan;
 };
 
 static bool ask_node(const struct front_call *call, const struct change *change, uint64_t cookie, char *why)
 {
     struct node *node = call->front->node;
+    if (call->spec->op == OP_MEMBER_ADMIT && change->replica.node != 0)
+        return node_admit_replica(node, &change->seat, &change->replica, cookie, why);
     if (call->spec->op == OP_MEMBER_ADMIT)
         return node_admit(node, &change->seat, cookie, why);
     if (call->spec->op == OP_MEMBER_DISMISS)
@@ -72,26 +75,66 @@ static bool is_anothers(const struct front *front, const struct seat *seat)
             memcmp(listed.seat.key, seat->key, sizeof seat->key) != 0);
 }
 
-static const char *read_seat(const struct front_call *call, struct seat *seat)
+static const char admit_usage[] = "ERR syntax error; it is MEMBER.ADMIT number host:port [KEY digits] [REPLACE] "
+                                  "[FOLLOWER | REPLICA [SITE name] [GROUPS names] [PROMOTED]]";
+
+static const char *refusal_of(struct front *front, const char *fault)
+{
+    buffer_clear(&front->text);
+    front_print(&front->text, "ERR %s", fault);
+    return front_error_text(front);
+}
+
+/* The words from that place on. */
+static const char *read_replica(const struct front_call *call, uint32_t place, struct replica *out)
+{
+    for (; place < call->words.count; place++) {
+        struct span word = call_argument(call, place);
+        bool is_site = front_same(word, "SITE");
+        if (front_same(word, "PROMOTED")) {
+            out->promoted = true;
+            continue;
+        }
+        if ((!is_site && !front_same(word, "GROUPS")) || ++place == call->words.count)
+            return admit_usage;
+        struct span text = call_argument(call, place);
+        const char *fault = is_site ? replica_site_fault(text) : replica_groups_fault(text);
+        if (fault != NULL)
+            return refusal_of(call->front, fault);
+        char *to = is_site ? out->site : out->groups;
+        if (text.size > 0)
+            memcpy(to, text.data, text.size);
+        to[text.size] = '\0';
+    }
+    return NULL;
+}
+
+static const char *read_seat(const struct front_call *call, struct seat *seat, struct replica *replica)
 {
     bool replace = false;
+    const char *error = NULL;
     if (!front_group_node(call_argument(call, 1), &seat->node))
         return bad_number;
     if (!read_address(call_argument(call, 2), seat->address))
         return "ERR the address is host:port, of the node's port for other nodes, in at most 127 bytes";
     for (uint32_t i = 3; i < call->words.count; i++) {
+        if (front_same(call_argument(call, i), "REPLICA")) {
+            replica->node = seat->node;
+            error = read_replica(call, i + 1, replica);
+            break;
+        }
         if (front_same(call_argument(call, i), "REPLACE"))
             replace = true;
         else if (front_same(call_argument(call, i), "FOLLOWER"))
             seat->flags = SEAT_FOLLOWS;
         else if (!front_same(call_argument(call, i), "KEY") || ++i == call->words.count)
-            return "ERR syntax error; it is MEMBER.ADMIT number host:port [KEY digits] [REPLACE] [FOLLOWER]";
+            return admit_usage;
         else if (!front_group_key(call_argument(call, i), seat->key))
             return "ERR the public keys are 128 hexadecimal digits, which `lockstep keys show` prints";
     }
-    if (!replace && is_anothers(call->front, seat))
+    if (error == NULL && !replace && is_anothers(call->front, seat))
         return "TAKEN a node with another address or key has that number; say REPLACE if it is the same node";
-    return NULL;
+    return error;
 }
 
 enum front_outcome front_member_admit(struct front_call *call)
@@ -100,7 +143,7 @@ enum front_outcome front_member_admit(struct front_call *call)
     const struct front_host *host = &front->options.host;
     struct change change = {0};
     char why[2 * NODE_WHY_SIZE];
-    const char *error = route_is_gateway(&front->access) ? at_gateway : read_seat(call, &change.seat);
+    const char *error = route_is_gateway(&front->access) ? at_gateway : read_seat(call, &change.seat, &change.replica);
     if (error == NULL && host->expect_nodes != NULL &&
         !host->expect_nodes(host->context, call->connection->local, why, sizeof why)) {
         buffer_clear(&front->text);

@@ -32,6 +32,16 @@ static struct node_peer_status peer_of(const struct front *front, uint32_t node)
     return (struct node_peer_status){0};
 }
 
+void front_print_replica(const struct front *front, uint32_t node, struct buffer *out)
+{
+    const struct replica *replica = node_replica(front->node, node);
+    if (replica == NULL)
+        return;
+    front_print(out, ",\"replica\":%s", truth(!replica->promoted));
+    put_text(out, "site", replica->site);
+    put_text(out, "follows", replica->groups);
+}
+
 static void put_nodes(const struct front_call *call, const struct roster *roster, struct buffer *out)
 {
     const struct front_host *host = &call->front->options.host;
@@ -48,6 +58,7 @@ static void put_nodes(const struct front_call *call, const struct roster *roster
         put_text(out, "peer_address", listed.seat.address);
         front_print(out, ",\"follower\":%s,\"ready\":%s",
                     truth((listed.seat.flags & (SEAT_FOLLOWS | SEAT_MEMBER)) == SEAT_FOLLOWS), truth(listed.ready));
+        front_print_replica(call->front, nodes[i], out);
         front_print(out, ",\"connected\":%s,", truth(own || peer.connected));
         front_print_client_address(
             call, own ? front_own_address(call->connection) : front_peer_address(call->connection, &peer), out);

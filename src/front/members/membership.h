@@ -13,6 +13,9 @@
 front_control front_member_admit, front_member_dismiss, front_member_plan, front_member_cancel, front_member_intend;
 front_plain front_member_list;
 
+/* Appends the fields of JSON that describe a replica; nothing for another node. */
+void front_print_replica(const struct front *front, uint32_t node, struct buffer *out);
+
 /* Is there a plan for other members than it has? */
 bool front_members_change(const struct front *front, uint32_t group);
 

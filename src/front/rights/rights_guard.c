@@ -42,7 +42,8 @@ static bool needs_default(struct front_call *call)
         return front_config_is_shared(call) || spec->group == GROUP_GROUPS ||
                ((spec->flags & CMD_ADMIN) != 0 && call->front->control_of(spec->op) != NULL && spec->op != OP_SAVE &&
                 spec->op != OP_MONITOR && spec->parent != OP_DEBUG);
-    if (spec->kind == COMMAND_READ && call->connection->readonly && !front_multi_open(call->connection))
+    if (spec->kind == COMMAND_READ && call->connection->consistency == CONSISTENCY_EVENTUAL &&
+        !front_multi_open(call->connection))
         return false;
     return front_route(call->connection, spec, &call->words, &group) == NULL && group == 0;
 }

@@ -1,5 +1,6 @@
 /* Limits of connections and of users (rights.h). Each front counts for itself, so a refusal asks nobody. */
 #include "base/time.h"
+#include "front/consistency/consistency.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
 
@@ -36,6 +37,7 @@ void limits_apply(struct connection *connection)
     connection->lacks &= (uint8_t)~LACKS_FREEDOM;
     if (watched && user != &front->rights.owner)
         connection->lacks |= LACKS_FREEDOM;
+    consistency_review(connection);
 }
 
 void limits_apply_all(struct front *front)

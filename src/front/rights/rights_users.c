@@ -6,6 +6,7 @@ enum { LOG_COUNT_USUAL = 128 };
 static struct known_user user_of(struct span name, struct span text)
 {
     struct known_user user = {.name = name, .text = text, .selectors = user_selectors(text)};
+    user.consistency = user_consistency(text);
     user.restricted = !user_may_do_all(user.selectors);
     for (enum user_limit limit = 0; limit < USER_LIMIT_COUNT; limit++)
         user.limits[limit] = user_limit(text, limit);

@@ -14,11 +14,13 @@
 
 enum { SENTINEL_HOST_SIZE = 256, SENTINEL_PORT_SIZE = 8, SENTINEL_ID_SIZE = 41 };
 
-/* A member of `default` whose address is known. The texts are copies, since events name nodes that have left. */
+/* A member of `default`, or a read replica, whose address is known. The texts are copies, since events name nodes that
+ * have left. */
 struct sentinel_node {
     uint32_t number;
     bool up;
-    bool has_all_keys; /* it is a member of every group that owns keys */
+    bool only_reads;   /* it is a read replica, so it is named neither as the master nor as a sentinel */
+    bool has_all_keys; /* it has a copy of every group that owns keys */
     int64_t heard_ns;
     uint64_t stored_index; /* 0: this node does not know */
     char host[SENTINEL_HOST_SIZE];
@@ -61,7 +63,7 @@ bool sentinel_takes(const struct front_call *call);
 front_control sentinel_subscription;
 
 /* Some clients that want a replica insist that the server calls itself one. True if this connection probably belongs
- * to such a client; the other two functions then answer ROLE and INFO replication. */
+ * to such a client, or this is a read replica; the other two functions then answer ROLE and INFO replication. */
 bool sentinel_expects_replica(const struct front_call *call);
 void sentinel_reply_replica_role(const struct connection *connection, struct buffer *reply);
 void sentinel_print_replica_info(const struct connection *connection, struct buffer *out);

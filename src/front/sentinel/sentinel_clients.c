@@ -11,6 +11,7 @@
 #include "front/front_referral.h"
 #include "front/front_text.h"
 #include "front/sentinel/sentinel.h"
+#include "node/node_members.h"
 
 /* A client needs at most this long from its question to the check of its new connection. */
 static const int64_t CONNECT_NS = 2 * NS_PER_S;
@@ -58,14 +59,25 @@ bool sentinel_expects_replica(const struct front_call *call)
     struct front *front = call->front;
     const struct connection *connection = call->connection;
     int64_t since_ns = front->now_ns - CONNECT_NS;
-    if (call->preview == NULL || connection->created_ns < since_ns ||
-        !node_was_referred_to_replicas(front->node, front_machine_of(connection), since_ns))
+    bool only_reads = node_is_replica(front->node, node_id(front->node));
+    if (call->preview == NULL || connection == NULL)
+        return false;
+    if (!only_reads && (connection->created_ns < since_ns ||
+                        !node_was_referred_to_replicas(front->node, front_machine_of(connection), since_ns)))
         return false;
     /* Only the first look publishes nothing. An event could break this connection, whose words are still needed. */
     if (front->sentinel == NULL && sentinel_look(front) == NULL)
         return false;
     const struct sentinel_node *master = master_of(connection);
-    return front->sentinel->view.serves && master != NULL && master->number != node_id(front->node);
+    return only_reads || (front->sentinel->view.serves && master != NULL && master->number != node_id(front->node));
+}
+
+/* A read replica that has reached no voter since its start knows none. */
+static struct sentinel_address master_address(const struct connection *connection)
+{
+    const struct sentinel_node *master = master_of(connection);
+    return master != NULL ? sentinel_address(connection, master)
+                          : (struct sentinel_address){span_string("?"), span_string("0")};
 }
 
 static uint64_t offset_of(const struct front *front)
@@ -77,25 +89,26 @@ static uint64_t offset_of(const struct front *front)
 
 void sentinel_reply_replica_role(const struct connection *connection, struct buffer *reply)
 {
-    struct sentinel_address master = sentinel_address(connection, master_of(connection));
+    struct sentinel_address master = master_address(connection);
     int64_t port = 0;
     (void)number_parse_i64(master.port, &port);
     (void)reply_array(reply, 5);
     (void)reply_bulk(reply, span_string("slave"));
     (void)reply_bulk(reply, master.host);
     (void)reply_integer(reply, port);
-    (void)reply_bulk(reply, span_string("connected"));
+    (void)reply_bulk(reply, span_string(connection->front->sentinel->view.serves ? "connected" : "connect"));
     (void)reply_integer(reply, (int64_t)offset_of(connection->front));
 }
 
 void sentinel_print_replica_info(const struct connection *connection, struct buffer *out)
 {
-    struct sentinel_address master = sentinel_address(connection, master_of(connection));
+    struct sentinel_address master = master_address(connection);
     unsigned long long offset = offset_of(connection->front);
     front_print(out,
-                "# Replication\r\nrole:slave\r\nmaster_host:%.*s\r\nmaster_port:%.*s\r\nmaster_link_status:up\r\n"
+                "# Replication\r\nrole:slave\r\nmaster_host:%.*s\r\nmaster_port:%.*s\r\nmaster_link_status:%s\r\n"
                 "master_sync_in_progress:0\r\nslave_repl_offset:%llu\r\nslave_priority:100\r\nslave_read_only:0\r\n"
                 "connected_slaves:0\r\nmaster_repl_offset:%llu\r\n",
                 (int)master.host.size, (const char *)master.host.data, (int)master.port.size,
-                (const char *)master.port.data, offset, offset);
+                (const char *)master.port.data, connection->front->sentinel->view.serves ? "up" : "down", offset,
+                offset);
 }

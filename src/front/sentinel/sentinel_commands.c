@@ -89,7 +89,7 @@ static const struct sentinel_node *shown_master(const struct connection *connect
     const struct sentinel_node *master = sentinel_master(connection, view);
     uint32_t self = node_id(connection->front->node);
     for (uint32_t i = 0; i < view->count && !view->serves && (master == NULL || master->number == self); i++)
-        if (sentinel_address(connection, &view->nodes[i]).port.size > 0)
+        if (!view->nodes[i].only_reads && sentinel_address(connection, &view->nodes[i]).port.size > 0)
             master = &view->nodes[i];
     return master;
 }
@@ -98,7 +98,7 @@ static bool is_listed(const struct connection *connection, const struct sentinel
 {
     return sentinel_address(connection, node).port.size > 0 &&
            (as_replica ? sentinel_is_replica(node, shown_master(connection))
-                       : node->number != node_id(connection->front->node));
+                       : !node->only_reads && node->number != node_id(connection->front->node));
 }
 
 static uint32_t count_listed(const struct connection *connection, bool as_replica)
@@ -119,7 +119,8 @@ static bool is_gateway(const struct front *front)
 static uint32_t other_sentinels(const struct front *front)
 {
     const struct sentinel_view *view = &front->sentinel->view;
-    return view->member_count - (sentinel_find(view, node_id(front->node)) != NULL);
+    const struct sentinel_node *own = sentinel_find(view, node_id(front->node));
+    return view->member_count - (own != NULL && !own->only_reads);
 }
 
 static void put_master(const struct front_call *call, struct span name, struct buffer *reply)
@@ -242,7 +243,7 @@ static void reply_quorum(const struct front *front, struct buffer *reply)
     const struct sentinel_view *view = &front->sentinel->view;
     uint32_t usable = 0;
     for (uint32_t i = 0; i < view->count; i++)
-        usable += view->nodes[i].up;
+        usable += view->nodes[i].up && !view->nodes[i].only_reads;
     if (view->serves)
         front_print(reply, "+OK %u usable Sentinels. Quorum and failover authorization can be reached\r\n", usable);
     else

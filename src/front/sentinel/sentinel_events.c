@@ -225,7 +225,7 @@ static void publish_node(struct front *front, const struct sentinel_node *node, 
         if (node->up != (was_up || switched))
             publish(front, node->up ? "-sdown" : "+sdown", "slave", node);
     }
-    if (node->number == node_id(front->node))
+    if (node->number == node_id(front->node) || node->only_reads)
         return;
     if (was == NULL)
         publish(front, "+sentinel", "sentinel", node);

@@ -71,6 +71,8 @@ const struct sentinel_node *sentinel_find(const struct sentinel_view *view, uint
 /* Where the leader will not do. */
 static bool is_better(const struct sentinel_node *node, const struct sentinel_node *than)
 {
+    if (node->only_reads)
+        return false;
     return than == NULL ||
            (node->has_all_keys != than->has_all_keys ? node->has_all_keys : node->number < than->number);
 }
@@ -116,8 +118,7 @@ static bool has_all_keys(const struct front *front, uint32_t number)
         return known->has_all_keys;
     const struct directory *directory = node_directory(front->node);
     for (uint32_t i = 0; i < directory->count; i++)
-        if (directory->groups[i].prefix_size > 0 &&
-            !route_is_member(&front->access, directory->groups[i].number, number))
+        if (directory->groups[i].prefix_size > 0 && !route_has_copy(&front->access, &directory->groups[i], number))
             return false;
     return true;
 }
@@ -130,6 +131,7 @@ static void add_node(struct front *front, struct sentinel_node *node)
         if (progress.node == node->number)
             node->stored_index = progress.stored_index;
     node->has_all_keys = has_all_keys(front, node->number);
+    node->only_reads = node_is_replica(front->node, node->number);
     (void)array_append(front->heap, &view->nodes, &view->count, &view->capacity, *node);
 }
 
@@ -153,20 +155,21 @@ static struct reach list_nodes(struct front *front, const struct node_group_stat
     set_addresses(&node, span_string(own != NULL ? own : ""), span_string(front->tls_address));
     view->count = 0;
     view->member_count = gateway || member;
-    if (gateway || member)
+    if (gateway || member || node_is_replica(front->node, node.number))
         add_node(front, &node);
     int64_t down_after_ns = sentinel_down_after_ns(front);
     struct node_peer_status peer;
     for (uint32_t place = 0; node_peer_status(front->node, place, &peer); place++) {
-        if (peer.client || !route_is_member(&front->access, 0, peer.node))
+        bool votes = !peer.client && route_is_member(&front->access, 0, peer.node);
+        if (!votes && !node_is_replica(front->node, peer.node))
             continue;
         node = (struct sentinel_node){.number = peer.node, .heard_ns = peer.last_heard_ns};
         int64_t overdue_ns = front->now_ns - node.heard_ns - CLOCKS_NS;
         node.up = peer.connected && overdue_ns < down_after_ns;
-        reach.connected += peer.connected;
-        reach.up += node.up;
-        reach.prompt += peer.connected && overdue_ns < down_after_ns / ELECTIONS_TO_DOWN;
-        view->member_count += !gateway;
+        reach.connected += votes && peer.connected;
+        reach.up += votes && node.up;
+        reach.prompt += votes && peer.connected && overdue_ns < down_after_ns / ELECTIONS_TO_DOWN;
+        view->member_count += votes && !gateway;
         set_addresses(&node, peer.plain_closed ? span_string("") : peer.client_address, peer.tls_address);
         if (!gateway && (node.port[0] != '\0' || node.tls_port[0] != '\0'))
             add_node(front, &node);

@@ -3,7 +3,9 @@
 
 #include "base/time.h"
 #include "front/cluster/cluster.h"
+#include "front/front_rules.h"
 #include "front/front_text.h"
+#include "front/shards/shards_rules.h"
 
 static const int64_t LOOK_AGAIN_NS = 5 * NS_PER_MS;
 
@@ -27,18 +29,21 @@ static bool may_own_slots(const struct front *front, uint32_t number)
     return number == 0 || (group != NULL && directory_is_shard(group));
 }
 
-/* False when memory is lacking. */
-static bool wrap(const struct errand *errand, struct errand_part *part)
+bool all_shards_wrap(struct span inner, bool read, struct buffer *out)
 {
-    struct span inner = buffer_span(&errand->command);
     struct command command = {0};
     (void)command_open(inner, &command);
-    buffer_clear(&part->command);
-    size_t at = command_begin(&part->command, errand->read ? OP_SHARD_READ : OP_SHARD_UPDATE, command.flags, 1);
-    if (at == SIZE_MAX || !command_argument(&part->command, inner))
+    buffer_clear(out);
+    size_t at = command_begin(out, read ? OP_SHARD_READ : OP_SHARD_UPDATE, command.flags, 1);
+    if (at == SIZE_MAX || !command_argument(out, inner))
         return false;
-    command_end(&part->command, at);
+    command_end(out, at);
     return true;
+}
+
+static bool wrap(const struct errand *errand, struct errand_part *part)
+{
+    return all_shards_wrap(buffer_span(&errand->command), errand->read, &part->command);
 }
 
 static uint32_t take_number(struct span *values)
@@ -47,17 +52,26 @@ static uint32_t take_number(struct span *values)
     return front_number(resp_content(resp_next(values)), &number) ? (uint32_t)number : 0;
 }
 
+struct covered all_shards_covered(struct span answer)
+{
+    struct covered covered = {.answer = resp_elements(answer)};
+    covered.first_slot = take_number(&covered.answer);
+    covered.end_slot = take_number(&covered.answer);
+    covered.heir = take_number(&covered.answer);
+    return covered;
+}
+
 /* Leaves the answer of the inner command in the part. False: the group has not said which slots it has. */
 static bool unwrap(struct errand_part *part)
 {
     if (part->answer.data[0] != '*')
         return false;
-    struct span rest = resp_elements(buffer_span(&part->answer));
-    part->first_slot = take_number(&rest);
-    part->end_slot = take_number(&rest);
-    part->heir = take_number(&rest);
-    memmove(part->answer.data, rest.data, rest.size);
-    part->answer.size = rest.size;
+    struct covered covered = all_shards_covered(buffer_span(&part->answer));
+    part->first_slot = covered.first_slot;
+    part->end_slot = covered.end_slot;
+    part->heir = covered.heir;
+    memmove(part->answer.data, covered.answer.data, covered.answer.size);
+    part->answer.size = covered.answer.size;
     return true;
 }
 
@@ -83,7 +97,7 @@ static uint32_t first_gap(const struct connection *connection, uint32_t *heir)
     }
 }
 
-/* A READONLY connection may have read a copy of a parent from before its split. That answer has the heir's keys too. */
+/* A weak read may have gone to a copy of a parent from before its split. That answer has the heir's keys too. */
 static bool is_covered_by_ancestor(const struct errand *errand, const struct errand_part *part)
 {
     for (const struct errand_part *other = errand->parts; other < part && part->end_slot > 0; other++)
@@ -141,7 +155,7 @@ static enum front_outcome answered(struct front_call *call)
         part->settled = true;
     }
     uint32_t heir, slot = first_gap(connection, &heir);
-    if (failed || slot == SLOT_COUNT)
+    if (failed || slot == SLOT_COUNT || front_rule_is_off(call->front, SHARD_SLOTS_UNCHECKED))
         return finish(call);
     node_follow_heir(call->front->node, heir);
     uint32_t group = shard_from_slot(call->front, errand, slot);
@@ -170,6 +184,32 @@ enum front_outcome all_shards_ask(struct front_call *call, bool read, front_cont
             return front_refuse(call, "OOM no memory left to hold the request");
     }
     return errand_ask(call, read, answered);
+}
+
+static enum front_outcome default_has_loaded(struct front_call *call)
+{
+    static const char endless[] = "-ERR FUNCTION LOAD timeout";
+    struct errand *errand = call->connection->errand;
+    struct errand_part *first = &errand->parts[0];
+    if (unwrap(first) && first->answer.size >= strlen(endless) &&
+        memcmp(first->answer.data, endless, strlen(endless)) == 0)
+        return front_refuse_with(call, buffer_span(&first->answer));
+    for (uint32_t i = 0; i < errand->count; i++)
+        errand->parts[i].settled = i == 0;
+    return all_shards_ask(call, false, errand->afterwards);
+}
+
+enum front_outcome all_shards_load_library(struct front_call *call, front_control *then)
+{
+    struct errand *errand = call->connection->errand;
+    if (!directory_is_sharded(node_directory(call->front->node)) || !errand->sharded || errand->command.size == 0 ||
+        errand->command.size + COMMAND_HEADER_SIZE + ARGUMENT_HEADER_SIZE > call->front->access.command_bytes_max ||
+        !all_shards_wrap(buffer_span(&errand->command), false, &errand->parts[0].command))
+        return all_shards_ask(call, false, then);
+    for (uint32_t i = 1; i < errand->count; i++)
+        errand->parts[i].settled = true;
+    errand->afterwards = then;
+    return errand_ask(call, false, default_has_loaded);
 }
 
 /* ---- one group at a time ---- */

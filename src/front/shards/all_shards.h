@@ -4,6 +4,8 @@
  * and the errand goes on to the heirs until every slot has been covered exactly once.
  *
  *     all_shards.c       that errand
+ *     join.c             from the answers of all to one
+ *     shard_wishes.c     the replicated settings that a node's options name
  *     shard_figures.c    INFO keyspace and DEBUG DIGEST
  *     shard_scripts.c    EVALSHA of a script that only another shard has seen */
 #ifndef LOCKSTEP_FRONT_SHARDS_ALL_SHARDS_H
@@ -23,9 +25,25 @@ static inline bool front_has_shards(const struct front *front)
 bool all_shards_begin(struct connection *connection, bool with_prefix_groups);
 /* Like errand_ask. When `then` is called, either a part has an error, or the parts cover each slot once. */
 enum front_outcome all_shards_ask(struct front_call *call, bool read, front_control *then);
+/* The same for FUNCTION LOAD. `default` goes first, so that a library that runs out of its budget does that once, and
+ * does not stall each node for as many budgets as it has shards. */
+enum front_outcome all_shards_load_library(struct front_call *call, front_control *then);
 /* Like errand_ask, for a read in an errand of one part. If that group has given slots to an heir, `then` is not called
  * until this node's directory lists the heir. */
 enum front_outcome one_shard_read(struct front_call *call, front_control *then);
+
+/* Makes `out` the command that asks a shard to execute `inner` and to say which slots it has. False: no memory. */
+bool all_shards_wrap(struct span inner, bool read, struct buffer *out);
+/* Of the array that answers such a command. */
+struct covered {
+    uint32_t first_slot, end_slot, heir;
+    struct span answer;
+};
+struct covered all_shards_covered(struct span answer);
+
+/* Takes over the telling of the wished settings to `default` if that may have been split, and goes on to all shards.
+ * True: it has more to submit, and needs another turn. */
+bool shard_wishes_tell(struct front *front);
 
 /* Is it an INFO keyspace or a DEBUG DIGEST that this node cannot answer from its own copies? */
 bool shard_figures_are_wanted(const struct front_call *call);
@@ -33,6 +51,8 @@ front_control shard_figures;
 
 /* Is it an EVALSHA whose shard may lack the script? */
 bool shard_script_may_be_missing(const struct front_call *call);
+/* After SCRIPT FLUSH. */
+void shard_scripts_forget(struct front *front);
 /* Loads the script into all groups if any has it, and goes on with `then`. */
 enum front_outcome shard_script_spread(struct front_call *call, front_control *then);
 

@@ -2,6 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "front/front_config.h"
 #include "front/front_group.h"
 #include "front/front_text.h"
 #include "front/shards/shards.h"
@@ -60,7 +61,7 @@ static const struct placement_group *read_shard(struct request *request)
     const struct placement_group *group = listed != NULL ? placement_group_of(&request->cluster, listed->number) : NULL;
     if (group != NULL && group->kind == PLACEMENT_SHARD)
         return group;
-    refuse(request, "ERR there is no shard of that name; `lockstep shard list` names those that there are");
+    refuse(request, "ERR there is no shard of that name; `lockstep shard list` shows the names, such as shard-1");
     return NULL;
 }
 
@@ -176,7 +177,11 @@ static bool set(struct request *request)
         at++;
     if (at->name == NULL)
         return refuse(request, "ERR the settings are copies, moves, split-bytes, split-ops and dead-after-ms");
-    if (!front_number(call_argument(request->call, 2), &value) || value < at->min || value > at->max)
+    bool is_size = at->setting == BALANCE_SPLIT_BYTES;
+    bool is_read = (is_size ? config_bytes_read : front_number)(call_argument(request->call, 2), &value);
+    if (is_size && !(is_read && value <= at->max))
+        return refuse(request, "ERR %s takes a size such as 512mb or 2gb, or 0 for no limit", at->name);
+    if (!is_read || value < at->min || value > at->max)
         return refuse(request, "ERR %s takes a number from %llu to %llu", at->name, (unsigned long long)at->min,
                       (unsigned long long)at->max);
     return put_number(request, GOAL_SETTING, at->setting, value);
@@ -200,8 +205,11 @@ static bool may_change(struct request *request)
 static bool make_goals(struct request *request)
 {
     uint16_t op = request->call->spec->op;
-    if (op == OP_SHARD_PAUSE || op == OP_SHARD_RESUME)
-        return put_number(request, GOAL_SETTING, BALANCE_AUTOMATIC, op == OP_SHARD_RESUME);
+    if (op == OP_SHARD_PAUSE) /* a rebalancing applies all the automatic rules, so it ends too */
+        return put_number(request, GOAL_SETTING, BALANCE_AUTOMATIC, 0) &&
+               put(request, GOAL_SETTING, BALANCE_THOROUGH, "", 0);
+    if (op == OP_SHARD_RESUME)
+        return put_number(request, GOAL_SETTING, BALANCE_AUTOMATIC, 1);
     if (op == OP_SHARD_REBALANCE)
         return delete_all(request, GOAL_PIN) && delete_all(request, GOAL_FAILURE) &&
                put_number(request, GOAL_SETTING, BALANCE_THOROUGH, 1);

@@ -103,7 +103,6 @@ bool shard_reply_dry_run(struct front *front, struct placement_cluster *cluster,
 static void put_node(struct front *front, const struct placement_cluster *cluster, const struct placement_node *node,
                      struct buffer *out)
 {
-    static const char *const healths[] = {"up", "down", "dead"};
     const struct node_figures *figures = node_figures_of(front->node, node->id);
     uint32_t shards = 0, leads = 0;
     for (const struct placement_group *at = cluster->groups; at < cluster->groups + cluster->group_count; at++) {
@@ -112,7 +111,7 @@ static void put_node(struct front *front, const struct placement_cluster *cluste
     }
     (void)reply_map(out, 8);
     put_number(out, "node", node->id);
-    put_text(out, "state", healths[node->health]);
+    put_text(out, "state", placement_health_name(node->health));
     put_number(out, "draining", node->draining);
     put_text(out, "zone", figures != NULL ? figures->zone : "");
     put_number(out, "shards", shards);
@@ -121,7 +120,7 @@ static void put_node(struct front *front, const struct placement_cluster *cluste
     put_number(out, "capacity", node->capacity_bytes);
 }
 
-/* Counts the requests that are not fulfilled and the groups that are changing. */
+/* Counts the requests that are not fulfilled. */
 static uint32_t unfinished(const struct front *front, const struct placement_cluster *cluster)
 {
     uint32_t count = cluster->goals.thorough;
@@ -130,14 +129,13 @@ static uint32_t unfinished(const struct front *front, const struct placement_clu
     for (uint64_t place = 0; node_goal_at(front->node, place, &goal); place++)
         count += goal.kind == GOAL_CUT;
     for (const struct placement_group *at = cluster->groups; at < cluster->groups + cluster->group_count; at++)
-        count += at->splitting || at->planned.count > 0 || at->requested.count > 0 ||
-                 (at->kind == PLACEMENT_SHARD && at->leader == 0);
+        count += at->requested.count > 0 && at->planned.count == 0;
     return count + (balances && !node_figures_are_whole(front->node));
 }
 
 bool shard_reply_status(struct front *front, struct placement_cluster *cluster, struct buffer *out)
 {
-    struct sentences next = {front, {.heap = front->heap}, 0}, obstacles = next, failures = next;
+    struct sentences next = {front, {.heap = front->heap}, 0}, running = next, obstacles = next, failures = next;
     struct placement_step *steps = heap_alloc(front->heap, cluster->group_count * sizeof *steps);
     int count = steps != NULL ? placement_next(cluster, front->heap, steps) : -1;
     struct goal_entry goal;
@@ -145,15 +143,20 @@ bool shard_reply_status(struct front *front, struct placement_cluster *cluster, 
         add_step(steps[i].action == PLACEMENT_WAIT ? &obstacles : &next, placement_group_of(cluster, steps[i].group),
                  &steps[i]);
     heap_free(front->heap, steps);
+    char text[PLACEMENT_TEXT_SIZE];
+    for (const struct placement_group *at = cluster->groups; at < cluster->groups + cluster->group_count; at++)
+        if (placement_describe_change(at, text))
+            add_sentence(&running, at->number, span_string(text));
     for (uint64_t place = 0; node_goal_at(front->node, place, &goal); place++)
         if (goal.kind == GOAL_FAILURE)
             add_sentence(&failures, goal.number, goal.value);
-    (void)reply_map(out, 11);
+    (void)reply_map(out, 12);
     put_number(out, "automatic", cluster->goals.automatic);
     for (const struct shard_setting *at = shard_settings; at->name != NULL; at++)
         put_number(out, at->name, node_balance_setting(front->node, at->setting));
-    put_number(out, "pending", next.count + unfinished(front, cluster));
-    bool good = put_sentences(out, "next", &next);
+    put_number(out, "pending", running.count + next.count + unfinished(front, cluster));
+    bool good = put_sentences(out, "running", &running);
+    good &= put_sentences(out, "next", &next);
     good &= put_sentences(out, "obstacles", &obstacles);
     good &= put_sentences(out, "failures", &failures);
     good &= reply_bulk(out, span_string("nodes")) && reply_array(out, cluster->node_count);

@@ -2,7 +2,9 @@
  *
  * EVAL leaves its script in the shard that ran it. The first EVALSHA for another shard finds it there, and loads it
  * into all groups. Every node has a copy of `default`, so from then on it sees without asking that the script is
- * loaded. */
+ * loaded. A gateway has no copy, so it asks `default`, and believes the answer for a second. */
+#include "base/crc32c.h"
+#include "base/time.h"
 #include "front/shards/all_shards.h"
 
 static bool has_here(struct front *front, uint32_t group, uint16_t op, const struct span *words, uint32_t count,
@@ -15,12 +17,30 @@ static bool has_here(struct front *front, uint32_t group, uint16_t op, const str
            span_equal(buffer_span(&front->text), span_string(yes));
 }
 
+static uint32_t crc_of(const struct front_call *call)
+{
+    return crc32c(0, call_argument(call, 1).data, call_argument(call, 1).size);
+}
+
+static struct loaded_script *memory_of(const struct front_call *call)
+{
+    struct front *front = call->front;
+    return &front->loaded_scripts[crc_of(call) % (sizeof front->loaded_scripts / sizeof *front->loaded_scripts)];
+}
+
+void shard_scripts_forget(struct front *front)
+{
+    memset(front->loaded_scripts, 0, sizeof front->loaded_scripts);
+}
+
 bool shard_script_may_be_missing(const struct front_call *call)
 {
     struct front *front = call->front;
     if ((call->spec->op != OP_EVALSHA && call->spec->op != OP_EVALSHA_RO) || !front_has_shards(front) ||
-        route_is_gateway(&front->access) || call->connection->errand != NULL)
+        call->connection->errand != NULL)
         return false;
+    if (route_is_gateway(&front->access))
+        return memory_of(call)->crc != crc_of(call) || memory_of(call)->until_ns <= front->now_ns;
     struct span words[] = {span_string("exists"), call_argument(call, 1)};
     uint32_t group = front_owner(node_directory(front->node), call->spec, &call->words).group;
     return !has_here(front, 0, OP_SCRIPT_IS_LOADED, &words[1], 1, ":1\r\n") &&
@@ -47,7 +67,7 @@ static enum front_outcome shown(struct front_call *call)
     return go_on(call);
 }
 
-enum front_outcome shard_script_spread(struct front_call *call, front_control *then)
+static enum front_outcome search(struct front_call *call, front_control *then)
 {
     struct span words[] = {span_string("show"), call_argument(call, 1)};
     if (!all_shards_begin(call->connection, true))
@@ -55,4 +75,29 @@ enum front_outcome shard_script_spread(struct front_call *call, front_control *t
     call->connection->errand->at_last = then;
     (void)access_compose(&call->connection->errand->command, OP_SCRIPT_SHOW, words, 2);
     return all_shards_ask(call, true, shown);
+}
+
+static enum front_outcome default_answered(struct front_call *call)
+{
+    const struct errand *errand = call->connection->errand;
+    front_control *then = errand->at_last;
+    struct span answer = buffer_span(&errand->parts[0].answer);
+    if (span_equal(answer, span_string(":1\r\n")))
+        *memory_of(call) = (struct loaded_script){crc_of(call), call->front->now_ns + NS_PER_S};
+    if (!span_equal(answer, span_string(":0\r\n")))
+        return go_on(call);
+    errand_free(call->connection);
+    return search(call, then);
+}
+
+enum front_outcome shard_script_spread(struct front_call *call, front_control *then)
+{
+    if (!route_is_gateway(&call->front->access))
+        return search(call, then);
+    if (!errand_begin(call->connection, &(uint32_t){0}, 1))
+        return FRONT_STALL;
+    call->connection->errand->at_last = then;
+    (void)access_compose(&call->connection->errand->command, OP_SCRIPT_IS_LOADED,
+                         (struct span[]){call_argument(call, 1)}, 1);
+    return errand_ask(call, true, default_answered);
 }

@@ -42,6 +42,26 @@ static void print_shard(const struct node *node, const struct directory_group *s
     front_print(out, "}");
 }
 
+/* All nodes are listed, so that the others tell the zone of one that is down. */
+static void print_balancer(const struct node *node, struct buffer *out)
+{
+    uint32_t ids[ROSTER_NODES_MAX], count = node_cluster_nodes(node, ids);
+    const char *comma = "";
+    front_print(out, ",\"balancer\":{\"automatic\":%d,\"nodes\":[", node_balance_setting(node, BALANCE_AUTOMATIC) != 0);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct node_figures *figures = node_figures_of(node, ids[i]);
+        if (figures == NULL)
+            continue;
+        front_print(out, "%s{\"node\":%u,\"state\":\"%s\",\"bytes\":%llu,\"capacity\":%llu,\"zone\":", comma, ids[i],
+                    placement_health_name((enum placement_health)figures->health),
+                    (unsigned long long)figures->used_bytes, (unsigned long long)figures->capacity_bytes);
+        front_print_json(out, span_string(figures->zone));
+        front_print(out, "}");
+        comma = ",";
+    }
+    front_print(out, "]}");
+}
+
 void shard_print_status(const struct front *front, struct buffer *out)
 {
     const struct directory *directory = node_directory(front->node);
@@ -56,4 +76,5 @@ void shard_print_status(const struct front *front, struct buffer *out)
         print_shard(front->node, shard, out);
     }
     front_print(out, "]");
+    print_balancer(front->node, out);
 }

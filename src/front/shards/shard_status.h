@@ -4,8 +4,8 @@
 
 #include "front/front_internal.h"
 
-/* Appends the field "shards" with all shards of the cluster in the order of their slots, if this is a node of a sharded
- * cluster. */
+/* At a node of a sharded cluster, appends the field "shards" with all shards in the order of their slots, and
+ * "balancer" with what the balancer knows of each node. */
 void shard_print_status(const struct front *front, struct buffer *out);
 /* Is that group a shard which is still being split off? Its twins neither vote nor serve, so nobody examines them. */
 bool shard_is_reserved(const struct front *front, uint32_t group);

@@ -3,7 +3,11 @@
 #include "front/tx/coordinator.h"
 
 #include "base/time.h"
+#include "front/front_memory.h"
+#include "front/front_rules.h"
 #include "front/front_text.h"
+#include "front/shards/sharded.h"
+#include "front/shards/shards_rules.h"
 #include "node/node_shards.h"
 #include "service/kv/kv_room.h"
 #include "service/kv/once/kv_once.h"
@@ -34,6 +38,8 @@ struct coordinator *coordinator_create(struct connection *connection)
         coordinator->connection = connection;
         buffer_init(&coordinator->reading.error, front->heap);
         buffer_init(&coordinator->whole, front->heap);
+        coordinator->stages = (struct stages){.commands.heap = front->heap, .answers.heap = front->heap};
+        coordinator->lessons = (struct lessons){.wanted.heap = front->heap, .refusals.heap = front->heap};
         buffer_init(&coordinator->once.arguments, front->heap);
     }
     return coordinator;
@@ -52,6 +58,10 @@ static void destroy(struct coordinator *coordinator)
     heap_free(coordinator->front->heap, coordinator->moves);
     heap_free(coordinator->front->heap, coordinator->routes);
     buffer_free(&coordinator->whole);
+    buffer_free(&coordinator->stages.commands);
+    buffer_free(&coordinator->stages.answers);
+    buffer_free(&coordinator->lessons.wanted);
+    buffer_free(&coordinator->lessons.refusals);
     buffer_free(&coordinator->reading.error);
     buffer_free(&coordinator->once.arguments);
     buffer_free(&coordinator->once.failure);
@@ -71,7 +81,7 @@ static bool is_to_be_told(const struct coordinator *coordinator, uint32_t party)
 static void conclude(struct coordinator *coordinator, enum tx_word outcome)
 {
     coordinator->outcome = outcome;
-    if (outcome == TX_COMMIT)
+    if (outcome == TX_COMMIT && !coordinator->queues)
         coordinator->retell_ns = coordinator->front->now_ns + COMPANY_MS * NS_PER_MS;
     for (uint32_t i = 0; i < coordinator->party_count; i++)
         coordinator->parties[i].untold = coordinator->parties[i].joined && is_to_be_told(coordinator, i);
@@ -122,8 +132,8 @@ static void hide_abort(const struct coordinator *coordinator, struct buffer *val
 {
     static const char word[] = "-ABORTED";
     size_t size = sizeof word - 1;
-    if (coordinator->depth > 0 || !directory_is_sharded(node_directory(coordinator->front->node)) ||
-        value->size < size || memcmp(value->data, word, size) != 0)
+    if (coordinator->depth > 0 || !shards_hide_groups(coordinator->front) || value->size < size ||
+        memcmp(value->data, word, size) != 0)
         return;
     struct buffer renamed = {.heap = value->heap};
     front_print(&renamed, "-TRYAGAIN%.*s", (int)(value->size - size), (const char *)value->data + size);
@@ -149,6 +159,11 @@ static void end_failed_job(struct coordinator *coordinator, struct buffer *value
     coordinator_list(coordinator);
 }
 
+static struct slot *slot_of(const struct coordinator *coordinator)
+{
+    return connection_slot(coordinator->connection, coordinator->sequence);
+}
+
 static void succeed(struct coordinator *coordinator)
 {
     struct buffer value = {.heap = coordinator->front->heap};
@@ -160,6 +175,9 @@ static void succeed(struct coordinator *coordinator)
         outside_reply_id(coordinator->front, coordinator->enlisted, coordinator->parties[coordinator->home].group,
                          coordinator->id, &value);
     cut_join_all(coordinator, &value);
+    struct command exec;
+    if (slot_of(coordinator)->meaning == MEANING_EXEC && command_open(buffer_span(&coordinator->whole), &exec))
+        front_count_transaction(coordinator->front, exec, buffer_span(&value));
     end_job(coordinator, &value);
 }
 
@@ -228,7 +246,7 @@ static const char *pass_on(struct coordinator *coordinator, const struct move *m
     for (struct tx_parcelled item; kept && tx_parcel_next(&parcel, &item);) {
         struct party *owner = plan_party_of(coordinator, item.key);
         if (owner == NULL || !owner->involved || owner == &coordinator->parties[move->party])
-            return "TRYAGAIN a group has just been created or dropped; nothing was executed";
+            return TX_ERROR_STRAYS;
         kept = tx_parcel_add(&owner->parcel, item);
     }
     return kept ? NULL : "OOM no memory left for the values of the transaction; nothing was executed";
@@ -251,6 +269,19 @@ static const char *take_step(struct coordinator *coordinator, const struct move 
     return NULL;
 }
 
+/* A split refuses steps, and aborts the parts that are not prepared. No step is sent elsewhere: the transaction is
+ * aborted, and its command is repeated as a new one for as long as its client's patience lasts. */
+static bool is_repeated(struct coordinator *coordinator, struct span error)
+{
+    if (coordinator->whole.size == 0 || coordinator->outcome != 0 ||
+        (!begins_with(error, TX_ERROR_STRAYS) && !begins_with(error, TX_ERROR_ENDED)) ||
+        await_left_ms(&coordinator->front->access, &coordinator->patience) == 0)
+        return false;
+    coordinator->repeats = true;
+    coordinator_abort(coordinator);
+    return true;
+}
+
 /* Nothing need be returned to a group of whose keys none has changed. */
 static void next_move(struct coordinator *coordinator)
 {
@@ -260,7 +291,15 @@ static void next_move(struct coordinator *coordinator)
     while (coordinator->move < coordinator->move_count && moves[coordinator->move].flags == TX_RETURN &&
            coordinator->parties[moves[coordinator->move].party].parcel.size == 0);
     coordinator->patience.again_ns = 0;
-    if (coordinator->move < coordinator->move_count)
+    bool ends_stage = coordinator->move == coordinator->move_count && coordinator->stages.kind != STAGE_NONE;
+    struct span error = ends_stage ? stages_go_on(coordinator) : (struct span){0};
+    if (error.size > 0 && is_repeated(coordinator, error))
+        return;
+    if (error.size > 0)
+        fail(coordinator, error);
+    else if (coordinator->repeats)
+        coordinator_abort(coordinator);
+    else if (coordinator->move < coordinator->move_count)
         coordinator_list(coordinator);
     else
         succeed(coordinator);
@@ -297,11 +336,6 @@ static bool hear_of_token(struct coordinator *coordinator, const struct move *mo
     return true;
 }
 
-static struct slot *slot_of(const struct coordinator *coordinator)
-{
-    return connection_slot(coordinator->connection, coordinator->sequence);
-}
-
 /* A step was deferred since its answer needs that many bytes. It is made again, with more room if the reserve has it.
  */
 static void widen(struct coordinator *coordinator, uint64_t needed)
@@ -317,13 +351,36 @@ static void widen(struct coordinator *coordinator, uint64_t needed)
         coordinator_list(coordinator);
 }
 
-/* A split refuses steps, and aborts the parts that are not prepared. No step is sent elsewhere: the transaction is
- * aborted, and its command is repeated as a new one for as long as its client's patience lasts. */
-static bool is_to_be_repeated(const struct coordinator *coordinator, struct span value)
+/* What a front does without that rule. */
+static bool is_rerouted(struct coordinator *coordinator, struct party *party, struct span value)
 {
-    return coordinator->whole.size > 0 && coordinator->outcome == 0 &&
-           (begins_with(value, "-" TX_ERROR_STRAYS) || begins_with(value, "-" TX_ERROR_ENDED)) &&
-           await_left_ms(&coordinator->front->access, &coordinator->patience) > 0;
+    const struct directory *directory = node_directory(coordinator->front->node);
+    if ((!begins_with(value, "-" TX_ERROR_STRAYS) && !begins_with(value, "-" TX_ERROR_ENDED)) ||
+        !front_rule_is_off(coordinator->front, SHARD_STEP_REROUTED))
+        return false;
+    for (uint32_t i = directory->count; i-- > 0;) {
+        if (directory->groups[i].shard.standing == SHARD_NONE || directory->groups[i].shard.parent != party->group)
+            continue;
+        party->group = directory->groups[i].number;
+        party->joined = false;
+        coordinator_list(coordinator);
+        return true;
+    }
+    return false;
+}
+
+/* The host has named more keys that it needs. They are taken in a new attempt, since groups are taken in order. */
+static void want(struct coordinator *coordinator, struct span parcel)
+{
+    if (await_left_ms(&coordinator->front->access, &coordinator->patience) == 0) {
+        fail(coordinator, span_string("TRYAGAIN the keys that the command needs from other shards have been changing "
+                                      "for all of request-timeout; nothing was executed"));
+    } else if (!buffer_append(&coordinator->lessons.wanted, parcel.data, parcel.size)) {
+        fail(coordinator, span_string("OOM no memory left to hold the request"));
+    } else {
+        coordinator->repeats = true;
+        coordinator_abort(coordinator);
+    }
 }
 
 static void hear(struct coordinator *coordinator, const struct answer *answer)
@@ -338,10 +395,13 @@ static void hear(struct coordinator *coordinator, const struct answer *answer)
             coordinator_list(coordinator);
         return;
     }
+    if (is_rerouted(coordinator, &coordinator->parties[move->party], value))
+        return;
     coordinator->parties[move->party].joined |= answer->kind != ANSWER_REFUSED;
-    if (answer->kind == ANSWER_VALUE && is_to_be_repeated(coordinator, value)) {
-        coordinator->repeats = true;
-        coordinator_abort(coordinator);
+    if (answer->kind == ANSWER_VALUE && begins_with(value, "-") && is_repeated(coordinator, span_from(value, 1)))
+        return;
+    if (answer->kind == ANSWER_VALUE && move->flags == TX_HOST && begins_with(value, "$")) {
+        want(coordinator, resp_content(value));
         return;
     }
     if (coordinator_has_token(coordinator) && hear_of_token(coordinator, move, answer))
@@ -359,7 +419,8 @@ static void hear(struct coordinator *coordinator, const struct answer *answer)
         (void)reply_null(&null);
         end_failed_job(coordinator, &null);
     } else if ((error = take_step(coordinator, move, resp_elements(value))) != NULL) {
-        fail(coordinator, span_string(error));
+        if (!is_repeated(coordinator, span_string(error))) /* a split has given a lent key another owner */
+            fail(coordinator, span_string(error));
     } else {
         coordinator->index = move->party == coordinator->home ? answer->index : coordinator->index;
         next_move(coordinator);
@@ -403,7 +464,11 @@ static struct tx_head head_of(const struct coordinator *coordinator, const struc
                            .home = coordinator->parties[coordinator->home].group,
                            .epoch = coordinator->epoch,
                            .undo_from = party->undo_from,
-                           .seniority = coordinator->seniority};
+                           .seniority = coordinator->seniority,
+                           .end_slot = party->end_slot};
+    head.flags |= (party->held ? TX_EXCLUSIVE : 0u) | (coordinator->stages.guarded ? TX_GUARDED : 0u) |
+                  (move->flags == TX_HOST && coordinator->whole.size > 0 ? TX_MAY_WANT : 0u) |
+                  (coordinator->queues && move == coordinator->moves && move->flags == TX_PREPARE ? TX_QUEUES : 0u);
     for (uint32_t i = 0; i < coordinator->party_count; i++)
         head.flags |= coordinator->parties[i].joined ? TX_HOLDS : 0;
     if (coordinator->depth == 0 || coordinator->job == JOB_COMMIT)
@@ -435,7 +500,8 @@ static bool encode_step(const struct coordinator *coordinator, const struct move
     tx_head_store(bytes, &head);
     if (move->flags == MOVE_TOLD)
         return access_compose(out, OP_TX_TOLD, (struct span[]){{bytes, TX_ID_SIZE}, others}, 2);
-    bool whole = command_begin(out, OP_TX_STEP, coordinator->front->memory_flags, 4 + party->count) == 0 &&
+    uint16_t flags = front_memory_flags(coordinator->front, party->group);
+    bool whole = command_begin(out, OP_TX_STEP, flags, 4 + party->count) == 0 &&
                  command_argument(out, span_of(bytes, sizeof bytes)) && command_argument(out, others) &&
                  command_argument(out, buffer_span(&party->watched)) &&
                  command_argument(out, buffer_span(&party->parcel)) &&
@@ -488,7 +554,7 @@ static void make_move(struct coordinator *coordinator)
  *
  * These steps never wait for a lock, so they cannot be part of a deadlock. If one fails for any reason, the transaction
  * is aborted and repeated in the order of groups, which also finds the error to report. The deciding step may wait,
- * because the home is the last group of that order. */
+ * because the home is the last group of that order. So may the first step of one that queues, which holds nothing. */
 
 static void end_preparing(struct coordinator *coordinator)
 {
@@ -504,7 +570,7 @@ static void hear_of_preparing(const struct ask *ask, const struct answer *answer
 {
     struct coordinator *coordinator = ask->context;
     const struct move *move = &coordinator->moves[ask->note];
-    coordinator->parties[move->party].joined = answer->kind != ANSWER_REFUSED;
+    coordinator->parties[move->party].joined |= answer->kind != ANSWER_REFUSED;
     if (answer->kind != ANSWER_VALUE || !begins_with(answer->bytes, "*") ||
         take_step(coordinator, move, resp_elements(answer->bytes)) != NULL)
         coordinator->repeats = true;
@@ -515,9 +581,10 @@ static void hear_of_preparing(const struct ask *ask, const struct answer *answer
 static bool may_prepare_at_once(const struct coordinator *coordinator)
 {
     struct node *node = coordinator->front->node;
-    if (coordinator->whole.size == 0 || coordinator->in_order || coordinator->move > 0 || coordinator->move_count < 3)
+    if (coordinator->whole.size == 0 || coordinator->in_order || coordinator->move != (coordinator->queues ? 1 : 0) ||
+        coordinator->move_count < coordinator->move + 3)
         return false;
-    for (uint32_t i = 0; i < coordinator->move_count - 1; i++) {
+    for (uint32_t i = coordinator->move; i < coordinator->move_count - 1; i++) {
         uint32_t group = coordinator->parties[coordinator->moves[i].party].group;
         if (coordinator->moves[i].flags != TX_PREPARE || !node_reach_group(node, group) ||
             !node_request_room(node, group, false))
@@ -540,13 +607,15 @@ static bool hand_in_preparing(struct coordinator *coordinator, uint32_t place, s
                             .context = coordinator,
                             .note = place,
                             .waiter = coordinator->cookie};
+    if (front_rule_is_off(coordinator->front, SHARD_FIRST_ATTEMPT_WAITS))
+        return ask_begin(access, &ask);
     return ask_once(access, &ask, NULL) == NULL;
 }
 
 static void prepare_at_once(struct coordinator *coordinator)
 {
     struct buffer step = {.heap = coordinator->front->heap};
-    for (uint32_t i = 0; i < coordinator->move_count - 1 && !coordinator->repeats; i++) {
+    for (uint32_t i = coordinator->move; i < coordinator->move_count - 1 && !coordinator->repeats; i++) {
         coordinator->repeats = !hand_in_preparing(coordinator, i, &step);
         coordinator->preparing += !coordinator->repeats;
     }
@@ -595,11 +664,14 @@ static void repeat(struct coordinator *aborted)
 {
     struct front *front = aborted->front;
     struct connection *connection = aborted->connection;
+    if (connection->stretch > 0)
+        batch_note_conflict(connection);
     tx_abandon(connection);
-    const char *error = span_begin(connection, aborted->sequence, buffer_span(&aborted->whole));
+    const char *error = span_begin(connection, aborted->sequence, buffer_span(&aborted->whole), &aborted->lessons);
     if (error == NULL) {
         connection->coordinator->patience = aborted->patience;
         connection->coordinator->in_order = true;
+        connection->coordinator->queues = aborted->queues;
         connection->coordinator->reading.active = false;
         return;
     }

@@ -15,6 +15,8 @@ struct party {
     bool joined;        /* it has a part, or may have */
     bool untold;        /* of the outcome */
     bool telling;       /* that is with the node, and is done again if it fails */
+    bool held;          /* exclusively, */
+    uint16_t end_slot;  /* in the belief that its slots end there */
     /* Of the job: */
     bool involved;
     uint32_t count;                          /* of commands, */
@@ -22,8 +24,8 @@ struct party {
     struct buffer answers;
     size_t answers_taken; /* bytes, while the client's answer is put together */
     /* Of a job that reads without locks: */
-    struct buffer versions;                /* the answer to the last WATCH */
-    uint64_t versions_index, values_index; /* of the states that were read */
+    struct buffer versions; /* the answer to the last WATCH */
+    uint64_t values_index;  /* of the state that its values were read from */
 };
 
 /* How the answers to the pieces of a command become the command's answer. */
@@ -70,10 +72,28 @@ struct once {
 struct reading {
     bool active;
     bool compares;        /* the last round has brought all versions */
+    bool may_be_stale;    /* some of them from this node's replicas */
     bool unread, changed; /* in this round: a shard has given no usable answer; a key may have changed */
     uint32_t asked;       /* reads that are with the node */
     uint32_t failures;
     struct buffer error; /* the client's answer, if a shard has not answered in time */
+};
+
+/* A job that runs in several stages (tx_stages.c). */
+struct stages {
+    enum stage_kind { STAGE_NONE, STAGE_KEYS, STAGE_ALL_GROUPS, STAGE_CHECKS } kind; /* of the present one */
+    bool guarded, holds_shards;
+    uint32_t command_parties; /* so many of the first parties have keys of commands */
+    struct buffer commands;
+    size_t begin, end; /* of the present stage's commands */
+    struct buffer answers;
+    uint32_t answer_count;
+};
+
+/* What the earlier attempts at a job have found out. */
+struct lessons {
+    struct buffer wanted;   /* a parcel that names keys which the host must borrow, although no command declares them */
+    struct buffer refusals; /* for each guard that has failed, two arguments: its check and the error */
 };
 
 struct coordinator {
@@ -110,9 +130,12 @@ struct coordinator {
     struct buffer whole;  /* in a sharded cluster: the encoded command, for a repetition (tx_span.c) */
     bool repeats;         /* it was aborted by a split or a conflict, and its job goes to a new transaction */
     bool in_order;        /* it is such a repetition, and takes its groups one after the other */
+    bool queues;          /* its first move has TX_QUEUES, and is made before the others (batch.c) */
     uint32_t preparing;   /* steps that are with the node at once */
     struct once once;
     struct reading reading;
+    struct stages stages;
+    struct lessons lessons;
 };
 
 static inline bool coordinator_has_token(const struct coordinator *coordinator)
@@ -139,9 +162,27 @@ void coordinator_abort(struct coordinator *coordinator);
 const char *plan_commands(struct coordinator *coordinator, struct span commands, struct span watched);
 const char *plan_enlist(struct coordinator *coordinator, uint32_t outsider);
 void plan_commit(struct coordinator *coordinator);
-/* NULL: the key's group is none of them. */
+/* NULL: the group, or the key's, is none of them. */
+struct party *plan_party_in(struct coordinator *coordinator, uint32_t group);
 struct party *plan_party_of(struct coordinator *coordinator, struct span key);
 bool plan_is_shard(const struct coordinator *coordinator, uint32_t party);
+/* For stages. The first forgets the last moves, and leaves no party involved. */
+void plan_clear(struct coordinator *coordinator);
+const char *plan_involve(struct coordinator *coordinator, uint32_t group);
+/* The groups of a command and of those that it wraps. */
+const char *plan_involve_all_of(struct coordinator *coordinator, struct command command);
+/* The party's next step has one more command. */
+bool plan_add_route(struct coordinator *coordinator, struct party *party, enum join join);
+/* Like plan_commands, with a step for each party that is involved already. The first stage chooses the home. */
+const char *plan_stage(struct coordinator *coordinator, struct span commands, struct span watched, bool commits);
+
+/* tx_stages.c */
+bool stages_are_needed(struct span commands);
+/* In the place of plan_commands. */
+const char *stages_begin(struct coordinator *coordinator, struct span commands, struct span watched);
+/* After the last move of a stage. Returns an error, or nothing: then the job has new moves, is to be repeated, or has
+ * committed. */
+struct span stages_go_on(struct coordinator *coordinator);
 
 /* tx_read.c */
 /* May that command, which has been planned, be tried without locks? */
@@ -154,13 +195,17 @@ void read_round(struct coordinator *coordinator);
 enum join cut_join_of(const struct command *command);
 /* Appends, as one argument, the piece for the next key among `arguments`. False: the heap is full. */
 bool cut_piece(const struct command *command, struct span *arguments, struct buffer *out);
+/* The party's next answer that has not been taken. */
+struct span cut_take_answer(struct party *party);
 /* Appends the answer to each command, from the answers of the parties. */
 void cut_join_all(struct coordinator *coordinator, struct buffer *out);
 
 /* tx_span.c */
 /* Plans the encoded command as a new transaction of the connection, and runs it for that slot. Returns NULL, or an
- * error's text; then the connection has no transaction. */
-const char *span_begin(struct connection *connection, uint32_t sequence, struct span command);
+ * error's text; then the connection has no transaction. It takes over the lessons, unless they are NULL. */
+const char *span_begin(struct connection *connection, uint32_t sequence, struct span command, struct lessons *lessons);
+/* Is it a SORT with a pattern that may name a key of another slot? */
+bool span_has_patterns(struct command command);
 
 /* tx_once.c. Functions that return false or leave a buffer short have run out of memory. */
 /* Takes the token and the user from an ONCE, before the moves are planned. */

@@ -8,9 +8,12 @@
  * client has read most of the earlier answers.
  *
  * A shard's refusal is a deferral too. So in a sharded cluster each deferred request is routed anew, and those that go
- * together are those of one group. The exception is a stretch in cluster client mode (stretch.c), which goes to all its
- * groups at once. */
+ * together are those of one group. */
 #include "front/block/span_wait.h"
+#include "front/front_rules.h"
+#include "front/shards/sharded.h"
+#include "front/shards/shards_rules.h"
+#include "front/front_text.h"
 #include "front/tx/tx.h"
 #include "node/node_shards.h"
 #include "service/kv/kv_room.h"
@@ -51,26 +54,24 @@ static void refuse(struct connection *connection, uint32_t sequence, const char 
     front_answer_for_node(front, connection_cookie(connection, sequence), &answer);
 }
 
-/* A group that executes such a request has deferred none of its connection before it. */
-static bool followed_through_log(const struct slot *slot)
+static bool went_to_other_shards(const struct slot *one, const struct slot *other)
 {
-    return slot->kind == SLOT_UPDATE && slot->bytes != NULL &&
-           (load_u16(slot->bytes + COMMAND_FLAGS_AT) & KV_FLAG_FOLLOWS) != 0;
+    return one->group != other->group && one->group != 0 && other->group != 0;
 }
 
-/* One that is deferred behind it does not count: updates in between may have been executed. */
+/* One that is deferred behind it does not count: updates in between may have been executed. The same holds for
+ * one that another shard has deferred. */
 static bool has_overtaken(struct connection *connection, uint32_t sequence)
 {
     const struct slot *slot = connection_slot(connection, sequence);
     if (connection->deferred == 0 || slot->awaits ||
         (slot->op != OP_WATCH && command_by_op(slot->op)->kind != COMMAND_READ))
         return false;
-    /* What was deferred is of another group, and later writes of this key may have been executed. */
-    if (followed_through_log(slot) && stretch_scatters(connection))
-        return false;
-    while (sequence != connection->head)
-        if (connection_slot(connection, --sequence)->deferred)
+    while (sequence != connection->head) {
+        const struct slot *earlier = connection_slot(connection, --sequence);
+        if (earlier->deferred && !went_to_other_shards(earlier, slot))
             return true;
+    }
     return false;
 }
 
@@ -79,22 +80,39 @@ static uint32_t group_of(struct connection *connection, const struct slot *slot)
 {
     const struct directory *directory = node_directory(connection->front->node);
     uint32_t group = connection->caller.group;
-    if (directory_is_sharded(directory))
-        (void)route_group_of_command(directory, span_of(slot->bytes, slot->size), &group);
+    if (!shards_move_keys(directory))
+        return group;
+    const struct directory_group *last = directory_find_number(directory, group);
+    if (slot->key_slot > 0)
+        return directory_slot_owner(directory, slot->key_slot - 1u);
+    bool goes_by_keys = command_by_op(slot->op)->kind != COMMAND_FRONT || slot->meaning == MEANING_EXEC;
+    if (goes_by_keys && last != NULL && (directory_is_shard(last) || front_group_has_keys(last)))
+        group = 0; /* one without keys must not follow the last one into its shard */
+    (void)route_group_of_command(directory, span_of(slot->bytes, slot->size), &group);
     return group;
+}
+
+/* The refusal of a script without declared keys ends with the slot of the first key that it has named. */
+static void note_key_slot(struct slot *slot, struct span refusal)
+{
+    uint64_t number;
+    if (front_runs_script(command_by_op(slot->op)) && front_number(shard_refusal_command(refusal), &number) &&
+        number < SLOT_COUNT)
+        slot->key_slot = (uint16_t)(number + 1);
 }
 
 bool defer_hears(struct connection *connection, uint32_t sequence, const struct answer *answer)
 {
     if (connection->span_wait != NULL)
         return span_wait_hears(connection, answer);
-    if (connection->stretch > 0 && !connection->gathers && !connection->broken) {
-        stretch_hear(connection, answer);
+    if (connection->stretch > 0 && !connection->gathers) {
+        batch_hear(connection, answer);
         return true;
     }
     struct slot *slot = connection_slot(connection, sequence);
     bool deferred = answer->kind == ANSWER_VALUE &&
                     (await_is_deferred(answer->bytes) || has_overtaken(connection, sequence));
+    deferred |= answer->kind == ANSWER_INDETERMINATE && front_rule_is_off(connection->front, SHARD_UNANSWERED_REROUTED);
     if (slot->awaits) {
         await_answered(&connection->front->access, &connection->patience);
         listen_unnoticed(connection, sequence);
@@ -104,8 +122,6 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
     }
     slot->awaits = false;
     if (!deferred || connection->broken) {
-        if (slot->meaning == MEANING_WRITE && slot->bytes != NULL && stretch_scatters(connection))
-            connection->caller.group = group_of(connection, slot); /* WAIT asks that group about the answer's index */
         forget_command(connection, slot);
         return false;
     }
@@ -122,6 +138,7 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
         refuse(connection, sequence, lost);
         return true;
     }
+    note_key_slot(slot, answer->bytes);
     uint64_t needed = await_room_needed(answer->bytes);
     if (reserve_never_fits(connection, slot, needed)) {
         forget_command(connection, slot);
@@ -140,6 +157,7 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
                "TRYAGAIN a key is held by a transaction, and this cannot wait; nothing was executed");
         return true;
     }
+    connection->scatters = false;
     connection->gathers = false; /* what has gathered behind it goes shard by shard */
     connection->stretch = 0;
     connection->caller.reads -= slot->kind == SLOT_READ;
@@ -198,9 +216,8 @@ static bool spans_shards(struct connection *connection, uint32_t sequence)
 {
     const struct directory *directory = node_directory(connection->front->node);
     const struct slot *slot = connection_slot(connection, sequence);
-    uint32_t group = 0;
-    return directory_is_sharded(directory) && slot->op != OP_WATCH && !is_blocking(connection, sequence) &&
-           !route_group_of_command(directory, span_of(slot->bytes, slot->size), &group);
+    return slot->op != OP_WATCH && !is_blocking(connection, sequence) &&
+           tx_command_spans(directory, span_of(slot->bytes, slot->size));
 }
 
 /* False: it must wait for space in the reserve. */
@@ -216,7 +233,9 @@ static bool hand_in(struct connection *connection, uint32_t sequence, bool alone
                                                                      : RESERVE_WAIT;
     if (verdict == RESERVE_WAIT)
         return false;
+    bool spans = spans_shards(connection, sequence);
     front_set_room(slot->bytes, slot->room);
+    slot->group = spans ? 0 : connection->caller.group;
     slot->deferred = false;
     connection->deferred--;
     front_set_follows(slot->bytes, connection->pending > 0 && !read);
@@ -224,7 +243,7 @@ static bool hand_in(struct connection *connection, uint32_t sequence, bool alone
         error = "TRYAGAIN the group is no longer on this node; nothing was executed";
     else if (verdict == RESERVE_REFUSED)
         error = reserve_error_full(front);
-    else if (spans_shards(connection, sequence))
+    else if (spans)
         error = tx_span(connection, sequence, command);
     else if (read)
         error = hand_in_as_read(connection, sequence, command);
@@ -264,10 +283,12 @@ static bool only_reads_are_left(struct connection *connection)
 /* What is handed in together has no RESUME in between. */
 static void hand_in_some(struct connection *connection)
 {
-    bool scatters = connection->gathers && stretch_scatters(connection);
-    if (connection->gathers && !connection->broken && stretch_run(connection))
+    bool gathered = connection->gathers && !connection->broken;
+    enum stretch_way way = gathered ? stretch_run(connection) : STRETCH_IN_TURN;
+    if (way == STRETCH_BATCHED)
         return;
-    bool together = connection->head_awaited || scatters, reads = scatters && only_reads_are_left(connection);
+    bool scatters = way == STRETCH_SCATTERED, together = connection->head_awaited || gathered;
+    bool reads = gathered && only_reads_are_left(connection);
     connection->head_awaited = false;
     for (uint32_t at = connection->head; connection->deferred > 0 && !connection->broken; at++) {
         if (!connection_slot(connection, at)->deferred)

@@ -2,18 +2,23 @@
  *
  * A pipeline takes effect in its order, so a command for another shard cannot be submitted before the earlier ones are
  * answered. Such a command and those behind it form a *stretch*: they wait in their slots as deferred requests do
- * (defer.c), and then run together as one transaction. Each gets its own reply. If the transaction fails without
- * effect, defer.c submits the commands shard by shard, so that each also gets its own error.
+ * (defer.c), and then run together in one transaction (batch.c). Each gets its own reply.
  *
- * In cluster client mode a pipeline keeps its order only within a slot. There a stretch needs no transaction: defer.c
- * submits all its commands in one turn. So they are all routed by the same table of slots, and those of one slot reach
- * one shard in their order, even during a split. */
+ * A connection that has just had a stretch will probably have another. It begins that with the first command of its
+ * pipeline, which saves the log write that this command would take alone.
+ *
+ * In cluster client mode a pipeline keeps its order only within a slot, and needs no stretches
+ * (cluster/cluster_scatter.c). */
 #include "front/cluster/cluster.h"
+#include "front/front_rules.h"
 #include "front/front_wrapper.h"
+#include "front/shards/sharded.h"
+#include "front/shards/shards_rules.h"
 #include "front/tx/tx.h"
 #include "node/node_shards.h"
 
 enum { STRETCH_COMMAND_BYTES_MAX = 4096, STRETCH_COMMANDS_MAX = 1024, STRETCH_COMMANDS_MIN = 3 };
+enum { LEADS = 4 }; /* so many stretches in a row may be begun in vain */
 
 /* The others behave differently inside a transaction. */
 bool stretch_suits(const struct command_spec *spec)
@@ -23,10 +28,12 @@ bool stretch_suits(const struct command_spec *spec)
            spec->op != OP_SORT_RO && spec->op != OP_ONCE_ACK && !front_wrapper_encodes(spec->op);
 }
 
-bool stretch_scatters(const struct connection *connection)
+/* A stretch that waits for its batch takes more commands, unless one that the front has answered lies in between. */
+static bool may_grow(const struct connection *connection)
 {
-    return cluster_mode_of(connection) == CLIENT_MODE_CLUSTER &&
-           directory_is_sharded(node_directory(connection->front->node));
+    if (connection_is_in(connection, LIST_BATCHED) && connection->stretch != connection_unanswered(connection))
+        return false;
+    return (connection->gathers || connection->deferred == 0) && connection->stretch < STRETCH_COMMANDS_MAX;
 }
 
 /* A transaction makes no notices for monitors and client-side caches. A shard without a leader would hold up the whole
@@ -34,15 +41,14 @@ bool stretch_scatters(const struct connection *connection)
 bool stretch_takes(const struct front_call *call, uint32_t group)
 {
     const struct connection *connection = call->connection;
-    return directory_is_sharded(node_directory(call->front->node)) && connection->pending > 0 &&
+    return shards_hide_groups(call->front) && !cluster_speaks_for_itself(connection) &&
            connection->caller.trials == 0 && connection->listener == NULL && connection->coordinator == NULL &&
            (call->front->door.notices_wanted & WANTS_COMMANDS) == 0 && stretch_suits(call->spec) &&
-           (connection->gathers || connection->deferred == 0) && connection->stretch < STRETCH_COMMANDS_MAX &&
-           front_encoded_size(&call->words, 1) <= STRETCH_COMMAND_BYTES_MAX &&
-           (stretch_scatters(connection) || node_knows_orderer(call->front->node, group));
+           may_grow(connection) && front_encoded_size(&call->words, 1) <= STRETCH_COMMAND_BYTES_MAX &&
+           node_knows_orderer(call->front->node, group);
 }
 
-enum front_outcome stretch_add(struct front_call *call)
+enum front_outcome stretch_add(struct front_call *call, uint32_t group)
 {
     struct connection *connection = call->connection;
     struct buffer command = {.heap = call->front->heap};
@@ -63,7 +69,16 @@ enum front_outcome stretch_add(struct front_call *call)
     slot->size = command.size;
     slot->deferred = true;
     reserve_promise(connection, slot, promise);
-    connection->stretch = connection->gathers ? connection->stretch + 1 : 1;
+    if (!connection->gathers) {
+        connection->stretch = 0;
+        connection->stretch_group = group;
+        if (connection->pending == 0)
+            connection->caller.group = group;
+        defer_go_on(connection);
+    }
+    if (group != connection->stretch_group)
+        connection->stretch_group = GROUP_SEVERAL;
+    connection->stretch++;
     connection->gathers = connection->barrier = true;
     connection->deferred++;
     connection->caller.updates++;
@@ -78,61 +93,25 @@ enum front_outcome stretch_join(struct front_call *call)
         return front_stall(call->connection, STALL_BARRIER);
     if (front_may_publish(call) && listen_order_holds(call->connection, false))
         return FRONT_STALL;
-    return stretch_add(call);
+    return stretch_add(call, group);
 }
 
-static bool encode_as_exec(struct connection *connection, struct buffer *out)
+enum stretch_way stretch_run(struct connection *connection)
 {
-    bool whole = command_begin(out, OP_EXEC, 0, 1 + connection->stretch) == 0 &&
-                 command_argument(out, (struct span){0});
-    for (uint32_t at = connection->head; whole && at != connection->tail; at++)
-        whole = command_argument(
-            out, span_of(connection_slot(connection, at)->bytes, connection_slot(connection, at)->size));
-    if (whole)
-        command_end(out, 0);
-    return whole;
-}
-
-bool stretch_run(struct connection *connection)
-{
-    struct buffer exec = {.heap = connection->front->heap};
+    bool spans = connection->stretch_group == GROUP_SEVERAL;
+    bool scatters = spans && front_rule_is_off(connection->front, SHARD_BATCH_UNORDERED);
+    bool pays = spans && (scatters || connection->stretch >= STRETCH_COMMANDS_MIN);
+    if (pays)
+        connection->leads = LEADS;
+    else if (connection->leads > 0)
+        connection->leads--;
+    if (pays && !scatters && connection->stretch == connection->deferred &&
+        connection->stretch == connection_unanswered(connection)) {
+        connection_list_add(connection, LIST_BATCHED);
+        return STRETCH_BATCHED;
+    }
+    connection_list_remove(connection, LIST_BATCHED);
     connection->gathers = false;
-    bool runs = !stretch_scatters(connection) && connection->stretch >= STRETCH_COMMANDS_MIN &&
-                connection->stretch == connection->deferred &&
-                connection->stretch == connection_unanswered(connection) && encode_as_exec(connection, &exec) &&
-                tx_span(connection, connection->head, buffer_span(&exec)) == NULL;
-    buffer_free(&exec);
-    connection->pending += runs;
-    if (!runs)
-        connection->stretch = 0;
-    return runs;
-}
-
-static bool may_have_taken_effect(const struct answer *answer)
-{
-    static const char word[] = "-INDETERMINATE";
-    return answer->kind == ANSWER_INDETERMINATE ||
-           (answer->bytes.size >= strlen(word) && memcmp(answer->bytes.data, word, strlen(word)) == 0);
-}
-
-void stretch_hear(struct connection *connection, const struct answer *answer)
-{
-    uint32_t first = connection->head, count = connection->stretch;
-    bool committed = answer->kind == ANSWER_VALUE && answer->bytes.size > 0 && answer->bytes.data[0] == '*';
-    struct span values = committed ? resp_elements(answer->bytes) : (struct span){0};
-    struct answer own = *answer;
     connection->stretch = 0;
-    if (!committed && !may_have_taken_effect(answer)) {
-        defer_go_on(connection);
-        return;
-    }
-    for (uint32_t at = first; at != first + count; at++) {
-        struct slot *slot = connection_slot(connection, at);
-        slot->deferred = false;
-        slot->assured = true;
-        connection->deferred--;
-        connection->pending++;
-        own.bytes = committed ? resp_next(&values) : answer->bytes;
-        front_answer_for_node(connection->front, connection_cookie(connection, at), &own);
-    }
+    return scatters ? STRETCH_SCATTERED : STRETCH_IN_TURN;
 }

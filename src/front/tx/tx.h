@@ -4,7 +4,9 @@
  *     coordinator.c   steps to groups, one after the other; the end
  *     tx_plan.c       from commands to steps
  *     tx_span.c       commands over several shards, as transactions by themselves
+ *     tx_stages.c     those of them that have GUARD, or commands for all groups
  *     stretch.c       pipelines over several shards
+ *     batch.c         those as transactions, of several connections together
  *     tx_cut.c        commands that are executed key by key
  *     tx_read.c       MGET and EXISTS over several shards, without locks
  *     tx_commands.c   TX.BEGIN TX.COMMIT TX.ABORT TX.ENLIST, and the commands between them
@@ -48,8 +50,10 @@ bool tx_is_spanning_script(const struct front_call *call);
 front_control tx_exec, tx_script;
 
 /* tx_span.c: in a sharded cluster */
-/* Whether the call has keys of several groups, and is to run as a transaction by itself. */
+/* Whether the call may need keys of several groups, and is to run as a transaction by itself. */
 bool tx_spans(const struct front_call *call);
+/* The same for an encoded command. */
+bool tx_command_spans(const struct directory *directory, struct span command);
 /* Runs such a call. */
 front_control tx_span_call;
 /* The same for the EXEC, alone or under ONCE, that is encoded in `command`. */
@@ -62,18 +66,26 @@ const char *tx_span(struct connection *connection, uint32_t sequence, struct spa
 /* stretch.c */
 /* May a command of that kind be part of a stretch? `spec` may be NULL. */
 bool stretch_suits(const struct command_spec *spec);
-/* May the call, which must wait for the answers of another group, begin or join a stretch? */
+/* May the call begin or join a stretch? */
 bool stretch_takes(const struct front_call *call, uint32_t group);
-front_control stretch_add;
+enum front_outcome stretch_add(struct front_call *call, uint32_t group);
 /* For a suitable command while a stretch gathers: it joins the stretch, or waits until that is answered. */
 front_control stretch_join;
-/* Is the connection promised order only within a slot? Then its stretches go to all their shards at once. */
-bool stretch_scatters(const struct connection *connection);
-/* When nothing of the connection is with the node: ends the gathering, and runs the stretch as a transaction.
- * False: it does not, and the caller submits the deferred requests. */
-bool stretch_run(struct connection *connection);
-/* Takes the answer of that transaction. */
-void stretch_hear(struct connection *connection, const struct answer *answer);
+enum stretch_way {
+    STRETCH_BATCHED,   /* it waits for a batch */
+    STRETCH_SCATTERED, /* the caller submits all its commands at once: an ablation */
+    STRETCH_IN_TURN,   /* the caller submits them, and waits for the answers at each change of shard */
+};
+/* When nothing of the connection is with the node: decides how the stretch that has gathered is to run. */
+enum stretch_way stretch_run(struct connection *connection);
+
+/* batch.c */
+void batch_turn(struct front *front);
+int64_t batch_next_ns(const struct front *front);
+/* The batch that the connection has begun has to be repeated. */
+void batch_note_conflict(const struct connection *first);
+/* Takes the answer to the batch that the connection has begun. The connection may be freed by that. */
+void batch_hear(struct connection *first, const struct answer *answer);
 
 /* tx_once.c */
 /* Whether an ONCE.ACK whose key belongs to that group may name a token that an older group has recorded. */

@@ -38,7 +38,7 @@ bool cut_piece(const struct command *command, struct span *arguments, struct buf
     return true;
 }
 
-static struct span take_answer(struct party *party)
+struct span cut_take_answer(struct party *party)
 {
     struct span rest = span_from(buffer_span(&party->answers), party->answers_taken), answer = resp_next(&rest);
     party->answers_taken += answer.size;
@@ -55,7 +55,7 @@ static void join(struct coordinator *coordinator, const struct route *first, str
     if (first->join == JOIN_ARRAY)
         (void)reply_array(out, first->pieces);
     for (const struct route *route = first; route < first + first->pieces; route++) {
-        struct span answer = take_answer(&coordinator->parties[route->party]);
+        struct span answer = cut_take_answer(&coordinator->parties[route->party]);
         if (answer.size > 0 && answer.data[0] == '-')
             error = error.size > 0 ? error : answer;
         else if (first->join == JOIN_ARRAY)
@@ -80,7 +80,7 @@ void cut_join_all(struct coordinator *coordinator, struct buffer *out)
     for (uint32_t i = 0; i < coordinator->route_count; i += coordinator->routes[i].pieces) {
         const struct route *route = &coordinator->routes[i];
         if (route->join == JOIN_NOT)
-            (void)reply_append(out, take_answer(&coordinator->parties[route->party]));
+            (void)reply_append(out, cut_take_answer(&coordinator->parties[route->party]));
         else
             join(coordinator, route, out);
     }

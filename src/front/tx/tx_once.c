@@ -9,6 +9,7 @@
  * answers are the home's there are no placeholders, and the record is the one that the same commands would leave
  * without any other group. That matters when only watched keys are elsewhere, since a repetition need not watch them.
  */
+#include "front/front_memory.h"
 #include "front/front_errand.h"
 #include "front/front_text.h"
 #include "front/tx/coordinator.h"
@@ -72,7 +73,8 @@ bool once_encode(const struct coordinator *coordinator, struct span step, struct
     if (step.size == 0 || !list_known_answers(coordinator, &known) ||
         size + known.size > front->access.command_bytes_max)
         buffer_clear(&known);
-    size_t at = command_begin(out, OP_TX_ONCE, front->memory_flags, 5);
+    size_t at = command_begin(out, OP_TX_ONCE, front_memory_flags(front, coordinator->parties[coordinator->home].group),
+                              5);
     bool whole = at != SIZE_MAX && buffer_append(out, first->data, first->size) &&
                  command_argument(out, buffer_span(&known)) && command_argument(out, step);
     if (whole)

@@ -9,17 +9,13 @@
  * With shards the home is the shard of the first key, since that has the record however the shards have been split. */
 #include "base/array.h"
 #include "front/front_text.h"
+#include "front/shards/sharded.h"
 #include "front/tx/coordinator.h"
 #include "service/kv/kv_exec.h"
 
 static const char no_memory[] = "OOM no memory left to hold the request";
 
-static bool is_sharded(const struct coordinator *coordinator)
-{
-    return directory_is_sharded(node_directory(coordinator->front->node));
-}
-
-static struct party *party_in(struct coordinator *coordinator, uint32_t group)
+struct party *plan_party_in(struct coordinator *coordinator, uint32_t group)
 {
     for (uint32_t i = 0; i < coordinator->party_count; i++)
         if (coordinator->parties[i].group == group)
@@ -29,7 +25,7 @@ static struct party *party_in(struct coordinator *coordinator, uint32_t group)
 
 struct party *plan_party_of(struct coordinator *coordinator, struct span key)
 {
-    return party_in(coordinator, front_group_of_key(coordinator->front, key));
+    return plan_party_in(coordinator, front_group_of_key(coordinator->front, key));
 }
 
 static const char *unfit(struct coordinator *coordinator, uint32_t group)
@@ -48,16 +44,16 @@ static const char *unfit(struct coordinator *coordinator, uint32_t group)
     else if (why != NULL)
         front_print(&front->text, "CROSSGROUP with group '%s' the transaction would have %s; nothing was executed",
                     name, why);
-    else if (coordinator->party_count == (is_sharded(coordinator) ? FRONT_GROUPS_MAX : TX_GROUPS_MAX))
+    else if (coordinator->party_count == shards_tx_groups_max(coordinator->front))
         front_print(&front->text, "CROSSGROUP a transaction has at most %d groups; nothing was executed",
                     TX_GROUPS_MAX);
     return front->text.size > 0 ? front_error_text(front) : NULL;
 }
 
-static const char *involve(struct coordinator *coordinator, uint32_t group)
+const char *plan_involve(struct coordinator *coordinator, uint32_t group)
 {
     struct heap *heap = coordinator->front->heap;
-    struct party *party = party_in(coordinator, group);
+    struct party *party = plan_party_in(coordinator, group);
     const char *error = party == NULL ? unfit(coordinator, group) : NULL;
     if (error != NULL)
         return error;
@@ -79,7 +75,7 @@ static const char *involve(struct coordinator *coordinator, uint32_t group)
     return NULL;
 }
 
-static void begin(struct coordinator *coordinator)
+void plan_clear(struct coordinator *coordinator)
 {
     coordinator->move = coordinator->move_count = 0;
     coordinator->command_count = coordinator->route_count = 0;
@@ -119,10 +115,33 @@ static uint32_t group_of(const struct front *front, struct command command)
     return command_keys_next(&keys, &key) ? front_group_of_key(front, key) : 0;
 }
 
+/* The keys that an earlier attempt has found a host to need. */
+static const char *involve_wanted(struct coordinator *coordinator)
+{
+    struct span rest = buffer_span(&coordinator->lessons.wanted);
+    const char *error = NULL;
+    for (struct tx_parcelled item; error == NULL && tx_parcel_next(&rest, &item);)
+        error = plan_involve(coordinator, front_group_of_key(coordinator->front, item.key));
+    return error;
+}
+
+const char *plan_involve_all_of(struct coordinator *coordinator, struct command command)
+{
+    const char *error = NULL;
+    do {
+        struct command_keys keys = keys_of(command);
+        error = plan_involve(coordinator, group_of(coordinator->front, command));
+        for (struct span key; error == NULL && command_keys_next(&keys, &key);)
+            error = plan_involve(coordinator, front_group_of_key(coordinator->front, key));
+    } while (error == NULL && command_unwrap(&command, &command));
+    return error;
+}
+
 /* The record of ONCE is made of whole answers, so nothing is cut under a token. */
 static enum join join_of(const struct coordinator *coordinator, const struct command *command)
 {
-    return is_sharded(coordinator) && !coordinator_has_token(coordinator) ? cut_join_of(command) : JOIN_NOT;
+    return shards_hide_groups(coordinator->front) && !coordinator_has_token(coordinator) ? cut_join_of(command)
+                                                                                         : JOIN_NOT;
 }
 
 struct survey {
@@ -140,15 +159,18 @@ static const char *survey(struct coordinator *coordinator, struct span commands,
         struct command_keys keys = keys_of(command);
         bool is_cut = join_of(coordinator, &command) != JOIN_NOT;
         out->wraps |= command_wraps(command.op);
-        for (error = involve(coordinator, first); error == NULL && command_keys_next(&keys, &key);) {
+        out->travels |= coordinator->whole.size > 0 && span_has_patterns(command);
+        for (error = plan_involve(coordinator, first); error == NULL && command_keys_next(&keys, &key);) {
             uint32_t group = front_group_of_key(coordinator->front, key);
             out->travels |= group != first && !is_cut;
-            error = involve(coordinator, group);
+            error = plan_involve(coordinator, group);
         }
     }
     out->command_parties = coordinator->party_count;
+    if (error == NULL)
+        error = involve_wanted(coordinator);
     for (uint64_t version; error == NULL && kv_watched_next(&watched, &version, &key);)
-        error = involve(coordinator, front_group_of_key(coordinator->front, key));
+        error = plan_involve(coordinator, front_group_of_key(coordinator->front, key));
     if (error == NULL && out->travels && out->wraps)
         return "CROSSGROUP GUARD cannot be in a transaction with a command over keys of several groups; nothing was "
                "executed";
@@ -167,7 +189,18 @@ static bool lend_keys(struct coordinator *coordinator, struct command command, c
     return true;
 }
 
-static bool add_route(struct coordinator *coordinator, struct party *party, enum join join)
+static bool lend_wanted(struct coordinator *coordinator, const struct party *host)
+{
+    struct span rest = buffer_span(&coordinator->lessons.wanted);
+    for (struct tx_parcelled item; tx_parcel_next(&rest, &item);) {
+        struct party *owner = plan_party_of(coordinator, item.key);
+        if (owner != host && !tx_parcel_add(&owner->parcel, item))
+            return false;
+    }
+    return true;
+}
+
+bool plan_add_route(struct coordinator *coordinator, struct party *party, enum join join)
 {
     party->count++;
     return array_append(coordinator->front->heap, &coordinator->routes, &coordinator->route_count,
@@ -182,7 +215,7 @@ static bool deal_pieces(struct coordinator *coordinator, const struct command *c
         struct span from_key = rest, key = {0};
         (void)argument_next(&from_key, &key);
         struct party *party = plan_party_of(coordinator, key);
-        if (!cut_piece(command, &rest, &party->commands) || !add_route(coordinator, party, join))
+        if (!cut_piece(command, &rest, &party->commands) || !plan_add_route(coordinator, party, join))
             return false;
     }
     coordinator->routes[first].pieces = coordinator->route_count - first;
@@ -201,8 +234,8 @@ static bool deal(struct coordinator *coordinator, struct span commands, struct s
                 return false;
             continue;
         }
-        struct party *party = host != NULL ? host : party_in(coordinator, group_of(coordinator->front, command));
-        if (!command_argument(&party->commands, command.whole) || !add_route(coordinator, party, JOIN_NOT) ||
+        struct party *party = host != NULL ? host : plan_party_in(coordinator, group_of(coordinator->front, command));
+        if (!command_argument(&party->commands, command.whole) || !plan_add_route(coordinator, party, JOIN_NOT) ||
             (host != NULL && !lend_keys(coordinator, command, host)))
             return false;
     }
@@ -211,7 +244,7 @@ static bool deal(struct coordinator *coordinator, struct span commands, struct s
         if (!buffer_append(&plan_party_of(coordinator, key)->watched, key.data - KV_WATCHED_HEAD_SIZE,
                            KV_WATCHED_HEAD_SIZE + key.size))
             return false;
-    return true;
+    return host == NULL || lend_wanted(coordinator, host);
 }
 
 /* ---- moves ---- */
@@ -263,17 +296,42 @@ static uint32_t home_of_token(const struct coordinator *coordinator, const struc
     return home;
 }
 
+/* The involved party with the lowest number, which is taken last. */
+static uint32_t last_party(const struct coordinator *coordinator)
+{
+    uint32_t last = 0;
+    for (uint32_t i = 0; i < coordinator->party_count; i++)
+        if (coordinator->parties[i].involved &&
+            (!coordinator->parties[last].involved || coordinator->parties[i].group < coordinator->parties[last].group))
+            last = i;
+    return last;
+}
+
+/* Unless the moves commit, `home` is the last party. */
+static void add_moves(struct coordinator *coordinator, bool travels, bool commits, uint32_t home)
+{
+    uint32_t places[FRONT_GROUPS_MAX] = {0};
+    uint32_t others = descending(coordinator, places) - 1, last = places[others];
+    for (uint32_t i = 0; travels && i <= others; i++)
+        add(coordinator, places[i], i < others ? TX_LEND : TX_HOST);
+    for (uint32_t i = 0; i < others; i++)
+        add(coordinator, places[i], (travels ? TX_RETURN : 0u) | (commits && places[i] != home ? TX_PREPARE : 0u));
+    if (home != last)
+        add(coordinator, last, TX_PREPARE);
+    if (commits || !travels)
+        add(coordinator, home, commits ? TX_DECIDE : 0);
+}
+
 const char *plan_commands(struct coordinator *coordinator, struct span commands, struct span watched)
 {
     struct survey found = {0};
-    uint32_t places[FRONT_GROUPS_MAX] = {0};
-    begin(coordinator);
+    plan_clear(coordinator);
     const char *error = survey(coordinator, commands, watched, &found);
     if (error == NULL && coordinator->party_count == 0)
-        error = involve(coordinator, 0);
+        error = plan_involve(coordinator, 0);
     if (error != NULL)
         return error;
-    uint32_t others = descending(coordinator, places) - 1, last = places[others];
+    uint32_t last = last_party(coordinator);
     bool whole = coordinator->depth == 0;
     uint32_t home = coordinator_has_token(coordinator) ? home_of_token(coordinator, &found, last) : last;
     if (home != last && found.wraps)
@@ -283,32 +341,44 @@ const char *plan_commands(struct coordinator *coordinator, struct span commands,
         (coordinator_has_token(coordinator) &&
          !once_identify(coordinator, commands, commands_span(coordinator, &found))))
         return no_memory;
-    for (uint32_t i = 0; found.travels && i <= others; i++)
-        add(coordinator, places[i], i < others ? TX_LEND : TX_HOST);
-    for (uint32_t i = 0; i < others; i++)
-        add(coordinator, places[i], (found.travels ? TX_RETURN : 0u) | (whole && places[i] != home ? TX_PREPARE : 0u));
-    if (home != last)
-        add(coordinator, last, TX_PREPARE);
-    if (whole || !found.travels)
-        add(coordinator, home, whole ? TX_DECIDE : 0);
+    add_moves(coordinator, found.travels, whole, home);
     if (coordinator->id.node == 0)
         coordinator->home = whole ? home : coordinator->moves[0].party;
+    return NULL;
+}
+
+const char *plan_stage(struct coordinator *coordinator, struct span commands, struct span watched, bool commits)
+{
+    struct survey found = {0};
+    const char *error = survey(coordinator, commands, watched, &found);
+    if (error != NULL)
+        return error;
+    uint32_t last = last_party(coordinator);
+    bool has_token = coordinator_has_token(coordinator), first = coordinator->id.node == 0;
+    found.command_parties = coordinator->stages.command_parties;
+    if (first)
+        coordinator->home = has_token ? home_of_token(coordinator, &found, last) : last;
+    if (!deal(coordinator, commands, watched, found.travels ? &coordinator->parties[last] : NULL) ||
+        (first && has_token &&
+         !once_identify(coordinator, buffer_span(&coordinator->stages.commands), commands_span(coordinator, &found))))
+        return no_memory;
+    add_moves(coordinator, found.travels, commits, commits ? coordinator->home : last);
     return NULL;
 }
 
 const char *plan_enlist(struct coordinator *coordinator, uint32_t outsider)
 {
     uint32_t place = 0;
-    begin(coordinator);
+    plan_clear(coordinator);
     while (place < coordinator->outsider_count && coordinator->outsiders[place] != outsider)
         place++;
     if (place == TX_OUTSIDERS_MAX)
         return "ERR a transaction has at most 8 outside participants";
     if (coordinator->id.node == 0) {
-        const char *error = involve(coordinator, 0);
+        const char *error = plan_involve(coordinator, 0);
         if (error != NULL)
             return error;
-        coordinator->home = (uint32_t)(party_in(coordinator, 0) - coordinator->parties);
+        coordinator->home = (uint32_t)(plan_party_in(coordinator, 0) - coordinator->parties);
     }
     coordinator->outsiders[place] = coordinator->enlisted = outsider;
     coordinator->outsider_count += place == coordinator->outsider_count;
@@ -318,7 +388,7 @@ const char *plan_enlist(struct coordinator *coordinator, uint32_t outsider)
 
 void plan_commit(struct coordinator *coordinator)
 {
-    begin(coordinator);
+    plan_clear(coordinator);
     for (uint32_t i = 0; i < coordinator->party_count; i++)
         if (coordinator->parties[i].joined && i != coordinator->home)
             add(coordinator, i, TX_PREPARE);

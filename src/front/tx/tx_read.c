@@ -1,13 +1,17 @@
 /* MGET and EXISTS over several shards, without locks and without the log.
  *
- * The shards are read in rounds, all at once and linearizably. The first round asks for the versions of the keys, as
- * WATCH does. The next one asks for the values and then for the versions again. If no version has changed, the values
- * are those of the instant between the rounds. A transaction that had committed by then was prepared in all its shards,
- * so it has either changed a version or makes the read a deferral. A split changes all versions of its shard.
+ * The shards are read in two rounds, each of them in all shards at once. The first gets the versions of the keys, as
+ * WATCH does. The second asks linearizably for the values and then for the versions again. If no version has changed,
+ * the values are those of the instant between the rounds. A transaction that had committed by then was prepared in all
+ * its shards, so it has either changed a version or makes the read a deferral. A split changes all versions of its
+ * shard, and the version of an absent key changes if the key is created and deleted again (KV_FLAG_ABSENCE).
  *
- * An absent key has no version that would show that it was created and deleted again. So a shard with such a key must
- * have executed nothing at all between the rounds. After two failures the command takes locks, as any transaction. */
+ * The first versions need not be fresh, since stale ones only fail the check. So they come from the node's own replicas
+ * where it has some, and then that round sends no message. The versions of a failed check are the first ones for the
+ * next. After two failures with fresh versions the command takes locks, as any transaction. */
+#include "front/front_rules.h"
 #include "front/front_text.h"
+#include "front/shards/shards_rules.h"
 #include "front/tx/coordinator.h"
 #include "node/node_shards.h"
 #include "service/kv/kv_exec.h"
@@ -42,11 +46,14 @@ static void end_round(struct coordinator *coordinator)
 {
     struct reading *reading = &coordinator->reading;
     coordinator->asks = false;
-    if (reading->error.size > 0 || (reading->compares && !reading->unread && !reading->changed)) {
+    bool has_values = reading->compares && !reading->unread;
+    if (reading->error.size > 0 ||
+        (has_values && (!reading->changed || front_rule_is_off(coordinator->front, SHARD_READ_UNCHECKED)))) {
         coordinator_end_reading(coordinator);
         return;
     }
-    reading->failures += reading->compares || reading->unread;
+    reading->failures += reading->unread || (reading->compares && !reading->may_be_stale);
+    reading->may_be_stale &= !reading->compares;
     reading->compares = !reading->unread;
     if (reading->failures == FAILURES_MAX)
         take_locks(coordinator);
@@ -83,21 +90,11 @@ static void hear_values(const struct ask *ask, const struct answer *answer)
         end_round(coordinator);
 }
 
-static bool has_absent_key(struct span answer)
-{
-    uint64_t version;
-    for (struct span versions = resp_elements(answer); versions.size > 0;)
-        if (!front_number(resp_content(resp_next(&versions)), &version) || kv_watched_is_absent(version))
-            return true;
-    return false;
-}
-
 /* The versions vouch only for values that were read before them. */
 static bool is_unchanged(const struct party *party, const struct answer *answer)
 {
     return party->answers.size > 0 && party->values_index <= answer->index &&
-           span_equal(buffer_span(&party->versions), answer->bytes) &&
-           (party->versions_index == answer->index || !has_absent_key(answer->bytes));
+           span_equal(buffer_span(&party->versions), answer->bytes);
 }
 
 static void hear_versions(const struct ask *ask, const struct answer *answer)
@@ -106,7 +103,6 @@ static void hear_versions(const struct ask *ask, const struct answer *answer)
     struct party *party = &coordinator->parties[ask->note];
     if (is_of_type(&coordinator->reading, answer, '*')) {
         coordinator->reading.changed |= !is_unchanged(party, answer);
-        party->versions_index = answer->index;
         buffer_clear(&party->versions);
         coordinator->reading.unread |= !buffer_append(&party->versions, answer->bytes.data, answer->bytes.size);
     }
@@ -124,7 +120,8 @@ static bool encode(const struct party *party, bool versions, struct buffer *out)
     bool whole = true;
     buffer_clear(out);
     for (struct span bytes; whole && argument_next(&pieces, &bytes) && command_open(bytes, &piece);)
-        whole = (out->size > 0 || command_begin(out, versions ? OP_WATCH : piece.op, piece.flags, party->count) == 0) &&
+        whole = (out->size > 0 || command_begin(out, versions ? OP_WATCH : piece.op,
+                                                piece.flags | (versions ? KV_FLAG_ABSENCE : 0), party->count) == 0) &&
                 buffer_append(out, piece.arguments.data, piece.arguments.size);
     if (whole)
         command_end(out, 0);
@@ -152,15 +149,38 @@ static bool ask_party(struct coordinator *coordinator, uint32_t place, bool vers
     return asked;
 }
 
+static bool read_versions_here(struct coordinator *coordinator, struct party *party, struct buffer *command)
+{
+    buffer_clear(&party->versions);
+    bool known = encode(party, true, command) &&
+                 node_read_local(coordinator->front->node, party->group, buffer_span(command), &party->versions) &&
+                 party->versions.size > 0 && party->versions.data[0] == '*';
+    coordinator->reading.may_be_stale |= known;
+    return known;
+}
+
+static void ask_all(struct coordinator *coordinator, struct buffer *command)
+{
+    struct reading *reading = &coordinator->reading;
+    reading->unread = reading->changed = false;
+    for (uint32_t i = 0; i < coordinator->party_count && !reading->unread; i++) {
+        struct party *party = &coordinator->parties[i];
+        buffer_clear(&party->answers);
+        if (reading->compares)
+            reading->unread = !ask_party(coordinator, i, false, command) || !ask_party(coordinator, i, true, command);
+        else if (!read_versions_here(coordinator, party, command))
+            reading->unread = !ask_party(coordinator, i, true, command);
+    }
+}
+
 void read_round(struct coordinator *coordinator)
 {
     struct reading *reading = &coordinator->reading;
     struct buffer command = {.heap = coordinator->front->heap};
-    reading->unread = reading->changed = false;
-    for (uint32_t i = 0; i < coordinator->party_count && !reading->unread; i++) {
-        buffer_clear(&coordinator->parties[i].answers);
-        reading->unread = (reading->compares && !ask_party(coordinator, i, false, &command)) ||
-                          !ask_party(coordinator, i, true, &command);
+    ask_all(coordinator, &command);
+    if (reading->asked == 0 && !reading->unread) { /* all versions have come from this node */
+        reading->compares = true;
+        ask_all(coordinator, &command);
     }
     buffer_free(&command);
     coordinator->asks = true;

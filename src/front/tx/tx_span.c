@@ -4,7 +4,9 @@
  * coordinator plans the copy again as a new one, and the client notices nothing. */
 #include "front/block/span_wait.h"
 #include "front/front_group.h"
+#include "front/front_text.h"
 #include "front/front_wrapper.h"
+#include "front/shards/sharded.h"
 #include "front/tx/coordinator.h"
 
 static const char no_memory[] = "OOM no memory left to hold the request";
@@ -19,6 +21,11 @@ static bool take_token(struct once *once, struct command *command)
     return command_argument(&once->arguments, token) && command_argument(&once->arguments, user);
 }
 
+static const char *plan(struct coordinator *coordinator, struct span commands, struct span watched)
+{
+    return (stages_are_needed(commands) ? stages_begin : plan_commands)(coordinator, commands, watched);
+}
+
 static const char *plan_exec(struct coordinator *coordinator, struct span arguments)
 {
     struct buffer commands = {.heap = coordinator->front->heap};
@@ -26,23 +33,27 @@ static const char *plan_exec(struct coordinator *coordinator, struct span argume
     bool whole = argument_next(&arguments, &watched);
     for (struct span command; whole && argument_next(&arguments, &command);)
         whole = buffer_append(&commands, command.data, command.size);
-    const char *error = whole ? plan_commands(coordinator, buffer_span(&commands), watched) : no_memory;
+    const char *error = whole ? plan(coordinator, buffer_span(&commands), watched) : no_memory;
     buffer_free(&commands);
     return error;
 }
 
-const char *span_begin(struct connection *connection, uint32_t sequence, struct span encoded)
+const char *span_begin(struct connection *connection, uint32_t sequence, struct span encoded, struct lessons *lessons)
 {
     struct coordinator *coordinator = coordinator_create(connection);
     struct command command = {0};
     const char *error = no_memory;
     bool kept = coordinator != NULL && buffer_append(&coordinator->whole, encoded.data, encoded.size);
+    if (kept && lessons != NULL) {
+        coordinator->lessons = *lessons;
+        *lessons = (struct lessons){0};
+    }
     if (kept) /* the bits of a refused command's room could be taken for TRANSACTION_LOCAL */
         front_set_room(coordinator->whole.data, 0);
     if (kept && command_open(buffer_span(&coordinator->whole), &command) &&
         (command.op != OP_ONCE || take_token(&coordinator->once, &command)))
         error = command.op == OP_EXEC ? plan_exec(coordinator, command.arguments)
-                                      : plan_commands(coordinator, command.whole, (struct span){0});
+                                      : plan(coordinator, command.whole, (struct span){0});
     if (error != NULL) {
         tx_abandon(connection);
         return error;
@@ -55,17 +66,74 @@ const char *span_begin(struct connection *connection, uint32_t sequence, struct 
 const char *tx_span(struct connection *connection, uint32_t sequence, struct span command)
 {
     connection->front->access.handed_in = true;
-    return span_begin(connection, sequence, command);
+    return span_begin(connection, sequence, command, NULL);
+}
+
+/* The keys that a pattern makes have one slot if it has a hash tag before its star. */
+static bool stays_in_slot(struct span pattern, uint32_t slot)
+{
+    const uint8_t *star = pattern.size > 0 ? memchr(pattern.data, '*', pattern.size) : NULL;
+    if (star == NULL)
+        return true;
+    struct span head = span_of(pattern.data, (size_t)(star - pattern.data));
+    const uint8_t *open = memchr(head.data, '{', head.size);
+    const uint8_t *close = open != NULL ? memchr(open, '}', (size_t)(star - open)) : NULL;
+    return close != NULL && close > open + 1 && slot_of_key(head) == slot;
+}
+
+bool span_has_patterns(struct command command)
+{
+    struct span key, word;
+    while (command_unwrap(&command, &command))
+        ;
+    if ((command.op != OP_SORT && command.op != OP_SORT_RO) || !argument_next(&command.arguments, &key))
+        return false;
+    while (argument_next(&command.arguments, &word))
+        if ((front_same(word, "by") || front_same(word, "get")) && argument_next(&command.arguments, &word) &&
+            !stays_in_slot(word, slot_of_key(key)))
+            return true;
+    return false;
+}
+
+static bool needs_undeclared_keys(const struct command *command)
+{
+    return tx_is_for_all_groups(command->op) || span_has_patterns(*command);
+}
+
+bool tx_command_spans(const struct directory *directory, struct span encoded)
+{
+    struct command command;
+    if (!shards_move_keys(directory) || !command_open(encoded, &command))
+        return false;
+    if (!route_group_of_command(directory, encoded, &(uint32_t){0}))
+        return true;
+    if (command.op == OP_ONCE)
+        (void)command_unwrap(&command, &command);
+    if (command.op != OP_EXEC)
+        return needs_undeclared_keys(&command);
+    struct span rest = command.arguments, bytes;
+    (void)argument_next(&rest, &bytes); /* what is watched */
+    while (argument_next(&rest, &bytes) && command_open(bytes, &command))
+        if (needs_undeclared_keys(&command))
+            return true;
+    return false;
 }
 
 bool tx_spans(const struct front_call *call)
 {
-    if (!directory_is_sharded(node_directory(call->front->node)))
+    const struct directory *directory = node_directory(call->front->node);
+    if (!shards_hide_groups(call->front))
         return false;
-    struct front_call inner = *call;
-    if (call->spec->op == OP_ONCE)
-        (void)front_unwrap(&inner.spec, &inner.words);
-    return front_crosses(&inner);
+    struct key_owner owner = front_owner(directory, call->spec, &call->words);
+    uint16_t op = front_innermost(call).spec->op;
+    if (owner.other != owner.group || tx_is_for_all_groups(op))
+        return true;
+    if (op != OP_SORT && op != OP_SORT_RO)
+        return false;
+    struct buffer encoded = {.heap = call->front->heap};
+    bool spans = front_encode_call(&encoded, call) && tx_command_spans(directory, buffer_span(&encoded));
+    buffer_free(&encoded);
+    return spans;
 }
 
 enum front_outcome tx_span_encoded(struct front_call *call, struct span command)

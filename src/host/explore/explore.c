@@ -1,11 +1,13 @@
 /* Configuration, renamings and memory of the explorer (explore.h). */
 #include "host/explore/explore.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/address_space.h"
 #include "host/explore/explore_internal.h"
+#include "protocol/consensus/shared/lease.h"
 
 #define GIB ((size_t)1 << 30)
 
@@ -135,6 +137,24 @@ void explore_destroy(struct explorer *x)
     free(x);
 }
 
+static bool takes_settings(const struct explore_config *config, char *why, size_t why_size)
+{
+    uint32_t members[EXPLORE_NODES_MAX];
+    for (uint32_t i = 0; i < config->nodes; i++)
+        members[i] = i + 1;
+    const struct group_spec spec = {.name = "explored",
+                                    .self = 1,
+                                    .members = members,
+                                    .member_count = config->nodes,
+                                    .protocol = config->protocol,
+                                    .settings = config->settings};
+    if (config->protocol->settings == lease_settings && lease_length_ns(config->settings) != 0) {
+        snprintf(why, why_size, "leases depend on clocks, which the model checker does not model; use lockstep sim");
+        return false;
+    }
+    return config->settings[0] == '\0' || spec_check_settings(&spec, why, why_size) == 0;
+}
+
 struct explorer *explore_create(const struct explore_config *config, char *why, size_t why_size)
 {
     const char *complaint = wrong(config);
@@ -142,6 +162,8 @@ struct explorer *explore_create(const struct explore_config *config, char *why, 
         snprintf(why, why_size, "%s", complaint);
         return NULL;
     }
+    if (!takes_settings(config, why, why_size))
+        return NULL;
     struct explorer *x = calloc(1, sizeof *x);
     if (x != NULL)
         x->search = calloc(1, sizeof *x->search);

@@ -51,6 +51,7 @@
 #include "contract/effect.h"
 #include "contract/event.h"
 #include "contract/protocol.h"
+#include "contract/settings.h"
 #include "contract/spec.h"
 
 enum {
@@ -162,6 +163,7 @@ bool explore_any_states(const void *const *facts, uint32_t count, uint32_t kind)
 struct explore_config {
     const struct protocol *protocol;
     const struct explore_property *property; /* NULL: only the protocol's own check() */
+    char settings[SETTINGS_SIZE];            /* of the protocol */
     /* By the protocol's timers: how often each may run out in one run, over all members; or EXPLORE_UNLIMITED. */
     uint8_t timers[EXPLORE_TIMERS_MAX];
     uint32_t nodes, requests, crashes, losses, duplicates;

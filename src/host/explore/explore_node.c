@@ -41,6 +41,7 @@ static void specs_open(struct explorer *x)
                                           .member_count = x->config.nodes,
                                           .k = 0,
                                           .protocol = x->config.protocol,
+                                          .settings = x->config.settings,
                                           .hash_key = {1, 2},
                                           .ablations = x->config.ablations & ~EXPLORE_ACK_BEFORE_SYNC};
         small_tuning(&x->specs[i].tuning);
@@ -298,7 +299,8 @@ __attribute__((noinline)) static const struct outcome *execute(struct explorer *
 const struct outcome *explore_outcome(struct explorer *x, uint32_t node, uint32_t input)
 {
     const uint64_t both = (uint64_t)node << 32 | input, spread = both * UINT64_C(0x9e3779b97f4a7c15);
-    const struct fingerprint key = {spread >> 32 ^ spread >> 48, both}; /* its place depends on every bit */
+    /* Its place depends on every bit. The table would alter a key of all zeros, from which the audit reads `both`. */
+    const struct fingerprint key = {(spread >> 32 ^ spread >> 48) | UINT64_C(1) << 32, both};
     const struct outcome *outcome = table_get(&x->outcome_table, key);
     return outcome != NULL ? outcome : execute(x, key, node, input);
 }

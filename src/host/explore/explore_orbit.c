@@ -114,7 +114,9 @@ void explore_orbit(struct explorer *x, const struct state *state, struct orbit *
 {
     struct joint parts;
     joint_of(x, state, &parts);
-    uint32_t least[EXPLORE_PERMUTATIONS_MAX], count = joint_least(&parts, x->permutation_count, least), smallest = 1;
+    uint32_t least[EXPLORE_PERMUTATIONS_MAX];
+    least[0] = 0; /* gcc -O1 cannot see that there is always a permutation */
+    uint32_t count = joint_least(&parts, x->permutation_count, least), smallest = 1;
     orbit->permutation = least[0];
     orbit->joint = joint_sum(&parts, least[0]);
     if (count == 1 && x->config.reduction) /* which asks for no more */

@@ -239,18 +239,27 @@ void light_pause(struct light *light, uint32_t node, int64_t for_ns)
 
 uint64_t light_request(struct light *light, uint32_t node, struct span argument)
 {
+    return light_command(light, node, 0, false, &argument, 1);
+}
+
+uint64_t light_command(struct light *light, uint32_t node, uint16_t op, bool read, const struct span *arguments,
+                       uint32_t argument_count)
+{
     struct member *member = member_of(light, node);
     if (member->runner.core == NULL || member->paused_until_ns > light->now_ns)
         return 0;
     uint64_t number = ++member->request_count;
     struct buffer bytes;
     buffer_init(&bytes, light->heap);
-    need_room(bundle_begin(&bytes) && command_begin(&bytes, 0, 0, 1) != SIZE_MAX && command_argument(&bytes, argument));
+    need_room(bundle_begin(&bytes) && command_begin(&bytes, op, 0, argument_count) != SIZE_MAX);
+    for (uint32_t i = 0; i < argument_count; i++)
+        need_room(command_argument(&bytes, arguments[i]));
     command_end(&bytes, BUNDLE_HEADER_SIZE);
     bundle_header_write(bytes.data,
                         &(struct bundle){node, 1, member->incarnation, number, number, .level = COMMAND_LEVEL});
     struct event_request request = {REQUEST_UPDATE, .incarnation = member->incarnation, .first_number = number,
                                     .count = 1,     .first_incomplete = number,         .bytes = buffer_span(&bytes)};
+    request.kind = read ? REQUEST_READ : REQUEST_UPDATE;
     turn(light, member, &(struct event){.kind = EVENT_REQUEST, .request = request});
     buffer_free(&bytes);
     return number;
@@ -323,6 +332,7 @@ static void make_members(struct light *light)
                                                      .member_count = options->member_count,
                                                      .k = options->k,
                                                      .protocol = options->protocol,
+                                                     .settings = options->settings,
                                                      .tuning = options->tuning,
                                                      .ablations = options->ablations};
     }

@@ -20,6 +20,7 @@ struct light_options {
     uint32_t member_count; /* 1 to LIGHT_MEMBERS_MAX */
     uint32_t k;
     struct tuning tuning; /* begin with spec_defaults() */
+    const char *settings; /* that the protocol accepts (contract/settings.h); may be NULL */
     uint32_t ablations;
     uint64_t seed;
     struct light_shape network;
@@ -48,6 +49,9 @@ int64_t light_now_ns(const struct light *light);
 /* Hands the member an update of its own session: one command with that one argument. Returns its number, from 1 in each
  * life; 0: the member is down or paused. Nothing is handed in again. */
 uint64_t light_request(struct light *light, uint32_t node, struct span argument);
+/* The same with any command, which may be a read. Reads and updates draw their numbers from one count. */
+uint64_t light_command(struct light *light, uint32_t node, uint16_t op, bool read, const struct span *arguments,
+                       uint32_t argument_count);
 void light_crash(struct light *light, uint32_t node);
 /* The next incarnation, after a crash or in place of one. The first is 1. */
 void light_restart(struct light *light, uint32_t node);

@@ -102,6 +102,7 @@ void host_tell_findings(struct real_host *host)
     const char *finding = node_finding(host->node, host->findings_told);
     for (; finding != NULL; finding = node_finding(host->node, ++host->findings_told))
         report(&host->report, REPORT_WARNING, "node %" PRIu32 ": %s", host->options.id, finding);
+    host_tell_scrubbing(host);
 }
 
 /* Once for each value, whether the configuration or CONFIG SET has given it. */
@@ -146,7 +147,7 @@ static void full(struct real_host *host, int64_t now_ns)
     if (host->full_told)
         report(&host->report, REPORT_WARNING,
                "node %" PRIu32 " takes no writes: the disk of %s is full; make room there, and it goes on by itself",
-               host->options.id, host->options.data);
+               host->options.id, host_disks_fullest(host));
     else
         report(&host->report, REPORT_NOTICE, "node %" PRIu32 " takes writes again: there is room on the disk of %s",
                host->options.id, host->options.data);

@@ -1,4 +1,5 @@
 /* The notes about crashes, mapped from a file, and the handler that notes a crash there (crash_file.h). */
+#define _GNU_SOURCE /* mremap */
 #include "host/real/crash_file.h"
 
 #include <errno.h>
@@ -184,6 +185,20 @@ bool crash_file_open(struct crash_file *file, const char *directory)
     plant(&file->resort);
     count_last_death(file);
     return true;
+}
+
+void crash_file_move(struct crash_file *file, const char *directory)
+{
+    static struct crash_page kept;
+    struct crash_page *page = file->page;
+    if (page == NULL)
+        return;
+    memcpy(&kept, page, sizeof kept);
+    void *other = map_file(file, directory);
+    bool moved = other != MAP_FAILED &&
+                 mremap(other, sizeof *page, sizeof *page, MREMAP_MAYMOVE | MREMAP_FIXED, page) != MAP_FAILED;
+    if (moved || replace_mapping(page, page))
+        memcpy(page, &kept, sizeof kept);
 }
 
 void crash_file_take_back(struct crash_file *file, const char *directory)

@@ -22,6 +22,9 @@ struct crash_file {
 /* Opens or creates the file, and counts the last process's death. The caller has set the wishes in `file->resort`.
  * With `directory` NULL the notes are in memory alone. False, with errno: the node has to do without. */
 bool crash_file_open(struct crash_file *file, const char *directory);
+/* Goes on in a file of another directory, or in memory if there can be none, so that the former disk can be unmounted.
+ * Does nothing unless the file is open. */
+void crash_file_move(struct crash_file *file, const char *directory);
 /* After a start that was refused: leaves the directory with the files that it had. */
 void crash_file_take_back(struct crash_file *file, const char *directory);
 void crash_file_close(struct crash_file *file);

@@ -1,7 +1,10 @@
 /* The real disk (disk.h).
  *
  * A handle is a place in a table of open files. A file that is closed while an operation on it is under way stays open
- * until that is done: its descriptor would else be given to another file, which the operation would then write to. */
+ * until that is done: its descriptor would else be given to another file, which the operation would then write to.
+ *
+ * A fetch usually leaves its bytes in the page cache. The log's files bypass that, so their bytes are kept with the
+ * handle until its next read. A fetch's failure is kept too, since a bad sector may take seconds to fail again. */
 #include "host/real/disk.h"
 
 #include <dirent.h>
@@ -27,8 +30,15 @@
 
 enum {
     FILES_MAX = 4096,
+    FREED_AT_ONCE_MAX = 16 << 20,
     ROOM_AGE_MS = 50,
     AVERAGE_SHIFT = 3, /* the moving average takes an eighth of each new measurement */
+};
+
+struct fetched {
+    uint64_t offset, size; /* 0: nothing is kept */
+    int status;
+    void *bytes;
 };
 
 struct file {
@@ -36,6 +46,7 @@ struct file {
     bool synced;
     bool closing;
     uint32_t pending;
+    struct fetched fetched;
 };
 
 struct real_disk {
@@ -68,11 +79,47 @@ static struct file *file_of(struct real_disk *disk, uint32_t handle)
     return &disk->files[handle];
 }
 
-static void file_close_if_idle(struct file *file)
+static struct disk_job *job_take(struct real_disk *disk)
+{
+    struct disk_job *job = disk->free_jobs;
+    if (job == NULL)
+        return malloc(sizeof *job);
+    disk->free_jobs = job->next;
+    return job;
+}
+
+static uint64_t door_room(struct disk *door);
+
+/* The last close of a removed file frees its blocks, which for a large one takes too long for the loop. On a disk that
+ * is nearly full the node needs that room at once. */
+static void close_descriptor(struct real_disk *disk, int fd)
+{
+    uint64_t size;
+    bool is_large = disk->worker != NULL && disk_file_is_abandoned(fd, &size) && size > FREED_AT_ONCE_MAX &&
+                    door_room(&disk->door) > 2 * size;
+    struct disk_job *job = is_large ? job_take(disk) : NULL;
+    if (job == NULL) {
+        close(fd);
+        return;
+    }
+    *job = (struct disk_job){
+        .op = DISK_REMOVE, .fd = -1, .size = size, .remains = true, .remains_fd = fd, .is_unawaited = true};
+    disk->pending++;
+    disk_worker_give(disk->worker, job);
+}
+
+static void forget_fetched(struct file *file)
+{
+    free(file->fetched.bytes);
+    file->fetched = (struct fetched){0};
+}
+
+static void file_close_if_idle(struct real_disk *disk, struct file *file)
 {
     if (!file->closing || file->pending > 0)
         return;
-    close(file->fd);
+    close_descriptor(disk, file->fd);
+    forget_fetched(file);
     *file = (struct file){.fd = -1};
 }
 
@@ -101,7 +148,7 @@ static void door_close(struct disk *door, uint32_t handle)
 {
     struct file *file = file_of(real(door), handle);
     file->closing = true;
-    file_close_if_idle(file);
+    file_close_if_idle(real(door), file);
 }
 
 static int door_size(struct disk *door, uint32_t handle, uint64_t *size_bytes)
@@ -115,7 +162,14 @@ static int door_size(struct disk *door, uint32_t handle, uint64_t *size_bytes)
 
 static int door_read(struct disk *door, uint32_t handle, uint64_t offset, void *data, size_t size)
 {
-    return disk_file_read(file_of(real(door), handle)->fd, offset, data, size);
+    struct file *file = file_of(real(door), handle);
+    const struct fetched *fetched = &file->fetched;
+    bool is_kept = size > 0 && fetched->offset == offset && fetched->size == size;
+    int status = is_kept ? fetched->status : disk_file_read(file->fd, offset, data, size);
+    if (is_kept && status == OK)
+        memcpy(data, fetched->bytes, size);
+    forget_fetched(file);
+    return status;
 }
 
 static int compare_names(const void *a, const void *b)
@@ -241,7 +295,10 @@ static int door_now(struct disk *door, const struct disk_request *request)
     int status = job_fill(disk, &job, request);
     if (status != OK)
         return status;
+    int removed = job.op == DISK_REMOVE ? disk_file_hold(job.directory, job.name) : -1;
     disk_job_run(&job);
+    if (removed >= 0)
+        close_descriptor(disk, removed);
     measure(disk, &job);
     return job.status;
 }
@@ -263,21 +320,15 @@ void real_disk_leave_loop(struct real_disk *disk)
     disk->options.inline_bytes_max = 0;
 }
 
-static struct disk_job *job_take(struct real_disk *disk)
-{
-    struct disk_job *job = disk->free_jobs;
-    if (job == NULL)
-        return malloc(sizeof *job);
-    disk->free_jobs = job->next;
-    return job;
-}
-
 static int submit_to_thread(struct real_disk *disk, const struct disk_request *request)
 {
     struct disk_job *job = job_take(disk);
     if (job == NULL)
         return ERROR_NO_MEMORY;
     int status = job_fill(disk, job, request);
+    if (status == OK && job->op == DISK_FETCH && job->synced &&
+        posix_memalign(&job->fetched, DISK_ALIGNMENT, request->size) != 0)
+        status = ERROR_NO_MEMORY;
     if (status != OK) {
         free(job);
         return status;
@@ -306,6 +357,13 @@ static int door_submit(struct disk *door, const struct disk_request *request)
     return status == OK ? DISK_DONE : status;
 }
 
+static void keep_fetched(struct file *file, const struct disk_job *job)
+{
+    forget_fetched(file);
+    if (job->fetched != NULL || job->status == ERROR_IO)
+        file->fetched = (struct fetched){job->offset, job->size, job->status, job->fetched};
+}
+
 static void finish(struct real_disk *disk, struct disk_job *job, bool tell)
 {
     measure(disk, job);
@@ -317,13 +375,15 @@ static void finish(struct real_disk *disk, struct disk_job *job, bool tell)
     if (job->fd >= 0) {
         struct file *file = &disk->files[job->handle];
         file->pending--;
-        file_close_if_idle(file);
+        if (job->op == DISK_FETCH)
+            keep_fetched(file, job);
+        file_close_if_idle(disk, file);
     }
     uint64_t token = job->token;
     int status = job->status;
     job->next = disk->free_jobs;
     disk->free_jobs = job;
-    if (tell)
+    if (tell && !job->is_unawaited)
         disk->options.complete(disk->options.context, token, status);
 }
 
@@ -454,12 +514,13 @@ uint32_t real_disk_pending(const struct real_disk *disk)
 
 static void end_worker(struct real_disk *disk, struct disk_worker **worker)
 {
-    if (*worker == NULL)
+    struct disk_worker *ended = *worker;
+    if (ended == NULL)
         return;
-    disk_worker_stop(*worker);
-    finish_all(disk, *worker, false);
-    disk_worker_free(*worker);
-    *worker = NULL;
+    *worker = NULL; /* so that finishing a job gives it no new one */
+    disk_worker_stop(ended);
+    finish_all(disk, ended, false);
+    disk_worker_free(ended);
 }
 
 void real_disk_stop(struct real_disk *disk)
@@ -473,9 +534,11 @@ void real_disk_close(struct real_disk *disk)
     real_disk_stop(disk);
     uv_close((uv_handle_t *)&disk->wake, NULL);
     close(disk->bell);
-    for (uint32_t i = 0; i < disk->file_count; i++)
+    for (uint32_t i = 0; i < disk->file_count; i++) {
+        forget_fetched(&disk->files[i]);
         if (disk->files[i].fd >= 0)
             close(disk->files[i].fd);
+    }
     disk->file_count = 0;
     disk_home_close(&disk->home);
 }

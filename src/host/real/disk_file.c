@@ -244,8 +244,13 @@ static int remove_file(int directory, const char *name)
     return sync_directory(directory);
 }
 
-/* No other name and no other descriptor leads to it: a lease is granted only to who has a file open alone. */
-static bool is_abandoned(int fd, uint64_t *size)
+int disk_file_hold(int directory, const char *name)
+{
+    return openat(directory, name, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+}
+
+/* A lease is granted only to who has a file open alone. */
+bool disk_file_is_abandoned(int fd, uint64_t *size)
 {
     struct stat status;
     if (fstat(fd, &status) != 0 || status.st_nlink > 0)
@@ -265,9 +270,9 @@ static int remove_gradually(struct disk_job *job)
         job->size -= FREED_SIZE;
         job->remains = ftruncate(job->remains_fd, (off_t)job->size) == 0;
     } else {
-        job->remains_fd = openat(job->directory, job->name, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+        job->remains_fd = disk_file_hold(job->directory, job->name);
         status = remove_file(job->directory, job->name);
-        job->remains = status == OK && job->remains_fd >= 0 && is_abandoned(job->remains_fd, &job->size);
+        job->remains = status == OK && job->remains_fd >= 0 && disk_file_is_abandoned(job->remains_fd, &job->size);
     }
     job->remains = job->remains && job->size > FREED_SIZE;
     if (!job->remains && job->remains_fd >= 0)
@@ -326,6 +331,8 @@ static int fetch(const struct disk_job *job)
 {
     uint8_t unused[FETCHED_SIZE];
     int status = job->offset == 0 ? drop_cache(job->fd) : OK;
+    if (status == OK && job->fetched != NULL)
+        return disk_file_read(job->fd, job->offset, job->fetched, (size_t)job->size);
     for (uint64_t done = 0; status == OK && done < job->size; done += sizeof unused) {
         size_t size = job->size - done < sizeof unused ? (size_t)(job->size - done) : sizeof unused;
         status = disk_file_read(job->fd, job->offset + done, unused, size);

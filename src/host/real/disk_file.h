@@ -18,10 +18,12 @@ struct disk_job {
     uint32_t handle;
     uint64_t offset;
     const void *data;
+    void *fetched; /* FETCH: aligned memory for the bytes; NULL: they are left in the cache */
     uint64_t size;
     char name[DISK_NAME_SIZE_MAX], name_to[DISK_NAME_SIZE_MAX];
     uint64_t token;
-    bool gradual; /* ALLOCATE, RESERVE, REMOVE: may leave `remains` */
+    bool is_unawaited; /* the disk has made it for itself, and tells nobody of its end */
+    bool gradual;      /* ALLOCATE, RESERVE, REMOVE: may leave `remains` */
     bool remains; /* the file `remains_fd` is still to be written from `offset` on, or to be freed of `size` bytes */
     int remains_fd;
     int status;           /* the result */
@@ -38,6 +40,11 @@ int disk_error_from_errno(int error);
 /* Opens a file of the directory. Log files ("log-…") bypass the page cache and are durable write by write; where the
  * file system has no O_DIRECT they are only the latter. Returns a descriptor or a negative error. */
 int disk_file_open(int directory, const char *name, bool create, bool *synced);
+
+/* Opens a file that is about to be removed, so that its blocks stay until they are freed. A descriptor, or -1. */
+int disk_file_hold(int directory, const char *name);
+/* True, with its size, if no name and no other descriptor leads to the file. */
+bool disk_file_is_abandoned(int fd, uint64_t *size);
 
 /* Reads exactly `size` bytes; ERROR_INVALID if the file ends before. */
 int disk_file_read(int fd, uint64_t offset, void *data, size_t size);

@@ -27,8 +27,6 @@
 
 enum { SYSTEM_SIZE = 64, TRIED_SIZE = 2 * DISK_ALIGNMENT };
 
-#define TRIED_NAME "log-tried.tmp" /* opened as files of the log are */
-
 /* ---- what it is ---- */
 
 /* The name of the file system that a directory is on, as the kernel lists it: "ext4", "fuse.sshfs". */
@@ -135,14 +133,14 @@ static int lock_directory(struct disk_home *home, const char *path, char *why, s
 static int write_and_read(int directory, uint8_t *memory, const char **what)
 {
     struct disk_job job = {
-        .op = DISK_ALLOCATE, .directory = directory, .fd = -1, .size = TRIED_SIZE, .name = TRIED_NAME};
+        .op = DISK_ALLOCATE, .directory = directory, .fd = -1, .size = TRIED_SIZE, .name = DISK_TRIED_NAME};
     *what = "make files";
     disk_job_run(&job);
     if (job.status != OK)
         return job.status;
     *what = "open them";
     bool synced;
-    int fd = disk_file_open(directory, TRIED_NAME, false, &synced);
+    int fd = disk_file_open(directory, DISK_TRIED_NAME, false, &synced);
     if (fd < 0)
         return fd;
     for (size_t i = 0; i < TRIED_SIZE; i++)
@@ -171,7 +169,7 @@ static int try_system(const struct disk_home *home, const char *path, char *why,
     const char *what;
     int status = write_and_read(home->directory, memory, &what);
     free(memory);
-    (void)unlinkat(home->directory, TRIED_NAME, 0); /* it is tried again under the same name */
+    (void)unlinkat(home->directory, DISK_TRIED_NAME, 0); /* it is tried again under the same name */
     if (status == OK || status == ERROR_NO_SPACE)
         return OK;
     char system[SYSTEM_SIZE];

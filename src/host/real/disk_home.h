@@ -5,7 +5,8 @@
 
 #include <stddef.h>
 
-#define DISK_LOCK_NAME "lock" /* the file in it that is locked */
+#define DISK_LOCK_NAME "lock"           /* the file in it that is locked */
+#define DISK_TRIED_NAME "log-tried.tmp" /* by which the file system is tried; opened as files of the log are */
 
 struct disk_home {
     int directory;     /* its descriptor; -1: none */

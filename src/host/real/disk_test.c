@@ -285,6 +285,29 @@ static void removing_spares_what_others_hold(void **state)
     close(directory);
 }
 
+/* The loop neither waits for that nor hears of it. */
+static void a_large_file_is_freed_by_the_thread(void **state)
+{
+    struct fixture *fixture = *state;
+    struct disk *door = fixture->door;
+    for (int is_open = 0; is_open < 2; is_open++) {
+        uint32_t handle;
+        assert_int_equal(door->now(door, &(struct disk_request){.op = DISK_RESERVE, .name = "a", .size = 20 << 20}),
+                         OK);
+        assert_true(!is_open || door->open(door, "a", false, &handle) == OK);
+        assert_int_equal(door->now(door, &(struct disk_request){.op = DISK_REMOVE, .name = "a"}), OK);
+        if (is_open) {
+            assert_int_equal(real_disk_pending(fixture->disk), 0);
+            door->close(door, handle);
+        }
+        assert_int_equal(real_disk_pending(fixture->disk), 1);
+        assert_int_equal(door->open(door, "a", false, &handle), ERROR_NOT_FOUND);
+        while (real_disk_pending(fixture->disk) > 0)
+            uv_run(&fixture->loop, UV_RUN_ONCE);
+    }
+    assert_int_equal(fixture->completed, 0);
+}
+
 /* A write of the log waits for the zeros that went to the disk before it. */
 static void an_allocation_goes_in_pieces_and_can_be_given_up(void **state)
 {
@@ -312,6 +335,28 @@ static void an_allocation_goes_in_pieces_and_can_be_given_up(void **state)
     close(directory);
 }
 
+/* The file is emptied behind the disk's back, so a read that went to it would fail. */
+static void a_fetched_piece_of_the_log_is_read_without_the_disk(void **state)
+{
+    struct fixture *fixture = *state;
+    struct disk *door = fixture->door;
+    char path[128];
+    uint32_t handle;
+    allocate(fixture, "log-1", 2 * LARGE);
+    assert_int_equal(door->open(door, "log-1", false, &handle), OK);
+    struct disk_request request = {
+        .op = DISK_WRITE_DURABLE, .handle = handle, .offset = LARGE, .data = fixture->memory, .size = LARGE};
+    assert_int_equal(door->now(door, &request), OK);
+    request = (struct disk_request){.op = DISK_FETCH, .handle = handle, .offset = LARGE, .size = LARGE};
+    assert_int_equal(submit(fixture, request), DISK_PENDING);
+    wait_for(fixture, 2);
+    snprintf(path, sizeof path, "%s/log-1", fixture->path);
+    assert_int_equal(truncate(path, 0), 0);
+    check_written(fixture, handle, LARGE, LARGE);
+    assert_int_equal(door->read(door, handle, LARGE, fixture->memory, LARGE), ERROR_INVALID);
+    door->close(door, handle);
+}
+
 #define DISK_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -324,6 +369,8 @@ int main(void)
         DISK_TEST(a_small_durable_write_goes_to_the_thread_while_the_loop_is_spared),
         DISK_TEST(files_are_listed_renamed_and_removed),
         DISK_TEST(removing_spares_what_others_hold),
+        DISK_TEST(a_large_file_is_freed_by_the_thread),
+        DISK_TEST(a_fetched_piece_of_the_log_is_read_without_the_disk),
         DISK_TEST(a_directory_has_one_user),
         DISK_TEST(stopping_drops_what_waits),
     };

@@ -14,7 +14,9 @@
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
 #include "host/real/process.h"
+#include "host/real/promotion/promotion.h"
 #include "host/real/socket.h"
+#include "node/node_scrub.h"
 #include "node/node_members.h"
 #include "node/node_ports.h"
 
@@ -42,6 +44,8 @@ void host_options_default(struct host_options *out)
         .heartbeat_ns = tuning.heartbeat_ns,
         .election_timeout_ns = tuning.election_timeout_ns,
         .segment_bytes = node.wal_segment_bytes,
+        .scrub_interval_ns = 24 * 3600 * NS_PER_S,
+        .scrub_rate_bytes = SCRUB_RATE_BYTES,
         .value_bytes_max = front.value_bytes_max,
         .memory_bytes_max = tuning.service_bytes_max,
         .disk_inline_bytes_max = REAL_DISK_INLINE_BYTES_MAX,
@@ -64,7 +68,7 @@ static int copy_texts(struct real_host *host)
                             &options->data,   &options->cluster_name, &options->config_file,
                             &options->record, &options->protocol,     &options->keys,        &options->clients,
                             &options->adversary, &options->init_without, &options->accept_loss,
-                            &options->sentinel_names, &options->password};
+                            &options->sentinel_names, &options->password, &options->mirror};
     _Static_assert(sizeof texts / sizeof texts[0] == HOST_TEXTS, "each copy has its place");
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         if (*texts[i] == NULL)
@@ -191,6 +195,8 @@ static int check_options(struct real_host *host, char *why, size_t why_size)
     if (status == OK)
         status = check_clients(host, why, why_size);
     if (status == OK)
+        status = host_check_replica(host, why, why_size);
+    if (status == OK)
         status = check_missing(host, why, why_size);
     if (status == OK)
         status = check_sentinel_names(options->sentinel_names, why, why_size);
@@ -204,27 +210,6 @@ static int check_options(struct real_host *host, char *why, size_t why_size)
 }
 
 /* ---- making the parts ---- */
-
-static void on_disk_complete(void *context, uint64_t token, int status)
-{
-    struct real_host *host = context;
-    node_disk_complete(host->node, token, status);
-}
-
-static int open_disk(struct real_host *host, char *why, size_t why_size)
-{
-    struct real_disk_options options = {
-        .path = host->options.data,
-        .inline_bytes_max = (size_t)host->options.disk_inline_bytes_max,
-        .slow_ns = host->options.disk_slow_ns,
-        .complete = on_disk_complete,
-        .context = host,
-    };
-    int status = real_disk_open(&host->disk, &host->loop, &options, why, why_size);
-    if (status == OK && real_disk_caution(host->disk) != NULL)
-        report(&host->report, REPORT_WARNING, "node %u: %s", host->options.id, real_disk_caution(host->disk));
-    return status;
-}
 
 static int64_t front_clock(void *context)
 {
@@ -340,6 +325,7 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     front.host.users = &host_users_door;
     front.host.log_settings = &host->report.settings;
     front.host.audit = front_audit;
+    front.host.persistence = host_mirror_print_info;
     front.host.backup_saved = host_backup_saved;
     front.acl_file = options->acl_file != NULL && options->acl_file[0] != '\0' ? options->acl_file : NULL;
     front.users_patience_ns = options->request_timeout_ns;
@@ -369,8 +355,11 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
         snprintf(why, why_size, "%s: %s", options->setting_places[i], reason);
         return ERROR_INVALID;
     }
-    struct front_setting policy = {"maxmemory-policy", options->memory_policy};
-    if (policy.value != NULL && !front_set(host->front, &policy, reason, sizeof reason)) {
+    const struct front_setting texts[] = {{"maxmemory-policy", options->memory_policy},
+                                          {"consistency", options->consistency}};
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        if (texts[i].value == NULL || front_set(host->front, &texts[i], reason, sizeof reason))
+            continue;
         snprintf(why, why_size, "--%s", reason);
         return ERROR_INVALID;
     }
@@ -396,14 +385,18 @@ static int make_transport(struct real_host *host, char *why, size_t why_size)
         .peers = peers,
         .peer_count = count,
         .named = &host->named,
+        .hear_notice = superseded_hear,
+        .context = host,
     };
     return transport_create(&host->transport, &options, why, why_size);
 }
 
 static int make_parts(struct real_host *host, char *why, size_t why_size)
 {
-    int status = real_host_joins(&host->options) ? open_disk(host, why, why_size) : OK;
-    if (host->disk != NULL)
+    if (superseded_is_marked(&host->options, why, why_size))
+        return ERROR_WRONG_CLUSTER;
+    int status = real_host_joins(&host->options) ? host_disks_open(host, why, why_size) : OK;
+    if (status == OK && host->disk != NULL)
         status = host_recall_joining(host, why, why_size);
     if (status == OK)
         status = check_options(host, why, why_size);
@@ -414,13 +407,15 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
     if (status == OK)
         status = host_check_group(host, why, why_size);
     if (status == OK && host->disk == NULL)
-        status = open_disk(host, why, why_size);
+        status = host_disks_open(host, why, why_size);
     if (status == OK && host->options.gateway)
         host_recall_members(host);
     if (status == OK)
         status = host_crew_open(host, why, why_size);
     if (status == OK)
         status = host_make_node(host, why, why_size);
+    if (status == OK)
+        status = host_disks_begin(host, why, why_size);
     if (status == OK)
         status = make_front(host, why, why_size);
     if (status == OK)
@@ -528,6 +523,7 @@ int real_host_create(struct real_host **out, const struct host_options *options,
         report(&host->report, REPORT_NOTICE, "this is %s", options->release);
     host_tell_findings(host);
     host_backup_recall(host);
+    host->announcer = announcer_open(host);
     host_follow_rosters(host);
     uint64_t damaged = node_wal_counters(host->node)->damaged_records;
     if (damaged > 0 && nodes > 1)
@@ -545,17 +541,16 @@ void real_host_destroy(struct real_host *host)
     host_fronts_close_ports(host);
     if (host->transport != NULL)
         transport_close(host->transport);
+    announcer_close(host->announcer);
     host_participants_close(host);
     /* The threads read the node's memory, so they end first. */
-    if (host->disk != NULL)
-        real_disk_stop(host->disk);
+    host_disks_stop(host);
     host_fronts_destroy(host);
     clients_log_turn(&host->clients_log, &host->report, INT64_MAX);
     groups_log_summarise(&host->groups_log, &host->report, INT64_MAX);
     if (host->node != NULL)
         node_destroy(host->node);
-    if (host->disk != NULL)
-        real_disk_close(host->disk);
+    host_disks_close(host);
     host_tls_close(host);
     loop_close(host);
     tls_settings_free(host->tls);
@@ -563,8 +558,8 @@ void real_host_destroy(struct real_host *host)
     crew_free(host->crew.threads);
     if (host->transport != NULL)
         transport_free(host->transport);
-    if (host->disk != NULL)
-        real_disk_free(host->disk);
+    announcer_free(host->announcer);
+    host_disks_free(host);
     record_file_finish(&host->record, &host->report);
     record_file_close(&host->record);
 #ifdef LOCKSTEP_ADVERSARY
@@ -589,6 +584,17 @@ bool real_host_begins_anew(const struct real_host *host)
 const struct host_options *real_host_options(const struct real_host *host)
 {
     return &host->options;
+}
+
+const char *real_host_home(const struct real_host *host)
+{
+    return host->home;
+}
+
+void real_host_follow_home(struct real_host *host, void (*moved)(void *context), void *context)
+{
+    host->moved = moved;
+    host->moved_context = context;
 }
 
 struct node *real_host_node(const struct real_host *host)

@@ -41,6 +41,8 @@ struct host_options {
     bool id_given;           /* else a node that joins, or has joined, has the number that its cluster gave it */
     const char *join;        /* a port for clients of the cluster to join; NULL or "": none; read by real_host_create */
     join_asker *ask_to_join; /* needed beside it */
+    bool replica;            /* it joins as one; afterwards the cluster knows what it is */
+    const char *site, *replica_groups; /* as in struct replica (node/roster.h); NULL: empty */
     const char *listen;       /* "host:port" for clients; NULL: no socket for clients */
     /* Set by Redis' `bind`, and otherwise NULL: the other hosts on which clients are served, separated by spaces. A
      * host that begins with - is left out if this machine does not have it. Borrowed. */
@@ -53,6 +55,7 @@ struct host_options {
                                 this node */
     const char *peers;        /* all nodes of the cluster (members.h); NULL or "": a cluster of one */
     const char *data;         /* data directory */
+    const char *mirror;       /* a second copy of it, on another disk; NULL or "": none */
     const char *cluster_name;
     const char *sentinel_names; /* of the master, "a,b"; NULL or "": mymaster and the cluster's name */
     bool sentinel_login;        /* SENTINEL needs a login */
@@ -91,9 +94,12 @@ struct host_options {
     struct participant_options participants; /* read by real_host_create alone, */
     const char *postgresql_module;           /* as is the path of the module for a CONNINFO */
     int64_t request_timeout_ns, heartbeat_ns, election_timeout_ns;
+    int64_t lease_ns;       /* of leased reads in `default` and the shards; 0: none */
     uint64_t segment_bytes; /* of a file of the log, at most; a small log has smaller ones */
     uint64_t log_bytes; /* that the log takes on the disk, for data that is not much larger; 0: 256 MiB, or a quarter of
                            the disk where that is less */
+    int64_t scrub_interval_ns; /* 0: it scrubs only when asked */
+    uint64_t scrub_rate_bytes; /* a second */
     uint64_t value_bytes_max;
     uint64_t request_bytes_max; /* client-query-buffer-limit of the configuration; 0: there is none */
     uint64_t memory_limit;      /* of the whole process; 0: what the system allows it */
@@ -104,9 +110,10 @@ struct host_options {
     int64_t poll_ns; /* of a vigil (vigil.h); 0: none are kept */
     uint32_t clients_max;
     bool outage_waits;
-    uint32_t threads;      /* for clients' sockets, parsing and groups, the loop's among them */
-    uint32_t http_port;    /* for the program, which serves probes, metrics and the dashboard there; 0: nowhere */
-    const char *http_host; /* NULL: that of `listen`; borrowed */
+    const char *consistency; /* NULL: linearizable */
+    uint32_t threads;        /* for clients' sockets, parsing and groups, the loop's among them */
+    uint32_t http_port;      /* for the program, which serves probes, metrics and the dashboard there; 0: nowhere */
+    const char *http_host;   /* NULL: that of `listen`; borrowed */
     struct host_front_options fronts[FRONT_KINDS_MAX]; /* by their places in host/fronts/front_list.h */
     const struct front_parameter *parameters; /* for CONFIG GET; borrowed */
     uint32_t parameter_count;
@@ -123,6 +130,11 @@ struct host_options {
      * other names writes them into `out` here. NULL: they stay */
     void (*word)(char *out, size_t size, const char *sentence);
 };
+
+static inline bool host_has_mirror(const struct host_options *options)
+{
+    return options->mirror != NULL && options->mirror[0] != '\0';
+}
 
 /* Those of production; `data` and `listen` are NULL. */
 void host_options_default(struct host_options *out);
@@ -186,5 +198,10 @@ struct report *real_host_report(struct real_host *host);
 /* Until the next turn. */
 const struct tls_settings *real_host_tls(const struct real_host *host);
 uv_loop_t *real_host_loop(const struct real_host *host);
+
+/* The directory in which the process keeps files of its own: --data, or --mirror while that is away. */
+const char *real_host_home(const struct real_host *host);
+/* `moved` is called when that has changed, and must let go of the former one. NULL: nobody is told any more. */
+void real_host_follow_home(struct real_host *host, void (*moved)(void *context), void *context);
 
 #endif

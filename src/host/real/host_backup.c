@@ -14,7 +14,7 @@
 
 static const char *path_of(const struct real_host *host, char path[HOST_PATH_SIZE])
 {
-    snprintf(path, HOST_PATH_SIZE, "%s/last-backup", host->options.data);
+    snprintf(path, HOST_PATH_SIZE, "%s/last-backup", host->home);
     return path;
 }
 
@@ -41,8 +41,10 @@ bool host_backup_saved(void *context, char *why, size_t why_size)
     char path[HOST_PATH_SIZE], text[32];
     host->backup_wall_ns = clock_wall_ns();
     snprintf(text, sizeof text, "%" PRId64 "\n", host->backup_wall_ns);
-    if (durable_replace(path_of(host, path), span_string(text), 0600))
+    if (durable_replace(path_of(host, path), span_string(text), 0600)) {
+        host_mirror_share(host, "last-backup");
         return true;
+    }
     snprintf(why, why_size, "cannot write the file last-backup in the data directory: %s", strerror(errno));
     report(&host->report, REPORT_WARNING, "%s. A restart would forget the time of the last backup", why);
     return false;

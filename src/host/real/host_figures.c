@@ -20,7 +20,7 @@ static void print_text(struct buffer *out, const char *name, const char *text)
 }
 
 /* `doctor` prints commands with these paths, which are not run in this process's working directory. Links stay. */
-static void print_path(struct buffer *out, const char *name, const char *path)
+void host_print_path(struct buffer *out, const char *name, const char *path)
 {
     char here[PATH_MAX], whole[2 * PATH_MAX];
     if (path == NULL || path[0] == '\0')
@@ -52,8 +52,8 @@ static void print_setup(const struct real_host *host, struct buffer *out)
                host->tls->cluster == TLS_YES  ? "yes"
                : host->tls->cluster == TLS_NO ? "no"
                                               : "optional");
-    print_path(out, "tls_cert_file", host->tls->texts[TLS_CERT_FILE]);
-    print_path(out, "tls_key_file", host->tls->texts[TLS_KEY_FILE]);
+    host_print_path(out, "tls_cert_file", host->tls->texts[TLS_CERT_FILE]);
+    host_print_path(out, "tls_key_file", host->tls->texts[TLS_KEY_FILE]);
     print_service(host, out);
 }
 
@@ -63,8 +63,8 @@ static void print_disk(const struct real_host *host, struct buffer *out)
     struct real_disk_space space = real_disk_space(host->disk);
     int64_t now_ns = clock_monotone_ns();
     front_print(out, ",\"disk\":{\"directory\":");
-    front_print_json(out, span_string(host->options.data));
-    print_path(out, "path", host->options.data);
+    front_print_json(out, span_string(host->home));
+    host_print_path(out, "path", host->home);
     front_print(out, ",\"bytes\":%" PRIu64 ",\"free_bytes\":%" PRIu64 ",\"in_memory\":%s,\"full\":%s",
                 real_disk_total(host->disk), space.free_bytes, space.in_memory ? "true" : "false",
                 host->full_told ? "true" : "false");
@@ -112,10 +112,13 @@ void host_print_figures(void *context, struct buffer *out)
     struct real_host *host = context;
     const struct host_options *options = &host->options;
     print_disk(host, out);
+    host_mirror_print_figures(host, out);
     print_way(host, out);
     print_tls(host, out);
-    if (!options->gateway)
+    if (!options->gateway) {
         print_backup(host, out);
+        host_print_scrubbing(host, out);
+    }
     front_print(out,
                 ",\"log_lines_dropped\":%" PRIu64 ",\"settings\":{\"heartbeat_us\":%" PRId64
                 ",\"election_timeout_us\":%" PRId64 ",\"request_timeout_us\":%" PRId64 ",\"record\":%s",

@@ -4,6 +4,7 @@
 #ifndef LOCKSTEP_HOST_REAL_HOST_INTERNAL_H
 #define LOCKSTEP_HOST_REAL_HOST_INTERNAL_H
 
+#include "contract/settings.h"
 #include "contract/spec.h"
 #include "front/front_tls.h"
 #include "host/real/adversary.h"
@@ -17,6 +18,7 @@
 #include "host/real/log/clients_log.h"
 #include "host/real/log/groups_log.h"
 #include "host/real/members.h"
+#include "host/real/mirror/host_mirror.h"
 #include "host/real/proof_sodium.h"
 #include "host/real/record_file.h"
 #include "host/real/stopwatch.h"
@@ -24,7 +26,7 @@
 #include "host/real/vigil.h"
 
 enum {
-    HOST_TEXTS = 16,
+    HOST_TEXTS = 17,
     PEERS_MAX = ROSTER_NODES_MAX + 2 * DIRECTORY_CLIENTS_MAX,
     HOST_PATH_SIZE = 4096,
     HOST_LOG_BYTES_MIN = 16 << 20,
@@ -112,13 +114,19 @@ struct real_host {
     bool only_checks;        /* real_host_check: no port is tried, since the running node has them */
 
     struct group_spec spec;
+    char group_settings[SETTINGS_SIZE]; /* that it borrows */
     struct node_options node_options;
     struct proof_sodium *keys; /* NULL: none are needed */
     struct adversary *adversary; /* NULL: it is honest */
     struct heap *node_heap, *front_heap;
     struct crash_file crashes;
     struct record_file record;
-    struct real_disk *disk;
+    struct disk *door;          /* the node's */
+    struct host_mirror *mirror; /* NULL: there is one directory */
+    struct real_disk *disk;     /* of the directory that is `home` */
+    const char *home;           /* where the host keeps its own files: --data, or --mirror while that is away */
+    void (*moved)(void *context);
+    void *moved_context;
     struct node *node;
     struct open_front fronts[FRONT_KINDS_MAX]; /* those that run */
     struct front_sockets sockets[FRONT_KINDS_MAX];
@@ -126,6 +134,7 @@ struct real_host {
     struct front *front;     /* the first of them, RESP, */
     struct clients *clients; /* and its sockets */
     struct transport *transport;
+    struct announcer *announcer; /* NULL: it has no former cluster to stop */
     struct host_crew crew;
     struct tls_settings *tls;
     struct certificate_watch certificates;
@@ -142,6 +151,7 @@ struct real_host {
     int64_t progress_told_ns; /* how far the start is */
     int64_t waits_told_ns;    /* what the node waits for was told the log */
     uint32_t findings_told;
+    uint64_t scrub_reports_told;
     uint32_t level_told, level_spoken_told;
     int64_t room_ns; /* when it was seen last that the disk has room */
     bool full_told;
@@ -253,11 +263,15 @@ bool host_backup_saved(void *context, char *why, size_t why_size);
 
 /* For front_host.figures. */
 void host_print_figures(void *context, struct buffer *out);
+/* A member of a JSON object, behind a comma: the path from the root. Nothing for an empty one. */
+void host_print_path(struct buffer *out, const char *name, const char *path);
 
 /* ---- host_join.c: 0, or a negative error with a sentence ---- */
 
 /* Sets `joins`, and the id of the options: 0 as long as it has none. */
 int host_recall_joining(struct real_host *host, char *why, size_t why_size);
+/* Do the options of a replica make sense? */
+int host_check_replica(const struct real_host *host, char *why, size_t why_size);
 /* Asks the cluster unless it has, and completes options and members. */
 int host_join(struct real_host *host, char *why, size_t why_size);
 /* A gateway keeps the same note, of the members as it last heard of them: those of its --peers may all be gone. */
@@ -276,6 +290,8 @@ void host_follow_rosters(struct real_host *host);
 /* ---- loop.c ---- */
 
 int loop_open(struct real_host *host);
+/* Logs why the node stops. It takes no further turn. */
+void host_fail(struct real_host *host, const char *why);
 /* Closes the loop's own handles, runs it until all handles are closed, and closes it. */
 void loop_close(struct real_host *host);
 
@@ -291,5 +307,9 @@ void host_pack(struct real_host *host);
 void host_complain(struct real_host *host);
 /* What is new about the own data directory. */
 void host_tell_findings(struct real_host *host);
+
+/* host_scrub.c */
+void host_tell_scrubbing(struct real_host *host);
+void host_print_scrubbing(const struct real_host *host, struct buffer *out);
 
 #endif

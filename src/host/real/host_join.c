@@ -61,7 +61,7 @@ static int write_note(const struct real_host *host)
     struct heap *heap = heap_create_system(SCRATCH_SIZE);
     if (heap == NULL)
         return ERROR_NO_MEMORY;
-    int status = note_write(real_disk_door(host->disk), heap, NOTE_NAME, 0, 0, span_of(bytes, sizeof bytes));
+    int status = note_write(host->door, heap, NOTE_NAME, 0, 0, span_of(bytes, sizeof bytes));
     heap_destroy_system(heap);
     return status;
 }
@@ -102,7 +102,30 @@ bool real_host_joins(const struct host_options *options)
     if (options->gateway || !is_given(options->data))
         return false;
     snprintf(path, sizeof path, "%s/" NOTE_NAME, options->data);
-    return is_given(options->join) || access(path, F_OK) == 0;
+    if (is_given(options->join) || access(path, F_OK) == 0)
+        return true;
+    snprintf(path, sizeof path, "%s/" NOTE_NAME, host_has_mirror(options) ? options->mirror : options->data);
+    return access(path, F_OK) == 0;
+}
+
+int host_check_replica(const struct real_host *host, char *why, size_t why_size)
+{
+    const struct host_options *options = &host->options;
+    const char *site = is_given(options->site) ? replica_site_fault(span_string(options->site)) : NULL;
+    const char *groups = is_given(options->replica_groups) ? replica_groups_fault(span_string(options->replica_groups))
+                                                           : NULL;
+    if (!options->replica && (is_given(options->site) || is_given(options->replica_groups)))
+        snprintf(why, why_size, "--%s is an option of a replica; add --replica, or leave it out",
+                 is_given(options->site) ? "site" : "replica-groups");
+    else if (options->replica && !host->joins)
+        snprintf(why, why_size,
+                 "--replica is for a node that joins a running cluster; give --join and an empty --data");
+    else if (site != NULL || groups != NULL)
+        snprintf(why, why_size, "--%s is refused: %s", site != NULL ? "site" : "replica-groups",
+                 site != NULL ? site : groups);
+    else
+        return OK;
+    return ERROR_INVALID;
 }
 
 int host_recall_joining(struct real_host *host, char *why, size_t why_size)
@@ -112,7 +135,7 @@ int host_recall_joining(struct real_host *host, char *why, size_t why_size)
     if (heap == NULL)
         return ERROR_NO_MEMORY;
     struct identity identity;
-    struct disk *disk = real_disk_door(host->disk);
+    struct disk *disk = host->door;
     int status = read_note(disk, heap, &host->joining);
     bool has_data = identity_read(disk, heap, &identity) == OK && identity.standing == STANDING_MEMBER;
     heap_destroy_system(heap);
@@ -142,8 +165,9 @@ static int ask(struct real_host *host, char *why, size_t why_size)
 {
     const struct host_options *options = &host->options;
     char keys[HOST_PATH_SIZE];
-    struct join_wish wish = {options->join, host->peer_address, host_keys_path(options, keys), options->id,
-                             host->data_cluster};
+    struct join_wish wish = {options->join, host->peer_address,     host_keys_path(options, keys),
+                             options->id,   host->data_cluster,     options->replica,
+                             options->site, options->replica_groups};
     int status = options->ask_to_join(&wish, &host->joining, why, why_size);
     if (status != OK)
         return status;
@@ -213,7 +237,7 @@ void host_recall_members(struct real_host *host)
 {
     struct joining *noted = &host->joining;
     struct heap *heap = heap_create_system(SCRATCH_SIZE);
-    bool found = heap != NULL && read_note(real_disk_door(host->disk), heap, noted) == OK;
+    bool found = heap != NULL && read_note(host->door, heap, noted) == OK;
     heap_destroy_system(heap);
     if (!found || noted->tag != tag_of_peers(host) || noted->member_count < host->options.vote)
         return;

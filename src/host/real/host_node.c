@@ -23,8 +23,10 @@
 #include "contract/level.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
+#include "host/real/thread.h"
 #include "host/real/process.h"
 #include "protocol/detect/detector.h"
+#include "protocol/consensus/shared/lease.h"
 #include "protocol/registry.h"
 #include "protocol/replica/voter.h"
 #include "service/directory/kv_groups.h"
@@ -77,8 +79,12 @@ static void fill_spec(struct real_host *host, const struct protocol *protocol, u
         .k = host->joins ? host->joining.k : faults_masked(protocol, host->members.count),
         .protocol = protocol,
         .service = &kv_groups_service,
+        .settings = host->group_settings,
         .hash_key = {hash_mix(identity, 1), hash_mix(identity, 2)},
     };
+    if (options->lease_ns != 0)
+        snprintf(host->group_settings, sizeof host->group_settings, LEASE_SETTING "=%d",
+                 (int)(options->lease_ns / NS_PER_MS));
     struct tuning *tuning = &host->spec.tuning;
     spec_defaults(tuning);
     tuning->heartbeat_ns = options->heartbeat_ns;
@@ -87,6 +93,23 @@ static void fill_spec(struct real_host *host, const struct protocol *protocol, u
     tuning->service_heap_bytes = DATA_SPACE;
     tuning->signatures = options->signatures;
     tuning->command_bytes_max = host_command_bytes(options);
+}
+
+static int check_lease(const struct real_host *host, char *why, size_t why_size)
+{
+    const struct host_options *options = &host->options;
+    if (options->lease_ns == 0)
+        return OK;
+    if (host->spec.protocol->settings != lease_settings)
+        snprintf(why, why_size, "--lease is for raft and paxos, not for %s; leave it out", host->spec.protocol->name);
+    else if (options->lease_ns < 2 * options->heartbeat_ns || options->lease_ns < LEASE_MS_MIN * NS_PER_MS)
+        snprintf(why, why_size,
+                 "--lease must be at least %dms and at least twice the heartbeat, since heartbeats renew it; give a "
+                 "longer lease or a shorter heartbeat",
+                 LEASE_MS_MIN);
+    else
+        return OK;
+    return ERROR_INVALID;
 }
 
 /* Turns the members' specification into that of their client. */
@@ -144,7 +167,11 @@ static int refuse_keys(struct real_host *host, const char *path, const char *wha
 
 const char *host_keys_path(const struct host_options *options, char out[HOST_PATH_SIZE])
 {
+    char copy[HOST_PATH_SIZE];
     snprintf(out, HOST_PATH_SIZE, "%s/keys", options->data);
+    snprintf(copy, sizeof copy, "%s/keys", host_has_mirror(options) ? options->mirror : options->data);
+    if (!is_directory(out) && is_directory(copy))
+        memcpy(out, copy, sizeof copy);
     return options->keys != NULL && options->keys[0] != '\0' ? options->keys : out;
 }
 
@@ -225,7 +252,7 @@ enum { LOG_SEGMENTS = 16 };
 
 static int check_log(const struct real_host *host, char *why, size_t why_size)
 {
-    uint64_t total = real_disk_total(host->disk), wanted = host->options.log_bytes;
+    uint64_t total = host_disks_total(host), wanted = host->options.log_bytes;
     if (total == 0 || wanted <= total)
         return OK;
     snprintf(why, why_size,
@@ -239,7 +266,7 @@ static uint64_t log_bytes(const struct real_host *host)
 {
     if (host->options.log_bytes != 0)
         return host->options.log_bytes;
-    uint64_t quarter = real_disk_total(host->disk) / 4;
+    uint64_t quarter = host_disks_total(host) / 4;
     if (quarter == 0 || quarter > LOG_BYTES)
         return LOG_BYTES;
     return quarter > HOST_LOG_BYTES_MIN ? quarter : HOST_LOG_BYTES_MIN;
@@ -275,6 +302,28 @@ struct heap *host_make_sparse_heap(size_t size)
     if (heap != NULL)
         (void)madvise(heap, size, MADV_NOHUGEPAGE);
     return heap;
+}
+
+/* In pieces, since the loop's own requests for memory wait while one is given back. */
+static void *free_gradually(void *heap)
+{
+    enum { PIECE_BYTES = 4 << 20 };
+    size_t size = heap_size(heap), extent = heap_extent(heap);
+    for (size_t at = 0; at + PIECE_BYTES <= extent; at += PIECE_BYTES)
+        (void)madvise((uint8_t *)heap + at, PIECE_BYTES, MADV_DONTNEED);
+    (void)munmap(heap, size);
+    return NULL;
+}
+
+/* The system takes tens of milliseconds for each gigabyte, so the data of a large group goes on a thread of its own. */
+static void free_heap(struct heap *heap)
+{
+    enum { AT_ONCE_BYTES_MAX = 32 << 20 };
+    pthread_t thread;
+    if (heap != NULL && heap_extent(heap) > AT_ONCE_BYTES_MAX && thread_start_deaf(&thread, free_gradually, heap))
+        pthread_detach(thread);
+    else
+        heap_destroy_system(heap);
 }
 
 /* Of limited address space about half goes to regions that are reserved and never filled. */
@@ -376,15 +425,18 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
                         ? hash_keyed((const uint64_t[2]){0}, options->machine, strlen(options->machine))
                         : node->boot;
     node->seed = host_draw_seed();
-    node->disk = real_disk_door(host->disk);
+    node->disk = host->door;
     node->log_bytes = log_bytes(host);
     node->wal_segment_bytes = segment_bytes(host, node->log_bytes);
     host->spec.tuning.checkpoint_log_bytes = node->log_bytes / 4;
+    node->increment_data_bytes_min = 4 << 20; /* a whole checkpoint of less takes some milliseconds */
+    node->scrub_interval_ns = options->gateway ? 0 : options->scrub_interval_ns;
+    node->scrub_rate_bytes = options->scrub_rate_bytes;
     node->request_timeout_ns = options->request_timeout_ns;
     node->region_make = host_make_heap;
     node->sparse_region_make = host_make_sparse_heap;
     node->group_spare_bytes = HOST_GROUP_SPARE_BYTES;
-    node->region_free = heap_destroy_system;
+    node->region_free = free_heap;
     node->memory_bytes = memory_for_node(options);
     bound_memory(node);
     node->crew = host_crew_door(host);
@@ -418,7 +470,9 @@ static int check_spec(struct real_host *host, uint64_t identity, char *why, size
         return ERROR_INVALID;
     }
     fill_spec(host, protocol, identity);
-    int status = spec_check(&host->spec, why, why_size);
+    int status = check_lease(host, why, why_size);
+    if (status == OK)
+        status = spec_check(&host->spec, why, why_size);
     if (status != OK && host->options.data != NULL && spec_proven(&host->spec) && host->members.count < 4)
         snprintf(why + strlen(why), why_size - strlen(why), "; list all nodes in --peers");
     if (status == OK && host->options.signatures && !spec_proven(&host->spec)) {
@@ -507,9 +561,9 @@ static int find_tag(const struct real_host *host, uint64_t *tag, char *why, size
         return ERROR_NO_MEMORY;
     }
     uint64_t given = *tag;
-    (void)node_stored_tag(real_disk_door(host->disk), heap, tag); /* what is wrong the opening of the directory tells */
+    (void)node_stored_tag(host->door, heap, tag); /* what is wrong the opening of the directory tells */
     struct identity identity;
-    if (identity_read(real_disk_door(host->disk), heap, &identity) != OK)
+    if (identity_read(host->door, heap, &identity) != OK)
         identity = (struct identity){0};
     heap_destroy_system(heap);
     return *tag == given ? OK : check_tag(host, &identity, *tag, why, why_size);
@@ -520,9 +574,9 @@ static void count_crashes(struct real_host *host)
 {
     const struct host_options *options = &host->options;
     host->crashes.resort.retried = options->retry_entry;
-    if (!crash_file_open(&host->crashes, options->data)) {
+    if (!crash_file_open(&host->crashes, host->home)) {
         report(&host->report, REPORT_WARNING, "node %" PRIu32 " cannot use %s/%s, so it does not count its crashes: %s",
-               options->id, options->data, CRASH_FILE_NAME, strerror(errno));
+               options->id, host->home, CRASH_FILE_NAME, strerror(errno));
         return;
     }
     crash_file_watch(NULL);
@@ -569,7 +623,7 @@ int host_make_node(struct real_host *host, char *why, size_t why_size)
     heap_trim_above(host->node_heap, node_idle_bytes_max(&host->node_options));
     status = node_create(&host->node, host->node_heap, &host->node_options, why, why_size);
     if (status != OK)
-        crash_file_take_back(&host->crashes, host->options.data);
+        crash_file_take_back(&host->crashes, host->home);
     host->record.recorder.node = host->node;
     if (status == OK)
         unleash(host);

@@ -125,7 +125,9 @@ static struct roster_told tell(struct real_host *host, const struct group_spec *
                               .version = roster->version};
     if (!now.seated && spec->group == 0 && node_follows(host->node, host->options.id)) {
         now.flags = SEAT_FOLLOWS;
-        if (before.flags != SEAT_FOLLOWS)
+        if (before.flags != SEAT_FOLLOWS && node_is_replica(host->node, host->options.id))
+            report(&host->report, REPORT_NOTICE, "node %u is a replica, and has no vote", host->options.id);
+        else if (before.flags != SEAT_FOLLOWS)
             report(&host->report, REPORT_NOTICE, "node %u is a follower of group default, and has no vote there",
                    host->options.id);
     }

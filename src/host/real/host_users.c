@@ -56,7 +56,7 @@ static const char *file_write(const char *path, struct span bytes)
 
 static const char *kept_path(const struct real_host *host, char path[PATH_MAX])
 {
-    snprintf(path, PATH_MAX, "%s/users", host->options.data);
+    snprintf(path, PATH_MAX, "%s/users", host->home);
     return path;
 }
 
@@ -82,6 +82,8 @@ static bool keep(void *context, struct span table)
     if (why != NULL)
         report(&host->report, REPORT_WARNING,
                "cannot write %s: %s. Until it can, a restart without a quorum would go by older users", path, why);
+    else
+        host_mirror_share(host, "users");
     return why == NULL;
 }
 

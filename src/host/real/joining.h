@@ -14,6 +14,8 @@ struct join_wish {
     const char *keys;    /* the directory for its secret, if it needs one */
     uint32_t node;       /* 0: the next free number */
     uint64_t cluster;    /* that its data is of; 0: it has none */
+    bool replica;
+    const char *site, *groups; /* of a replica; may be NULL */
 };
 
 struct joining {

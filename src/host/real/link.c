@@ -12,6 +12,7 @@
 #include "base/panic.h"
 #include "contract/level.h"
 #include "host/real/clock.h"
+#include "host/real/promotion/promotion.h"
 #include "host/real/signs.h"
 #include "host/real/transport_internal.h"
 
@@ -393,6 +394,21 @@ static void refused_there(struct link *link, enum refusal refusal, const char *w
     link_fail(link, sentence);
 }
 
+/* True: what it sends is the notice of a promotion, and no greeting. */
+static bool take_notice(struct link *link)
+{
+    struct transport *transport = link->transport;
+    if (link->peer != NULL || transport->hear_notice == NULL || link->received_size < NOTICE_FORMER_AT ||
+        memcmp(link->received, NOTICE_MAGIC, NOTICE_FORMER_AT) != 0)
+        return false;
+    if (link->received_size >= NOTICE_SIZE) {
+        uint8_t answer = transport->hear_notice(transport->context, link->received, link->address);
+        (void)wire_send(link->fd, link->tls, &answer, 1);
+        link_close(link);
+    }
+    return true;
+}
+
 static void read_greeting(struct link *link)
 {
     size_t room = sizeof link->received - link->received_size;
@@ -411,6 +427,8 @@ static void read_greeting(struct link *link)
         return;
     }
     link->received_size += (size_t)count;
+    if (take_notice(link))
+        return;
     struct greeting greeting = {.node = 0};
     char why[400] = "its greeting makes no sense";
     int64_t size = node_greeting_read(link->transport->node, span_of(link->received, link->received_size), &greeting,

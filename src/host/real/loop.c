@@ -21,7 +21,7 @@ enum {
     STEPS_PER_ROUND_MAX = 4, /* of requests that waited and now go in */
 };
 
-static void fail(struct real_host *host, const char *why)
+void host_fail(struct real_host *host, const char *why)
 {
     if (host->failed)
         return;
@@ -104,7 +104,7 @@ static bool round_run(struct real_host *host)
     record_file_flush(&host->record, &host->report);
     const char *failure = node_failure(host->node);
     if (failure != NULL) {
-        fail(host, failure);
+        host_fail(host, failure);
         return false;
     }
     return written == 1 || node_wants_turn(host->node);

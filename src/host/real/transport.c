@@ -371,6 +371,8 @@ int transport_create(struct transport **out, const struct transport_options *opt
         .self = options->self,
         .client = options->client,
         .signs = options->signs != NULL ? options->signs : socket_signs,
+        .hear_notice = options->hear_notice,
+        .context = options->context,
         .peers = peers,
         .named = options->named,
         .peer_capacity = capacity,

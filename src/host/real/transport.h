@@ -46,6 +46,10 @@ struct transport_options {
     uint32_t peer_count;
     const struct members *named; /* whose addresses count before those of the roster; borrowed; NULL: none */
     bool (*signs)(int fd, struct signs *out); /* NULL: what the kernel knows (socket_signs) */
+    /* Gets the notice of a promotion that comes in place of a greeting (promotion/promotion.h), and returns the answer.
+     * NULL: it is refused like any stranger. */
+    uint8_t (*hear_notice)(void *context, const uint8_t *notice, const char *from);
+    void *context;
 };
 
 enum {

@@ -81,6 +81,8 @@ struct transport {
     const struct tls_settings *tls;
     bool tls_changed; /* and the connections that are there have not been judged by it */
     bool (*signs)(int fd, struct signs *out);
+    uint8_t (*hear_notice)(void *context, const uint8_t *notice, const char *from);
+    void *context;
     struct link *strangers;
     uint32_t stranger_count; /* of those that were accepted */
     struct transport_counters counters;

@@ -1,4 +1,5 @@
-/* The directories of simulated members of calls (group/journal.h): a crash keeps them, and tears no write. */
+/* The directories of simulated processes (group/journal.h). A crash keeps them. A write in the background takes
+ * time, and a crash during it leaves all of it, nothing, or a torn frame. */
 #ifndef LOCKSTEP_HOST_STATIONS_DISKS_H
 #define LOCKSTEP_HOST_STATIONS_DISKS_H
 
@@ -8,8 +9,13 @@
 struct disks {
     struct heap *heap;
     struct directory *first;
+    const int64_t *now_ns;
+    uint64_t seed;
 };
 
 extern const struct journal_door disks_door;
+
+/* When the next write in the background ends; INT64_MAX: none is under way. */
+int64_t disks_next_ns(const struct disks *disks);
 
 #endif

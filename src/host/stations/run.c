@@ -30,6 +30,7 @@ struct process {
     struct lockstep_process seen; /* by the program; without a station it is down */
     uint64_t life;
     uint32_t crashes; /* that last */
+    bool logs;        /* messages, so the others need it, and it never stays down */
     bool refuses;     /* while it is down, its machine says so to whoever sends to it */
     int64_t paused_until_ns, turn_ns;
     int64_t return_ns; /* when its slow callback ends, or the last one did; 0: it has had none */
@@ -206,6 +207,8 @@ static void turn(struct process *process)
     int64_t now_ns = process->run->now_ns, next_ns = station_turn(process->seen.station, now_ns);
     process->turn_ns = INT64_MAX;
     turn_at(process, next_ns > now_ns ? next_ns : now_ns + TURN_NS);
+    if (disks_next_ns(&process->disks) > now_ns)
+        turn_at(process, disks_next_ns(&process->disks));
     check(process, false);
 }
 
@@ -253,7 +256,7 @@ static void stop(struct process *process)
     if (process->seen.station != NULL && process->run->simulation->stop != NULL)
         process->run->simulation->stop(&process->seen);
     if (process->seen.station != NULL)
-        station_close_calls(process->seen.station);
+        station_close_journals(process->seen.station);
     process->seen.station = NULL;
 }
 
@@ -263,6 +266,7 @@ static void crash(struct process *process, bool heard)
     if (process->crashes++ > 0)
         return;
     story_add(run->story, set_of(place_of(process)), "crashes");
+    process->logs = process->seen.station != NULL && process->seen.station->logging != NULL;
     stop(process);
     process->refuses = heard;
     judge_crash(&run->judge, place_of(process));
@@ -333,8 +337,9 @@ static void end_item(struct run *run, uint32_t number)
     run->lasting &= number < run->plan->fault_count ? ~set_of(number) : UINT32_MAX;
     if (item->slow_calls)
         run->slow_calls = NULL;
-    for (uint32_t rest = item->who; item->fault == LOCKSTEP_CRASH && !item->for_good && rest != 0; rest &= rest - 1)
-        restart(&run->processes[set_first(rest)]);
+    for (uint32_t rest = item->who; item->fault == LOCKSTEP_CRASH && rest != 0; rest &= rest - 1)
+        if (!item->for_good || run->processes[set_first(rest)].logs)
+            restart(&run->processes[set_first(rest)]);
 }
 
 /* Half of what a crashed process had under way had not left its machine. */
@@ -388,6 +393,8 @@ static const char *unrest(const struct lockstep_station *station, uint32_t up)
         return "still has something to send";
     if (!backlog_is_empty(&station->backlog))
         return "still has callbacks to make";
+    if (!logging_is_idle(station))
+        return "still has logged messages to recover, handle or send";
     for (uint32_t i = 0; i < station->table.count; i++) {
         const struct group *group = station->table.groups[i];
         const struct lockstep_group *own = group->own;
@@ -438,7 +445,7 @@ static void prepare(struct run *run)
     void *shared = take(run, simulation->shared_size);
     for (uint32_t place = 0; place < simulation->processes; place++)
         run->processes[place] = (struct process){
-            .disks = {.heap = run->heap},
+            .disks = {run->heap, NULL, &run->now_ns, hash_mix(run->plan->seed, place)},
             .run = run,
             .seen = {NULL, place + 1, take(run, simulation->memory_size), take(run, simulation->disk_size), shared,
                      simulation->context, run->plan->seed},

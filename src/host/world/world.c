@@ -16,7 +16,7 @@
  *     world_fronts    fronts beside RESP, and how clients ask them
  *     world_desk      runs of a service that answers later, pushes and calls
  *
- * Limits: at most 64 nodes and 64 clients. */
+ * Limits: at most 64 nodes, or 128 with followers, and 64 clients. */
 #include "host/world/world.h"
 
 #include <stdarg.h>
@@ -423,6 +423,14 @@ void world_run(void *region, size_t region_size, const struct world_options *opt
     if (!world->stopped && world->healed)
         observe_end(world);
     world_sum_up(world, result);
+}
+
+void world_begin_faults(struct world *world, uint32_t faults, int64_t duration_ns)
+{
+    world->options.faults = faults;
+    world->heal_at_ns = world->now_ns + duration_ns;
+    schedule_push_ranked(&world->schedule, RANK_END, world->heal_at_ns, WORLD_HEAL, 0, NULL);
+    faults_init(world);
 }
 
 void world_alarm(struct world *world, int64_t at_ns, uint64_t number)

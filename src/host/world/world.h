@@ -108,7 +108,7 @@ enum world_mark {
     WORLD_MARK_RUNS,      /* and runs again */
     WORLD_MARK_CUT,       /* links are cut: the text says which, */
     WORLD_MARK_HEALED,    /* and whole again */
-    WORLD_MARK_LOST,      /* a message from this node was lost */
+    WORLD_MARK_LOST,      /* a script strikes a message from this node */
     WORLD_MARK_FAULT,     /* any other fault begins or strikes */
     WORLD_MARK_FAULT_END, /* and is over */
     WORLD_MARK_CLIENT,    /* a client does something at this node */
@@ -127,6 +127,10 @@ struct world_tracer {
     void (*sent)(void *context, int64_t at_ns, uint32_t place, uint32_t to, struct span message);
     /* `place` may be WORLD_NOWHERE. */
     void (*mark)(void *context, int64_t at_ns, uint32_t place, enum world_mark mark, const char *text);
+    /* In calm runs with several groups, of all of them: a node hands a command in (`service` is NULL), or a member has
+     * executed it, and its service has that state now. */
+    void (*command)(void *context, int64_t at_ns, const struct group_spec *spec, const struct command *command,
+                    const void *service);
 };
 
 /* What scripts act by: rings when the world begins, with number 0, and at each time asked for by world_alarm(). Between
@@ -157,6 +161,9 @@ enum world_workload { WORKLOAD_STRINGS, WORKLOAD_ALL };
 /* By its name, "strings" or "all"; false for another. */
 bool world_workload_find(const char *name, enum world_workload *out);
 
+/* Whether the nodes scrub, and whether the world also makes their memory and files rot (world_scrub.h). */
+enum world_scrub { SCRUB_NEVER, SCRUB_SOUND, SCRUB_ROT };
+
 enum { WORLD_FRONTS_TEXT_SIZE = 160 };
 
 struct world_options {
@@ -164,7 +171,7 @@ struct world_options {
     const struct protocol *protocol;
     const struct service *service;
     char settings[SETTINGS_SIZE]; /* of the protocol */
-    uint32_t node_count; /* members: 1 to WORLD_NODES_MAX, gateways included */
+    uint32_t node_count;          /* members; see WORLD_MEMBERS_MAX */
     /* Processes beside the members, whose ids follow theirs, through which all clients ask: voting gateways
      * (protocol/replica/voter.h). They crash, are cut off and are slow like any process, but they are never turned, and
      * no bound counts them. 0: clients ask the members. The service must be kv. */
@@ -174,13 +181,19 @@ struct world_options {
     /* Not 0: only so many of the nodes found the group, and its members change while it runs (world_operator.c). The
      * watcher is told of members as they were when their node started, and must not look into them. */
     uint32_t founders;
+    /* The other nodes join as followers of the group, of which there may be many, and nodes connect on demand
+     * (node/node_links.h). The operator then changes who votes. Needs `founders`. */
+    bool followers;
+    bool mirrored;                   /* each member has two disks, which have faults of their own (world_mirror.h) */
     const struct detector *detector; /* that the nodes live by (node_options.detector) */
-    uint32_t groups_max;             /* that a test may create, of the same protocol, where the service is kv+groups */
+    uint32_t groups_max;             /* that one node may host, of the same protocol, where the service is kv+groups */
     uint32_t client_count;
     enum world_workload workload;
+    enum world_scrub scrub;
     /* Fronts that each node runs beside RESP, each followed by its options: "dns,dns-prefix=txt:". Empty: none. */
     char fronts[WORLD_FRONTS_TEXT_SIZE];
     bool greedy;        /* machines are small and slow (world_greed.h), also where that is not drawn */
+    bool increments;    /* checkpoints may be incremental, however little data there is */
     int64_t time_ns;    /* of the run; the healed phase adds to it where it would be too short */
     uint32_t faults;    /* enum world_fault, those that may be drawn */
     uint32_t claims;    /* enum world_fault, those that are inside the contract; 0: those that the card claims */
@@ -196,6 +209,8 @@ struct world_options {
      * its own election timeout: what is given, or 200 ms for the first node, which so is the first to act, and from
      * 500 ms on for the others (a member draws from one to two times that). Clients speak plain RESP2. */
     bool calm;
+    bool reconnects_at_once; /* a node that restarts is connected before its first step, so nothing that it sends is
+                                lost */
     int64_t latency_ns;
     const int64_t *election_timeouts_ns; /* NULL, or one for each node; 0: as above */
     uint64_t append_bytes_max;     /* of calm runs, at most 128 KiB; 0: 128 KiB. 1: each record travels alone */
@@ -281,6 +296,9 @@ void world_do(struct world *world, const struct plan_item *item);
 /* Ends now what the items of this kind that are under way did to that node (node 0: to all): a crashed node restarts, a
  * paused one runs, links are whole again. The end that such an item had planned does nothing any more. */
 void world_undo(struct world *world, enum plan_kind kind, uint32_t node);
+/* For a run that began with no faults and never heals: from now on it draws of these classes, and heals after that
+ * time. */
+void world_begin_faults(struct world *world, uint32_t faults, int64_t duration_ns);
 /* Ends the run once the present event is over; what is asked for at a run's end (progress) is not judged. */
 void world_stop(struct world *world);
 
@@ -294,7 +312,7 @@ uint32_t world_orderer(const struct world *world);
 uint64_t world_requests(const struct world *world, uint32_t client);
 /* Which members are faulty now, as bits by place: down, paused, slow, cut off from a majority, with an ill disk, or
  * under a fault of their own. Drift and jumps of clocks do not count: no protocol here trusts them. */
-uint64_t world_faulty(const struct world *world);
+place_set world_faulty(const struct world *world);
 
 /* Virtual time since the world began. */
 int64_t world_now_ns(const struct world *world);

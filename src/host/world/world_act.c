@@ -11,6 +11,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "host/world/world_attack.h"
+#include "host/world/world_mirror.h"
 #include "host/world/world_state.h"
 
 /* ---- processes ---- */
@@ -60,9 +61,10 @@ static bool forget(struct world *world, const struct plan_item *item)
     process_crash(process, item->duration_ns, item->draw);
     process->disk.manner.runs_on = false;
     const char *what = lose(process, item);
+    scrub_files_hurt(process);
     whole_lost(process);
     process->amnesiac = true; /* nobody can say that it is new */
-    world->acts.forgot |= UINT64_C(1) << process->place;
+    world->acts.forgot |= place_set_of(process->place);
     trace_mark(world, process, WORLD_MARK_FAULT, "%s", what);
     return true;
 }
@@ -89,6 +91,8 @@ static bool hurt_disk(struct world *world, const struct plan_item *item)
     struct world_disk *disk = &process->disk;
     uint32_t amount = item->amount > 0 ? (uint32_t)item->amount : 1;
     trace_mark(world, process, WORLD_MARK_FAULT, "%s", plan_kind_name(item->kind));
+    if (item->kind == PLAN_DISK_ROT || item->kind == PLAN_DISK_LATENT)
+        scrub_files_hurt(process);
     switch (item->kind) {
     case PLAN_DISK_WRITE_ERROR:
         world_disk_fail_writes(disk, amount, item->draw);
@@ -142,6 +146,8 @@ static bool sensible(const struct world *world, const struct plan_item *item)
         return false;
     if (spares_gateways(item->kind) && item->node > world->member_count)
         return false;
+    if (world->options.mirrored && (contract_class_of(item->kind) & WORLD_NOT_MIRRORED) != 0)
+        return false;
     if (wants_link(item->kind) && (item->other == 0 || item->other > world->node_count))
         return false;
     if (item->kind == PLAN_ATTACK && attack_number(world, item->text) == 0)
@@ -171,6 +177,8 @@ static bool do_now(struct world *world, const struct plan_item *item)
         return slip_plan(world, item);
     case PLAN_BIRTH:
         return birth_begin(world, item);
+    case PLAN_MEMORY_ROT:
+        return scrub_spoil(&world->processes[item->node - 1], item->text, item->draw);
     case PLAN_SNAPSHOT:
         past_copy(&world->processes[item->node - 1]);
         return true;
@@ -183,6 +191,11 @@ static bool do_now(struct world *world, const struct plan_item *item)
     case PLAN_DISK_ROT:
     case PLAN_DISK_LATENT:
         return hurt_disk(world, item);
+    case PLAN_SIDE_FAIL:
+    case PLAN_SIDE_ROT:
+    case PLAN_SIDE_FULL:
+    case PLAN_POWER_CUT:
+        return mirrored_act(world, item);
     case PLAN_LOSE:
     case PLAN_DUPLICATE:
     case PLAN_REORDER:
@@ -224,6 +237,7 @@ static void act(struct world *world, const struct plan_item *item)
         return;
     world->acts.struck++;
     world->acts.due = true;
+    contract_clock(world, item);
     contract_classes(world, item->kind == PLAN_ATTACK ? attack_classes(world, item->text)
                                                       : contract_class_of(item->kind));
 }
@@ -276,7 +290,7 @@ static void draw_dead(struct world *world)
 {
     struct random random = world_dice(world->options.seed, KEY_DEAD, 0, 0);
     for (uint32_t left = world->options.dead; left > 0 && left <= world->node_count;) {
-        uint64_t bit = UINT64_C(1) << random_below(&random, world->node_count);
+        place_set bit = place_set_of((uint32_t)random_below(&random, world->node_count));
         left -= (world->acts.dead & bit) == 0;
         world->acts.dead |= bit;
     }

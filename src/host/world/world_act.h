@@ -21,12 +21,13 @@ struct act {
 struct acts {
     struct act *list; /* those that last now, in order of their beginning */
     uint32_t count, capacity;
-    uint64_t number;    /* of the youngest */
-    uint64_t struck;    /* faults done */
-    uint64_t powerless; /* bit place: down since the power failed, which no bound counts */
-    uint64_t forgot;    /* bit place: has ever lost its disk */
-    uint64_t dead;      /* bit place: does not come back when all heals */
-    bool due;           /* something was done at this instant, and it is still to be judged */
+    uint64_t number;     /* of the youngest */
+    uint64_t struck;     /* faults done */
+    place_set powerless; /* down since the power failed, which no bound counts */
+    place_set forgot;    /* has ever lost its disk */
+    place_set dead;      /* does not come back when all heals */
+    bool leases_void;    /* a clock has been worse than the group's leases allow */
+    bool due;            /* something was done at this instant, and it is still to be judged */
 };
 
 /* Schedules the plan's items and fills in its fates, if there is a plan. */
@@ -54,8 +55,8 @@ void acts_died(struct process *process);
 /* ---- world_contract.c: who is faulty, and whether the card covers it ---- */
 
 /* The same as world_faulty(), had the links between a set of places and the others been cut as well. */
-uint64_t contract_faulty_if_cut(const struct world *world, uint64_t side, bool there, bool back);
-uint64_t contract_faulty_if_link_cut(const struct world *world, uint32_t from, uint32_t to);
+place_set contract_faulty_if_cut(const struct world *world, place_set side, bool there, bool back);
+place_set contract_faulty_if_link_cut(const struct world *world, uint32_t from, uint32_t to);
 uint32_t contract_k(const struct world *world);
 /* Judges this instant, once it is over. */
 void contract_judge(struct world *world);
@@ -63,6 +64,8 @@ void contract_judge(struct world *world);
 void contract_amnesia(struct world *world, const struct process *process);
 /* Something of these classes (enum world_fault) was drawn or planned. */
 void contract_classes(struct world *world, uint32_t classes);
+/* The item was done. If it concerns a clock, is that still as good as the group needs? */
+void contract_clock(struct world *world, const struct plan_item *item);
 /* enum world_fault of a kind; 0: none. */
 uint32_t contract_class_of(enum plan_kind kind);
 

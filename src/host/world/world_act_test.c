@@ -222,7 +222,7 @@ static void items_begin_and_end_at_their_time(void **state)
     assert_int_equal(heard.healed, 1);
     assert_false(world_is_up(made, 1));
     assert_true(world_is_up(made, 2));
-    assert_int_equal(world_faulty(made), 2);
+    assert_true(world_faulty(made) == 2);
     assert_int_equal(result.faulty_most, 1);
     assert_false(result.outside_contract);
 }

@@ -258,6 +258,7 @@ void attack_send(struct attack_scene *scene, uint32_t to, uint8_t slot, uint16_t
         const uint32_t node = to + 1;
         const struct effect_send said = {
             .to = &node, .to_count = 1, .slot = slot, .type = type, .head = span_of(head, head_size), .tail = tail};
+        trace_effect(world, process, &(struct effect){.kind = EFFECT_NOTE, .note = {.text = ATTACK_NOTE}});
         trace_effect(world, process, &(struct effect){.kind = EFFECT_SEND, .send = said});
         link_put(process, to, span_of(bytes, size), 1, world->now_ns);
     }

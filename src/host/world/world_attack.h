@@ -69,6 +69,8 @@ int64_t attack_election_ns(const struct attack_scene *scene);
 /* ---- what it can do ---- */
 
 #define ATTACK_GOOD_FOR_ALL UINT64_MAX
+/* The note that a tracer is told before each message that an attack sends. It need not follow a step of the member. */
+#define ATTACK_NOTE "lies"
 
 /* Sends a message as the member's own, which the member knows nothing of. `good_for`: bits of the places for which its
  * MACs are good; of a signature nothing can be spoilt, so then who is not named does not get it. */

@@ -3,7 +3,7 @@
  * A member is faulty while it is down, about to die in its next turn, paused, or slow; while it is cut off from a
  * majority; while it has forgotten and does not count yet; while it is under a fault of its own; and from the moment
  * its disk was hurt until the disk is replaced. Fates of single messages, and cuts that leave it a majority, are the
- * network's. Drift and jumps of clocks are not counted: no protocol here trusts them, and they never end.
+ * network's. Drift and jumps of clocks are not counted, since they never end. Only leases rely on clocks.
  *
  * A failure of the power takes all members that were still up: one event, which counts as no member's fault while they
  * come up again, where the card says that what is acknowledged is durable. A disk that does not survive it is one. */
@@ -11,12 +11,8 @@
 #include <string.h>
 
 #include "base/panic.h"
+#include "host/world/world_lease.h"
 #include "host/world/world_state.h"
-
-static uint64_t bit(uint32_t place)
-{
-    return UINT64_C(1) << place;
-}
 
 uint32_t world_k_of(const struct protocol *protocol, uint32_t node_count)
 {
@@ -51,34 +47,29 @@ uint32_t contract_k(const struct world *world)
 /* ---- who is faulty ---- */
 
 /* Those that reach, in both directions, no majority with themselves. */
-static uint64_t isolated(const struct world *world, const uint64_t *cut)
+static place_set isolated(const struct world *world, const place_set *cut)
 {
-    uint64_t set = 0;
+    place_set set = 0;
     for (uint32_t place = 0; place < world->member_count; place++) {
         uint32_t reached = 1;
         for (uint32_t other = 0; other < world->member_count; other++)
             reached += other != place && (cut[place] >> other & 1) == 0 && (cut[other] >> place & 1) == 0;
         if (2 * reached <= world->member_count)
-            set |= bit(place);
+            set |= place_set_of(place);
     }
     return set;
-}
-
-static uint64_t members(const struct world *world)
-{
-    return world->member_count == 64 ? UINT64_MAX : bit(world->member_count) - 1;
 }
 
 static bool process_faulty(const struct world *world, const struct process *process)
 {
     struct member_status status;
-    bool forgot = (world->acts.forgot & bit(process->place)) != 0 && !process->whole;
+    bool forgot = (world->acts.forgot & place_set_of(process->place)) != 0 && !process->whole;
     if (process->life == 0 || process->removed)
         return false; /* not started yet, or never again */
     if (!process->up)
-        return forgot || (world->acts.powerless & bit(process->place)) == 0;
+        return forgot || (world->acts.powerless & place_set_of(process->place)) == 0;
     if (process->doom_turns > 0 || process->paused_until_ns > world->now_ns || process->turned ||
-        world_disk_is_ill(&process->disk) || process->past.unnoticed)
+        world_disk_is_ill(&process->disk) || process->past.unnoticed || process->scrub.spoiled)
         return true;
     /* Before START it knows of nothing. */
     return forgot && (!process->begun || (process_status(process, &status) && !status.voter));
@@ -91,27 +82,27 @@ static bool of_member(enum plan_kind kind)
            kind != PLAN_ATTACK; /* who follows one that makes it lie is turned */
 }
 
-static uint64_t faulty(const struct world *world, const uint64_t *cut)
+static place_set faulty(const struct world *world, const place_set *cut)
 {
-    uint64_t set = isolated(world, cut);
+    place_set set = isolated(world, cut);
     for (uint32_t i = 0; i < world->member_count; i++)
         if (process_faulty(world, &world->processes[i]))
-            set |= bit(i);
+            set |= place_set_of(i);
     for (uint32_t i = 0; i < world->acts.count; i++)
         if (of_member(world->acts.list[i].item.kind))
-            set |= bit(world->acts.list[i].item.node - 1);
-    return set & members(world); /* gateways are no members, and no bound counts them */
+            set |= place_set_of(world->acts.list[i].item.node - 1);
+    return set & place_set_below(world->member_count); /* gateways are no members, and no bound counts them */
 }
 
-uint64_t world_faulty(const struct world *world)
+place_set world_faulty(const struct world *world)
 {
     return faulty(world, world->network.cut);
 }
 
-uint64_t contract_faulty_if_cut(const struct world *world, uint64_t side, bool there, bool back)
+place_set contract_faulty_if_cut(const struct world *world, place_set side, bool there, bool back)
 {
-    uint64_t cut[WORLD_NODES_MAX];
-    memcpy(cut, world->network.cut, sizeof cut);
+    place_set cut[WORLD_NODES_MAX];
+    memcpy(cut, world->network.cut, world->node_count * sizeof *cut);
     for (uint32_t place = 0; place < world->member_count; place++) {
         if ((side >> place & 1) != 0)
             cut[place] |= there ? ~side : 0;
@@ -121,11 +112,11 @@ uint64_t contract_faulty_if_cut(const struct world *world, uint64_t side, bool t
     return faulty(world, cut);
 }
 
-uint64_t contract_faulty_if_link_cut(const struct world *world, uint32_t from, uint32_t to)
+place_set contract_faulty_if_link_cut(const struct world *world, uint32_t from, uint32_t to)
 {
-    uint64_t cut[WORLD_NODES_MAX];
-    memcpy(cut, world->network.cut, sizeof cut);
-    cut[from] |= bit(to);
+    place_set cut[WORLD_NODES_MAX];
+    memcpy(cut, world->network.cut, world->node_count * sizeof *cut);
+    cut[from] |= place_set_of(to);
     return faulty(world, cut);
 }
 
@@ -167,11 +158,22 @@ void contract_classes(struct world *world, uint32_t classes)
     uint32_t claims = options->claims != 0 ? options->claims : world_faults_claimed(options->protocol);
     if (options->gateways > 0 && options->vote > 0)
         claims |= WORLD_VALUE; /* of which there are wrong answers alone: see world_faults_strike.c */
+    if (options->scrub == SCRUB_ROT)
+        claims |= WORLD_ROT;
     world->result->classes_drawn |= classes;
     for (unsigned i = 0; i < WORLD_FAULT_COUNT; i++)
         if ((classes & ~claims & 1u << i) != 0)
             outside(world, "%s is not among the faults that %s claims to mask",
                     world_fault_name((enum world_fault_bit)i), options->protocol->name);
+}
+
+void contract_clock(struct world *world, const struct plan_item *item)
+{
+    if (!leases_forbid(world, item))
+        return;
+    world->acts.leases_void = true;
+    outside(world, "the clock of node %u %s than leases allow", item->node,
+            item->kind == PLAN_CLOCK_FREEZE ? "stood still, which is slower" : "drifted further");
 }
 
 uint32_t contract_class_of(enum plan_kind kind)
@@ -209,6 +211,11 @@ uint32_t contract_class_of(enum plan_kind kind)
         [PLAN_DISK_MISDIRECT] = WORLD_ROT,
         [PLAN_DISK_ROT] = WORLD_ROT,
         [PLAN_DISK_LATENT] = WORLD_ROT,
+        [PLAN_MEMORY_ROT] = WORLD_ROT,
+        [PLAN_SIDE_FAIL] = WORLD_DISK,
+        [PLAN_SIDE_ROT] = WORLD_DISK,
+        [PLAN_SIDE_FULL] = WORLD_DISK,
+        [PLAN_POWER_CUT] = WORLD_CRASH,
         [PLAN_CLOCK_DRIFT] = WORLD_CLOCK,
         [PLAN_CLOCK_STEP] = WORLD_CLOCK,
         [PLAN_CLOCK_FREEZE] = WORLD_CLOCK,
@@ -219,13 +226,13 @@ uint32_t contract_class_of(enum plan_kind kind)
 /* Once all are down, those that went at this instant count for nobody's fault. */
 static void look_for_power_failure(struct world *world)
 {
-    uint64_t gone = 0;
+    place_set gone = 0;
     for (uint32_t i = 0; i < world->member_count; i++) {
         const struct process *process = &world->processes[i];
         if (process->up || process->life == 0)
             return;
         if (process->died_at_ns == world->now_ns)
-            gone |= bit(i);
+            gone |= place_set_of(i);
     }
     contract_classes(world, WORLD_POWER);
     if (world->options.protocol->durable)
@@ -236,8 +243,8 @@ void contract_judge(struct world *world)
 {
     world->acts.due = false;
     look_for_power_failure(world);
-    uint64_t set = world_faulty(world);
-    uint32_t count = (uint32_t)__builtin_popcountll(set), k = masked(world);
+    place_set set = world_faulty(world);
+    uint32_t count = place_set_count(set), k = masked(world);
     if (count > world->result->faulty_most)
         world->result->faulty_most = count;
     if (count > k)

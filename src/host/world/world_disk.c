@@ -251,6 +251,14 @@ static int disk_now(struct disk *door, const struct disk_request *request)
     return apply(disk, &operation);
 }
 
+bool world_disk_has(const struct world_disk *disk, const struct world_disk_operation *operation)
+{
+    const struct world_disk_operation *pending = disk->pending;
+    while (pending != NULL && pending != operation)
+        pending = pending->next;
+    return pending != NULL;
+}
+
 bool world_disk_finish(struct world_disk *disk, struct world_disk_operation *operation, uint64_t *token, int *status)
 {
     bool alive = !operation->dead;

@@ -76,6 +76,9 @@ void world_disk_free(struct world_disk *disk);
  * process died in between. The operation is gone either way. */
 bool world_disk_finish(struct world_disk *disk, struct world_disk_operation *operation, uint64_t *token, int *status);
 
+/* Is it one of those that this disk has under way? */
+bool world_disk_has(const struct world_disk *disk, const struct world_disk_operation *operation);
+
 /* The process is gone: closes all files and decides about everything that was not durable. The data of operations in
  * flight must still be where submit() was told. */
 void world_disk_crash(struct world_disk *disk);

@@ -11,6 +11,7 @@
 
 #include "base/panic.h"
 #include "base/time.h"
+#include "host/world/world_mirror.h"
 #include "host/world/world_state.h"
 
 enum { INTERMITTENT_ONE_IN = 6, PERMANENT_ONE_IN = 40, TRAIN_MIN = 3, TRAIN_MAX = 8, TRAIN_MARK = 1 << 8 };
@@ -48,8 +49,7 @@ bool faults_may_strike(const struct world *world, uint32_t place)
 {
     if (place >= world->member_count)
         return true;
-    uint64_t faulty = world_faulty(world) | UINT64_C(1) << place;
-    return (uint32_t)__builtin_popcountll(faulty) <= contract_k(world);
+    return place_set_count(world_faulty(world) | place_set_of(place)) <= contract_k(world);
 }
 
 uint32_t faults_any_member(struct world *world)
@@ -195,6 +195,7 @@ static void strike(struct world *world, enum fault_process fault)
     case FAULT_BIRTH:
     case FAULT_OPERATOR:
     case FAULT_SUCCESSOR:
+    case FAULT_MIRROR:
         break;
     }
 }
@@ -239,6 +240,11 @@ void faults_strike(struct world *world, uint32_t target, void *object)
         schedule_strike(world, random_between(&world->faults.random, 1, world->faults.operator_ns), FAULT_OPERATOR);
         return;
     }
+    if (target == FAULT_MIRROR) {
+        mirrored_strike(world);
+        schedule_strike(world, faults_log(world, 5 * NS_PER_MS, 2 * NS_PER_S), FAULT_MIRROR);
+        return;
+    }
     if (target == FAULT_BIRTH) {
         strike_birth(world);
         return;
@@ -274,6 +280,8 @@ static void draw_classes(struct world *world)
     for (uint32_t i = 0; i < WORLD_FAULT_COUNT; i++)
         if (random_chance(&faults->random, 1, 2) || few)
             faults->classes |= world->options.faults & 1u << i;
+    if (world->options.mirrored)
+        faults->classes &= ~(uint32_t)WORLD_NOT_MIRRORED;
 }
 
 static void draw_mean(struct world *world, enum fault_process process, uint32_t classes, int64_t lo_ns, int64_t hi_ns)
@@ -336,7 +344,9 @@ void faults_init(struct world *world)
     birth_draw(world);
     for (uint32_t i = 0; i < FAULT_PROCESS_COUNT; i++)
         strike_again(world, (enum fault_process)i);
-    if (world->options.founders == 0)
+    if (world->options.mirrored && (world->options.faults & WORLD_DISK) != 0)
+        schedule_strike(world, NS_PER_S, FAULT_MIRROR);
+    if (world->options.founders == 0 || (world->options.followers && world->options.faults == 0))
         return;
     faults->operator_ns = faults_log(world, NS_PER_S, 8 * NS_PER_S);
     schedule_strike(world, NS_PER_S, FAULT_OPERATOR);

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "base/random.h"
+#include "host/world/world_plan.h"
 
 struct world;
 struct process;
@@ -35,6 +36,7 @@ enum fault_process {
     FAULT_BIRTH,                        /* a cluster that begins by itself, or has just done so */
     FAULT_OPERATOR,                     /* no fault: the members are to change */
     FAULT_SUCCESSOR,                    /* who has just changed instances */
+    FAULT_MIRROR,                       /* a side of a mirror */
 };
 
 /* What is done to who has just come to order. */
@@ -64,7 +66,7 @@ struct faults {
     uint32_t hunted;            /* place + 1 of who is being hunted, 0: nobody */
     uint32_t hunt_stores_left;  /* until it is struck */
     bool disks_replaced;        /* one after the other, again and again */
-    uint64_t disks_left;        /* bit place: … of this round */
+    place_set disks_left;       /* … of this round */
 };
 
 /* Draws the classes and rates of this run, and schedules the first strikes. */

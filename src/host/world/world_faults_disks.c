@@ -10,17 +10,12 @@
 
 enum { REPLACED_OFTENER = 16 };
 
-static uint64_t all_members(const struct world *world)
-{
-    return world->member_count == 64 ? UINT64_MAX : (UINT64_C(1) << world->member_count) - 1;
-}
-
 void faults_draw_disks(struct world *world)
 {
     struct faults *faults = &world->faults;
     faults->disks_replaced = (world_key(world->options.seed, KEY_FAULTS, 1, 0) & 1) != 0;
     faults->disks_replaced &= world->options.founders == 0; /* a round would wait for those who have left */
-    faults->disks_left = all_members(world);
+    faults->disks_left = place_set_below(world->member_count);
     if (faults->disks_replaced)
         faults->mean_ns[FAULT_AMNESIA] /= REPLACED_OFTENER;
 }
@@ -60,12 +55,12 @@ static void lose(struct world *world, uint32_t place, int64_t outage_ns)
 
 static uint32_t next_place(struct world *world)
 {
-    uint64_t left = world->faults.disks_left;
-    uint64_t others = left & ~(UINT64_C(1) << faults_orderer(world));
-    uint64_t set = others != 0 ? others : left;
-    for (uint64_t skip = random_below(&world->faults.random, (uint64_t)__builtin_popcountll(set)); skip > 0; skip--)
+    place_set left = world->faults.disks_left;
+    place_set others = left & ~place_set_of(faults_orderer(world));
+    place_set set = others != 0 ? others : left;
+    for (uint64_t skip = random_below(&world->faults.random, place_set_count(set)); skip > 0; skip--)
         set &= set - 1;
-    return (uint32_t)__builtin_ctzll(set);
+    return place_set_count(~set & (set - 1));
 }
 
 static void fail_power(struct world *world)
@@ -81,7 +76,7 @@ static void fail_power(struct world *world)
                                                 .node = i + 1,
                                                 .duration_ns = faults_log(world, 10 * NS_PER_MS, 2 * NS_PER_S),
                                                 .draw = faults_crash_draw(world)});
-    world->faults.disks_left = all_members(world);
+    world->faults.disks_left = place_set_below(world->member_count);
 }
 
 void faults_strike_disk_of(struct world *world, uint32_t place)
@@ -104,5 +99,5 @@ void faults_strike_disk(struct world *world)
         return;
     lose(world, place,
          faults->disks_replaced ? faults_log(world, 10 * NS_PER_MS, 500 * NS_PER_MS) : faults_outage(world));
-    faults->disks_left &= ~(UINT64_C(1) << place);
+    faults->disks_left &= ~place_set_of(place);
 }

@@ -34,9 +34,8 @@ static void isolate(struct world *world, struct process *process)
         acts_end_cuts(world);
         duration_ns = world->tuning.election_timeout_ns * random_between(&faults->random, 2, 8);
     }
-    uint64_t set = UINT64_C(1) << process->place;
-    uint64_t faulty = contract_faulty_if_cut(world, set, true, true);
-    if ((uint32_t)__builtin_popcountll(faulty) <= contract_k(world))
+    place_set set = place_set_of(process->place);
+    if (place_set_count(contract_faulty_if_cut(world, set, true, true)) <= contract_k(world))
         world_do(world, &(struct plan_item){.kind = PLAN_CUT,
                                             .at_ns = world->now_ns,
                                             .set = set,

@@ -2,6 +2,7 @@
 #include "base/time.h"
 #include "host/world/world_adversary.h"
 #include "host/world/world_attack.h"
+#include "host/world/world_lease.h"
 #include "host/world/world_state.h"
 
 static uint64_t below(struct world *world, uint64_t n)
@@ -194,12 +195,12 @@ bool faults_strike_power_planned(struct world *world)
 
 /* ---- partitions ---- */
 
-static bool allowed(const struct world *world, uint64_t faulty)
+static bool allowed(const struct world *world, place_set faulty)
 {
-    return (uint32_t)__builtin_popcountll(faulty) <= contract_k(world);
+    return place_set_count(faulty) <= contract_k(world);
 }
 
-static void cut_set(struct world *world, uint64_t set, bool there, bool back)
+static void cut_set(struct world *world, place_set set, bool there, bool back)
 {
     if (allowed(world, contract_faulty_if_cut(world, set, there, back)))
         world_do(world, &(struct plan_item){.kind = PLAN_CUT,
@@ -221,21 +222,22 @@ static void cut_link(struct world *world)
 }
 
 /* Some of the nodes, not none and not all. */
-static uint64_t any_set(struct world *world)
+static place_set any_set(struct world *world)
 {
-    uint64_t all = world->node_count == 64 ? UINT64_MAX : (UINT64_C(1) << world->node_count) - 1;
-    uint64_t set = random_u64(&world->faults.random) & all;
+    place_set all = place_set_below(world->node_count), set = random_u64(&world->faults.random) & all;
+    if (world->node_count > 64)
+        set |= (place_set)random_u64(&world->faults.random) << 64 & all;
     return set == 0 || set == all ? 1 : set;
 }
 
-static uint64_t any_node(struct world *world)
+static place_set any_node(struct world *world)
 {
-    return UINT64_C(1) << below(world, world->node_count);
+    return place_set_of((uint32_t)below(world, world->node_count));
 }
 
-static uint64_t any_victim(struct world *world)
+static place_set any_victim(struct world *world)
 {
-    return chance(world, 3) ? UINT64_C(1) << faults_orderer(world) : any_node(world);
+    return chance(world, 3) ? place_set_of(faults_orderer(world)) : any_node(world);
 }
 
 void faults_strike_partition(struct world *world)
@@ -246,7 +248,7 @@ void faults_strike_partition(struct world *world)
     if (drawn < 4)
         cut_set(world, any_set(world), true, true);
     else if (drawn < 6)
-        cut_set(world, UINT64_C(1) << faults_orderer(world), true, true);
+        cut_set(world, place_set_of(faults_orderer(world)), true, true);
     else if (drawn < 7)
         cut_set(world, any_node(world), true, true);
     else if (drawn < 9)
@@ -288,18 +290,22 @@ void faults_strike_link(struct world *world)
     world_do(world, &item);
 }
 
+/* A group with leases claims a bound on drift, so its clocks go to that bound, and keep running in a pause. */
 void faults_strike_clock(struct world *world)
 {
     struct random *random = &world->faults.random;
     struct plan_item item = {.at_ns = world->now_ns, .node = 1 + (uint32_t)below(world, world->node_count)};
+    int64_t bound_ppb = leases_drift_ppb_max(world);
     if (chance(world, 6) && faults_may_strike(world, item.node - 1)) {
-        item.kind = PLAN_CLOCK_FREEZE;
+        item.kind = bound_ppb == 0 ? PLAN_CLOCK_FREEZE : PLAN_PAUSE;
         item.duration_ns = faults_outage(world);
         world_do(world, &item);
         return;
     }
     item.kind = PLAN_CLOCK_DRIFT;
     item.amount = random_between(random, -20000000, 20000000);
+    if (bound_ppb != 0 && !chance(world, 4))
+        item.amount = item.amount < 0 ? -bound_ppb : bound_ppb;
     world_do(world, &item);
     if (chance(world, 2))
         return;

@@ -2,7 +2,9 @@
  *
  * A connection is a pair of beliefs. After a crash the other side hears of the loss within milliseconds, or, now and
  * then, only when the next connection comes up; in a partition nobody is told anything. What was sent on an old
- * connection is lost with it. A pair whose link is cut cannot connect and tries again. */
+ * connection is lost with it. A pair whose link is cut cannot connect and tries again.
+ *
+ * With followers, a pair connects only while one of its nodes wants that (node/node_links.h). */
 #include <string.h>
 
 #include "base/array.h"
@@ -11,7 +13,10 @@
 #include "contract/header.h"
 #include "host/world/world_adversary.h"
 #include "host/world/world_attack.h"
+#include "host/world/world_mirror.h"
 #include "host/world/world_state.h"
+#include "node/node_links.h"
+#include "node/node_members.h"
 
 enum {
     NEWS_A_RUN_MAX = 128,     /* inputs of a turn are bounded */
@@ -48,11 +53,6 @@ static void news_add_greeting(struct process *process, const struct process *oth
 
 /* ---- connections ---- */
 
-static uint64_t bit(uint32_t place)
-{
-    return UINT64_C(1) << place;
-}
-
 /* When the first hears of the second, which it has not heard of as often before. */
 static int64_t soon(struct process *first, uint32_t second)
 {
@@ -70,16 +70,34 @@ static bool may_talk(const struct process *process, uint32_t place)
     return !process_is_gateway(process) || !process_is_gateway(&process->world->processes[place]);
 }
 
+/* The other node first learns that the former life has ended, if it does not know yet. */
+static void connect_at_once(struct process *process, uint32_t place)
+{
+    struct world *world = process->world;
+    link_gone(world, place, process->place, world->processes[place].peer_life[process->place]);
+    link_connect(world, process->place, place);
+}
+
 void link_boot(struct process *process)
 {
     struct world *world = process->world;
-    process->connected = 0;
+    process->connected = process->dialling = process->links_seen = 0;
     if (process->twin_of != NULL)
         return; /* it believes in those of the other */
-    for (uint32_t place = 0; place < world->node_count; place++)
-        if (place != process->place && world->processes[place].up && may_talk(process, place))
+    for (uint32_t place = 0; place < world->node_count; place++) {
+        if (place == process->place || !world->processes[place].up || !may_talk(process, place))
+            continue;
+        if (world->options.reconnects_at_once && process->life > 1)
+            connect_at_once(process, place);
+        else
             schedule_push(&world->schedule, soon(process, place), WORLD_CONNECT, world_pair(process->place, place),
                           NULL);
+    }
+}
+
+static bool wants(const struct process *from, const struct process *to)
+{
+    return node_has_peer(from->node, to->id) && node_peer_is_wanted(from->node, to->id);
 }
 
 /* One that knows the other dials, and is not refused. */
@@ -89,7 +107,9 @@ static bool dials(struct process *from, struct process *to)
     struct greeting greeting;
     uint8_t bytes[NODE_GREETING_SIZE_MAX];
     char why[8];
-    for (uint32_t place = 0; peer.node != to->id || peer.client; place++)
+    if (from->world->options.followers && !wants(from, to))
+        return false;
+    for (uint32_t place = 0; !from->world->options.followers && (peer.node != to->id || peer.client); place++)
         if (!node_peer_status(from->node, place, &peer))
             return false;
     return node_greeting_read(to->node, span_of(bytes, node_greeting(from->node, to->id, bytes)), &greeting, why,
@@ -106,21 +126,28 @@ static bool hangs(const struct process *process)
 void link_connect(struct world *world, uint32_t first, uint32_t second)
 {
     struct process *a = &world->processes[first], *b = &world->processes[second];
+    a->dialling &= ~place_set_of(second);
     if (!a->up || !b->up)
         return; /* whoever comes up later connects */
-    if ((a->connected & bit(second)) != 0 && (b->connected & bit(first)) != 0)
+    if ((a->connected & place_set_of(second)) != 0 && (b->connected & place_set_of(first)) != 0)
         return;
+    if (world->options.followers && !wants(a, b) && !wants(b, a)) {
+        link_gone(world, first, second, a->peer_life[second]); /* the other end answers its next bytes with a reset */
+        link_gone(world, second, first, b->peer_life[first]);
+        return;
+    }
     if (network_is_cut(&world->network, first, second) || network_is_cut(&world->network, second, first) || hangs(a) ||
         hangs(b) || (world->options.founders > 0 && !dials(a, b) && !dials(b, a))) {
+        a->dialling |= place_set_of(second);
         schedule_push(&world->schedule, world->now_ns + RECONNECT_MS * NS_PER_MS, WORLD_CONNECT,
                       world_pair(first, second), NULL);
         return;
     }
     network_connect(&world->network, first, second);
     network_connect(&world->network, second, first);
-    a->connected |= bit(second);
+    a->connected |= place_set_of(second);
     a->peer_life[second] = b->life;
-    b->connected |= bit(first);
+    b->connected |= place_set_of(first);
     b->peer_life[first] = a->life;
     news_add_greeting(a, b);
     news_add_greeting(b, a);
@@ -129,9 +156,10 @@ void link_connect(struct world *world, uint32_t first, uint32_t second)
 void link_gone(struct world *world, uint32_t first, uint32_t second, uint64_t life)
 {
     struct process *process = &world->processes[first];
-    if (!process->up || (process->connected & bit(second)) == 0 || process->peer_life[second] != life)
+    if (!process->up || (process->connected & place_set_of(second)) == 0 || process->peer_life[second] != life)
         return;
-    process->connected &= ~bit(second);
+    process->connected &= ~place_set_of(second);
+    process->links_seen = 0;
     news_add(process, (struct peer_news){.kind = PEER_NEWS_LOST, .place = second});
 }
 
@@ -142,7 +170,7 @@ void link_crash(struct process *process)
         return; /* nobody was connected to it */
     for (uint32_t place = 0; place < world->node_count; place++) {
         struct process *other = &world->processes[place];
-        if (place == process->place || !other->up || (other->connected & bit(process->place)) == 0)
+        if (place == process->place || !other->up || (other->connected & place_set_of(process->place)) == 0)
             continue;
         if (network_is_cut(&world->network, process->place, place))
             continue;
@@ -165,11 +193,31 @@ void link_reset(struct world *world, uint32_t first, uint32_t second)
                   NULL);
 }
 
+static void dial_wanted(struct process *process)
+{
+    struct world *world = process->world;
+    for (uint32_t place = 0; place < world->node_count; place++) {
+        if (((process->connected | process->dialling) & place_set_of(place)) != 0 || !world->processes[place].up ||
+            !wants(process, &world->processes[place]))
+            continue;
+        process->dialling |= place_set_of(place);
+        schedule_push(&world->schedule, soon(process, place), WORLD_CONNECT, world_pair(process->place, place), NULL);
+    }
+}
+
 void link_follow(struct process *process)
 {
-    for (uint32_t place = 0; place < process->world->node_count && process->news_count == 0; place++)
-        if ((process->connected & bit(place)) != 0 && !node_peer_welcome(process->node, place + 1))
-            link_reset(process->world, process->place, place);
+    struct world *world = process->world;
+    if (world->options.followers) {
+        uint64_t changes = 1 + node_link_changes(process->node) + node_roster_changes(process->node);
+        if (process->links_seen == changes || process->news_count > 0)
+            return;
+        process->links_seen = changes;
+        dial_wanted(process);
+    }
+    for (uint32_t place = 0; place < world->node_count && process->news_count == 0; place++)
+        if ((process->connected & place_set_of(place)) != 0 && !node_peer_welcome(process->node, place + 1))
+            link_reset(world, process->place, place);
 }
 
 /* ---- packets ---- */
@@ -250,8 +298,11 @@ void link_pass(struct process *process, uint32_t to, struct span bytes, uint32_t
 
 void link_send(struct process *process, int64_t at_ns, struct cut *cut)
 {
+    bool sparse = process->world->options.followers;
     for (uint32_t i = 0; i < process->peer_count; i++) {
         uint32_t peer = process->peers[i];
+        if (sparse && (process->connected & place_set_of(peer - 1)) == 0)
+            continue;
         struct span bytes = node_output(process->node, peer);
         if (bytes.size == 0)
             continue;
@@ -275,7 +326,10 @@ static void feed_disk(struct process *process)
     while (process->disk_first != NULL) {
         struct disk_done *done = process->disk_first;
         process->disk_first = done->next;
-        node_disk_complete(process->node, done->token, done->status);
+        if (process->mirror != NULL)
+            mirrored_complete(process, done->side, done->token, done->status);
+        else
+            node_disk_complete(process->node, done->token, done->status);
         heap_free(process->world->heap, done);
     }
     process->disk_last = &process->disk_first;
@@ -284,7 +338,7 @@ static void feed_disk(struct process *process)
 static void feed_packet(struct process *process, const struct packet *packet)
 {
     struct world *world = process->world;
-    if ((process->connected & bit(packet->from)) == 0)
+    if ((process->connected & place_set_of(packet->from)) == 0)
         return;
     struct span bytes = span_of(packet->parcel->bytes + packet->offset, packet->size);
     int64_t taken = process->attack != NULL
@@ -347,13 +401,15 @@ void link_disk_done(struct process *process, struct world_disk_operation *operat
     uint64_t token;
     int status;
     process->disk.now_ns = process->world->now_ns;
-    if (!world_disk_finish(&process->disk, operation, &token, &status))
+    unsigned side = 0;
+    struct world_disk *disk = process->mirror != NULL ? mirrored_disk_of(process, operation, &side) : &process->disk;
+    if (!world_disk_finish(disk, operation, &token, &status))
         return;
     if (process->disk.medium.failure_kept)
         world_fail(process->world, "DURABLE", "node %u keeps a checkpoint of which its disk has failed a write",
                    process->id);
     struct disk_done *done = take(process->world, sizeof *done);
-    *done = (struct disk_done){.token = token, .status = status};
+    *done = (struct disk_done){.token = token, .status = status, .side = side};
     *process->disk_last = done;
     process->disk_last = &done->next;
     process_wake(process, process->world->now_ns);

@@ -353,6 +353,13 @@ static void a_group_that_is_down_delays_the_others_once(void **state)
     assert_in_range(run.longest_ns, 50 * NS_PER_MS, 115 * NS_PER_MS);
 }
 
+static void rounds_that_fail_become_rare_without_writes(void **state)
+{
+    (void)state;
+    struct plot plot = {.groups = GROUPS, .kills = true, .writes_until_ns = 5 * NS_PER_S};
+    assert_in_range(run_calm(45, plot).rounds, 10, 16);
+}
+
 int main(int argc, char **argv)
 {
     if (argc == 3) {
@@ -365,6 +372,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(what_is_held_is_in_checkpoints),
         cmocka_unit_test(one_a_second_while_there_are_writes_and_groups),
         cmocka_unit_test(a_group_that_is_down_delays_the_others_once),
+        cmocka_unit_test(rounds_that_fail_become_rare_without_writes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -19,7 +19,7 @@ enum { CORRUPT_FLIPS_MAX = 3, LATE_LATENCIES = 20 };
 
 void network_init(struct network *network, struct heap *heap, uint64_t seed, uint32_t node_count)
 {
-    invariant(node_count <= WORLD_NODES_MAX, "a world has at most 64 nodes");
+    invariant(node_count <= WORLD_NODES_MAX, "a world has at most 128 nodes");
     *network = (struct network){
         .heap = heap,
         .node_count = node_count,
@@ -54,7 +54,7 @@ static size_t link_of(const struct network *network, uint32_t from, uint32_t to)
 
 void network_cut(struct network *network, uint32_t from, uint32_t to, bool cut)
 {
-    uint64_t bit = UINT64_C(1) << to;
+    place_set bit = place_set_of(to);
     uint16_t *cuts = &network->cuts[link_of(network, from, to)];
     if (cut)
         ++*cuts;
@@ -135,7 +135,8 @@ int64_t network_latency(const struct network *network, uint64_t key)
 
 static uint64_t key_of(uint64_t seed, uint32_t from, uint32_t to, uint64_t number)
 {
-    return hash_mix(seed, (uint64_t)(from * WORLD_NODES_MAX + to) << 48 ^ number);
+    uint64_t link = from / 64 << 13 | to / 64 << 12 | from % 64 << 6 | to % 64;
+    return hash_mix(seed, link << 48 ^ number);
 }
 
 static int64_t message_latency(const struct network *network, uint32_t from, uint32_t to, uint64_t number)

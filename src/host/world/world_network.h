@@ -14,7 +14,10 @@
 #include "base/heap.h"
 #include "host/world/world_fates.h"
 
-enum { WORLD_NODES_MAX = 64 };
+enum {
+    WORLD_NODES_MAX = 128,  /* with followers (world_options.followers) */
+    WORLD_MEMBERS_MAX = 64, /* without them, gateways included */
+};
 
 /* Bytes on their way, shared by the packets that carry them. */
 struct parcel {
@@ -50,8 +53,8 @@ struct network_illness {
     uint64_t omit_send_draw[WORLD_NODES_MAX], omit_receive_draw[WORLD_NODES_MAX];
     int64_t bytes_a_second[WORLD_NODES_MAX];                    /* 0: as fast as can be */
     int64_t leaves_ns[WORLD_NODES_MAX];                         /* when the bytes queued so far have left */
-    uint64_t early[WORLD_NODES_MAX];                            /* bit `to` of early[from] */
-    uint64_t omitting;       /* bit of each node with an omission, so that none costs nothing */
+    place_set early[WORLD_NODES_MAX];                           /* bit `to` of early[from] */
+    place_set omitting; /* bit of each node with an omission, so that none costs nothing */
     uint64_t send_omitted, receive_omitted, queued, hastened; /* counters */
 };
 
@@ -70,7 +73,7 @@ struct network {
     int64_t *extra_latency_ns; /* of each directed link: a slow one */
     uint64_t *numbers;         /* of each directed link: messages so far */
     uint16_t *cuts;            /* of each directed link: how often it is cut */
-    uint64_t cut[WORLD_NODES_MAX]; /* bit `to` of cut[from]: cut at least once */
+    place_set cut[WORLD_NODES_MAX]; /* bit `to` of cut[from]: cut at least once */
     uint64_t messages, packets, lost, duplicated, reordered, corrupted, delayed; /* counters */
 };
 

@@ -13,7 +13,7 @@ enum { BACKLOG_NS_MAX = 2 * NS_PER_S }; /* what the buffer of a narrow link hold
 
 static void note_omitting(struct network_illness *illness, uint32_t place)
 {
-    uint64_t bit = UINT64_C(1) << place;
+    place_set bit = place_set_of(place);
     bool any = illness->omit_send_permille[place] > 0 || illness->omit_receive_permille[place] > 0;
     illness->omitting = any ? illness->omitting | bit : illness->omitting & ~bit;
 }
@@ -72,8 +72,8 @@ int64_t network_leaves_ns(struct network *network, uint32_t from, size_t size, i
 
 void network_early(struct network *network, uint32_t from, uint32_t to, bool early)
 {
-    uint64_t bit = UINT64_C(1) << to;
-    uint64_t *links = &network->illness.early[from];
+    place_set bit = place_set_of(to);
+    place_set *links = &network->illness.early[from];
     *links = early ? *links | bit : *links & ~bit;
 }
 

@@ -9,6 +9,7 @@
 #include "contract/effect_hash.h"
 #include "host/world/world_attack.h"
 #include "host/world/world_desk.h"
+#include "host/world/world_lease.h"
 #include "host/world/world_state.h"
 
 /* ---- hashing ---- */
@@ -115,6 +116,27 @@ static void note_index_due(struct world *world)
         world->index_due = index_furthest(world);
 }
 
+static bool tells_commands(const struct world *world)
+{
+    return world->options.tracer.command != NULL && world->options.calm && world->options.groups_max > 0;
+}
+
+static void tell_command(struct process *process, uint32_t group, const struct command *command, bool executed)
+{
+    const struct world_tracer *tracer = &process->world->options.tracer;
+    tracer->command(tracer->context, process->world->now_ns, node_spec(process->node, group), command,
+                    executed ? node_service(process->node, group) : NULL);
+}
+
+static void tell_request(struct process *process, uint32_t group, const struct event_request *request)
+{
+    struct bundle bundle;
+    if (request->kind != REQUEST_UPDATE || !bundle_open(request->bytes, &bundle))
+        return;
+    for (struct command command; command_next(&bundle.commands, &command);)
+        tell_command(process, group, &command, false);
+}
+
 static void on_event(void *context, uint32_t group, const struct event *event)
 {
     struct process *process = context;
@@ -128,6 +150,8 @@ static void on_event(void *context, uint32_t group, const struct event *event)
     uint64_t head = (uint64_t)event->kind << 32 | process->place;
     uint64_t hash = fold_event(fold((uint64_t)event->now_ns, head), protocol_of(process, group), event);
     world->hash = hash_mix(world->hash, hash);
+    if (event->kind == EVENT_REQUEST && tells_commands(world))
+        tell_request(process, group, &event->request);
     if (group == WORLD_GROUP)
         trace_event(world, process, event);
 }
@@ -177,6 +201,8 @@ static void on_stepped(void *context, uint32_t group)
     const char *broken = protocol_of(process, group)->check(node_member(process->node, group));
     if (broken == NULL && group == WORLD_GROUP && world->options.watch.stepped != NULL && process_is_believed(process))
         broken = tell_watch(process, world->event);
+    if (broken == NULL && world->event->kind == EVENT_TURN)
+        broken = leases_check(process, group);
     if (broken != NULL)
         world_fail_tagged(world, process, broken);
 }
@@ -184,6 +210,8 @@ static void on_stepped(void *context, uint32_t group)
 static void check_digest(struct process *process, uint64_t index)
 {
     struct world *world = process->world;
+    if (scrub_excuses(process, false))
+        return;
     struct digest_entry *entry = &world->digests[index / DIGEST_EVERY % DIGESTS_KEPT];
     uint64_t digest = node_digest(process->node, WORLD_GROUP);
     if (world->options.workload == WORKLOAD_ALL) /* so that builds whose services compute differently differ */
@@ -201,6 +229,8 @@ static void on_applied(void *context, uint32_t group, const struct delivery *del
 {
     struct process *process = context;
     struct world *world = process->world;
+    if (tells_commands(world))
+        tell_command(process, group, &delivery->command, true);
     if (group != WORLD_GROUP)
         return;
     if (process->attack != NULL)
@@ -269,6 +299,8 @@ static void check_members_equal(struct world *world)
         if (status.state_index < due) {
             world_fail(world, "PROGRESS", "node %u has executed %llu commands of %llu, long after it all healed",
                        process->id, (unsigned long long)status.state_index, (unsigned long long)due);
+        } else if (scrub_excuses(process, true)) {
+            continue;
         } else if (compared == NULL || status.state_index != first.state_index) {
             compared = process;
             first = status;
@@ -301,4 +333,5 @@ void observe_end(struct world *world)
     if (world->options.protocol->traits.one_log)
         check_members_equal(world);
     operator_end(world);
+    scrub_end(world);
 }

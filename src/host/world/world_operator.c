@@ -2,17 +2,20 @@
  *
  * It admits the others, names any of them as members, never fewer than there were founders, and hands the lead on.
  * It looks at no fault: what is unwise the nodes must refuse. No more nodes are faulty at
- * once than the founders mask, and some are struck in the very moment in which they change instances. */
+ * once than the founders mask, and some are struck in the very moment in which they change instances.
+ *
+ * With world_options.followers the others are admitted as followers, members that are left out become followers, and
+ * nobody leaves. */
 #include "base/time.h"
 #include "host/world/world_state.h"
 #include "node/node_members.h"
 
-enum { STRUCK_ONE_IN = 8 };
+enum { STRUCK_ONE_IN = 8, VOTERS_MAX = 5 };
 #define COOKIE_OF_NOBODY ((uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT)
 
-static uint64_t bit(uint32_t id)
+static place_set bit(uint32_t id)
 {
-    return UINT64_C(1) << (id - 1);
+    return place_set_of(id - 1);
 }
 
 /* The newest that a node knows whose word counts. */
@@ -22,8 +25,9 @@ static bool newest_roster(const struct world *world, struct roster *out)
     bool any = false;
     for (const struct process *process = world->processes; process < world->processes + world->member_count;
          process++) {
-        if (!process->up || process->turned || !node_roster(process->node, WORLD_GROUP, &roster) ||
-            (any && roster.version <= out->version))
+        if (!process->up || process->turned ||
+            (any && node_roster_version(process->node, WORLD_GROUP) <= out->version) ||
+            !node_roster(process->node, WORLD_GROUP, &roster))
             continue;
         *out = roster;
         any = true;
@@ -51,16 +55,17 @@ void operator_introduce(struct process *process)
 
 static void ask(struct process *process, const struct plan_item *item)
 {
-    struct member_plan plan = {.group = WORLD_GROUP, .first = (uint32_t)item->amount};
+    bool followers = process->world->options.followers;
+    struct member_plan plan = {.group = WORLD_GROUP, .first = (uint32_t)item->amount, .stay = followers};
+    const struct seat seat = {.node = item->node, .flags = followers ? SEAT_FOLLOWS : 0};
     char why[NODE_WHY_SIZE];
     for (uint32_t id = 1; id <= process->world->member_count; id++)
         if ((item->set & bit(id)) != 0)
             plan.members[plan.member_count++] = id;
     if (plan.member_count > 0)
         plan.k = world_k_of(process->spec.protocol, plan.member_count);
-    if (!(item->kind == PLAN_ADMIT
-              ? node_admit(process->node, &(struct seat){.node = item->node}, COOKIE_OF_NOBODY, why)
-              : node_plan(process->node, &plan, COOKIE_OF_NOBODY, why)))
+    if (!(item->kind == PLAN_ADMIT ? node_admit(process->node, &seat, COOKIE_OF_NOBODY, why)
+                                   : node_plan(process->node, &plan, COOKIE_OF_NOBODY, why)))
         trace_line(process->world, process, "refuses: %s", why);
 }
 
@@ -95,10 +100,15 @@ void operator_draw(struct world *world)
     if (roster.highest < world->member_count && random_chance(random, 1, 3)) {
         item.kind = PLAN_ADMIT;
         item.node = roster.highest + 1;
+    } else if (world->options.followers) {
+        int64_t most = roster.highest < VOTERS_MAX ? roster.highest : VOTERS_MAX;
+        int64_t count = random_between(random, world->options.founders, most);
+        for (item.set = bit(any); place_set_count(item.set) < count;)
+            item.set |= place_set_of((uint32_t)random_below(random, roster.highest));
     } else {
         int64_t count = random_between(random, world->options.founders, roster.seat_count);
         item.amount = random_chance(random, 1, 2) ? any : 0;
-        for (item.set = bit(any); __builtin_popcountll(item.set) < count;)
+        for (item.set = bit(any); place_set_count(item.set) < count;)
             item.set |= bit(roster.seats[random_below(random, roster.seat_count)].node);
     }
     world_do(world, &item);
@@ -140,13 +150,17 @@ void operator_stepped(struct process *process, const struct event *event)
 bool operator_seats(const struct world *world, uint32_t place)
 {
     struct roster roster;
+    if (world->options.followers)
+        return place < world->options.founders || world->processes[place].life > 0 ||
+               (newest_roster(world, &roster) && place < roster.highest);
     return world->options.founders == 0 || (newest_roster(world, &roster) && roster_place(&roster, place + 1) >= 0);
 }
 
 bool operator_dismisses(const struct world *world, uint32_t place)
 {
     struct roster roster;
-    return world->options.founders > 0 && newest_roster(world, &roster) && roster_has(&roster, place + 1, SEAT_LEAVES);
+    return world->options.founders > 0 && !world->options.followers && newest_roster(world, &roster) &&
+           roster_has(&roster, place + 1, SEAT_LEAVES);
 }
 
 bool operator_needs(const struct world *world, uint32_t place)

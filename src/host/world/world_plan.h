@@ -25,6 +25,25 @@
 #include "base/bytes.h"
 #include "base/heap.h"
 
+/* A set of nodes, as a bit for the place of each. */
+__extension__ typedef unsigned __int128 place_set __attribute__((aligned(8)));
+
+static inline place_set place_set_of(uint32_t place)
+{
+    return (place_set)1 << place;
+}
+
+/* The places from 0 up to `count`, which is 1 to 128. */
+static inline place_set place_set_below(uint32_t count)
+{
+    return ~(place_set)0 >> (128 - count);
+}
+
+static inline uint32_t place_set_count(place_set set)
+{
+    return (uint32_t)(__builtin_popcountll((uint64_t)set) + __builtin_popcountll((uint64_t)(set >> 64)));
+}
+
 /* No end: a permanent fault. It lasts until the world heals. */
 #define PLAN_FOREVER INT64_MAX
 
@@ -44,6 +63,7 @@
     X(VALUE, "value", "node duration amount draw", "its results are wrong: amount is how many in 1,000")               \
     X(ANSWERS, "answers", "node duration amount draw", "it answers commands wrongly: amount is how many in 1,000;"    \
       " equal draws collude")                                                                                          \
+    X(MEMORY_ROT, "memory-rot", "node text draw", "a bit of its state flips: in the string of that key, if any")       \
     X(TRANSITION, "transition", "node duration amount draw", "takes wrong branches: amount is how many in 1,000")      \
     X(ADVERSARY, "adversary", "node duration amount draw", "does as a script wants: amount is enum world_deed bits;"  \
       " equal draws collude")                                                                                          \
@@ -77,6 +97,14 @@
     X(DISK_MISDIRECT, "disk-misdirect", "node draw", "the next write lands elsewhere in its file")                     \
     X(DISK_ROT, "disk-rot", "node amount draw", "amount bits of what is durable flip")                                 \
     X(DISK_LATENT, "disk-latent", "node amount draw", "amount durable sectors cannot be read any more")                \
+    /* mirrors (world_mirror.h); number is the side, 1 or 2 */                                                         \
+    X(SIDE_FAIL, "side-fail", "node number duration amount draw", "the side fails everything; amount 1: it comes"      \
+      " back empty. If it is the only current one, the machine boots with the other")                                  \
+    X(SIDE_ROT, "side-rot", "node number amount draw", "by draw % 4: amount bits flip, sectors cannot be read, or"     \
+      " writes are lost; or a write lands elsewhere")                                                                  \
+    X(SIDE_FULL, "side-full", "node number duration amount", "others fill the side but for amount bytes")              \
+    X(POWER_CUT, "power-cut", "node duration amount draw", "its machine stops in the amount-th disk operation from"    \
+      " now, also while it starts")                                                                                    \
     /* clocks */                                                                                                       \
     X(CLOCK_DRIFT, "clock-drift", "node amount", "drifts by amount parts in 10^9 (signed) from now on")                \
     X(CLOCK_STEP, "clock-step", "node amount", "the wall clock jumps by amount ns (signed)")                           \
@@ -122,7 +150,7 @@ struct plan_item {
     int64_t at_ns;       /* world time; what concerns one message (LOSE, …) has none */
     int64_t duration_ns; /* or PLAN_FOREVER */
     uint32_t node, other, client;
-    uint64_t set;
+    place_set set;
     int64_t amount;
     uint64_t number; /* of messages from node to other, from 1 */
     uint64_t draw;

@@ -11,13 +11,16 @@
 #include "base/error.h"
 #include "base/panic.h"
 #include "base/time.h"
+#include "host/world/world_clocks.h"
 #include "host/world/world_desk.h"
 #include "host/world/world_fatal_entry.h"
 #include "host/world/world_fronts.h"
 #include "host/world/world_greed.h"
+#include "host/world/world_mirror.h"
 #include "host/world/world_proof.h"
 #include "host/world/world_state.h"
 #include "node/node_members.h"
+#include "node/node_scrub.h"
 #include "protocol/replica/voter.h"
 #include "service/kv/kv.h"
 #include "service/none/none.h"
@@ -30,6 +33,7 @@ enum {
     GROUP_SPARE_BYTES = 8 << 20,
     TURN_COST_NS = 4000,
     RETRY_BOOT_MS = 200,
+    LARGE_CHECK_ONE_IN = 32,
     CLOCK_DRIFT_PPB_MAX = 50000, /* of healthy clocks */
 };
 
@@ -96,6 +100,7 @@ static void clock_boot(struct process *process)
     struct random dice = world_dice(world->options.seed, KEY_BOOT, process->place, process->boots);
     process->clock.mono_base_ns = random_between(&dice, NS_PER_S, 1000 * NS_PER_S);
     process->clock.since_ns = world->now_ns;
+    process->highest_mono_ns = process->stood_ahead_ns = 0;
 }
 
 /* ---- making one ---- */
@@ -237,6 +242,7 @@ static void options_fill(struct process *process)
     bool short_log = !world->options.calm && world->options.protocol->masks == MASKS_ARBITRARY &&
                      world_key(world->options.seed, KEY_TUNING, 7, 0) % 3 == 0;
     process->options.log_bytes = short_log ? 64 << 10 : 1 << 20;
+    process->options.increment_data_bytes_min = world->options.increments;
     process->options.window = 256;
     process->options.working_bytes = NODE_WORKING_BYTES;
     process->options.peer_output_bytes_max = 1 << 20;
@@ -247,6 +253,7 @@ static void options_fill(struct process *process)
     process->options.allow_ablations = true;
     world_proof_door(process, &process->options.proofs);
     greed_equip(process);
+    scrub_equip(process);
     if (desk_is_shown(&world->options))
         add_callees(process);
 }
@@ -292,6 +299,8 @@ static void make(struct process *process, struct world *world, uint32_t place, s
     struct random dice = world_dice(seed, KEY_PROCESS, place, 0);
     world_disk_init(&process->disk, world->heap, world_key(seed, KEY_DISK, place, 0), 64 << 20, disk_schedule, process);
     process->disk.manner.overlooks_errors = rules_include(world->options.rules_off, SAFEGUARD_WRITE_ERROR);
+    if (world->options.mirrored && !process_is_gateway(process))
+        mirrored_init(process);
     options_fill(process);
     process->clock.wall_base_ns = INT64_C(1700000000) * NS_PER_S;
     if (!world->options.calm) {
@@ -349,7 +358,7 @@ void process_replace_disk(struct process *process)
     trace_mark(process->world, process, WORLD_MARK_FAULT, "gets an empty disk for one that is beyond repair");
     if (process->twin_of == NULL) {
         contract_amnesia(process->world, process);
-        process->world->acts.forgot |= UINT64_C(1) << process->place;
+        process->world->acts.forgot |= place_set_of(process->place);
     }
     world_disk_crash(&process->disk);
     world_disk_wipe(&process->disk);
@@ -364,9 +373,11 @@ static void boot_failed(struct process *process, int error, const char *why)
     struct world *world = process->world;
     process->disk.manner.runs_on = true;
     world_disk_crash(&process->disk);
+    if (process->mirror != NULL)
+        mirrored_crash(process, process->boots);
     process->disk.manner.runs_on = false;
     trace_mark(world, process, WORLD_MARK_FAULT, "would not start: %s", why);
-    if (error == ERROR_NO_SPACE) {
+    if (error == ERROR_NO_SPACE || (error == ERROR_BUSY && process->mirror != NULL)) {
         schedule_boot(process, RETRY_BOOT_MS * NS_PER_MS);
         return;
     }
@@ -385,6 +396,12 @@ static void front_look(void *context, struct front_process *out)
                                   .resident_bytes = heap_used(process->heap),
                                   .machine_bytes = process->region_size,
                                   .system = "simulated world"};
+}
+
+static int64_t front_age_clock(void *context)
+{
+    const struct process *process = context;
+    return process_mono_ns(process, process->world->now_ns);
 }
 
 static void front_boot(struct process *process)
@@ -407,7 +424,7 @@ static void front_boot(struct process *process)
     /* In one run of eight, all commands wait through outages. */
     options.outage_waits = !world->options.calm && world_key(world->options.seed, KEY_TUNING, 8, 0) % 8 == 4;
     options.seed = hash_mix(process->options.seed, 1);
-    options.host = (struct front_host){.context = process, .look = front_look};
+    options.host = (struct front_host){.context = process, .age_clock_ns = front_age_clock, .look = front_look};
     options.now_ns = process->options.now_ns;
     options.wall_ns = process->options.wall_ns;
     process->front_count = process->resp_count = world->desk != NULL ? WORLD_FRONTS_MAX : 1;
@@ -429,6 +446,10 @@ void process_boot(struct process *process)
     bool dead = world->healed && (world->acts.dead >> process->place & 1) != 0;
     if (process->up || dead || process->removed || (process->twin_of != NULL && !process->twin_lives))
         return;
+    if (world->options.followers && !operator_seats(world, process->place)) { /* as --join, it waits to be admitted */
+        schedule_boot(process, RETRY_BOOT_MS * NS_PER_MS);
+        return;
+    }
     process->heap = heap_init(process->region, process->region_size);
     invariant(process->heap != NULL, "the node's region is large enough for a heap");
     process->boots++;
@@ -445,14 +466,14 @@ void process_boot(struct process *process)
     process->options.wall_ns = process_wall_ns(process, world->now_ns);
     fatal_entry_boot(process);
     char why[200] = "";
-    int error = slip_create_node(process, why, sizeof why);
+    int error = (process->mirror != NULL ? mirrored_boot : slip_create_node)(process, why, sizeof why);
     if (error != OK) {
         process->node = NULL;
         boot_failed(process, error, why);
         return;
     }
     process->up = true;
-    world->acts.powerless &= ~(UINT64_C(1) << process->place);
+    world->acts.powerless &= ~place_set_of(process->place);
     process->forgot = false;
     process->begun = false;
     process->life++;
@@ -486,6 +507,8 @@ void process_crash(struct process *process, int64_t restart_delay_ns, uint64_t d
     if (process->twin_of == NULL)
         wire_crash(process); /* a twin has no clients */
     world_disk_crash_by(&process->disk, draw);
+    if (process->mirror != NULL)
+        mirrored_crash(process, draw);
     link_crash(process);
     link_drop_inputs(process);
     inputs_init(process);
@@ -507,7 +530,10 @@ static void fail_process(struct process *process)
     struct world *world = process->world;
     trace_mark(world, process, WORLD_MARK_FAULT, "stops itself: %s", node_failure(process->node));
     bool excused = process->disk.manner.unreadable_permille > 0 || process->disk.medium.ill || process->turned;
-    excused |= node_begins_anew(process->node) && !process->whole; /* it has lost something, and found out */
+    excused |= node_begins_anew(process->node) && !process->whole &&
+               !node_scrub_has_stopped(process->node); /* it has lost something, and found out */
+    excused |= scrub_stopped(process);
+    excused |= process->mirror != NULL && mirrored_excuses(process);
     if (node_begins_anew(process->node) && node_member(process->node, WORLD_GROUP) == NULL)
         process->past.unnoticed = false; /* of a member its next START tells */
     process->removed = node_is_removed(process->node);
@@ -540,20 +566,35 @@ static void die_in_turn(struct process *process)
     process_crash(process, process->restart_delay_ns, draw);
 }
 
+/* The parts' invariants walk all peers and all members that are awake, which in a large cluster takes longer than the
+ * turn. There they are checked in some of a node's runs only. */
+static bool is_checked(const struct process *process)
+{
+    bool is_large = process->world->node_count > WORLD_MEMBERS_MAX;
+    return !process->turned && node_failure(process->node) == NULL &&
+           (!is_large || process->runs % LARGE_CHECK_ONE_IN == 0);
+}
+
 /* One turn and what it sends. True: another is wanted at once. */
 static bool turn(struct process *process)
 {
     int64_t at_ns = turn_time(process);
     int64_t mono_ns = process_mono_ns(process, at_ns);
     int64_t wall_ns = mono_ns - process->clock.mono_base_ns + process->clock.wall_base_ns;
+    clocks_turn_begins(process, at_ns, mono_ns);
     node_turn(process->node, mono_ns, wall_ns);
+    if (process->mirror != NULL && mirrored_dies(process))
+        return false;
     if (process->doom_turns > 0 && --process->doom_turns == 0) {
         die_in_turn(process);
         return false;
     }
-    const char *broken = process->turned || node_failure(process->node) != NULL ? NULL : node_check(process->node);
+    const char *broken = is_checked(process) ? node_check(process->node) : NULL;
     if (broken != NULL)
         world_fail_tagged(process->world, process, broken);
+    if (is_checked(process))
+        clocks_turned(process, at_ns);
+    scrub_turned(process);
     if (process->options.memory_bytes != 0) {
         greed_turned(process);
         at_ns = turn_time(process);
@@ -562,6 +603,8 @@ static bool turn(struct process *process)
     bool again = fronts_turn(process->fronts, process->front_count, mono_ns, wall_ns);
     wire_collect(process, NULL);
     int written = node_write(process->node);
+    if (process->mirror != NULL && mirrored_dies(process))
+        return false;
     if (node_failure(process->node) != NULL) {
         fail_process(process);
         return false;
@@ -571,7 +614,8 @@ static bool turn(struct process *process)
 
 static int64_t next_timer_ns(const struct process *process)
 {
-    return fronts_next_ns(process->fronts, process->front_count, process->node);
+    int64_t next_ns = fronts_next_ns(process->fronts, process->front_count, process->node);
+    return process->mirror != NULL && mirrored_next_ns(process) < next_ns ? mirrored_next_ns(process) : next_ns;
 }
 
 static void set_timer(struct process *process)
@@ -606,6 +650,8 @@ void process_run(struct process *process)
     process->disk.now_ns = world->now_ns;
     process->disk.spent_ns = 0;
     link_feed(process);
+    if (process->mirror != NULL)
+        mirrored_tend(process);
     bool more = true, unread = false;
     for (int count = 0; more && process->up && count < TURNS_A_RUN_MAX && !world->stopped; count++) {
         if (process->front_count > 0)

@@ -110,14 +110,14 @@ bool world_gateways_fit(const struct world_options *options, char *why, size_t w
         snprintf(why, why_size, "%s takes at most %u nodes", protocol->name, protocol->members_max);
         return false;
     }
-    if (world_process_count(options) > WORLD_NODES_MAX)
-        what = "there are at most 64 nodes and gateways";
+    if (world_process_count(options) > (options->followers ? WORLD_NODES_MAX : WORLD_MEMBERS_MAX))
+        what = options->followers ? "there are at most 128 nodes" : "there are at most 64 nodes and gateways";
     else if (options->gateways > 0 && (!protocol->traits.one_log || workload_of(options)->model != MODEL_KEYSPACE))
         what = "gateways are for protocols that replicate the keyspace, such as raft, paxos and pbft";
     else if (options->founders > 0 && (!protocol->traits.one_log || workload_of(options)->model != MODEL_KEYSPACE))
         what = "members change under protocols that replicate the keyspace, such as raft, paxos and pbft";
     else if (options->founders > options->node_count ||
-             (options->founders > 0 && options->node_count > ROSTER_MEMBERS_MAX))
+             (options->founders > 0 && !options->followers && options->node_count > ROSTER_MEMBERS_MAX))
         what = "founders are some of the nodes, and where members change there are at most 16 nodes";
     else if (options->founders == 0 && breaks_succession(options))
         what = "that is a rule of successions, and there are none (--founders 3)";

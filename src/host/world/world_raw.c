@@ -4,14 +4,11 @@
  * in it forgets what it asked. */
 #include "base/panic.h"
 #include "contract/command.h"
-#include "host/world/workload/workload.h"
 #include "host/world/world_state.h"
 
 static const struct service_command *find(const struct world *world, const struct words *words)
 {
     const struct service_command *command = service_command_find(world->options.service->commands, words->list[0]);
-    if (command == NULL)
-        command = service_command_find(world->workload->protocol_commands, words->list[0]);
     return command != NULL && service_command_takes(command, words->count - 1) ? command : NULL;
 }
 

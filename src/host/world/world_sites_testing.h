@@ -24,7 +24,10 @@
 #include "protocol/registry.h"
 #include "service/registry.h"
 
-enum { SITES_MAX = 5, SITE_LINES = 3, SITE_FRONT_BYTES = 4 << 20, SITE_ANSWER_SIZE = 256 };
+#ifndef SITES_MAX /* the most nodes of a world */
+#define SITES_MAX 5
+#endif
+enum { SITE_LINES = 3, SITE_FRONT_BYTES = 4 << 20, SITE_ANSWER_SIZE = 256 };
 
 struct site_bytes {
     uint8_t data[1 << 16];
@@ -68,6 +71,9 @@ struct sites_plot {
     bool successions; /* there is one more node, and an operator keeps changing the members */
     void (*equip)(struct site *site, struct front_options *options); /* NULL, or before each front is made */
     enum site_flaw flaw;
+    bool brisk;    /* fronts and clients get a moment every 4 ms on average, and not every 20 */
+    bool is_alone; /* the world has no clients of its own */
+    uint32_t gap;  /* so many nodes without a site follow each that has one */
 };
 
 static struct {
@@ -258,7 +264,7 @@ static inline void site_stop_turn(struct world *world, struct site *site)
 static inline void sites_mark(void *context, int64_t at_ns, uint32_t place, enum world_mark mark, const char *text)
 {
     (void)at_ns, (void)text;
-    if (place == WORLD_NOWHERE)
+    if (place == WORLD_NOWHERE || place % (sites.plot.gap + 1) != 0)
         return;
     struct process *process = &(*(struct world **)context)->processes[place];
     struct site *site = &sites.list[place];
@@ -299,7 +305,7 @@ static inline void sites_ring(void *context, struct world *world, uint64_t numbe
     }
     if (sites.plot.attend != NULL)
         sites.plot.attend(world);
-    int64_t next_ns = world->now_ns + random_between(&sites.random, 0, 40 * NS_PER_MS);
+    int64_t next_ns = world->now_ns + random_between(&sites.random, 0, (sites.plot.brisk ? 8 : 40) * NS_PER_MS);
     if (next_ns < world->quiet_at_ns)
         world_alarm(world, next_ns, 1);
 }
@@ -339,7 +345,7 @@ static inline struct world_result sites_run(struct world_options options, struct
     options.node_count = options.node_count != 0 ? options.node_count : sites_fewest(options.protocol);
     if (plot.successions)
         options.founders = options.node_count++;
-    options.client_count = 2;
+    options.client_count = plot.is_alone ? 0 : 2;
     options.alarm.rings = sites_ring;
     options.tracer = (struct world_tracer){.context = &world, .mark = sites_mark};
     memset(&sites, 0, sizeof sites);

@@ -12,7 +12,7 @@ bool slip_plan(struct world *world, const struct plan_item *item)
 {
     if (item->node > world->member_count)
         return false;
-    world->processes[item->node - 1].slip.listed = item->set | UINT64_C(1) << (item->node - 1);
+    world->processes[item->node - 1].slip.listed = item->set | place_set_of(item->node - 1);
     return true;
 }
 
@@ -25,12 +25,11 @@ void slip_died(struct process *process)
     if (options->plan != NULL || !faults_drawn(world, WORLD_CRASH) || !options->protocol->traits.one_log ||
         !options->protocol->durable || process->twin_of != NULL || !random_chance(&dice, 1, SLIPS_ONE_IN))
         return;
-    uint64_t others = (UINT64_C(1) << world->member_count % 64) - 1;
-    uint64_t set = random_chance(&dice, 1, 2) ? 0 : random_u64(&dice) & others;
+    place_set set = random_chance(&dice, 1, 2) ? 0 : random_u64(&dice) & place_set_below(world->member_count);
     world_do(world, &(struct plan_item){.kind = PLAN_WRONG_PEERS,
                                         .at_ns = world->now_ns,
                                         .node = process->id,
-                                        .set = set | UINT64_C(1) << process->place});
+                                        .set = set | place_set_of(process->place)});
 }
 
 /* An empty directory without peers rightly begins a new cluster, so a slip needs a directory that is intact. */
@@ -38,12 +37,12 @@ static bool can_slip(const struct process *process)
 {
     const struct world *world = process->world;
     return process->life > 0 && !process->amnesiac && !process->turned && !process->disk.medium.ill &&
-           !world_disk_is_ill(&process->disk) && !world->unborn && !world->healed &&
+           !world_disk_is_ill(&process->disk) && !world->unborn && !world->healed && process->mirror == NULL &&
            process->options.group_count == 1 && spec_member_place(&process->spec, process->id) >= 0;
 }
 
 /* Returns false if the list is the right one after all. */
-static bool make_wrong_options(struct process *process, uint64_t listed)
+static bool make_wrong_options(struct process *process, place_set listed)
 {
     struct slip *slip = &process->slip;
     slip->options = process->options;
@@ -70,7 +69,7 @@ int slip_create_node(struct process *process, char *why, size_t why_size)
     struct identity_nodes *tagged = &process->options.tagged_members;
     tagged->count = process->spec.member_count;
     memcpy(tagged->ids, process->spec.members, tagged->count * sizeof tagged->ids[0]);
-    uint64_t listed = process->slip.listed;
+    place_set listed = process->slip.listed;
     process->slip.listed = 0;
     if (listed != 0 && can_slip(process) && make_wrong_options(process, listed)) {
         trace_line(process->world, process, "is started with only %u members in its options",

@@ -12,7 +12,7 @@
 struct process;
 
 struct slip {
-    uint64_t listed; /* a bit for the place of each member that the next start lists; 0: that start is right */
+    place_set listed; /* the members that the next start lists; 0: that start is right */
     /* A node borrows its options for its life, so the wrong ones are kept here. */
     struct node_options options;
     struct group_spec spec;

@@ -21,6 +21,7 @@
 #include "host/world/world_moments.h"
 #include "host/world/world_network.h"
 #include "host/world/world_schedule.h"
+#include "host/world/world_scrub.h"
 #include "host/world/world_slip.h"
 #include "node/node.h"
 
@@ -102,6 +103,7 @@ struct disk_done {
     struct disk_done *next;
     uint64_t token;
     int status;
+    unsigned side; /* of a mirror */
 };
 
 enum peer_news_kind { PEER_NEWS_PACKET, PEER_NEWS_CONNECTED, PEER_NEWS_LOST };
@@ -153,12 +155,17 @@ struct process {
     struct open_front fronts[WORLD_FRONTS_MAX + FRONT_KINDS_MAX]; /* those that speak RESP come first */
     uint32_t front_count, resp_count;
     struct world_disk disk;
+    struct world_mirror *mirror; /* NULL, or what stands in for that disk */
     struct clock clock;
+    /* A turn is given the time at which the disk lets it begin, so the clock of a later turn can be behind that. The
+     * node's time then stands still. These are the highest time so far, and when it last stood, and how far ahead. */
+    int64_t highest_mono_ns, stood_at_ns, stood_ahead_ns;
     uint64_t life; /* counts starts */
     uint64_t boots, connects, runs; /* ordinals of draws: starts that were tried, connections, runs */
     uint64_t turn_key;              /* of the draws of its runs */
     int64_t comes_at_ns;            /* it does not start before */
     bool up;
+    struct scrub_watch scrub;
     bool amnesiac;     /* its disk was replaced: it must not call itself new */
     bool forgot;       /* and it has not started since */
     bool begun;        /* its member has been stepped with START in this life */
@@ -191,7 +198,9 @@ struct process {
     uint64_t steps_seen; /* of its node, that have taken their time (world_greed.h) */
     int64_t wake_at_ns;  /* of the scheduled WORLD_WAKE that counts, INT64_MAX: none */
     int64_t timer_at_ns; /* of the scheduled WORLD_TIMER, INT64_MAX: none */
-    uint64_t connected;  /* bit place: it was told that it is connected, */
+    place_set dialling;  /* with followers: a WORLD_CONNECT is scheduled for those, */
+    uint64_t links_seen; /* as its node wanted them at this sum of changes; 0: that is to be seen again */
+    place_set connected; /* it was told that it is connected, */
     uint64_t peer_life[WORLD_NODES_MAX]; /* to that life of the other */
     struct disk_done *disk_first, **disk_last;
     struct letter *letters_first, **letters_last;
@@ -288,6 +297,7 @@ struct world {
     struct network network;
     struct faults faults;
     struct acts acts;
+    struct world_scrubbing scrubbing;
     struct process *processes;
     uint32_t node_count;   /* processes: the members, then the gateways */
     uint32_t member_count;
@@ -364,7 +374,7 @@ void link_connect(struct world *world, uint32_t first, uint32_t second);
 /* The first hears that it has lost that life of the second. */
 void link_gone(struct world *world, uint32_t first, uint32_t second, uint64_t life);
 void link_reset(struct world *world, uint32_t first, uint32_t second);
-/* After a run: connections are closed that its node no longer has. */
+/* After a run: connections are closed that its node no longer has; with followers, those that it wants are made. */
 void link_follow(struct process *process);
 void link_packet(struct world *world, struct packet *packet);
 /* Sends messages to a peer (its place), of which the first `count_max` leave; or one that comes when it comes. */

@@ -26,10 +26,23 @@ static int64_t believed_ns(const struct world *world, uint32_t place)
     return since_ns < KNOWN_STALE_MS * NS_PER_MS && before_ns > now_ns ? before_ns : now_ns;
 }
 
+/* In a cluster with shards, fewer nodes than have founded the group may vote in it. */
+static uint32_t fewest_voters(const struct world *world)
+{
+    uint32_t fewest = world_founders(&world->options);
+    for (const struct process *at = world->processes; at < world->processes + world->member_count; at++) {
+        const struct group_spec *spec = process_spec(at);
+        if (at->up && spec->instance > 0 && spec->member_count < fewest)
+            fewest = spec->member_count;
+    }
+    return fewest;
+}
+
 /* The latest time that a majority's clocks have reached. */
 static int64_t reached_ns(const struct world *world)
 {
     int64_t reached = INT64_MIN, clocks_ns[WORLD_NODES_MAX];
+    uint32_t voters = fewest_voters(world);
     for (uint32_t i = 0; i < world->member_count; i++)
         clocks_ns[i] = believed_ns(world, i);
     for (uint32_t i = 0; i < world->member_count; i++) {
@@ -37,7 +50,7 @@ static int64_t reached_ns(const struct world *world)
         uint32_t later = 0;
         for (uint32_t j = 0; j < world->member_count; j++)
             later += clocks_ns[j] >= clock_ns;
-        if (2 * later > world_founders(&world->options) && clock_ns > reached)
+        if (2 * later > voters && clock_ns > reached)
             reached = clock_ns;
     }
     return reached;

@@ -42,7 +42,7 @@ static struct {
     uint32_t view_size; /* of the last view that a healthy node has pushed */
     uint32_t returns;   /* of the victim into the view */
     uint32_t served;    /* places whose safe subscriber heard a message after the world had healed, one bit each */
-    uint64_t faulty;    /* places that are faulty now; a disk may stay full when all else heals */
+    place_set faulty;   /* places that are faulty now; a disk may stay full when all else heals */
 } run;
 
 static uint64_t messages_heard, views_heard;

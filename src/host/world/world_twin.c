@@ -138,7 +138,7 @@ void twin_feed(struct process *twin)
         bool same = believes && twin->peer_life[place] == process->peer_life[place];
         if (believes && (!connected || !same)) {
             node_peer_lost(twin->node, other->id);
-            twin->connected &= ~(UINT64_C(1) << place);
+            twin->connected &= ~place_set_of(place);
             believes = false;
         }
         if (!connected || believes)
@@ -146,7 +146,7 @@ void twin_feed(struct process *twin)
         struct greeting greeting;
         node_greeting_of(other->node, &greeting);
         node_peer_connected(twin->node, &greeting);
-        twin->connected |= UINT64_C(1) << place;
+        twin->connected |= place_set_of(place);
         twin->peer_life[place] = process->peer_life[place];
     }
 }

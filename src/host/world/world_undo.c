@@ -40,7 +40,10 @@ void world_undo(struct world *world, enum plan_kind kind, uint32_t node)
         if (act->item.kind != kind || !strikes(&act->item, node))
             continue;
         correct_note(world, act);
+        uint32_t struck = act->item.node;
         acts_end(world, act->number);
+        if (kind == PLAN_PAUSE) /* it was to wake when the pause had run its course */
+            process_wake(&world->processes[struck - 1], world->now_ns);
     }
 }
 

@@ -17,7 +17,7 @@ void whole_lost(struct process *process)
 
 static bool hurt(const struct process *process)
 {
-    return world_disk_is_ill(&process->disk) || process->disk.manner.unreadable_permille > 0;
+    return world_disk_is_ill(&process->disk) || process->disk.manner.unreadable_permille > 0 || process->scrub.spoiled;
 }
 
 void whole_stepped(struct process *process, uint32_t group)

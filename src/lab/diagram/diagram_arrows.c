@@ -3,7 +3,7 @@
 
 #include "lab/diagram/diagram_internal.h"
 
-enum { DOT = 4, CLEARANCE = 10, LOST_SHORT = 26 };
+enum { DOT = 4, CLEARANCE = 10, LOST_SHORT = 20, AGAIN_SAG = 16 };
 
 struct line {
     double x1, y1, x2, y2;
@@ -38,13 +38,13 @@ static double clearance(const struct diagram *diagram, const struct trace_arrow 
     double least = CLEARANCE;
     for (uint32_t r = 0; r < diagram->row_count; r++) {
         const struct diagram_row *row = &diagram->rows[r];
-        if (row->y >= at->y1 && row->y <= at->y2 && diagram_has_column(diagram, row->line) &&
-            !diagram_in_margin(diagram, row))
+        if (row->y >= at->y1 && row->y <= at->y2 && diagram_has_column(diagram, row->line))
             least = fmin(least, passes(at, control_y, diagram_x(diagram, row->line), row->y));
     }
     for (uint32_t t = 0; t < deed->target_count && diagram->row_of[arrow->send_item] != TRACE_NONE; t++) {
         const struct trace_arrow *other = &diagram->trace->arrows[deed->arrow_first + t];
-        if (other->receive_item != TRACE_NONE || !diagram_has_column(diagram, other->to_line))
+        if (other->receive_item != TRACE_NONE || !diagram_shows_arrow(diagram, deed->arrow_first + t) ||
+            !diagram_has_column(diagram, other->to_line))
             continue;
         struct line lost = line_of(diagram, other);
         least = fmin(least, passes(at, control_y, lost.x2, lost.y2));
@@ -96,25 +96,39 @@ static void draw_self(FILE *out, const struct line *at, uint32_t colour)
 static const char *const fates[] = {
     [TRACE_RECEIVED] = "", [TRACE_RECEIVED_AGAIN] = " again", [TRACE_LOST] = " lost", [TRACE_UNDER_WAY] = " late"};
 
+static enum trace_fate fate_of(const struct diagram *diagram, const struct trace_arrow *arrow)
+{
+    if (!diagram->story.told || arrow->receive_item != TRACE_NONE)
+        return arrow->fate;
+    return (diagram->story.arrows[arrow - diagram->trace->arrows] & ARROW_LOST) != 0 ? TRACE_LOST : TRACE_UNDER_WAY;
+}
+
 static void draw_arrow(struct diagram *diagram, const struct trace_arrow *arrow)
 {
     const struct trace *trace = diagram->trace;
     const struct trace_deed *deed = &trace->deeds[arrow->deed];
-    uint32_t colour = diagram_colour(&diagram->messages, trace_text(trace, deed->name));
+    struct words label = {.length = 0};
+    diagram_label(diagram, deed->name, deed->text, false, &label);
+    uint32_t colour = diagram_colour(diagram->story.told ? words_span(&label) : trace_text(trace, deed->name));
+    if ((diagram->story.arrows[arrow - trace->arrows] & ARROW_LIE) != 0)
+        colour = DIAGRAM_COLOUR_OF_LIES;
+    enum trace_fate fate = fate_of(diagram, arrow);
     struct line at = line_of(diagram, arrow);
-    fprintf(diagram->out, "<g class=\"message%s\"><title>", fates[arrow->fate]);
+    diagram->signs |= fate == TRACE_LOST ? 1u << SIGN_LOST : fate == TRACE_RECEIVED_AGAIN ? 1u << SIGN_AGAIN : 0;
+    fprintf(diagram->out, "<g class=\"message%s\"><title>", fates[fate]);
     diagram_text(diagram->out, trace_text(trace, deed->name));
     fputc(' ', diagram->out);
     diagram_text(diagram->out, trace_text(trace, deed->text));
     fprintf(diagram->out, ", n%u to n%u%s</title>", trace->lines[arrow->from_line].node,
-            trace->lines[arrow->to_line].node, fates[arrow->fate]);
+            trace->lines[arrow->to_line].node, fates[fate]);
     if (arrow->from_line == arrow->to_line && arrow->receive_item != TRACE_NONE)
         draw_self(diagram->out, &at, colour);
     else {
         struct line end = {(at.x1 + at.x2) / 2, bend(diagram, arrow, &at), at.x2, at.y2};
+        end.y1 += fate == TRACE_RECEIVED_AGAIN ? AGAIN_SAG : 0; /* else it would lie on the first */
         fprintf(diagram->out, "<path class=\"arrow m%u\" d=\"M%.1f %.1fQ%.1f %.1f %.1f %.1f\"/>", colour, at.x1, at.y1,
                 end.x1, end.y1, at.x2, at.y2);
-        if (arrow->fate == TRACE_LOST)
+        if (fate == TRACE_LOST)
             draw_cross(diagram->out, at.x2, at.y2);
         else
             draw_head(diagram->out, &end, colour);
@@ -122,17 +136,21 @@ static void draw_arrow(struct diagram *diagram, const struct trace_arrow *arrow)
     fputs("</g>\n", diagram->out);
 }
 
-static bool shows(const struct diagram *diagram, const struct trace_arrow *arrow)
+/* Whether one of its ends is in the part that is being drawn. */
+static bool shows(const struct diagram *diagram, uint32_t a)
 {
+    const struct trace_arrow *arrow = &diagram->trace->arrows[a];
+    const struct diagram_part *part = &diagram->part;
+    uint32_t sent = diagram->row_of[arrow->send_item];
     uint32_t received = arrow->receive_item == TRACE_NONE ? TRACE_NONE : diagram->row_of[arrow->receive_item];
-    return (diagram->row_of[arrow->send_item] != TRACE_NONE || received != TRACE_NONE) &&
+    return ((sent >= part->first && sent < part->end) || (received >= part->first && received < part->end)) &&
            diagram_has_column(diagram, arrow->from_line) && diagram_has_column(diagram, arrow->to_line) &&
-           diagram_shows_sending(diagram, arrow->deed);
+           diagram_shows_arrow(diagram, a) && (diagram->story.arrows[a] & ARROW_UNSENT) == 0;
 }
 
 void diagram_draw_arrows(struct diagram *diagram)
 {
-    for (uint32_t i = 0; i < diagram->trace->arrow_count; i++)
-        if (shows(diagram, &diagram->trace->arrows[i]))
-            draw_arrow(diagram, &diagram->trace->arrows[i]);
+    for (uint32_t a = 0; a < diagram->trace->arrow_count; a++)
+        if (shows(diagram, a))
+            draw_arrow(diagram, &diagram->trace->arrows[a]);
 }

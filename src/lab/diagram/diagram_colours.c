@@ -1,4 +1,5 @@
-/* The colours of SVG and page, and which message and state has which. Those follow the palette of Okabe and Ito
+/* The colours of SVG and page, and which message and state has which: that follows from what its name means, so it is
+ * the same in all pictures. The colours follow the palette of Okabe and Ito
  * ("Color Universal Design", 2008), darker on white and lighter on black. */
 #include <string.h>
 
@@ -10,8 +11,8 @@ static const struct {
     {"back", "#ffffff", "#0d1117"}, {"ink", "#1f2328", "#e6edf3"},  {"dim", "#656d76", "#9198a1"},
     {"edge", "#d0d7de", "#30363d"}, {"line", "#57606a", "#8b949e"}, {"bad", "#c4320a", "#ff7b54"},
     {"warn", "#8a5300", "#f0b94a"}, {"cut", "#fff8e8", "#241c0c"},  {"lane", "#e69f00", "#b9860f"},
-    {"m0", "#0072b2", "#58b0ec"},   {"m1", "#b35900", "#e69f00"},   {"m2", "#00795c", "#2bc79a"},
-    {"m3", "#a8477f", "#e08fbf"},   {"m4", "#5b45b5", "#b5a8f0"},   {"m5", "#7a6a00", "#d8cc4a"},
+    {"m0", "#0072b2", "#58b0ec"},   {"m1", "#9a6700", "#e6b422"},   {"m2", "#00795c", "#2bc79a"},
+    {"m3", "#a8477f", "#e08fbf"},   {"m4", "#5b45b5", "#b5a8f0"},   {"m5", "#c4320a", "#ff7b54"},
     {"m6", "#0b8496", "#9fe3f5"},   {"m7", "#5f6b76", "#a9b4bf"},
 };
 
@@ -38,33 +39,43 @@ void diagram_write_rules(FILE *out, const char *rules, bool dark)
     }
 }
 
-static uint32_t number_of(struct diagram_names *names, struct span name)
+enum meaning { CARRIES, WAITS, DECIDES, RECOVERS, PREPARES, REFUSES, ANSWERS, BACKGROUND };
+
+/* The first of these that a name contains gives its meaning; a name with none of them carries data. */
+static const struct {
+    enum meaning meaning;
+    const char *parts;
+} meanings[] = {
+    {BACKGROUND, "BEAT,ROUND_ACK,PONG,STATUS,GOSSIP,SESSION,DIGEST,FOLLOWER,PRE-VOTE"},
+    {RECOVERS, "NAK,REPAIR,RECOVER,DECISION_REQUEST,STATE_REQUEST,ROLL,REPLAY,RESEND,EPOCH,CHANGE,FLUSH,PING_REQ,ASK"},
+    {REFUSES, "ABORT,abort,NACK,KILL,FENCED,MISMATCH,REFUSE,FAIL,ORPHAN,DEADLOCK"},
+    {ANSWERS, "VOTE_COMMIT,READY_COMMIT,YES,ACK,ACCEPTED,PROMISE,ANSWER,REPLY,RESULT,HAVE,INSTALLED,STATE,REPORT"},
+    {WAITS, "PREPARED,UNDECIDED,WAIT,READY,BLOCKED,TENTATIVE,CANDIDATE,IN "},
+    {PREPARES, "VOTE,PREPARE,PRECOMMIT,ELECTION,MARKER,CHECKPOINT,TOKEN,QUERY"},
+    {DECIDES, "COMMIT,DECI,DONE,PERMANENT,LEADER,ELECTED,COORDINATOR,INSTALL,VIEW"},
+    {BACKGROUND, "PING"},
+};
+
+static bool contains(struct span name, struct span part)
 {
-    for (uint32_t i = 0; i < names->count; i++)
-        if (span_equal(names->names[i], name))
-            return i;
-    if (names->count < DIAGRAM_NAMES_MAX)
-        names->names[names->count++] = name;
-    return names->count - 1;
+    for (size_t at = 0; at + part.size <= name.size; at++)
+        if (memcmp(name.data + at, part.data, part.size) == 0)
+            return true;
+    return false;
 }
 
-uint32_t diagram_colour(struct diagram_names *names, struct span name)
+uint32_t diagram_colour(struct span name)
 {
-    uint32_t number = number_of(names, name);
-    names->drawn[number] = true;
-    return number % DIAGRAM_COLOURS;
+    if (span_equal(name, span_string("NO")))
+        return REFUSES;
+    for (size_t i = 0; i < sizeof meanings / sizeof meanings[0]; i++)
+        for (struct span parts = span_string(meanings[i].parts), part; diagram_next_word(&parts, ',', &part);)
+            if (contains(name, part))
+                return meanings[i].meaning;
+    return CARRIES;
 }
 
-void diagram_find_names(const struct trace *trace, struct diagram_names *messages, struct diagram_names *states)
+bool diagram_is_plain_state(struct span name)
 {
-    for (uint32_t d = 0; d < trace->deed_count; d++) {
-        struct span name = trace_text(trace, trace->deeds[d].name);
-        if (trace->deeds[d].kind == EFFECT_SEND)
-            number_of(messages, name);
-        else if (trace->deeds[d].kind == EFFECT_NOTE && diagram_state_of(name).size > 0)
-            number_of(states, diagram_state_of(name));
-    }
-    for (uint32_t i = 0; i < trace->item_count; i++)
-        if (trace->items[i].kind == TRACE_STEP && trace->items[i].event == EVENT_MESSAGE)
-            number_of(messages, trace_text(trace, trace->items[i].name));
+    return diagram_lists(span_string("RUNNING,INIT,IDLE,FOLLOWER"), name);
 }

@@ -24,10 +24,9 @@ static bool is_point(const struct diagram *diagram, const struct trace_item *ite
 {
     if (!diagram_is_mark(item, WORLD_MARK_CLIENT))
         return item->kind == TRACE_MARK || (item->event == EVENT_MESSAGE && item->arrow == TRACE_NONE);
-    bool asks, hears;
-    struct span command = diagram_client(diagram, item, &asks, &hears);
-    if (asks)
-        *asked = (struct asked){.command = command, .again = span_equal(command, asked->command)};
+    struct diagram_client client = diagram_client(diagram->trace, item);
+    if (client.asks)
+        *asked = (struct asked){.command = client.all, .again = span_equal(client.all, asked->command)};
     return !asked->again;
 }
 

@@ -164,23 +164,22 @@ static void write_lists(const struct trace *trace, FILE *out)
     putc(']', out);
 }
 
-static void write_names(FILE *out, const char *member, const struct diagram_names *names)
+/* A digit for each string: its colour as the name of a message, or as a note that leads to a state. */
+static void write_colours(const struct trace *trace, FILE *out)
 {
-    fprintf(out, ",\n\"%s\":[", member);
-    for (uint32_t i = 0; i < names->count; i++) {
-        fputs(i > 0 ? "," : "", out);
-        trace_write_json(out, names->names[i]);
+    fputs(",\n\"colours\":\"", out);
+    for (uint32_t i = 0; i < trace->strings.count; i++) {
+        struct span text = intern_span(&trace->strings, i), state = diagram_state_of(text);
+        bool fields = text.size > 0 && memchr(text.data, '=', text.size) != NULL; /* most are, and have no colour */
+        putc('0' + (int)(fields ? 0 : diagram_colour(state.size > 0 ? state : text)), out);
     }
-    putc(']', out);
+    putc('"', out);
 }
 
-/* What the page has in common with the SVG: names in the order of their colours, and which deeds are routine. */
+/* What the page has in common with the SVG: colours, and which deeds are routine. */
 static void write_common(const struct trace *trace, const bool *routine, FILE *out)
 {
-    struct diagram_names messages = {0}, states = {0};
-    diagram_find_names(trace, &messages, &states);
-    write_names(out, "messages", &messages);
-    write_names(out, "states", &states);
+    write_colours(trace, out);
     struct encoder encoder = {.out = out};
     fputs(",\n\"routine\":\"", out);
     for (uint32_t d = 0; d < trace->deed_count; d++)

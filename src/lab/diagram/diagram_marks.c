@@ -1,4 +1,7 @@
 /* Members: their lines with what they are, when they were down or paused, and what happened at each. */
+#include <math.h>
+
+#include "base/time.h"
 #include "lab/diagram/diagram_internal.h"
 
 /* ---- spans ---- */
@@ -31,8 +34,11 @@ static void draw_spans_of(struct diagram *diagram, bool cuts)
     for (uint32_t i = 0; i < diagram->trace->span_count; i++) {
         const struct trace_span *span = &diagram->trace->spans[i];
         double from = diagram_y(diagram, span->item_first), to = diagram_y(diagram, span->item_last);
-        if (to - from < 1 || (span->kind == TRACE_CUT) != cuts)
+        if (to - from < 1 || (span->kind == TRACE_CUT) != cuts ||
+            (cuts && diagram_hides(diagram, span_string("cuts"))) ||
+            (span->kind == TRACE_FAULT && diagram_hides(diagram, span_string("faults"))))
             continue;
+        diagram->signs |= cuts ? 1u << SIGN_CUT : span->kind != TRACE_FAULT ? 1u << SIGN_DOWN : 0;
         if (cuts)
             draw_cut(diagram, from, to);
         else
@@ -47,76 +53,128 @@ void diagram_draw_spans(struct diagram *diagram)
 
 /* ---- lines ---- */
 
+/* What a member is, as its notes and views say. */
 struct state {
-    uint32_t note; /* string, or TRACE_NONE */
+    struct span name; /* empty: it is nothing special */
+    struct span view;
     double from;
 };
 
 static void draw_state(struct diagram *diagram, uint32_t line, struct state *state, double to)
 {
-    if (state->note != TRACE_NONE && to > diagram->top + 1 && to > state->from) {
-        struct span name = diagram_state_of(trace_text(diagram->trace, state->note));
+    if (state->name.size > 0 && to > state->from) {
         fprintf(diagram->out, "<rect class=\"state s%u\" x=\"%.1f\" y=\"%.1f\" width=\"10\" height=\"%.1f\"><title>",
-                diagram_colour(&diagram->states, name), diagram_x(diagram, line) - 5, state->from, to - state->from);
-        diagram_text(diagram->out, name);
+                diagram_colour(state->name), diagram_x(diagram, line) - 5, state->from, to - state->from);
+        diagram_text(diagram->out, state->name);
         fputs("</title></rect>\n", diagram->out);
     }
-    state->note = TRACE_NONE;
+    state->from = to;
 }
 
-/* The bands behind a line say what the member is: what its last note "A -> B" named. */
-static void draw_states(struct diagram *diagram, uint32_t line)
+static void follow_step(struct diagram *diagram, uint32_t item, struct state *state)
 {
     const struct trace *trace = diagram->trace;
-    struct state state = {.note = TRACE_NONE, .from = diagram->top};
-    uint32_t node = trace->lines[line].node;
-    uint32_t last = diagram->row_count > 0 ? diagram->rows[diagram->row_count - 1].item_last : 0;
-    for (uint32_t i = 0; i <= last && i < trace->item_count; i++) {
-        const struct trace_item *item = &trace->items[i];
-        if (item->kind == TRACE_MARK && item->mark == WORLD_MARK_DOWN && item->node == node)
-            draw_state(diagram, line, &state, diagram_y(diagram, i));
-        if (item->line != line || item->kind != TRACE_STEP)
+    const struct trace_item *step = &trace->items[item];
+    for (uint32_t d = step->deed_first; d < step->deed_first + step->deed_count; d++) {
+        const struct trace_deed *deed = &trace->deeds[d];
+        if (deed->kind == EFFECT_VIEW)
+            state->view = diagram_field(trace_text(trace, deed->text), span_string("members"));
+        if (deed->kind != EFFECT_NOTE || diagram->story.stale[d])
             continue;
-        for (uint32_t d = item->deed_first; d < item->deed_first + item->deed_count; d++) {
-            uint32_t note = trace->deeds[d].name;
-            if (trace->deeds[d].kind != EFFECT_NOTE || diagram_state_of(trace_text(trace, note)).size == 0)
-                continue;
-            double y = diagram_y(diagram, i);
-            draw_state(diagram, line, &state, y);
-            state = (struct state){.note = note, .from = y > diagram->top ? y : diagram->top};
+        struct span name = diagram_state_of(diagram_note_form(diagram, deed));
+        if (name.size == 0 && diagram_state_of(trace_text(trace, deed->name)).size == 0)
+            continue;
+        draw_state(diagram, step->line, state, diagram_y(diagram, item));
+        if (!diagram_next_word(&name, ',', &state->name) || diagram_is_plain_state(state->name))
+            state->name = (struct span){0};
+    }
+}
+
+/* The bands behind a line say what the member is: what its last note "A -> B" named. Returns what it is at the top. */
+static struct state draw_states(struct diagram *diagram, uint32_t line)
+{
+    const struct trace *trace = diagram->trace;
+    const struct diagram_part *part = &diagram->part;
+    struct state state = {.from = part->top}, first = state;
+    uint32_t begin = part->end > part->first ? diagram->rows[part->first].item : 0, end = begin;
+    for (uint32_t r = part->first; r < part->end; r++)
+        end = diagram->rows[r].item_last >= end ? diagram->rows[r].item_last + 1 : end;
+    for (uint32_t i = 0; i < end; i++) {
+        const struct trace_item *item = &trace->items[i];
+        first = i == begin ? state : first;
+        if (diagram_is_mark(item, WORLD_MARK_DOWN) && item->node == trace->lines[line].node) {
+            draw_state(diagram, line, &state, diagram_y(diagram, i));
+            state.name = state.view = (struct span){0};
+        } else if (item->line == line && item->kind == TRACE_STEP) {
+            follow_step(diagram, i, &state);
         }
     }
-    draw_state(diagram, line, &state, diagram->bottom);
+    draw_state(diagram, line, &state, part->bottom);
+    return first;
 }
 
-static void draw_heads(const struct diagram *diagram)
+static void write_centred(const struct diagram *diagram, const char *class, double x, double y,
+                          const struct words *words)
+{
+    if (words->length == 0)
+        return;
+    fprintf(diagram->out, "<text class=\"%s\" x=\"%.1f\" y=\"%.1f\">", class, x, y);
+    diagram_text(diagram->out, words_span(words));
+    fputs("</text>\n", diagram->out);
+}
+
+/* The member's name, and above it what it is when the picture begins. A view that it shares with its neighbour is said
+ * once. */
+static void draw_head(const struct diagram *diagram, uint32_t column, struct state state, struct span neighbours_view)
 {
     const struct trace *trace = diagram->trace;
-    bool groups = trace->line_count > 0 && trace->lines[0].group != trace->lines[trace->line_count - 1].group;
-    if (diagram->clients)
-        fprintf(diagram->out, "<text class=\"head dim\" x=\"%.1f\" y=\"%.1f\">clients</text>\n",
-                (double)DIAGRAM_MARGIN_X, diagram->top - 10);
-    for (uint32_t c = 0; c < diagram->column_count; c++) {
-        const struct trace_line *line = &trace->lines[diagram->columns[c]];
-        fprintf(diagram->out, "<text class=\"head\" x=\"%.1f\" y=\"%.1f\">%s%u", diagram_x(diagram, diagram->columns[c]),
-                diagram->top - 10, line->gateway ? "gateway " : "n", line->node);
-        if (groups)
-            fprintf(diagram->out, " g%u", line->group);
-        fputs("</text>\n", diagram->out);
+    const struct trace_line *line = &trace->lines[diagram->columns[column]];
+    struct words name = {.length = 0}, role = {.length = 0};
+    diagram_add_member(diagram, line->node, &name);
+    if (trace->lines[0].group != trace->lines[trace->line_count - 1].group) {
+        words_add_string(&name, " g");
+        words_add_number(&name, line->group);
     }
+    words_add(&role, state.name);
+    if (state.view.size > 0 && state.view.size <= 15 && !span_equal(state.view, neighbours_view)) {
+        words_add_string(&role, "view {");
+        words_add(&role, state.view);
+        words_add_string(&role, "}");
+    }
+    write_centred(diagram, "head", diagram->xs[column], diagram->part.top - 6, &name);
+    write_centred(diagram, "is", diagram->xs[column], diagram->part.top - 22, &role);
+}
+
+/* From its arrival to its delivery, or to the member's crash. */
+static void draw_held(struct diagram *diagram, uint32_t item)
+{
+    const struct trace *trace = diagram->trace;
+    uint32_t until = diagram->story.held_until[item], line = trace->items[item].line;
+    for (const struct trace_span *span = trace->spans; span < trace->spans + trace->span_count; span++)
+        if (span->kind == TRACE_DOWN && span->node == trace->items[item].node && span->item_first > item &&
+            span->item_first < until)
+            until = span->item_first;
+    double from = diagram_y(diagram, item), to = diagram_y(diagram, until);
+    if (to - from < 1 || !diagram_has_column(diagram, line))
+        return;
+    diagram->signs |= 1u << SIGN_HELD;
+    fprintf(diagram->out, "<rect class=\"held\" x=\"%.1f\" y=\"%.1f\" width=\"8\" height=\"%.1f\"/>\n",
+            diagram_x(diagram, line) - 4, from, to - from);
 }
 
 void diagram_draw_lines(struct diagram *diagram)
 {
-    draw_heads(diagram);
-    if (diagram->clients)
-        fprintf(diagram->out, "<path class=\"line clients\" d=\"M%.1f %.1fV%.1f\"/>\n", (double)DIAGRAM_MARGIN_X,
-                diagram->top, diagram->bottom);
+    struct span view = {0};
     for (uint32_t c = 0; c < diagram->column_count; c++) {
-        draw_states(diagram, diagram->columns[c]);
-        fprintf(diagram->out, "<path class=\"line\" d=\"M%.1f %.1fV%.1f\"/>\n",
-                diagram_x(diagram, diagram->columns[c]), diagram->top, diagram->bottom);
+        struct state first = draw_states(diagram, diagram->columns[c]);
+        draw_head(diagram, c, first, view);
+        view = first.view;
+        fprintf(diagram->out, "<path class=\"line\" d=\"M%.1f %.1fV%.1f\"/>\n", diagram->xs[c], diagram->part.top,
+                diagram->part.bottom);
     }
+    for (uint32_t i = 0; i < diagram->trace->item_count; i++)
+        if (diagram->story.held_until[i] != 0 && diagram->row_of[i] != TRACE_NONE)
+            draw_held(diagram, i);
     draw_spans_of(diagram, false);
 }
 
@@ -139,12 +197,39 @@ static void draw_title(const struct diagram *diagram, uint32_t item)
     fputs("</title>", diagram->out);
 }
 
-static void draw_step(const struct diagram *diagram, const struct diagram_row *row)
+/* A short arrow to the line is a client's request, one away from it the answer. */
+static void draw_client(struct diagram *diagram, const struct trace_item *item, double x, double y)
 {
+    struct diagram_client client = diagram_client(diagram->trace, item);
+    if (!client.asks && !client.hears)
+        return;
+    diagram->signs |= 1u << SIGN_CLIENT;
+    fprintf(diagram->out, "<path class=\"ask\" d=\"M%.1f %.1f%s\"/>", x - 5, y + (client.asks ? -2 : 2),
+            client.asks ? "l-13 -6m13 6l-3 -5m3 5l-6 1" : "l-13 6l3 -5m-3 5l6 1");
+}
+
+static void draw_step(struct diagram *diagram, uint32_t r)
+{
+    const struct trace *trace = diagram->trace;
+    const struct diagram_row *row = &diagram->rows[r];
+    double x = diagram_x(diagram, row->line);
+    bool delivers = false;
+    for (uint32_t i = row->item; i <= row->item_last; i++) {
+        const struct trace_item *item = &trace->items[i];
+        for (uint32_t d = item->deed_first; diagram->row_of[i] == r && d < item->deed_first + item->deed_count; d++) {
+            struct span note = trace_text(trace, trace->deeds[d].name);
+            delivers |= diagram_shows_deed(diagram, d) &&
+                        (trace->deeds[d].kind == EFFECT_DELIVER || diagram_take(&note, "delivers m#"));
+        }
+    }
+    diagram->signs |= delivers ? 1u << SIGN_DELIVERY : 0;
     fputs("<g class=\"event\">", diagram->out);
     draw_title(diagram, row->item);
-    fprintf(diagram->out, "<circle class=\"dot\" cx=\"%.1f\" cy=\"%.1f\" r=\"3.5\"/>", diagram_x(diagram, row->line),
-            row->y);
+    fprintf(diagram->out, "<circle class=\"%s\" cx=\"%.1f\" cy=\"%.1f\" r=\"%s\"/>", delivers ? "delivered" : "dot", x,
+            row->y, delivers ? "5.5" : "3.5");
+    for (uint32_t i = row->item; i <= row->item_last; i++)
+        if (diagram->row_of[i] == r && diagram_is_mark(&trace->items[i], WORLD_MARK_CLIENT))
+            draw_client(diagram, &trace->items[i], x, row->y);
 }
 
 static void draw_violation(const struct diagram *diagram, const struct diagram_row *row, double height)
@@ -152,25 +237,7 @@ static void draw_violation(const struct diagram *diagram, const struct diagram_r
     fputs("<g class=\"violation\">", diagram->out);
     draw_title(diagram, row->item);
     fprintf(diagram->out, "<rect class=\"broken\" x=\"0\" y=\"%.1f\" width=\"%.1f\" height=\"%.1f\"/>",
-            row->y - height - 10, diagram->width, height + 24);
-    if (diagram_has_column(diagram, row->line))
-        fprintf(diagram->out, "<circle class=\"bad\" cx=\"%.1f\" cy=\"%.1f\" r=\"5\"/>", diagram_x(diagram, row->line),
-                row->y + 5);
-}
-
-static void draw_client(const struct diagram *diagram, const struct diagram_row *row)
-{
-    bool asks, hears;
-    diagram_client(diagram, &diagram->trace->items[row->item], &asks, &hears);
-    double from = DIAGRAM_MARGIN_X, to = diagram_has_column(diagram, row->line) ? diagram_x(diagram, row->line) : from;
-    fputs("<g class=\"client\">", diagram->out);
-    draw_title(diagram, row->item);
-    if (to > from && (asks || hears)) {
-        double tip = asks ? to - 5 : from + 5, back = asks ? -8 : 8;
-        fprintf(diagram->out, "<path class=\"ask\" d=\"M%.1f %.1fH%.1f\"/>", from, row->y, to);
-        fprintf(diagram->out, "<path class=\"asktip\" d=\"M%.1f %.1fl%.1f -3.5v7Z\"/>", tip, row->y, back);
-    }
-    fprintf(diagram->out, "<circle class=\"dot clients\" cx=\"%.1f\" cy=\"%.1f\" r=\"3\"/>", from, row->y);
+            row->y - height - 8, diagram->width, height + 14);
 }
 
 static void draw_mark(const struct diagram *diagram, const struct diagram_row *row)
@@ -189,47 +256,58 @@ static void draw_mark(const struct diagram *diagram, const struct diagram_row *r
 
 static void draw_fold(const struct diagram *diagram, const struct diagram_row *row)
 {
-    fprintf(diagram->out, "<rect class=\"fold\" x=\"-2\" y=\"%.1f\" width=\"%.1f\" height=\"16\"/>", row->fold_y - 8,
-            diagram->width + 4);
-    fprintf(diagram->out, "<text class=\"dim\" x=\"%d\" y=\"%.1f\">%u rows left out</text>\n", DIAGRAM_MARGIN_X + 12,
-            row->fold_y + 3.5, row->folded);
+    fprintf(diagram->out, "<rect class=\"fold\" x=\"0\" y=\"%.1f\" width=\"%.1f\" height=\"16\"/>", row->fold_y - 8,
+            diagram->width);
+    fprintf(diagram->out, "<text class=\"dim\" x=\"%.1f\" y=\"%.1f\">", diagram->xs[0] + 12, row->fold_y + 4.5);
+    if (diagram->story.told)
+        fputs("steps left out</text>\n", diagram->out);
+    else
+        fprintf(diagram->out, "%u rows left out</text>\n", row->folded);
 }
 
+/* A story counts milliseconds from its beginning; else it is the run's time, in seconds. */
 static void draw_times(const struct diagram *diagram)
 {
+    const struct trace_item *items = diagram->trace->items;
     int64_t shown = -1;
-    double y = 0;
-    for (uint32_t i = 0; i < diagram->row_count; i++) {
-        int64_t time = diagram->trace->items[diagram->rows[i].item].at_ns / 10000;
-        if (time == shown || diagram->rows[i].y <= y)
+    double y = -INFINITY;
+    for (uint32_t r = diagram->part.first; r < diagram->part.end; r++) {
+        int64_t at_ns = items[diagram->rows[r].item].at_ns;
+        int64_t time = diagram->story.told ? (at_ns - items[diagram->rows[0].item].at_ns) / NS_PER_MS : at_ns / 10000;
+        time -= diagram->story.told && time >= 10000 ? time % 100 : 0;
+        if (time == shown || diagram->rows[r].y < y + 13)
             continue;
         shown = time;
-        y = diagram->rows[i].y;
-        fprintf(diagram->out, "<text class=\"time\" x=\"78\" y=\"%.1f\">%lld.%05lld</text>\n", y + 3.5,
-                (long long)(time / 100000), (long long)(time % 100000));
+        y = diagram->rows[r].y;
+        fprintf(diagram->out, "<text class=\"time\" x=\"%.0f\" y=\"%.1f\">", diagram->xs[0] - 22, y + 3.5);
+        if (!diagram->story.told)
+            fprintf(diagram->out, "%lld.%05lld</text>\n", (long long)(time / 100000), (long long)(time % 100000));
+        else if (time < 10000)
+            fprintf(diagram->out, "%lld ms</text>\n", (long long)time);
+        else
+            fprintf(diagram->out, "%.*f s</text>\n", time < 100000 ? 1 : 0, (double)time / 1000);
     }
 }
 
 void diagram_draw_rows(struct diagram *diagram)
 {
-    for (uint32_t i = 0; i < diagram->row_count; i++) {
-        const struct diagram_row *row = &diagram->rows[i];
+    for (uint32_t r = diagram->part.first; r < diagram->part.end; r++) {
+        const struct diagram_row *row = &diagram->rows[r];
         const struct trace_item *item = &diagram->trace->items[row->item];
-        double height = diagram_caption(diagram, i, 0, NULL);
+        double height = diagram_caption(diagram, r, 0, NULL).y;
+        bool steps = item->kind == TRACE_STEP || item->mark == WORLD_MARK_CLIENT;
         if (row->folded > 0)
             draw_fold(diagram, row);
         /* Each of these opens a group, which the caption belongs to. */
         if (diagram_is_mark(item, WORLD_MARK_VIOLATION))
             draw_violation(diagram, row, height);
-        else if (diagram_is_mark(item, WORLD_MARK_CLIENT))
-            draw_client(diagram, row);
+        else if (steps && diagram_has_column(diagram, row->line))
+            draw_step(diagram, r);
         else if (item->kind == TRACE_MARK)
             draw_mark(diagram, row);
-        else if (diagram_has_column(diagram, row->line))
-            draw_step(diagram, row);
         else
             continue;
-        diagram_caption(diagram, i, row->y - 5 - height + DIAGRAM_TEXT_HEIGHT, diagram->out);
+        diagram_caption(diagram, r, row->y - 5 - height + DIAGRAM_TEXT_HEIGHT, diagram->out);
         fputs("</g>\n", diagram->out);
     }
     draw_times(diagram);

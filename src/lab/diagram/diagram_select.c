@@ -3,30 +3,35 @@
 
 #include "lab/diagram/diagram_internal.h"
 
-static bool hides(const struct diagram *diagram, struct span wanted)
+bool diagram_shows_arrow(const struct diagram *diagram, uint32_t arrow)
 {
-    const char *list = diagram->options->hide;
-    while (list != NULL && *list != '\0') {
-        size_t length = strcspn(list, ",");
-        if (span_equal(span_of(list, length), wanted))
-            return true;
-        list += length + (list[length] == ',');
-    }
-    return false;
+    uint32_t deed = diagram->trace->arrows[arrow].deed;
+    if (diagram->story.told)
+        return (diagram->story.arrows[arrow] & ARROW_SHOWN) != 0;
+    return (diagram->routine == NULL || !diagram->routine[deed]) &&
+           !diagram_hides(diagram, trace_text(diagram->trace, diagram->trace->deeds[deed].name));
 }
 
 bool diagram_shows_sending(const struct diagram *diagram, uint32_t deed)
 {
     const struct trace_deed *at = &diagram->trace->deeds[deed];
-    return at->kind == EFFECT_SEND && (diagram->routine == NULL || !diagram->routine[deed]) &&
-           !hides(diagram, trace_text(diagram->trace, at->name));
+    for (uint32_t t = 0; at->kind == EFFECT_SEND && t < at->target_count; t++)
+        if (diagram_shows_arrow(diagram, at->arrow_first + t))
+            return true;
+    return false;
 }
 
+/* A story leaves out what members say to themselves, and what nobody is known to have sent unless it is forged. */
 bool diagram_shows_reception(const struct diagram *diagram, const struct trace_item *item)
 {
     if (item->arrow != TRACE_NONE)
-        return diagram_shows_sending(diagram, diagram->trace->arrows[item->arrow].deed);
-    return item->event == EVENT_MESSAGE && !hides(diagram, trace_text(diagram->trace, item->name));
+        return diagram_shows_arrow(diagram, item->arrow);
+    struct span name = trace_text(diagram->trace, item->name);
+    const char *background = diagram->story.picture->background;
+    if (diagram->story.told && (diagram->story.of_groups || diagram_hides(diagram, span_string("messages")) ||
+                                (background != NULL && diagram_lists(span_string(background), name))))
+        return false;
+    return item->event == EVENT_MESSAGE && !diagram_hides(diagram, name);
 }
 
 bool diagram_is_narration(const struct trace *trace, const struct trace_item *item)
@@ -40,83 +45,107 @@ bool diagram_is_narration(const struct trace *trace, const struct trace_item *it
     return false;
 }
 
-struct span diagram_client(const struct diagram *diagram, const struct trace_item *item, bool *asks, bool *hears)
+struct diagram_client diagram_client(const struct trace *trace, const struct trace_item *item)
 {
-    struct span text = trace_text(diagram->trace, item->text);
-    static const char begin[] = "client ";
-    *asks = *hears = false;
-    if (text.size == 0)
-        return text;
-    if (text.size > sizeof begin && memcmp(text.data, begin, sizeof begin - 1) == 0)
-        text = span_of(text.data + sizeof begin - 1, text.size - sizeof begin + 1);
-    size_t number = 0;
-    while (number < text.size && text.data[number] != ' ')
-        number++;
-    struct span rest = span_of(text.data + number, text.size - number);
-    *asks = rest.size > 6 && memcmp(rest.data, " asks ", 6) == 0;
-    *hears = rest.size > 7 && memcmp(rest.data, " hears ", 7) == 0;
-    return text;
+    struct diagram_client client = {.all = trace_text(trace, item->text)};
+    diagram_take(&client.all, "client ");
+    client.what = client.all;
+    diagram_next_word(&client.what, ' ', &client.number);
+    client.asks = diagram_take(&client.what, "asks ");
+    client.hears = !client.asks && diagram_take(&client.what, "hears");
+    diagram_take(&client.what, " ");
+    return client;
 }
 
-static bool deed_shows(const struct diagram *diagram, const struct trace_deed *deed)
+uint32_t diagram_request_of(const struct trace *trace, uint32_t item)
 {
-    switch (deed->kind) {
-    case EFFECT_SEND:
-        return diagram_shows_sending(diagram, (uint32_t)(deed - diagram->trace->deeds));
-    case EFFECT_NOTE:
-        return !span_equal(trace_text(diagram->trace, deed->name), span_string("START"));
-    case EFFECT_REPLY:
-    case EFFECT_SUSPECT:
-    case EFFECT_CHECKPOINT:
-    case EFFECT_ADOPT:
-        return true;
-    case EFFECT_STORE:
-    case EFFECT_ARM:
-    case EFFECT_DELIVER:
-    case EFFECT_VIEW:
-    case EFFECT_AGAIN:
-        break;
+    struct span number = diagram_client(trace, &trace->items[item]).number;
+    while (item-- > 0) {
+        if (!diagram_is_mark(&trace->items[item], WORLD_MARK_CLIENT))
+            continue;
+        struct diagram_client client = diagram_client(trace, &trace->items[item]);
+        if (client.asks && span_equal(client.number, number))
+            return item;
     }
-    return false;
+    return TRACE_NONE;
+}
+
+/* A story may hide a command by its name. That a multicast was accepted says nothing where its deliveries are drawn. */
+static bool client_shows(const struct diagram *diagram, const struct trace_item *item)
+{
+    const struct trace *trace = diagram->trace;
+    if (diagram_hides(diagram, span_string("clients")))
+        return false;
+    if (!diagram->story.told)
+        return true;
+    struct diagram_client client = diagram_client(trace, item);
+    uint32_t own = (uint32_t)(item - trace->items), request = client.asks ? own : diagram_request_of(trace, own);
+    struct span command = request != TRACE_NONE ? diagram_client(trace, &trace->items[request]).what : (struct span){0};
+    struct span name;
+    if (!diagram_next_word(&command, ' ', &name))
+        return true;
+    bool receipt = client.hears && span_equal(client.what, span_string("OK")) &&
+                   span_equal(name, span_string("PUBLISH"));
+    struct words entry = {.length = 0};
+    words_add_string(&entry, "command ");
+    words_add(&entry, name);
+    return !receipt && !diagram_hides(diagram, words_span(&entry));
+}
+
+/* Of the notes a story has what its script prints and misses. */
+static bool note_shows(const struct diagram *diagram, const struct trace_item *item)
+{
+    struct span text = trace_text(diagram->trace, item->text);
+    if (diagram_is_direction(diagram->trace, item, NULL, NULL) ||
+        (diagram->story.told && !diagram_take(&text, TRACE_PRINTED) && !diagram_take(&text, TRACE_MISSED)))
+        return false;
+    return !diagram_hides(diagram, span_string(diagram_is_narration(diagram->trace, item) ? "script" : "faults"));
 }
 
 static bool mark_shows(const struct diagram *diagram, const struct trace_item *item)
 {
     switch (item->mark) {
     case WORLD_MARK_CLIENT:
-        return !hides(diagram, span_string("clients"));
+        return client_shows(diagram, item);
     case WORLD_MARK_LOST: /* the arrow has a cross, */
     case WORLD_MARK_UP:   /* and START says more */
         return false;
-    case WORLD_MARK_FAULT:
-    case WORLD_MARK_FAULT_END:
     case WORLD_MARK_NOTE:
-        return !hides(diagram, span_string(diagram_is_narration(diagram->trace, item) ? "script" : "faults"));
-    case WORLD_MARK_DOWN:
+        return note_shows(diagram, item);
+    case WORLD_MARK_FAULT_END:
+        return !diagram->story.told && !diagram_hides(diagram, span_string("faults"));
+    case WORLD_MARK_FAULT:
     case WORLD_MARK_PAUSED:
     case WORLD_MARK_RUNS:
+        return !diagram_hides(diagram, span_string("faults"));
     case WORLD_MARK_CUT:
     case WORLD_MARK_HEALED:
+        return !diagram_hides(diagram, span_string("cuts"));
+    case WORLD_MARK_DOWN:
     case WORLD_MARK_VIOLATION:
         break;
     }
     return true;
 }
 
-static bool step_acts(const struct diagram *diagram, const struct trace_item *item)
+static bool step_acts(const struct diagram *diagram, uint32_t i)
 {
-    const struct trace *trace = diagram->trace;
-    for (uint32_t i = 0; i < item->deed_count; i++)
-        if (deed_shows(diagram, &trace->deeds[item->deed_first + i]))
+    const struct trace_item *item = &diagram->trace->items[i];
+    for (uint32_t d = item->deed_first; d < item->deed_first + item->deed_count; d++)
+        if (diagram_shows_sending(diagram, d))
             return true;
-    return item->event == EVENT_START && !span_equal(trace_text(trace, item->name), span_string("first"));
+    return item->kind == TRACE_MARK || diagram->story.held_until[i] != 0 || diagram_has_news(diagram, i);
 }
 
-static bool item_shows(const struct diagram *diagram, const struct trace_item *item)
+static bool item_shows(const struct diagram *diagram, uint32_t i)
 {
+    const struct trace_item *item = &diagram->trace->items[i];
+    if (!diagram->story.inside[i] ||
+        (diagram_hides_line(diagram, item->line) && !diagram_is_mark(item, WORLD_MARK_VIOLATION)))
+        return false;
     if (item->kind == TRACE_MARK)
         return mark_shows(diagram, item);
-    return diagram_shows_reception(diagram, item) || step_acts(diagram, item);
+    return diagram_shows_reception(diagram, item) || step_acts(diagram, i);
 }
 
 /* The last row of a line. */
@@ -124,20 +153,49 @@ struct point {
     const struct trace_item *first; /* NULL: there is none */
     uint32_t row;
     uint64_t senders; /* a bit for each, modulo 64 */
-    bool acted;
+    bool acted, answered;
 };
+
+/* In a story a request stands with what it causes, and an answer with its cause, or with its request where nothing is
+ * drawn between them. */
+static bool client_joins(const struct diagram *diagram, const struct trace_item *item, const struct point *point,
+                         uint32_t rows)
+{
+    const struct trace *trace = diagram->trace;
+    if (!diagram->story.told || !diagram_is_mark(item, WORLD_MARK_CLIENT) || diagram_client(trace, item).asks ||
+        point->answered)
+        return false;
+    if (point->first->kind == TRACE_STEP)
+        return item->at_ns - point->first->at_ns <= DIAGRAM_STORY_INSTANT_NS;
+    return point->row + 1 == rows &&
+           diagram_request_of(trace, (uint32_t)(item - trace->items)) == (uint32_t)(point->first - trace->items);
+}
 
 /* What a member does at one instant is one point. A reception begins another where it would seem to have caused what
  * was done before it, or would lie on another arrow. */
-static bool joins(const struct diagram *diagram, const struct trace_item *item, const struct point *point)
+static bool joins(const struct diagram *diagram, const struct trace_item *item, const struct point *point,
+                  uint32_t rows)
 {
-    if (point->first == NULL || item->kind != TRACE_STEP || point->first->kind != TRACE_STEP ||
-        item->at_ns != point->first->at_ns)
+    bool told = diagram->story.told;
+    if (point->first == NULL)
         return false;
-    if (item->event != EVENT_MESSAGE && item->arrow == TRACE_NONE)
+    if (item->kind == TRACE_MARK)
+        return client_joins(diagram, item, point, rows) ||
+               (told && item->mark == WORLD_MARK_FAULT && point->first->at_ns == item->at_ns &&
+                diagram_is_mark(point->first, WORLD_MARK_FAULT) && point->first->text == item->text);
+    if ((point->first->kind != TRACE_STEP && !(told && point->first->mark == WORLD_MARK_CLIENT)) ||
+        item->at_ns - point->first->at_ns > (told ? DIAGRAM_STORY_INSTANT_NS : 0))
+        return false;
+    if (!diagram_shows_reception(diagram, item))
         return true;
-    return !diagram->options->vectors && !point->acted && (point->senders >> item->from % 64 & 1) == 0 &&
-           (item->arrow == TRACE_NONE || diagram->row_of[diagram->trace->arrows[item->arrow].send_item] < point->row);
+    if (diagram_has_clocks(diagram))
+        return false;
+    uint32_t cause = item->arrow == TRACE_NONE ? TRACE_NONE : diagram->trace->arrows[item->arrow].send_item;
+    if (cause != TRACE_NONE && diagram->row_of[cause] >= point->row)
+        return false;
+    if (told && point->first->kind == TRACE_STEP && point->first->at_ns == item->at_ns)
+        return true; /* a node takes in all that has come before anything leaves */
+    return !point->acted && (point->senders >> item->from % 64 & 1) == 0;
 }
 
 /* Gives each visible item a row's number, counted over the whole trace. Returns how many there are. */
@@ -149,13 +207,17 @@ static uint32_t number_rows(struct diagram *diagram, struct point *points)
     for (uint32_t i = 0; i < trace->item_count; i++) {
         const struct trace_item *item = &trace->items[i];
         diagram->row_of[i] = TRACE_NONE;
-        if (!item_shows(diagram, item))
+        bool skips = diagram->story.told && diagram_is_direction(trace, item, "to", NULL);
+        if (skips)
+            memset(points, 0, (trace->line_count + 1) * sizeof *points);
+        if (!item_shows(diagram, i))
             continue;
         struct point *point = &points[item->line == TRACE_NONE ? trace->line_count : item->line];
-        if (!joins(diagram, item, point))
+        if (!joins(diagram, item, point, count))
             *point = (struct point){.first = item, .row = count++};
         point->senders |= (uint64_t)1 << item->from % 64;
-        point->acted |= step_acts(diagram, item);
+        point->acted |= step_acts(diagram, i);
+        point->answered |= diagram_is_mark(item, WORLD_MARK_CLIENT) && !diagram_client(trace, item).asks;
         diagram->row_of[i] = point->row;
     }
     return count;
@@ -211,7 +273,9 @@ static void make_rows(struct diagram *diagram, struct window window, const bool 
     }
     diagram->rows_before = window.first;
     diagram->rows_after = window.total - end;
+    bool skipped = false;
     for (uint32_t i = 0; i < diagram->trace->item_count; i++) {
+        skipped |= diagram->story.told && diagram_is_direction(diagram->trace, &diagram->trace->items[i], "to", NULL);
         diagram->row_of[i] = diagram->row_of[i] == TRACE_NONE ? TRACE_NONE : places[diagram->row_of[i]];
         if (diagram->row_of[i] == TRACE_NONE)
             continue;
@@ -219,7 +283,8 @@ static void make_rows(struct diagram *diagram, struct window window, const bool 
         row->item = row->item == TRACE_NONE ? i : row->item;
         row->item_last = i;
         row->line = diagram->trace->items[i].line;
-        diagram->clients |= diagram_is_mark(&diagram->trace->items[i], WORLD_MARK_CLIENT);
+        row->folded += skipped && row > diagram->rows;
+        skipped = false;
     }
 }
 
@@ -232,7 +297,7 @@ static bool choose_rows(struct diagram *diagram, struct point *points)
     uint32_t most = options->rows != 0 ? options->rows : options->window ? DIAGRAM_ROWS_MAX : DIAGRAM_ROWS_DEFAULT;
     most = most < DIAGRAM_ROWS_MAX ? most : DIAGRAM_ROWS_MAX;
     struct window window = find_window(diagram, points);
-    if ((options->rows == 0 && !options->window) || window.end - window.first > most) {
+    if (!diagram->story.told && ((options->rows == 0 && !options->window) || window.end - window.first > most)) {
         diagram->routine = diagram_routine(diagram->trace);
         if (diagram->routine == NULL)
             return false;
@@ -249,7 +314,7 @@ static bool choose_rows(struct diagram *diagram, struct point *points)
 }
 
 /* Every line of a group that has a row in the picture gets a column, as far as there is room: a silent member is worth
- * seeing. */
+ * seeing. But where whole groups have lines, only those nodes do that have something to do with them. */
 static void choose_columns(struct diagram *diagram)
 {
     const struct trace *trace = diagram->trace;
@@ -257,7 +322,9 @@ static void choose_columns(struct diagram *diagram)
         bool wanted = false;
         for (uint32_t r = 0; r < diagram->row_count && !wanted; r++)
             wanted = diagram->rows[r].line != TRACE_NONE &&
-                     trace->lines[diagram->rows[r].line].group == trace->lines[i].group;
+                     trace->lines[diagram->rows[r].line].group == trace->lines[i].group &&
+                     (!diagram->story.of_groups || trace->lines[i].name != TRACE_NONE || diagram->rows[r].line == i);
+        wanted &= !diagram_hides_line(diagram, i);
         diagram->column_of[i] = TRACE_NONE;
         if (wanted && diagram->column_count < DIAGRAM_LINES_MAX) {
             diagram->column_of[i] = diagram->column_count;

@@ -1,10 +1,17 @@
-/* A diagram as SVG: what frames it, and its style. */
+/* A diagram as SVG: its style, and the sheet on which its runs stand. A sheet of stories is given the shape of a slide
+ * as far as possible: runs stand side by side, and a long one is cut into parts that do. */
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lab/diagram/diagram_internal.h"
 
-enum { LEGEND_HEIGHT = 20 };
+enum { EDGE = 14, GAP = 22, LEGEND_HEIGHT = 19, HEADS_HEIGHT = 36, HEADING_HEIGHT = 17, TITLE_HEIGHT = 22 };
+enum { FRAME_HEIGHT = 80 /* of title and legend */, STRETCH_MAX = 24 };
+enum { SHEET_WIDTH_MIN = 720, UNCUT_HEIGHT = 600 /* a story of this height fits a slide as it is */ };
+
+#define TITLE_CHARACTER_WIDTH 10.85
+#define HEADING_CHARACTER_WIDTH 8.45
 
 void diagram_text(FILE *out, struct span text)
 {
@@ -31,10 +38,11 @@ void diagram_text(FILE *out, struct span text)
 static void write_colours(FILE *out, bool dark)
 {
     static const char rules[] =
-        "text,.dot{fill:$ink}.sub,.dim,.time,.vector,.plain,.dot.clients,.asktip{fill:$dim}.back,.fold{fill:$back}\n"
-        ".line{stroke:$line}.line.clients,.ask,.hatch,.fold{stroke:$dim}.bad{stroke:$bad}\n"
-        ".erase,.veil{stroke:$back}\n"
-        ".grave,.broken{fill:$bad}.fault,.markdot{fill:$warn}.cut{fill:$cut}.faulty,.cutlane{fill:$lane}\n";
+        "text,.dot,.checkpoint{fill:$ink}.dim,.time,.vector,.plain,.is{fill:$dim}.back,.fold,.tentative{fill:$back}\n"
+        ".line{stroke:$line}.hatch,.fold{stroke:$dim}.ask,.checkpoint{stroke:$ink}.bad,.back-arrow{stroke:$bad}\n"
+        ".erase,.veil,.delivered{stroke:$back}.delivered,.delivery{fill:$m2}.recovery-line{stroke:$m2}.rule{stroke:$edge}\n"
+        ".grave,.broken,.undone,.back-tip{fill:$bad}.fault,.markdot{fill:$warn}.cut{fill:$cut}\n"
+        ".faulty,.cutlane,.held{fill:$lane}.clock{fill:$m4}\n";
     diagram_write_rules(out, rules, dark);
     for (int i = 0; i < DIAGRAM_COLOURS; i++) {
         char rule[128];
@@ -47,14 +55,17 @@ static void write_colours(FILE *out, bool dark)
 static void write_style(FILE *out)
 {
     fputs("<style>\n"
-          "text{font-size:10.5px;font-family:ui-monospace,SFMono-Regular,Menlo,Consolas,'DejaVu Sans Mono',monospace}\n"
-          ".title,.head,.name,.said,.grave,.fault{font-weight:600}.title{font-size:12px}\n"
-          ".head{font-size:14px;text-anchor:middle}.time{text-anchor:end;font-size:10px}\n"
-          ".line{stroke-width:1.5;fill:none}.line.clients,.fold{stroke-dasharray:2 4}.erase{stroke-width:12}\n"
-          ".ask{stroke-dasharray:1 3}.state{opacity:.38}.broken{opacity:.14}.hatch{stroke-width:1.6}\n"
-          ".arrow{stroke-width:1.1;fill:none}.again .arrow{stroke-dasharray:2 3}.lost .arrow{stroke-dasharray:5 3}\n"
-          ".late{opacity:.55}.bad{stroke-width:2;fill:none}.crash{stroke-width:3}\n"
-          ".veil{stroke-width:12;stroke-opacity:.78}\n"
+          "text{font-size:13px;font-family:ui-monospace,SFMono-Regular,Menlo,Consolas,'DejaVu Sans Mono',monospace}\n"
+          ".title,.heading,.head,.said,.grave,.fault,.role,.delivery,.clock{font-weight:600}\n"
+          ".remark,.change{font-style:italic}\n"
+          ".title{font-size:18px}.heading{font-size:14px}.head{font-size:16px;text-anchor:middle}\n"
+          ".is{font-size:11px;text-anchor:middle}.time{text-anchor:end;font-size:11px}\n"
+          ".line{stroke-width:1.5;fill:none}.fold{stroke-dasharray:2 4}.erase{stroke-width:12}\n"
+          ".ask{stroke-width:1.4;fill:none}.state{opacity:.38}.broken{opacity:.14}.hatch{stroke-width:1.6}\n"
+          ".arrow{stroke-width:1.4;fill:none}.again .arrow{stroke-dasharray:2 3}.lost .arrow{stroke-dasharray:5 3}\n"
+          ".late{opacity:.55}.bad,.back-arrow{stroke-width:2;fill:none}.crash{stroke-width:3}\n"
+          ".veil{stroke-width:14;stroke-opacity:.8}.checkpoint{stroke-width:1.5}.undone{opacity:.22}\n"
+          ".recovery-line{stroke-width:3;fill:none;stroke-dasharray:8 4}\n"
           ".down{fill:url(#hatch);opacity:.55}.paused{fill:url(#hatch)}\n",
           out);
     write_colours(out, false);
@@ -66,168 +77,336 @@ static void write_style(FILE *out)
           out);
 }
 
-/* ---- the head and the legend ---- */
+/* ---- the sheet ---- */
 
-static uint32_t count_routine(const struct diagram *diagram)
+struct sheet {
+    struct diagram runs[DIAGRAM_RUNS_MAX];
+    uint32_t run_count;
+    uint32_t across; /* parts that stand side by side */
+    double width;
+    FILE *out; /* NULL: it is only measured */
+};
+
+/* Lines of large letters from `top` down. Returns where they end. */
+static double write_large(FILE *out, const char *class, struct span text, double x, double top, double width)
+{
+    bool title = strcmp(class, "title") == 0;
+    double height = title ? TITLE_HEIGHT : HEADING_HEIGHT;
+    struct diagram_pen pen = {.out = out,
+                              .x = x,
+                              .y = top + height - 5,
+                              .bare = true,
+                              .leading = height - DIAGRAM_TEXT_HEIGHT,
+                              .width = (size_t)(width / (title ? TITLE_CHARACTER_WIDTH : HEADING_CHARACTER_WIDTH))};
+    diagram_write(&pen, class, text);
+    return pen.y - height + 5;
+}
+
+/* The only run of a scenario needs none, unless the script gave it one or a rule is switched off. */
+static struct span heading_of(const struct sheet *sheet, const struct diagram *run, uint32_t part)
+{
+    struct span heading = run->story.heading, rest = heading, word;
+    if (part > 0)
+        return span_string("continued");
+    if (sheet->run_count > 1 || run->options->runs > 1 || !diagram_take(&rest, "run 1: "))
+        return heading;
+    diagram_next_word(&rest, ',', &word);
+    diagram_take(&rest, " ");
+    return rest;
+}
+
+static void draw_part(struct diagram *run, uint32_t part, double x, double y, FILE *out)
+{
+    run->out = out;
+    run->part = run->parts[part];
+    fprintf(out, "<g class=\"run\" transform=\"translate(%.1f %.1f)\">\n", x, y - run->part.top);
+    diagram_draw_spans(run);
+    diagram_draw_lines(run);
+    diagram_draw_rollbacks(run);
+    diagram_draw_arrows(run);
+    diagram_draw_rows(run);
+    diagram_draw_checkpoints(run);
+    fputs("</g>\n", out);
+}
+
+struct place {
+    uint32_t run, part;
+};
+
+static struct place next_place(const struct sheet *sheet, struct place at)
+{
+    return at.part + 1 < sheet->runs[at.run].part_count ? (struct place){at.run, at.part + 1}
+                                                        : (struct place){at.run + 1, 0};
+}
+
+/* The parts that stand side by side from `*at` on, which moves behind them. Returns where they end. */
+static double draw_tier(struct sheet *sheet, struct place *at, double top)
+{
+    double x = EDGE, heads = top, bottom = top;
+    struct place end = *at;
+    for (uint32_t i = 0; i < sheet->across && end.run < sheet->run_count; i++, end = next_place(sheet, end)) {
+        const struct diagram *run = &sheet->runs[end.run];
+        heads = fmax(heads, write_large(sheet->out, end.part > 0 ? "heading dim" : "heading",
+                                        heading_of(sheet, run, end.part), x, top, run->width));
+        x += run->width + GAP;
+    }
+    sheet->width = fmax(sheet->width, x - GAP + EDGE);
+    for (x = EDGE; at->run != end.run || at->part != end.part; *at = next_place(sheet, *at)) {
+        struct diagram *run = &sheet->runs[at->run];
+        if (sheet->out != NULL)
+            draw_part(run, at->part, x, heads + HEADS_HEIGHT, sheet->out);
+        bottom = fmax(bottom, heads + HEADS_HEIGHT + run->parts[at->part].bottom - run->parts[at->part].top);
+        x += run->width + GAP;
+    }
+    return bottom;
+}
+
+static double draw_tiers(struct sheet *sheet, double top)
+{
+    for (struct place at = {0}; at.run < sheet->run_count;) {
+        if (sheet->out != NULL && (at.run > 0 || at.part > 0))
+            fprintf(sheet->out, "<path class=\"rule\" d=\"M%d %.1fH%.1f\"/>\n", EDGE, top - 5, sheet->width - EDGE);
+        top = draw_tier(sheet, &at, top) + EDGE;
+    }
+    return top;
+}
+
+/* Cuts each story into parts of about that height at most. Returns the number of all parts. */
+static uint32_t cut(struct sheet *sheet, double height)
 {
     uint32_t count = 0;
-    for (uint32_t a = 0; diagram->routine != NULL && a < diagram->trace->arrow_count; a++)
-        count += diagram->routine[diagram->trace->arrows[a].deed];
+    for (struct diagram *run = sheet->runs; run < sheet->runs + sheet->run_count; run++) {
+        diagram_layout_rows(run, 1);
+        if (run->story.told && run->parts[0].bottom > height && !diagram_has_rollbacks(run))
+            diagram_layout_rows(run, (uint32_t)fmin(DIAGRAM_PARTS_MAX, ceil(run->parts[0].bottom / height)));
+        count += run->part_count;
+    }
     return count;
 }
 
-static void write_left_out(const struct diagram *diagram, struct diagram_pen *pen)
+/* Arrows get steeper as long as the sheet stays flatter than a slide, or small. */
+static void fill_slide(struct sheet *sheet)
 {
-    char line[160];
-    uint32_t routine = count_routine(diagram);
-    if (routine > 0) {
-        snprintf(line, sizeof line, "left out: %u heartbeats and repetitions (--from and --to show them)", routine);
-        diagram_write(pen, "sub", span_string(line), 0);
-    }
-    if (diagram->rows_before + diagram->rows_after > 0) {
-        snprintf(line, sizeof line, "left out: %u earlier and %u later rows (--from, --to and --rows choose)",
-                 diagram->rows_before, diagram->rows_after);
-        diagram_write(pen, "sub", span_string(line), 0);
-    }
-    if (diagram->lines_left_out > 0) {
-        snprintf(line, sizeof line, "left out: %u members (at most %d are drawn)", diagram->lines_left_out,
-                 DIAGRAM_LINES_MAX);
-        diagram_write(pen, "sub", span_string(line), 0);
+    for (int stretch = STRETCH_MAX; stretch >= 0; stretch -= STRETCH_MAX / 4) {
+        for (struct diagram *run = sheet->runs; run < sheet->runs + sheet->run_count; run++) {
+            run->stretch = stretch;
+            diagram_layout_rows(run, run->part_count);
+        }
+        double height = draw_tiers(sheet, 0) + FRAME_HEIGHT;
+        if (height <= fmax(UNCUT_HEIGHT, sheet->width * 9 / 16))
+            return;
     }
 }
 
-/* Returns where it ends. */
-static double write_head(const struct diagram *diagram)
+/* Tries the ways to cut and to place, and takes the one that a slide of 16:9 shows largest. A cut must be worth it. */
+static void arrange(struct sheet *sheet)
 {
-    const struct trace *trace = diagram->trace;
-    struct diagram_pen pen = {diagram->out, 14, 26, (size_t)((diagram->width - 28) / 7.3)};
-    struct span protocol = trace_text(trace, trace->protocol);
-    char line[TRACE_TEXT_MAX + 100];
-    diagram_write(&pen, "title", trace->title != TRACE_NONE ? trace_text(trace, trace->title) : span_string("trace"),
-                  0);
-    pen.y += 6;
-    snprintf(line, sizeof line, "%.*s; time runs down and is not to scale%s", (int)protocol.size,
-             protocol.size > 0 ? (const char *)protocol.data : "",
-             trace->cut ? "; the trace was too long to keep whole" : "");
-    diagram_write(&pen, "sub", span_string(line), 0);
-    write_left_out(diagram, &pen);
-    return pen.y;
+    double tallest = 0, least = INFINITY, best_height = INFINITY;
+    uint32_t best_across = 1;
+    cut(sheet, INFINITY);
+    for (uint32_t i = 0; i < sheet->run_count; i++)
+        tallest = fmax(tallest, sheet->runs[i].story.told ? sheet->runs[i].parts[0].bottom : 0);
+    for (uint32_t parts = 1; parts <= (tallest > UNCUT_HEIGHT ? DIAGRAM_PARTS_MAX : 1); parts++) {
+        double height = parts == 1 ? INFINITY : tallest / parts + 1;
+        for (uint32_t count = cut(sheet, height), across = count; across > 0; across--) {
+            sheet->across = across;
+            sheet->width = 0;
+            double high = (draw_tiers(sheet, 0) + FRAME_HEIGHT) * 16 / 9;
+            double size = fmax(high, sheet->width) * (1 + 0.1 * (count - sheet->run_count));
+            if (size < least) {
+                least = size;
+                best_height = height;
+                best_across = across;
+            }
+        }
+    }
+    cut(sheet, best_height);
+    sheet->across = best_across;
+    sheet->width = SHEET_WIDTH_MIN;
+    for (uint32_t i = 0; best_across == 1 && i < sheet->run_count; i++)
+        diagram_layout_widen(&sheet->runs[i], SHEET_WIDTH_MIN - 2 * EDGE);
+    fill_slide(sheet);
 }
+
+/* ---- the legend ---- */
+
+static const struct {
+    const char *drawing, *words;
+} signs[DIAGRAM_SIGNS] = {
+    [SIGN_LOST] = {"<path class=\"bad\" d=\"M4 -4l8 8m0 -8l-8 8\"/>", "lost"},
+    [SIGN_AGAIN] = {"<g class=\"again\"><path class=\"arrow m7\" d=\"M0 0h16\"/></g>", "comes twice"},
+    [SIGN_DOWN] = {"<rect class=\"paused\" x=\"3\" y=\"-6\" width=\"12\" height=\"12\"/>", "down or paused"},
+    [SIGN_CUT] = {"<rect class=\"cutlane\" x=\"6\" y=\"-6\" width=\"5\" height=\"12\"/>", "links are cut"},
+    [SIGN_CLIENT] = {"<path class=\"ask\" d=\"M15 3l-13 -6m13 6l-3 -5m3 5l-6 1\"/>", "a client"},
+    [SIGN_DELIVERY] = {"<circle class=\"delivered\" cx=\"9\" r=\"5.5\"/>", "delivery"},
+    [SIGN_HELD] = {"<rect class=\"held\" x=\"5\" y=\"-7\" width=\"8\" height=\"14\"/>", "held back"},
+    [SIGN_CHECKPOINT] = {"<rect class=\"checkpoint\" y=\"-5\" width=\"16\" height=\"10\"/>", "checkpoint"},
+    [SIGN_TENTATIVE] = {"<rect class=\"checkpoint tentative\" y=\"-5\" width=\"16\" height=\"10\"/>", "tentative"},
+    [SIGN_UNDONE] = {"<rect class=\"undone\" x=\"2\" y=\"-7\" width=\"14\" height=\"14\"/>", "undone"},
+    [SIGN_RECOVERY_LINE] = {"<path class=\"recovery-line\" d=\"M-2 0h20\"/>", "recovery line"},
+    [SIGN_SNAPSHOT] = {"<path class=\"recovery-line\" d=\"M-2 0h20\"/>", "the snapshot's cut"},
+    [SIGN_LETTERS] = {NULL, "Greek letters: long numbers"},
+    [SIGN_LAMPORT] = {NULL, "C: Lamport time"},
+    [SIGN_VECTOR] = {NULL, "[ ]: vector timestamp"},
+    [SIGN_TIMESTAMP] = {NULL, "ts: that of the arriving message"},
+};
 
 struct legend {
+    const struct sheet *sheet;
     double x, y;
 };
 
-static void legend_step(const struct diagram *diagram, struct legend *at, size_t characters)
+/* `drawing` may be NULL. */
+static void write_entry(struct legend *at, const char *drawing, const char *words)
 {
-    double width = 34 + 6.6 * (double)characters;
-    if (at->x > 14 && at->x + width > diagram->width - 10) {
-        at->x = 14;
+    double indent = drawing != NULL ? 22 : 0, width = indent + DIAGRAM_CHARACTER_WIDTH * (double)strlen(words);
+    if (at->x > EDGE && at->x + width > at->sheet->width - EDGE) {
+        at->x = EDGE;
         at->y += LEGEND_HEIGHT;
     }
+    if (drawing != NULL)
+        fprintf(at->sheet->out, "<g transform=\"translate(%.1f %.1f)\">%s</g>", at->x, at->y, drawing);
+    fprintf(at->sheet->out, "<text class=\"dim\" x=\"%.1f\" y=\"%.1f\">%s</text>\n", at->x + indent, at->y + 4.5,
+            words);
+    at->x += width + GAP;
 }
 
-static void write_legend_words(const struct diagram *diagram, struct legend *at, struct span name)
+static uint32_t count_left_out(const struct diagram *run)
 {
-    fprintf(diagram->out, "<text x=\"%.1f\" y=\"%.1f\">", at->x + 22, at->y + 3.5);
-    diagram_text(diagram->out, name);
-    fputs("</text>\n", diagram->out);
-    at->x += 40 + 6.6 * (double)diagram_characters(name);
+    uint32_t count = 0;
+    for (uint32_t a = 0; a < run->trace->arrow_count; a++) {
+        const struct trace_arrow *arrow = &run->trace->arrows[a];
+        if (run->story.told)
+            count += run->story.inside[arrow->send_item] && arrow->from_line != arrow->to_line &&
+                     !diagram_shows_arrow(run, a);
+        else
+            count += run->routine != NULL && run->routine[arrow->deed];
+    }
+    return count;
 }
 
-static double write_legend(const struct diagram *diagram, double top)
+static void write_left_out(struct legend *at)
 {
-    struct legend at = {.x = 14, .y = top};
-    for (uint32_t i = 0; i < diagram->messages.count; i++) {
-        struct span name = diagram->messages.names[i];
-        if (!diagram->messages.drawn[i])
-            continue;
-        legend_step(diagram, &at, name.size);
-        uint32_t colour = i % DIAGRAM_COLOURS;
-        fprintf(diagram->out, "<path class=\"arrow m%u\" d=\"M%.1f %.1fh12\"/>", colour, at.x, at.y);
-        fprintf(diagram->out, "<path class=\"f%u\" d=\"M%.1f %.1fl-7 -3.5v7Z\"/>", colour, at.x + 17, at.y);
-        write_legend_words(diagram, &at, name);
+    const struct sheet *sheet = at->sheet;
+    const struct diagram *first = &sheet->runs[0];
+    uint32_t messages = 0, before = 0, after = 0, lines = 0;
+    bool incomplete = false;
+    char line[160];
+    for (const struct diagram *run = first; run < first + sheet->run_count; run++) {
+        messages += count_left_out(run);
+        before += run->rows_before;
+        after += run->story.told && trace_first_violation(run->trace) != TRACE_NONE ? 0 : run->rows_after;
+        lines += run->lines_left_out;
+        incomplete |= run->trace->cut;
     }
-    for (uint32_t i = 0; i < diagram->states.count; i++) {
-        struct span name = diagram->states.names[i];
-        if (!diagram->states.drawn[i])
-            continue;
-        legend_step(diagram, &at, name.size);
-        fprintf(diagram->out, "<rect class=\"state s%u\" x=\"%.1f\" y=\"%.1f\" width=\"10\" height=\"12\"/>",
-                i % DIAGRAM_COLOURS, at.x + 5, at.y - 6);
-        write_legend_words(diagram, &at, name);
-    }
-    static const struct {
-        const char *drawing, *words;
-    } signs[] = {{"<path class=\"bad\" d=\"M4 -4l8 8m0 -8l-8 8\"/>", "never received; crashed"},
-                 {"<g class=\"again\"><path class=\"arrow m7\" d=\"M0 0h16\"/></g>", "came twice"},
-                 {"<rect class=\"paused\" x=\"3\" y=\"-6\" width=\"12\" height=\"12\"/>", "down or paused"},
-                 {"<rect class=\"cutlane\" x=\"6\" y=\"-6\" width=\"5\" height=\"12\"/>", "links are cut"}};
-    for (size_t i = 0; i < sizeof signs / sizeof signs[0]; i++) {
-        legend_step(diagram, &at, strlen(signs[i].words));
-        fprintf(diagram->out, "<g transform=\"translate(%.1f %.1f)\">%s</g>", at.x, at.y, signs[i].drawing);
-        write_legend_words(diagram, &at, span_string(signs[i].words));
-    }
+    snprintf(line, sizeof line,
+             first->story.told ? "other messages left out: %u"
+                               : "left out: %u heartbeats and repetitions (--from and --to show them)",
+             messages);
+    if (messages > 0)
+        write_entry(at, NULL, line);
+    snprintf(line, sizeof line, "left out: %u earlier and %u later rows (--from, --to and --rows choose)", before,
+             after);
+    if (before + after > 0)
+        write_entry(at, NULL, line);
+    snprintf(line, sizeof line, "left out: %u members (at most %d are drawn)", lines, DIAGRAM_LINES_MAX);
+    if (lines > 0)
+        write_entry(at, NULL, line);
+    uint32_t hidden = 0;
+    for (uint32_t i = 0; i < first->trace->line_count; i++)
+        hidden += diagram_hides_line(first, i);
+    snprintf(line, sizeof line, "members left out: %u", hidden);
+    if (hidden > 0)
+        write_entry(at, NULL, line);
+    snprintf(line, sizeof line, "%u of %u runs", sheet->run_count, first->options->runs);
+    if (first->options->runs > sheet->run_count)
+        write_entry(at, NULL, line);
+    if (incomplete)
+        write_entry(at, NULL, "the trace was too long to keep whole");
+}
+
+/* Returns where it ends. */
+static double write_legend(const struct sheet *sheet, double top)
+{
+    struct legend at = {.sheet = sheet, .x = EDGE, .y = top + 6};
+    uint32_t drawn = 0;
+    for (uint32_t i = 0; i < sheet->run_count; i++)
+        drawn |= sheet->runs[i].signs;
+    for (uint32_t sign = 0; sign < DIAGRAM_SIGNS; sign++)
+        if ((drawn >> sign & 1) != 0)
+            write_entry(&at, signs[sign].drawing, signs[sign].words);
+    write_entry(&at, NULL, "time runs down, not to scale");
+    write_left_out(&at);
     return at.y + LEGEND_HEIGHT;
 }
 
-/* What the picture holds, in memory: only then is it known how high it is. False: there is none. */
-static bool draw_body(struct diagram *diagram, char **body, size_t *size, double *height)
-{
-    FILE *out = diagram->out;
-    diagram->out = open_memstream(body, size);
-    if (diagram->out != NULL) {
-        diagram_layout_columns(diagram);
-        diagram->top = write_head(diagram) + 30;
-        diagram_layout_rows(diagram);
-        diagram_draw_spans(diagram);
-        diagram_draw_lines(diagram);
-        diagram_draw_arrows(diagram);
-        diagram_draw_rows(diagram);
-        *height = write_legend(diagram, diagram->bottom + 26) - 2;
-    }
-    bool good = diagram->out != NULL && fclose(diagram->out) == 0;
-    diagram->out = out;
-    return good;
-}
+/* ---- all of it ---- */
 
-static bool write_picture(struct diagram *diagram)
+/* The body is drawn in memory first: only then is it known how high it is. False: there is none. */
+static bool write_sheet(struct sheet *sheet, FILE *out)
 {
-    FILE *out = diagram->out;
+    const struct trace *trace = sheet->runs[0].trace;
     char *body = NULL;
     size_t size = 0;
-    double height = 0;
-    bool good = draw_body(diagram, &body, &size, &height);
-    if (!good)
-        goto done;
-    fputs("<svg xmlns=\"http://www.w3.org/2000/svg\"", out);
-    fprintf(out, " viewBox=\"0 0 %.0f %.0f\" width=\"%.0f\" height=\"%.0f\">\n", diagram->width, height,
-            diagram->width, height);
-    write_style(out);
-    fprintf(out, "<rect class=\"back\" width=\"%.0f\" height=\"%.0f\" rx=\"8\"/>\n", diagram->width, height);
-    fwrite(body, 1, size, out);
-    fputs("</svg>\n", out);
-done:
+    arrange(sheet);
+    sheet->out = open_memstream(&body, &size);
+    if (sheet->out == NULL)
+        return false;
+    struct span title = trace->title != TRACE_NONE ? trace_text(trace, trace->title) : span_string("trace");
+    double top = write_large(sheet->out, "title", title, EDGE, 10, sheet->width - 2 * EDGE);
+    double height = write_legend(sheet, draw_tiers(sheet, top + 8));
+    bool good = fclose(sheet->out) == 0;
+    if (good) {
+        fprintf(out,
+                "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 %.0f %.0f\" width=\"%.0f\" height=\"%.0f\">\n",
+                sheet->width, height, sheet->width, height);
+        write_style(out);
+        fprintf(out, "<rect class=\"back\" width=\"%.0f\" height=\"%.0f\" rx=\"8\"/>\n", sheet->width, height);
+        fwrite(body, 1, size, out);
+        fputs("</svg>\n", out);
+    }
     free(body);
     return good;
 }
 
-enum diagram_result diagram_write_svg(const struct trace *trace, const struct diagram_options *options, FILE *out)
+static bool prepare(struct diagram *run)
 {
-    struct diagram diagram = {.trace = trace, .options = options, .out = out};
-    bool room = (!options->vectors || trace_vectors_make(&diagram.vectors, trace)) && diagram_select(&diagram);
-    if (room) {
-        diagram_find_names(trace, &diagram.messages, &diagram.states);
-        room = write_picture(&diagram);
+    if (!diagram_find_story(run) || !diagram_select(run) || !diagram_find_clocks(run))
+        return false;
+    diagram_layout_columns(run);
+    return true;
+}
+
+static void release(struct diagram *run)
+{
+    struct heap *heap = run->trace->heap;
+    diagram_free_story(run);
+    heap_free(heap, run->routine);
+    heap_free(heap, run->rows);
+    heap_free(heap, run->row_of);
+    heap_free(heap, run->column_of);
+    heap_free(heap, run->columns);
+    diagram_free_clocks(run);
+}
+
+enum diagram_result diagram_write_runs(const struct trace *const *traces, uint32_t count,
+                                       const struct diagram_options *options, FILE *out)
+{
+    struct sheet sheet = {.run_count = count};
+    bool room = true;
+    for (uint32_t i = 0; i < count; i++) {
+        sheet.runs[i] = (struct diagram){.trace = traces[i], .options = options};
+        room = room && prepare(&sheet.runs[i]);
     }
-    heap_free(trace->heap, diagram.routine);
-    heap_free(trace->heap, diagram.rows);
-    heap_free(trace->heap, diagram.row_of);
-    heap_free(trace->heap, diagram.column_of);
-    heap_free(trace->heap, diagram.columns);
-    if (diagram.vectors.counts != NULL)
-        trace_vectors_free(&diagram.vectors);
+    room = room && write_sheet(&sheet, out);
+    for (uint32_t i = 0; i < count; i++)
+        release(&sheet.runs[i]);
     if (!room)
         return DIAGRAM_NO_MEMORY;
     return fflush(out) == 0 && !ferror(out) ? DIAGRAM_OK : DIAGRAM_NOT_WRITTEN;
+}
+
+enum diagram_result diagram_write_svg(const struct trace *trace, const struct diagram_options *options, FILE *out)
+{
+    return diagram_write_runs(&trace, 1, options, out);
 }

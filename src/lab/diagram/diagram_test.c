@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "base/heap_system.h"
+#include "base/time.h"
 #include "lab/trace/trace_testing.h"
 
 struct fixture {
@@ -147,15 +148,15 @@ static void events_states_and_marks_are_drawn(void **state)
     assert_true(trace_finish(trace));
     char *text = draw(trace, &options);
     assert_non_null(strstr(text, "a &lt;title&gt; &amp; more"));
-    assert_non_null(strstr(text, "timeout \xc2\xb7 FOLLOWER \xe2\x86\x92 CANDIDATE"));
+    assert_non_null(strstr(text, ">FOLLOWER \xe2\x86\x92 CANDIDATE<"));
     assert_non_null(strstr(text, "3 asks SET &lt;a&gt; &quot;b&quot;"));
     assert_int_equal(count(text, "class=\"bad crash\""), 1);
     assert_int_equal(count(text, "class=\"cut\""), 1);
     assert_int_equal(count(text, "class=\"down\""), 1);
     assert_int_equal(count(text, "class=\"violation\""), 1);
     assert_non_null(strstr(text, "RAFT-1: two &lt;leaders&gt;"));
-    assert_int_equal(count(text, "class=\"state s0\" x="), 1 + 1); /* and in the legend */
-    assert_int_equal(count(text, "<g class=\"event\">"), 2);
+    assert_int_equal(count(text, "class=\"state s1\" x="), 1);
+    assert_int_equal(count(text, "<g class=\"event\">"), 3); /* the client's request is one */
     assert_non_null(strstr(text, ">[1 0]<"));
     assert_non_null(strstr(text, ">[1 1]<"));
     assert_null(strstr(text, "too late")); /* the picture ends where the property broke, and says so */
@@ -224,6 +225,135 @@ static void members_beyond_the_bound_are_counted(void **state)
     free(text);
 }
 
+/* ---- checkpoints and rollbacks ---- */
+
+static void notes(struct trace *trace, int64_t at_ms, uint32_t node, const char *note, const char *value)
+{
+    testing_step(trace, at_ms * NS_PER_MS, node, EVENT_TURN);
+    testing_note(trace, note);
+    trace->deeds[trace->deed_count - 1].text = trace_string(trace, span_string(value));
+}
+
+/* The number behind the n-th place at which the text has that beginning and then that attribute, counted from 0. */
+static double attribute(const char *text, const char *beginning, size_t n, const char *name)
+{
+    for (size_t i = 0; i <= n; i++) {
+        text = strstr(text + 1, beginning);
+        assert_non_null(text);
+    }
+    text = strstr(text, name);
+    assert_non_null(text);
+    return strtod(text + strlen(name), NULL);
+}
+
+static double dot_y(const char *text, size_t n)
+{
+    return attribute(text, "<circle class=\"dot\"", n, " cy=\"");
+}
+
+static void a_rollback_leads_to_the_checkpoint_that_it_names(void **state)
+{
+    struct trace *trace = &((struct fixture *)*state)->trace;
+    notes(trace, 1, 1, "checkpoint #", "1");
+    notes(trace, 2, 2, "checkpoint #", "1");
+    notes(trace, 3, 1, "checkpoint #", "2");
+    notes(trace, 4, 1, "rolls back to checkpoint #", "1");
+    notes(trace, 5, 2, "rolls back to checkpoint #", "1");
+    assert_true(trace_finish(trace));
+    char *text = draw(trace, &(struct diagram_options){0});
+    assert_int_equal(count(text, "<rect class=\"checkpoint\" x="), 3);
+    assert_int_equal(count(text, "<g class=\"rollback\">"), 2);
+    for (size_t node = 0; node < 2; node++) {
+        double top = attribute(text, "<g class=\"undone\">", node, " y=\"");
+        assert_float_equal(top, dot_y(text, node), 0.1);
+        double bottom = top + attribute(text, "<g class=\"undone\">", node, " height=\"");
+        assert_float_equal(bottom, dot_y(text, 3 + node), 0.1);
+    }
+    assert_float_equal(attribute(text, "\"recovery-line\" d=", 0, ".0 "), dot_y(text, 0), 0.1);
+    assert_float_equal(attribute(strstr(text, "\"recovery-line\" d="), "h36L", 0, " "), dot_y(text, 1), 0.1);
+    assert_non_null(strstr(text, ">recovery line<"));
+    free(text);
+}
+
+static void a_tentative_checkpoint_is_drawn_once_with_its_fate(void **state)
+{
+    struct trace *trace = &((struct fixture *)*state)->trace;
+    for (uint32_t node = 1; node <= 3; node++)
+        notes(trace, node, node, "tentative checkpoint #", "1");
+    notes(trace, 4, 1, "checkpoint #", "1");
+    notes(trace, 5, 2, "discards checkpoint #", "1");
+    assert_true(trace_finish(trace));
+    char *text = draw(trace, &(struct diagram_options){0});
+    assert_int_equal(count(text, "<rect class=\"checkpoint\" x="), 1);
+    double middle = attribute(text, "<rect class=\"checkpoint\" x=", 0, " y=\"") + 5;
+    assert_float_equal(middle, dot_y(text, 0), 0.1);
+    assert_int_equal(count(text, "<rect class=\"checkpoint tentative\" x="), 2);
+    assert_int_equal(count(text, "<path class=\"bad\""), 1); /* through the discarded one */
+    assert_null(strstr(text, "class=\"recovery-line\""));
+    free(text);
+}
+
+static void an_orphan_goes_back_to_before_a_delivery(void **state)
+{
+    struct trace *trace = &((struct fixture *)*state)->trace;
+    notes(trace, 1, 1, "delivers m#", "1");
+    notes(trace, 2, 1, "delivers m#", "2");
+    notes(trace, 3, 1, "rolls back to before m#", "2");
+    assert_true(trace_finish(trace));
+    char *text = draw(trace, &(struct diagram_options){0});
+    double top = attribute(text, "<g class=\"undone\">", 0, " y=\"");
+    assert_true(attribute(text, "<circle class=\"delivered\"", 0, " cy=\"") < top);
+    assert_true(attribute(text, "<circle class=\"delivered\"", 1, " cy=\"") > top);
+    assert_null(strstr(text, "class=\"recovery-line\""));
+    free(text);
+}
+
+/* ---- logical clocks ---- */
+
+/* P1 sends to P2, which sends to P3. Before that P3 has done something by itself, and P1 something that is not drawn.
+ */
+static void relay(struct trace *trace, const char *direction)
+{
+    trace_add_mark(trace, 0, 0, WORLD_MARK_NOTE, TRACE_PICTURE "heading relay");
+    trace_add_mark(trace, 0, 0, WORLD_MARK_NOTE, direction);
+    testing_step(trace, 0, 1, EVENT_TURN);
+    notes(trace, 1, 3, "works", "0");
+    testing_step(trace, 2 * NS_PER_MS, 1, EVENT_TURN);
+    testing_send(trace, 2, 5);
+    testing_receive(trace, 3 * NS_PER_MS, 2, 1, 5);
+    testing_step(trace, 4 * NS_PER_MS, 2, EVENT_TURN);
+    testing_send(trace, 3, 6);
+    testing_receive(trace, 5 * NS_PER_MS, 3, 2, 6);
+    assert_true(trace_finish(trace));
+}
+
+static void has_in_order(char *text, const char *const *parts)
+{
+    for (const char *at = text; *parts != NULL; parts++)
+        if ((at = strstr(at, *parts)) == NULL)
+            fail_msg("'%s' is not at its place", *parts);
+    free(text);
+}
+
+static void the_clocks_of_a_story_count_its_dots(void **state)
+{
+    struct trace *trace = &((struct fixture *)*state)->trace;
+    relay(trace, TRACE_PICTURE "clocks lamport,vector");
+    has_in_order(draw(trace, &(struct diagram_options){0}),
+                 (const char *[]){">C=1 [0 0 1]<", ">C=1 [1 0 0]<", ">ts=1 [1 0 0]<", ">C=2 [1 1 0]<", ">C=3 [1 2 0]<",
+                                  ">ts=3 [1 2 0]<", ">C=4 [1 2 2]<", NULL});
+    has_in_order(draw(trace, &(struct diagram_options){.rows = 100, .lamport = true}), /* all steps count */
+                 (const char *[]){">C=1<", ">C=2<", ">ts=2<", ">C=3<", ">C=4<", ">ts=4<", ">C=5<", NULL});
+}
+
+static void a_slow_clock_is_set_past_the_timestamp(void **state)
+{
+    struct trace *trace = &((struct fixture *)*state)->trace;
+    relay(trace, TRACE_PICTURE "ticks 10,3,20");
+    has_in_order(draw(trace, &(struct diagram_options){.lamport = true}),
+                 (const char *[]){">C=20<", ">C=20<", ">ts=20<", ">C=21<", ">C=24<", ">ts=24<", ">C=100<", NULL});
+}
+
 /* ---- HTML ---- */
 
 static void the_page_holds_the_trace_and_nothing_from_elsewhere(void **state)
@@ -260,6 +390,11 @@ int main(void)
         TEST(hidden_messages_are_not_drawn),
         TEST(an_empty_trace_is_an_empty_picture),
         TEST(members_beyond_the_bound_are_counted),
+        TEST(a_rollback_leads_to_the_checkpoint_that_it_names),
+        TEST(a_tentative_checkpoint_is_drawn_once_with_its_fate),
+        TEST(an_orphan_goes_back_to_before_a_delivery),
+        TEST(the_clocks_of_a_story_count_its_dots),
+        TEST(a_slow_clock_is_set_past_the_timestamp),
         TEST(the_page_holds_the_trace_and_nothing_from_elsewhere),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,9 +4,7 @@
 
 #include "lab/diagram/diagram_internal.h"
 
-enum { CAPTION_INDENT = 12, CAPTION_PADDING = 22, CLIENT_LINES_MAX = 3, LABELS_OF_A_KIND_MAX = 3 };
-
-#define ELLIPSIS " \xe2\x80\xa6"
+enum { CAPTION_INDENT = 12, CLIENT_LINES_MAX = 3, VIOLATION_LINES_MAX = 4, LABELS_OF_A_KIND_MAX = 3 };
 
 size_t diagram_characters(struct span text)
 {
@@ -14,14 +12,6 @@ size_t diagram_characters(struct span text)
     for (size_t i = 0; i < text.size; i++)
         count += (text.data[i] & 0xc0) != 0x80;
     return count;
-}
-
-struct span diagram_state_of(struct span note)
-{
-    for (size_t i = 0; i + 3 < note.size; i++)
-        if (note.data[i] == '-' && note.data[i + 1] == '>' && note.data[i + 2] == ' ')
-            return span_of(note.data + i + 3, note.size - i - 3);
-    return (struct span){0};
 }
 
 /* The bytes that fit into so many characters: up to a blank, where there is one. */
@@ -37,175 +27,119 @@ static size_t fitting(struct span text, size_t width)
     return text.size;
 }
 
-void diagram_write(struct diagram_pen *pen, const char *class, struct span text, size_t bold)
+void diagram_write(struct diagram_pen *pen, const char *class, struct span text)
 {
-    for (size_t indent = 0; text.size > 0; indent = 1, bold = 0) {
-        size_t size = fitting(text, pen->width - indent);
-        bold = bold < size ? bold : size;
+    struct words shortened = {.length = 0};
+    if (pen->diagram != NULL) {
+        diagram_add_shortened(pen->diagram, text, &shortened);
+        text = words_span(&shortened);
+    }
+    for (size_t indent = 0; text.size > 0; indent = !pen->bare) {
+        size_t size = fitting(text, pen->width - indent), characters = diagram_characters(span_of(text.data, size));
+        double x = pen->x + DIAGRAM_CHARACTER_WIDTH * (double)indent;
+        if (pen->out != NULL && !pen->bare) /* arrows pass behind the words, faintly */
+            fprintf(pen->out, "<path class=\"veil\" d=\"M%.1f %.1fh%.0f\"/>", x - 1, pen->y - 4.5,
+                    DIAGRAM_CHARACTER_WIDTH * (double)characters + 2);
         if (pen->out != NULL) {
-            /* Arrows pass behind the words, faintly. */
-            double x = pen->x + DIAGRAM_CHARACTER_WIDTH * (double)indent;
-            fprintf(pen->out, "<path class=\"veil\" d=\"M%.1f %.1fh%.0f\"/>", x - 1, pen->y - 3.5,
-                    DIAGRAM_CHARACTER_WIDTH * (double)diagram_characters(span_of(text.data, size)) + 2);
             fprintf(pen->out, "<text class=\"%s\" x=\"%.1f\" y=\"%.1f\">", class, x, pen->y);
-            if (bold > 0) {
-                fputs("<tspan class=\"name\">", pen->out);
-                diagram_text(pen->out, span_of(text.data, bold));
-                fputs("</tspan>", pen->out);
-            }
-            diagram_text(pen->out, span_of(text.data + bold, size - bold));
+            diagram_text(pen->out, span_of(text.data, size));
             fputs("</text>\n", pen->out);
         }
-        pen->y += DIAGRAM_TEXT_HEIGHT;
-        size += size < text.size && text.data[size] == ' ';
-        text = span_of(text.data + size, text.size - size);
+        pen->widest = indent + characters > pen->widest ? indent + characters : pen->widest;
+        pen->y += DIAGRAM_TEXT_HEIGHT + pen->leading;
+        span_take(&text, size + (size < text.size && text.data[size] == ' '));
     }
+}
+
+static void write_at_most(struct diagram_pen *pen, const char *class, struct span text, size_t lines)
+{
+    struct words shortened = {.length = 0}, words = {.length = 0};
+    diagram_add_shortened(pen->diagram, text, &shortened);
+    text = words_span(&shortened);
+    words_add(&words, span_of(text.data, fitting(text, lines * (pen->width - 2))));
+    words_add_string(&words, words.length < text.size ? " \xe2\x80\xa6" : "");
+    diagram_write(pen, class, words_span(&words));
+}
+
+static void write_coloured(struct diagram_pen *pen, const char *class, struct span meaning, const struct words *words)
+{
+    char classes[32];
+    snprintf(classes, sizeof classes, "%s t%u", class, diagram_colour(meaning));
+    diagram_write(pen, classes, words_span(words));
 }
 
 /* ---- what a member does ---- */
 
-struct words {
-    char text[TRACE_TEXT_MAX];
-    size_t length;
-};
-
-static void add(struct words *words, struct span text)
+static void write_note(struct diagram *diagram, const struct trace_deed *deed, struct diagram_pen *pen)
 {
-    size_t room = sizeof words->text - 1 - words->length;
-    size_t size = text.size < room ? text.size : room;
-    while (size > 0 && size < text.size && (text.data[size] & 0xc0) == 0x80)
-        size--;
-    if (size > 0)
-        memcpy(words->text + words->length, text.data, size);
-    words->length += size;
-    words->text[words->length] = '\0';
-}
-
-static void add_string(struct words *words, const char *text)
-{
-    if (words->length > 0 && strcmp(text, " ") != 0)
-        add(words, span_string(" \xc2\xb7 "));
-    add(words, span_string(text));
-}
-
-/* "FOLLOWER -> CANDIDATE" with a true arrow. */
-static void add_note(struct words *words, struct span note, struct span value)
-{
-    if (words->length > 0)
-        add(words, span_string(" \xc2\xb7 "));
-    struct span state = diagram_state_of(note);
-    if (state.size > 0) {
-        add(words, span_of(note.data, note.size - state.size - 3));
-        add(words, span_string("\xe2\x86\x92 "));
-        add(words, state);
-    } else {
-        add(words, note);
-    }
-    if (value.size > 0 && !span_equal(value, span_string("0")) && value.size < 10) {
-        add(words, span_string(" "));
-        add(words, value);
-    }
+    struct span form = diagram_note_form(diagram, deed), state = diagram_state_of(form), start = form;
+    struct words words = {.length = 0};
+    diagram_add_note(diagram, diagram->story.told && state.size > 0 ? state : form, deed, &words);
+    if (state.size > 0)
+        write_coloured(pen, "words role", state, &words);
+    else if (diagram_take(&start, "orphan") || diagram_take(&start, "deadlock") || diagram_take(&start, "blocked"))
+        diagram_write(pen, "words grave", words_span(&words));
+    else
+        diagram_write(pen, diagram_take(&start, "holds back") ? "words fault" : "words", words_span(&words));
 }
 
 /* "node=2 level=0" is trust. */
-static void add_suspicion(struct words *words, struct span fields)
+static void add_suspicion(const struct diagram *diagram, struct span fields, struct words *words)
 {
-    struct words copy = {.length = 0};
-    char node[12], level[12];
-    add(&copy, fields);
-    bool known = sscanf(copy.text, "node=%11s level=%11s", node, level) == 2;
-    add_string(words, !known ? "suspects" : strcmp(level, "0") == 0 ? "trusts n" : "suspects n");
-    add(words, span_string(known ? node : ""));
+    words_add_string(words, diagram_number(diagram_field(fields, span_string("level"))) == 0 ? "trusts " : "suspects ");
+    diagram_add_member(diagram, (uint32_t)diagram_number(diagram_field(fields, span_string("node"))), words);
 }
 
-static void words_of_step(const struct diagram *diagram, const struct trace_item *item, struct words *words)
+static void add_view(const struct trace *trace, const struct trace_deed *deed, struct words *words)
+{
+    words_add_string(words, "view {");
+    words_add(words, diagram_field(trace_text(trace, deed->text), span_string("members")));
+    words_add_string(words, "}");
+}
+
+/* A detector notes the suspicion that it has just reported. */
+static bool is_echo(const struct diagram *diagram, const struct trace_item *item, const struct trace_deed *deed)
+{
+    struct span name = trace_text(diagram->trace, deed->name);
+    return !diagram->story.told && deed > &diagram->trace->deeds[item->deed_first] && deed[-1].kind == EFFECT_SUSPECT &&
+           (span_equal(name, span_string("suspects")) || span_equal(name, span_string("trusts")));
+}
+
+static void flush(struct diagram_pen *pen, const char *class, struct words *words)
+{
+    write_at_most(pen, class, words_span(words), CLIENT_LINES_MAX);
+    words->length = 0;
+}
+
+/* Deliveries that follow one another are gathered in `delivered`. */
+static void write_deed(struct diagram *diagram, const struct trace_item *item, const struct trace_deed *deed,
+                       struct words *delivered, struct diagram_pen *pen)
 {
     const struct trace *trace = diagram->trace;
-    if (item->event == EVENT_TIMEOUT)
-        add_string(words, "timeout");
-    if (item->event == EVENT_START) {
-        add_string(words, "start ");
-        add(words, trace_text(trace, item->name));
-    }
-    for (uint32_t d = item->deed_first; d < item->deed_first + item->deed_count; d++) {
-        const struct trace_deed *deed = &trace->deeds[d];
-        struct span name = trace_text(trace, deed->name);
-        bool echoes = d > item->deed_first && deed[-1].kind == EFFECT_SUSPECT &&
-                      (span_equal(name, span_string("suspects")) || span_equal(name, span_string("trusts")));
-        if (deed->kind == EFFECT_NOTE && !echoes && !span_equal(name, span_string("START")))
-            add_note(words, name, trace_text(trace, deed->text));
-        else if (deed->kind == EFFECT_REPLY)
-            add_note(words, span_equal(name, span_string("answer")) ? span_string("answers") : name, (struct span){0});
-        else if (deed->kind == EFFECT_CHECKPOINT || deed->kind == EFFECT_ADOPT)
-            add_string(words, deed->kind == EFFECT_ADOPT ? "adopts a checkpoint" : "checkpoint");
-        else if (deed->kind == EFFECT_SUSPECT)
-            add_suspicion(words, trace_text(trace, deed->text));
-    }
-}
-
-static void add_number(struct words *words, const char *before, uint32_t number)
-{
-    char digits[16];
-    snprintf(digits, sizeof digits, "%u", number);
-    add(words, span_string(before));
-    add(words, span_string(digits));
-}
-
-static void write_vector(const struct diagram *diagram, const struct diagram_row *row, struct diagram_pen *pen)
-{
-    const uint32_t *vector = trace_vector(&diagram->vectors, row->item_last);
+    struct span name = trace_text(trace, deed->name);
     struct words words = {.length = 0};
-    for (uint32_t c = 0; c < diagram->column_count; c++)
-        add_number(&words, c > 0 ? " " : "[", vector[diagram->columns[c]]);
-    add(&words, span_string("]"));
-    diagram_write(pen, "vector", span_of(words.text, words.length), 0);
+    if (deed->kind == EFFECT_DELIVER) {
+        words_add_string(delivered, delivered->length == 0 ? "delivers " : ", ");
+        diagram_add_carried(diagram, diagram_carried(trace, deed->text), delivered);
+        return;
+    }
+    flush(pen, "words delivery", delivered);
+    if (deed->kind == EFFECT_NOTE && !is_echo(diagram, item, deed))
+        write_note(diagram, deed, pen);
+    else if (deed->kind == EFFECT_REPLY)
+        words_add(&words, span_equal(name, span_string("answer")) ? span_string("answers") : name);
+    else if (deed->kind == EFFECT_CHECKPOINT || deed->kind == EFFECT_ADOPT)
+        words_add_string(&words, deed->kind == EFFECT_ADOPT ? "adopts a checkpoint" : "checkpoint");
+    else if (deed->kind == EFFECT_SUSPECT)
+        add_suspicion(diagram, trace_text(trace, deed->text), &words);
+    else if (deed->kind == EFFECT_VIEW)
+        add_view(trace, deed, &words);
+    flush(pen, deed->kind == EFFECT_VIEW ? "words role" : "words", &words);
 }
 
 /* ---- messages ---- */
 
-/* "term=3" is worth its room, "pre=0" and "nonce=111411200000438454" are not; nor is "after=7", which is no
- * field but what the sending waits for. */
-static bool worth_it(struct span word)
-{
-    const uint8_t *value = memchr(word.data, '=', word.size);
-    if (value == NULL)
-        return word.size < 24;
-    if (span_equal(span_of(word.data, (size_t)(value - word.data)), span_string("after")))
-        return false;
-    size_t size = word.size - (size_t)(value + 1 - word.data), digits = 0;
-    while (digits < size && value[1 + digits] >= '0' && value[1 + digits] <= '9')
-        digits++;
-    bool zero = (size == 1 && value[1] == '0') || (size == 3 && memcmp(value + 1, "[0]", 3) == 0);
-    return !zero && digits < 10 && size < 24;
-}
-
-/* The name, `whom`, and the fields that are worth it, as far as two lines go. */
-static void write_label(struct diagram *diagram, struct diagram_pen *pen, uint32_t name, const char *whom,
-                        uint32_t text, bool lie)
-{
-    struct span kind = trace_text(diagram->trace, name), fields = trace_text(diagram->trace, text);
-    struct words words = {.length = 0};
-    add(&words, kind);
-    add(&words, span_string(whom));
-    for (size_t at = 0, end = 0; at < fields.size; at = ++end) {
-        while (end < fields.size && fields.data[end] != ' ')
-            end++;
-        struct span word = span_of(fields.data + at, end - at);
-        if (word.size == 0 || !worth_it(word))
-            continue;
-        if (words.length + word.size + 2 > 2 * pen->width) {
-            add(&words, span_string(ELLIPSIS));
-            break;
-        }
-        add(&words, span_string(" "));
-        add(&words, word);
-    }
-    char class[24];
-    snprintf(class, sizeof class, "label t%u", diagram_colour(&diagram->messages, kind));
-    diagram_write(pen, lie ? "label grave" : class, span_of(words.text, words.length), kind.size);
-}
-
-/* Where no sending in the picture says what has come. */
+/* Where no sending in the picture says what has come, or something else has come than was sent. */
 static void write_reception(struct diagram *diagram, const struct trace_item *item, struct diagram_pen *pen)
 {
     if (!diagram_shows_reception(diagram, item))
@@ -214,103 +148,271 @@ static void write_reception(struct diagram *diagram, const struct trace_item *it
     bool altered = arrow != NULL && diagram->trace->deeds[arrow->deed].key != item->key;
     if (arrow != NULL && !altered && diagram->row_of[arrow->send_item] != TRACE_NONE)
         return;
-    char whom[32];
-    snprintf(whom, sizeof whom, altered ? " altered by n%u:" : " from n%u", item->from);
-    write_label(diagram, pen, item->name, whom, altered || arrow == NULL ? item->text : TRACE_NONE, altered);
+    const struct trace_deed *sent = arrow != NULL && !altered ? &diagram->trace->deeds[arrow->deed] : NULL;
+    struct words label = {.length = 0}, words = {.length = 0};
+    diagram_label(diagram, item->name, sent != NULL ? sent->text : item->text, true, &label);
+    if (altered) {
+        diagram_add_member(diagram, item->from, &words);
+        words_add_string(&words, " lies: ");
+    }
+    words_add(&words, words_span(&label));
+    if (altered) {
+        diagram_write(pen, "label grave", words_span(&words));
+        return;
+    }
+    words_add_string(&words, " from ");
+    diagram_add_member(diagram, item->from, &words);
+    write_coloured(pen, "label", words_span(&label), &words);
+}
+
+/* Its label, behind "lies: " if an attack has sent it. */
+static void add_sending(struct diagram *diagram, const struct trace_deed *deed, struct words *out)
+{
+    struct words label = {.length = 0};
+    diagram_label(diagram, deed->name, deed->text, true, &label);
+    words_add_string(out, (diagram->story.arrows[deed->arrow_first] & ARROW_LIE) != 0 ? "lies: " : "");
+    words_add(out, words_span(&label));
+}
+
+static uint8_t flags_of(const struct diagram *diagram, const struct trace_deed *deed)
+{
+    uint8_t flags = 0;
+    for (uint32_t a = deed->arrow_first; a < deed->arrow_first + deed->target_count; a++)
+        flags |= diagram_shows_arrow(diagram, a) ? diagram->story.arrows[a] : 0;
+    return flags;
+}
+
+/* The sendings of a row that have the type of one of them. */
+struct sisters {
+    uint32_t count, before; /* of all, and of those before that one */
+    uint32_t labels;        /* how often the label changes from one to the next, + 1 */
+    bool differ, said;      /* in their labels; one before it has the same label */
+    struct words whom;      /* the receivers of those with the same label */
+};
+
+static void add_receivers(const struct diagram *diagram, const struct trace_deed *deed, struct words *whom)
+{
+    for (uint32_t t = 0; t < deed->target_count; t++) {
+        if (!diagram_shows_arrow(diagram, deed->arrow_first + t))
+            continue;
+        words_add_string(whom, whom->length == 0 ? " to " : ",");
+        diagram_add_member(diagram, diagram->trace->targets[deed->target_first + t], whom);
+    }
+}
+
+static void find_sisters(struct diagram *diagram, uint32_t row, uint32_t d, struct span label, struct sisters *out)
+{
+    const struct trace *trace = diagram->trace;
+    struct words last = {.length = 0};
+    for (uint32_t i = diagram->rows[row].item; i <= diagram->rows[row].item_last; i++) {
+        const struct trace_item *item = &trace->items[i];
+        for (uint32_t o = item->deed_first; diagram->row_of[i] == row && o < item->deed_first + item->deed_count; o++) {
+            if (trace->deeds[o].name != trace->deeds[d].name || !diagram_shows_sending(diagram, o))
+                continue;
+            struct words other = {.length = 0};
+            add_sending(diagram, &trace->deeds[o], &other);
+            bool same = span_equal(words_span(&other), label);
+            out->labels += !span_equal(words_span(&other), words_span(&last));
+            last = other;
+            out->count++;
+            out->before += o < d;
+            out->said |= same && o < d;
+            out->differ |= !same;
+            if (same)
+                add_receivers(diagram, &trace->deeds[o], &out->whom);
+        }
+    }
 }
 
 /* Equal sendings of a row have one label; different ones of one kind say whom they are for, or how many they are. */
 static void write_sending(struct diagram *diagram, uint32_t row, uint32_t d, struct diagram_pen *pen)
 {
+    const struct trace_deed *deed = &diagram->trace->deeds[d];
+    struct words label = {.length = 0};
+    struct sisters sisters = {.count = 0};
+    add_sending(diagram, deed, &label);
+    find_sisters(diagram, row, d, words_span(&label), &sisters);
+    bool many = sisters.labels > LABELS_OF_A_KIND_MAX + (diagram->story.told ? 1u : 0u);
+    if (sisters.said || (many && sisters.before > 0))
+        return;
+    struct words words = label;
+    if (many) {
+        words_add_string(&words, ", first of ");
+        words_add_number(&words, sisters.count);
+    } else if (sisters.differ && (deed->target_count == 1 || diagram->story.told)) {
+        words_add(&words, words_span(&sisters.whom));
+    }
+    uint8_t flags = flags_of(diagram, deed);
+    words_add_string(&words, (flags & ARROW_UNSENT) != 0  ? " never leaves"
+                             : (flags & ARROW_OFTEN) != 0 ? " (repeated)"
+                                                          : "");
+    if ((flags & ARROW_LIE) != 0)
+        diagram_write(pen, "label grave", words_span(&words));
+    else
+        write_coloured(pen, "label", diagram->story.told ? words_span(&label) : trace_text(diagram->trace, deed->name),
+                       &words);
+}
+
+/* ---- marks ---- */
+
+/* A story says "GET x", and later "GET x: 1" unless it is clear what is answered. */
+static void write_client(const struct diagram *diagram, uint32_t row, uint32_t item, struct diagram_pen *pen)
+{
     const struct trace *trace = diagram->trace;
-    const struct trace_deed *deed = &trace->deeds[d];
-    struct words whom = {.length = 0};
-    uint32_t count = 0, before = 0;
-    bool differ = false;
-    for (uint32_t i = diagram->rows[row].item; i <= diagram->rows[row].item_last; i++) {
-        const struct trace_item *item = &trace->items[i];
-        for (uint32_t o = item->deed_first; diagram->row_of[i] == row && o < item->deed_first + item->deed_count; o++) {
-            const struct trace_deed *other = &trace->deeds[o];
-            if (other->name != deed->name || !diagram_shows_sending(diagram, o))
-                continue;
-            if (other->text == deed->text && o < d)
-                return;
-            count++;
-            before += o < d;
-            differ |= other->text != deed->text;
-            for (uint32_t t = 0; other->text == deed->text && t < other->target_count; t++)
-                add_number(&whom, whom.length == 0 ? " to n" : ",n", trace->targets[other->target_first + t]);
+    struct diagram_client client = diagram_client(trace, &trace->items[item]);
+    struct words words = {.length = 0};
+    if (!diagram->story.told || client.asks) {
+        write_at_most(pen, "said", diagram->story.told ? client.what : client.all, CLIENT_LINES_MAX);
+        return;
+    }
+    uint32_t request = diagram_request_of(trace, item);
+    bool clear = request != TRACE_NONE && diagram->row_of[request] != TRACE_NONE;
+    for (uint32_t i = request + 1; clear && diagram->row_of[request] != row && i < item; i++)
+        clear = !diagram_is_mark(&trace->items[i], WORLD_MARK_CLIENT);
+    if (!clear && request != TRACE_NONE) {
+        struct span asked = diagram_client(trace, &trace->items[request]).what;
+        if (asked.size + client.what.size + 3 <= pen->width) {
+            words_add(&words, asked);
+            words_add_string(&words, " ");
+        } else {
+            write_at_most(pen, "said", asked, 2);
         }
     }
-    if (count > LABELS_OF_A_KIND_MAX)
-        snprintf(whom.text, sizeof whom.text, ", first of %u:", count);
-    if (count <= LABELS_OF_A_KIND_MAX || before == 0)
-        write_label(diagram, pen, deed->name, differ ? whom.text : "", deed->text, false);
+    struct span what = client.what, code = what;
+    words_add_string(&words, "\xe2\x87\x92 ");
+    if (client.hears && what.size > 24 && what.data[0] >= 'A' && what.data[0] <= 'Z') /* an error's first word says it
+                                                                                       */
+        diagram_next_word(&what, ' ', &code);
+    if (client.hears)
+        words_add(&words, code);
+    else
+        words_add_string(&words, span_equal(what, span_string("gives up")) ? "no answer" : "no answer yet");
+    write_at_most(pen, "said", words_span(&words), 2);
+}
+
+static struct span fault_in_words(struct span fault)
+{
+    static const char *const plain[][2] = {{"adversary", "is a traitor"},
+                                           {"answers", "begins to lie"},
+                                           {"slow-link", "has a slow link"},
+                                           {"disk-stall", "its disk stalls"}};
+    for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++)
+        if (span_equal(fault, span_string(plain[i][0])))
+            return span_string(plain[i][1]);
+    return fault;
+}
+
+static void write_mark(const struct diagram *diagram, const struct trace_item *item, struct diagram_pen *pen)
+{
+    struct span text = trace_text(diagram->trace, item->text), first = text;
+    struct words words = {.length = 0};
+    bool told = diagram->story.told;
+    if (item->mark == WORLD_MARK_VIOLATION) {
+        write_at_most(pen, "words grave", text, told ? VIOLATION_LINES_MAX : TRACE_TEXT_MAX);
+    } else if (item->mark == WORLD_MARK_DOWN) {
+        diagram_next_word(&text, told ? ',' : '\n', &first);
+        diagram_write(pen, "words grave", first);
+    } else if (item->mark == WORLD_MARK_PAUSED && told) { /* the script may end it before its time */
+        diagram_write(pen, "words fault", span_string("pauses"));
+    } else if (item->mark == WORLD_MARK_NOTE) {
+        bool remark = told && diagram_take(&text, TRACE_PRINTED);
+        diagram_write(pen, remark ? "words remark" : told ? "words grave" : "words plain", text);
+    } else {
+        bool fault = item->mark == WORLD_MARK_FAULT || item->mark == WORLD_MARK_FAULT_END;
+        words_add_string(&words,
+                         fault && !told && text.size > 0 && memchr(text.data, ':', text.size) == NULL ? "fault: " : "");
+        diagram_add_sentence(diagram, told ? fault_in_words(text) : text, &words);
+        diagram_write(pen, "words fault", words_span(&words));
+    }
 }
 
 /* ---- captions ---- */
 
-static void write_steps(struct diagram *diagram, uint32_t row, struct diagram_pen *pen)
+static void write_event(struct diagram *diagram, uint32_t item, bool *timed_out, struct diagram_pen *pen)
 {
-    const struct diagram_row *at = &diagram->rows[row];
+    const struct trace_item *step = &diagram->trace->items[item];
+    struct span name = trace_text(diagram->trace, step->name);
     struct words words = {.length = 0};
+    write_reception(diagram, step, pen);
+    if (step->event == EVENT_TIMEOUT && !*timed_out && !(diagram->story.told && diagram->story.picture->periodic) &&
+        !diagram_hides(diagram, span_string("timeouts")))
+        diagram_write(pen, "words plain", span_string("timeout"));
+    *timed_out |= step->event == EVENT_TIMEOUT;
+    if (step->event == EVENT_START && !span_equal(name, span_string("first")))
+        diagram_write(pen, "words",
+                      span_string(span_equal(name, span_string("amnesiac")) ? "restarts, disk lost" : "restarts"));
+    if (diagram->story.held_until[item] != 0) {
+        words_add_string(&words, "holds back ");
+        diagram_add_carried(diagram, diagram_carried(diagram->trace, step->text), &words);
+        diagram_write(pen, "words fault", words_span(&words));
+    }
+}
+
+/* Of a word that changes twice in a row, the last value counts. */
+static void write_changes(const struct diagram *diagram, uint32_t row, struct diagram_pen *pen)
+{
+    struct words changes = {.length = 0};
+    for (uint32_t i = diagram->rows[row].item; i <= diagram->rows[row].item_last; i++)
+        if (diagram->row_of[i] == row && diagram->trace->items[i].kind == TRACE_STEP)
+            diagram_add_changes(diagram, i, &changes);
+    struct span rest = words_span(&changes), name;
+    for (struct span word; diagram_next_word(&rest, ' ', &word);) {
+        struct span value = word;
+        if (diagram_next_word(&value, '=', &name) && diagram_field(rest, name).size == 0)
+            diagram_write(pen, "words change", word);
+    }
+}
+
+/* What comes in, what the member does, and what goes out. */
+static void write_row(struct diagram *diagram, uint32_t row, struct diagram_pen *pen)
+{
+    const struct trace *trace = diagram->trace;
+    const struct diagram_row *at = &diagram->rows[row];
+    struct words delivered = {.length = 0};
+    uint32_t answers = at->item_last + 1;
+    bool timed_out = false;
     for (uint32_t i = at->item; i <= at->item_last; i++) {
+        const struct trace_item *item = &trace->items[i];
         if (diagram->row_of[i] != row)
             continue;
-        write_reception(diagram, &diagram->trace->items[i], pen);
-        words_of_step(diagram, &diagram->trace->items[i], &words);
+        if (diagram_is_mark(item, WORLD_MARK_CLIENT) && diagram_client(trace, item).asks)
+            write_client(diagram, row, i, pen);
+        else if (diagram_is_mark(item, WORLD_MARK_CLIENT))
+            answers = i < answers ? i : answers;
+        else if (item->kind == TRACE_MARK && i == at->item)
+            write_mark(diagram, item, pen);
+        else if (item->kind == TRACE_STEP)
+            write_event(diagram, i, &timed_out, pen);
+        for (uint32_t d = item->deed_first; d < item->deed_first + item->deed_count; d++)
+            if (diagram_shows_deed(diagram, d))
+                write_deed(diagram, item, &trace->deeds[d], &delivered, pen);
     }
-    diagram_write(pen, "words", span_of(words.text, words.length), 0);
-    if (diagram->options->vectors)
-        write_vector(diagram, at, pen);
+    flush(pen, "words delivery", &delivered);
+    write_changes(diagram, row, pen);
+    diagram_write_clocks(diagram, row, pen);
+    for (uint32_t i = answers; i <= at->item_last; i++)
+        if (diagram->row_of[i] == row && diagram_is_mark(&trace->items[i], WORLD_MARK_CLIENT) &&
+            !diagram_client(trace, &trace->items[i]).asks)
+            write_client(diagram, row, i, pen);
     for (uint32_t i = at->item; i <= at->item_last; i++) {
-        const struct trace_item *item = &diagram->trace->items[i];
+        const struct trace_item *item = &trace->items[i];
         for (uint32_t d = item->deed_first; diagram->row_of[i] == row && d < item->deed_first + item->deed_count; d++)
             if (diagram_shows_sending(diagram, d))
                 write_sending(diagram, row, d, pen);
     }
 }
 
-static void write_mark(const struct diagram *diagram, const struct trace_item *item, struct diagram_pen *pen)
-{
-    struct span text = trace_text(diagram->trace, item->text);
-    if (item->mark == WORLD_MARK_CLIENT) {
-        bool asks, hears;
-        struct words words = {.length = 0};
-        text = diagram_client(diagram, item, &asks, &hears);
-        add(&words, span_of(text.data, fitting(text, CLIENT_LINES_MAX * pen->width)));
-        add(&words, span_string(words.length < text.size ? ELLIPSIS : ""));
-        diagram_write(pen, "said", span_of(words.text, words.length), 0);
-    } else if (item->mark == WORLD_MARK_VIOLATION || item->mark == WORLD_MARK_DOWN) {
-        diagram_write(pen, "words grave", text, 0);
-    } else if (item->mark == WORLD_MARK_FAULT || item->mark == WORLD_MARK_FAULT_END) {
-        struct words words = {.length = 0};
-        add(&words, span_string(text.size > 0 && memchr(text.data, ':', text.size) == NULL ? "fault: " : ""));
-        add(&words, text);
-        diagram_write(pen, "words fault", span_of(words.text, words.length), 0);
-    } else {
-        diagram_write(pen, item->mark == WORLD_MARK_NOTE ? "words plain" : "words fault", text, 0);
-    }
-}
-
-double diagram_caption(struct diagram *diagram, uint32_t row, double y, FILE *out)
+struct diagram_pen diagram_caption(struct diagram *diagram, uint32_t row, double y, FILE *out)
 {
     const struct diagram_row *at = &diagram->rows[row];
-    const struct trace_item *item = &diagram->trace->items[at->item];
-    double left = DIAGRAM_MARGIN_X, right = diagram->left;
-    if (diagram_is_mark(item, WORLD_MARK_VIOLATION)) {
-        right = diagram->width;
-    } else if (!diagram_in_margin(diagram, at)) {
-        if (!diagram_has_column(diagram, at->line))
-            return 0;
-        left = diagram_x(diagram, at->line);
-        right = left + diagram->spacing;
-    }
-    struct diagram_pen pen = {out, left + CAPTION_INDENT, y,
-                              (size_t)((right - left - CAPTION_PADDING) / DIAGRAM_CHARACTER_WIDTH)};
-    if (item->kind == TRACE_STEP)
-        write_steps(diagram, row, &pen);
+    struct diagram_pen pen = {
+        .diagram = diagram, .out = out, .x = diagram->xs[0] + CAPTION_INDENT, .y = y, .width = diagram->caption_width};
+    if (diagram_is_across(diagram, at))
+        pen.width = (size_t)((diagram->width - pen.x - 4) / DIAGRAM_CHARACTER_WIDTH);
+    else if (diagram_has_column(diagram, at->line))
+        pen.x = diagram_x(diagram, at->line) + CAPTION_INDENT;
     else
-        write_mark(diagram, item, &pen);
-    return pen.y - y;
+        return pen;
+    write_row(diagram, row, &pen);
+    return pen;
 }

@@ -166,6 +166,7 @@ static const struct exhibit_need needs[] = {
 
 const struct exhibit anti_entropy_exhibit = {
     .protocol = &anti_entropy_protocol,
+    .picture = &anti_entropy_picture,
     .needs = needs,
     .service = "till",
     .faults = WORLD_ALL_FAULTS & ~WORLD_AMNESIA,

@@ -120,6 +120,7 @@ static const struct exhibit_need needs[] = {
 
 const struct exhibit chandy_lamport_exhibit = {
     .protocol = &chandy_lamport_protocol,
+    .picture = &snapshot_picture,
     .needs = needs,
     .service = "token",
     .faults = WORLD_PAUSE | WORLD_PARTITION | WORLD_LOSS | WORLD_DUPLICATE | WORLD_REORDER | WORLD_CORRUPT |

@@ -140,6 +140,7 @@ static const struct exhibit_need three_phase_needs[] = {
 
 const struct exhibit three_phase_commit_exhibit = {
     .protocol = &three_phase_commit_protocol,
+    .picture = &cohort_picture,
     .needs = three_phase_needs,
     .service = "account",
     .faults = WORLD_CRASH | WORLD_POWER | WORLD_DUPLICATE,
@@ -169,6 +170,7 @@ static const struct exhibit_need paxos_needs[] = {
 
 const struct exhibit paxos_commit_exhibit = {
     .protocol = &paxos_commit_protocol,
+    .picture = &cohort_picture,
     .needs = paxos_needs,
     .service = "account",
     .faults = WORLD_ALL_FAULTS & ~WORLD_AMNESIA,

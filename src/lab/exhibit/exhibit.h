@@ -8,6 +8,7 @@
 #include "base/heap.h"
 #include "host/explore/explore.h"
 #include "host/world/world.h"
+#include "lab/exhibit/picture.h"
 #include "lab/plan/plan_feasible.h"
 
 /* ---- runs in the world ---- */
@@ -22,6 +23,9 @@ struct exhibit_judge {
     struct world_watch watch;  /* without its context */
     /* After the run, when nothing was violated: the members still stand. NULL: nothing is left to say. */
     void (*finish)(void *self, struct world *world);
+    /* After `clear`, for a judge that compares what members believe with the truth: where the world will be found while
+     * it runs. May be NULL. */
+    void (*sees)(void *self, struct world *const *world);
 };
 
 /* A rule that the laboratory must miss when it is switched off; tests/mutants_test.sh sees to that. Each of a
@@ -92,6 +96,7 @@ struct exhibit {
     struct explore_config usual;             /* explored when nothing else is said: complete within seconds */
 
     struct exhibit_terms terms;
+    const struct exhibit_picture *picture; /* NULL: messages and notes are drawn as they are called */
 };
 
 /* All of them, in the order of the protocols, ending with NULL. Static. */

@@ -80,6 +80,7 @@ static const struct exhibit_need flooding_needs[] = {
 const struct exhibit flooding_exhibit = {
     EXHIBIT,
     .protocol = &flooding_protocol,
+    .picture = &rounds_picture,
     .needs = flooding_needs,
     .nodes = 3,
     .property = &uniform,
@@ -97,6 +98,7 @@ static const struct exhibit_need flooding_early_needs[] = {
 const struct exhibit flooding_early_exhibit = {
     EXHIBIT,
     .protocol = &flooding_early_protocol,
+    .picture = &rounds_picture,
     .needs = flooding_early_needs,
     .nodes = 4,
     .property = &early,

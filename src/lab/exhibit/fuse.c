@@ -93,6 +93,7 @@ static const struct exhibit_need needs[] = {
 
 const struct exhibit fuse_exhibit = {
     .protocol = &fuse_protocol,
+    .picture = &fuse_picture,
     .needs = needs,
     .spares = detectors_spares,
     .service = "none",

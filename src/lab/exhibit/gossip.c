@@ -12,6 +12,7 @@ static const struct exhibit_need needs[] = {
 
 const struct exhibit gossip_exhibit = {
     .protocol = &gossip_protocol,
+    .picture = &detector_picture,
     .needs = needs,
     .spares = detectors_spares,
     .service = "none",

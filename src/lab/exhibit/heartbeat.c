@@ -13,6 +13,7 @@ static const struct exhibit_need needs[] = {
 
 const struct exhibit heartbeat_exhibit = {
     .protocol = &heartbeat_protocol,
+    .picture = &detector_picture,
     .needs = needs,
     .spares = detectors_spares,
     .service = "none",

@@ -76,10 +76,12 @@ static const struct exhibit_need needs[] = {
 
 const struct exhibit bully_exhibit = {
     .protocol = &bully_protocol,
+    .picture = &election_picture,
     HIERARCHY_EXHIBIT,
 };
 
 const struct exhibit ring_election_exhibit = {
     .protocol = &ring_election_protocol,
+    .picture = &election_picture,
     HIERARCHY_EXHIBIT,
 };

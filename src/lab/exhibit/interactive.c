@@ -220,6 +220,7 @@ static const struct exhibit_need byzantine_vectors_needs[] = {
 const struct exhibit byzantine_vectors_exhibit = {
     EXHIBIT(4),
     .protocol = &byzantine_vectors_protocol,
+    .picture = &rounds_picture,
     .needs = byzantine_vectors_needs,
     .property = &vectors_property,
     .terms = {.purpose = PURPOSE_AGREES, .rounds = true, .without = PLAN_DWORK, .k_most = 1},
@@ -235,6 +236,7 @@ static const struct exhibit_need oral_messages_needs[] = {
 const struct exhibit oral_messages_exhibit = {
     EXHIBIT(4),
     .protocol = &oral_messages_protocol,
+    .picture = &rounds_picture,
     .needs = oral_messages_needs,
     .property = &oral_property,
     .terms = {.purpose = PURPOSE_AGREES, .rounds = true, .without = PLAN_DWORK, .k_most = 3},
@@ -251,6 +253,7 @@ static const struct exhibit_need signed_messages_needs[] = {
 const struct exhibit signed_messages_exhibit = {
     EXHIBIT(3),
     .protocol = &signed_messages_protocol,
+    .picture = &rounds_picture,
     .needs = signed_messages_needs,
     .property = &signed_property,
     .terms = {.purpose = PURPOSE_AGREES, .rounds = true, .without = PLAN_DWORK, .signatures = true},

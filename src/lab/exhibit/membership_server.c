@@ -87,6 +87,7 @@ static const struct exhibit_need needs[] = {
 
 const struct exhibit membership_server_exhibit = {
     .protocol = &membership_server_protocol,
+    .picture = &membership_picture,
     .needs = needs,
     .spares = footing_spares,
     .service = "club",

@@ -21,6 +21,7 @@ static const struct exhibit_spare spares[] = {{"node", "nothing is stored"}, {0}
 
 const struct exhibit one_phase_commit_exhibit = {
     .protocol = &one_phase_commit_protocol,
+    .picture = &commit_picture,
     .service = "till",
     .faults = WORLD_PAUSE | WORLD_SLOW | WORLD_CLOCK,
     .spares = spares,

@@ -85,6 +85,7 @@ static const struct exhibit_need needs[] = {
 
 const struct exhibit paxos_exhibit = {
     .protocol = &paxos_protocol,
+    .picture = &paxos_picture,
     .needs = needs,
     .service = "kv",
     .history = "MPX-4",

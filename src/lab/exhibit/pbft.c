@@ -106,6 +106,7 @@ static const struct exhibit_need needs[] = {
 
 const struct exhibit pbft_exhibit = {
     .protocol = &pbft_protocol,
+    .picture = &pbft_picture,
     .needs = needs,
     .service = "kv",
     .history = "PBFT-5",

@@ -12,6 +12,7 @@ static const struct exhibit_need needs[] = {
 
 const struct exhibit ping_exhibit = {
     .protocol = &ping_protocol,
+    .picture = &detector_picture,
     .needs = needs,
     .spares = detectors_spares,
     .service = "none",

@@ -83,7 +83,10 @@ static const struct exhibit_need needs[] = {
     {"past-unnoticed", "RAFT-[1-8D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
     {"ack-before-sync", "RAFT-[1-8D]|DIGEST|PROGRESS|WHOLE", MISSED_IN_RUNS},
     {"sessions-not-kept", "DIGEST|RAFT-8", MISSED_IN_RUNS},
+    {"overwrite-forgotten", "DIGEST|RAFT-8", MISSED_IN_RUNS},
+    {"deletion-forgotten", "START|STOP", MISSED_IN_RUNS},
     {"own-clock", "TIME", MISSED_IN_RUNS},
+    {"bound-stays", "CLOCK", MISSED_IN_RUNS},
     {"data-unbounded", "MEMORY", MISSED_IN_RUNS},
     {"not-counted", "TIME|PROGRESS", MISSED_IN_RUNS},
     {"reply-not-kept", "TICKET", MISSED_IN_RUNS},
@@ -106,6 +109,7 @@ static const struct exhibit_need needs[] = {
 
 const struct exhibit raft_exhibit = {
     .protocol = &raft_protocol,
+    .picture = &raft_picture,
     .needs = needs,
     .service = "kv",
     .history = "RAFT-8",

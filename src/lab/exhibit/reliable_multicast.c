@@ -106,34 +106,38 @@ static const struct exhibit_need tree_needs[] = {
 
 #define EXHIBIT(name)                                                                                                  \
     .needs = name##_needs, .spares = spares, .service = "topic", .faults = WORLD_ALL_FAULTS & ~WORLD_AMNESIA,          \
-    .judge = {judge_multicast_create,                                                                                  \
-              judge_multicast_clear,                                                                                   \
-              {.started = judge_multicast_started,                                                                     \
-               .stopped = judge_multicast_stopped,                                                                     \
-               .effect = judge_multicast_effect},                                                                      \
-              name##_finish},                                                                                          \
+    .judge = {.create = judge_multicast_create,                                                                        \
+              .clear = judge_multicast_clear,                                                                          \
+              .watch = {.started = judge_multicast_started,                                                            \
+                        .stopped = judge_multicast_stopped,                                                            \
+                        .effect = judge_multicast_effect},                                                             \
+              .finish = name##_finish},                                                                                \
     .property = &name##_property, .terms = {.purpose = PURPOSE_CARRIES}
 
 const struct exhibit ack_multicast_exhibit = {
     EXHIBIT(ack),
     .protocol = &ack_multicast_protocol,
+    .picture = &reliable_picture,
     .usual = {.nodes = 3, .requests = 2, .timers = {2}, .restarts = true},
 };
 
 const struct exhibit nak_multicast_exhibit = {
     EXHIBIT(nak),
     .protocol = &nak_multicast_protocol,
+    .picture = &reliable_picture,
     .usual = {.nodes = 3, .requests = 2, .timers = {2}, .restarts = true},
 };
 
 const struct exhibit srm_exhibit = {
     EXHIBIT(srm),
     .protocol = &srm_protocol,
+    .picture = &reliable_picture,
     .usual = {.nodes = 3, .requests = 1, .request_at = 1, .timers = {1, 2, 2, 1}, .restarts = true},
 };
 
 const struct exhibit hierarchical_multicast_exhibit = {
     EXHIBIT(tree),
     .protocol = &hierarchical_multicast_protocol,
+    .picture = &reliable_picture,
     .usual = {.nodes = 4, .requests = 1, .request_at = 1, .timers = {4}, .restarts = true},
 };

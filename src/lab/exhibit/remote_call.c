@@ -173,6 +173,7 @@ static const struct exhibit_spare spares[] = {
 
 const struct exhibit remote_call_exhibit = {
     .protocol = &remote_call_protocol,
+    .picture = &call_picture,
     .needs = needs,
     .spares = spares,
     .service = "calls",

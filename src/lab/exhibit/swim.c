@@ -16,6 +16,7 @@ static const struct exhibit_need needs[] = {
 
 const struct exhibit swim_exhibit = {
     .protocol = &swim_protocol,
+    .picture = &swim_picture,
     .needs = needs,
     .spares = detectors_spares,
     .service = "none",

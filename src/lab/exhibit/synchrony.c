@@ -74,6 +74,7 @@ static const struct exhibit_spare spares[] = {{"node", "nothing is stored, and a
               .finish = judge_views_finish}
 
 const struct exhibit reliable_multicast_exhibit = {
+    .picture = &synchrony_picture,
     SHOWN(reliable_multicast),
     .needs = (const struct exhibit_need[]){{"tail-unasked", "VS-2|PROGRESS", MISSED_IN_RUNS},
                                            {"nothing-fetched", "VS-2|VS-7", MISSED_IN_RUNS},
@@ -82,16 +83,19 @@ const struct exhibit reliable_multicast_exhibit = {
 };
 
 const struct exhibit fifo_multicast_exhibit = {
+    .picture = &synchrony_picture,
     SHOWN(fifo_multicast),
     .needs = (const struct exhibit_need[]){{"fifo-not-held", "ORD-F", MISSED_IN_RUNS}, {0}},
 };
 
 const struct exhibit causal_multicast_exhibit = {
+    .picture = &synchrony_picture,
     SHOWN(causal_multicast),
     .needs = (const struct exhibit_need[]){{"causal-not-held", "ORD-C", MISSED_IN_RUNS}, {0}},
 };
 
 const struct exhibit atomic_multicast_exhibit = {
+    .picture = &synchrony_picture,
     SHOWN(atomic_multicast),
     .needs = (const struct exhibit_need[]){{"total-on-receipt", "ORD-T", MISSED_IN_RUNS},
                                            {"rest-unsorted", "ORD-T", MISSED_IN_RUNS},
@@ -99,26 +103,31 @@ const struct exhibit atomic_multicast_exhibit = {
 };
 
 const struct exhibit fifo_atomic_multicast_exhibit = {
+    .picture = &synchrony_picture,
     SHOWN(fifo_atomic_multicast),
     .needs = (const struct exhibit_need[]){{"fifo-not-held", "ORD-F", MISSED_IN_RUNS}, {0}},
 };
 
 const struct exhibit causal_atomic_multicast_exhibit = {
+    .picture = &synchrony_picture,
     SHOWN(causal_atomic_multicast),
     .needs = (const struct exhibit_need[]){{"total-on-receipt", "ORD-T", MISSED_IN_RUNS}, {0}},
 };
 
 const struct exhibit token_ring_multicast_exhibit = {
+    .picture = &synchrony_picture,
     SHOWN(token_ring_multicast),
     .needs = (const struct exhibit_need[]){{"token-kept", "VS-2|PROGRESS", MISSED_IN_RUNS}, {0}},
 };
 
 const struct exhibit lamport_multicast_exhibit = {
+    .picture = &lamport_picture,
     SHOWN(lamport_multicast),
     .needs = (const struct exhibit_need[]){{"clocks-unheard", "ORD-T", MISSED_IN_RUNS}, {0}},
 };
 
 const struct exhibit virtual_synchrony_exhibit = {
+    .picture = &synchrony_picture,
     SHOWN(virtual_synchrony),
     .needs = (const struct exhibit_need[]){{"safe-on-receipt", "VS-7", MISSED_IN_RUNS},
                                            {"cut-not-adopted", "synchrony_flush_test", MISSED_IN_TEST},
@@ -128,6 +137,7 @@ const struct exhibit virtual_synchrony_exhibit = {
 };
 
 const struct exhibit partitionable_synchrony_exhibit = {
+    .picture = &synchrony_picture,
     SHOWN(partitionable_synchrony),
     .needs = (const struct exhibit_need[]){{"nothing-fetched", "VS-2|ORD-T", MISSED_IN_RUNS}, {0}},
 };

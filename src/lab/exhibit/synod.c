@@ -115,6 +115,7 @@ static const struct exhibit_need needs[] = {
 
 const struct exhibit synod_exhibit = {
     .protocol = &synod_protocol,
+    .picture = &synod_picture,
     .needs = needs,
     .service = "proposal",
     .faults = WORLD_ALL_FAULTS,

@@ -91,6 +91,7 @@ static const struct exhibit_spare spares[] = {{"node", "nothing is stored or del
 
 const struct exhibit two_generals_exhibit = {
     .protocol = &two_generals_protocol,
+    .picture = &two_generals_picture,
     .service = "proposal",
     .faults = WORLD_DUPLICATE,
     .nodes = 2,

@@ -238,15 +238,13 @@ static const struct exhibit_need presumed_commit_needs[] = {
               .symmetry = true}
 
 const struct exhibit two_phase_commit_exhibit = {
-    EXHIBIT,
-    .protocol = &two_phase_commit_protocol,
-    .needs = needs,
-    .spares = spares,
+    EXHIBIT, .protocol = &two_phase_commit_protocol, .picture = &commit_picture, .needs = needs, .spares = spares,
 };
 
 const struct exhibit presumed_abort_exhibit = {
     EXHIBIT,
     .protocol = &presumed_abort_protocol,
+    .picture = &commit_picture,
     .needs = presumed_abort_needs,
     .spares = presuming_spares,
 };
@@ -254,6 +252,7 @@ const struct exhibit presumed_abort_exhibit = {
 const struct exhibit presumed_commit_exhibit = {
     EXHIBIT,
     .protocol = &presumed_commit_protocol,
+    .picture = &commit_picture,
     .needs = presumed_commit_needs,
     .spares = presuming_spares,
 };

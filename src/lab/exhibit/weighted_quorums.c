@@ -140,6 +140,7 @@ static const struct exhibit_spare spares[] = {
 
 const struct exhibit weighted_quorums_exhibit = {
     .protocol = &weighted_quorums_protocol,
+    .picture = &quorums_picture,
     .needs = needs,
     .spares = spares,
     .service = "register",

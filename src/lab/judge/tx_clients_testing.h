@@ -44,10 +44,13 @@ struct program {
 static struct {
     uint32_t slot_count, keys[SLOTS_MAX], appends[SLOTS_MAX];
     uint32_t first_keys[SLOTS_MAX]; /* those before belong to a former cluster */
+    bool is_set[SLOTS_MAX];         /* its key has got its one number by SET, and gets no more */
     uint32_t number;                /* the last that was appended */
     uint32_t wanted, wanted_slot;   /* by somebody who waits at a queue; 0: nothing */
     int64_t spanning_ns;            /* when a deed over several groups last committed */
     bool read_across;               /* MGET may name keys of all groups */
+    bool spreads;                   /* later keys have other hash tags, and so are in many shards */
+    uint32_t whole_one_in;          /* programs ends with a command for all groups */
     struct program programs[SITES_MAX][SITE_LINES];
 } clients;
 
@@ -86,14 +89,18 @@ static inline bool key_is_list(uint32_t key)
 
 static inline struct span key_name(uint32_t key)
 {
-    static char name[24];
-    snprintf(name, sizeof name, "%s%c%u", prefixes[key % GROUPS], key_is_list(key) ? 'l' : 's', key);
+    static char name[40];
+    char tag[16] = "";
+    if (clients.spreads)
+        snprintf(tag, sizeof tag, "{%u}", key / SLOTS_MAX * GROUPS + key % GROUPS);
+    snprintf(name, sizeof name, "%s%s%c%u", tag, prefixes[key % GROUPS], key_is_list(key) ? 'l' : 's', key);
     return span_string(name);
 }
 
 static inline void clients_begin(void)
 {
     memset(&clients, 0, sizeof clients);
+    clients.whole_one_in = 30;
     deeds.count = deeds.event_count = 0;
     for (uint32_t slot = 0; slot < SLOTS_MAX; slot++)
         clients.keys[slot] = clients.first_keys[slot] = slot;
@@ -112,6 +119,9 @@ static inline void clients_begin_anew(void)
 static inline struct touch *touch_slot(struct deed *deed, uint32_t slot, bool appends)
 {
     struct touch *touch = &deed->touches[deed->count++];
+    if (appends && clients.is_set[slot])
+        clients.keys[slot] += SLOTS_MAX;
+    clients.is_set[slot] &= !appends;
     *touch = (struct touch){.key = clients.keys[slot], .appended = appends ? ++clients.number : 0};
     if (appends && ++clients.appends[slot] % APPENDS_A_KEY == 0)
         clients.keys[slot] += SLOTS_MAX;
@@ -309,10 +319,39 @@ static inline void program_draw(struct program *program)
     }
     for (uint32_t left = 1 + draw(group < GROUPS ? 5 : 2); left > 0 && program->count < REQUESTS_MAX / 4; left--)
         say_deed(program, group);
-    for (const char *text = draw(30) == 0 ? wholes[draw(3)] : ""; *text != '\0'; text += *text == '\n') {
+    for (const char *text = draw(clients.whole_one_in) == 0 ? wholes[draw(3)] : ""; *text != '\0';
+         text += *text == '\n') {
         say(program, SHAPE_ANY, 0, "");
         say_more(program, "%.*s", (int)strcspn(text, "\n"), text);
         text += strcspn(text, "\n");
+    }
+}
+
+/* On a key that nobody else writes, SET is an append. */
+static inline void say_set(struct program *program, uint32_t slot)
+{
+    clients.keys[slot] += SLOTS_MAX;
+    clients.is_set[slot] = true;
+    struct touch *touch = &program->deed->touches[program->deed->count++];
+    *touch = (struct touch){.key = clients.keys[slot], .appended = ++clients.number};
+    say(program, SHAPE_STATUS, 0, "SET");
+    say_key(program, touch->key);
+    say_more(program, " %u,", touch->appended);
+}
+
+/* A pipeline of simple commands for any groups. With shards it becomes a batch, which may have only blind writes. */
+static inline void program_draw_batch(struct program *program)
+{
+    uint32_t sets_in_four = 2 * draw(3);
+    program_begin(program);
+    program->pipelined = true;
+    for (uint32_t left = 4 + draw(6); left > 0; left--) {
+        program->deed = deed_create(program->deed);
+        if (draw(4) < sets_in_four)
+            say_set(program, GROUPS + draw(GROUPS));
+        else
+            say_touch(program, SHAPE_ONE, touch_any(program->deed, GROUPS));
+        latest(program)->last = true;
     }
 }
 

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 
 #include "base/hash.h"
@@ -21,6 +22,7 @@
 #include "node/node_shards.h"
 #include "node/remote/remote_rules.h"
 #include "protocol/registry.h"
+#include "service/commands.h"
 #include "service/directory/kv_groups.h"
 
 enum { NODES = 5, SEATS = 3, LOOK_MS = 100, MOVE_LOOKS = 15, DOOR = 9, JUDGE_BYTES = 256 << 20 };
@@ -30,6 +32,8 @@ static uint64_t first_seed = 1, last_seed = 8;
 static struct {
     uint64_t seed;
     uint64_t remote_looks, remote_notices; /* at nodes without a replica */
+    bool asks_large;                       /* those nodes also send updates with large replies */
+    uint64_t large_replies, lost_replies;
 } run;
 
 static uint32_t shard_at(const struct node *node)
@@ -41,6 +45,34 @@ static void noticed(void *node, const struct notices *notices, uint32_t origin, 
 {
     (void)origin, (void)cookie;
     run.remote_notices += notices->list.size > 0 && !node_hosts(node, shard_at(node));
+}
+
+static void answered(void *node, uint64_t cookie, const struct answer *answer)
+{
+    static const char lost[] = "INDETERMINATE the command was executed once";
+    (void)node, (void)cookie;
+    run.large_replies += answer->bytes.size > SERVICE_ANSWER_KEPT_MAX;
+    run.lost_replies += answer->bytes.size > strlen(lost) && memcmp(answer->bytes.data, lost, strlen(lost)) == 0;
+}
+
+static void update(struct node *node, uint16_t op, const struct span *words, uint32_t count)
+{
+    if (!node_reach_group(node, shard_at(node)) || !node_request_room(node, shard_at(node), false))
+        return;
+    struct buffer *out = node_request_begin(node, shard_at(node), false);
+    size_t at = command_begin(out, op, 0, count);
+    for (uint32_t i = 0; i < count; i++)
+        assert_true(command_argument(out, words[i]));
+    command_end(out, at);
+    node_request_commit(node, shard_at(node), false, COOKIE);
+}
+
+static void ask_large(struct node *node)
+{
+    const struct span words[] = {span_string("large"), span_string("66000"), span_string("x")};
+    node_set_door(node, &(struct node_door){.context = node, .number = DOOR, .answer = answered});
+    update(node, run.large_replies == 0 ? OP_SETRANGE : OP_GETEX, words, run.large_replies == 0 ? 3 : 1);
+    update(node, OP_GETEX, words, 1);
 }
 
 static void move_shard(struct node *node, uint64_t look)
@@ -65,6 +97,8 @@ static void rings(void *context, struct world *world, uint64_t look)
         if (run.seed / 2 % 2 == 1)
             node_set_door(node, &(struct node_door){
                                     .context = node, .number = DOOR, .noticed = noticed, .notices_wanted = WANTS_KEYS});
+        if (run.asks_large && !world_is_healed(world) && !node_hosts(node, shard_at(node)))
+            ask_large(node);
         run.remote_looks += !node_hosts(node, shard_at(node));
         if (!world_is_healed(world) && node_directory(node)->count == 0 && place == look % NODES)
             (void)node_shard_split(node, 0, 0, COOKIE, why);
@@ -95,7 +129,8 @@ static struct world_result run_seed(uint64_t seed, const char *rule_off)
                                           .groups_max = 4,
                                           .client_count = 6,
                                           .time_ns = 20 * NS_PER_S,
-                                          .faults = WORLD_ALL_FAULTS & ~(uint32_t)WORLD_AMNESIA,
+                                          .faults = run.asks_large ? WORLD_PARTITION
+                                                                   : WORLD_ALL_FAULTS & ~(uint32_t)WORLD_AMNESIA,
                                           .rules_off = {rule_off},
                                           .watch = judge_history_begin(judge),
                                           .alarm = {.rings = rings}};
@@ -135,6 +170,17 @@ static void a_new_remote_member_must_not_reuse_numbers(void **state)
         assert_true(seed++ < 100);
 }
 
+static void large_replies_outlast_failovers_and_moves(void **state)
+{
+    (void)state;
+    run.asks_large = true;
+    for (uint64_t seed = 5; seed <= 6; seed++)
+        assert_false(run_seed(seed, NULL).violated);
+    run.asks_large = false;
+    assert_true(run.large_replies > 50);
+    assert_int_equal(run.lost_replies, 0);
+}
+
 int main(int argc, char **argv)
 {
     if (argc == 3) {
@@ -143,6 +189,7 @@ int main(int argc, char **argv)
     }
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(histories_are_linearizable),
+        cmocka_unit_test(large_replies_outlast_failovers_and_moves),
         cmocka_unit_test(a_new_remote_member_must_not_reuse_numbers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

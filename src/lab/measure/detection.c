@@ -11,7 +11,7 @@
 
 #define COUNT(array) (uint32_t)(sizeof(array) / sizeof *(array))
 
-enum { HOUR_S = 3600 };
+enum { HOUR_S = 3600, RUNS_IN_DOUBT = 12 };
 enum { EVENTS_WANTED = 1600 }; /* of so many, 10 % are four standard errors */
 static const double TOLERANCE = 0.1;
 
@@ -115,6 +115,22 @@ static void add_row(struct report *report, const struct detection_setting *setti
               beside(report, found->messages, theory->messages, 0, false).text, end);
 }
 
+static bool is_astray(struct report *report, const struct detection_setting *setting, uint32_t runs,
+                      const struct detection_figures *found, const struct detection_figures *theory)
+{
+    double hours = (double)runs * setting->watched_s / HOUR_S;
+    bool before = report->astray;
+    report->astray = false;
+    beside(report, found->detection_s, theory->detection_s, 0, false);
+    beside(report, found->mistakes, theory->mistakes, hours, is_epidemic(setting->kind));
+    beside(report, found->accusations, theory->accusations, hours, false);
+    bool astray = report->astray;
+    report->astray = before;
+    return astray;
+}
+
+/* One run has 30 crashes, and the adaptive detector has learned only 16 timeouts in it. So its detection time scatters
+ * by 5 %, and is now and then beyond the tolerance by chance. A row that seems astray is judged by more runs. */
 static void under_condition(struct report *report, enum detection_kind kind, uint32_t condition)
 {
     bool quick = report->options->quick;
@@ -123,6 +139,8 @@ static void under_condition(struct report *report, enum detection_kind kind, uin
     double events = is_epidemic(kind) ? theory.accusations : theory.mistakes;
     uint32_t runs = quick ? 1 : events > 1 ? (uint32_t)fmax(2, fmin(8, ceil(EVENTS_WANTED / events))) : 2;
     struct detection_figures found = measured(report, &setting, runs);
+    if (runs < RUNS_IN_DOUBT && is_astray(report, &setting, runs, &found, &theory))
+        found = measured(report, &setting, runs = RUNS_IN_DOUBT);
     add_row(report, &setting, runs, &found, &theory, "");
     if (condition > LOSS_20 || kind == DETECTION_FUSE)
         return;

@@ -209,6 +209,7 @@ static struct detection_figures gossip(const struct detection_setting *setting, 
 
 struct probe {
     double fails, worsens; /* worsens: it fails, and a NACK is missing */
+    double stalls;         /* it fails because its target is paused */
     double messages;
     double takes; /* of its period, if it succeeds */
 };
@@ -216,7 +217,9 @@ struct probe {
 static struct probe probe_of(const struct detection_setting *setting, double period_s)
 {
     const struct detection_condition *network = setting->condition;
-    double q = 1 - network->loss, paused = pauses_per_s(setting) / setting->members, rest_s = period_s * 2 / 3;
+    double q = 1 - network->loss, rest_s = period_s * 2 / 3;
+    /* One member pauses at a time, so a pause of the target always finds the prober running. */
+    double paused = pauses_per_s(setting) / setting->members / running(setting);
     double helper_fails = chain_late(network, 4, rest_s);
     double asks = chain_late(network, 2, period_s / 3) + paused * fmax(0, PAUSE - period_s / 3);
     double of_helper = 1 + q + q * q + q * q * q + (setting->kind == DETECTION_LIFEGUARD ? q : 0);
@@ -229,23 +232,26 @@ static struct probe probe_of(const struct detection_setting *setting, double per
         double helpless = t > period_s / 3 ? pow(chain_late(network, 4, t - period_s / 3), SWIM_HELPERS) : 1;
         takes += (chain_late(network, 2, t) * helpless - fails) / (1 - fails) / 6;
     }
-    return (struct probe){fails + paused * fmax(0, PAUSE - period_s), fails * (1 - pow(nacks, SWIM_HELPERS)),
+    double stalls = paused * fmax(0, PAUSE - period_s);
+    return (struct probe){fails + stalls, fails * (1 - pow(nacks, SWIM_HELPERS)), stalls,
                           1 + q + asks * SWIM_HELPERS * of_helper, takes};
 }
 
 /* The shares of probes by illness, in equilibrium: a member is accused as often as it accuses, and refutes. All
- * accusations that are made until the refutation has spread, `spread_s`, share it. */
-static void illness_of(const struct probe *probes, double spread_s, double *share)
+ * accusations that are made until the refutation has spread, `spread_s`, share it. So do all that are made during one
+ * of the member's pauses, of which it has `pauses` a second. */
+static void illness_of(const struct probe *probes, double spread_s, double pauses, double *share)
 {
     for (int round = 0; round < 200; round++) {
         double next[SWIM_ILLNESS_MAX + 1] = {0}, fails = 0, seconds = 0;
         for (int ill = 0; ill <= SWIM_ILLNESS_MAX; ill++) {
-            fails += share[ill] * probes[ill].fails;
+            fails += share[ill] * (probes[ill].fails - probes[ill].stalls);
             seconds += share[ill] * (ill + 1);
         }
         for (int ill = 0; ill <= SWIM_ILLNESS_MAX; ill++) {
             const struct probe *probe = &probes[ill];
-            double accused = fails / (seconds + fails * spread_s) * (ill + 1), chance = share[ill] * exp(-accused);
+            double accused = (fails / (seconds + fails * spread_s) + pauses) * (ill + 1);
+            double chance = share[ill] * exp(-accused);
             for (int refuted = 0; refuted <= SWIM_ILLNESS_MAX; chance *= accused / ++refuted) { /* Poisson's */
                 /* A success heals the healthy only of what came before it. */
                 double heals = (1 - probe->fails) * (ill > 0 ? 1 : 1 - pow(1 - probe->takes, refuted));
@@ -266,7 +272,8 @@ static struct detection_figures swim(const struct detection_setting *setting, co
     for (int ill = 0; ill <= SWIM_ILLNESS_MAX; ill++)
         probes[ill] = probe_of(setting, ill + 1);
     if (setting->kind == DETECTION_LIFEGUARD)
-        illness_of(probes, 2 * log(setting->members) / growth(setting->condition, probes[0].messages), share);
+        illness_of(probes, 2 * log(setting->members) / growth(setting->condition, probes[0].messages),
+                   pauses_per_s(setting) / setting->members, share);
     for (int ill = 0; ill <= SWIM_ILLNESS_MAX; ill++) {
         period_s += share[ill] * (ill + 1);
         fails += share[ill] * probes[ill].fails;

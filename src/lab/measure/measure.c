@@ -10,6 +10,15 @@
     X(detection)                                                                                                       \
     X(commit)                                                                                                          \
     X(commit_model)                                                                                                    \
+    X(checkpoints)                                                                                                     \
+    X(secded)                                                                                                          \
+    X(crc)                                                                                                             \
+    X(erasure)                                                                                                         \
+    X(retries)                                                                                                         \
+    X(logging)                                                                                                         \
+    X(replication)                                                                                                     \
+    X(raid)                                                                                                            \
+    X(stable)                                                                                                          \
     /* a new one goes above this line */
 
 #define DECLARE(name) extern const struct measurement name##_measurement;
@@ -43,4 +52,10 @@ double mean_error(const struct mean *mean)
         return INFINITY;
     double count = (double)mean->count;
     return mean->squares > 0 ? sqrt(mean->squares / (count - 1) / count) / fabs(mean->value) : 0;
+}
+
+bool measure_share_fits(double found, double expected, uint64_t trials)
+{
+    double count = (double)trials;
+    return fabs(found - expected) <= 6 * sqrt(fmax(0, expected * (1 - expected)) / count) + 3 / count;
 }

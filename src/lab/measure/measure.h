@@ -38,4 +38,7 @@ void mean_add(struct mean *mean, double trial);
 /* Its standard error, as a part of it: 0.02 is 2 %. 0 where all trials gave the same; infinite before the second. */
 double mean_error(const struct mean *mean);
 
+/* Can chance explain that this share of the trials had an outcome whose probability is `expected`? */
+bool measure_share_fits(double found, double expected, uint64_t trials);
+
 #endif

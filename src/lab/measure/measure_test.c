@@ -1,4 +1,4 @@
-/* Means, tables and plots. */
+/* Means, tables and plots, and a formula that `lockstep measure` itself judges too mildly. */
 #include "lab/measure/measure.h"
 
 #include <setjmp.h>
@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "lab/measure/detection.h"
 #include "lab/measure/plot.h"
 #include "lab/measure/table.h"
 
@@ -72,6 +73,20 @@ static void a_log_axis_gives_each_decade_the_same_room(void **state)
     assert_non_null(strstr(written, "M70.0 306.0L415.0 36.0' stroke='#0072b2' stroke-width='3' stroke-dasharray"));
 }
 
+/* Four hours have 720 pauses, so the count of accusations scatters by 1 %. */
+static void lifeguard_accuses_the_paused_as_often_as_theory_says(void **state)
+{
+    (void)state;
+    const struct detection_condition pauses = {"pauses", .pauses = true};
+    const struct detection_setting setting = {DETECTION_LIFEGUARD, 0, &pauses, 8, 3600, 0};
+    struct detection_figures found, theory = detection_theory(&setting);
+    assert_true(detection_measure(&setting, 4, 1, &found));
+    double accusations = found.accusations / theory.accusations, messages = found.messages / theory.messages;
+    print_message("%.0f accusations an hour; theory says %.0f\n", found.accusations, theory.accusations);
+    assert_float_equal(accusations, 1, 0.03);
+    assert_float_equal(messages, 1, 0.02);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -79,6 +94,7 @@ int main(void)
         cmocka_unit_test(a_table_aligns_figures_to_the_right),
         cmocka_unit_test(a_short_row_runs_across_the_columns),
         cmocka_unit_test(a_log_axis_gives_each_decade_the_same_room),
+        cmocka_unit_test(lifeguard_accuses_the_paused_as_often_as_theory_says),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -52,6 +52,7 @@ static int define(lua_State *state)
     stage_define_words(stage);
     stage_define_deeds(stage);
     stage_define_asks(stage);
+    stage_define_picture(stage);
     return 0;
 }
 

@@ -20,6 +20,7 @@ enum {
     SCENARIO_STEPS_MAX = 10000000,
     SCENARIO_MEMORY_BYTES = 64 << 20,
     SCENARIO_SIGHTS_MAX = 2000000,
+    SCENARIO_SHOWN_MAX = 8, /* runs in one picture */
 };
 
 /* Ordered by gravity; these are the exit statuses of `lockstep run`. */
@@ -47,6 +48,7 @@ struct scenario_report {
     bool ran;
     uint32_t runs;          /* how many groups the script set up */
     uint32_t telling_run;   /* from 0: the one that disagreed, else the first that broke a property, else 0 */
+    uint32_t shown_runs[SCENARIO_SHOWN_MAX], shown_count; /* from 0: those that picture{} names */
 };
 
 /* Runs the script. Errors are in the report. One scenario at a time in a process: broken invariants leave the run by a

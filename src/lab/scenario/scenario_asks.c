@@ -200,6 +200,8 @@ static int ask_is_open(lua_State *state)
     const struct stage_ask *ask = ask_of(state);
     char expected[STAGE_SENTENCE_SIZE + 60];
     snprintf(expected, sizeof expected, "%u has not answered %s", ask->node, ask->text);
+    if (!ask->answered)
+        stage_tell_open(stage_of(state), ask);
     return judged(state, !ask->answered, expected);
 }
 

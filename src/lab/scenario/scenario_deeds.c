@@ -16,6 +16,7 @@ static void do_fate(lua_State *state, struct stage *stage, struct plan_item *ite
     if (item->number <= stage->sent[item->node - 1][item->other - 1])
         luaL_error(state, "message %I from %d to %d has left already", (LUAI_UACINT)item->number, (int)item->node,
                    (int)item->other);
+    stage_tell_strike(stage, item, "next", false);
     world_do(stage->world, item);
 }
 

@@ -141,24 +141,33 @@ static void take_setting(lua_State *state, struct stage *stage, const char *name
     struct world_options *options = &stage->next;
     if (strcmp(name, "protocol") == 0 || strcmp(name, "nodes") == 0)
         return; /* read before the others, which depend on them */
-    if (strcmp(name, "service") == 0)
+    if (strcmp(name, "title") == 0)
+        snprintf(stage->next_title, sizeof stage->next_title, "%s", luaL_checkstring(state, -1));
+    else if (strcmp(name, "service") == 0)
         take_service(state, options);
     else if (strcmp(name, "clients") == 0)
         options->client_count = take_count(state, name, 0, 64);
     else if (strcmp(name, "workload") == 0)
         take_workload(state, options);
+    else if (strcmp(name, "increments") == 0)
+        options->increments = lua_toboolean(state, -1);
+    else if (strcmp(name, "scrub") == 0)
+        options->scrub = (enum world_scrub)luaL_checkoption(state, -1, NULL,
+                                                            (const char *const[]){"no", "yes", "rot", NULL});
     else if (strcmp(name, "fronts") == 0)
         take_fronts(state, options);
     else if (strcmp(name, "gateways") == 0)
-        options->gateways = take_count(state, name, 0, WORLD_NODES_MAX - 1);
+        options->gateways = take_count(state, name, 0, WORLD_MEMBERS_MAX - 1);
     else if (strcmp(name, "founders") == 0)
-        options->founders = take_count(state, name, 1, WORLD_NODES_MAX);
+        options->founders = take_count(state, name, 1, WORLD_MEMBERS_MAX);
+    else if (strcmp(name, "mirror") == 0)
+        options->mirrored = lua_toboolean(state, -1);
     else if (strcmp(name, "detector") == 0)
         take_detector(state, options);
     else if (strcmp(name, "with") == 0)
         take_with(state, options);
     else if (strcmp(name, "vote") == 0)
-        options->vote = take_count(state, name, 1, WORLD_NODES_MAX);
+        options->vote = take_count(state, name, 1, WORLD_MEMBERS_MAX);
     else if (strcmp(name, "seed") == 0)
         options->seed = (uint64_t)luaL_checkinteger(state, -1);
     else if (strcmp(name, "breaks") == 0)
@@ -181,7 +190,7 @@ static void take_setting(lua_State *state, struct stage *stage, const char *name
         luaL_error(
             state,
             "group has no '%s'; it has protocol, service, nodes, gateways, vote, clients, seed, breaks, time, heal, "
-            "latency, elections, append_bytes, checkpoint_bytes, drawn, workload, fronts, with",
+            "latency, elections, append_bytes, checkpoint_bytes, drawn, workload, increments, scrub, fronts, with, title",
             name);
 }
 
@@ -198,7 +207,7 @@ static void take_first_settings(lua_State *state, struct world_options *options)
     options->calm = true;
     options->faults = 0;
     if (lua_getfield(state, 1, "nodes") != LUA_TNIL)
-        options->node_count = take_count(state, "nodes", 1, WORLD_NODES_MAX);
+        options->node_count = take_count(state, "nodes", 1, WORLD_MEMBERS_MAX);
     lua_pop(state, 2);
 }
 
@@ -211,6 +220,7 @@ static void add_breaks_of_options(lua_State *state, struct stage *stage)
 /* Reads the table of group{}, which is the only value on the stack. */
 static void take_settings(lua_State *state, struct stage *stage)
 {
+    stage->next_title[0] = '\0';
     take_first_settings(state, &stage->next);
     if (lua_getfield(state, 1, "drawn") != LUA_TNIL && lua_toboolean(state, -1))
         stage->next.heal_at_ns = 0;
@@ -221,6 +231,7 @@ static void take_settings(lua_State *state, struct stage *stage)
         take_setting(state, stage, lua_tostring(state, -2));
     }
     add_breaks_of_options(state, stage);
+    stage->next.reconnects_at_once = stage->next.calm;
     char why[320];
     if (!world_gateways_fit(&stage->next, why, sizeof why) || !world_fronts_fit(&stage->next, why, sizeof why))
         luaL_error(state, "group: %s", why);

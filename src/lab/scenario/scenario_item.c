@@ -117,6 +117,7 @@ static void amount_bounds(enum plan_kind kind, int64_t *least, int64_t *most)
         {PLAN_DISK_LOSE, 0, 1000},
         {PLAN_DISK_ROT, 0, 1000},
         {PLAN_DISK_LATENT, 0, 1000},
+        {PLAN_SIDE_ROT, 0, 1000},
         {PLAN_SLOW_LINK, 0, DAY_NS},
         {PLAN_CLOCK_DRIFT, -NS_PER_S / 2, NS_PER_S / 2},
         {PLAN_CLOCK_STEP, -3650 * DAY_NS, 3650 * DAY_NS},

@@ -50,7 +50,7 @@ void stage_tell_breaks(const struct stage *stage)
     const struct world_options *options = &stage->world_options;
     struct mutant mutant;
     for (uint32_t place = 0; mutant_at(options->protocol, place, &mutant); place++) {
-        if (mutant_is_applied(&mutant, options))
+        if (mutant_is_applied(&mutant, options) && !options->calm) /* else the heading says it */
             stage_narrate(stage, TRACE_PRINTED "broken on purpose: ", mutant.rule);
     }
 }
@@ -58,7 +58,7 @@ void stage_tell_breaks(const struct stage *stage)
 void stage_tell_ask(const struct stage *stage, const struct stage_ask *ask)
 {
     char text[STAGE_SENTENCE_SIZE + 32];
-    if (world_has_keys(&stage->world_options))
+    if (stage->planned) /* the world tells of all clients then */
         return;
     if (ask->lost)
         snprintf(text, sizeof text, "client %u gives up", ask->client);
@@ -66,6 +66,20 @@ void stage_tell_ask(const struct stage *stage, const struct stage_ask *ask)
         snprintf(text, sizeof text, "client %u %s %s", ask->client, ask->answered ? "hears" : "asks",
                  ask->answered ? ask->answer : ask->text);
     tell(stage, ask->node - 1, WORLD_MARK_CLIENT, text);
+}
+
+void stage_tell_open(const struct stage *stage, const struct stage_ask *ask)
+{
+    char text[32];
+    snprintf(text, sizeof text, "client %u still waits", ask->client);
+    tell(stage, ask->node - 1, WORLD_MARK_CLIENT, text);
+}
+
+void stage_tell_strike(const struct stage *stage, const struct plan_item *fate, const char *type, bool again)
+{
+    char text[128];
+    snprintf(text, sizeof text, "%s %s to %u%s", plan_kind_name(fate->kind), type, fate->other, again ? " again" : "");
+    tell(stage, fate->node - 1, WORLD_MARK_LOST, text);
 }
 
 /* ---- expectations ---- */

@@ -10,6 +10,7 @@
  *   scenario_answer.c   RESP as people and scripts read it
  *   scenario_item.c     a plan's items from Lua values
  *   scenario_report.c   lines for people
+ *   scenario_picture.c  picture: what the diagram of a run shows
  *
  * Stories. The script is the first story, each call of a `when` another one: coroutines. A story reads the list of
  * sights from its cursor on; when it has read all and its wait is not over, it sleeps until there are more. So nothing
@@ -29,6 +30,7 @@ enum {
     STAGE_ASKS_MAX = 4096,
     STAGE_PATTERNS_MAX = 16, /* of one wait */
     STAGE_SENTENCE_SIZE = 256,
+    STAGE_LISTS = 5,    /* hide, show, names, clocks, ticks */
     STAGE_CLIENTS = 16, /* when the script names no number */
 };
 
@@ -66,6 +68,7 @@ struct stage_rule {
     struct plan_item fate;  /* FATE */
     uint64_t left;          /* FATE: messages that it still takes */
     uint64_t struck;
+    int64_t first_ns; /* FATE: when it first did */
 };
 
 /* A request of a client, and what came of it. */
@@ -89,7 +92,9 @@ struct stage {
 
     /* the run */
     struct world_options world_options, next; /* next: of the group{} that has been called */
-    int64_t elections_ns[WORLD_NODES_MAX], next_elections_ns[WORLD_NODES_MAX];
+    int64_t elections_ns[WORLD_MEMBERS_MAX], next_elections_ns[WORLD_MEMBERS_MAX];
+    char next_title[STAGE_SENTENCE_SIZE];
+    char lists[STAGE_LISTS][STAGE_SENTENCE_SIZE]; /* what picture{} has said before the first run, for all of them */
     struct plan plan;
     bool planned;         /* plan{} was called: the run goes to its end */
     struct world *world;  /* NULL: none */
@@ -97,11 +102,11 @@ struct stage {
     bool over;            /* nothing more is done in this run */
     char violates[32];    /* the property that must break; empty: none */
     uint32_t runs;
-    bool violated;                        /* in one of them */
-    const void *members[WORLD_NODES_MAX]; /* NULL: not up */
-    const struct group_spec *specs[WORLD_NODES_MAX];
+    bool violated;                          /* in one of them */
+    const void *members[WORLD_MEMBERS_MAX]; /* NULL: not up */
+    const struct group_spec *specs[WORLD_MEMBERS_MAX];
     uint64_t stepped; /* bit place: its state may have changed since the stories looked */
-    uint64_t sent[WORLD_NODES_MAX][WORLD_NODES_MAX]; /* whole messages on each link */
+    uint64_t sent[WORLD_MEMBERS_MAX][WORLD_MEMBERS_MAX]; /* whole messages on each link */
 
     struct sight *sights;
     uint32_t sight_count, sight_capacity;
@@ -193,17 +198,25 @@ void stage_take_arguments(lua_State *state, enum plan_kind kind, int first, uint
                           struct plan_item *out);
 bool stage_kind_has(enum plan_kind kind, const char *field);
 
+/* ---- scenario_picture.c ---- */
+
+void stage_define_picture(struct stage *stage);
+/* For the trace of a run that begins: its heading, and what holds for the pictures of all runs. */
+void stage_tell_picture(struct stage *stage);
+
 /* ---- scenario_report.c ---- */
 
 /* One expectation: what was expected, whether it was so, and what was seen. Not so: the scenario disagrees. */
 void stage_judge(struct stage *stage, bool so, const char *expected, const char *saw);
 /* The same for what a trace shows anyway: it is told there only if it is not so. */
 void stage_judge_shown(struct stage *stage, bool so, const char *expected, const char *saw);
-/* For the trace, if this run has one: a note; the rules that are switched off; a request or its answer, unless it is of
- * a Redis client, of which the world tells. */
+/* For the trace, if this run has one: a note; the rules that are switched off; a request or its answer; that it has no
+ * answer yet; a message that the script strikes. */
 void stage_narrate(const struct stage *stage, const char *beginning, const char *line);
 void stage_tell_breaks(const struct stage *stage);
 void stage_tell_ask(const struct stage *stage, const struct stage_ask *ask);
+void stage_tell_open(const struct stage *stage, const struct stage_ask *ask);
+void stage_tell_strike(const struct stage *stage, const struct plan_item *fate, const char *type, bool again);
 void stage_print_title(struct stage *stage);
 /* A line of the script's own. */
 void stage_say(void *stage, const char *text, size_t size);

@@ -261,6 +261,31 @@ static void errors_say_where(void **state)
     comes_to(SCENARIO_ERROR, RAFT3 "for i = 1, 1000 do never '1 leads' end", "a run may have 256 rules");
 }
 
+static void pictures_are_checked(void **state)
+{
+    (void)state;
+    static const char *const wrong[][2] = {
+        {"picture 'all'", "table expected"},
+        {"picture { 'from' }", "picture takes names and values"},
+        {"picture { colour = 'red' }", "picture has no 'colour'; it has from, to, hide"},
+        {"picture { from = 'here' }", "there is no group yet"},
+        {RAFT3 "picture { to = '2s' }", ":2: to of picture can only be \"here\""},
+        {"picture { hide = 7 }", "hide of picture is a text"},
+        {"picture { names = { 'P', true } }", "names of picture is a text"},
+        {"picture { show = string.rep('log,', 1000) }", "show of picture is longer than"},
+        {"picture { runs = {} }", "runs of picture is a list of 1 to 8 runs"},
+        {"picture { runs = { 0 } }", "counted from 1"},
+        {"picture { runs = { 1, 2, 3, 4, 5, 6, 7, 8, 9 } }", "1 to 8 runs"},
+        {"picture { clocks = 'matrix' }", "or \"lamport,vector\", not 'matrix'"},
+        {"picture { ticks = 6 }", "ticks of picture is a list of numbers from 1 to 1000"},
+        {"picture { ticks = { 6, 1001 } }", "from 1 to 1000"},
+    };
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+        comes_to(SCENARIO_ERROR, wrong[i][0], wrong[i][1]);
+    agrees("picture { hide = { 'VOTE', 'clients' }, runs = { 1 }, clocks = 'lamport', ticks = { 6, 8 } }\n" RAFT3
+           "picture { from = 'here', show = 'log' } wait '1 leads' picture { to = 'here' }");
+}
+
 static void plans_are_checked(void **state)
 {
     (void)state;
@@ -413,6 +438,7 @@ int main(void)
         cmocka_unit_test(violations_are_judged),
         cmocka_unit_test(runs_follow_one_another),
         cmocka_unit_test(errors_say_where),
+        cmocka_unit_test(pictures_are_checked),
         cmocka_unit_test(plans_are_checked),
         cmocka_unit_test(the_same_script_is_the_same_run),
         cmocka_unit_test(what_was_written_down_is_the_same_run),

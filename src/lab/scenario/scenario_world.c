@@ -175,6 +175,11 @@ static void decide_fate(struct stage *stage, const struct sight *sight, uint64_t
         item.node = sight->node;
         item.other = sight->other;
         item.number = number;
+        bool endless = rule->left > UINT32_MAX;
+        if (rule->struck == 0)
+            rule->first_ns = sight->at_ns;
+        stage_tell_strike(stage, &item, protocol_message(stage->world_options.protocol, sight->slot, sight->type)->name,
+                          endless && sight->at_ns > rule->first_ns);
         rule->left--;
         rule->struck++;
         world_do(stage->world, &item);
@@ -230,7 +235,7 @@ static void on_mark(void *context, int64_t at_ns, uint32_t place, enum world_mar
 {
     struct stage *stage = context;
     const struct world_tracer *other = listener(stage);
-    if (other->mark != NULL)
+    if (other->mark != NULL && (mark != WORLD_MARK_CLIENT || stage->planned)) /* else the stage tells of its requests */
         other->mark(other->context, at_ns, place, mark, text);
     struct sight sight = {.at_ns = at_ns, .node = place == WORLD_NOWHERE ? 0 : place + 1};
     switch (mark) {
@@ -263,6 +268,14 @@ static void on_mark(void *context, int64_t at_ns, uint32_t place, enum world_mar
     }
     stage_see(stage, &sight, 0);
     stage_pump(stage);
+}
+
+static void on_command(void *context, int64_t at_ns, const struct group_spec *spec, const struct command *command,
+                       const void *service)
+{
+    const struct world_tracer *other = listener(context);
+    if (other->command != NULL)
+        other->command(other->context, at_ns, spec, command, service);
 }
 
 /* ---- states ---- */
@@ -320,6 +333,7 @@ static void on_alarm(void *context, struct world *world, uint64_t number)
         return;
     }
     stage->world = world;
+    stage_tell_picture(stage);
     stage_tell_breaks(stage);
     stage->pumping = true;
     stage_resume(stage, &stage->stories[0], 0);
@@ -377,8 +391,13 @@ static void judge_quiet_run(struct stage *stage, const struct campaign_result *r
 static void set_doors(struct stage *stage)
 {
     struct world_options *options = &stage->world_options;
-    options->tracer = (struct world_tracer){.context = stage, .event = on_event, .effect = on_effect,
-                                            .stepped = on_stepped, .sent = on_sent, .mark = on_mark};
+    options->tracer = (struct world_tracer){.context = stage,
+                                            .event = on_event,
+                                            .effect = on_effect,
+                                            .stepped = on_stepped,
+                                            .sent = on_sent,
+                                            .mark = on_mark,
+                                            .command = on_command};
     options->alarm = (struct world_alarm){.context = stage, .rings = on_alarm};
     options->ear = (struct world_ear){.context = stage, .answered = on_answer};
     options->plan = &stage->plan;

@@ -93,14 +93,20 @@ static void write_group(FILE *out, const struct world_options *options)
         write_u64(out, "gateways", options->gateways);
     if (options->founders > 0)
         write_u64(out, "founders", options->founders);
+    if (options->mirrored)
+        fputs(", mirror = true", out);
     if (options->detector != NULL)
         fprintf(out, ", detector = \"%s\"", options->detector->part.name);
     if (options->settings[0] != '\0')
         fprintf(out, ", with = \"%s\"", options->settings);
     if (options->vote > 0)
         write_u64(out, "vote", options->vote);
+    if (options->scrub != SCRUB_NEVER)
+        fprintf(out, ", scrub = \"%s\"", options->scrub == SCRUB_ROT ? "rot" : "yes");
     if (options->workload == WORKLOAD_ALL)
         fputs(", workload = \"all\"", out);
+    if (options->increments)
+        fputs(", increments = true", out);
     if (options->fronts[0] != '\0')
         fprintf(out, ", fronts = [==[%s]==]", options->fronts);
     write_u64(out, "seed", options->seed);
@@ -125,7 +131,7 @@ static void write_group(FILE *out, const struct world_options *options)
 
 /* ---- the plan ---- */
 
-static void write_set(FILE *out, uint64_t set)
+static void write_set(FILE *out, place_set set)
 {
     bool any = false;
     fputs(", set = { ", out);

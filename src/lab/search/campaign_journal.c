@@ -38,8 +38,14 @@ void campaign_describe(const struct campaign_options *options, char *out, size_t
              world->ablations, world->gateway_ablations, options->seed_first, options->seed_last,
              options->print_hashes ? ", hashes" : "", options->violations_max > 0 ? "at most " : "without limit ",
              options->violations_max);
+    if (world->scrub != SCRUB_NEVER)
+        snprintf(out + strlen(out), size - strlen(out), ", scrubbing%s", world->scrub == SCRUB_ROT ? " rot" : "");
     if (world->founders > 0)
         snprintf(out + strlen(out), size - strlen(out), ", %" PRIu32 " founders", world->founders);
+    if (world->increments)
+        snprintf(out + strlen(out), size - strlen(out), ", increments");
+    if (world->mirrored)
+        snprintf(out + strlen(out), size - strlen(out), ", mirrors");
     for (const char *const *rule = world->rules_off; *rule != NULL; rule++)
         snprintf(out + strlen(out), size - strlen(out), ", without %s", *rule);
     if (world->fronts[0] != '\0')

@@ -182,6 +182,8 @@ static struct world_watch watch_all(struct campaign_runner *runner, const struct
         struct world_watch judge = runner->exhibit->judge.watch;
         if (runner->exhibit->judge.clear != NULL)
             runner->exhibit->judge.clear(runner->judge);
+        if (runner->exhibit->judge.sees != NULL)
+            runner->exhibit->judge.sees(runner->judge, &runner->made);
         judge.context = runner->judge;
         watch_list_add(list, judge);
     }

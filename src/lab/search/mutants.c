@@ -6,7 +6,9 @@
 
 #include "base/error.h"
 #include "base/time.h"
+#include "front/consistency/consistency_rules.h"
 #include "front/listen/listen_rules.h"
+#include "front/shards/shards_rules.h"
 #include "lab/exhibit/exhibit.h"
 #include "node/identity/identity_rules.h"
 #include "node/node.h"
@@ -14,12 +16,15 @@
 #include "node/speech/speech_rules.h"
 #include "protocol/cast/synchrony_view_rules.h"
 #include "protocol/consensus/pbft/pbft_rules.h"
+#include "protocol/consensus/shared/lease.h"
+#include "protocol/consensus/shared/lease_rules.h"
 #include "protocol/consensus/shared/reads_rules.h"
 #include "protocol/replica/voter.h"
 #include "service/desk/desk.h"
 #include "service/kv/kv_rules.h"
 #include "service/kv/shard/kv_shard_rules.h"
 #include "service/registry.h"
+#include "storage/mirror/mirror.h"
 #include "storage/storage_rules.h"
 
 enum { NODES = 5, NODES_3K_PLUS_1 = 4, CLIENTS = 5, RUN_S = 60, GATEWAYS = 2 };
@@ -28,8 +33,9 @@ enum { NODES = 5, NODES_3K_PLUS_1 = 4, CLIENTS = 5, RUN_S = 60, GATEWAYS = 2 };
 /* ---- rules ---- */
 
 /* Of the owners outside the node. */
-static const char *const other_rules[] = {KV_RULES, KV_SHARD_RULES,   LISTEN_RULES, STORAGE_RULES,
-                                          READS_RULES, PBFT_RULES,   SYNCHRONY_VIEW_RULES};
+static const char *const other_rules[] = {KV_RULES,      KV_SHARD_RULES, FRONT_SHARD_RULES, LISTEN_RULES,
+                                          STORAGE_RULES, READS_RULES,    PBFT_RULES,        SYNCHRONY_VIEW_RULES,
+                                          MIRROR_RULES,  LEASE_RULES,    CONSISTENCY_RULES};
 
 bool mutant_is(const struct mutant *mutant, const char *name)
 {
@@ -64,6 +70,8 @@ static bool has_rule(const struct protocol *protocol, const char *name)
 {
     if (strcmp(name, ABLATION_ONE_WORD_BELIEVED) == 0 && protocol->masks != MASKS_ARBITRARY)
         return false;
+    if (rule_has_owner(name, "lease"))
+        return protocol->settings == lease_settings;
     return (rule_has_owner(name, "node") && strcmp(name, ABLATION_BEGIN_BY_MAJORITY) != 0) || has_gateways(protocol);
 }
 
@@ -117,8 +125,18 @@ void mutant_apply(const struct mutant *mutant, struct world_options *world)
         world->ablations |= mutant->ablation;
     if (of_speech(mutant))
         world->service = &desk_service;
+    if (strcmp(mutant->owner, "scrub") == 0)
+        world->scrub = SCRUB_ROT;
+    if (strcmp(mutant->owner, "lease") == 0) /* unless it has the setting already */
+        (void)settings_add_all(world->settings, span_string(LEASE_SETTING "=1000"));
+    if (strcmp(mutant->owner, "mirror") == 0)
+        world->mirrored = true;
     if (strcmp(mutant->owner, "memory") == 0 || strcmp(mutant->owner, "work") == 0)
         world->workload = WORKLOAD_ALL; /* only those runs are greedy */
+    if (strcmp(mutant->owner, "increment") == 0) {
+        world->increments = true;
+        world->workload = WORKLOAD_ALL; /* it has keys that stay as they are */
+    }
 }
 
 bool mutant_is_applied(const struct mutant *mutant, const struct world_options *world)
@@ -157,13 +175,22 @@ void campaign_defaults(const struct protocol *protocol, struct world_options *ou
 
 /* The campaigns here have neither shards nor followers of `default`. A row names a rule, or the owner of several. */
 static const struct exhibit_spare sharded_spares[] = {
-    {"state-not-kept", "takes a split; no test finds it yet"},
+    {"state-not-kept", "takes a split: succession_heir_test.c finds it"},
     {"refusal-overtaken", "takes a split: kv_shard_test.c finds it"},
-    {"waiters-not-handed-back", "takes a split: kv_shard_test.c finds it"},
+    {"token-forgotten", "takes a split: kv_shard_test.c finds it"},
+    {"time-forgotten", "takes a split: kv_shard_test.c finds it"},
+    {"watch-outlives-split", "takes a split: kv_shard_test.c finds it"},
+    {"slots-not-covered", "takes a split: points_test.c finds it"},
+    {"prefix-not-entered", "takes shards: world_prefixes_test.c finds it"},
+    {"prefix", "takes shards: world_prefixes_test.c finds it"},
     {"shard", "takes a split: world_shards_test.c finds it"},
     {"remote", "takes a shard that a node does not host: world_remote_test.c finds it"},
+    {"consistency", "takes clients that choose a level: the scenarios of consistency levels find it"},
     {"presence", "takes followers of default: follower_source_test.c finds it"},
-    {"balance", "takes shards, and costs only a move that nobody wants any more"},
+    {"one-threshold", "takes shards: placement_test.c finds it"},
+    {"balance", "takes shards: world_balance_test.c finds it"},
+    {"mirror", "takes a node that has only its mirror to rely on: mirror_crash_test.c and mirror_start_test.c find it"},
+    {"lease", "seeds hardly draw it: the scenarios lease-* and raft_lease_test.c find it"},
     {0},
 };
 
@@ -179,6 +206,8 @@ static const char *why_not_needed(const struct protocol *protocol, const struct 
 {
     if (mutant_is(mutant, ABLATION_OWN_CLOCK) && !protocol_is_consensus(protocol))
         return "each member goes by its own clock";
+    if (strcmp(mutant->owner, "increment") == 0 && protocol->masks == MASKS_ARBITRARY)
+        return "members that do not trust each other write whole checkpoints only";
     const char *why = why_spared(exhibit_find(protocol->name)->spares, mutant);
     return why != NULL ? why : why_spared(sharded_spares, mutant);
 }

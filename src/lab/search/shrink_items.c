@@ -91,9 +91,9 @@ void shrink_clients(struct shrinker *shrinker)
 
 /* ---- nodes ---- */
 
-static uint64_t without_bit(uint64_t set, uint32_t place)
+static place_set without_bit(place_set set, uint32_t place)
 {
-    uint64_t below = set & ((UINT64_C(1) << place) - 1);
+    place_set below = set & (place_set_of(place) - 1);
     return below | (set >> place >> 1 << place);
 }
 

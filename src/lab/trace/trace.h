@@ -27,11 +27,19 @@
 #include "host/world/world.h"
 
 #define TRACE_NONE UINT32_MAX
+/* From here on a "node" stands for a whole group. The state of its steps is that group's name. */
+#define TRACE_GROUP_NODES 0xffff0000u
 
 /* How the notes begin in which a scenario tells what it expected and saw, expected in vain, and printed. */
 #define TRACE_SEEN "\xe2\x9c\x93 "
 #define TRACE_MISSED "\xe2\x9c\x98 "
 #define TRACE_PRINTED "\xc2\xbb "
+/* How those begin in which it says what its picture is to show. Then comes one of "heading TEXT", "from", "to",
+ * "hide LIST", "show LIST", "names LIST", "clocks LIST" and "ticks LIST".
+ *
+ * A mark WORLD_MARK_LOST says that the script strikes a message of that node: "lose DATA to 3", with " again" behind it
+ * if a rule that strikes without end has struck before. The type "next" is the next message on that link. */
+#define TRACE_PICTURE "picture: "
 
 enum {
     TRACE_ITEMS_MAX = 4000000, /* steps and marks */
@@ -84,6 +92,7 @@ struct trace_arrow {
 struct trace_line {
     uint32_t node, group;
     bool gateway; /* it asks the members and is none */
+    uint32_t name; /* string, of a line that stands for a whole group (trace_transactions.h); else TRACE_NONE */
 };
 
 enum trace_span_kind { TRACE_DOWN, TRACE_PAUSED, TRACE_CUT, TRACE_FAULT };

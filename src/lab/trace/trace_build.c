@@ -1,13 +1,25 @@
 /* A trace from events and effects, as a host tells them. */
+#include <stdio.h>
 #include <string.h>
 
 #include "contract/header.h"
+#include "host/world/world_attack.h"
 #include "lab/trace/trace.h"
+#include "lab/trace/trace_transactions.h"
 #include "lab/trace/trace_words.h"
 
 static uint32_t string_of(struct trace *trace, const char *text)
 {
     return text[0] == '\0' ? TRACE_NONE : trace_string(trace, span_string(text));
+}
+
+/* A bundle is named as a message that has the field `m` is. */
+static uint32_t fields_of(struct trace *trace, struct trace_words *words)
+{
+    size_t length = strlen(words->text);
+    if (words->carried != 0 && strncmp(words->text, "m=", 2) != 0 && strstr(words->text, " m=") == NULL)
+        snprintf(words->text + length, sizeof words->text - length, " m=%llu", (unsigned long long)words->carried);
+    return string_of(trace, words->text);
 }
 
 void trace_add_event(struct trace *trace, int64_t at_ns, uint32_t node, const struct group_spec *spec,
@@ -24,7 +36,7 @@ void trace_add_event(struct trace *trace, int64_t at_ns, uint32_t node, const st
         .kind = TRACE_STEP,
         .event = event->kind,
         .name = string_of(trace, words.name),
-        .text = string_of(trace, words.text),
+        .text = fields_of(trace, &words),
         .state = TRACE_NONE,
         .from = event->kind == EVENT_MESSAGE   ? event->message.from.node
                 : event->kind == EVENT_REQUEST ? event->request.origin
@@ -41,10 +53,31 @@ static struct trace_item *last_step(struct trace *trace, uint32_t node, uint32_t
     return last != NULL && last->node == node && last->group == group ? last : NULL;
 }
 
+/* An attack also speaks when its member takes no step. It then gets a step of its own, which changes no state. */
+static void begin_lie(struct trace *trace, int64_t at_ns, uint32_t node, uint32_t group)
+{
+    const struct trace_item *last = last_step(trace, node, group);
+    if (last != NULL && last->at_ns == at_ns)
+        return;
+    struct trace_item item = {.at_ns = at_ns,
+                              .node = node,
+                              .group = group,
+                              .kind = TRACE_STEP,
+                              .event = EVENT_TURN,
+                              .name = TRACE_NONE,
+                              .text = TRACE_NONE,
+                              .state = TRACE_NONE};
+    for (uint32_t i = trace->item_count; i-- > 0 && item.state == TRACE_NONE;)
+        if (trace->items[i].kind == TRACE_STEP && trace->items[i].node == node && trace->items[i].group == group)
+            item.state = trace->items[i].state;
+    trace_add_item(trace, &item);
+}
+
 void trace_add_effect(struct trace *trace, int64_t at_ns, uint32_t node, const struct group_spec *spec,
                       const struct effect *effect)
 {
-    (void)at_ns;
+    if (effect->kind == EFFECT_NOTE && strcmp(effect->note.text, ATTACK_NOTE) == 0)
+        begin_lie(trace, at_ns, node, spec->group);
     if (last_step(trace, node, spec->group) == NULL)
         return;
     struct trace_words words;
@@ -52,7 +85,7 @@ void trace_add_effect(struct trace *trace, int64_t at_ns, uint32_t node, const s
     struct trace_deed deed = {
         .kind = effect->kind,
         .name = string_of(trace, words.name),
-        .text = string_of(trace, words.text),
+        .text = fields_of(trace, &words),
         .key = words.key,
     };
     bool sends = effect->kind == EFFECT_SEND;
@@ -69,7 +102,7 @@ void trace_add_sent(struct trace *trace, uint32_t node, uint32_t to, struct span
     struct trace_deed deed = {
         .kind = EFFECT_SEND,
         .name = string_of(trace, words.name),
-        .text = string_of(trace, words.text),
+        .text = fields_of(trace, &words),
         .key = words.key,
     };
     trace_add_deed(trace, &deed, &to, 1);
@@ -131,11 +164,21 @@ static void on_mark(void *context, int64_t at_ns, uint32_t place, enum world_mar
     trace_add_mark(context, at_ns, place == WORLD_NOWHERE ? 0 : place + 1, mark, text);
 }
 
+static void on_command(void *context, int64_t at_ns, const struct group_spec *spec, const struct command *command,
+                       const void *service)
+{
+    trace_add_command(context, at_ns, spec, command, service);
+}
+
 struct world_tracer trace_tracer(struct trace *trace)
 {
-    return (struct world_tracer){
-        .context = trace, .event = on_event, .effect = on_effect, .stepped = on_stepped, .sent = on_sent,
-        .mark = on_mark};
+    return (struct world_tracer){.context = trace,
+                                 .event = on_event,
+                                 .effect = on_effect,
+                                 .stepped = on_stepped,
+                                 .sent = on_sent,
+                                 .mark = on_mark,
+                                 .command = on_command};
 }
 
 /* ---- two tracers at one door ---- */
@@ -183,6 +226,15 @@ static void both_marks(void *context, int64_t at_ns, uint32_t place, enum world_
             tracers[i].mark(tracers[i].context, at_ns, place, mark, text);
 }
 
+static void both_commands(void *context, int64_t at_ns, const struct group_spec *spec, const struct command *command,
+                          const void *service)
+{
+    const struct world_tracer *tracers = context;
+    for (int i = 0; i < 2; i++)
+        if (tracers[i].command != NULL)
+            tracers[i].command(tracers[i].context, at_ns, spec, command, service);
+}
+
 struct world_tracer trace_tracer_both(struct world_tracer tracers[2])
 {
     return (struct world_tracer){.context = tracers,
@@ -190,5 +242,6 @@ struct world_tracer trace_tracer_both(struct world_tracer tracers[2])
                                  .effect = both_effects,
                                  .stepped = both_stepped,
                                  .sent = both_sent,
-                                 .mark = both_marks};
+                                 .mark = both_marks,
+                                 .command = both_commands};
 }

@@ -39,7 +39,7 @@ static bool line_set_add(struct trace *trace, struct line_set *set, uint32_t gro
         return false;
     }
     *place = trace->line_count++;
-    trace->lines[*place] = (struct trace_line){.node = node, .group = group};
+    trace->lines[*place] = (struct trace_line){.node = node, .group = group, .name = TRACE_NONE};
     return true;
 }
 
@@ -96,6 +96,9 @@ static void set_lines(struct trace *trace)
             item->line = trace_find_line(trace, item->node, item->group);
         else if (item->node != 0)
             item->line = line_of_node(trace, item->node);
+        if (item->kind == TRACE_STEP && item->node >= TRACE_GROUP_NODES && item->line != TRACE_NONE &&
+            item->state != TRACE_NONE)
+            trace->lines[item->line].name = item->state;
     }
 }
 

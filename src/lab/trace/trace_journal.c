@@ -28,6 +28,7 @@ struct page {
 struct lane {
     uint32_t group, extensions;
     uint32_t further_members;
+    bool disturbed; /* in this second, by more than a load: it is not crowded out */
     int64_t second, steps_left;
     uint64_t heard, heard_before; /* a bit for each type of message, in this second and the one before */
     struct trace open;            /* the page in the making */
@@ -47,6 +48,7 @@ struct journal {
 
     struct page *oldest, *youngest;
     size_t bytes;
+    int64_t second, steps; /* that all lanes have taken in it */
     struct lane lanes[LANES_MAX];
     struct lane none; /* of steps that are not taken: it has none left, and no extension */
     char text[PAGE_TEXT_SIZE_MAX], packed[PAGE_TEXT_SIZE_MAX];
@@ -158,6 +160,8 @@ int journal_read(struct trace *trace, struct span pages)
 static struct lane *lane_of(struct journal *journal, uint32_t group, int64_t second)
 {
     struct lane *stillest = NULL;
+    if (journal->lane != NULL && journal->lane != &journal->none && journal->lane->group == group)
+        return journal->lane;
     for (struct lane *lane = journal->lanes; lane < journal->lanes + LANES_MAX; lane++) {
         if (lane->group == group)
             return lane;
@@ -176,8 +180,9 @@ static int64_t steps_a_second(const struct lane *lane)
     return JOURNAL_STEPS_A_SECOND + JOURNAL_STEPS_FURTHER * lane->further_members;
 }
 
-static void extend(struct lane *lane)
+static void extend(struct lane *lane, bool disturbed)
 {
+    lane->disturbed |= disturbed;
     if (lane->steps_left > JOURNAL_STEPS_A_SECOND / 2 || lane->extensions == JOURNAL_EXTENSIONS_MAX)
         return;
     lane->extensions++;
@@ -199,14 +204,20 @@ static void take(struct journal *journal, const struct event *event)
     trace_add_event(&lane->open, event->now_ns, journal->node, journal->spec, event);
 }
 
-static bool is_unusual(struct lane *lane, const struct event *event)
+static bool is_crowded_out(const struct journal *journal, const struct lane *lane)
+{
+    return journal->steps >= JOURNAL_STEPS_OF_ALL && lane->group != 0;
+}
+
+/* A load over many groups brings new types of message to all of them at once. */
+static bool is_unusual(const struct journal *journal, struct lane *lane, const struct event *event)
 {
     if (event->kind != EVENT_MESSAGE)
         return event->kind == EVENT_PEER || event->kind == EVENT_START;
     uint64_t type = UINT64_C(1) << (event->message.type + 24u * event->message.slot) % 64;
     bool known = ((lane->heard | lane->heard_before) & type) != 0;
     lane->heard |= type;
-    return !known;
+    return !known && !is_crowded_out(journal, lane);
 }
 
 void journal_event(struct journal *journal, uint32_t group, const struct event *event)
@@ -219,11 +230,16 @@ void journal_event(struct journal *journal, uint32_t group, const struct event *
         lane->second = event->wall_ns / NS_PER_S;
         lane->steps_left = steps_a_second(lane);
         lane->extensions = 0;
+        lane->disturbed = false;
         lane->heard_before = lane->heard;
         lane->heard = 0;
     }
-    if (is_unusual(lane, event))
-        extend(lane);
+    if (journal->second < lane->second || journal->second > lane->second + 1) {
+        journal->second = lane->second;
+        journal->steps = 0;
+    }
+    if (is_unusual(journal, lane, event))
+        extend(lane, event->kind == EVENT_START || (event->kind == EVENT_PEER && event->peer.state != PEER_RESTED));
     /* Most turns and timers do nothing: they are taken with their first effect. */
     if (lane->steps_left > 0 && event->kind != EVENT_TURN && event->kind != EVENT_TIMEOUT)
         take(journal, event);
@@ -252,7 +268,7 @@ static void add_effect(struct journal *journal, const struct effect *effect)
 void journal_effect(struct journal *journal, const struct effect *effect)
 {
     if (effect->kind == EFFECT_VIEW || effect->kind == EFFECT_SUSPECT || effect->kind == EFFECT_NOTE)
-        extend(journal->lane);
+        extend(journal->lane, true);
     if ((journal->member != NULL || journal->lane->steps_left > 0) && effect->kind != EFFECT_ARM &&
         effect->kind != EFFECT_AGAIN)
         add_effect(journal, effect);
@@ -266,6 +282,9 @@ void journal_stepped(struct journal *journal)
     int64_t now_ns = journal->event->now_ns;
     trace_add_stepped(&lane->open, now_ns, journal->node, journal->spec, journal->member);
     journal->member = NULL;
+    journal->steps++;
+    if (is_crowded_out(journal, lane) && !lane->disturbed)
+        lane->steps_left = 0;
     if (lane->steps_left <= 0)
         trace_add_mark(&lane->open, now_ns, journal->node, WORLD_MARK_NOTE, JOURNAL_GAP);
     if (lane->open.item_count + lane->open.deed_count >= PAGE_ENTRIES || lane->open.cut)

@@ -5,7 +5,8 @@
  * LZF. Its times are the node's monotone ones. It has sizes of commands, never their bytes.
  *
  * Of a busy member it takes the first steps of each second of the group's time, which all members share, and more from
- * where something unusual happens. A note JOURNAL_GAP says where it stops. */
+ * where something unusual happens. When many groups are busy, all but `default` stop earlier. A note JOURNAL_GAP says
+ * where it stops. */
 #ifndef LOCKSTEP_LAB_TRACE_JOURNAL_H
 #define LOCKSTEP_LAB_TRACE_JOURNAL_H
 
@@ -21,6 +22,7 @@ enum {
     JOURNAL_STEPS_A_SECOND = 160,  /* of one of three members */
     JOURNAL_STEPS_FURTHER = 40,    /* for each further member, which answers heartbeats too */
     JOURNAL_EXTENSIONS_MAX = 4,    /* by as many again, in a second */
+    JOURNAL_STEPS_OF_ALL = 640,    /* in a second; after those, only `default` and groups in trouble go on */
 };
 
 struct journal;

@@ -48,10 +48,12 @@ static int end(void **state)
     return 0;
 }
 
+static uint32_t present_group;
+
 static void step(uint32_t node, int64_t ms, struct event event, const struct effect *effect)
 {
     event.now_ns = event.wall_ns = ms * NS_PER_MS;
-    journal_event(journals[node], 0, &event);
+    journal_event(journals[node], present_group, &event);
     if (effect != NULL)
         journal_effect(journals[node], effect);
     journal_stepped(journals[node]);
@@ -80,7 +82,7 @@ static struct span pages_of(uint32_t node, int64_t since_ms)
 {
     struct buffer pages;
     buffer_init(&pages, heap);
-    assert_true(journal_pages(journals[node], 0, since_ms * NS_PER_MS, &pages));
+    assert_true(journal_pages(journals[node], present_group, since_ms * NS_PER_MS, &pages));
     return buffer_span(&pages);
 }
 
@@ -115,6 +117,25 @@ static void of_a_busy_member_it_keeps_the_first_and_the_unusual(void **state)
     assert_true(kept <= (1 + JOURNAL_EXTENSIONS_MAX) * JOURNAL_STEPS_A_SECOND);
     sends(1, 2000, 2, 0);
     assert_int_equal(trace_of(1).deed_count, kept + 1);
+}
+
+static void many_busy_groups_share_their_steps(void **state)
+{
+    enum { GROUPS = 30 };
+    (void)state;
+    for (uint64_t i = 0; i < 300; i++)
+        for (present_group = 0; present_group <= GROUPS; present_group++)
+            sends(1, 1000, 2, i);
+    for (present_group = 1; present_group <= GROUPS; present_group++)
+        assert_in_range(trace_of(1).deed_count, JOURNAL_STEPS_OF_ALL / GROUPS - 1, JOURNAL_STEPS_OF_ALL / GROUPS + 1);
+    present_group = 1;
+    uint32_t kept = trace_of(1).deed_count;
+    notes(1, 1500, "unusual");
+    for (uint64_t i = 0; i < 9; i++)
+        sends(1, 1500, 2, i);
+    assert_int_equal(trace_of(1).deed_count, kept + 10);
+    present_group = 0;
+    assert_int_equal(trace_of(1).deed_count, JOURNAL_STEPS_A_SECOND);
 }
 
 static void old_pages_give_way(void **state)
@@ -177,6 +198,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(of_a_busy_member_it_keeps_the_first_and_the_unusual, begin, end),
+        cmocka_unit_test_setup_teardown(many_busy_groups_share_their_steps, begin, end),
         cmocka_unit_test_setup_teardown(old_pages_give_way, begin, end),
         cmocka_unit_test_setup_teardown(cut_pages_are_refused, begin, end),
         cmocka_unit_test_setup_teardown(a_reception_follows_its_sending_or_one_is_inferred, begin, end),

@@ -16,6 +16,15 @@ struct trace_vectors {
 
 /* Computes all of them: 4 bytes for each item and line. False: the heap has no room for that. */
 bool trace_vectors_make(struct trace_vectors *vectors, const struct trace *trace);
+
+/* The same with other events and messages than all: `count` says what an item is. Only a step that has an arrow may be
+ * a reception. An item that is no event has the vector of its line as it stands. */
+enum trace_count { TRACE_NO_EVENT, TRACE_LOCAL_EVENT, TRACE_RECEPTION };
+bool trace_vectors_make_by(struct trace_vectors *vectors, const struct trace *trace,
+                           enum trace_count (*count)(const void *context, uint32_t item), const void *context);
+/* What trace_vectors_make takes an item of that trace for. */
+enum trace_count trace_count_step(const void *trace, uint32_t item);
+
 void trace_vectors_free(struct trace_vectors *vectors);
 
 static inline const uint32_t *trace_vector(const struct trace_vectors *vectors, uint32_t item)

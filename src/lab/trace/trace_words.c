@@ -11,8 +11,10 @@
 #include "base/crc32c.h"
 #include "base/hash.h"
 #include "contract/client.h"
+#include "contract/command.h"
 #include "contract/header.h"
 #include "contract/text.h"
+#include "lab/exhibit/picture.h"
 
 static const uint64_t KEY_OF_HASH[2] = {UINT64_C(0x74726163656b6579), UINT64_C(0x6172726f77736f6e)};
 
@@ -50,6 +52,44 @@ static void put_fields(struct trace_words *out, const struct message_type *type,
     put(out, "%s%s", out->text[0] != '\0' && open[1] != '\0' ? " " : "", open + 1);
 }
 
+/* A client that publishes "m3" has named its message: that is 3. */
+static uint64_t identity_of(const struct bundle *bundle)
+{
+    struct span commands = bundle->commands, last = {0};
+    struct command command;
+    if (command_next(&commands, &command))
+        for (struct span argument; argument_next(&command.arguments, &argument);)
+            last = argument;
+    if (last.size == 2 && last.data[0] == 'm' && last.data[1] >= '1' && last.data[1] <= '9')
+        return (uint64_t)(last.data[1] - '0');
+    return hash_mix(hash_mix(bundle->node, bundle->incarnation), bundle->first_number) | UINT64_C(1) << 63;
+}
+
+/* Of a bundle at the end of these bytes, where at most a number for each member stands before it. */
+static uint64_t carried_in(struct span bytes)
+{
+    enum { NUMBERS_MAX = 64 };
+    struct bundle bundle;
+    for (size_t at = 0; at < bytes.size && at <= 8 * NUMBERS_MAX; at += 8)
+        if (bundle_open(span_of(bytes.data + at, bytes.size - at), &bundle) && bundle.count > 0)
+            return identity_of(&bundle);
+    return 0;
+}
+
+static void put_bulk(struct trace_words *out, const struct protocol *protocol, const struct message_type *type,
+                     const void *body)
+{
+    if (type->field_count == 0 || type->fields[type->field_count - 1].kind != FIELD_BYTES)
+        return;
+    const struct exhibit_picture *picture = exhibit_picture_of(span_string(protocol->name));
+    struct text text = {.out = out->text, .length = strlen(out->text), .size = sizeof out->text};
+    struct span bulk;
+    memcpy(&bulk, (const char *)body + type->fields[type->field_count - 1].offset, sizeof bulk);
+    if (picture->bulk != NULL)
+        picture->bulk(type, bulk, &text);
+    out->carried = protocol->durable ? 0 : carried_in(bulk); /* what is durable goes through a log, not by multicast */
+}
+
 static uint64_t count_records(const struct message_type *type, const void *body)
 {
     if (type->field_count == 0 || type->fields[type->field_count - 1].kind != FIELD_RECORDS)
@@ -72,6 +112,7 @@ static void words_message(const struct protocol *protocol, const struct event_me
     struct span tail;
     out->name = type->name;
     put_fields(out, type, message->body);
+    put_bulk(out, protocol, type, message->body);
     uint64_t records = count_records(type, message->body);
     if (records > 0)
         put(out, " records=%llu", U64(records));
@@ -186,9 +227,9 @@ void trace_words_event(const struct protocol *protocol, const struct event *even
 
 /* ---- effects ---- */
 
-/* An encoded body: its head and bulk are put together for the decoder. */
-static void put_encoded(struct heap *heap, const struct message_type *type, struct span head, struct span tail,
-                        struct trace_words *out)
+/* An encoded body: its head and bulk are put together for the decoder. `sender` is NULL for a record. */
+static void put_encoded(struct heap *heap, const struct protocol *sender, const struct message_type *type,
+                        struct span head, struct span tail, struct trace_words *out)
 {
     union {
         max_align_t align;
@@ -204,8 +245,11 @@ static void put_encoded(struct heap *heap, const struct message_type *type, stru
         memcpy(whole, head.data, head.size);
     if (tail.size > 0)
         memcpy(whole + head.size, tail.data, tail.size);
-    if (message_decode(type, span_of(whole, head.size + tail.size), body.bytes))
+    if (message_decode(type, span_of(whole, head.size + tail.size), body.bytes)) {
         put_fields(out, type, body.bytes);
+        if (sender != NULL)
+            put_bulk(out, sender, type, body.bytes);
+    }
     heap_free(heap, whole);
 }
 
@@ -213,7 +257,7 @@ static void words_send(struct heap *heap, const struct protocol *protocol, const
                        struct trace_words *out)
 {
     uint64_t records = send->records_first == 0 ? 0 : send->records_last - send->records_first + 1;
-    put_encoded(heap, protocol_message(protocol, send->slot, send->type), send->head, send->tail, out);
+    put_encoded(heap, protocol, protocol_message(protocol, send->slot, send->type), send->head, send->tail, out);
     if (records > 0)
         put(out, " records=%llu..%llu", U64(send->records_first), U64(send->records_last));
     if (send->after != 0)
@@ -231,6 +275,8 @@ static void words_deliver(const struct effect_deliver *deliver, struct trace_wor
     else
         put(out, "index=%llu record=%llu bytes=[%zu]", U64(deliver->index), U64(deliver->record),
             deliver->bundle.size);
+    if (deliver->kind == DELIVER_UPDATE && deliver->record == 0)
+        out->carried = carried_in(deliver->bundle);
 }
 
 static void words_reply(const struct effect_reply *reply, struct trace_words *out)
@@ -258,7 +304,7 @@ void trace_words_effect(struct heap *heap, const struct protocol *protocol, cons
     switch (effect->kind) {
     case EFFECT_STORE:
         put(out, "position=%llu", U64(effect->store.position));
-        put_encoded(heap, message_type_of(&protocol->records, effect->store.type), effect->store.head,
+        put_encoded(heap, NULL, message_type_of(&protocol->records, effect->store.type), effect->store.head,
                     effect->store.tail, out);
         break;
     case EFFECT_SEND:

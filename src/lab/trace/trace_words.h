@@ -16,6 +16,7 @@ struct trace_words {
     const char *name;           /* "" where the kind says it all; literals and names of tables */
     char text[TRACE_WORDS_MAX]; /* without the name */
     uint64_t key;               /* of a message, sent or received: a hash of its contents */
+    uint64_t carried;           /* tells the bundle that is sent or delivered from others; 0: there is none */
 };
 
 void trace_words_event(const struct protocol *protocol, const struct event *event, struct trace_words *out);

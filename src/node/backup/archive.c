@@ -5,7 +5,7 @@
 #include "base/error.h"
 
 enum { MAGIC_SIZE = 8, SAVED_SIZE = ARCHIVE_HEAD_SIZE + 8 };
-static const uint8_t chapter_head[ARCHIVE_HEAD_SIZE] = "LKBACKUP\1";
+static const uint8_t chapter_head[ARCHIVE_HEAD_SIZE] = ARCHIVE_MAGIC "\1";
 static const int64_t TIME_NS_MAX = INT64_MAX / 4 * 3; /* so that sums with spans of time do not wrap */
 
 struct span archive_base_encode(const struct archive_base *base, uint8_t out[ARCHIVE_GROUP_SIZE])
@@ -173,20 +173,17 @@ static enum archive_step judge_rest(struct span rest)
     return ARCHIVE_AT_END;
 }
 
-enum archive_step archive_walk(struct span archive, struct archive_place *place)
+enum archive_step archive_walk(struct span rest, struct archive_place *place)
 {
-    if (archive.size > 0 && !has_magic(archive))
+    struct archive_record record;
+    if (rest.size == 0)
+        return ARCHIVE_AT_END;
+    if (place->size == 0 && !has_magic(rest))
         return ARCHIVE_FOREIGN;
-    while (place->size < archive.size) {
-        struct span rest = span_of(archive.data + place->size, archive.size - place->size);
-        struct archive_record record;
-        if (!is_sound(rest, &record))
-            return judge_rest(rest);
-        int error = archive_follow(place, &record);
-        if (error != OK)
-            return error == ERROR_VERSION ? ARCHIVE_NEWER : ARCHIVE_DAMAGED;
-        if (record.kind == ARCHIVE_SAVED)
-            return ARCHIVE_AT_SAVED;
-    }
-    return ARCHIVE_AT_END;
+    if (!is_sound(rest, &record))
+        return judge_rest(rest);
+    int error = archive_follow(place, &record);
+    if (error != OK)
+        return error == ERROR_VERSION ? ARCHIVE_NEWER : ARCHIVE_DAMAGED;
+    return record.kind == ARCHIVE_SAVED ? ARCHIVE_AT_SAVED : ARCHIVE_AT_RECORD;
 }

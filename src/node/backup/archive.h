@@ -16,6 +16,7 @@
 
 #include "node/backup/node_backup.h"
 
+#define ARCHIVE_MAGIC "LKBACKUP"
 enum { ARCHIVE_HEAD_SIZE = 16, ARCHIVE_GROUP_SIZE = ORIGIN_SIZE + 24 };
 /* In a chapter, dropped ones included; and the same for builds below LEVEL_TRANSACTIONS. */
 enum { ARCHIVE_GROUPS_MAX = 2048, ARCHIVE_GROUPS_FEW = 64 };
@@ -61,8 +62,16 @@ void archive_head(const struct archive_record *record, uint8_t out[ARCHIVE_HEAD_
 /* Takes one from the front of any bytes, without looking at its checksum. False: none is whole. */
 bool archive_next(struct span *rest, struct archive_record *out);
 
-enum archive_step { ARCHIVE_AT_SAVED, ARCHIVE_AT_END, ARCHIVE_DAMAGED, ARCHIVE_NEWER, ARCHIVE_FOREIGN };
-/* Checks all from `place` up to the next SAVED. The end may be torn; anything else is at place->size. */
-enum archive_step archive_walk(struct span archive, struct archive_place *place);
+enum archive_step {
+    ARCHIVE_AT_RECORD,
+    ARCHIVE_AT_SAVED,
+    ARCHIVE_AT_END,
+    ARCHIVE_DAMAGED,
+    ARCHIVE_NEWER,
+    ARCHIVE_FOREIGN
+};
+/* Checks the next record, and moves behind it. `rest` is the archive from place->size on. The end may be torn; anything
+ * else is at place->size. */
+enum archive_step archive_walk(struct span rest, struct archive_place *place);
 
 #endif

@@ -57,15 +57,23 @@ static int write_archive(void **state)
     return 0;
 }
 
+static enum archive_step walk_to_saved(size_t size, struct archive_place *place)
+{
+    enum archive_step step = ARCHIVE_AT_RECORD;
+    while (step == ARCHIVE_AT_RECORD)
+        step = archive_walk(span_of(bytes + place->size, size - place->size), place);
+    return step;
+}
+
 /* Exactly the saves that end within `good` bytes must count. */
 static enum archive_step walk(size_t size, size_t good)
 {
     struct archive_place place = {0};
     for (size_t i = 0; i < save_count && saves[i] <= good; i++) {
-        assert_int_equal(archive_walk(span_of(bytes, size), &place), ARCHIVE_AT_SAVED);
+        assert_int_equal(walk_to_saved(size, &place), ARCHIVE_AT_SAVED);
         assert_int_equal(place.size, saves[i]);
     }
-    return archive_walk(span_of(bytes, size), &place);
+    return walk_to_saved(size, &place);
 }
 
 static void a_torn_end_costs_one_save(void **state)

@@ -15,9 +15,11 @@
 #define MARKER_NOTHING_HELD "backup:nothing-held"
 /* A round ends before every group has its marker. */
 #define MARKER_NOBODY_AWAITED "backup:nobody-awaited"
+/* A round is a point although a shard has given away slots that the round's directory still lists for it. */
+#define MARKER_SLOTS_UNCHECKED "backup:slots-not-covered"
 
 #define BACKUP_RULES                                                                                                   \
     SAFEGUARD_FORMER_TRANSACTIONS, SAFEGUARD_FORMER_CALLS, SAFEGUARD_RECOVERY_HISTORY, MARKER_NOTHING_HELD,            \
-        MARKER_NOBODY_AWAITED
+        MARKER_NOBODY_AWAITED, MARKER_SLOTS_UNCHECKED
 
 #endif

@@ -110,9 +110,11 @@ void member_marker_execute(struct member *member, const struct delivery *deliver
     if (!read_word(member, delivery->origin, delivery->level, &delivery->command, &word) || word.kind != MARKER_BEGIN ||
         !may_begin(member, delivery, &word))
         return;
+    uint64_t writes = marker_writes_until(member, delivery->index);
+    marking->futile = writes == marking->writes_marked && !marker_is_whole(&marking->last) ? marking->futile + 1 : 0;
     marking->last = (struct marker){MARKER_OPEN, word.hold_ms, word.round, .time_ns = delivery->time_ns,
                                     .trial_ms = word.trial_ms};
-    marking->writes_marked = delivery->index - marking->words;
+    marking->writes_marked = writes;
     marking->begin_ns = member->node->now_ns + marker_interval_ns(member->node->directory.count);
     marking->nudge_ns = member->node->now_ns + marker_patience_ns(&marking->last);
     marking->news = member->spec->group == 0;
@@ -199,6 +201,8 @@ static void hold(struct buffer *held, uint64_t index, int64_t time_ns, struct sp
 static void rest_after_round(struct member *member, int64_t took_ns)
 {
     struct marking *marking = marking_of(member);
+    if (took_ns <= 0) /* the times come from a file, which may be damaged */
+        return;
     int64_t begin_ns = member->node->now_ns + REST_TIMES * took_ns;
     if (member->node->farthest_ns > 0 && marking->last.hold_ms > 0 && begin_ns > marking->begin_ns)
         marking->begin_ns = begin_ns;

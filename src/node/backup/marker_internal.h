@@ -16,8 +16,9 @@
  * whatever clocks do, and anybody can tell that from the streams.
  *
  * After a round that was given up, *trials* follow, which hold nothing and are no points, until one ends in time: a
- * group that is down delays the others once. Where lies are masked, k+1 members must say a word; but anybody may begin
- * a round in the first group, since the others end it.
+ * group that is down delays the others once. A group without writes asks for rounds less and less often while they
+ * fail, since each round wakes all groups. Where lies are masked, k+1 members must say a word; but anybody may begin a
+ * round in the first group, since the others end it.
  *
  * A follower of the first group may lead another group, so its words count in the first group too. A shard that is only
  * reserved is not awaited. If it has taken its slots already, the round is no point (directory_slots_end).
@@ -57,8 +58,9 @@ struct marking {
 
     /* This node's own. */
     bool news;                     /* followers may be waiting for what was just committed */
-    uint64_t words;                /* executed; all other indices count as writes, */
-    uint64_t writes_marked;        /* of which so many lie before the last marker */
+    uint64_t words;                /* that were executed */
+    uint64_t writes_marked;        /* marker_writes_until the last marker */
+    uint32_t futile;               /* rounds in a row that were no point, with no write in between */
     struct buffer ready;           /* u64 by place in the directory: a bit for each member that said so */
     uint64_t spoken[MARKER_NUDGE]; /* by kind: the last round for which this node has */
     int64_t begin_ns, nudge_ns;    /* monotone: it says these no earlier */
@@ -76,6 +78,12 @@ struct backups {
 static inline struct marking *marking_of(const struct member *member)
 {
     return member->parts[PART_backup];
+}
+
+/* Repeated commands do not count, or the words that a slow round repeats would call for the next round. */
+static inline uint64_t marker_writes_until(const struct member *member, uint64_t index)
+{
+    return index - marking_of(member)->words - member->passed_over;
 }
 
 static inline struct backups *backups_of(const struct node *node)

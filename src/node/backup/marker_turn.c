@@ -5,7 +5,7 @@
 #include "protocol/registry.h"
 #include "service/directory/directory_shards.h"
 
-enum { RESERVED_SHARE = 32, NUDGE_AGAIN_MS = 5, INTERVAL_MS_A_GROUP = 30 };
+enum { RESERVED_SHARE = 32, NUDGE_AGAIN_MS = 5, INTERVAL_MS_A_GROUP = 30, FUTILE_FREE = 3, DOUBLINGS_MAX = 4 };
 
 bool group_has_stream(const struct directory_group *group)
 {
@@ -37,7 +37,7 @@ bool directory_needs_markers(const struct directory *directory)
 static bool takes_part(const struct member *member)
 {
     return member->orderer != 0 && member->adopting.phase == ADOPT_NONE && member_takes_words(member) &&
-           !member->is_twin && member_level_written(member) >= LEVEL_OPERATED &&
+           member->role->holds_copy && member_level_written(member) >= LEVEL_OPERATED &&
            member_marker_place(member, member->spec->self) >= 0;
 }
 
@@ -51,7 +51,7 @@ int64_t marker_interval_ns(uint32_t groups)
 static uint32_t hold_for_all_ms(const struct node *node, uint32_t hold_ms)
 {
     uint32_t needed_ms = node->directory.count < MARKER_HOLD_MS_MAX ? node->directory.count : MARKER_HOLD_MS_MAX;
-    return hold_ms > 0 && needed_ms > MARKER_HOLD_MS && needed_ms > hold_ms ? needed_ms : hold_ms;
+    return needed_ms > MARKER_HOLD_MS && needed_ms > hold_ms ? needed_ms : hold_ms;
 }
 
 /* The word as that group's level allows it. */
@@ -68,9 +68,9 @@ static struct marker_word begin_word(const struct member *member, uint64_t round
 static void propose_round(struct member *first, uint32_t hold_ms)
 {
     uint32_t travel_ms = (uint32_t)(2 * node_travel_ns(first->node) / NS_PER_MS);
-    const struct marker_word word = begin_word(first, marking_of(first)->last.round + 1,
-                                               hold_ms > 0 ? hold_for_all_ms(first->node, hold_ms) + travel_ms : 0,
-                                               hold_ms == 0 && travel_ms > 0 ? MARKER_HOLD_MS + travel_ms : 0);
+    uint32_t time_ms = hold_for_all_ms(first->node, hold_ms > 0 ? hold_ms : MARKER_HOLD_MS) + travel_ms;
+    const struct marker_word word = begin_word(first, marking_of(first)->last.round + 1, hold_ms > 0 ? time_ms : 0,
+                                               hold_ms == 0 && time_ms > MARKER_HOLD_MS ? time_ms : 0);
     (void)member_marker_say(first, &word);
 }
 
@@ -157,18 +157,31 @@ static void spread_news(struct member *member)
     marking_of(member)->news = false;
 }
 
-static bool lacks_point(const struct member *member)
+static bool has_new_writes(const struct member *member)
 {
-    const struct marking *marking = marking_of(member);
-    return !marker_is_whole(&marking->last) || member->state_index - marking->words != marking->writes_marked;
+    return marker_writes_until(member, member->state_index) != marking_of(member)->writes_marked;
 }
 
-static int64_t begin_round(struct member *first)
+static bool lacks_point(const struct member *member)
+{
+    return !marker_is_whole(&marking_of(member)->last) || has_new_writes(member);
+}
+
+/* When this member may ask for the next round. */
+static int64_t round_due_ns(const struct member *member, const struct member *first)
+{
+    uint32_t futile = has_new_writes(member) ? 0 : marking_of(member)->futile;
+    uint32_t doublings = futile > FUTILE_FREE ? futile - FUTILE_FREE : 0;
+    int64_t intervals = (1 << (doublings < DOUBLINGS_MAX ? doublings : DOUBLINGS_MAX)) - 1;
+    return marking_of(first)->begin_ns + intervals * marker_interval_ns(member->node->directory.count);
+}
+
+static int64_t begin_round(const struct member *member, struct member *first)
 {
     struct marking *marking = marking_of(first);
     const struct node *node = first->node;
-    if (marking->begin_ns > node->now_ns)
-        return marking->begin_ns;
+    if (round_due_ns(member, first) > node->now_ns)
+        return round_due_ns(member, first);
     if (directory_needs_markers(&node->directory))
         propose_round(first, marking->last.phase == MARKER_GIVEN_UP ? 0 : MARKER_HOLD_MS);
     return marking->begin_ns = node->now_ns + marker_interval_ns(node->directory.count);
@@ -185,7 +198,7 @@ bool member_marker_is_due(const struct member *member)
     if (marking_of(member)->last.phase == MARKER_OPEN)
         return true;
     return takes_part(member) && member_is_speaker(member) && wants_round(member, first) &&
-           marking_of(first)->begin_ns <= member->node->now_ns;
+           round_due_ns(member, first) <= member->node->now_ns;
 }
 
 static void wake_for_round(struct node *node, uint64_t round)
@@ -215,7 +228,7 @@ int64_t node_markers_turn(struct node *node)
         if (marking_of(member)->last.phase == MARKER_OPEN)
             at_ns = nudge(member);
         else if (wants_round(member, first))
-            at_ns = begin_round(first);
+            at_ns = begin_round(member, first);
         next_ns = at_ns < next_ns ? at_ns : next_ns;
     }
     return next_ns;

@@ -8,9 +8,7 @@
 static struct member *whole_copy(const struct node *node, uint32_t group)
 {
     struct member *member = node_member_of(node, group);
-    if (member == NULL || member->is_twin)
-        return NULL;
-    return member->spec->served_by == NULL && member->adopting.phase == ADOPT_NONE ? member : NULL;
+    return member != NULL && member->role->holds_copy && member->adopting.phase == ADOPT_NONE ? member : NULL;
 }
 
 int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *out)
@@ -70,13 +68,17 @@ static int lend(struct node *node, uint32_t group, uint64_t index)
 int node_backup_state(struct node *node, uint32_t group, uint64_t index, uint64_t offset, struct buffer *out)
 {
     const struct checkpoint_head *head = &backups_of(node)->lending.head;
-    int error = whole_copy(node, group) != NULL ? lend(node, group, index) : ERROR_NOT_FOUND;
-    if (error != OK)
-        return error;
-    if (offset >= head->size - head->part_size)
+    struct member *member = whole_copy(node, group);
+    int error = member != NULL ? lend(node, group, index) : ERROR_NOT_FOUND;
+    if (error == OK && offset >= head->size - head->part_size)
         return ERROR_INVALID;
-    struct span bytes;
-    error = checkpoint_read(backups_of(node)->lending.reader, head->part_size + offset, BACKUP_PIECE_BYTES, &bytes);
+    struct span bytes = {0};
+    if (error == OK)
+        error = checkpoint_read(backups_of(node)->lending.reader, head->part_size + offset, BACKUP_PIECE_BYTES, &bytes);
+    if (error == ERROR_CORRUPT || error == ERROR_IO) {
+        member_forget_base(member);
+        node_lending_end(node); /* a repair may put a sound file under that name */
+    }
     if (error != OK)
         return error;
     uint8_t sizes[STATE_PIECE_HEAD_SIZE];

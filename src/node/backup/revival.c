@@ -9,6 +9,9 @@
 #include "node/directory/directory.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_start.h"
+#include "node/succession/succession.h"
+#include "service/directory/directory_shards.h"
+#include "service/kv/shard/kv_shard_state.h"
 
 enum { NOBODY = DIRECTORY_CLIENT_NODE_MAX + 1, WINDOW = 16, PIECE_BYTES = 64 << 10, SEGMENT_BYTES = 1 << 20 };
 static const uint64_t DATA_SPACE = UINT64_C(3) << 40;
@@ -21,6 +24,8 @@ struct revival {
     struct node_options options;
     struct buffer tables;
     uint64_t loaded;
+    uint32_t shard;            /* that it has become; 0: it is written as the group that it comes from */
+    bool noted;                /* by revival_note_commits */
     struct tx_history history; /* without a heap, none is kept */
 };
 
@@ -114,7 +119,7 @@ const char *revival_load(struct revival *revival, struct span bytes)
     good = member_tables_read(member, buffer_span(&revival->tables)) &&
            member->service->restore_end(member->service_self);
     member->state_index = revival->base.index;
-    FOR_PARTS_WITH(is_twin, member->is_twin = part->is_twin(member));
+    parts_on_member(member, MEMBER_REPLACED);
     if (good)
         member_seat_by_state(member);
     return failure(member, good);
@@ -170,10 +175,16 @@ struct revival *revival_salvage(struct node *node, uint32_t group, struct heap *
 struct revival_status revival_status(const struct revival *revival)
 {
     const struct member *member = revival->member;
-    return (struct revival_status){&revival->base.origin,    kv_groups_directory(member->service, member->service_self),
-                                   marking_of(member)->last, member->state_index,
-                                   member->state_time_ns,    member->sessions.level,
-                                   member_slots_end(member), member->is_twin};
+    const struct kv *kv = member_keyspace(member);
+    return (struct revival_status){.origin = &revival->base.origin,
+                                   .directory = kv_groups_directory(member->service, member->service_self),
+                                   .marker = marking_of(member)->last,
+                                   .index = member->state_index,
+                                   .time_ns = member->state_time_ns,
+                                   .level = member->sessions.level,
+                                   .slots_end = member_slots_end(member),
+                                   .kept_end = kv != NULL ? kv_shard_kept_end(kv_shard_of(kv)) : SLOT_COUNT,
+                                   .of_ancestor = !member->role->holds_copy};
 }
 
 uint64_t revival_items(const struct revival *revival)
@@ -209,7 +220,8 @@ static bool note_history(struct revival *revival, struct kv *kv, struct refoundi
 
 bool revival_note_commits(struct revival *revival, struct refounding *refounding)
 {
-    struct kv *kv = member_keyspace(revival->member);
+    struct kv *kv = revival->noted ? NULL : member_keyspace(revival->member);
+    revival->noted = true;
     bool has_history = revival->history.clues.heap != NULL &&
                        !rules_include(refounding->rules_off, SAFEGUARD_RECOVERY_HISTORY);
     return kv == NULL ||
@@ -230,6 +242,31 @@ struct revival *revival_put_aside(struct revival *revival)
     return NULL;
 }
 
+bool revival_become_shard(struct revival *revival, const struct directory_group *shard,
+                          const struct refounding *refounding)
+{
+    struct member *member = revival->member;
+    struct directory prefixes;
+    revival->shard = shard->number;
+    kv_shard_assign(member_keyspace(member), shard->number, shard->shard.first_slot, shard->shard.end_slot);
+    directory_init(&prefixes, member->node->heap);
+    bool copied = directory_copy(&prefixes, &refounding->directory);
+    directory_keep_prefixes(&prefixes);
+    copied = copied && kv_groups_put_directory(member->service, member->service_self, &prefixes);
+    directory_free(&prefixes);
+    return copied;
+}
+
+void revival_set_followers(struct revival *revival, uint32_t first, uint32_t last)
+{
+    member_found_followers(revival->member, first, last);
+}
+
+bool revival_drop_keys(struct revival *revival)
+{
+    return kv_shard_drop_keys(member_keyspace(revival->member));
+}
+
 /* It is the state at a STOP that nobody ordered, so its members begin as those of any successor do. */
 bool revival_refound(struct revival *revival, const struct roster *roster, const struct refounding *refounding,
                      struct tx_settled *settled)
@@ -240,8 +277,11 @@ bool revival_refound(struct revival *revival, const struct roster *roster, const
     (void)marking_read(member, &(struct span){0});
     member->sessions.level = LEVEL_NEWEST;
     member_found_instance(member, roster);
-    return member->spec->group != 0 ||
-           kv_groups_put_directory(member->service, member->service_self, &refounding->directory);
+    if (member->spec->group != 0 || revival->shard != 0)
+        return true;
+    if (member_keyspace(member) != NULL)
+        kv_shard_assign(member_keyspace(member), 0, 0, directory_slots_end(&refounding->directory, 0));
+    return kv_groups_put_directory(member->service, member->service_self, &refounding->directory);
 }
 
 static int add_all(struct checkpoint_writer *writer, struct buffer *bytes)
@@ -261,7 +301,7 @@ int revival_write(struct revival *revival, struct disk *disk, uint32_t node)
     struct checkpoint_writer *writer;
     if (!member_tables_write(member, &bytes))
         return ERROR_NO_MEMORY;
-    const struct checkpoint_head head = {.group = member->spec->group,
+    const struct checkpoint_head head = {.group = revival->shard != 0 ? revival->shard : member->spec->group,
                                          .node = node,
                                          .cluster = revival->base.origin.tag,
                                          .index = member->state_index,

@@ -43,7 +43,8 @@ struct revival_status {
     int64_t time_ns; /* of the last delivery; 0: there was none */
     uint32_t level;
     uint32_t slots_end; /* as directory_slots_end, but by this state */
-    bool is_twin;       /* it is a shard, and this is still the state of one of its ancestors */
+    uint32_t kept_end;  /* it has all keys from its first slot up to this one (kv_shard_kept_end) */
+    bool of_ancestor;   /* it is a shard, and this is still the state of one of its ancestors */
 };
 struct revival_status revival_status(const struct revival *revival);
 uint64_t revival_items(const struct revival *revival);
@@ -75,11 +76,23 @@ bool revival_awaits_younger_group(struct revival *revival);
  * revival itself if it lives in a salvaged node. */
 struct revival *revival_put_aside(struct revival *revival);
 
+/* Makes it the state of that shard, which need not be the group that it comes from: a copy from before a split has the
+ * keys of both sides. Call it before revival_refound, and again after revival_write for the next shard. The shard gets
+ * the prefixes of the new directory. Returns false when memory is lacking. */
+bool revival_become_shard(struct revival *revival, const struct directory_group *shard,
+                          const struct refounding *refounding);
+/* Drops the keys of all databases. Returns false when memory is lacking. */
+bool revival_drop_keys(struct revival *revival);
+
 /* Forgets all that names a node, a start or a call of the former cluster (docs/operating/backup.md has the list), ends
  * all transactions, and takes the members of that roster of version 0. The first group gets the directory; false: there
  * is no memory for it. */
 bool revival_refound(struct revival *revival, const struct roster *roster, const struct refounding *refounding,
                      struct tx_settled *settled);
+
+/* After revival_refound of the first group: the nodes with these ids follow it. They tell their addresses when they
+ * join. */
+void revival_set_followers(struct revival *revival, uint32_t first, uint32_t last);
 
 /* On an empty disk whose submit() does everything at once: all that a node needs but its groups' states, and then each
  * of these. 0 or a negative error. */

@@ -3,6 +3,7 @@
 
 #include "base/crc32c.h"
 #include "node/balance/balance_internal.h"
+#include "node/balance/balance_rules.h"
 #include "service/commands.h"
 
 enum { DEAD_AFTER_MS = 60000 };
@@ -67,6 +68,7 @@ static void describe_goals(const struct node *node, struct placement_cluster *ou
                                           .groups_max = DIRECTORY_GROUPS_MAX,
                                           .split_bytes = node_balance_setting(node, BALANCE_SPLIT_BYTES),
                                           .split_load = node_balance_setting(node, BALANCE_SPLIT_OPS)};
+    out->goals.one_threshold = rule_is_off(node->members[0]->spec, BALANCE_ONE_THRESHOLD);
     struct goal_entry goal;
     for (uint64_t place = 0; node_goal_at(node, place, &goal); place++)
         take_goal(node, goal, out);
@@ -84,15 +86,20 @@ static struct placement_node describe_node(const struct node *node, uint32_t id)
     const struct node_figures *figures = node_figures_of(node, id);
     struct cluster_node listed = {0};
     (void)node_cluster_node(node, id, &listed);
+    const struct replica *replica = node_replica(node, id);
+    bool takes_no_seat = replica != NULL && !replica->promoted;
     struct placement_node described = {.id = id,
                                        .health = listed.up ? PLACEMENT_UP : PLACEMENT_DOWN,
-                                       .draining = (listed.seat.flags & SEAT_LEAVES) != 0};
+                                       .draining = takes_no_seat || (listed.seat.flags & SEAT_LEAVES) != 0};
     if (figures != NULL) {
         described.health = (enum placement_health)figures->health;
-        described.zone = crc32c(0, figures->zone, strlen(figures->zone));
+        if (!rule_is_off(node->members[0]->spec, BALANCE_ZONES_IGNORED))
+            described.zone = crc32c(0, figures->zone, strlen(figures->zone));
         described.machine = figures->machine;
         described.capacity_bytes = figures->capacity_bytes;
         described.used_bytes = figures->used_bytes;
+        described.split_capacity_bytes = figures->split_capacity_bytes;
+        described.surplus_bytes = figures->surplus_bytes;
     }
     return described;
 }
@@ -118,6 +125,8 @@ static void describe_group(const struct node *node, struct placement_cluster *cl
     bool is_measured = figures != NULL ? figures->leader != 0 : !balance_of(node)->active;
     group.leader = fits && (is_measured || group.planned.count > 0) ? leader : 0;
     group.splitting = directory_reserved_heir(&node->directory, group.number) != NULL;
+    group.sheds = group.leader != 0 && figures != NULL &&
+                  (figures->sheds || (group.kind == PLACEMENT_SHARD && figures->end_slot != group.end_slot));
     group.bytes = figures != NULL ? figures->bytes : 0;
     group.load = figures != NULL ? figures->load : 0;
     cluster->groups[cluster->group_count++] = group;

@@ -7,6 +7,10 @@
  * or split that has begun goes on by itself. A lost order is given again. A cluster without shards and goals sends
  * nothing, and arms no timer.
  *
+ * In a small cluster each node reports at least once a second, which shows that it is up. In a *large* one that would
+ * keep all nodes connected with the leader. There a node whose figures stay the same is nearly silent, the leader goes
+ * by what the nodes tell each other about who is up (presence/), and it asks for the reports that it lacks.
+ *
  *     balance_part.c     the order within a turn, and the messages
  *     balance_report.c   this node's figures
  *     balance_table.c    the table, made of reports or received
@@ -22,14 +26,15 @@
 enum balance_message { BALANCE_REPORT = 48, BALANCE_TABLE, BALANCE_ORDER, BALANCE_MESSAGES_END };
 enum {
     BALANCE_NODES_MAX = 256,
-    NODE_ROW_SIZE = 32 + ZONE_SIZE,
-    GROUP_ROW_SIZE = 32,
+    NODE_ROW_SIZE = 48 + ZONE_SIZE,
+    GROUP_ROW_SIZE = 36,
     IDLE_REPORT_MS = 1000,
-    DOWN_MS = 4000, /* without a report, beside the time between two */
+    REPORT_REPEATS = 2, /* in a large cluster, of a report that has changed */
+    DOWN_MS = 4000,     /* without a report, beside the time between two */
 };
 
 /* A report and a table have the same form: rows of nodes, then rows of groups. A report has one node, and the groups
- * that it leads or reads. `digest` names the table that the sender has. */
+ * that it leads or reads. `digest` names the table that the sender has. A table without nodes asks for a report. */
 #define BALANCE_ROWS_FIELDS(FIELD, S) FIELD(S, U32, digest) FIELD(S, U32, node_count) FIELD(S, BYTES, rows)
 /* For the roster of that version. `members` has a u32 for each; none cancels the pending reconfiguration. */
 #define BALANCE_ORDER_FIELDS(FIELD, S)                                                                                 \
@@ -40,7 +45,7 @@ MESSAGE_STRUCT(balance_order, BALANCE_ORDER_FIELDS)
 /* What the leader of `default` has heard from one node. */
 struct reporter {
     struct node_figures figures;
-    int64_t heard_ns;
+    int64_t heard_ns, alive_ns; /* when it last reported, and when it was last known to be up */
     bool heard;
     uint32_t digest; /* of the table that it has */
     struct buffer groups;
@@ -57,7 +62,8 @@ struct watch {
 struct balance {
     bool active, leads;
     int64_t next_ns, ticked_ns, reported_ns, planned_ns;
-    uint32_t report_digest, reported_to;
+    uint32_t report_digest, reported_to, repeats_left;
+    uint32_t sent_digest; /* of the last table, without its sizes and loads */
     uint64_t planned_for; /* a sum over the inputs of placement when it last found nothing to do */
     uint64_t goals_end;   /* the number behind this node's last change of the goals */
     /* The table, in ascending order. */
@@ -82,6 +88,7 @@ static inline struct balance *balance_of(const struct node *node)
 }
 
 /* balance_part.c */
+bool balance_is_large(const struct node *node);
 void balance_send(struct node *node, uint32_t to, enum balance_message type, const void *body);
 /* The time between two rounds, which grows with the size of the table and the number of its receivers. */
 int64_t balance_period_ns(const struct node *node);

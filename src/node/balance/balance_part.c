@@ -17,8 +17,7 @@ static void take(struct node *node, uint32_t from, unsigned type, const void *bo
     if (type == BALANCE_TABLE && from == node->members[0]->orderer)
         balance_hears_table(node, body);
     /* A deposed leader of `default` may not know of the latest goals. */
-    if (type == BALANCE_ORDER &&
-        (from == node->members[0]->orderer || rule_is_off(node->members[0]->spec, SAFEGUARD_ORDERS_FROM_LEADER)))
+    if (type == BALANCE_ORDER && from == node->members[0]->orderer)
         balance_hears_order(node, body);
 }
 
@@ -36,8 +35,20 @@ static void receive(struct node *node, struct peer *from, const struct header *h
         struct balance_rows rows;
         struct balance_order order;
     } said;
-    if (node_talk_decode(node, &types[header->type - BALANCE_REPORT], body, &said) && balance_of(node)->active)
+    const struct group_spec *first = node->members[0]->spec;
+    if (!node_talk_decode(node, &types[header->type - BALANCE_REPORT], body, &said))
+        return;
+    if (balance_of(node)->active)
         take(node, from->id, header->type, &said);
+    else if (header->type == BALANCE_TABLE && first->served_by != NULL && !spec_proven(first))
+        balance_hears_table(node, &said.rows); /* a gateway only shows the figures */
+}
+
+/* It has more nodes than can vote in `default`. */
+bool balance_is_large(const struct node *node)
+{
+    return node->peer_count >= ROSTER_MEMBERS_MAX &&
+           balance_node_ids(node, (uint32_t[BALANCE_NODES_MAX]){0}) > ROSTER_MEMBERS_MAX;
 }
 
 int64_t balance_period_ns(const struct node *node)

@@ -1,5 +1,6 @@
 /* This node's figures. Commands are counted from numbers that the kernel keeps anyway, so they cost nothing more. */
 #include <stdio.h>
+#include <string.h>
 
 #include "base/crc32c.h"
 #include "node/balance/balance_internal.h"
@@ -9,11 +10,18 @@ static struct node_figures own_figures(const struct node *node)
 {
     const struct node_options *options = node->options;
     uint64_t maxmemory = node_maxmemory(node).held;
+    struct node_surplus surplus = node_surplus(node);
     struct node_figures own = {.node = options->id,
                                .machine = options->machine,
                                .capacity_bytes = maxmemory != 0 ? maxmemory : options->memory_bytes / 2,
-                               .used_bytes = node_data_bytes(node)};
-    snprintf(own.zone, sizeof own.zone, "%s", options->zone != NULL ? options->zone : "");
+                               .used_bytes = node_data_bytes(node) - surplus.duplicate_bytes,
+                               .split_capacity_bytes = surplus.budget_bytes,
+                               .surplus_bytes = surplus.bytes};
+    const char *zone = options->zone != NULL ? options->zone : "";
+    if (strlen(zone) < sizeof own.zone)
+        strcpy(own.zone, zone);
+    else /* long names often differ only at their end */
+        snprintf(own.zone, sizeof own.zone, "%.22s~%08x", zone, crc32c(0, zone, strlen(zone)));
     return own;
 }
 
@@ -28,11 +36,26 @@ static bool append_member(struct buffer *out, struct member *member, int64_t pas
     struct group_figures row = {.group = member->spec->group, .ops = ops < INT32_MAX ? (uint32_t)ops : INT32_MAX};
     *last = now;
     if (leads) {
+        const struct kv_shard *shard = node_shard(member->node, row.group);
+        row.end_slot = shard != NULL ? (uint16_t)shard->end_slot : 0;
+        row.sheds = shard != NULL && shard->sheds;
         row.leader = member->orderer;
         row.bytes = member->service->bytes_used(member->service_self);
         row.keys = member->service->item_count(member->service_self);
     }
     return (!leads && row.ops == 0) || group_row_append(out, &row);
+}
+
+/* The nodes of a large cluster take turns, so the leader gets about one such report a second. */
+static bool repeat_is_due(const struct node *node)
+{
+    const struct balance *balance = balance_of(node);
+    if (node->now_ns - balance->reported_ns < IDLE_REPORT_MS * NS_PER_MS)
+        return false;
+    int64_t round_ns = (int64_t)node->peer_count * IDLE_REPORT_MS * NS_PER_MS;
+    int64_t own_ns = (int64_t)node->options->id * IDLE_REPORT_MS * NS_PER_MS;
+    return balance->repeats_left > 0 || !balance_is_large(node) ||
+           (node->now_ns + own_ns) / round_ns != (balance->reported_ns + own_ns) / round_ns;
 }
 
 void balance_report(struct node *node)
@@ -45,9 +68,9 @@ void balance_report(struct node *node)
     for (uint32_t i = 0; i < node->member_count; i++)
         whole &= append_member(&rows, node->members[i], node->now_ns - balance->ticked_ns);
     uint32_t digest = crc32c(0, rows.data, rows.size);
-    bool due = digest != balance->report_digest || to != balance->reported_to ||
-               node->now_ns - balance->reported_ns >= IDLE_REPORT_MS * NS_PER_MS;
-    if (whole && to != 0 && due) {
+    bool is_new = digest != balance->report_digest || to != balance->reported_to;
+    if (whole && to != 0 && (is_new || repeat_is_due(node))) {
+        balance->repeats_left = is_new ? REPORT_REPEATS : balance->repeats_left - (balance->repeats_left > 0);
         balance_send(node, to, BALANCE_REPORT, &(struct balance_rows){balance->digest, 1, buffer_span(&rows)});
         balance->report_digest = digest;
         balance->reported_to = to;

@@ -69,7 +69,7 @@ static bool add_recent_orders(struct node *node, struct placement_cluster *clust
         for (uint32_t i = group->planned.count; i-- > 0;) /* a node may have left since the order */
             if (placement_node_of(cluster, group->planned.nodes[i]) == NULL)
                 group->leader = group->planned.count = 0;
-        busy |= group->splitting || group->planned.count > 0 || group->fresh || group->leader == 0;
+        busy |= group->splitting || group->sheds || group->planned.count > 0 || group->fresh || group->leader == 0;
     }
     return busy;
 }

@@ -4,6 +4,7 @@
 #include "base/array.h"
 #include "base/crc32c.h"
 #include "node/balance/balance_internal.h"
+#include "node/balance/balance_rules.h"
 
 enum { AVERAGE_MS = 8000 };
 
@@ -17,7 +18,9 @@ bool node_row_append(struct buffer *out, const struct node_figures *row)
     store_u64(bytes + 8, row->machine);
     store_u64(bytes + 16, row->capacity_bytes);
     store_u64(bytes + 24, row->used_bytes);
-    memcpy(bytes + 32, row->zone, ZONE_SIZE);
+    store_u64(bytes + 32, row->split_capacity_bytes);
+    store_u64(bytes + 40, row->surplus_bytes);
+    memcpy(bytes + 48, row->zone, ZONE_SIZE);
     return buffer_append(out, bytes, sizeof bytes);
 }
 
@@ -25,8 +28,9 @@ static struct node_figures node_row(const uint8_t *bytes)
 {
     struct node_figures row = {load_u32(bytes),      load_u32(bytes + 4) % (PLACEMENT_DEAD + 1),
                                load_u64(bytes + 8),  load_u64(bytes + 16),
-                               load_u64(bytes + 24), ""};
-    memcpy(row.zone, bytes + 32, ZONE_SIZE - 1);
+                               load_u64(bytes + 24), "",
+                               load_u64(bytes + 32), load_u64(bytes + 40)};
+    memcpy(row.zone, bytes + 48, ZONE_SIZE - 1);
     return row;
 }
 
@@ -39,13 +43,16 @@ bool group_row_append(struct buffer *out, const struct group_figures *row)
     store_u64(bytes + 16, row->keys);
     store_u32(bytes + 24, row->ops);
     store_u32(bytes + 28, row->load);
+    store_u16(bytes + 32, row->end_slot);
+    store_u16(bytes + 34, row->sheds);
     return buffer_append(out, bytes, sizeof bytes);
 }
 
 static struct group_figures group_row(const uint8_t *bytes)
 {
-    return (struct group_figures){load_u32(bytes),      load_u32(bytes + 4),  load_u64(bytes + 8),
-                                  load_u64(bytes + 16), load_u32(bytes + 24), load_u32(bytes + 28)};
+    return (struct group_figures){load_u32(bytes),      load_u32(bytes + 4),      load_u64(bytes + 8),
+                                  load_u64(bytes + 16), load_u32(bytes + 24),     load_u32(bytes + 28),
+                                  load_u16(bytes + 32), load_u16(bytes + 34) != 0};
 }
 
 /* ---- looking in ---- */
@@ -92,6 +99,10 @@ void balance_hears_table(struct node *node, const struct balance_rows *table)
 {
     struct balance *balance = balance_of(node);
     struct span rest = table->rows;
+    if (table->node_count == 0) {
+        balance->reported_to = 0;
+        return;
+    }
     const uint8_t *row = table->node_count <= BALANCE_NODES_MAX
                              ? span_take(&rest, (size_t)table->node_count * NODE_ROW_SIZE)
                              : NULL;
@@ -131,6 +142,7 @@ static struct reporter *reporter_of(struct node *node, uint32_t id)
     if (added != NULL)
         *added = (struct reporter){.figures = former != NULL ? *former : (struct node_figures){.node = id},
                                    .heard_ns = node->now_ns,
+                                   .alive_ns = node->now_ns,
                                    .groups = {.heap = node->heap}};
     return added;
 }
@@ -151,7 +163,7 @@ void balance_hears_report(struct node *node, uint32_t from, const struct balance
     struct reporter *reporter = row != NULL && load_u32(row) == from ? reporter_of(node, from) : NULL;
     if (reporter == NULL)
         return;
-    *reporter = (struct reporter){node_row(row), node->now_ns, true, report->digest, reporter->groups};
+    *reporter = (struct reporter){node_row(row), node->now_ns, node->now_ns, true, report->digest, reporter->groups};
     buffer_clear(&reporter->groups);
     if (rest.size > 0)
         (void)buffer_append(&reporter->groups, rest.data, rest.size); /* without memory its groups seem leaderless */
@@ -169,17 +181,33 @@ static void add_report(const struct node *node, const struct reporter *reporter,
         row->ops += said.ops;
         if (said.leader == 0 || (row->leader != 0 && claimed_ns[row - rows] > reporter->heard_ns - node->now_ns))
             continue;
-        *row = (struct group_figures){said.group, said.leader, said.bytes, said.keys, row->ops, row->load};
+        said.ops = row->ops;
+        said.load = said.end_slot == row->end_slot ? row->load : 0; /* the load may have gone with the heir */
+        *row = said;
         claimed_ns[row - rows] = reporter->heard_ns - node->now_ns;
     }
+}
+
+/* In a large cluster. A node that was down may have missed tables, and its last report is out of date. */
+static void watch_silent(struct node *node, struct reporter *reporter)
+{
+    struct cluster_node listed;
+    if (!node_cluster_node(node, reporter->figures.node, &listed) || !listed.up)
+        return;
+    if (reporter->heard && reporter->figures.health == PLACEMENT_UP)
+        reporter->alive_ns = node->now_ns;
+    else
+        balance_send(node, reporter->figures.node, BALANCE_TABLE, &(struct balance_rows){0});
 }
 
 /* False if it has not had the time to report. */
 static bool judge_health(const struct node *node, struct reporter *reporter, int64_t dead_ns)
 {
-    int64_t silent_ns = node->now_ns - reporter->heard_ns;
+    int64_t silent_ns = node->now_ns - reporter->alive_ns;
     int64_t down_ns = DOWN_MS * NS_PER_MS + 2 * balance_period_ns(node) + node_late_ns(node);
     bool is_down = silent_ns > down_ns;
+    if (rule_is_off(node->members[0]->spec, BALANCE_DEAD_AT_ONCE))
+        dead_ns = 0;
     if (is_down && reporter->figures.health != PLACEMENT_DEAD)
         reporter->figures.health = silent_ns > dead_ns ? PLACEMENT_DEAD : PLACEMENT_DOWN;
     return reporter->heard || is_down;
@@ -200,12 +228,46 @@ static bool append_groups(struct node *node, struct group_figures *rows, uint32_
     return true;
 }
 
+/* A gateway does not report which table it has, so it gets one each second. */
+static void send_to_gateways(struct node *node, const struct balance_rows *table)
+{
+    if (balance_of(node)->ticked_ns / NS_PER_S == node->now_ns / NS_PER_S)
+        return;
+    for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
+        if (peer->connected && (peer->kind == PEER_KIND_GATEWAY || peer->kind == PEER_KIND_ENROLLED) &&
+            peer->card.level >= LEVEL_SHARDS)
+            balance_send(node, peer->id, BALANCE_TABLE, table);
+}
+
+/* A digest of all in the table but sizes and loads. */
+static uint32_t digest_without_figures(struct node *node, const uint32_t *ids, uint32_t count)
+{
+    const struct balance *balance = balance_of(node);
+    uint32_t digest = 0;
+    for (uint32_t i = 0; i < count; i++)
+        digest = crc32c(digest, (uint32_t[]){ids[i], reporter_of(node, ids[i])->figures.health}, 2 * sizeof(uint32_t));
+    for (uint32_t i = 0; i < balance->group_count; i++) {
+        const struct group_figures *row = &balance->groups[i];
+        digest = crc32c(digest, (uint32_t[]){row->group, row->leader, row->end_slot, row->sheds}, 4 * sizeof(uint32_t));
+    }
+    return digest;
+}
+
+/* In a large cluster some figure changes all the time. A node that is not connected anyway gets such news only in reply
+ * to its report, or the leader would keep connections to all nodes. */
 static void send_table(struct node *node, const uint32_t *ids, uint32_t count, struct span rows)
 {
+    struct balance *balance = balance_of(node);
     const struct balance_rows table = {crc32c(0, rows.data, rows.size), count, rows};
     balance_hears_table(node, &table);
+    uint32_t digest = digest_without_figures(node, ids, count);
+    bool to_all = !balance_is_large(node) || digest != balance->sent_digest;
+    balance->sent_digest = digest;
+    send_to_gateways(node, &table);
     for (uint32_t i = 0; i < count; i++) {
         struct reporter *reporter = reporter_of(node, ids[i]);
+        if (!to_all && node_peer_is_on_demand(node, ids[i]) && reporter->heard_ns <= balance->ticked_ns)
+            continue;
         if (reporter->heard && reporter->figures.health == PLACEMENT_UP && reporter->digest != table.digest)
             balance_send(node, ids[i], BALANCE_TABLE, &table);
         reporter->digest = table.digest;
@@ -219,7 +281,7 @@ bool balance_make_table(struct node *node)
     int64_t *claimed_ns = heap_alloc_zero(node->heap, count * sizeof *claimed_ns);
     int64_t dead_ns = (int64_t)node_balance_setting(node, BALANCE_DEAD_AFTER_MS) * NS_PER_MS;
     struct buffer bytes = {.heap = node->heap};
-    bool good = rows != NULL && claimed_ns != NULL, all_heard = true;
+    bool good = rows != NULL && claimed_ns != NULL, all_heard = true, is_large = balance_is_large(node);
     for (uint32_t i = 0; good && i < count; i++) {
         uint32_t group = i > 0 ? node->directory.groups[i - 1].number : 0;
         const struct group_figures *before = node_group_figures(node, group);
@@ -228,6 +290,8 @@ bool balance_make_table(struct node *node)
     }
     for (uint32_t i = 0; good && i < node_count; i++) {
         struct reporter *reporter = reporter_of(node, ids[i]);
+        if (reporter != NULL && is_large)
+            watch_silent(node, reporter);
         all_heard &= reporter != NULL && judge_health(node, reporter, dead_ns);
         good = reporter != NULL && node_row_append(&bytes, &reporter->figures);
         if (good && reporter->figures.health == PLACEMENT_UP)

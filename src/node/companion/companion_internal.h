@@ -17,8 +17,8 @@
 #include "node/part.h"
 #include "protocol/detect/detector.h"
 
-/* Of HEADER_NODE. The last two carry the messages of the cores. */
-enum companion_message { NODE_DETECTOR = 24, NODE_DETECT, NODE_CAST };
+/* Of HEADER_NODE. NODE_DETECT and NODE_CAST carry the messages of the cores. */
+enum companion_message { NODE_DETECTOR = 24, NODE_DETECT, NODE_CAST, NODE_RELAY_ASK = 56, NODE_RELAY_TELL };
 
 struct companions {
     struct detecting *detecting; /* NULL until they are needed */

@@ -45,7 +45,8 @@ const struct node_part companion_part = {
     .on_peer = {[PEER_ON_GREETING] = node_detector_greeted},
     .next_ns = next_ns,
     .wants_turn = wants_turn,
-    .messages = MESSAGE_BIT(NODE_DETECTOR) | MESSAGE_BIT(NODE_DETECT) | MESSAGE_BIT(NODE_CAST),
+    .messages = MESSAGE_BIT(NODE_DETECTOR) | MESSAGE_BIT(NODE_DETECT) | MESSAGE_BIT(NODE_CAST) |
+                MESSAGE_BIT(NODE_RELAY_ASK) | MESSAGE_BIT(NODE_RELAY_TELL),
     .receive = receive,
     .peer_hint = node_topics_peer,
     .patience_ns = member_vouched_ns,

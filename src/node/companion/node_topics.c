@@ -7,6 +7,7 @@
  * something if that is not its own, or if anything else comes first. */
 #include "base/hash.h"
 #include "node/companion/casting.h"
+#include "node/kernel/node_parts.h"
 #include "node/companion/companion_rules.h"
 #include "protocol/cast/synchrony.h"
 
@@ -28,7 +29,7 @@ void node_view_tell(struct node *node, uint32_t group)
 bool node_view_now(const struct node *node, uint32_t group, struct view_now *out)
 {
     if (group == NODE_TOPICS && companions_of(node)->casting != NULL &&
-        companions_of(node)->casting->companion.runner.core != NULL) {
+        casting_takes_part(companions_of(node)->casting)) {
         *out = companions_of(node)->casting->view;
         return true;
     }
@@ -44,11 +45,13 @@ bool node_view_now(const struct node *node, uint32_t group, struct view_now *out
     return true;
 }
 
-static void tell_missed(struct casting *self)
+void casting_tell_missed(struct casting *self)
 {
     const struct node *node = self->companion.node;
     if (rule_is_off(node->members[0]->spec, SAFEGUARD_TOPIC_GAP_TOLD))
         return;
+    self->is_unsure = true;
+    relays_tell(self, 0, &(struct line_record){.kind = RELAY_MISSED});
     for (const struct node_door *door = node->doors; door < node->doors + NODE_DOORS_MAX; door++)
         if (door->topics != NULL)
             door->topics->missed(door->context);
@@ -59,7 +62,7 @@ static void give_up_doubt(struct casting *self)
 {
     self->doubts = false;
     self->tally.count += self->companion.life;
-    tell_missed(self);
+    casting_tell_missed(self);
 }
 
 static uint32_t count_together(const struct effect_view *view)
@@ -98,6 +101,7 @@ static void install(struct casting *self, const struct effect_view *view)
     self->tally_due = goes_on && together < view->member_count;
     self->had_view = true;
     node_view_tell(self->companion.node, NODE_TOPICS);
+    relays_tell_view(self, 0);
 }
 
 /* ---- deliveries ---- */
@@ -112,8 +116,22 @@ static void hear_tally(struct casting *self, const struct command *command)
     if (argument_next(&rest, &digest) && digest.size == 8)
         told.digest = load_u64(digest.data);
     if (told.count != self->tally.count || told.digest != self->tally.digest)
-        tell_missed(self);
+        casting_tell_missed(self);
     self->tally = told;
+}
+
+void casting_tell_messages(struct casting *self, struct span bytes)
+{
+    const struct node *node = self->companion.node;
+    struct bundle bundle;
+    struct command command;
+    if (!bundle_open(bytes, &bundle))
+        return;
+    for (const struct node_door *door = node->doors; door < node->doors + NODE_DOORS_MAX; door++)
+        for (struct span rest = bundle.commands; door->topics != NULL && command_next(&rest, &command);)
+            if (command.op == CAST_MESSAGE && command.flags == 0 && command.argc == 2)
+                door->topics->message(door->context, &command);
+    relays_tell(self, 0, &(struct line_record){.kind = RELAY_BUNDLE, .bytes = bytes});
 }
 
 static void deliver(struct casting *self, struct span bytes)
@@ -132,12 +150,10 @@ static void deliver(struct casting *self, struct span bytes)
         give_up_doubt(self);
     self->tally.count++;
     self->tally.digest += hash_mix(hash_mix(bundle.node, bundle.incarnation), bundle.first_number);
-    for (const struct node_door *door = node->doors; door < node->doors + NODE_DOORS_MAX; door++)
-        for (rest = bundle.commands; door->topics != NULL && command_next(&rest, &command);)
-            if (command.op == CAST_MESSAGE && command.flags == 0 && command.argc == 2)
-                door->topics->message(door->context, &command);
+    self->is_unsure = false;
+    casting_tell_messages(self, bytes);
     if (bundle.node == node->options->id && bundle.incarnation == self->companion.life)
-        posts_delivered(self, bundle.first_number);
+        posts_answer(self, bundle.first_number, ANSWER_VALUE);
 }
 
 static void interpret_one(struct casting *self, const struct effect *effect)
@@ -159,16 +175,33 @@ static void interpret(struct companion *companion)
     const struct effects *effects = &companion->runner.effects;
     for (uint32_t i = 0; i < effects->count; i++)
         if (may_follow_others(self, &effects->list[i]))
-            tell_missed(self);
+            casting_tell_missed(self);
     for (uint32_t i = 0; i < effects->count; i++)
         interpret_one(self, &effects->list[i]);
 }
 
 /* ---- requests ---- */
 
+bool casting_has_room(const struct casting *self, size_t size)
+{
+    if (self->uplink.active)
+        return self->view.works;
+    return self->companion.runner.core != NULL && synchrony_has_room(self->companion.runner.core, size);
+}
+
 bool casting_hand_in(struct casting *self, struct buffer *bundle, uint32_t count, uint8_t manner)
 {
     struct companion *companion = &self->companion;
+    if (self->uplink.active) {
+        const struct line_record post = {.kind = RELAY_POST,
+                                         .flags = manner,
+                                         .number = self->next_number++,
+                                         .value = count,
+                                         .bytes = buffer_span(bundle)};
+        line_add(&self->uplink.line, &post);
+        line_end_unit(&self->uplink.line);
+        return true;
+    }
     const struct bundle header = {.node = companion->spec.self,
                                   .count = count,
                                   .incarnation = companion->life,
@@ -215,14 +248,21 @@ static bool may_send(const struct companion *companion, const struct peer *to, u
 
 void node_topics_receive(struct node *node, const struct header *header, struct span body)
 {
-    if (companions_of(node)->casting != NULL)
-        companion_receive(&companions_of(node)->casting->companion, header, body);
+    struct casting *self = companions_of(node)->casting;
+    if (self != NULL && header->type == NODE_CAST)
+        companion_receive(&self->companion, header, body);
+    else if (self != NULL)
+        relay_receive(self, header, body);
 }
 
 void node_topics_peer(struct node *node, uint32_t peer, enum peer_state state)
 {
-    if (companions_of(node)->casting != NULL)
-        companion_hint(&companions_of(node)->casting->companion, peer, state);
+    struct casting *self = companions_of(node)->casting;
+    if (self == NULL)
+        return;
+    companion_hint(&self->companion, peer, state);
+    if (state == PEER_LOST)
+        uplink_peer_lost(self, peer);
 }
 
 static struct casting *make(struct node *node)
@@ -241,8 +281,9 @@ static struct casting *make(struct node *node)
 }
 
 /* What is under way among the former members may reach some and not others. */
-static void renew(struct casting *self, uint64_t circle)
+static void renew(struct casting *self, uint64_t circle, bool follows)
 {
+    uplink_set_active(self, follows);
     if (self->companion.runner.core != NULL) {
         posts_lost(self);
         companion_end(&self->companion);
@@ -252,7 +293,7 @@ static void renew(struct casting *self, uint64_t circle)
     self->tally = (struct tally){0};
     self->view = (struct view_now){0};
     if (self->had_view)
-        tell_missed(self);
+        casting_tell_missed(self);
     if (circle != 0)
         (void)companion_begin(&self->companion);
 }
@@ -263,7 +304,7 @@ static void follow(struct casting *self, uint64_t topic_count)
     struct node *node = self->companion.node;
     bool more = topic_count > self->topic_count;
     bool changed = topic_count != self->topic_count || self->changes_seen != node_roster_changes(node);
-    if (topic_count > 0 || self->companion.runner.core == NULL)
+    if (topic_count > 0 || !casting_takes_part(self))
         self->end_ns = INT64_MAX;
     else if (self->end_ns == INT64_MAX)
         self->end_ns = node->now_ns + node_request_timeout_ns(node);
@@ -271,14 +312,15 @@ static void follow(struct casting *self, uint64_t topic_count)
         return;
     self->topic_count = topic_count;
     self->changes_seen = node_roster_changes(node);
-    bool wanted = topic_count > 0 || (self->companion.runner.core != NULL && self->end_ns > node->now_ns);
+    bool wanted = topic_count > 0 || (casting_takes_part(self) && self->end_ns > node->now_ns);
     uint64_t circle = wanted ? companion_circle(node) : 0;
-    if (circle != self->companion.circle)
-        renew(self, circle);
-    if (self->companion.runner.core == NULL)
+    bool follows = wanted && circle == 0 && node_follows(node, node->options->id);
+    if (circle != self->companion.circle || follows != self->uplink.active)
+        renew(self, circle, follows);
+    if (!casting_takes_part(self))
         self->end_ns = INT64_MAX;
-    if (self->companion.runner.core == NULL && more)
-        tell_missed(self);
+    if (!casting_takes_part(self) && more)
+        casting_tell_missed(self);
 }
 
 void node_topics_turn(struct node *node)
@@ -294,9 +336,10 @@ void node_topics_turn(struct node *node)
         say_tally(self);
     posts_turn(self);
     companion_turn(&self->companion);
-    self->may_post =
-        (self->tally_due || (self->waiting != NULL && !self->doubts)) && self->companion.runner.core != NULL &&
-        synchrony_has_room(self->companion.runner.core, self->waiting != NULL ? self->waiting->bundle.size : 0);
+    relays_turn(self);
+    uplink_turn(self);
+    self->may_post = (self->tally_due || (self->waiting != NULL && !self->doubts)) &&
+                     casting_has_room(self, self->waiting != NULL ? self->waiting->bundle.size : 0);
 }
 
 int64_t node_topics_next_ns(const struct node *node)
@@ -304,8 +347,7 @@ int64_t node_topics_next_ns(const struct node *node)
     const struct casting *self = companions_of(node)->casting;
     if (self == NULL)
         return INT64_MAX;
-    int64_t next_ns = self->may_post ? node->now_ns : companion_next_ns(&self->companion),
-            posts_ns = posts_next_ns(self);
-    next_ns = posts_ns < next_ns ? posts_ns : next_ns;
-    return self->end_ns < next_ns ? self->end_ns : next_ns;
+    int64_t next_ns = self->may_post ? node->now_ns : companion_next_ns(&self->companion);
+    next_ns = earlier_ns(next_ns, earlier_ns(relays_next_ns(self), uplink_next_ns(self)));
+    return earlier_ns(next_ns, earlier_ns(posts_next_ns(self), self->end_ns));
 }

@@ -19,11 +19,6 @@ static const char unknown_fate[] = "INDETERMINATE this node lost touch with the 
                                    "delivered here: it may have been published, or may yet be";
 static const char no_memory[] = "OOM no memory left to hold the request";
 
-static uint32_t count_of(const struct post *post)
-{
-    return (uint32_t)(post->askers.size / sizeof(struct post_asker));
-}
-
 bool node_topics_room(const struct node *node)
 {
     const struct casting *self = companions_of(node)->casting;
@@ -47,7 +42,7 @@ static struct post *post_for(struct casting *self, size_t size, size_t size_max)
 {
     struct node *node = self->companion.node;
     struct post *post = self->last;
-    if (post != NULL && post->taken_ns == 0 && post->bundle.size + size <= size_max)
+    if (post != NULL && post->taken_ns == 0 && post->origin.node == 0 && post->bundle.size + size <= size_max)
         return post_reserve(post, size) ? post : NULL;
     post = heap_alloc(node->heap, sizeof *post);
     if (post == NULL)
@@ -68,11 +63,11 @@ const char *node_publish(struct node *node, const struct topic *topic, struct sp
 {
     struct casting *self = companions_of(node)->casting;
     struct post_asker asker = {.cookie = cookie};
-    if (self == NULL || self->companion.runner.core == NULL)
+    if (self == NULL || !casting_takes_part(self))
         return "CLUSTERDOWN this node is no member of the cluster now, so it takes no part in topics; nothing was "
                "published: ask a member";
     size_t size = COMMAND_HEADER_SIZE + 2 * ARGUMENT_HEADER_SIZE + channel.size + message.size;
-    size_t size_max = synchrony_request_bytes_max(&self->companion.spec);
+    size_t size_max = synchrony_request_bytes_max(node->members[0]->spec);
     if (channel.size + message.size > NODE_TOPIC_BYTES_MAX || BUNDLE_HEADER_SIZE + size > size_max)
         return "ERR channel and message are over the limit of 255 KiB for topics; nothing was published";
     if (!kv_listen_count(node_topics(node), channel, &asker.subscribers))
@@ -87,14 +82,34 @@ const char *node_publish(struct node *node, const struct topic *topic, struct sp
     (void)buffer_append(&post->askers, &asker, sizeof asker);
     post->manner |= topic->manner;
     self->post_bytes += size;
+    post->count++;
     self->message_count++;
     return NULL;
 }
 
+/* Each follower has its own limit, and all together get twice as much. */
+bool posts_take(struct casting *self, uint32_t follower, const struct line_record *record)
+{
+    struct span commands = record->bytes;
+    if (commands.size > synchrony_request_bytes_max(&self->companion.spec) || self->post_bytes > 2 * POST_BYTES_MAX ||
+        span_take(&commands, BUNDLE_HEADER_SIZE) == NULL || commands.size == 0 || record->value > commands.size)
+        return false;
+    struct post *post = post_for(self, commands.size, 0);
+    if (post == NULL)
+        return false;
+    (void)buffer_append(&post->bundle, commands.data, commands.size);
+    post->count = (uint32_t)record->value;
+    post->manner = (uint8_t)record->flags;
+    post->origin = (struct post_origin){follower, record->number};
+    self->post_bytes += commands.size;
+    return true;
+}
+
 /* `before` is the one before it in the list, or NULL. */
-static void answer(struct casting *self, struct post *before, enum answer_kind kind, const char *error)
+static void answer(struct casting *self, struct post *before, enum answer_kind kind)
 {
     struct node *node = self->companion.node;
+    const char *error = kind == ANSWER_VALUE ? NULL : kind == ANSWER_REFUSED ? no_view : unknown_fate;
     struct post **link = before != NULL ? &before->next : &self->first, *post = *link;
     *link = post->next;
     if (self->waiting == post)
@@ -102,9 +117,13 @@ static void answer(struct casting *self, struct post *before, enum answer_kind k
     if (self->last == post)
         self->last = before;
     self->post_bytes -= post->bundle.size - BUNDLE_HEADER_SIZE;
-    self->message_count -= count_of(post);
-    node->counters.refused += kind == ANSWER_REFUSED ? count_of(post) : 0;
-    node->counters.indeterminate += kind == ANSWER_INDETERMINATE ? count_of(post) : 0;
+    uint32_t own = post->origin.node == 0 ? post->count : 0;
+    self->message_count -= own;
+    node->counters.refused += kind == ANSWER_REFUSED ? own : 0;
+    node->counters.indeterminate += kind == ANSWER_INDETERMINATE ? own : 0;
+    if (post->origin.node != 0 && post->origin.number != 0)
+        relays_tell(self, post->origin.node,
+                    &(struct line_record){.kind = RELAY_ANSWER, .flags = kind, .number = post->origin.number});
     for (size_t at = 0; at < post->askers.size; at += sizeof(struct post_asker)) {
         struct post_asker asker;
         char count[24];
@@ -119,12 +138,12 @@ static void answer(struct casting *self, struct post *before, enum answer_kind k
     post_free(node, post);
 }
 
-void posts_delivered(struct casting *self, uint64_t number)
+void posts_answer(struct casting *self, uint64_t number, enum answer_kind kind)
 {
     self->answered_ns = self->companion.node->now_ns;
     for (struct post *before = NULL, *post = self->first; post != NULL && post->number != 0; post = post->next) {
         if (post->number == number) {
-            answer(self, before, ANSWER_VALUE, NULL);
+            answer(self, before, kind);
             return;
         }
         before = post;
@@ -134,7 +153,21 @@ void posts_delivered(struct casting *self, uint64_t number)
 void posts_lost(struct casting *self)
 {
     while (self->first != self->waiting)
-        answer(self, NULL, ANSWER_INDETERMINATE, unknown_fate);
+        answer(self, NULL, ANSWER_INDETERMINATE);
+}
+
+/* The others lose their numbers, which a restarted follower gives out again. */
+void posts_drop_from(struct casting *self, uint32_t follower)
+{
+    for (struct post *before = NULL, *post = self->first, *next; post != NULL; post = next) {
+        next = post->next;
+        if (post->origin.node == follower)
+            post->origin.number = 0;
+        if (post->origin.node == follower && post->number == 0)
+            answer(self, before, ANSWER_REFUSED);
+        else
+            before = post;
+    }
 }
 
 /* Who waits behind messages that are being delivered only has to wait for its turn. */
@@ -163,7 +196,7 @@ static bool hand_in_next(struct casting *self)
     bool taken = buffer_append(&bundle, post->bundle.data, post->bundle.size);
     post->number = self->next_number;
     self->waiting = post->next;
-    taken = taken && casting_hand_in(self, &bundle, count_of(post), post->manner);
+    taken = taken && casting_hand_in(self, &bundle, post->count, post->manner);
     if (!taken) {
         post->number = 0;
         self->waiting = post;
@@ -179,15 +212,15 @@ void posts_turn(struct casting *self)
          post = post->next)
         if (post->taken_ns == 0)
             post->taken_ns = now_ns;
-    while (self->waiting != NULL && self->companion.runner.core != NULL && !self->doubts && !self->tally_due &&
-           synchrony_has_room(self->companion.runner.core, self->waiting->bundle.size) && hand_in_next(self))
+    while (self->waiting != NULL && !self->doubts && !self->tally_due &&
+           casting_has_room(self, self->waiting->bundle.size) && hand_in_next(self))
         ;
     while (self->first != NULL && deadline_of_first(self) <= now_ns) {
         bool taken = self->first != self->waiting;
         if (is_awaited(self->companion.node, self->first))
             self->first->taken_ns = now_ns;
         else
-            answer(self, NULL, taken ? ANSWER_INDETERMINATE : ANSWER_REFUSED, taken ? unknown_fate : no_view);
+            answer(self, NULL, taken ? ANSWER_INDETERMINATE : ANSWER_REFUSED);
     }
 }
 

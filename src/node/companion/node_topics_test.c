@@ -10,6 +10,9 @@
 #include "base/random.h"
 #include "base/test_seed.h"
 #include "testing/node_testing.h"
+#include "node/kernel/node_parts.h"
+#include "node/node_links.h"
+#include "node/node_members.h"
 #include "node/node_topics.h"
 #include "protocol/consensus/raft/raft.h"
 #include "protocol/detect/heartbeat.h"
@@ -32,6 +35,7 @@ static struct run {
         uint32_t next, node;
     } messages[MESSAGES_MAX + 1];
     uint32_t count;
+    uint32_t voters; /* the other nodes are followers */
 } run;
 
 static struct node *node_at(uint32_t id)
@@ -85,9 +89,32 @@ static void start(uint32_t id, bool init)
     run.subscribers[id] = (struct subscriber){0};
     node_set_door(node_at(id),
                   &(struct node_door){.context = &run.subscribers[id], .answer = answered, .topics = &door});
-    for (uint32_t other = 1; other <= run.bench->node_count; other++)
+    for (uint32_t other = 1; id <= run.voters && other <= run.voters; other++)
         if (other != id && node_at(other) != NULL)
             bench_connect(run.bench, id, other);
+}
+
+/* A follower's connections are made and closed as the nodes ask for them. */
+static void follow_link(uint32_t from, uint32_t to)
+{
+    const struct peer *peer = node_at(from) != NULL ? node_peer_of(node_at(from), to) : NULL;
+    if (peer == NULL || (from <= run.voters && to <= run.voters))
+        return;
+    if (peer->connected && (node_at(to) == NULL || !node_peer_welcome(node_at(to), from)))
+        node_peer_lost(node_at(from), to);
+    if (!peer->connected && node_at(to) != NULL && node_peer_is_wanted(node_at(from), to))
+        bench_connect(run.bench, from, to);
+}
+
+static void advance(int64_t ns)
+{
+    const int64_t step_ns = run.voters < run.bench->node_count ? 20 * NS_PER_MS : INT64_MAX;
+    do {
+        for (uint32_t from = 1; from <= run.bench->node_count; from++)
+            for (uint32_t to = 1; to <= run.bench->node_count; to++)
+                follow_link(from, to);
+        bench_advance(run.bench, earlier_ns(ns, step_ns));
+    } while ((ns -= step_ns) > 0);
 }
 
 static void ask(uint16_t op, uint32_t argc, const char *name)
@@ -105,7 +132,7 @@ static void ask(uint16_t op, uint32_t argc, const char *name)
 static void order(uint16_t op, uint32_t argc)
 {
     ask(op, argc, "n");
-    bench_advance(run.bench, NS_PER_S);
+    advance(NS_PER_S);
 }
 
 static bool crosses_cut(struct bench *bench, const struct header *header)
@@ -113,24 +140,37 @@ static bool crosses_cut(struct bench *bench, const struct header *header)
     return (bench->word >> header->sender & 1) != 0;
 }
 
-static void begin(uint32_t count, const struct detector *detector)
+static void begin(uint32_t voters, uint32_t followers, const struct detector *detector)
 {
-    run = (struct run){.bench = bench_create(count, &raft_protocol, &kv_groups_service)};
+    uint32_t count = voters + followers;
+    char why[NODE_WHY_SIZE];
+    run = (struct run){.bench = bench_create(count, &raft_protocol, &kv_groups_service), .voters = voters};
     run.bench->lose = crosses_cut;
     for (uint32_t id = 1; id <= count; id++) {
         struct machine *machine = bench_machine(run.bench, id);
         machine->options.detector = detector;
         machine->options.working_bytes = 1 << 30;
-        start(id, true);
+        machine->spec.member_count = voters;
+        machine->spec.k = (voters - 1) / 2;
+        machine->options.peer_count = voters - (id <= voters);
+        if (id <= voters)
+            start(id, true);
     }
-    bench_advance(run.bench, NS_PER_S);
+    advance(NS_PER_S);
+    for (uint32_t id = voters + 1; id <= count; id++) {
+        assert_true(node_admit(node_at(1), &(struct seat){.node = id, .flags = SEAT_FOLLOWS}, COOKIE_OF_TOPIC, why));
+        advance(100 * NS_PER_MS);
+        start(id, false);
+        advance(3 * NS_PER_S);
+    }
 }
 
 static void publish(uint32_t id)
 {
     struct topic topic;
     uint8_t number[4];
-    if (node_at(id) == NULL || !kv_topic_of(node_topics(node_at(id)), span_string("n:a"), &topic) ||
+    if (node_at(id) == NULL || node_topics(node_at(id)) == NULL ||
+        !kv_topic_of(node_topics(node_at(id)), span_string("n:a"), &topic) ||
         !node_request_room(node_at(id), NODE_TOPICS, false))
         return;
     store_u32(number, ++run.count);
@@ -142,23 +182,23 @@ static void publish(uint32_t id)
 static uint64_t idle_messages(void)
 {
     uint64_t before = node_counters(node_at(1))->messages_out;
-    bench_advance(run.bench, NS_PER_S);
+    advance(NS_PER_S);
     return node_counters(node_at(1))->messages_out - before;
 }
 
 static void the_member_is_there_while_there_is_a_topic(void **state)
 {
     (void)state;
-    begin(3, NULL);
+    begin(3, 0, NULL);
     uint64_t without = idle_messages();
     order(OP_TOPIC_CREATE, 3);
     assert_true(idle_messages() > without);
     order(OP_GROUP_DROP, 1);
-    bench_advance(run.bench, bench_machine(run.bench, 1)->options.request_timeout_ns);
+    advance(bench_machine(run.bench, 1)->options.request_timeout_ns);
     assert_int_equal(idle_messages(), without);
     order(OP_TOPIC_CREATE, 3);
     publish(2);
-    bench_advance(run.bench, NS_PER_S);
+    advance(NS_PER_S);
     for (uint32_t id = 1; id <= 3; id++)
         assert_true(run.subscribers[id].heard == 1 && run.subscribers[id].closed == 0);
     bench_free(run.bench);
@@ -167,7 +207,7 @@ static void the_member_is_there_while_there_is_a_topic(void **state)
 static void ten_thousand_cost_as_much_as_one(void **state)
 {
     (void)state;
-    begin(3, NULL);
+    begin(3, 0, NULL);
     order(OP_TOPIC_CREATE, 3);
     uint64_t of_one = idle_messages();
     for (uint32_t number = 1; number < 10000; number++) {
@@ -177,7 +217,7 @@ static void ten_thousand_cost_as_much_as_one(void **state)
         if (!node_request_room(node_at(1), BENCH_GROUP, false))
             bench_settle(run.bench);
     }
-    bench_advance(run.bench, NS_PER_S);
+    advance(NS_PER_S);
     assert_int_equal(kv_topic_count(node_topics(node_at(3))), 10000);
     assert_int_equal(idle_messages(), of_one);
     bench_free(run.bench);
@@ -186,24 +226,46 @@ static void ten_thousand_cost_as_much_as_one(void **state)
 static void who_was_left_out_is_closed_only_if_it_has_missed_something(void **state)
 {
     (void)state;
-    begin(3, NULL);
+    begin(3, 0, NULL);
     order(OP_TOPIC_CREATE, 3);
     for (uint32_t published = 0; published < 2; published++) {
         struct view_now view;
         publish(3);
-        bench_advance(run.bench, NS_PER_S);
+        advance(NS_PER_S);
         run.bench->word = 1 << 3;
-        bench_advance(run.bench, NS_PER_S);
+        advance(NS_PER_S);
         assert_true(node_view_now(node_at(1), NODE_TOPICS, &view) && view.member_count == 2);
         if (published > 0)
             publish(1);
-        bench_advance(run.bench, NS_PER_S);
+        advance(NS_PER_S);
         run.bench->word = 0;
-        bench_advance(run.bench, NS_PER_S);
+        advance(NS_PER_S);
         assert_true(node_view_now(node_at(1), NODE_TOPICS, &view) && view.member_count == 3);
         assert_int_equal(run.subscribers[3].closed, published);
         assert_int_equal(run.subscribers[1].closed, 0);
     }
+    bench_free(run.bench);
+}
+
+/* Node 4 begins with voter 2, and node 5 with voter 3. */
+static void a_follower_changes_its_voter_without_closing_subscribers(void **state)
+{
+    (void)state;
+    struct view_now view;
+    begin(3, 2, NULL);
+    order(OP_TOPIC_CREATE, 3);
+    for (uint32_t id = 1; id <= 5; id++)
+        publish(id);
+    advance(NS_PER_S);
+    machine_stop(bench_machine(run.bench, 3));
+    advance(3 * NS_PER_S);
+    publish(5);
+    advance(NS_PER_S);
+    assert_true(node_view_now(node_at(5), NODE_TOPICS, &view) && view.works && view.member_count == 2);
+    for (uint32_t id = 4; id <= 5; id++)
+        assert_true(run.subscribers[id].heard == 6 && run.subscribers[id].closed == 0);
+    for (uint32_t number = 1; number <= 6; number++)
+        assert_int_equal(run.messages[number].answer, ANSWER_VALUE);
     bench_free(run.bench);
 }
 
@@ -229,7 +291,7 @@ static void strike(struct random *random)
     else
         publish(id);
     if (random_chance(random, 1, 2))
-        bench_advance(run.bench, random_between(random, 0, 150 * NS_PER_MS));
+        advance(random_between(random, 0, 150 * NS_PER_MS));
     else if (node_at(id) != NULL)
         machine_turn(bench_machine(run.bench, id));
 }
@@ -239,9 +301,9 @@ static void nobody_misses_a_message_unawares(void **state)
     (void)state;
     struct random random;
     random_seed(&random, test_seed("node_topics_test"));
-    for (uint32_t round = 0; round < 6; round++) {
-        uint32_t count = round % 3 + 3;
-        begin(count, round % 2 == 0 ? NULL : &heartbeat_detector);
+    for (uint32_t round = 0; round < 8; round++) {
+        uint32_t count = round < 6 ? round % 3 + 3 : 5, followers = round < 6 ? 0 : 2;
+        begin(count - followers, followers, round % 2 == 0 ? NULL : &heartbeat_detector);
         order(OP_TOPIC_CREATE, 3);
         for (int step = 0; step < 600; step++)
             strike(&random);
@@ -249,9 +311,9 @@ static void nobody_misses_a_message_unawares(void **state)
         for (uint32_t id = 1; id <= count; id++)
             if (node_at(id) == NULL)
                 start(id, false);
-        bench_advance(run.bench, 10 * NS_PER_S);
+        advance(10 * NS_PER_S);
         publish(count);
-        bench_advance(run.bench, NS_PER_S);
+        advance(NS_PER_S);
         for (uint32_t id = 1; id <= count; id++)
             assert_int_equal(run.subscribers[id].last, run.count);
         for (uint32_t number = 1; number <= run.count; number++) {
@@ -269,6 +331,7 @@ int main(void)
         cmocka_unit_test(the_member_is_there_while_there_is_a_topic),
         cmocka_unit_test(ten_thousand_cost_as_much_as_one),
         cmocka_unit_test(who_was_left_out_is_closed_only_if_it_has_missed_something),
+        cmocka_unit_test(a_follower_changes_its_voter_without_closing_subscribers),
         cmocka_unit_test(nobody_misses_a_message_unawares),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,9 @@
  *     what is left of others (records, checkpoints);
  *   - a directory that is still catching up after a restart (its version is lower than the note's) takes nothing away.
  *
+ * The note has the whole directory. So with many shards, changes to those that the node does not host are followed at
+ * once and noted some seconds later, together. A node that starts without them finds them in its first group again.
+ *
  * Has a new member forgotten promises? Numbers of groups are never used again, so a node that kept its disk has never
  * been in a group that is new to its note: START_FIRST. A node that lost its disk may have been in any group that was
  * created up to the moment at which it was filled from the others: those members start amnesiac. `first_from` in the
@@ -28,6 +31,7 @@
 #include "node/directory/directory_rules.h"
 #include "node/gateway/gateway.h"
 #include "node/kernel/node_start.h"
+#include "node/node_copy.h"
 #include "node/part.h"
 #include "node/succession/succession.h"
 #include "protocol/registry.h"
@@ -35,17 +39,22 @@
 #include "service/registry.h"
 #include "storage/note.h"
 
-enum { RETRY_S = 1, NOTE_HEAD_SIZE = 8 };
+enum { RETRY_S = 1, LAZY_S = 5, NOTE_HEAD_SIZE = 8 };
 
 static const char note_name[] = "groups";
 
-_Static_assert(NOTE_HEAD_SIZE + DIRECTORY_BYTES_MAX + NODE_MEMBERS_MAX * (ROSTER_BYTES_MAX + 32) <= NOTE_BYTES_MAX,
+/* Only the first group's roster has addresses. */
+enum { LATER_ROSTER_BYTES_MAX = ROSTER_BYTES_MAX - ROSTER_SEATS_MAX * ROSTER_ADDRESS_SIZE };
+_Static_assert(NOTE_HEAD_SIZE + DIRECTORY_BYTES_MAX + ROSTER_BYTES_MAX + FOLLOWERS_BYTES_MAX +
+                       NODE_MEMBERS_MAX * (LATER_ROSTER_BYTES_MAX + 32) <=
+                   NOTE_BYTES_MAX,
                "all but the chains of rosters fits");
 
 struct hosting {
     uint64_t hosting_changes; /* members that were made or dropped */
     bool groups_undone;       /* the note could not be written, or not all of it be done */
     int64_t groups_again_ns;
+    int64_t lazy_ns;         /* when changes are noted that concern other nodes alone; 0: there are none */
     struct member **leaving; /* dropped, but the disk still reads their memory */
     uint32_t leaving_count, leaving_capacity;
 };
@@ -83,6 +92,7 @@ static int write_note(struct node *node, const struct directory *directory, uint
     if (!directory_copy(&node->directory, directory))
         return ERROR_NO_MEMORY;
     node->first_from = first_from;
+    hosting_of(node)->lazy_ns = 0;
     node_known_noted(node);
     return OK;
 }
@@ -141,7 +151,7 @@ static void fill_spec(const struct node *node, struct home *home)
         .k = group->k,
         .protocol = protocol_find(group->protocol),
         .service = service_find(group->service),
-        .settings = group->settings,
+        .settings = directory_is_shard(group) ? first->settings : group->settings,
         .hash_key = {hash_mix(first->hash_key[0], group->number), hash_mix(first->hash_key[1], group->number)},
         .tuning = first->tuning,
         .rules_off = first->rules_off,
@@ -319,6 +329,18 @@ static void node_leaving_complete(struct node *node, uint64_t token, int status)
 
 /* ---- following the directory ---- */
 
+bool node_copy_directory_version(const struct node *node, uint64_t index, uint64_t *version)
+{
+    uint64_t reached;
+    if (!node_copy_index(node, 0, &reached) || reached == NODE_INDEX_UNKNOWN || reached < index)
+        return false;
+    const struct member *first = node_member_of(node, 0);
+    const struct directory *directory = kv_groups_directory(first->service, first->service_self);
+    if (directory != NULL)
+        *version = directory->version;
+    return directory != NULL;
+}
+
 /* A node that lost its disk learns here up to where it may have promised something. */
 static uint64_t bound_of_promises(const struct node *node)
 {
@@ -339,7 +361,7 @@ static bool concerns(const struct node *node, const struct directory_group *grou
         return false;
     if (node_learns_directory(node))
         return node_learn_suits(node, group);
-    return node_has_seat(node, group) || node_is_undecided(node, group->number);
+    return node_is_to_host(node, group) || node_is_undecided(node, group->number);
 }
 
 /* True when every group of the directory that this node is in is hosted. */
@@ -364,10 +386,48 @@ static bool do_as_noted(struct node *node)
     return all;
 }
 
+static bool is_same_shard(const struct directory_group *group, const struct directory_group *other)
+{
+    return other != NULL && group->shard.standing == other->shard.standing &&
+           group->shard.end_slot == other->shard.end_slot;
+}
+
+/* Has the directory only gained or changed shards, none of which this node hosts or is to host? */
+static bool concerns_others_alone(const struct node *node, const struct directory *directory)
+{
+    const struct directory *noted = &node->directory;
+    if (!directory_has_many_shards(noted) || node->undecided_count > 0 || directory->count < noted->count ||
+        directory->groups[noted->count - 1].number != noted->groups[noted->count - 1].number ||
+        directory->client_count != noted->client_count ||
+        memcmp(directory->clients, noted->clients, noted->client_count * sizeof *noted->clients) != 0)
+        return false;
+    for (uint32_t i = noted->count; i < directory->count; i++)
+        if (!directory_is_shard(&directory->groups[i]) || node_is_to_host(node, &directory->groups[i]))
+            return false;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        const struct directory_group *group = directory_find_number(noted, node->members[i]->spec->group);
+        if (group != NULL && !is_same_shard(group, directory_find_number(directory, group->number)))
+            return false;
+    }
+    return true;
+}
+
+static bool lazy_note_is_due(const struct node *node)
+{
+    return hosting_of(node)->lazy_ns != 0 && hosting_of(node)->lazy_ns <= node->now_ns;
+}
+
 static void follow(struct node *node, const struct directory *directory)
 {
     bool newer = is_news(node, directory);
     uint64_t bound = bound_of_promises(node);
+    if (newer && concerns_others_alone(node, directory) && directory_copy(&node->directory, directory)) {
+        newer = false;
+        if (hosting_of(node)->lazy_ns == 0)
+            hosting_of(node)->lazy_ns = node->now_ns + LAZY_S * NS_PER_S;
+    }
+    if (lazy_note_is_due(node) && node_groups_note(node, node->first_from) != OK)
+        hosting_of(node)->lazy_ns = node->now_ns + LAZY_S * NS_PER_S;
     if (!newer && node->undecided_count > 0 && !hosting_of(node)->groups_undone)
         return;
     if (!newer && bound == node->first_from && !hosting_of(node)->groups_undone &&
@@ -446,6 +506,8 @@ static int64_t node_groups_next_ns(const struct node *node)
     int64_t next = hosting_of(node)->groups_undone               ? hosting_of(node)->groups_again_ns
                    : node->arriving || node_known_is_noted(node) ? INT64_MAX
                                                                  : node_known_note_ns(node);
+    if (hosting_of(node)->lazy_ns != 0 && hosting_of(node)->lazy_ns < next)
+        next = hosting_of(node)->lazy_ns;
     if (!node_learns_directory(node) || node_learn_next_ns(node) > next)
         return next;
     return node_learn_next_ns(node);

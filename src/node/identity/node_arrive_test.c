@@ -209,6 +209,36 @@ static void a_directory_that_went_back_in_time_has_forgotten(void **state)
     assert_false(node_begins_anew(third->node));
 }
 
+/* The third has begun a new life on another disk, as on the other side of its mirror, and only the second has heard of
+ * it. The first learns of that life after it has greeted the old disk, which must not pass for the new one. */
+static void an_old_disk_does_not_take_over_the_life_of_a_newer_one(void **state)
+{
+    struct bench *bench = *state;
+    for (uint32_t id = 1; id <= 3; id++)
+        (void)start(bench, id, true);
+    struct machine *first = bench_machine(bench, 1), *third = bench_machine(bench, 3);
+    struct identity old = third->node->identity, forgetful = old;
+    machine_stop(first);
+    machine_stop(third);
+    forgetful.forgot = true;
+    assert_int_equal(identity_write(&third->disk.door, third->disk_heap, &forgetful), OK);
+    uint64_t since = node_incarnation(start(bench, 3, false)->node);
+    assert_true(third->node->identity.since == since);
+    machine_stop(third);
+
+    assert_int_equal(identity_write(&third->disk.door, third->disk_heap, &old), OK);
+    bench->now_ns += NS_PER_S;
+    assert_int_equal(machine_start(first, false), 0);
+    assert_int_equal(machine_start(third, false), 0);
+    bench_connect(bench, 1, 3);
+    bench_settle(bench);
+    assert_false(node_begins_anew(third->node));
+    bench_connect(bench, 1, 2);
+    bench_settle(bench);
+    assert_true(node_peer_of(first->node, 3)->since == since);
+    assert_true(node_begins_anew(third->node));
+}
+
 /* A node of an older build is among them: its greeting has no card. */
 static void nothing_new_is_said_before_all_understand_it(void **state)
 {
@@ -257,6 +287,7 @@ int main(void)
         TEST(a_crash_while_the_cluster_begins),
         TEST(a_new_life_is_later_than_the_old_ones),
         TEST(a_directory_that_went_back_in_time_has_forgotten),
+        TEST(an_old_disk_does_not_take_over_the_life_of_a_newer_one),
         TEST(nothing_new_is_said_before_all_understand_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

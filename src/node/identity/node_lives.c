@@ -14,7 +14,8 @@
  *   - A greeting names the starts that this one goes on from. If others know one that is not among them, its directory
  *     went back in time: it has forgotten, and begins a new life. Until then nothing that it says counts with those
  *     that know. So each node keeps the others' latest starts on its disk. (A copy of the latest start's directory
- *     cannot be recognised; nor an older one after IDENTITY_STARTS_MAX starts that nobody heard of.)
+ *     cannot be recognised; nor an older one after IDENTITY_STARTS_MAX starts that nobody heard of.) The same holds
+ *     when a node is told of a life of its own that its directory has not lived.
  *
  * Where lies are masked, nobody believes one node's word: lives are not told there, since the protocol has its own way
  * of living with members that forgot, and what others know of this node's starts counts when k+1 of them say it. */
@@ -308,9 +309,11 @@ uint64_t member_lives_digest(const struct member *member)
     if (node_known_roster(node, node->options->groups[0].group) == NULL)
         return identity_of(node)->lives_digest;
     uint64_t digest = node->identity.since > 0 ? hash_mix(node->options->id, node->identity.since) : 0;
-    for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
-        if (peer->since > 0 && spec_member_place(member->spec, peer->id) >= 0)
+    for (uint32_t i = 0; i < member->spec->member_count; i++) {
+        const struct peer *peer = node_peer_of(node, member->spec->members[i]);
+        if (peer != NULL && peer->since > 0)
             digest += hash_mix(peer->id, peer->since);
+    }
     return digest;
 }
 
@@ -334,7 +337,7 @@ bool member_lives_agree(struct member *member, struct peer *from, const struct h
 /* Others may remember of this node what a build of level 1 has dropped from its identity. */
 static void learn_own_life(struct node *node, uint64_t since)
 {
-    if (since <= node->identity.since || since > node->incarnation || node->arriving)
+    if (since > node->incarnation)
         return;
     struct identity identity = node->identity;
     identity.since = since;
@@ -493,7 +496,7 @@ static bool all_count(const struct node *node)
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member_status status;
         member_status(node->members[i], &status);
-        if (!status.voter && !(i == 0 && node_follows(node, node->options->id)))
+        if (!status.voter && !(i == 0 ? node_follows(node, node->options->id) : member_follows(node->members[i])))
             return false;
     }
     return true;
@@ -547,11 +550,26 @@ static void heard_card(struct node *node, struct peer *from, const struct header
     node_lives_greeted(node, from);
 }
 
-static void heard_life(struct node *node, const struct talk_life *life)
+/* A directory that has missed the start of that life must not take it over. The sender may have learnt of the life only
+ * after our greeting, and would then count what this directory says as the word of that life. */
+static void heard_own_life(struct node *node, struct peer *from, uint64_t since)
+{
+    if (since <= node->identity.since || node->arriving)
+        return;
+    if (since == node->incarnation || !misses(node->identity.starts, since) || node_doubts(node) ||
+        rule_is_off(&node->options->groups[0], ABLATION_PAST_UNNOTICED)) {
+        learn_own_life(node, since);
+        return;
+    }
+    starts_of(node, from)->known_of_self = since;
+    judge_own_past(node);
+}
+
+static void heard_life(struct node *node, struct peer *from, const struct talk_life *life)
 {
     struct peer *of = node_peer_of(node, life->node);
     if (life->node == node->options->id)
-        learn_own_life(node, life->since);
+        heard_own_life(node, from, life->since);
     if (of != NULL && peer_is_node(of))
         learn_life(node, of, life->since);
 }
@@ -573,7 +591,7 @@ void identity_receive(struct node *node, struct peer *from, const struct header 
         heard_card(node, from, header, (const struct talk_card *)decoded);
         return;
     case NODE_LIFE:
-        heard_life(node, (const struct talk_life *)decoded);
+        heard_life(node, from, (const struct talk_life *)decoded);
         return;
     case NODE_KNOWN:
         heard_known(node, from, (const struct talk_known *)decoded);

@@ -182,7 +182,7 @@ static int read_note(struct opening *opening)
     node_enrol_clients(node);
     for (uint32_t i = 0; i < node->directory.count; i++) {
         const struct directory_group *group = &node->directory.groups[i];
-        if (!node_has_seat(node, group) || node_host_group(node, group) != NULL)
+        if (!node_is_to_host(node, group) || node_host_group(node, group) != NULL)
             continue;
         snprintf(opening->why, opening->why_size,
                  "group %s cannot be restored: this build has no protocol %s with service %s, or memory is short; start "
@@ -391,6 +391,18 @@ static void count_damaged(struct opening *opening)
                   opening->alone ? "; remove them when you do not need them" : " until it has everything again");
 }
 
+/* One side of a mirror without the other may lack what the node has promised, as a disk does that was put back. A node
+ * that is alone has to be told to go on from it (node_restore.c). */
+static void doubt_lone_side(struct opening *opening)
+{
+    struct node *node = opening->node;
+    if (!node->disk->may_be_stale || opening->alone)
+        return;
+    node_find(node, "one side of its mirror is missing and may be newer, so the node counts as one with a lost disk, "
+                    "and is filled from the others");
+    opening->identity.forgot = node->identity.forgot = opening->identity.standing == STANDING_MEMBER;
+}
+
 static int open_directory(struct opening *opening)
 {
     struct node *node = opening->node;
@@ -409,6 +421,7 @@ static int open_directory(struct opening *opening)
         error = node_founders_check_early(opening);
     recall_peers(opening);
     opening->alone = node_is_alone(node);
+    doubt_lone_side(opening);
     if (error == 0)
         error = node_restore(opening);
     if (error == 0) /* a restored directory has its roster in the checkpoint alone */

@@ -95,6 +95,7 @@ static void make_peers(struct node *node)
         buffer_init(&peer->out, node->heap);
         if (i < options->peer_count) peer->id = options->peers[i];
         else if (i < given) peer->id = options->clients[i - options->peer_count];
+        node->peer_places[(uint8_t)peer->id] = (uint16_t)i;
     }
 }
 

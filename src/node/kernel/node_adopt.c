@@ -10,12 +10,14 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "contract/message.h"
+#include "node/kernel/node_increment.h"
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_parts.h"
 
 enum { NODE_CHUNK_REQUEST = 2, NODE_CHUNK = 3, NODE_CHUNK_NONE = 4 };
 enum { RETRY_MS = 100, RETRIES_MAX = 20, FULL_REST_MS = 1000, LOAD_BYTES = 512 * 1024 };
-enum { LOCAL_PIECE_INTERVAL_MS = 4 };
+enum { SHARD_LOAD_BYTES = 128 * 1024 }; /* a node serves its other shards between the pieces */
+enum { LOCAL_PIECE_INTERVAL_MS = 2, LOCAL_CHUNKS = 4 };
 enum { WINDOW_ROUND_TRIP_MS = 10 };    /* CHUNKS_INFLIGHT more are asked for ahead for each such part of a round trip */
 enum { SEALED_AWAITS_DESCRIPTOR = 2 }; /* of adopting.sealed: the file is whole, and is opened at retry_at_ns */
 
@@ -58,11 +60,15 @@ static bool read_chunk(struct member *member, const struct chunk_request *reques
         int error = checkpoint_open(&member->serving, node->heap, node->disk, member->spec->group, request->index,
                                     &member->serving_head);
         if (error < 0) member->serving = NULL;
+        if (error == ERROR_CORRUPT || error == ERROR_IO)
+            member_forget_base(member);
         member->serving_index = request->index;
     }
     struct span bytes = {0};
-    bool good = member->serving != NULL && request->offset < member->serving_head.size &&
-                checkpoint_read(member->serving, request->offset, CHUNK_BYTES, &bytes) == 0;
+    bool exists = member->serving != NULL && request->offset < member->serving_head.size;
+    bool good = exists && checkpoint_read(member->serving, request->offset, CHUNK_BYTES, &bytes) == 0;
+    if (exists && !good)
+        member_forget_base(member);
     *out = (struct chunk){.index = request->index,
                           .offset = request->offset,
                           .size = member->serving_head.size,
@@ -312,6 +318,7 @@ static void take_chunk(struct member *member, const struct chunk *chunk)
                                                .origin = PART_ADOPTED,
                                                .sealed = spec_proven(member->spec) || state->seal.size != 0,
                                                .seal = state->seal};
+        checkpoint_follow(&state->head, &member->checkpoint_head);
         int error = checkpoint_begin(&state->writer, member->node->heap, member->node->disk, &state->head);
         if (error < 0) {
             state->writer = NULL;
@@ -334,7 +341,7 @@ static void copy_chunks(struct member *member)
     struct adopting *state = &member->adopting;
     struct member *holder = node_member_of(member->node, state->group);
     struct chunk chunk;
-    for (uint32_t i = 0; i < CHUNKS_INFLIGHT && awaits_chunk(state); i++) {
+    for (uint32_t i = 0; i < LOCAL_CHUNKS && awaits_chunk(state); i++) {
         if (holder == NULL || !read_chunk(holder, &(struct chunk_request){state->index, state->have}, &chunk)) {
             next_holder(member);
             return;
@@ -435,11 +442,13 @@ int member_load_piece(struct member *member, struct checkpoint_reader *reader, c
     uint64_t front = head->part_size + head->table_size;
     if (state->loaded == 0) {
         buffer_init(&state->front, member->node->heap);
+        member_increments_end(member);
         member->service->restore_begin(member->service_self);
     }
     struct span bytes = {0};
     if (state->loaded < head->size) {
-        int error = checkpoint_read(reader, state->loaded, LOAD_BYTES, &bytes);
+        int error = checkpoint_read(reader, state->loaded, member->spec->is_shard ? SHARD_LOAD_BYTES : LOAD_BYTES,
+                                    &bytes);
         if (error < 0) return error;
         if (bytes.size == 0) return ERROR_CORRUPT;
         state->loaded += bytes.size;
@@ -463,7 +472,7 @@ int member_load_piece(struct member *member, struct checkpoint_reader *reader, c
     member->instance.part.size = 0;
     if (!buffer_append(&member->instance.part, state->front.data, head->part_size))
         return ERROR_NO_MEMORY;
-    FOR_PARTS_WITH(is_twin, member->is_twin = part->is_twin(member));
+    parts_on_member(member, MEMBER_REPLACED);
     parts_on_member(member, MEMBER_LOADED);
     return 1;
 }
@@ -490,8 +499,8 @@ static void load(struct member *member)
                                 .seal = state->head.seal};
     member_queue_state(member, &event, (struct span){state->front.data, (size_t)state->head.part_size});
     buffer_free(&state->front);
-    if (member->is_twin)
-        return; /* the sessions and the ledger are those of another group */
+    if (member->role->is_silent)
+        return;
     member_notices_missed(member);
     member_answers_from_sessions(member);
     parts_on_member(member, MEMBER_ADOPTED);

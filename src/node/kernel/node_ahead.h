@@ -35,10 +35,10 @@ static inline struct delivery delivery_of_update(const struct member *member, co
                                                  const struct bundle *bundle, const struct command *command,
                                                  uint64_t index)
 {
-    const struct node *node = member->node;
-    bool own = bundle->node == node->options->id && bundle->incarnation == node->incarnation && !member->is_twin;
-    own |= member->for_guest;
-    bool awaited = own || deliver->result || member_client(member, bundle->node, bundle->incarnation) != NULL;
+    bool own = member_sent_bundle(member, bundle) || member->for_guest;
+    /* Any replica may have to answer a remote member, if the one that serves it fails. */
+    bool awaited = own || deliver->result || (bundle->flags == BUNDLE_OF_NODE && !spec_proven(member->spec)) ||
+                   member_client(member, bundle->node, bundle->incarnation) != NULL;
     return (struct delivery){.read = deliver->kind == DELIVER_READ,
                              .index = index,
                              .time_ns = deliver->time_ns,

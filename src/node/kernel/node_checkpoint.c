@@ -3,7 +3,8 @@
  * Its content is the protocol's own part, ledger and sessions, and the service's pieces; all but these are taken at the
  * CHECKPOINT effect, the service's state is frozen then (checkpoint_begin) and written one piece a turn, at most one a
  * millisecond while there is no hurry, so that no command waits for more than one piece. When the file is durable and
- * verified the member learns it as STATE, and the log before the position that it named may go.
+ * verified the member learns it as STATE, and the log before the position that it named may go. The service's pieces
+ * may be only what has changed (node_increment.c); the member does not know.
  *
  * Members ask for one after so much of their own doing; how much of the disk that takes only the log knows. So they are
  * told when it is too much, or when the disk is full: then a checkpoint is the way to get room, if it finds some
@@ -17,6 +18,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/kernel/node_crowd.h"
+#include "node/kernel/node_increment.h"
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_parts.h"
 #include "node/node_rules.h"
@@ -260,7 +262,7 @@ void member_make_room(struct member *member)
     member->cutting.told_ns = node->now_ns;
     /* What cannot be removed is in the way of nothing but room. */
     if (++member->cutting.failures > 1 && member->checkpoint_index > 0)
-        (void)checkpoint_remove_others(node->disk, member->spec->group, member->checkpoint_index);
+        (void)checkpoint_remove_others(node->disk, &member->checkpoint_head);
 }
 
 /* ---- the tables ---- */
@@ -306,6 +308,11 @@ static void finished(struct member *member, int result)
         member->checkpoint_digest = head->digest;
         member_checkpoint_kept(member);
         member->checkpoint_head = *head;
+        if (member->serving != NULL && member->serving_index == head->index) { /* that file has been replaced */
+            checkpoint_reader_free(member->serving);
+            member->serving = NULL;
+        }
+        member_increment_saved(member);
         parts_on_member(member, MEMBER_SAVED);
         member->node->counters.checkpoints++;
         member->cutting.failures = 0;
@@ -343,6 +350,8 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
                                              .part_size = effect->part.size}};
     state->began_position = wal_next_position(node->wal, member->spec->group);
     state->data_bytes = member->service->bytes_used(member->service_self);
+    member_increment_choose(member);
+    checkpoint_follow(&state->head, &member->checkpoint_head);
     buffer_init(&state->piece, node->heap);
     bool good = effect->part.size == 0 || buffer_append(&state->piece, effect->part.data, effect->part.size);
     good = good && member_tables_write(member, &state->piece);
@@ -363,7 +372,7 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
         return;
     }
     node->checkpoints_open++;
-    member->service->checkpoint_begin(member->service_self);
+    member_increment_begin(member);
     parts_on_member(member, MEMBER_SAVE_BEGUN);
     if (member->memory != NULL)
         member->memory->work = 0;
@@ -423,12 +432,15 @@ void member_checkpoint_drive(struct member *member)
         result = ERROR_NO_MEMORY;
     } else {
         if (state->piece.size == 0 && !state->service_done)
-            state->service_done = !member->service->checkpoint_next(member->service_self, &state->piece, PIECE_BYTES);
+            state->service_done = !member->service->checkpoint_next(member->service_self, &state->piece, PIECE_BYTES) &&
+                                  member_increment_close(member);
         bool empty = add_piece(member, &result);
         if (result == 0 && empty && state->service_done) {
             close_service(member);
             state->finishing = true;
             state->next_piece_ns = 0; /* only a file that is read back in several parts has to wait */
+            if (state->kind == CHECKPOINT_INCREMENT)
+                checkpoint_add_base(state->writer, &member->increments.base);
             result = checkpoint_finish(state->writer, &state->head);
         }
     }

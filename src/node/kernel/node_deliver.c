@@ -12,6 +12,8 @@
 #include "node/kernel/node_parts.h"
 #include "node/last_resort.h"
 #include "node/kernel/node_ahead.h"
+#include "node/node_copy.h"
+#include "node/node_shards.h"
 #include "node/node_stream.h"
 
 enum { LARGE_BYTES = 16 << 10 }; /* for a smaller bundle it does not pay to free its copies early */
@@ -80,15 +82,16 @@ static void stop_starved(struct member *member)
 void member_execute(struct member *member, const struct delivery *delivery)
 {
     struct service_call calls[DELIVER_CALLS_MAX];
-    struct service_out out = {.reply = &member->reply,
-                              .built_max = member->node->answer_bytes_max,
-                              .tick_at_ns = member->tick_at_ns,
-                              .log = member->is_twin ? NULL : &member->node->options->service_log,
-                              .tally = member->is_twin ? NULL : &member->node->doors[0].tally,
-                              .calls = calls,
-                              .call_capacity = DELIVER_CALLS_MAX,
-                              .notices_wanted = member->notices_wanted,
-                              .voice = member->voice};
+    struct service_out out = {
+        .reply = &member->reply,
+        .built_max = member->node->answer_bytes_max,
+        .tick_at_ns = member->tick_at_ns,
+        .log = member->role->is_silent ? NULL : &member->node->options->service_log,
+        .tally = member->role->is_silent ? NULL : &member->node->doors[member->for_guest ? GUEST_DOOR : 0].tally,
+        .calls = calls,
+        .call_capacity = DELIVER_CALLS_MAX,
+        .notices_wanted = member->notices_wanted,
+        .voice = member->voice};
     /* After a restart a tick is due to learn whether the service wants one; without its word it was the last. */
     if (delivery->command.op == OP_TICK && !delivery->read) out.tick_at_ns = SERVICE_NO_TICK;
     buffer_clear(&member->reply);
@@ -140,12 +143,6 @@ static void queue_result(struct member *member, uint64_t tag)
     member->touched = true;
 }
 
-static bool own(const struct member *member, const struct bundle *bundle)
-{
-    return bundle->node == member->node->options->id && bundle->incarnation == member->node->incarnation &&
-           !member->is_twin;
-}
-
 static void answer_own(struct member *member, uint64_t number, uint64_t index, struct span bytes)
 {
     struct answer answer = {.kind = ANSWER_VALUE, .bytes = bytes, .index = index};
@@ -175,7 +172,7 @@ static void execute_update(struct member *member, const struct effect_deliver *d
     member->asked_number = 0;
     struct node *node = member->node;
     node->counters.updates++;
-    if (node->observer.applied != NULL && !member->is_twin)
+    if (node->observer.applied != NULL && !member->role->is_silent)
         node->observer.applied(node->observer.context, member->spec->group, &delivery);
     if (deliver->result) queue_result(member, deliver->tag);
 }
@@ -222,14 +219,19 @@ static void deliver_in_session(struct member *member, const struct effect_delive
     struct node *node = member->node;
     uint64_t number = bundle->first_number + place, index = deliver->index + place;
     struct span reply = {0};
-    switch (session == NULL ? SESSION_STALE : session_judge(session, number)) {
+    enum session_verdict verdict = session == NULL ? SESSION_STALE : session_judge(session, number);
+    member->passed_over += verdict != SESSION_EXECUTE;
+    switch (verdict) {
     case SESSION_EXECUTE:
         if (!execute_entry(member, deliver, bundle, command, index))
             break;
         reply = (struct span){member->reply.data, member->reply.size};
         session_record(&member->sessions, session, number, reply);
+        if (reply.size > SESSION_REPLY_BYTES_MAX && member->of_node)
+            PARTS_CALL(keep_large_reply, member, bundle, number, reply);
         node->answering.executed = command;
-        if (own(member, bundle)) answer_own(member, number, index, reply);
+        if (member_sent_bundle(member, bundle))
+            answer_own(member, number, index, reply);
         node->answering.executed = NULL;
         if (client != NULL)
             tell_client(member, client, command,
@@ -239,7 +241,8 @@ static void deliver_in_session(struct member *member, const struct effect_delive
         node->counters.duplicates++;
         if (client != NULL)
             tell_again(member, client, session, command, number);
-        if (!own(member, bundle) || !lane_waiting(&member->lanes[0], number)) break;
+        if (!member_sent_bundle(member, bundle) || !lane_waiting(&member->lanes[0], number))
+            break;
         if (session_reply(session, number, &reply)) {
             answer_own(member, number, index, reply);
         } else {
@@ -256,7 +259,9 @@ static void deliver_plain(struct member *member, const struct effect_deliver *de
                           const struct command *command, uint32_t place)
 {
     execute_update(member, deliver, bundle, command, deliver->index + place);
-    if (deliver->result || deliver->kind == DELIVER_READ || bundle->first_number == 0 || !own(member, bundle)) return;
+    if (deliver->result || deliver->kind == DELIVER_READ || bundle->first_number == 0 ||
+        !member_sent_bundle(member, bundle))
+        return;
     answer_own(member, bundle->first_number + place, deliver->index + place,
                (struct span){member->reply.data, member->reply.size});
 }
@@ -287,11 +292,11 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
                     member_seats(member, bundle.node) || takes_any_session(member);
     member->of_node = bundle.flags != 0 && !spec_proven(member->spec);
     struct session *session = ordered && bundle.count > 0 ? session_open(&member->sessions, &bundle, has_room) : NULL;
-    if (ordered && session == NULL && bundle.count > 0 && own(member, &bundle)) {
+    if (ordered && session == NULL && bundle.count > 0 && member_sent_bundle(member, &bundle)) {
         parts_on_member(member, MEMBER_OVERTAKEN);
         return;
     }
-    if (bytes.size > LARGE_BYTES && deliver->record != 0 && session != NULL && own(member, &bundle) &&
+    if (bytes.size > LARGE_BYTES && deliver->record != 0 && session != NULL && member_sent_bundle(member, &bundle) &&
         session_judge(session, bundle.first_number) == SESSION_EXECUTE)
         lane_forget_bytes(member, &bundle);
     if (member->has_guests)
@@ -319,6 +324,12 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
     after_bundle(member, deliver);
 }
 
+static bool reads_for_guest(const struct member *member)
+{
+    return member->has_guests && member->asked_number != 0 &&
+           lane_cookie(member, &member->lanes[1], member->asked_number) >> NODE_DOOR_SHIFT == GUEST_DOOR;
+}
+
 /* `ahead`: the service has executed it already. */
 static bool serve_read(struct member *member, struct span command_bytes, int64_t time_ns, uint32_t origin,
                        struct buffer *reply, bool ahead)
@@ -329,7 +340,7 @@ static bool serve_read(struct member *member, struct span command_bytes, int64_t
     struct service_out out = {.reply = reply,
                               .built_max = member->node->answer_bytes_max,
                               .log = &member->node->options->service_log,
-                              .tally = &member->node->doors[0].tally,
+                              .tally = &member->node->doors[reads_for_guest(member) ? GUEST_DOOR : 0].tally,
                               .tick_at_ns = member->tick_at_ns,
                               .notices_wanted = member->notices_wanted};
     size_t from = reply->size, refused = heap_refused(member->service_heap);
@@ -419,6 +430,25 @@ bool node_read_local(struct node *node, uint32_t group, struct span command, str
     if (member->protocol->traits.reads == READS_WITH_BYTES)
         return false;
     return member_read(member, command, member_time_ns(member), node->options->id, reply);
+}
+
+bool node_copy_index(const struct node *node, uint32_t group, uint64_t *index)
+{
+    const struct member *member = node_member_of(node, group);
+    if (member == NULL || !member->role->holds_copy || member->adopting.phase != ADOPT_NONE ||
+        member->spec->served_by != NULL || member->stand_in != NULL ||
+        member->protocol->traits.reads == READS_WITH_BYTES)
+        return false;
+    bool known = member->protocol->traits.one_log && (member->state_index > 0 || member->orderer != 0);
+    *index = known ? member_executed_index(member) : NODE_INDEX_UNKNOWN;
+    return true;
+}
+
+void node_copy_foresee(const struct node *node, uint32_t group, struct span commands)
+{
+    uint64_t index;
+    if (node_copy_index(node, group, &index))
+        member_foresee(node_member_of(node, group), 0, commands);
 }
 
 uint64_t node_digest(struct node *node, uint32_t group)

@@ -12,6 +12,11 @@ bool peer_is_wanted(const struct node *node, const struct peer *peer)
     return !peer->on_demand || (peer->needed_ns != 0 && node->now_ns - peer->needed_ns < PEER_IDLE_S * NS_PER_S);
 }
 
+bool node_has_peer(const struct node *node, uint32_t id)
+{
+    return node_peer_of(node, id) != NULL;
+}
+
 bool node_peer_is_wanted(const struct node *node, uint32_t id)
 {
     const struct peer *peer = node_peer_of(node, id);

@@ -10,7 +10,7 @@ enum {
 
 int64_t node_round_trip_ns(const struct node *node, uint32_t id)
 {
-    const struct peer *peer = node->farthest_ns > 0 && id != 0 ? node_peer_of(node, id) : NULL;
+    const struct peer *peer = id != 0 ? node_peer_of(node, id) : NULL;
     return peer != NULL ? peer->round_trip_ns : 0;
 }
 

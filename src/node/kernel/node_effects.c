@@ -228,6 +228,16 @@ static void answer_numbers(struct member *member, const struct effect_reply *rep
     for (uint32_t i = 0; i < reply->count; i++) lane_answer(member, lane, reply->first_number + i, &answer);
 }
 
+/* A core refuses only numbers that it has not taken before. It cannot know that a learner or a remote member has sent
+ * them earlier, and that they may still be executed. */
+static bool may_have_been_ordered(struct member *member, const struct effect_reply *reply)
+{
+    if (reply->read || !protocol_is_consensus(member->protocol) || spec_proven(member->spec))
+        return false;
+    const struct outgoing *outgoing = lane_find(&member->lanes[0], reply->first_number);
+    return outgoing != NULL && outgoing->handed > 1;
+}
+
 static void interpret_reply(struct member *member, const struct effect_reply *reply)
 {
     /* Its numbers would be taken for those of this node's own requests. */
@@ -245,8 +255,11 @@ static void interpret_reply(struct member *member, const struct effect_reply *re
     case REPLY_COUNT:
         member_count_answer(member, reply);
         return;
-    case REPLY_ANSWER:
     case REPLY_REFUSED:
+        if (may_have_been_ordered(member, reply))
+            return;
+        break;
+    case REPLY_ANSWER:
     case REPLY_INDETERMINATE:
         break;
     }

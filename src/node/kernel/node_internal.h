@@ -5,7 +5,7 @@
  *     node_turn.c        the order of one turn; stepping
  *     node_effects.c     interpreting effects
  *     node_member.c      making a member, and ending one; node_role.c says whom it listens to
- *     node_request.c     this node's own requests: bundles, deadlines, handing in again
+ *     node_lane.h        this node's own requests: bundles, handing them in, answers
  *     node_defer.c       their order, when the service has deferred one
  *     node_deliver.c     commands to services, answers from them
  *     node_ahead.c       the same for several groups at once, on the host's threads
@@ -102,6 +102,12 @@ static inline uint64_t member_executed_index(const struct member *member)
 {
     return member->held_after > 0 ? member->held_after : member->state_index;
 }
+/* Do its lanes wait for the answers to that bundle? */
+static inline bool member_sent_bundle(const struct member *member, const struct bundle *bundle)
+{
+    const struct node *node = member->node;
+    return bundle->node == node->options->id && bundle->incarnation == node->incarnation && !member->role->is_silent;
+}
 void member_deliver(struct member *member, const struct effect_deliver *deliver);
 /* That a stored record ends in, valid until the log is read again; 0, or the error of wal_read. */
 int member_bundle_at(struct member *member, uint64_t position, struct span *out);
@@ -113,7 +119,7 @@ void member_start_service(struct member *member);
 bool member_read(struct member *member, struct span command_bytes, int64_t time_ns, uint32_t origin,
                  struct buffer *reply);
 
-/* node_request.c */
+/* The files of node_lane.h */
 /* False, and nothing is kept, when the heap is full. */
 bool lane_init(struct member *member, bool read);
 void lane_close_bundle(struct member *member, struct lane *lane);
@@ -248,6 +254,9 @@ void member_make_room(struct member *member);
 /* Tells the log what room the largest checkpoint needs, if it has to leave any. */
 void node_leave_room(struct node *node);
 
+/* node_increment.c: a file of the member's checkpoints cannot be trusted, so the next one is to need none of them. */
+void member_forget_base(struct member *member);
+
 /* node_adopt.c */
 void member_adopt_begin(struct member *member, const struct effect_adopt *effect);
 /* The same with the last checkpoint of another group's member at this node. */
@@ -355,6 +364,8 @@ void node_keep_hosted(struct node *node);
 void node_kept_turn(struct node *node);
 /* Takes over from the log what is to be noted of it. */
 void node_kept_refresh(struct node *node);
+/* Writes all of the inventory again, at once; no writing may be under way. 0 or a negative error. */
+int node_kept_reopen(struct node *node);
 void node_kept_complete(struct node *node, int status);
 /* Is the note up to date about it? */
 bool member_is_noted(const struct member *member);

@@ -157,15 +157,23 @@ void node_kept_complete(struct node *node, int status)
         node->members[i]->kept = false;
 }
 
+int node_kept_reopen(struct node *node)
+{
+    inventory_close(&node->inventory_file);
+    node_kept_refresh(node);
+    int error = inventory_open(&node->inventory_file, node->disk, node->heap, &node->inventory);
+    if (error < 0)
+        inventory_close(&node->inventory_file);
+    return error;
+}
+
 /* The disk was full at the start: until there is room again, what is lost would not be missed. */
 static void open_again(struct node *node)
 {
     if (node->inventory_file.open || node->now_ns < node->inventory_again_ns)
         return;
     node->inventory_again_ns = node->now_ns + AGAIN_S * NS_PER_S;
-    node_kept_refresh(node);
-    if (inventory_open(&node->inventory_file, node->disk, node->heap, &node->inventory) < 0)
-        inventory_close(&node->inventory_file);
+    (void)node_kept_reopen(node);
 }
 
 void node_kept_turn(struct node *node)

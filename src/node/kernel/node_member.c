@@ -2,11 +2,13 @@
  * The sizes of the heaps of its protocol and its service are functions of the specification; they are touched lazily.
  */
 #include "base/panic.h"
+#include "node/kernel/node_increment.h"
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_parts.h"
 
 enum { CORE_SPARE_BYTES = 64 << 10, DATA_REGION_MIN = 1 << 20, DATA_BYTES_MIN = 256 << 10 };
 static const uint64_t LATER_REGION_MAX = UINT64_C(64) << 30; /* a thousand of them fit into half of 128 TiB */
+static const uint64_t LAST_REGION_MAX = UINT64_C(16) << 30;  /* of those behind that thousand */
 
 static size_t core_size(const struct group_spec *spec)
 {
@@ -82,6 +84,8 @@ static size_t data_region_size(const struct member *member)
         return size;
     if (n > DIRECTORY_GROUPS_FEW && size > LATER_REGION_MAX)
         size = LATER_REGION_MAX;
+    if (n > DIRECTORY_CREATED_MAX + 1 && size > LAST_REGION_MAX)
+        size = LAST_REGION_MAX;
     uint64_t share = node->options->regions_bytes_max / (n * (n + 1));
     share = share > DATA_REGION_MIN ? share : DATA_REGION_MIN;
     return node->options->regions_bytes_max != 0 && share < size ? share : size;
@@ -209,6 +213,7 @@ void member_close_files(struct member *member)
 static void free_buffers(struct member *member)
 {
     session_table_clear(&member->sessions);
+    member_increments_end(member);
     buffer_free(&member->reply);
     buffer_free(&member->held);
     buffer_free(&member->instance.part);

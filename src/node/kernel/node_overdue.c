@@ -183,7 +183,7 @@ static int64_t cut_off_ns(const struct member *member)
         const struct peer *peer = node_peer_of(member->node, member->spec->members[i]);
         if (peer == NULL)
             continue;
-        there += peer->connected;
+        there += peer->connected || peer_is_dormant(peer);
         if (!peer->connected && peer->lost_ns > latest_ns)
             latest_ns = peer->lost_ns;
     }

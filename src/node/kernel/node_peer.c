@@ -37,10 +37,12 @@ void node_reject(struct node *node, enum reject reason)
 
 struct peer *node_peer_of(const struct node *node, uint32_t id)
 {
-    uint32_t likely = id - 1 - (id > node->options->id); /* where nodes are numbered from 1 */
-    if (likely < node->peer_count && node->peers[likely].id == id)
-        return &node->peers[likely];
-    for (uint32_t i = 0; i < node->peer_count && id != 0; i++)
+    if (id == 0 || id == node->options->id || node->peer_count == 0)
+        return NULL;
+    struct peer *likely = &node->peers[node->peer_places[(uint8_t)id]];
+    if (likely->id == id)
+        return likely;
+    for (uint32_t i = 0; i < node->peer_count; i++)
         if (node->peers[i].id == id) return &node->peers[i];
     return NULL;
 }
@@ -601,6 +603,7 @@ struct peer *node_peer_add(struct node *node, uint32_t id)
     if (place == node->peer_capacity)
         return NULL;
     node->peer_count += place == node->peer_count;
+    node->peer_places[(uint8_t)id] = (uint16_t)place;
     peer_parts_clear(node, &node->peers[place]);
     node->peers[place] =
         (struct peer){.id = id, .kind = PEER_KIND_GATEWAY, .lost_ns = node->now_ns, .out = node->peers[place].out};

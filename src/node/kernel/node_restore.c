@@ -8,7 +8,7 @@
  *     the log goes on from there, since the lost one may have come from another member, and stand for records that this
  *     one never had. Such a gap is told at each start until there is a younger checkpoint, always in the same place: the
  *     member goes on from the record by which it noted this loss, and from no older one;
- *   - everything, of a group that had something here and has nothing.
+ *   - everything, of a group that had something here and has nothing, or whose state scrubbing has found wrong.
  *
  * When just the last write is damaged, and the machine has not stopped since, that is missing too. After a boot of the
  * machine it may as well have been torn, so members start in doubt (protocol/consensus/shared/refill.h). A log at
@@ -18,7 +18,8 @@
  * good as the lost one if the log goes on from there without a gap. If there is a gap, members are told nothing that
  * follows it: what they then have is the state of an earlier moment. The node refuses to go on from it until the
  * operator accepts the loss, by a word that stands for this loss and no other, so that an option that is left in place
- * accepts nothing later. The positions that were given up are noted in the inventory, and passed over from then on. */
+ * accepts nothing later. The positions that were given up are noted in the inventory, and passed over from then on. The
+ * same word is asked for when one side of a mirror is found without the other. */
 #include <stdio.h>
 
 #include "base/array.h"
@@ -55,6 +56,12 @@ static uint64_t after_losses(const struct node *node, uint32_t group, uint64_t p
 static bool is_alone(const struct member *member)
 {
     return node_is_alone(member->node);
+}
+
+static bool is_distrusted(const struct member *member)
+{
+    const struct inventory_group *kept = node_kept_group(member->node, member->spec->group);
+    return kept != NULL && kept->checkpoint == INVENTORY_DISTRUSTED;
 }
 
 static void restore_step(struct member *member, struct event *event)
@@ -156,8 +163,8 @@ static int restore_checkpoint(struct restoring *restoring, char *why, size_t why
     if (found)
         restore_part(restoring, &head);
     restoring->next_position = restoring->keep_from > 0 ? restoring->keep_from : 1;
-    bool gone = kept != NULL && kept->checkpoint > (found ? head.index : 0);
-    if (gone && !damaged)
+    bool gone = kept != NULL && kept->checkpoint > (found ? head.index : 0) && !(found && is_distrusted(member));
+    if (gone && !damaged && !is_distrusted(member))
         node_find(node, "the checkpoint of group %s at index %llu is missing", member->spec->name,
                   (unsigned long long)kept->checkpoint);
     restoring->checkpoint_lost = gone || damaged;
@@ -242,6 +249,9 @@ static void replay(struct restoring *restoring, struct wal *wal)
             miss_checkpoint(restoring, position);
         if (position == end)
             return;
+        restoring->has_state = true;
+        if (position < restoring->missed_from && is_distrusted(restoring->member))
+            continue;
         struct wal_found record = {.group = group, .position = position};
         record.gap = wal_read(wal, group, position, &record.slot, &record.type, &record.body) < 0;
         restore_found(restoring, &record);
@@ -355,12 +365,22 @@ static int judge_alone(struct opening *opening, const struct wal *wal)
     bool damaged = false;
     for (uint32_t i = 0; i < node->member_count; i++)
         damaged = damaged || opening->restoring[i].damaged;
-    if (!damaged)
+    if (!damaged && !node->disk->may_be_stale)
         return 0;
     uint32_t word = word_of_loss(opening);
     if (node->options->accept_loss == word && accept_loss(opening, wal)) {
-        node_find(node, "what was written after the damage is given up, as accepted by --accept-loss %08x", word);
+        node_find(node, "what %s is given up, as accepted by --accept-loss %08x",
+                  damaged ? "was written after the damage" : "only the other side of the mirror has", word);
         return 0;
+    }
+    if (!damaged) {
+        snprintf(
+            opening->why, opening->why_size,
+            "one of --data and --mirror is missing, empty or an old copy. The node may have gone on with it alone, "
+            "so the one that is left may be stale. Bring the missing one back; or start once with --accept-loss "
+            "%08x, lose what only that one has, and empty it if it ever comes back",
+            word);
+        return ERROR_CORRUPT;
     }
     const char *what = node_finding(node, opening->first_finding);
     snprintf(

@@ -10,8 +10,10 @@ static bool may_receive(const struct member *member, const struct peer *from, en
         return peer_is_gateway(from) && kind == HEADER_CLIENT;
     if (spec_member_place(member->spec, from->id) >= 0)
         return kind != HEADER_CLIENT;
-    if (from->follows && member == member->node->members[0])
+    if (member == member->node->members[0] ? from->follows : from->copies && !spec_proven(member->spec))
         return kind != HEADER_MESSAGE;
+    if (member->spec->is_shard && kind == HEADER_CLIENT) /* a learner may not know yet that it has lost its seat */
+        return true;
     const struct roster *known = node_known_roster(member->node, member->spec->group);
     return kind != HEADER_MESSAGE && known != NULL && roster_place(known, from->id) >= 0; /* a learner */
 }
@@ -41,4 +43,5 @@ static bool is_settled(const struct member *member)
                                                  : member_hears_node(member, member->orderer);
 }
 
-const struct member_role replica_role = {.sends = HEADER_MESSAGE, .may_receive = may_receive, .is_settled = is_settled};
+const struct member_role replica_role = {
+    .sends = HEADER_MESSAGE, .holds_copy = true, .may_receive = may_receive, .is_settled = is_settled};

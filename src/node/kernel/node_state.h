@@ -25,7 +25,7 @@ enum {
     DELIVER_CALLS_MAX = 16,                       /* that one delivery may make */
     NODE_MEMBERS_MAX = 16 + DIRECTORY_GROUPS_MAX, /* given and of the directory */
     NODE_AHEAD_MAX = 32,                          /* members that execute at the same time */
-    PARTS_MAX = 16,
+    PARTS_MAX = 17,
     STRANGERS_MAX = 4,
     REASON_SIZE = 256,
     NODE_FINDINGS_MAX = 24,
@@ -107,13 +107,24 @@ struct count_request {
 
 /* ---- checkpoints ---- */
 
+/* A BASE is whole, as a PLAIN one is, and increments may follow it (node_increment.c). */
+enum checkpoint_kind { CHECKPOINT_PLAIN, CHECKPOINT_BASE, CHECKPOINT_INCREMENT };
+
+struct increments {
+    bool is_usable; /* false: the next checkpoint is whole */
+    struct checkpoint_base base;
+    uint64_t data_bytes;              /* of the service, in the base */
+    uint64_t last_bytes, spent_bytes; /* of the last increment on this base, and of all */
+};
+
 struct checkpointing {
     struct checkpoint_writer *writer; /* NULL: none is being written */
+    enum checkpoint_kind kind;
     struct checkpoint_head head;
     struct buffer piece;
     size_t piece_sent;
     uint64_t began_position;          /* of the log */
-    uint64_t data_bytes, added_bytes; /* of the service then; of the file so far */
+    uint64_t data_bytes, added_bytes; /* of the service then, that it is to write; of the file so far */
     bool service_open, service_done, finishing;
     int64_t next_piece_ns; /* pieces keep a distance, so that commands and the other processes get their time */
 };
@@ -197,9 +208,15 @@ struct rest {
     uint64_t offered_index;
 };
 
-/* What differs between a member that replicates, whether it votes or only learns, and one at a gateway. */
+/* What differs between a member that replicates, whether it votes or only learns, and those that parts make of it. */
 struct member_role {
     enum header_kind sends; /* the kind of its core's messages */
+    /* Its state is a copy of its group's. Only then may it be served or backed up, and is its roster the group's. */
+    bool holds_copy;
+    /* It executes commands that another member answers, so no client, log or observer hears of them from it. */
+    bool is_silent;
+    /* The group in which its log began, if that is not its own. May be NULL. */
+    const struct group_spec *(*log_origin)(const struct member *member);
     /* May it take a message of that kind from that peer? `from` is NULL for its own. */
     bool (*may_receive)(const struct member *member, const struct peer *from, enum header_kind kind);
     /* Is its core at a point at which the group could rest? */
@@ -308,6 +325,7 @@ struct member {
     struct checkpoint_head checkpoint_head;
     struct node_saving saving;
     struct checkpointing checkpointing;
+    struct increments increments;
     bool checkpoint_is_urgent; /* another group waits for the memory that it frees */
     struct cutting cutting;
     struct adopting adopting;
@@ -316,7 +334,6 @@ struct member {
     struct checkpoint_head serving_head;
 
     struct instance instance;
-    bool is_twin; /* it executes the log of another group, and tells nobody (shard/shard_internal.h) */
     /* A remote member that takes this node's requests while this replica is being filled, or is leaving. */
     struct member *stand_in;
     uint32_t bundle_flags;  /* of this node's own bundles */
@@ -327,6 +344,7 @@ struct member {
     uint8_t guests_want;
     bool has_stream;       /* what it delivers can be read again (node_stream.h) */
     bool log_is_held;      /* a reader of it keeps records that the checkpoint has made needless */
+    uint64_t passed_over;  /* commands since the start that had an index but did not execute: duplicates, mostly */
     uint64_t held_after;   /* a part holds back the deliveries behind this index, up to state_index; 0: none */
     bool releasing;        /* they are being executed now */
     uint64_t asked_number; /* of the own request that is being executed; else 0 */
@@ -359,6 +377,7 @@ struct peer {
     uint32_t id; /* 0: the slot is free */
     enum peer_kind kind;
     bool follows; /* it is in the list of followers */
+    bool copies;  /* it is in the list of replicas */
     bool keyed;   /* the door of proofs knows its key */
     bool connected;
     bool heard;                             /* since it was connected */
@@ -461,8 +480,7 @@ struct node {
     struct member *awake, **awake_end; /* those that do not rest, the first one first */
     uint32_t resting_count, patrolled;
     uint64_t resting_bytes;
-    bool is_full;          /* its own data is over its limit, */
-    bool remote_is_full;   /* or that of a node which serves one of its remote members */
+    uint8_t memory;        /* enum node_memory, as node_memory has last found it */
     bool memory_is_scarce; /* checkpoints should hurry, since old versions of the data take memory */
     int64_t patrol_ns;
     struct member *given;       /* the block of the options' members */
@@ -480,6 +498,7 @@ struct node {
     uint32_t finding_count;
     struct peer *peers; /* the other nodes and clients: those of the options first */
     uint32_t peer_count, peer_capacity;
+    uint16_t peer_places[256]; /* by the last byte of an id: where that peer probably is */
     uint64_t link_changes;
     struct input *inputs;
     uint32_t input_count, input_capacity;

@@ -23,12 +23,17 @@ struct member_grant {
     int64_t next_ns;              /* when there is something to do; INT64_MAX: nothing */
     /* The most data since the checkpoint that a restart would begin with, and since the one that is being written. */
     uint64_t peak_bytes, next_peak_bytes;
-    uint64_t heap_bytes; /* that it counts for in the node's sum */
+    uint64_t heap_bytes, surplus_bytes; /* that it counts for in the node's sums */
+    bool has_surplus;
+    bool saves_own_alone, surplus_saved; /* its running checkpoint has no duplicates; and its last one */
+    int64_t surplus_ask_ns;              /* when the checkpoint that ends its surplus is asked for again; 0: never */
 };
 
 struct node_grants {
     uint64_t maxmemory;  /* as the front said last */
     uint64_t heap_bytes; /* in the heaps of all services */
+    uint64_t surplus_bytes;
+    int64_t fit_ns; /* grants are not fitted to the budget again before this */
 };
 
 /* What there is to propose in order to stay below maxmemory (node_memory.c). */
@@ -43,6 +48,26 @@ struct member_memory {
     struct member_grant grant;
     struct upkeep upkeep;
 };
+
+static inline uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static inline uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static inline uint64_t beyond(uint64_t amount, uint64_t limit)
+{
+    return amount > limit ? amount - limit : 0;
+}
+
+static inline uint64_t data_of(const struct member *member)
+{
+    return member->service->bytes_used(member->service_self);
+}
 
 static inline struct node_grants *grants_of(const struct node *node)
 {
@@ -63,6 +88,15 @@ static inline struct upkeep *upkeep_of(const struct member *member)
 void member_upkeep_turn(struct member *member);
 int64_t member_upkeep_next_ns(const struct member *member);
 
+/* node_surplus.c */
+uint64_t member_duplicate_bytes(const struct member *member);
+/* The share, and what is lent beside it. */
+uint64_t node_data_budget(const struct node *node);
+void member_surplus_saved(struct member *member);
+void member_surplus_loaded(struct member *member);
+/* True if the member has a surplus, or had one until now. */
+bool member_surplus_turn(struct member *member);
+
 /* node_grant.c */
 void member_grant_init(struct member *member);
 void member_grant_free(struct member *member);
@@ -71,7 +105,7 @@ void member_grant_turn(struct member *member);
 void member_grant_checkpoint_begun(struct member *member);
 void member_grant_checkpoint_durable(struct member *member);
 
-/* What all groups of the node may hold together; UINT64_MAX: there is no limit. */
+/* What the data of all groups of the node may take; UINT64_MAX: there is no limit. */
 uint64_t node_data_share(const struct node *node);
 
 #endif

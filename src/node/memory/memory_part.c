@@ -1,7 +1,9 @@
 /* The part that keeps a node within its memory.
  *     node_grant.c    divides the memory for data among the groups
+ *     node_surplus.c  lends memory for the second copy of a split
  *     node_memory.c   starts eviction above maxmemory
  *     node_reserve.c  keeps a share for clients' requests and answers */
+#include "node/kernel/node_parts.h"
 #include "node/memory/memory_internal.h"
 #include "node/memory/memory_rules.h"
 
@@ -20,8 +22,9 @@ static void stepped(struct member *member)
 
 static int64_t member_deadline_ns(const struct member *member)
 {
-    int64_t upkeep_ns = member_upkeep_next_ns(member), grant_ns = grant_of(member)->next_ns;
-    return upkeep_ns < grant_ns ? upkeep_ns : grant_ns;
+    const struct member_grant *grant = grant_of(member);
+    int64_t next_ns = earlier_ns(member_upkeep_next_ns(member), grant->next_ns);
+    return grant->surplus_ask_ns != 0 ? earlier_ns(next_ns, grant->surplus_ask_ns) : next_ns;
 }
 
 static const char *member_check(struct member *member)
@@ -45,6 +48,7 @@ const struct node_part memory_part = {
                   [MEMBER_FREED] = member_grant_free,
                   [MEMBER_PROPOSES] = member_upkeep_turn,
                   [MEMBER_STEPPED] = stepped,
+                  [MEMBER_LOADED] = member_surplus_loaded,
                   [MEMBER_SAVE_BEGUN] = member_grant_checkpoint_begun,
                   [MEMBER_SAVED] = member_grant_checkpoint_durable},
     .member_next_ns = member_deadline_ns,

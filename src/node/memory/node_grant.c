@@ -1,6 +1,6 @@
 /* How a node divides the memory for data among its groups (memory_internal.h).
  *
- * Invariant: what the groups *hold* adds up to no more than the node's share. A group holds the greatest of its bound,
+ * Invariant: what the groups *hold* adds up to no more than the node's budget. A group holds the greatest of its bound,
  * this node's grant, and the most data that it has had since its last checkpoint, since a restart passes through that
  * again. Only the small first grant of each group is given without asking whether there is room.
  *
@@ -23,24 +23,10 @@ enum {
     FIRST_GRANT_PARTS = 8192, /* of the share: a thousand idle groups hold an eighth of it */
     AGAIN_MS = 100,           /* after a proposal that has not taken effect */
     LOOK_MS = 2,              /* while other groups are being lowered, */
+    FIT_MS = 10,              /* between two looks at all grants, while a group has a surplus */
     LOWERING_MS = 1000,       /* which is waited for this long, unless it is sure to make enough room */
 };
 static const uint64_t MIB = UINT64_C(1) << 20, GIB = UINT64_C(1) << 30;
-
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
-static uint64_t beyond(uint64_t amount, uint64_t limit)
-{
-    return amount > limit ? amount - limit : 0;
-}
 
 /* ---- what there is ---- */
 
@@ -71,11 +57,6 @@ static uint64_t first_grant(const struct node *node)
     return larger(node_data_share(node) / FIRST_GRANT_PARTS, 4096);
 }
 
-static uint64_t data_of(const struct member *member)
-{
-    return member->service->bytes_used(member->service_self);
-}
-
 static bool is_proposing(const struct member *member)
 {
     return !lane_has_passed(&member->lanes[0], grant_of(member)->next_number);
@@ -102,7 +83,7 @@ static uint64_t available(const struct member *member)
     uint64_t others = 0;
     for (uint32_t i = 0; i < node->member_count && !rule_is_off(member->spec, SAFEGUARD_MEMORY_SHARED); i++)
         others += node->members[i] != member ? held(node->members[i]) : 0;
-    return smaller(beyond(node_data_share(node), others), share_of(member));
+    return smaller(beyond(node_data_budget(node), others), share_of(member));
 }
 
 /* ---- taking back ---- */
@@ -117,6 +98,40 @@ static bool grants(const struct member *member)
 static uint64_t needed_by(const struct member *member)
 {
     return data_of(member) + data_of(member) / 32 + first_grant(member->node);
+}
+
+static void lower(struct member *member, uint64_t bytes)
+{
+    grant_of(member)->lower_to = bytes;
+    grant_of(member)->next_ns = member->node->now_ns;
+    member_wake(member);
+    member->touched = true;
+}
+
+static uint64_t spare_of(const struct member *member)
+{
+    return beyond(granted(member), larger(grant_of(member)->peak_bytes, data_of(member)));
+}
+
+/* A copy of a group has that group's grant too, and lent memory is taken back. Both can leave more granted than there
+ * is. All groups then give up the same part of what they do not use, before any command has to wait for that. */
+static void fit_grants(struct node *node)
+{
+    uint64_t all = 0, spare = 0;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        all += held(node->members[i]);
+        spare += spare_of(node->members[i]);
+    }
+    if (all <= node_data_budget(node) || spare == 0)
+        return;
+    uint64_t kept_of_1000 = beyond(node_data_budget(node), all - spare) * 875 / spare;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        struct member *member = node->members[i];
+        uint64_t unused = spare_of(member), bytes = granted(member) - unused + unused / 1000 * kept_of_1000;
+        bytes = larger(bytes, needed_by(member));
+        if (grants(member) && bytes + unused / 16 + first_grant(node) < granted(member))
+            lower(member, bytes);
+    }
 }
 
 static bool is_wanting(const struct member *member)
@@ -135,7 +150,7 @@ static uint64_t attainable(const struct member *member)
         if (other != member)
             others += grants(other) && !is_wanting(other) ? smaller(held(other), needed_by(other)) : held(other);
     }
-    return smaller(beyond(node_data_share(node), others), share_of(member));
+    return smaller(beyond(node_data_budget(node), others), share_of(member));
 }
 
 /* Has the other groups give up what they do not use: all of it if `urgent`, else only where that is a lot. True while
@@ -153,12 +168,8 @@ static bool lower_others(const struct member *member, bool urgent)
         uint64_t data = data_of(other), enough = urgent ? needed_by(other) : 2 * data + first;
         bool has_spare = granted(other) > (urgent ? enough + data / 32 : 4 * enough + node_data_share(node) / 16);
         bool was_larger = urgent && grant_of(other)->peak_bytes > enough + data / 32;
-        if (has_spare && !too_late && grant_of(other)->lower_to == 0 && !is_proposing(other)) {
-            grant_of(other)->lower_to = enough;
-            grant_of(other)->next_ns = node->now_ns;
-            member_wake(other);
-            other->touched = true;
-        }
+        if (has_spare && !too_late && grant_of(other)->lower_to == 0 && !is_proposing(other))
+            lower(other, enough);
         if (was_larger && other->checkpointing.writer == NULL && !other->saving.asked)
             node_checkpoint_ask(node, other->spec->group);
         other->checkpoint_is_urgent |= was_larger;
@@ -332,6 +343,7 @@ static void watch_heap(struct member *member)
     grants_of(node)->heap_bytes += used - state->heap_bytes;
     state->heap_bytes = used;
     uint64_t allowed = larger(memory / 16 * 11, node_data_share(node) + (memory - node_data_share(node)) / 8 * 3);
+    allowed = larger(allowed, node_data_budget(node) + (grants_of(node)->surplus_bytes > 0 ? memory / 16 : 0));
     uint64_t room = beyond(allowed, grants_of(node)->heap_bytes) / larger(node->checkpoints_open, 1);
     member->memory->heap_max = smaller(used + room, heap_size(member->service_heap) / 8 * 7);
     if (grants_of(node)->heap_bytes > memory / 16 * 15 && node_data_bytes(node) > memory / 4 * 3 &&
@@ -358,16 +370,22 @@ void member_grant_turn(struct member *member)
         rule_is_off(member->spec, SAFEGUARD_MEMORY_BOUND))
         return;
     const struct grant_inputs inputs = inputs_of(member);
-    heap_trim_above(member->service_heap,
-                    smaller(node_idle_bytes_max(member->node->options), 8 * MIB + inputs.heap_used / 8));
+    /* Half of the heap is freed after a split. That goes back in small steps, since clients wait for each. */
+    uint64_t idle_bytes = 8 * MIB + (state->has_surplus ? 0 : inputs.heap_used / 8);
+    heap_trim_above(member->service_heap, smaller(node_idle_bytes_max(member->node->options), idle_bytes));
     /* Turns that only read end here. */
-    if (state->settled && state->lower_to == 0 && state->frees_below == 0 &&
+    if (state->settled && state->lower_to == 0 && state->frees_below == 0 && !state->has_surplus &&
         memcmp(&inputs, &state->inputs, sizeof inputs) == 0)
         return;
     state->settled = false;
     state->inputs = inputs;
     state->next_peak_bytes = larger(state->next_peak_bytes, data_of(member));
     state->peak_bytes = larger(state->peak_bytes, state->next_peak_bytes);
+    struct node_grants *node = grants_of(member->node);
+    if (member_surplus_turn(member) && (node->fit_ns <= member->node->now_ns || !state->has_surplus)) {
+        node->fit_ns = member->node->now_ns + FIT_MS * NS_PER_MS;
+        fit_grants(member->node);
+    }
     watch_heap(member);
     if (state->frees_below != 0 && data_of(member) < state->frees_below)
         withdraw_refusals(member);
@@ -385,16 +403,19 @@ void member_grant_init(struct member *member)
 void member_grant_free(struct member *member)
 {
     grants_of(member->node)->heap_bytes -= grant_of(member)->heap_bytes;
-    grant_of(member)->heap_bytes = 0;
+    grants_of(member->node)->surplus_bytes -= grant_of(member)->surplus_bytes;
+    grant_of(member)->heap_bytes = grant_of(member)->surplus_bytes = 0;
 }
 
 void member_grant_checkpoint_begun(struct member *member)
 {
     grant_of(member)->next_peak_bytes = data_of(member);
+    grant_of(member)->saves_own_alone = member_duplicate_bytes(member) == 0;
 }
 
 void member_grant_checkpoint_durable(struct member *member)
 {
     grant_of(member)->peak_bytes = grant_of(member)->next_peak_bytes;
+    member_surplus_saved(member);
     member->checkpoint_is_urgent = false;
 }

@@ -9,21 +9,21 @@
 
 enum { EVICT_EVERY_MS = 1, REPORT_EVERY_MS = 100 };
 
-static uint64_t bytes_of(const struct member *member)
-{
-    return member->service->bytes_used(member->service_self);
-}
-
 static bool evicts(const struct member *member)
 {
-    return member->service->evicts != NULL && member->service->evicts(member->service_self);
+    return !member->role->is_silent && member->service->evicts != NULL && member->service->evicts(member->service_self);
+}
+
+static uint64_t own_data_of(const struct member *member)
+{
+    return data_of(member) - member_duplicate_bytes(member);
 }
 
 static struct member *largest_that_evicts(const struct node *node)
 {
     struct member *largest = NULL;
     for (uint32_t i = 0; i < node->member_count; i++)
-        if (evicts(node->members[i]) && (largest == NULL || bytes_of(node->members[i]) > bytes_of(largest)))
+        if (evicts(node->members[i]) && (largest == NULL || own_data_of(node->members[i]) > own_data_of(largest)))
             largest = node->members[i];
     return largest;
 }
@@ -44,25 +44,27 @@ static enum node_memory own_memory(struct node *node, uint64_t bytes_max)
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         upkeep_of(member)->evicting = false;
         cramped |= !member->rest.calm && member_is_cramped(member);
-        bytes += member->rest.calm || bytes_max == 0 ? member->rest.bytes : bytes_of(member);
+        bytes += member->rest.calm || bytes_max == 0 ? member->rest.bytes : data_of(member);
     }
+    if (bytes_max != 0 && bytes > bytes_max)
+        bytes = beyond(bytes, node_surplus(node).duplicate_bytes);
     if (bytes_max == 0 || bytes <= bytes_max)
         return cramped ? MEMORY_FULL : MEMORY_ROOM;
     struct member *largest = largest_that_evicts(node);
     if (largest == NULL)
         return MEMORY_FULL;
-    uint64_t others = bytes - bytes_of(largest);
+    uint64_t others = beyond(bytes, own_data_of(largest));
     member_wake(largest);
     upkeep_of(largest)->evicting = true;
-    upkeep_of(largest)->bytes_max = bytes_max > others ? bytes_max - others : 0;
+    upkeep_of(largest)->bytes_max = beyond(bytes_max, others) + member_duplicate_bytes(largest);
     return cramped ? MEMORY_FULL : MEMORY_EVICTS;
 }
 
 enum node_memory node_memory(struct node *node, uint64_t bytes_max)
 {
     enum node_memory memory = own_memory(node, bytes_max);
-    node->is_full = memory == MEMORY_FULL;
-    return node->remote_is_full ? MEMORY_FULL : memory;
+    node->memory = (uint8_t)memory;
+    return memory;
 }
 
 int64_t member_upkeep_next_ns(const struct member *member)
@@ -97,7 +99,7 @@ uint64_t node_data_bytes(const struct node *node)
 {
     uint64_t bytes = node->resting_bytes;
     for (const struct member *member = node->awake; member != NULL; member = member->rest.next)
-        bytes += member->rest.state == REST_RESTS ? 0 : bytes_of(member);
+        bytes += member->rest.state == REST_RESTS ? 0 : data_of(member);
     return bytes;
 }
 

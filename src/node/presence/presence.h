@@ -20,8 +20,9 @@ struct presence {
 };
 
 struct peer_presence {
-    int64_t as_of_ns; /* the time of the latest evidence; 0: there is none */
-    bool running;     /* what that evidence says */
+    int64_t as_of_ns;  /* the time of the latest evidence; 0: there is none */
+    bool running;      /* what that evidence says */
+    bool shares_group; /* with this node */
 };
 
 static inline struct presence *presence_of(const struct node *node)

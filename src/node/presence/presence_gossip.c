@@ -12,6 +12,7 @@
 #include "base/crc32c.h"
 #include "base/time.h"
 #include "node/presence/presence.h"
+#include "node/succession/succession.h"
 
 enum {
     ENTRY_SIZE = 8,
@@ -119,7 +120,8 @@ static bool note(struct node *node, struct peer *peer, bool running, int64_t as_
     struct peer_presence *state = peer_presence_of(node, peer);
     if (state->as_of_ns != 0 && as_of_ns < state->as_of_ns)
         return false;
-    *state = (struct peer_presence){as_of_ns, running};
+    state->as_of_ns = as_of_ns;
+    state->running = running;
     judge(node, peer);
     return true;
 }
@@ -140,13 +142,6 @@ static void observe(struct node *node, struct peer *peer)
 }
 
 /* ---- telling ---- */
-
-static bool is_neighbour(const struct node *node, const struct peer *peer)
-{
-    const struct roster *cluster = node_known_roster(node, node->members[0]->spec->group);
-    return (peer->feeds_ns != 0 && node->now_ns - peer->feeds_ns < SILENCE_MS * NS_PER_MS) ||
-           (roster_place(cluster, node->options->id) >= 0 && roster_place(cluster, peer->id) >= 0);
-}
 
 void presence_gossip(struct node *node)
 {
@@ -169,7 +164,7 @@ void presence_gossip(struct node *node)
     }
     bool tells = !rule_is_off(&node->options->groups[0], SAFEGUARD_PRESENCE_TOLD);
     for (struct peer *peer = node->peers; tells && peer < end; peer++)
-        if (peer_is_node(peer) && is_neighbour(node, peer))
+        if (peer_is_node(peer) && node_is_neighbour(node, peer))
             node_talk_send(node, peer, PRESENCE_LIST, &list_type, &(struct presence_list){span_of(entries, size)});
     presence_of(node)->told_ns = node->now_ns;
     presence_of(node)->gossip_ns = node->now_ns + NS_PER_S;

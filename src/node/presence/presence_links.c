@@ -5,23 +5,33 @@
 #include "base/time.h"
 #include "node/node_members.h"
 #include "node/presence/presence.h"
+#include "node/succession/succession.h"
 
 #define IDLE_FIELDS(FIELD, S) FIELD(S, U8, unused)
 MESSAGE_STRUCT(presence_idle, IDLE_FIELDS)
 static const struct field idle_fields[] = {MESSAGE_FIELDS(presence_idle, IDLE_FIELDS)};
 static const struct message_type idle_type = MESSAGE_TYPE("IDLE", presence_idle, idle_fields);
 
-static bool shares_group(const struct node *node, uint32_t id)
+static void note_sharer(const struct node *node, uint32_t id)
 {
+    const struct peer *peer = node_peer_of(node, id);
+    if (peer != NULL)
+        peer_presence_of(node, peer)->shares_group = true;
+}
+
+static void find_sharers(const struct node *node)
+{
+    for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
+        peer_presence_of(node, peer)->shares_group = false;
     for (uint32_t i = 0; i < node->member_count; i++) {
-        const struct member *member = node->members[i];
-        const struct roster *known = node_known_roster(node, member->spec->group);
-        bool seated = i > 0 || node->arriving || roster_place(known, node->options->id) >= 0;
-        if (member->spec->served_by == NULL && seated &&
-            (known != NULL ? roster_place(known, id) : spec_member_place(member->spec, id)) >= 0)
-            return true;
+        const struct group_spec *spec = node->members[i]->spec;
+        const struct roster *known = node_known_roster(node, spec->group);
+        bool seated = i > 0 ? !member_follows(node->members[i])
+                            : node->arriving || roster_place(known, node->options->id) >= 0;
+        uint32_t count = known != NULL ? known->seat_count : spec->member_count;
+        for (uint32_t place = 0; spec->served_by == NULL && seated && place < count; place++)
+            note_sharer(node, known != NULL ? known->seats[place].node : spec->members[place]);
     }
-    return false;
 }
 
 static bool has_followers(const struct node *node)
@@ -46,8 +56,10 @@ void presence_choose_links(struct node *node)
     bool was_active = self->active;
     self->arriving = node->arriving;
     self->active = node->members[0]->spec->served_by == NULL && has_followers(node);
+    if (self->active)
+        find_sharers(node);
     for (struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++) {
-        bool on_demand = self->active && peer_is_node(peer) && !shares_group(node, peer->id);
+        bool on_demand = self->active && peer_is_node(peer) && !peer_presence_of(node, peer)->shares_group;
         if (peer->on_demand && !on_demand && !peer->connected) {
             peer->lost_ns = node->now_ns; /* it has not been missed so far */
             node->link_changes++;

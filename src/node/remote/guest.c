@@ -103,7 +103,7 @@ void guest_refuse(struct guest *guest, enum refuse_reason reason)
 static struct member *replica_of(const struct node *node, uint32_t group)
 {
     struct member *member = node_member_of(node, group);
-    bool serves = member != NULL && member->has_stream && !member->is_twin && !spec_proven(member->spec);
+    bool serves = member != NULL && member->has_stream && member->role->holds_copy && !spec_proven(member->spec);
     return serves && !node->arriving ? member : NULL;
 }
 
@@ -161,7 +161,7 @@ void guest_hears_piece(struct node *node, const struct header *header, const str
 void guests_inherit(struct member *heir)
 {
     const struct directory_group *listed = directory_find_number(&heir->node->directory, heir->spec->group);
-    if (heir->is_twin || listed == NULL || listed->shard.standing != SHARD_RESERVED)
+    if (!heir->role->holds_copy || listed == NULL || listed->shard.standing != SHARD_RESERVED)
         return;
     const struct member *parent = node_member_of(heir->node, listed->shard.parent);
     for (uint32_t i = 0; parent != NULL && i < guests_of(parent)->count; i++) {

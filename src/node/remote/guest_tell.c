@@ -27,6 +27,18 @@ static void tell_rows(struct guest *guest, uint64_t connection)
     buffer_free(&rows);
 }
 
+/* Before an answer. `guest` is NULL if that goes to nobody. */
+static void tell_denials(const struct node *node, struct guest *guest)
+{
+    struct buffer *denials = &remotes_of(node)->denials;
+    struct line_record record;
+    if (denials->size == 0)
+        return;
+    for (struct span rest = buffer_span(denials); guest != NULL && line_record_next(&rest, &record);)
+        tell(guest, record);
+    buffer_free(denials);
+}
+
 /* ---- the journal ---- */
 
 void journal_trim(struct guests *guests, size_t size)
@@ -110,17 +122,22 @@ static void tell_answer(struct guest *guest, const struct command *command, cons
 {
     if (connection_of(command) != 0)
         tell_rows(guest, connection_of(command));
+    struct span bytes = answer->lost ? (struct span){0} : answer->bytes;
+    bool lost = answer->lost &&
+                !large_reply_find(guest->member, guest->node, guest->incarnation, answer->number, &bytes);
     tell(guest, (struct line_record){.kind = RECORD_UPDATE,
-                                     .flags = answer->lost ? FLAG_LOST : 0,
+                                     .flags = lost ? FLAG_LOST : 0,
                                      .number = answer->number,
                                      .value = answer->index,
-                                     .bytes = answer->lost ? (struct span){0} : answer->bytes});
+                                     .bytes = bytes});
 }
 
 void guest_answer(struct member *member, const struct command *command, const struct client_answer *answer)
 {
-    if (guests_of(member)->asking->is_open)
-        tell_answer(guests_of(member)->asking, command, answer);
+    struct guest *guest = guests_of(member)->asking;
+    tell_denials(member->node, guest->is_open ? guest : NULL);
+    if (guest->is_open)
+        tell_answer(guest, command, answer);
 }
 
 void guest_tell_kept(struct guest *guest, const struct session *session, const struct command *command, uint64_t number)
@@ -168,6 +185,7 @@ void guest_door_answer(void *context, uint64_t cookie, const struct answer *answ
 {
     const struct node *node = context;
     struct guest *guest = guest_of_cookie(remotes_of(node)->guests, remotes_of(node)->guest_count, cookie);
+    tell_denials(node, guest);
     if (guest != NULL && answer->kind == ANSWER_COUNT)
         tell(guest, (struct line_record){.kind = RECORD_COUNT, .number = (uint32_t)cookie, .value = answer->count});
     else if (guest != NULL && node->answering.lane != NULL)
@@ -217,12 +235,13 @@ static void tell_state(struct guest *guest)
     }
     /* Terms of a later instance are higher than all of an earlier one. A learner knows none. */
     uint64_t term = ((uint64_t)member->spec->instance + 1) << 44 | (member_learns(member) ? 0 : member->view_number);
-    tell(guest, (struct line_record){.kind = RECORD_STATE,
-                                     .flags = (guest->is_open ? 0u : FLAG_LOST) | (node->is_full ? FLAG_FULL : 0u) |
-                                              (uint32_t)guest->wants << WANTS_SHIFT,
-                                     .who = replica_leader(member),
-                                     .number = term,
-                                     .value = member_executed_index(member)});
+    tell(guest,
+         (struct line_record){.kind = RECORD_STATE,
+                              .flags = (guest->is_open ? 0u : FLAG_LOST) | (uint32_t)node->memory << MEMORY_SHIFT |
+                                       (uint32_t)guest->wants << WANTS_SHIFT,
+                              .who = replica_leader(member),
+                              .number = term,
+                              .value = member_executed_index(member)});
     line_end_unit(&guest->line);
     guest->state_due = guest->rows_due = false;
 }

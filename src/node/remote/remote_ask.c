@@ -44,7 +44,8 @@ void remote_redial(struct remote *remote, uint32_t server, int64_t delay_ns)
     line_reset(&remote->line, node->heap, 0);
     remote->server = server;
     remote->dial_ns = node->now_ns + delay_ns;
-    remote->is_open = remote->insists = remote->is_full = false;
+    remote->is_open = remote->insists = false;
+    remote->memory = MEMORY_ROOM;
     remote->member.orderer = 0;
     remote->has_news = true;
 }
@@ -191,7 +192,7 @@ static int64_t poll_ns(const struct remote *remote)
                    : INT64_MAX;
     if (remote->phase == REMOTE_YIELDS)
         return remote->heard_ns + NS_PER_MS;
-    if (has_requests(member) || remote->phase != REMOTE_SERVES || remote->is_full)
+    if (has_requests(member) || remote->phase != REMOTE_SERVES || remote->memory == MEMORY_FULL)
         return remote->heard_ns + member->spec->tuning.heartbeat_ns;
     return remote->heard_ns + poll_interval_ns(member->node);
 }
@@ -239,7 +240,8 @@ void remote_turn(struct remote *remote)
     remote_hear_units(remote);
     look_up_seats(remote);
     uint8_t wants = remote_wants(remote);
-    bool is_needed = wants != 0 || has_requests(member) || remote->is_full || remote->phase != REMOTE_SERVES;
+    bool is_needed = wants != 0 || has_requests(member) || remote->memory == MEMORY_FULL ||
+                     remote->phase != REMOTE_SERVES;
     if (wants == 0)
         remote->resumes = false;
     if (remote->line.number != 0 && is_needed && give_up_ns(remote) <= node->now_ns) {

@@ -120,6 +120,9 @@ static void hear_record(struct remote *remote, const struct line_record *record)
     case RECORD_SEATS:
         remote_take_seats(remote, record->value, record->bytes);
         break;
+    case RECORD_DENIAL:
+        remote_hears_denial(member->node, record);
+        break;
     case RECORD_STATE:
         break;
     }
@@ -131,7 +134,7 @@ static void hear_state(struct remote *remote, const struct line_record *state)
     struct member *member = &remote->member;
     if ((state->flags & FLAG_LOST) == 0) {
         remote->is_open = true;
-        remote->is_full = (state->flags & FLAG_FULL) != 0;
+        remote->memory = (enum node_memory)(state->flags >> MEMORY_SHIFT & MEMORY_MASK);
         remote->wants = (uint8_t)(state->flags >> WANTS_SHIFT);
         remote->resumes = remote->wants != 0 && remote->phase != REMOTE_PREPARES;
         if (state->who == remote->server)

@@ -1,25 +1,28 @@
 /* Remote members: how a node of a sharded cluster uses a group that it does not host. Private to remote/.
  *
  * A *remote member* has the request lanes and the ties of a member, but no core, no service and no log. It is not in
- * node.members. It has a *line* to one replica, normally the leader, which knows it as a *guest*. A line is a stream of
- * units in each direction. Any loss breaks it, and the remote member then opens another and submits again what is
+ * node.members. It has a *line* to one replica, normally the leader, which knows it as a *guest*. When the line
+ * breaks (kernel/node_line.h), the remote member opens another and submits again what is
  * unanswered. The session table makes an update execute once. A read joins the replica's own reads.
  *
  * The replica sends answers, notices, later replies and pushes in the order in which it produces them, with its index.
  * A remote member that has ties or wants notices *watches* the group: it also announces itself to the other replicas,
  * and all keep a journal of the last seconds. A new line goes on from that journal, so a failover loses nothing.
  *
- *     remote_line.c    messages, lines and records
+ *     remote_wire.c    messages
  *     remote_member.c  making and dropping remote members; exchanging one with a replica at the same node
  *     remote_ask.c     finding the leader, and sending requests
  *     remote_hear.c    what comes back
  *     guest.c          at a replica: guests, and their requests
  *     guest_tell.c     at a replica: what guests are told, and the journal
+ *     guest_reply.c    at a replica: replies that are too large for the session table
+ *     guest_tally.c    at a replica: what the scripts of guests report
  *     remote_part.c    where the kernel calls all this */
 #ifndef LOCKSTEP_NODE_REMOTE_REMOTE_INTERNAL_H
 #define LOCKSTEP_NODE_REMOTE_REMOTE_INTERNAL_H
 
 #include "base/time.h"
+#include "node/kernel/node_line.h"
 #include "node/node_shards.h"
 #include "node/part.h"
 #include "node/speech/speech.h"
@@ -52,7 +55,8 @@ enum refuse_reason {
     REFUSE_LACKS,  /* its journal does not reach back far enough */
 };
 
-/* A unit of a line is a list of records. The first three kinds are those of enum guest_news. */
+/* The records of a line. The first three kinds are those of enum guest_news. A record's index is one more than that of
+ * the last bundle which was executed before it. */
 enum record_kind {
     RECORD_REPLY,   /* who: a node; number: a connection */
     RECORD_PUSH,    /* the same */
@@ -64,44 +68,15 @@ enum record_kind {
     RECORD_READ,   /* the same */
     RECORD_COUNT,  /* number: the question; value: an index, or in the answer the count */
     RECORD_SEATS,  /* value: a roster's version */
+    RECORD_DENIAL, /* in a script. who: its kind; bytes: the user's name, whose size is value, and the object */
     RECORD_STATE,  /* ends each unit of a replica. who: the leader; number: the term; value: the replica's index */
 };
-enum { FLAG_LOST = 1, FLAG_FULL = 2, WANTS_SHIFT = 8, RECORD_HEAD_SIZE = 40 };
+/* The flags of RECORD_STATE also have the enum node_memory of the replica's node, and the guest's wants. */
+enum { FLAG_LOST = 1, MEMORY_SHIFT = 1, MEMORY_MASK = 3, WANTS_SHIFT = 8 };
 
-struct line_record {
-    uint32_t kind, flags, who;
-    uint64_t index; /* one more than that of the last bundle which was executed before it */
-    uint64_t number, value;
-    struct span bytes;
-};
-
-struct line {
-    uint64_t number; /* 0: there is none */
-    uint64_t sent, received;
-    struct buffer out, in; /* units: u32 size, records */
-    size_t out_at, in_at;
-    size_t unit_at; /* where the records of the open unit begin in `out`; 0: none is open */
-};
-
-/* remote_line.c */
+/* remote_wire.c */
 void remote_send(struct node *node, uint32_t group, uint32_t to, enum remote_message type, const void *body);
 bool remote_decode(struct node *node, uint16_t type, struct span bytes, void *out);
-void line_record_append(struct buffer *out, const struct line_record *record);
-bool line_record_next(struct span *rest, struct line_record *out);
-void line_reset(struct line *line, struct heap *heap, uint64_t number);
-/* Adds a record to the open unit, or opens one. */
-void line_add(struct line *line, const struct line_record *record);
-void line_end_unit(struct line *line);
-/* Are there bytes to send, for which that node's connection has room? */
-bool line_can_send(const struct line *line, const struct node *node, uint32_t to);
-/* The next piece, which counts as sent when line_sent is called. */
-struct span line_piece(const struct line *line);
-void line_sent(struct line *line, size_t size);
-/* False: an earlier piece is missing. */
-bool line_receive(struct line *line, uint64_t sequence, struct span piece);
-/* The first unit that has not been taken, if it is whole. */
-bool line_unit(const struct line *line, struct span *out);
-void line_take(struct line *line, struct span unit);
 /* The seats of a group as this node knows them, and the version of that roster. */
 struct span seats_encode(const struct node *node, uint32_t group, uint8_t out[4 * ROSTER_SEATS_MAX], uint64_t *version);
 
@@ -127,10 +102,18 @@ struct remote {
     uint8_t wants, wants_sent; /* that the last server has confirmed; that this one was told */
     bool is_open, insists;     /* the replica has begun to tell; it is a follower that forwards */
     bool resumes, skipped;     /* the next line must go on without a gap; that was given up */
-    bool is_full, has_news;
+    bool has_news;
+    enum node_memory memory;    /* of the server */
     uint32_t refusals, lacking; /* in a row */
     int64_t asked_ns;           /* since when a sign of life is awaited; 0: none is */
     int64_t heard_ns, leaderless_ns, standby_ns, used_ns, dial_ns, due_ns;
+};
+
+struct large_reply {
+    uint32_t group, asker;
+    uint64_t incarnation, number;
+    int64_t until_ns;
+    struct buffer bytes;
 };
 
 struct remotes {
@@ -143,6 +126,11 @@ struct remotes {
     struct guest **guests;
     uint32_t guest_count, guest_capacity, serials;
     int64_t sweep_ns;
+    bool servers_lack_memory;    /* that of some remote member is over its maxmemory */
+    struct large_reply *replies; /* the oldest first */
+    uint32_t reply_count, reply_capacity;
+    size_t reply_bytes;
+    struct buffer denials; /* records, of the guest's command that is being executed */
 };
 
 static inline struct remotes *remotes_of(const struct node *node)
@@ -179,8 +167,6 @@ void remote_hears_refusal(struct node *node, const struct header *header, const 
 void remote_hear_units(struct remote *remote);
 
 /* ---- at a replica ---- */
-
-enum { GUEST_DOOR = NODE_DOORS_MAX - 2 };
 
 struct guest {
     struct member *member;
@@ -241,5 +227,18 @@ void guest_notices(struct member *member, const struct delivery *delivery, const
 void guest_news(struct member *member, enum guest_news news, const struct asker_id *asker, struct span bytes);
 /* Removes at least so many bytes from the front of the journal. */
 void journal_trim(struct guests *guests, size_t size);
+
+/* guest_tally.c */
+struct service_tally guest_tally(struct node *node);
+void remote_hears_denial(struct node *node, const struct line_record *record);
+
+/* guest_reply.c */
+void large_reply_keep(struct member *member, const struct bundle *bundle, uint64_t number, struct span bytes);
+bool large_reply_find(const struct member *member, uint32_t asker, uint64_t incarnation, uint64_t number,
+                      struct span *out);
+/* Answers the requests that the replica has executed while a remote member had them. */
+void large_replies_answer_own(struct member *replica);
+int64_t large_replies_next_ns(const struct node *node);
+void large_replies_expire(struct node *node);
 
 #endif

@@ -201,6 +201,7 @@ static void remote_to_replica(struct remote *remote, struct member *replica)
     remote_drop(remote);
     if (skipped)
         member_notices_missed(replica);
+    large_replies_answer_own(replica);
     member_answers_from_sessions(replica);
     member_ties_settle(replica, skipped);
 }
@@ -216,7 +217,7 @@ void replica_departs(struct member *replica)
 {
     struct node *node = replica->node;
     uint32_t group = replica->spec->group;
-    if (!replica->has_stream || replica->is_twin)
+    if (!replica->has_stream || !replica->role->holds_copy)
         return;
     note_numbers(replica);
     if (replica->stand_in != NULL || !node_reaches_remotely(node, group))
@@ -236,14 +237,22 @@ static void enter_phase(struct remote *remote, enum remote_phase phase)
     remote->has_news = true;
 }
 
+/* Such a replica gets nothing more from its group, though it stays until the node has stored that it has left. */
+static bool has_lost_seat(const struct member *replica)
+{
+    const struct roster *known = node_known_roster(replica->node, replica->spec->group);
+    return known != NULL && roster_place(known, replica->spec->self) < 0 && !member_follows(replica);
+}
+
 static void prepare_turn(struct remote *remote, struct member *replica)
 {
-    if (!node_leaves_group(replica->node, replica->spec->group)) {
+    if (!node_leaves_group(replica->node, replica->spec->group) && !has_lost_seat(replica)) {
         remote_drop(remote);
         return;
     }
     bool has_reached = remote->is_open && member_executed_index(replica) >= remote->member.state_index;
-    if (replica->adopting.phase != ADOPT_NONE || (!has_reached && remote->phase_ns > replica->node->now_ns))
+    bool may_reach = remote->phase_ns > replica->node->now_ns && !has_lost_seat(replica);
+    if (replica->adopting.phase != ADOPT_NONE || (!has_reached && may_reach))
         return;
     replica_to_remote(replica, remote);
     if (!has_reached)
@@ -257,7 +266,7 @@ static void stand_in_turn(struct remote *remote, struct member *replica)
     bool leaves = node_leaves_group(node, replica->spec->group), is_late = remote->phase_ns <= node->now_ns;
     if (leaves)
         node_let_go(node, replica->spec->group);
-    bool is_ready = !leaves && replica->adopting.phase == ADOPT_NONE &&
+    bool is_ready = !leaves && !has_lost_seat(replica) && replica->adopting.phase == ADOPT_NONE &&
                     (replica->orderer != 0 || !member_learns(replica));
     if (is_ready &&
         (remote_wants(remote) == 0 || index == heard || (index > heard && remote->phase == REMOTE_YIELDS && is_late)))
@@ -293,9 +302,33 @@ bool node_reach_group(struct node *node, uint32_t group)
     if (!node_reaches_remotely(node, group))
         return replica != NULL;
     const struct directory_group *listed = directory_find_number(&node->directory, group);
-    if (listed->shard.standing == SHARD_RESERVED && node_has_seat(node, listed))
+    if (listed->shard.standing == SHARD_RESERVED && node_is_to_host(node, listed))
         return replica != NULL; /* its twin is about to begin */
     return (replica != NULL ? stand_in_for(replica) : remote_make(node, group)) != NULL || replica != NULL;
+}
+
+enum node_memory node_group_memory(const struct node *node, uint32_t group)
+{
+    const struct remote *remote = remote_find(node, group);
+    if (node_member_of(node, group) != NULL && (remote == NULL || node->memory > remote->memory))
+        return (enum node_memory)node->memory;
+    return remote != NULL ? remote->memory : MEMORY_ROOM;
+}
+
+bool node_has_unexecuted(const struct node *node, uint32_t group)
+{
+    const struct member *replica = node_member_of(node, group);
+    struct member_status status;
+    if (replica == NULL || replica->orderer == 0 || replica->orderer == node->options->id || !replica->started)
+        return false;
+    member_status(replica, &status);
+    return status.last_index > status.applied_index;
+}
+
+bool node_memory_varies(const struct node *node)
+{
+    return remotes_of(node)->servers_lack_memory ||
+           (node->memory != MEMORY_ROOM && directory_is_sharded(&node->directory));
 }
 
 bool node_notices_flow(const struct node *node)
@@ -309,6 +342,16 @@ bool node_notices_flow(const struct node *node)
     return true;
 }
 
+/* Then its requests may be ordered when it has none. A planned member loses its seat at once if the plan changes. */
+static bool may_lose_seat(const struct member *replica)
+{
+    const struct roster *known = node_known_roster(replica->node, replica->spec->group);
+    uint32_t self = replica->spec->self;
+    return known != NULL && (!roster_has(known, self, SEAT_MEMBER) || roster_has(known, self, SEAT_LEAVES)) &&
+           node_reaches_remotely(replica->node, replica->spec->group) &&
+           (replica->spec->is_shard || member_level(replica) >= LEVEL_SHARDS);
+}
+
 static void follow_replica(struct member *replica)
 {
     struct node *node = replica->node;
@@ -316,6 +359,7 @@ static void follow_replica(struct member *replica)
     struct remote *remote = remote_find(node, group);
     if (remote != NULL && remote->phase != REMOTE_PREPARES)
         replica->stand_in = &remote->member;
+    replica->bundle_flags = may_lose_seat(replica) ? BUNDLE_OF_NODE : 0;
     if (remote == NULL && is_idle(replica) && node_reaches_remotely(node, group))
         number_from(&replica->lanes[0], remotes_of(node)->next_number);
     if (remote != NULL || !node_leaves_group(node, group) || !node_reaches_remotely(node, group) ||
@@ -324,8 +368,6 @@ static void follow_replica(struct member *replica)
     enter_phase(remote, REMOTE_PREPARES);
     remote->resumes = false;
     remote->server = replica->orderer;
-    if (member_level(replica) >= LEVEL_SHARDS)
-        replica->bundle_flags = BUNDLE_OF_NODE;
 }
 
 void remotes_follow(struct node *node)
@@ -350,7 +392,7 @@ void remotes_follow(struct node *node)
 static bool is_unused(const struct remote *remote)
 {
     return remote->used_ns + UNUSED_S * NS_PER_S <= remote->member.node->now_ns && is_idle(&remote->member) &&
-           remote_wants(remote) == 0 && !remote->is_full;
+           remote_wants(remote) == 0 && remote->memory != MEMORY_FULL;
 }
 
 /* False: it is gone. */
@@ -380,7 +422,7 @@ static bool keeps(struct remote *remote)
 void remotes_turn(struct node *node)
 {
     struct remotes *remotes = remotes_of(node);
-    node->remote_is_full = false;
+    remotes->servers_lack_memory = false;
     for (uint32_t i = 0; i < remotes->count;) {
         struct remote *remote = remotes->list[i];
         uint32_t group = remote->member.spec->group;
@@ -391,7 +433,7 @@ void remotes_turn(struct node *node)
             continue;
         if (is_due)
             remote_turn(remote);
-        node->remote_is_full |= remote->is_full;
+        remotes->servers_lack_memory |= remote->memory != MEMORY_ROOM;
         i = is_due ? place_of(remotes, group) + 1 : i + 1; /* an answer may have made another remote member */
     }
 }

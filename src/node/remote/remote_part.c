@@ -7,15 +7,17 @@
 
 static void node_made(struct node *node)
 {
-    node->doors[GUEST_DOOR] = (struct node_door){.context = node, .number = GUEST_DOOR, .answer = guest_door_answer};
+    node->doors[GUEST_DOOR] = (struct node_door){
+        .context = node, .number = GUEST_DOOR, .answer = guest_door_answer, .tally = guest_tally(node)};
 }
 
 static void turn(struct node *node)
 {
     struct remotes *remotes = remotes_of(node);
     remotes_follow(node);
-    if (remotes->count > 0 || node->remote_is_full)
+    if (remotes->count > 0 || remotes->servers_lack_memory)
         remotes_turn(node);
+    large_replies_expire(node);
     for (uint32_t i = 0; i < remotes->guest_count; i++)
         guest_flush(remotes->guests[i]);
     if (remotes->guest_count > 0 && remotes->sweep_ns <= node->now_ns)
@@ -25,7 +27,7 @@ static void turn(struct node *node)
 static int64_t next_ns(const struct node *node)
 {
     const struct remotes *remotes = remotes_of(node);
-    int64_t next = remotes->guest_count > 0 ? remotes->sweep_ns : INT64_MAX;
+    int64_t next = earlier_ns(remotes->guest_count > 0 ? remotes->sweep_ns : INT64_MAX, large_replies_next_ns(node));
     for (uint32_t i = 0; i < remotes->count; i++)
         next = earlier_ns(next, remotes->list[i]->due_ns);
     return next;
@@ -176,4 +178,5 @@ const struct node_part remote_part = {
     .guest_answer = guest_answer,
     .guest_notices = guest_notices,
     .guest_news = guest_news,
+    .keep_large_reply = large_reply_keep,
 };

@@ -42,15 +42,23 @@ struct splitting {
     int64_t again_ns;     /* the same one is not repeated before this */
     int64_t next_ns;      /* when there may be something to say */
 
+    bool counts;      /* it has yet to count the keys that are its own after a split, */
+    int64_t count_ns; /* and counts the next piece then */
+
     /* Of a twin. */
     bool caught_up;        /* it has had all that the parent's member had, at some time in this start */
     int64_t piece_ns;      /* it catches up by another piece no earlier */
-    uint64_t parent_index; /* of the parent's state in the last turn */
+    uint64_t wanted_index; /* it begins from a checkpoint of the parent that is no older; 0: from any */
+    int64_t rest_ns;       /* after expensive commands it executes nothing before this */
+    uint64_t parent_index; /* of the parent's state in the last turn, */
+    uint64_t parent_steps; /* and its work until then */
+    bool is_early;         /* it is born, and the parent's member here may not have come to the split yet */
 };
 
 struct shards {
     int64_t leader_changed_ns; /* shard_leaders.h */
     uint64_t changes_seen;     /* node_group_changes */
+    uint32_t heirs_followed;   /* before the directory listed them */
 };
 
 static inline struct splitting *splitting_of(const struct member *member)
@@ -58,9 +66,25 @@ static inline struct splitting *splitting_of(const struct member *member)
     return member->parts[PART_shard];
 }
 
+/* Is that a state of the heir's parent in which it is settled whether the heir is born? */
+static inline bool split_is_settled(const struct kv_shard *shard, uint32_t heir)
+{
+    return shard->split.heir > heir || (shard->split.heir == heir && shard->split.phase != SPLIT_FILLING);
+}
+
 /* twin.c */
+extern const struct member_role twin_role;
+static inline bool member_is_twin(const struct member *member)
+{
+    return member->role == &twin_role;
+}
+/* Is its state that of another group? Then it must have the role of a twin, and otherwise that of a replica. */
+bool member_has_foreign_state(const struct member *member);
+void member_take_role(struct member *member);
 /* Gives the twin the next piece of its parent's state. */
 void twin_turn(struct member *twin);
+/* Has the heir been born while the parent's member at this node still owns its slots? */
+bool heir_is_early(const struct member *heir);
 /* When it needs its next turn. */
 int64_t twin_next_ns(const struct member *twin);
 /* At the end of a batch in which the service has executed SPLIT_NOW. */
@@ -68,6 +92,8 @@ void member_divide(struct member *member, int64_t time_ns);
 
 /* split_turn.c */
 void member_split_turn(struct member *member);
+/* Has the service count a piece of its keys, if a split needs that. */
+void member_count_turn(struct member *member);
 /* Has the group a split to end, or keys to drop? */
 bool member_splits(const struct member *member);
 /* Does this node know that the latest heir of that parent has committed an entry? */

@@ -1,4 +1,4 @@
-/* When the leaders of shards have changed, for a front that tells its clients where they are. */
+/* When the leaders or the slots of shards have changed, for a front that tells its clients where they are. */
 #ifndef LOCKSTEP_NODE_SHARD_SHARD_LEADERS_H
 #define LOCKSTEP_NODE_SHARD_SHARD_LEADERS_H
 
@@ -6,5 +6,7 @@
 
 /* The last time that another node became the leader of a shard which this node hosts; 0: never. */
 int64_t node_shard_leader_changed_ns(const struct node *node);
+/* Changes whenever the node begins to route a slot to a later shard. */
+uint32_t node_slot_changes(const struct node *node);
 
 #endif

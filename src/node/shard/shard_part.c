@@ -1,6 +1,7 @@
 /* Where the kernel and the fronts call the part that splits shards (shard_internal.h). */
 #include <stdio.h>
 
+#include "node/kernel/node_parts.h"
 #include "node/shard/shard_internal.h"
 #include "node/shard/shard_leaders.h"
 #include "node/shard/shard_rules.h"
@@ -44,8 +45,19 @@ const struct kv_shard *node_shard(const struct node *node, uint32_t group)
 
 void node_follow_heir(struct node *node, uint32_t heir)
 {
-    if (heir != 0 && node_reach_group(node, heir))
-        directory_follow_heir(&node->directory, heir);
+    struct shards *shards = node->parts[PART_shard];
+    const struct directory_group *group = directory_find_number(&node->directory, heir);
+    if (group == NULL || !node_reach_group(node, heir))
+        return;
+    uint32_t owner = directory_slot_owner(&node->directory, group->shard.first_slot);
+    directory_follow_heir(&node->directory, heir);
+    shards->heirs_followed += owner != directory_slot_owner(&node->directory, group->shard.first_slot);
+}
+
+uint32_t node_slot_changes(const struct node *node)
+{
+    const struct shards *shards = node->parts[PART_shard];
+    return (uint32_t)node->directory.version + shards->heirs_followed;
 }
 
 int64_t node_shard_leader_changed_ns(const struct node *node)
@@ -80,7 +92,7 @@ static void follow_directory(struct node *node)
             continue;
         const struct directory_group *heir = directory_reserved_heir(&node->directory, member->spec->group);
         note_heir(member, heir != NULL ? heir->number : 0);
-        if (member->spec->is_shard && !member->is_twin)
+        if (member->spec->is_shard && !member_is_twin(member))
             node_follow_heir(node, member->spec->group);
     }
 }
@@ -95,18 +107,12 @@ static int64_t next_ns(const struct node *node)
 
 /* ---- a member ---- */
 
-static bool is_twin(const struct member *member)
-{
-    const struct kv_shard *shard = splitting_of(member)->shard;
-    return shard != NULL && shard->group != member->spec->group;
-}
-
 static void made(struct member *member)
 {
     const struct kv *kv = kv_groups_keyspace(member->service, member->service_self);
     if (kv != NULL && member->has_stream)
         splitting_of(member)->shard = kv_shard_of(kv);
-    member->is_twin = is_twin(member);
+    member_take_role(member);
 }
 
 static bool keeps_state_for_heir(const struct member *member)
@@ -126,8 +132,10 @@ static bool forbids_checkpoint(struct member *member)
 static void proposes(struct member *member)
 {
     struct splitting *state = splitting_of(member);
-    if (member_splits(member))
+    if (member_splits(member)) {
+        member_count_turn(member);
         member_split_turn(member);
+    }
     if (state->checkpoint_refused && !forbids_checkpoint(member)) {
         state->checkpoint_refused = false;
         member->cutting.asked = member->touched = true;
@@ -136,8 +144,12 @@ static void proposes(struct member *member)
 
 static void stepped(struct member *member)
 {
-    if (member->is_twin)
-        twin_turn(member);
+    if (splitting_of(member)->is_early)
+        splitting_of(member)->is_early = heir_is_early(member);
+    if (!member_is_twin(member))
+        return;
+    twin_turn(member);
+    member_count_turn(member);
 }
 
 static void look_again(struct member *member)
@@ -149,7 +161,8 @@ static void view_changed(struct member *member)
 {
     struct node *node = member->node;
     struct shards *shards = node->parts[PART_shard];
-    if (member->spec->is_shard && !member->is_twin && member->orderer != 0 && member->orderer != node->options->id)
+    if (member->spec->is_shard && !member_is_twin(member) && member->orderer != 0 &&
+        member->orderer != node->options->id)
         shards->leader_changed_ns = node->now_ns;
     look_again(member);
 }
@@ -179,25 +192,34 @@ static void after_bundle(struct member *member, const struct effect_deliver *del
 
 static int64_t member_deadline_ns(const struct member *member)
 {
-    int64_t now_ns = member->node->now_ns, next_ns = splitting_of(member)->next_ns;
-    if (member->is_twin)
-        return twin_next_ns(member);
-    return !member_splits(member) ? INT64_MAX : next_ns > now_ns ? next_ns : now_ns;
+    const struct splitting *state = splitting_of(member);
+    if (!member_is_twin(member) && !member_splits(member))
+        return INT64_MAX;
+    int64_t next_ns = member_is_twin(member) ? twin_next_ns(member) : state->next_ns;
+    if (state->counts)
+        next_ns = earlier_ns(next_ns, state->count_ns);
+    return next_ns > member->node->now_ns ? next_ns : member->node->now_ns;
 }
 
-static bool needs_every_turn(const struct member *member)
+static uint64_t duplicate_bytes(const struct member *member)
 {
-    return member->is_twin;
+    const struct kv_shard *shard = splitting_of(member)->shard;
+    if (member_is_twin(member) || heir_is_early(member))
+        return member->service->bytes_used(member->service_self);
+    if (shard == NULL || !shard->sheds)
+        return 0;
+    return kv_shard_hidden_bytes(kv_groups_keyspace(member->service, member->service_self));
 }
 
 static const char *member_check(struct member *member)
 {
     const struct kv_shard *shard = splitting_of(member)->shard;
-    if (member->is_twin && !member_learns(member))
+    if (member_is_twin(member) && !member_learns(member))
         return "SHARD-1 a twin has a core, and could vote with its parent's state";
-    if (member->is_twin != is_twin(member))
-        return "SHARD-2 the kernel does not know whose state a member has";
-    if (shard != NULL && member->spec->is_shard && !member->is_twin && shard->first_slot != member->spec->first_slot)
+    if (member_is_twin(member) != member_has_foreign_state(member))
+        return "SHARD-2 a member's role does not fit the group whose state it has";
+    if (shard != NULL && member->spec->is_shard && !member_is_twin(member) &&
+        shard->first_slot != member->spec->first_slot)
         return "SHARD-3 a shard has other slots than the directory gave it";
     return NULL;
 }
@@ -213,12 +235,13 @@ const struct node_part shard_part = {
                   [MEMBER_PROPOSES] = proposes,
                   [MEMBER_STEPPED] = stepped,
                   [MEMBER_VIEW_CHANGED] = view_changed,
+                  [MEMBER_REPLACED] = member_take_role,
                   [MEMBER_LOADED] = look_again},
     .next_ns = next_ns,
     .member_next_ns = member_deadline_ns,
-    .busy = {[NEEDS_EVERY_TURN] = needs_every_turn},
+    .busy = {[NEEDS_EVERY_TURN] = member_is_twin},
     .after_bundle = after_bundle,
-    .is_twin = is_twin,
+    .duplicate_bytes = duplicate_bytes,
     .forbids_checkpoint = forbids_checkpoint,
     .forbids_stop = keeps_state_for_heir,
 };

@@ -22,6 +22,44 @@ bool split_say(struct member *in, uint16_t op, const uint32_t *numbers, uint32_t
     return true;
 }
 
+/* ---- counting ---- */
+
+/* The slots that are the member's own after its last split while it drops keys, and otherwise after the next one. */
+static bool slots_to_count(const struct member *member, uint32_t *first_slot, uint32_t *end_slot)
+{
+    const struct splitting *state = splitting_of(member);
+    const struct kv_shard *shard = state->shard;
+    const struct directory_group *heir = directory_find_number(&member->node->directory, state->heir);
+    *first_slot = shard->first_slot;
+    *end_slot = shard->end_slot;
+    if (member_is_twin(member)) {
+        *first_slot = member->spec->first_slot;
+        return state->caught_up && !shard->sheds && shard->has_range;
+    }
+    if (shard->sheds)
+        return true;
+    *end_slot = heir != NULL ? heir->shard.first_slot : 0;
+    return heir != NULL && !split_is_settled(shard, heir->number);
+}
+
+void member_count_turn(struct member *member)
+{
+    struct splitting *state = splitting_of(member);
+    uint32_t first_slot, end_slot;
+    if (state->counts && state->count_ns > member->node->now_ns)
+        return;
+    state->count_ns = member->node->now_ns + NS_PER_MS;
+    state->counts = member->adopting.phase != ADOPT_LOAD && slots_to_count(member, &first_slot, &end_slot) &&
+                    !kv_shard_tally_some(kv_groups_keyspace(member->service, member->service_self), first_slot,
+                                         end_slot);
+}
+
+/* Keys are counted for one range of slots at a time, so those of the last split must be gone. */
+static bool has_counted(const struct member *member)
+{
+    return !splitting_of(member)->counts && !splitting_of(member)->shard->sheds;
+}
+
 /* ---- what is due ---- */
 
 static bool leads(const struct member *member)
@@ -35,7 +73,7 @@ bool heir_has_committed(const struct member *parent)
     const struct directory_group *listed = directory_find_number(&parent->node->directory, split->heir);
     const struct member *heir = node_member_of(parent->node, split->heir);
     return (listed != NULL && listed->shard.standing == SHARD_LISTED) ||
-           (heir != NULL && !heir->is_twin && heir->state_index > split->index);
+           (heir != NULL && !member_is_twin(heir) && heir->state_index > split->index);
 }
 
 static bool has_ready(const struct kv_split *split, const struct directory_group *heir, uint32_t node)
@@ -78,7 +116,7 @@ static uint16_t op_while_filling(struct member *parent, const struct directory_g
     const struct member *twin = node_member_of(parent->node, heir->number);
     if (leads(parent) && is_hopeless(parent, heir))
         return OP_SPLIT_CANCEL;
-    if (twin != NULL && splitting_of(twin)->caught_up &&
+    if (twin != NULL && splitting_of(twin)->caught_up && has_counted(twin) && has_counted(parent) &&
         !has_ready(&splitting_of(parent)->shard->split, heir, parent->spec->self))
         return OP_SPLIT_READY;
     return leads(parent) && twins_are_ready(parent, heir) ? OP_SPLIT_NOW : 0;
@@ -92,7 +130,7 @@ static uint16_t op_due(struct member *member, const struct directory_group *heir
     uint16_t op = 0;
     if (split->phase == SPLIT_DIVIDED)
         return heir_has_committed(member) ? OP_SPLIT_CONFIRM : 0;
-    if (heir != NULL && (split->heir < heir->number || (split->heir == heir->number && split->phase == SPLIT_FILLING)))
+    if (heir != NULL && !split_is_settled(shard, heir->number))
         op = op_while_filling(member, heir);
     else if (heir != NULL && split->heir == heir->number && leads(member))
         op = OP_SPLIT_END;
@@ -131,7 +169,7 @@ static int64_t repeat_after_ns(const struct member *member, uint16_t op)
 bool member_splits(const struct member *member)
 {
     const struct splitting *state = splitting_of(member);
-    return state->shard != NULL && !member->is_twin &&
+    return state->shard != NULL && !member_is_twin(member) &&
            (state->heir != 0 || state->shard->sheds || state->shard->split.phase == SPLIT_DIVIDED);
 }
 
@@ -142,7 +180,7 @@ void member_split_turn(struct member *member)
     if (state->next_ns > node->now_ns)
         return;
     state->next_ns = node->now_ns + member->spec->tuning.heartbeat_ns;
-    if (member->orderer == 0 || member->adopting.phase != ADOPT_NONE ||
+    if (member->orderer == 0 || member->adopting.phase != ADOPT_NONE || member_follows(member) ||
         lane_waiting(&member->lanes[0], state->said_number))
         return;
     const struct directory_group *heir = directory_find_number(&node->directory, state->heir);

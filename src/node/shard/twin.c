@@ -5,12 +5,56 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/kernel/node_parts.h"
+#include "node/node_maxmemory.h"
 #include "node/shard/shard_internal.h"
 #include "node/shard/shard_rules.h"
 #include "node/succession/succession.h"
 #include "service/commands.h"
 
 enum { PIECE_BYTES = 128 << 10, PIECE_INTERVAL_MS = 2 };
+enum { REPLAYED_STEPS_MAX = 100 * LEARN_PIECE_STEPS };
+enum { REST_MS = 20 }; /* after a piece of expensive commands, and several times as long as that takes */
+
+/* ---- the role ---- */
+
+/* Of a twin's ancestors only the first group can be without a roster. */
+static const struct group_spec *first_group(const struct member *twin)
+{
+    return twin->node->members[0]->spec;
+}
+
+static bool may_receive(const struct member *twin, const struct peer *from, enum header_kind kind)
+{
+    return replica_role.may_receive(twin, from, kind);
+}
+
+static bool never_settles(const struct member *twin)
+{
+    (void)twin;
+    return false;
+}
+
+const struct member_role twin_role = {.sends = HEADER_MESSAGE,
+                                      .is_silent = true,
+                                      .log_origin = first_group,
+                                      .may_receive = may_receive,
+                                      .is_settled = never_settles};
+
+bool member_has_foreign_state(const struct member *member)
+{
+    const struct kv_shard *shard = splitting_of(member)->shard;
+    return shard != NULL && shard->group != member->spec->group;
+}
+
+void member_take_role(struct member *member)
+{
+    if (member_has_foreign_state(member)) {
+        member->role = &twin_role;
+    } else if (member_is_twin(member)) {
+        member->role = &replica_role;
+        splitting_of(member)->is_early = true;
+    }
+}
 
 /* ---- filling ---- */
 
@@ -23,17 +67,10 @@ static struct member *parent_of(const struct member *twin)
                                                                                                          : NULL;
 }
 
-/* Is that a state of the twin's parent in which it is settled whether the twin is born? */
-static bool has_settled(const struct kv_shard *shard, const struct member *twin)
-{
-    uint32_t heir = twin->spec->group;
-    return shard->split.heir > heir || (shard->split.heir == heir && shard->split.phase != SPLIT_FILLING);
-}
-
 static bool takes_more(const struct member *twin)
 {
-    return twin->is_twin && twin->started && twin->adopting.phase == ADOPT_NONE && member_may_learn(twin) &&
-           !has_settled(splitting_of(twin)->shard, twin);
+    return member_is_twin(twin) && twin->started && twin->adopting.phase == ADOPT_NONE && member_may_learn(twin) &&
+           !split_is_settled(splitting_of(twin)->shard, twin->spec->group);
 }
 
 static bool is_behind(const struct member *twin, const struct member *parent)
@@ -54,7 +91,7 @@ int64_t twin_next_ns(const struct member *twin)
 static bool checkpoint_precedes_split(const struct member *parent, const struct member *twin)
 {
     const struct kv_shard *shard = splitting_of(parent)->shard;
-    return !has_settled(shard, twin) ||
+    return !split_is_settled(shard, twin->spec->group) ||
            (shard->split.heir == twin->spec->group && parent->checkpoint_index < shard->split.index);
 }
 
@@ -67,7 +104,7 @@ static void copy_checkpoint(struct member *twin, struct member *parent)
 }
 
 /* False: the parent no longer has that part of its stream. */
-static bool learn_piece(struct member *twin, struct member *parent)
+static bool learn_piece(struct member *twin, struct member *parent, uint64_t steps_end)
 {
     struct node *node = twin->node;
     struct buffer bytes = node_buffer_take(node);
@@ -75,42 +112,69 @@ static bool learn_piece(struct member *twin, struct member *parent)
     if (twin->state_index == 0) /* the log begins with the first group's founders as members */
         member_seat_by_state(twin);
     bool found = node_stream_read(node, parent->spec->group, twin->state_index, PIECE_BYTES, &bytes) == OK;
-    for (struct span rest = buffer_span(&bytes); takes_more(twin) && stream_next(&rest, &delivery);)
+    for (struct span rest = buffer_span(&bytes);
+         member_steps(twin) < steps_end && takes_more(twin) && stream_next(&rest, &delivery);)
         member_store_and_learn(twin, &delivery);
     node_buffer_give(node, &bytes);
     return found;
 }
 
-/* The twin takes as many commands as the parent has executed since the last turn, so that it never falls further
- * behind. It catches up by one more piece now and then, so that the parent's clients get the loop and the disk. */
-static void learn_stream(struct member *twin, struct member *parent, uint64_t new_commands)
+/* The twin takes as many commands as the parent has executed since the last turn, so that it does not fall further
+ * behind, unless they are more work than those were. It catches up by one more piece now and then, so that the parent's
+ * clients get the loop and the disk. */
+static void learn_stream(struct member *twin, struct member *parent, uint64_t new_commands, uint64_t new_steps)
 {
     struct splitting *state = splitting_of(twin);
     const struct node *node = twin->node;
-    uint64_t goal = twin->state_index + new_commands;
+    uint64_t steps_before = member_steps(twin);
     if (state->piece_ns <= node->now_ns) {
         state->piece_ns = node->now_ns + PIECE_INTERVAL_MS * NS_PER_MS + 2 * node->counters.last_sync_ns;
-        if (!learn_piece(twin, parent)) {
+        if (!learn_piece(twin, parent, steps_before + LEARN_PIECE_STEPS)) {
             copy_checkpoint(twin, parent);
             return;
         }
-        goal = twin->state_index + new_commands;
     }
-    while (twin->state_index < goal && is_behind(twin, parent) && learn_piece(twin, parent))
+    uint64_t goal = twin->state_index + new_commands, steps_end = steps_before + new_steps + LEARN_PIECE_STEPS;
+    while (twin->state_index < goal && member_steps(twin) < steps_end && is_behind(twin, parent) &&
+           learn_piece(twin, parent, steps_end))
         ;
+    if (!state->caught_up && member_steps(twin) >= steps_end)
+        state->piece_ns = state->rest_ns = node->now_ns + REST_MS * NS_PER_MS;
+}
+
+/* A new checkpoint is the better beginning if the parent's log is much work, or if its data has shrunk. The twin waits
+ * for one only, since both may go on. */
+static bool awaits_checkpoint(struct member *twin, struct member *parent)
+{
+    struct splitting *state = splitting_of(twin);
+    struct node *node = twin->node;
+    if (twin->state_index > 0 || split_is_settled(splitting_of(parent)->shard, twin->spec->group) ||
+        parent->saving.failed)
+        return false;
+    bool is_long = parent->memory != NULL && parent->memory->work > REPLAYED_STEPS_MAX;
+    if (state->wanted_index == 0 && (is_long || node_data_has_shrunk(node, parent->spec->group)))
+        state->wanted_index = parent->state_index;
+    if (parent->checkpoint_index >= state->wanted_index)
+        return false;
+    if (parent->checkpointing.writer == NULL && !parent->saving.asked)
+        node_checkpoint_ask(node, parent->spec->group);
+    state->piece_ns = node->now_ns + twin->spec->tuning.heartbeat_ns;
+    return true;
 }
 
 void twin_turn(struct member *twin)
 {
     struct member *parent = parent_of(twin);
     uint64_t seen = splitting_of(twin)->parent_index;
-    if (parent == NULL)
+    if (parent == NULL || splitting_of(twin)->rest_ns > twin->node->now_ns)
         return;
     if (twin->adopting.phase != ADOPT_NONE) /* the parent is to keep what follows the checkpoint */
         (void)node_stream_read(twin->node, parent->spec->group, twin->adopting.index, 0, &(struct buffer){0});
-    else if (is_behind(twin, parent))
-        learn_stream(twin, parent, seen != 0 && parent->state_index > seen ? parent->state_index - seen : 0);
+    else if (is_behind(twin, parent) && !awaits_checkpoint(twin, parent))
+        learn_stream(twin, parent, seen != 0 && parent->state_index > seen ? parent->state_index - seen : 0,
+                     member_steps(parent) - splitting_of(twin)->parent_steps);
     splitting_of(twin)->parent_index = parent->state_index;
+    splitting_of(twin)->parent_steps = member_steps(parent);
     if (twin->state_index >= parent->state_index && !splitting_of(twin)->caught_up) {
         splitting_of(twin)->caught_up = true;
         splitting_of(parent)->next_ns = 0;
@@ -119,6 +183,16 @@ void twin_turn(struct member *twin)
 }
 
 /* ---- dividing ---- */
+
+bool heir_is_early(const struct member *heir)
+{
+    if (!splitting_of(heir)->is_early)
+        return false;
+    const struct directory_group *group = directory_find_number(&heir->node->directory, heir->spec->group);
+    const struct member *parent = group != NULL ? node_member_of(heir->node, group->shard.parent) : NULL;
+    const struct kv_shard *shard = parent != NULL ? splitting_of(parent)->shard : NULL;
+    return shard != NULL && !member_is_twin(parent) && kv_shard_owns_slot(shard, heir->spec->first_slot);
+}
 
 /* The state has become that of an heir: this member's own, or that of one of its ancestors. */
 static void be_born(struct member *twin, uint32_t leader, int64_t time_ns)
@@ -131,7 +205,7 @@ static void be_born(struct member *twin, uint32_t leader, int64_t time_ns)
     twin->sessions.level = level;
     if (splitting_of(twin)->shard->group != twin->spec->group)
         return;
-    twin->is_twin = false;
+    member_take_role(twin);
     member_know_roster(twin);
     node_follow_heir(twin->node, twin->spec->group);
 }

@@ -58,7 +58,11 @@ static void finish_held(struct member *member, struct row *tie, enum answer_kind
     const struct delivery *delivery = speech_of(member)->delivery;
     if ((tie->flags & (TIE_HELD | TIE_AGAIN)) == 0)
         return;
+    /* A remote member hears a reply before the index that it belongs to. */
+    enum answer_source source = member->role->holds_copy ? SOURCE_INDEXED : SOURCE_UNINDEXED;
     const struct answer answer = {.kind = kind,
+                                  .group = member->spec->group,
+                                  .source = (uint8_t)(kind == ANSWER_VALUE ? source : SOURCE_NONE),
                                   .bytes = bytes,
                                   .index = delivery != NULL ? delivery->index : member->state_index,
                                   .taken_ns = member->node->now_ns,

@@ -7,6 +7,7 @@
 #include "base/time.h"
 #include "node/speech/speech_internal.h"
 #include "node/speech/speech_rules.h"
+#include "service/directory/directory_shards.h"
 
 enum { SILENCE_S = 3 }; /* of a node that no detector suspects: each is asked for the time once a second */
 
@@ -79,7 +80,7 @@ void member_view_leave(struct member *member, uint32_t node)
 
 bool member_view_is_here(const struct member *member, uint32_t node)
 {
-    const struct row *row = node == member->spec->self && !member->is_twin ? row_of(member, node) : NULL;
+    const struct row *row = node == member->spec->self && !member->role->is_silent ? row_of(member, node) : NULL;
     return row != NULL && row->value == member->node->incarnation;
 }
 
@@ -94,6 +95,15 @@ static bool is_idle_guest(const struct member *member, uint32_t node)
 {
     const struct peer *peer = node_peer_of(member->node, node);
     return peer != NULL && peer_is_dormant(peer) && member_view_is_loose(member, node);
+}
+
+/* A node without a seat does not enter again after a restart, unless a client needs the group. The waiters of its
+ * former start would stay for ever, and take what is pushed for them. */
+static bool is_former_start(const struct member *member, const struct row *row)
+{
+    const struct peer *peer = node_peer_of(member->node, row->who);
+    return peer != NULL && peer_is_node(peer) && peer->incarnation > row->value &&
+           (directory_is_sharded(&member->node->directory) || peer->copies) && !member_seats(member, row->who);
 }
 
 /* How long this node has listened for it in vain. */
@@ -151,16 +161,17 @@ bool member_view_is_true(const struct member *member)
     uint32_t count;
     const struct row *rows = ledger_kind(&speech_of(member)->ledger, ROW_MEMBER, &count);
     for (uint32_t i = 0; i < count && member_is_speaker(member); i++)
-        if (rows[i].index != 0 && !member_hears_node(member, rows[i].who) && !is_idle_guest(member, rows[i].who))
+        if (rows[i].index != 0 && (is_former_start(member, &rows[i]) ||
+                                   (!member_hears_node(member, rows[i].who) && !is_idle_guest(member, rows[i].who))))
             return false;
     return !is_missing(member);
 }
 
-/* A follower has to be in the view only while it has clients that wait or listen. It then stays connected with all
- * members, since whichever of them leads would give it up otherwise. */
+/* A follower or replica has to be in the view only while it has clients that wait or listen. It then stays connected
+ * with all members, since whichever of them leads would give it up otherwise. */
 static bool keep_in_sight(struct member *member)
 {
-    if (followers_place(member->instance.followers, member->spec->self) < 0)
+    if (member_seats(member, member->spec->self) && followers_place(member->instance.followers, member->spec->self) < 0)
         return true;
     for (uint32_t i = 0; i < member->spec->member_count && speech_of(member)->ties.count > 0; i++)
         node_peer_need(member->node, member->spec->members[i]);
@@ -178,7 +189,8 @@ void member_view_turn(struct member *member)
     for (uint32_t i = 0; i < count; i++) {
         struct word word = {.op = OP_GONE, .who = rows[i].who, .number = rows[i].index};
         if (rows[i].index != 0 &&
-            (stays_in_doubt(member, word.who) || seems_gone(member, node_peer_of(member->node, word.who))) &&
+            (stays_in_doubt(member, word.who) || is_former_start(member, &rows[i]) ||
+             seems_gone(member, node_peer_of(member->node, word.who))) &&
             member_repeats(member, &rows[i].again_ns) && !member_has_said(member, &word))
             (void)member_say(member, &word, NODE_COOKIE_OWN);
     }

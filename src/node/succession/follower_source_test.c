@@ -2,6 +2,7 @@
 #include "base/time.h"
 #include "node/presence/presence_rules.h"
 #include "node/succession/succession_testing.h"
+#include "node/time/time_internal.h"
 
 enum { VOTERS = 3 };
 
@@ -107,12 +108,71 @@ static void followers_outlast_votes_checkpoints_and_restarts(void **state)
     }
 }
 
+/* Each follower becomes the root of a site. */
+static void grow_sites(void)
+{
+    grow("raft", NULL);
+    for (uint32_t id = VOTERS + 1; id <= NODES; id++) {
+        const struct replica replica = {.node = id, .site = {(char)('a' + id)}};
+        assert_true(node_admit_replica(node_at(1), &(struct seat){.node = id}, &replica, COOKIE_OF_PLANS, why));
+        pass_on_demand(200);
+    }
+    pass_on_demand(8000);
+}
+
+static struct node_copy copy_at(uint32_t id)
+{
+    struct node_copy copy;
+    assert_true(node_copy(node_at(id), BENCH_GROUP, &copy));
+    return copy;
+}
+
+static void only_the_leader_among_the_voters_shortens_a_replicas_lag(void **state)
+{
+    (void)state;
+    grow_sites();
+    struct member *replica = member_at(NODES);
+    uint32_t leader = replica->orderer, source = succession_of(replica)->source.node;
+    assert_true(leader != 0 && source != leader && source <= VOTERS);
+    assert_in_range(copy_at(NODES).lag_ns, 0, 2 * NS_PER_S);
+    add_at(1, 60);
+    assert_in_range(copy_at(NODES).lag_ns, 0, 2 * NS_PER_S);
+
+    for (uint32_t id = 1; id <= VOTERS; id++)
+        machine_stop(bench_machine(bench, id));
+    pass_on_demand(5000);
+    const struct fill_feed feed = {.age_ms = 0, .end = replica->state_index, .orderer = leader};
+    member_note_age(replica, source, &feed);
+    assert_true(copy_at(NODES).lag_ns >= 4 * NS_PER_S);
+    member_note_age(replica, leader, &feed);
+    assert_in_range(copy_at(NODES).lag_ns, 0, NS_PER_S);
+}
+
+static void move_away(uint32_t id, int64_t round_trip_ns)
+{
+    for (uint32_t i = 0; i < DISTANCE_SAMPLES; i++)
+        (void)node_distance_note(node_at(1), node_peer_of(node_at(1), id), round_trip_ns);
+    assert_int_equal(node_round_trip_ns(node_at(1), id), round_trip_ns);
+}
+
+static void a_far_replica_does_not_lengthen_a_voters_waits(void **state)
+{
+    (void)state;
+    grow_sites();
+    move_away(NODES, 80 * NS_PER_MS);
+    assert_int_equal(node_travel_ns(node_at(1)), 0);
+    move_away(2, 80 * NS_PER_MS);
+    assert_true(node_travel_ns(node_at(1)) > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(an_idle_follower_has_one_connection_and_knows_who_is_up, tear_down),
         cmocka_unit_test_teardown(without_being_told_it_does_not, tear_down),
         cmocka_unit_test_teardown(followers_outlast_votes_checkpoints_and_restarts, tear_down),
+        cmocka_unit_test_teardown(only_the_leader_among_the_voters_shortens_a_replicas_lag, tear_down),
+        cmocka_unit_test_teardown(a_far_replica_does_not_lengthen_a_voters_waits, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,7 @@
  * A node is never both in the list and in the roster. A follower gets a seat only while something about it changes: it
  * is admitted, gets or loses a vote, or leaves. So plans, and the rules for leaving, deal with seats alone.
  *
- *   list = u32 mark, u32 count, then for each u32 node, u8 size of address, address */
+ *   list = u32 mark, u32 count, then for each u32 node, u8 size of address, address; the replicas (replicas.c) */
 #include "base/panic.h"
 #include "node/succession/succession_internal.h"
 
@@ -51,7 +51,7 @@ bool followers_equal(const struct followers *one, const struct followers *other)
     bool equal = one->count == other->count;
     for (uint32_t i = 0; equal && i < one->count; i++)
         equal = one->nodes[i] == other->nodes[i] && strcmp(one->addresses[i], other->addresses[i]) == 0;
-    return equal;
+    return equal && replicas_equal(one, other);
 }
 
 /* ---- bytes ---- */
@@ -59,7 +59,7 @@ bool followers_equal(const struct followers *one, const struct followers *other)
 bool followers_write(const struct followers *followers, struct buffer *out)
 {
     if (followers == NULL || followers->count == 0)
-        return true;
+        return replicas_write(followers, out);
     uint8_t *at = buffer_grow(out, LIST_HEAD_SIZE);
     if (at == NULL)
         return false;
@@ -73,14 +73,14 @@ bool followers_write(const struct followers *followers, struct buffer *out)
         at[4] = (uint8_t)size;
         memcpy(at + FOLLOWER_HEAD_SIZE, followers->addresses[i], size);
     }
-    return true;
+    return replicas_write(followers, out);
 }
 
 bool followers_read(struct followers *out, struct span *rest)
 {
     out->count = 0;
     if (rest->size < LIST_HEAD_SIZE || load_u32(rest->data) != FOLLOWERS_MARK)
-        return true;
+        return replicas_read(out, rest);
     uint32_t count = load_u32(span_take(rest, LIST_HEAD_SIZE) + 4);
     for (uint32_t last = 0; out->count < count; last = out->nodes[out->count++]) {
         const uint8_t *head = count <= ROSTER_NODES_MAX ? span_take(rest, FOLLOWER_HEAD_SIZE) : NULL;
@@ -91,14 +91,14 @@ bool followers_read(struct followers *out, struct span *rest)
         memset(out->addresses[out->count], 0, ROSTER_ADDRESS_SIZE);
         memcpy(out->addresses[out->count], head + FOLLOWER_HEAD_SIZE, head[4]);
     }
-    return true;
+    return replicas_read(out, rest);
 }
 
 /* ---- in a member's state ---- */
 
 void member_followers(const struct member *member, struct followers *out)
 {
-    out->count = 0;
+    out->count = out->replica_count = 0;
     if (member->instance.followers != NULL)
         *out = *member->instance.followers;
 }
@@ -106,7 +106,7 @@ void member_followers(const struct member *member, struct followers *out)
 void member_set_followers(struct member *member, const struct followers *followers)
 {
     struct followers **own = &member->instance.followers;
-    if (*own == NULL && followers->count == 0)
+    if (*own == NULL && followers->count + followers->replica_count == 0)
         return;
     if (*own == NULL)
         *own = heap_alloc(member->node->heap, sizeof **own);
@@ -115,7 +115,22 @@ void member_set_followers(struct member *member, const struct followers *followe
     kv_groups_set_followers(member->service, member->service_self, (*own)->nodes, (*own)->count);
 }
 
+void member_found_followers(struct member *member, uint32_t first, uint32_t last)
+{
+    struct followers followers = {0};
+    for (uint32_t node = first; node <= last; node++)
+        followers.nodes[followers.count++] = node;
+    member_set_followers(member, &followers);
+    if (followers.count > 0)
+        succession_of(member)->plan.roster.highest = last;
+}
+
 bool member_has_follower(const struct member *member, uint32_t node)
 {
-    return member == member->node->members[0] && followers_place(&rosters_of(member->node)->followers, node) >= 0;
+    if (member == member->node->members[0])
+        return followers_place(&rosters_of(member->node)->followers, node) >= 0;
+    if (!member_is_copied_by(member, node))
+        return false;
+    const struct roster *known = node_known_roster(member->node, member->spec->group);
+    return (known != NULL ? roster_place(known, node) : spec_member_place(member->spec, node)) < 0;
 }

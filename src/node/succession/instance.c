@@ -23,15 +23,14 @@ void member_seat(struct member *member, const struct roster *roster)
 
 void member_seat_by_state(struct member *member)
 {
-    /* Of a twin's ancestors only the first group can be without a roster. */
-    const struct group_spec *group = member->is_twin ? member->node->members[0]->spec : member->spec;
+    const struct group_spec *group = member->role->log_origin != NULL ? member->role->log_origin(member) : member->spec;
     const struct roster *known = node_known_roster(member->node, group->group);
     struct roster founders;
     if (succession_of(member)->plan.roster.version > 0)
         member_seat(member, &succession_of(member)->plan.roster);
     else if (known != NULL && roster_found(&founders, known->founders, known->founder_count, known->founder_k))
         member_seat(member, &founders); /* the options may name later members */
-    else if (member->is_twin && roster_found(&founders, group->members, group->member_count, group->k))
+    else if (group != member->spec && roster_found(&founders, group->members, group->member_count, group->k))
         member_seat(member, &founders);
 }
 
@@ -51,6 +50,7 @@ void member_renew_core(struct member *member, bool with_core)
     member->instance.stopped = member->instance.closed = member->instance.unpromised = false;
     member->instance.stop_position = member->instance.begin_position = 0;
     state->say_ns = state->ask_ns = 0;
+    state->reads = (struct learner_reads){0};
     memset(state->votes, 0, sizeof state->votes);
     if (with_core && !member_core_make(member))
         node_fail(node, "there is no memory left for the new member of group %s (%s)", member->spec->name,

@@ -7,7 +7,8 @@ void member_restore_instance(struct member *member)
 {
     if (member->spec->served_by != NULL || node_known_roster(member->node, member->spec->group) == NULL)
         return;
-    bool of_learner = member->is_twin || (member->checkpoint_index > 0 && member->checkpoint_head.part_size == 0);
+    bool of_learner = !member->role->holds_copy ||
+                      (member->checkpoint_index > 0 && member->checkpoint_head.part_size == 0);
     member_seat_by_state(member);
     member_renew_core(member, !of_learner && spec_member_place(member->spec, member->spec->self) >= 0);
 }

@@ -6,6 +6,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/succession/succession_internal.h"
+#include "service/directory/directory_shards.h"
 
 #define NOTE_MARK UINT64_MAX /* no directory has that version */
 enum { STRANGER_S = 2 };
@@ -16,7 +17,7 @@ static uint32_t place_of(const struct node *node, uint32_t group)
     uint32_t low = 0, high = rosters_of(node)->known_count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
-        if (rosters_of(node)->known[middle]->group < group)
+        if (rosters_of(node)->known[middle].group < group)
             low = middle + 1;
         else
             high = middle;
@@ -27,7 +28,7 @@ static uint32_t place_of(const struct node *node, uint32_t group)
 int node_known_place(const struct node *node, uint32_t group)
 {
     uint32_t place = place_of(node, group);
-    return place < rosters_of(node)->known_count && rosters_of(node)->known[place]->group == group ? (int)place : -1;
+    return place < rosters_of(node)->known_count && rosters_of(node)->known[place].group == group ? (int)place : -1;
 }
 
 static bool is_dropped(const struct node *node, uint32_t group)
@@ -38,23 +39,27 @@ static bool is_dropped(const struct node *node, uint32_t group)
 
 static void forget_dropped(struct node *node)
 {
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < rosters_of(node)->known_count; i++) {
-        if (!is_dropped(node, rosters_of(node)->known[i]->group)) {
-            rosters_of(node)->known[kept++] = rosters_of(node)->known[i];
+    struct rosters *rosters = rosters_of(node);
+    uint32_t kept = 0, dropped = node->directory.next_number - 1 - node->directory.count;
+    if (rosters->dropped_seen == dropped)
+        return;
+    rosters->dropped_seen = dropped;
+    for (uint32_t i = 0; i < rosters->known_count; i++) {
+        if (!is_dropped(node, rosters->known[i].group)) {
+            rosters->known[kept++] = rosters->known[i];
             continue;
         }
-        buffer_free(&rosters_of(node)->known[i]->chain);
-        heap_free(node->heap, rosters_of(node)->known[i]);
+        buffer_free(&rosters->known[i].known->chain);
+        heap_free(node->heap, rosters->known[i].known);
     }
-    rosters_of(node)->known_count = kept;
+    rosters->known_count = kept;
 }
 
 struct known *node_known(struct node *node, uint32_t group)
 {
     int found = node_known_place(node, group);
     if (found >= 0)
-        return rosters_of(node)->known[found];
+        return rosters_of(node)->known[found].known;
     forget_dropped(node);
     uint32_t place = place_of(node, group);
     struct known *known = heap_alloc_zero(node->heap, sizeof *known + node->peer_capacity * sizeof(uint64_t));
@@ -64,15 +69,16 @@ struct known *node_known(struct node *node, uint32_t group)
     known->group = group;
     buffer_init(&known->chain, node->heap);
     memmove(rosters_of(node)->known + place + 1, rosters_of(node)->known + place,
-            (rosters_of(node)->known_count++ - place) * sizeof(struct known *));
-    return rosters_of(node)->known[place] = known;
+            (rosters_of(node)->known_count++ - place) * sizeof(struct known_entry));
+    rosters_of(node)->known[place] = (struct known_entry){.group = group, .known = known};
+    return known;
 }
 
 const struct roster *known_roster(const struct node *node, uint32_t group)
 {
     int place = node_known_place(node, group);
-    return place >= 0 && rosters_of(node)->known[place]->roster.version > 0 ? &rosters_of(node)->known[place]->roster
-                                                                            : NULL;
+    const struct roster *roster = place >= 0 ? &rosters_of(node)->known[place].known->roster : NULL;
+    return roster != NULL && roster->version > 0 ? roster : NULL;
 }
 
 static bool is_news(struct node *node, uint32_t group, const struct roster *roster)
@@ -88,11 +94,20 @@ static bool may_have_followers(const struct node *node, uint32_t group)
 /* Their bytes stand in the place of the chain, so they are told and stored with the roster. */
 static void know_followers(struct node *node, struct known *known, const struct followers *followers)
 {
-    rosters_of(node)->followers.count = 0;
+    rosters_of(node)->followers.count = rosters_of(node)->followers.replica_count = 0;
     if (followers != NULL)
         rosters_of(node)->followers = *followers;
     buffer_clear(&known->chain);
     invariant(followers_write(followers, &known->chain), "the list of followers has room in the node's heap");
+}
+
+/* With many shards, the rosters of those that this node has nothing to do with wait for the next note. If it starts
+ * without them, it is told them again. */
+static bool must_be_noted(const struct node *node, uint32_t group, const struct roster *roster)
+{
+    const struct directory_group *listed = directory_find_number(&node->directory, group);
+    return !directory_has_many_shards(&node->directory) || listed == NULL || node_member_of(node, group) != NULL ||
+           node_is_to_host(node, listed) || roster_place(roster, node->options->id) >= 0;
 }
 
 static void know(struct node *node, uint32_t group, const struct roster *roster, const struct followers *followers)
@@ -100,14 +115,15 @@ static void know(struct node *node, uint32_t group, const struct roster *roster,
     if (!is_news(node, group, roster))
         return;
     struct known *known = node_known(node, group);
+    bool to_be_noted = node->options->groups[0].served_by == NULL && must_be_noted(node, group, roster);
     if (may_have_followers(node, group))
         know_followers(node, known, followers);
     known->roster = *roster;
     known->claim_count = 0;
     rosters_of(node)->known_changes++;
-    rosters_of(node)->known_next_ns = 0;
+    node_tell_roster_soon(node, group);
     /* The note waits for the disk: not while a successor is beginning. */
-    if (rosters_of(node)->known_note_ns == INT64_MAX && node->options->groups[0].served_by == NULL)
+    if (rosters_of(node)->known_note_ns == INT64_MAX && to_be_noted)
         rosters_of(node)->known_note_ns = node->now_ns + node->options->groups[0].tuning.heartbeat_ns;
     struct member *member = node_member_of(node, group);
     if (member != NULL) {
@@ -124,7 +140,7 @@ void node_know(struct node *node, uint32_t group, const struct roster *roster)
 bool node_know_told(struct node *node, uint32_t group, const struct roster *roster, struct span rest)
 {
     struct followers followers;
-    followers.count = 0;
+    followers.count = followers.replica_count = 0;
     if (may_have_followers(node, group) && !followers_read(&followers, &rest))
         return false;
     know(node, group, roster, &followers);
@@ -180,7 +196,10 @@ uint64_t node_roster_version(const struct node *node, uint32_t group)
 bool node_leaves_group(const struct node *node, uint32_t group)
 {
     const struct roster *roster = node_known_roster(node, group);
-    return roster != NULL && roster_has(roster, node->options->id, SEAT_LEAVES);
+    if (roster == NULL || !roster_has(roster, node->options->id, SEAT_LEAVES))
+        return false;
+    const struct directory_group *listed = directory_find_number(&node->directory, group);
+    return listed == NULL || !node_copies_group(node, listed);
 }
 
 bool node_knows_rosters(const struct node *node)
@@ -198,8 +217,10 @@ bool node_is_removed(const struct node *node)
     return rosters_of(node)->removed;
 }
 
-bool node_has_seat(const struct node *node, const struct directory_group *group)
+bool node_is_to_host(const struct node *node, const struct directory_group *group)
 {
+    if (node_copies_group(node, group))
+        return true;
     const struct roster *roster = node_known_roster(node, group->number);
     return roster != NULL ? roster_place(roster, node->options->id) >= 0
                           : directory_has_member(group, node->options->id);
@@ -229,7 +250,8 @@ bool node_known_read(struct node *node, uint32_t group, struct span bytes, struc
 static bool note_one(const struct node *node, const struct known *known, bool chained, struct buffer *out)
 {
     const struct member *member = node_member_of(node, known->group);
-    bool leaves = member != NULL && member->home != NULL && roster_place(&known->roster, node->options->id) < 0;
+    bool leaves = member != NULL && member->home != NULL && roster_place(&known->roster, node->options->id) < 0 &&
+                  !member_follows(member);
     size_t at = out->size;
     if (buffer_grow(out, 16) == NULL || !known_write(known, out))
         return false;
@@ -248,7 +270,7 @@ static bool note_all(const struct node *node, struct buffer *out, size_t room)
     if (buffer_grow(out, 12) == NULL)
         return false;
     for (uint32_t i = 0; i < rosters_of(node)->known_count; i++) {
-        const struct known *known = rosters_of(node)->known[i];
+        const struct known *known = rosters_of(node)->known[i].known;
         if (known->roster.version == 0)
             continue;
         chained += known->chain.size;
@@ -359,8 +381,12 @@ void node_seat_peers(struct node *node)
     for (uint32_t i = 0; i < followers->count; i++)
         if (followers->nodes[i] != node->options->id)
             seat_peer(node, &(struct seat){.node = followers->nodes[i]});
-    for (struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
+    for (struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++) {
         peer->follows = followers_place(followers, peer->id) >= 0;
+        peer->copies = node_replica(node, peer->id) != NULL;
+        if (!peer->copies && peer->round_trip_ns > node->farthest_ns) /* it was left out as a replica */
+            node->farthest_ns = peer->round_trip_ns;
+    }
 }
 
 /* True: some stay. */
@@ -384,9 +410,9 @@ void node_known_turn(struct node *node)
     const struct roster *cluster = node_known_roster(node, first->group);
     forget_dropped(node);
     node_seat_peers(node);
-    bool again = see_strangers_out(node);
-    again |= first->served_by == NULL && node_tell_rosters(node);
-    rosters_of(node)->known_next_ns = again ? node->now_ns + first->tuning.heartbeat_ns : INT64_MAX;
+    int64_t strangers_ns = see_strangers_out(node) ? node->now_ns + first->tuning.heartbeat_ns : INT64_MAX;
+    int64_t tell_ns = first->served_by == NULL ? node_tell_rosters(node) : INT64_MAX;
+    rosters_of(node)->known_next_ns = tell_ns < strangers_ns ? tell_ns : strangers_ns;
     if (cluster == NULL || first->served_by != NULL || !has_left(node, cluster, node->options->id) || node->failed ||
         !(node->arriving || node_known_is_noted(node)))
         return;

@@ -92,7 +92,7 @@ static bool next_believed(struct member *member, const struct roster *known, str
                   *end = fellows != NULL ? fellows + succession_of(member)->fellow_count : NULL;
     struct stream_delivery other;
     for (struct fellow *first = fellows; first < end; first++) {
-        if (!next_of(member, first, out))
+        if (first->batch.size == 0 || !next_of(member, first, out))
             continue;
         struct witnesses witnesses = {{first->node}, 1};
         for (struct fellow *at = first + 1; at < end; at++)
@@ -145,7 +145,8 @@ static void take_batches(struct member *member, const struct roster *known)
     struct succession *state = succession_of(member);
     struct stream_delivery delivery;
     uint64_t before = member->state_index;
-    while (takes_more(member, known) && next_believed(member, known, &delivery))
+    uint64_t steps_end = member->spec->is_shard ? member_steps(member) + LEARN_PIECE_STEPS : UINT64_MAX;
+    while (member_steps(member) < steps_end && takes_more(member, known) && next_believed(member, known, &delivery))
         member_store_and_learn(member, &delivery);
     bool went_on = member->state_index > before;
     bool follows = member_follows(member);
@@ -171,8 +172,6 @@ void member_hears_batch(struct member *member, struct fellow *from, const struct
     const struct roster *known = node_known_roster(member->node, member->spec->group);
     if (!member_learns(member) || member->instance.begin_position == 0)
         return;
-    if (member_follows(member))
-        member_source_answered(member, from->node, batch);
     from->batch.size = from->taken = from->offer.index = 0;
     (void)buffer_append(&from->batch, batch->bytes.data, batch->bytes.size); /* else it is asked for again */
     take_batches(member, known);
@@ -181,6 +180,14 @@ void member_hears_batch(struct member *member, struct fellow *from, const struct
         member->spec->instance == known->instance && !is_to_begin(member, known) &&
         spec_member_place(member->spec, batch->orderer) >= 0)
         member_view_changed(member, known->instance, batch->orderer);
+}
+
+void member_hears_feed(struct member *member, struct fellow *from, const struct fill_feed *feed)
+{
+    if (member_follows(member))
+        member_source_answered(member, from->node, feed);
+    member_hears_batch(member, from, &(struct fill_batch){feed->end, feed->instance, feed->orderer, feed->bytes});
+    member_note_age(member, from->node, feed);
 }
 
 /* ---- checkpoints ---- */
@@ -244,11 +251,15 @@ static void write_checkpoint(struct member *member, uint64_t cut)
                      cut > member->checkpoint_head.keep_from &&
                      cut > wal_first_position(member->node->wal, member->spec->group);
     const struct roster *known = node_known_roster(member->node, member->spec->group);
-    bool may_have_roster = member->is_twin || /* its roster is that of another group, and nobody believes it */
+    bool may_have_roster = !member->role->holds_copy || /* then nobody believes its roster */
                            (known != NULL && member->spec->instance <= known->instance && !is_to_begin(member, known));
     if (!may_have_roster || !member_may_replace_state(member) ||
-        (member->state_index <= member->checkpoint_index && !frees_log))
+        (member->state_index <= member->checkpoint_index && !frees_log)) {
+        /* SAVE waits for it. Its checkpoint is either there by now, or is asked for again. */
+        member->saving.asked &= member->state_index > member->checkpoint_index;
+        member->cutting.asked |= member->saving.asked;
         return;
+    }
     succession_of(member)->learnt_bytes = 0;
     uint64_t stored = wal_stored_position(member->node->wal, member->spec->group);
     member_checkpoint_begin(member, &(struct effect_checkpoint){.keep_from = stored + 1});
@@ -264,6 +275,8 @@ void member_learner_turn(struct member *member, const struct roster *known)
     }
     take_batches(member, known);
     note_entry(member);
+    if (state->reads.end != 0)
+        member_reads_turn(member);
     if (member->orderer != 0 && member->view_number < known->instance && member->spec->instance == known->instance)
         member_view_changed(member, known->instance, known->first);
     if (tuning->checkpoint_log_bytes > 0 && state->learnt_bytes >= tuning->checkpoint_log_bytes &&
@@ -296,6 +309,8 @@ static void take_request(struct member *member, const struct event_request *requ
 {
     if (request->kind == REQUEST_UPDATE)
         forward(member, request->bytes);
+    else if (request->kind == REQUEST_READ && member_follows(member))
+        member_take_reads(member, request->first_number, request->count);
     else if (request->kind == REQUEST_READ)
         lane_order_reads(member, request->first_number, request->count);
     else if (request->kind == REQUEST_COUNT) /* nothing is delivered before so many have it */

@@ -19,12 +19,22 @@ static void offer_checkpoint(struct member *member, struct fellow *to)
     const struct checkpoint_head *head = &member->checkpoint_head;
     const uint64_t *seal = head->seal.digest;
     uint32_t group = member->spec->group;
-    /* A learner's has no part, so no core can begin with it. */
-    if (head->part_size == 0 && head->index > node_known_roster(member->node, group)->index)
+    /* A learner's has no part, so no core can begin with it. A follower is not to begin one. */
+    if (head->part_size == 0 && head->index > node_known_roster(member->node, group)->index &&
+        !member_has_follower(member, to->node))
         return;
     const struct fill_offer offer = {head->index, head->digest, head->seal.size, seal[0], seal[1], seal[2], seal[3]};
     (void)member_trail_read(member, to, head->index, 0, &(struct buffer){0});
     succession_send(member->node, group, to->node, FILL_OFFER, &offer);
+}
+
+static void feed(struct member *member, uint32_t to, const struct fill_batch *batch)
+{
+    const struct adopting *adopting = &member->adopting;
+    uint64_t progress = batch->end + (adopting->phase != ADOPT_NONE ? adopting->have + adopting->loaded : 0);
+    const struct fill_feed feed = {member_age_ms(member), progress,       batch->end,
+                                   batch->instance,       batch->orderer, batch->bytes};
+    succession_send(member->node, member->spec->group, to, FILL_FEED, &feed);
 }
 
 static void answer(struct member *member, struct fellow *to)
@@ -39,7 +49,9 @@ static void answer(struct member *member, struct fellow *to)
     int error = member_trail_read(member, to, to->after, batch_bytes(&spec->tuning, peer), &bytes);
     const struct fill_batch batch = {member->state_index, spec->instance, member_leader_for_learners(member),
                                      buffer_span(&bytes)};
-    if (error == OK)
+    if (error == OK && to->follows)
+        feed(member, to->node, &batch);
+    else if (error == OK)
         succession_send(node, spec->group, to->node, FILL_BATCH, &batch);
     else
         offer_checkpoint(member, to);
@@ -49,6 +61,11 @@ static void answer(struct member *member, struct fellow *to)
 
 void member_hears_ask(struct member *member, struct fellow *from, const struct fill_ask *ask)
 {
+    struct succession *state = succession_of(member);
+    from->follows = member_has_follower(member, from->node);
+    /* A follower that has everything lets the group rest. Whatever changes its state wakes it. */
+    if (!from->follows || ask->after < member->state_index || ask->want == WANT_CHECKPOINT)
+        member_wake(member);
     if (ask->want == WANT_HOLD) {
         (void)member_trail_read(member, from, ask->after, 0, &(struct buffer){0});
         return;
@@ -57,7 +74,8 @@ void member_hears_ask(struct member *member, struct fellow *from, const struct f
     if (ask->want == WANT_CHECKPOINT && !member_learns(member) && member->checkpoint_index <= member->spec->before)
         member->cutting.asked = member->touched = true;
     from->after = ask->after;
-    from->waits = succession_of(member)->awaited = true;
+    from->waits = state->awaited = true;
+    state->awaited_by_seat |= !from->follows;
     if (ask->want != WANT_NEXT)
         answer(member, from);
 }
@@ -65,11 +83,12 @@ void member_hears_ask(struct member *member, struct fellow *from, const struct f
 void member_serve_learners(struct member *member)
 {
     struct succession *state = succession_of(member);
-    state->awaited = false;
+    state->awaited = state->awaited_by_seat = false;
     for (struct fellow *fellow = state->fellows; fellow != NULL && fellow < state->fellows + state->fellow_count;
          fellow++) {
         if (fellow->waits && fellow->after < member->state_index)
             answer(member, fellow);
         state->awaited |= fellow->waits;
+        state->awaited_by_seat |= fellow->waits && !fellow->follows;
     }
 }

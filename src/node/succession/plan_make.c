@@ -29,10 +29,15 @@ static bool open_roster(const struct member *member, struct roster *out, char *w
     return true;
 }
 
-static bool say(struct member *member, const struct roster *roster, uint64_t cookie, char *why)
+/* `replica` may be NULL. */
+static bool say(struct member *member, const struct roster *roster, const struct replica *replica, uint64_t cookie,
+                char *why)
 {
-    uint8_t bytes[ROSTER_BYTES_MAX];
-    return member_say_anyway(member, &(struct word){.op = OP_PLAN, .bytes = roster_encode(roster, bytes)}, cookie) ||
+    uint8_t bytes[ROSTER_BYTES_MAX + REPLICA_BYTES_MAX];
+    struct word word = {.op = OP_PLAN, .bytes = roster_encode(roster, bytes)};
+    if (replica != NULL)
+        word.bytes.size += replica_encode(replica, bytes + word.bytes.size);
+    return member_say_anyway(member, &word, cookie) ||
            refuse(why, "TRYAGAIN too many commands are under way at this node");
 }
 
@@ -44,7 +49,7 @@ static bool refuse_seats(char *why)
 static bool takes_followers(const struct member *member, char *why)
 {
     if (spec_proven(member->spec))
-        return refuse(why, "ERR a cluster that runs %s has no followers; make the node a member",
+        return refuse(why, "ERR a cluster that runs %s has no followers or replicas; make the node a member",
                       member->protocol->name);
     return member_level(member) >= LEVEL_SHARDS ||
            refuse(why, "ERR the cluster is at level %u, and has followers from level %u on; upgrade all nodes first",
@@ -54,15 +59,19 @@ static bool takes_followers(const struct member *member, char *why)
 static bool new_nodes_follow(const struct node *node, const struct roster *cluster)
 {
     enum { VOTERS_MIN = 3 };
-    return (rosters_of(node)->followers.count > 0 || node->directory.sharded) &&
-           roster_list(cluster, SEAT_MEMBER, NULL) >= VOTERS_MIN;
+    const struct followers *followers = &rosters_of(node)->followers;
+    bool has_followers = false; /* apart from replicas */
+    for (uint32_t i = 0; i < followers->count; i++)
+        has_followers |= node_replica(node, followers->nodes[i]) == NULL;
+    return (has_followers || node->directory.sharded) && roster_list(cluster, SEAT_MEMBER, NULL) >= VOTERS_MIN;
 }
 
 /* The node's seat in a plan for the member's group. NULL: all are taken. */
 static struct seat *seat_in_plan(const struct member *member, struct roster *roster, uint32_t id)
 {
     struct cluster_node listed;
-    bool follows = roster_place(roster, id) < 0 && member_has_follower(member, id);
+    bool follows = member == member->node->members[0] && roster_place(roster, id) < 0 &&
+                   member_has_follower(member, id);
     struct seat *seat = roster_seat(roster, id);
     if (seat != NULL && follows && node_cluster_node(member->node, id, &listed))
         *seat = listed.seat;
@@ -71,14 +80,21 @@ static struct seat *seat_in_plan(const struct member *member, struct roster *ros
 
 bool node_admit(struct node *node, const struct seat *seat, uint64_t cookie, char why[NODE_WHY_SIZE])
 {
+    return node_admit_replica(node, seat, NULL, cookie, why);
+}
+
+bool node_admit_replica(struct node *node, const struct seat *seat, const struct replica *replica, uint64_t cookie,
+                        char why[NODE_WHY_SIZE])
+{
     const struct peer *peer = node_peer_of(node, seat->node);
     struct roster roster = {0};
     if (!open_roster(node->members[0], &roster, why))
         return false;
     bool is_new = roster_place(&roster, seat->node) < 0 && !node_follows(node, seat->node);
-    bool follows = ((seat->flags & SEAT_FOLLOWS) != 0 || (is_new && new_nodes_follow(node, &roster))) &&
+    bool asks_to_follow = (seat->flags & SEAT_FOLLOWS) != 0 || replica != NULL;
+    bool follows = (asks_to_follow || (is_new && new_nodes_follow(node, &roster))) &&
                    !roster_has(&roster, seat->node, SEAT_MEMBER);
-    if (follows && !takes_followers(node->members[0], why))
+    if ((follows || replica != NULL) && !takes_followers(node->members[0], why))
         return false;
     if (is_new && roster.seat_count + rosters_of(node)->followers.count >= ROSTER_NODES_MAX)
         return refuse(why, "ERR a cluster has at most %u nodes; remove one first", ROSTER_NODES_MAX);
@@ -94,7 +110,7 @@ bool node_admit(struct node *node, const struct seat *seat, uint64_t cookie, cha
     if (seat_has_key(seat))
         memcpy(given->key, seat->key, sizeof given->key);
     memcpy(given->address, seat->address, sizeof given->address - 1);
-    return say(node->members[0], &roster, cookie, why);
+    return say(node->members[0], &roster, replica, cookie, why);
 }
 
 /* Is the node a member of a group beside the first, or planned to be one? Then `name` gets that group's. */
@@ -126,7 +142,7 @@ bool node_dismiss(struct node *node, uint32_t id, uint64_t cookie, char why[NODE
             return refuse_seats(why);
         seat->flags = (seat->flags & ~(uint32_t)SEAT_FOLLOWS) | SEAT_LEAVES;
     }
-    return say(node->members[0], &roster, cookie, why);
+    return say(node->members[0], &roster, NULL, cookie, why);
 }
 
 static bool plan_seats(const struct member *member, const struct member_plan *plan, struct roster *roster, char *why)
@@ -148,6 +164,9 @@ static bool plan_seats(const struct member *member, const struct member_plan *pl
         struct cluster_node listed;
         if (!node_cluster_node(node, plan->members[i], &listed))
             return refuse(why, "ERR the cluster has no node %u; start it with --join first", plan->members[i]);
+        const struct replica *replica = node_replica(node, plan->members[i]);
+        if (replica != NULL && !replica->promoted && !roster_has(roster, plan->members[i], SEAT_MEMBER))
+            return refuse(why, "ERR node %u is a replica, and gets no vote; name another node", plan->members[i]);
         struct seat *seat = seat_in_plan(member, roster, plan->members[i]);
         if (seat == NULL)
             return refuse_seats(why);
@@ -277,7 +296,7 @@ bool node_plan(struct node *node, const struct member_plan *plan, uint64_t cooki
     struct member *member = node_member_of(node, plan->group);
     struct roster roster = {0};
     return make(member, plan, &roster, why) && (plan->member_count == 0 || keeps_order(member, &roster, why)) &&
-           say(member, &roster, cookie, why);
+           say(member, &roster, NULL, cookie, why);
 }
 
 bool node_plan_voters(struct node *node, const uint32_t *voters, uint32_t count, uint64_t cookie,

@@ -76,6 +76,8 @@ static bool may_leave(const struct member *member, uint32_t id)
     const struct peer *peer = node_peer_of(node, id);
     if (is_needed_elsewhere(member, id))
         return false;
+    if (id == node->options->id && member != node->members[0] && member_is_copied_by(member, id))
+        return true; /* it goes on serving its clients as a replica */
     if (id == node->options->id)
         return succession_of(member)->let_go && is_idle(&member->lanes[0]) && is_idle(&member->lanes[1]);
     int64_t patience_ns = GONE_TIMEOUTS * member->spec->tuning.election_timeout_ns;
@@ -107,7 +109,7 @@ static struct word word_due(const struct member *member)
             (seat_is_demoted(seat) && member_is_speaker(member)))
             return (struct word){.op = OP_LEAVE, .who = seat->node, .number = roster->instance};
     /* The next STOP is to name a start of its present life, even if it is away then. */
-    bool unheard = member_has_follower(member, self) && !member_has_session(member, self);
+    bool unheard = member == member->node->members[0] && member_follows(member) && !member_has_session(member, self);
     return (struct word){.op = member_life_is_untold(member) || unheard ? OP_READY : 0};
 }
 

@@ -1,6 +1,6 @@
 /* The words that change a roster, in their place in the order.
  *
- *     OP_PLAN    the seats and the plan of a roster (bytes) replace those of its version
+ *     OP_PLAN    the seats and the plan of a roster (bytes) replace those of its version; a replica may follow
  *     OP_READY   the speaker is filled for the plan that was made at an index (number)
  *     OP_STOP    that plan (number) is fulfilled, and a node (who) is to order first
  *     OP_LEAVE   a learner (who) gives up the seat that it has in an instance (number) */
@@ -31,7 +31,7 @@ uint64_t plan_ready(const struct plan *plan, uint32_t node)
 
 void member_know_roster(struct member *member)
 {
-    if (!member->is_twin)
+    if (member->role->holds_copy)
         node_know(member->node, member->spec->group, &succession_of(member)->plan.roster);
 }
 
@@ -66,6 +66,17 @@ static bool take_over(const struct member *member, struct roster *roster, struct
     return count == 0 || (count <= ROSTER_MEMBERS_MAX && roster->planned_k <= masked_among(count, proven));
 }
 
+static bool take_replica(const struct member *member, const struct roster *roster, struct followers *followers,
+                         struct span rest)
+{
+    struct replica replica;
+    if (rest.size == 0 || spec_proven(member->spec) || member_level(member) < LEVEL_REPLICAS)
+        return true;
+    bool taken = replica_decode(&rest, &replica) && replicas_put(followers, &replica);
+    replicas_prune(followers, roster);
+    return taken;
+}
+
 static const char *execute_plan(struct member *member, const struct word *word)
 {
     const struct group_spec *spec = member->spec;
@@ -79,7 +90,7 @@ static const char *execute_plan(struct member *member, const struct word *word)
     struct followers former, followers;
     member_followers(member, &former);
     member_followers(member, &followers);
-    bool fits = take_over(member, &next, &followers, &wanted);
+    bool fits = take_over(member, &next, &followers, &wanted) && take_replica(member, &next, &followers, rest);
     if (fits && wanted.instance == next.instance && followers_equal(&former, &followers) &&
         span_equal(roster_encode(&plan->roster, before), roster_encode(&next, after)))
         return done;
@@ -125,6 +136,7 @@ static void settle_followers(struct member *member, struct roster *roster)
     struct followers followers;
     member_followers(member, &followers);
     followers_settle(&followers, roster);
+    replicas_prune(&followers, roster);
     member_set_followers(member, &followers);
 }
 
@@ -149,6 +161,7 @@ static void execute_leave(struct member *member, const struct word *word)
     if (!member->of_node || member_word_delivery(member)->origin != word->who) /* else it stays as a remote member */
         member_view_leave(member, word->who);
     roster_unseat(roster, word->who);
+    settle_followers(member, roster);
     changed(member);
 }
 

@@ -7,12 +7,18 @@ static const struct field batch_fields[] = {MESSAGE_FIELDS(fill_batch, FILL_BATC
 static const struct field offer_fields[] = {MESSAGE_FIELDS(fill_offer, FILL_OFFER_FIELDS)};
 static const struct field stopped_fields[] = {MESSAGE_FIELDS(say_stopped, SAY_STOPPED_FIELDS)};
 static const struct field roster_fields[] = {MESSAGE_FIELDS(say_roster, SAY_ROSTER_FIELDS)};
+static const struct field feed_fields[] = {MESSAGE_FIELDS(fill_feed, FILL_FEED_FIELDS)};
+static const struct field read_ask_fields[] = {MESSAGE_FIELDS(read_ask, READ_ASK_FIELDS)};
+static const struct field read_index_fields[] = {MESSAGE_FIELDS(read_index, READ_INDEX_FIELDS)};
 static const struct message_type messages[SUCCESSION_MESSAGES_END] = {
     [FILL_ASK] = MESSAGE_TYPE_PROVEN("ASK", fill_ask, ask_fields, PROOF_PAIR),
     [FILL_BATCH] = MESSAGE_TYPE_PROVEN("BATCH", fill_batch, batch_fields, PROOF_PAIR),
     [FILL_OFFER] = MESSAGE_TYPE_PROVEN("OFFER", fill_offer, offer_fields, PROOF_PAIR),
     [SAY_STOPPED] = MESSAGE_TYPE_PROVEN("STOPPED", say_stopped, stopped_fields, PROOF_PAIR),
     [SAY_ROSTER] = MESSAGE_TYPE("ROSTER", say_roster, roster_fields),
+    [FILL_FEED] = MESSAGE_TYPE("FEED", fill_feed, feed_fields),
+    [READ_ASK] = MESSAGE_TYPE("READ-ASK", read_ask, read_ask_fields),
+    [READ_INDEX] = MESSAGE_TYPE("READ-INDEX", read_index, read_index_fields),
 };
 
 void member_succession_init(struct member *member)
@@ -95,19 +101,25 @@ void succession_receive(struct node *node, struct peer *from, const struct heade
         struct fill_offer offer;
         struct say_stopped stopped;
         struct say_roster roster;
+        struct fill_feed feed;
+        struct read_ask read_ask;
+        struct read_index read_index;
     } said;
     const struct message_type *type = &messages[header->type];
     struct member *member = node_member_of(node, header->group);
-    bool hosted = member != NULL && member->has_stream && member->started && peer_is_node(from);
+    bool hosted = member != NULL && member->has_stream && member->started && peer_is_node(from) &&
+                  (header->type < FILL_FEED || !spec_proven(member->spec));
     struct fellow *fellow = hosted ? member_fellow(member, from->id) : NULL;
     struct span proof;
-    if (fellow != NULL && header->type != SAY_ROSTER)
+    if (fellow != NULL && header->type != SAY_ROSTER && header->type != FILL_ASK)
         member_wake(member);
     if (fellow != NULL && header->type == FILL_ASK && from->follows && member == node->members[0])
-        from->feeds_ns = node->now_ns;
+        node_peer_feeds(node, from);
     if (fellow != NULL && header->type == FILL_OFFER && member_follows(member))
         member_source_answered(member, from->id, NULL);
-    if (header->type != SAY_ROSTER && fellow == NULL)
+    if (hosted && fellow == NULL && header->type == FILL_ASK && member_has_follower(member, from->id))
+        member_give_roster(member);
+    else if (header->type != SAY_ROSTER && fellow == NULL)
         node_reject(node, REJECT_ROLE);
     else if (header->incarnation < from->incarnation)
         node_reject(node, REJECT_INCARNATION);
@@ -123,6 +135,12 @@ void succession_receive(struct node *node, struct peer *from, const struct heade
         member_hears_ask(member, fellow, &said.ask);
     else if (header->type == FILL_BATCH)
         member_hears_batch(member, fellow, &said.batch);
+    else if (header->type == FILL_FEED)
+        member_hears_feed(member, fellow, &said.feed);
+    else if (header->type == READ_ASK)
+        member_hears_read_ask(member, header, &said.read_ask);
+    else if (header->type == READ_INDEX)
+        member_hears_read_index(member, &said.read_index);
     else
         member_hears_offer(fellow, &said.offer);
 }
@@ -145,9 +163,14 @@ void member_succession_turn(struct member *member)
         return;
     const struct roster *known = node_known_roster(node, member->spec->group);
     state->next_ns = INT64_MAX;
-    if (known == NULL)
+    if (known == NULL) {
+        member_want_roster(member);
         return;
+    }
     member_instance_turn(member, known);
+    if (member != node->members[0] && member_learns(member) && member_level(member) >= LEVEL_REPLICAS &&
+        member_is_copied_by(member, member->spec->self))
+        member->bundle_flags = BUNDLE_OF_NODE;
     if (member->started && member_learns(member))
         member_learner_turn(member, known);
     if (member->started && member->has_stream)

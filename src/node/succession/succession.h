@@ -13,6 +13,13 @@ void member_learn(struct member *member, const struct stream_delivery *delivery,
 /* The same for a delivery that is stored first; and whether the log has room for more of them now. */
 void member_store_and_learn(struct member *member, const struct stream_delivery *delivery);
 bool member_may_learn(const struct member *member);
+/* A few bytes of log can be seconds of work, as with scripts. So a learner of a shard, whose node serves clients
+ * meanwhile, catches up by about so many steps (contract/memory.h) at a time. */
+enum { LEARN_PIECE_STEPS = 500000 };
+static inline uint64_t member_steps(const struct member *member)
+{
+    return member->memory != NULL ? member->memory->steps : 0;
+}
 /* May a learner write or adopt a checkpoint now? */
 bool member_may_replace_state(const struct member *member);
 /* Gives the state of a learner the roster of a new group with the same members, which begins at this index. That
@@ -22,14 +29,22 @@ void member_found_heir(struct member *member, uint32_t first, int64_t time_ns);
 void member_know_roster(struct member *member);
 /* Is it connected, and heard of lately? */
 bool node_reaches(const struct node *node, uint32_t id);
+/* Are the two next to each other in the tree of followers, or have both a seat in the first group? News for all nodes
+ * travels only between such neighbours. For clusters with followers. */
+bool node_is_neighbour(const struct node *node, const struct peer *peer);
 /* Makes the present state the beginning of a first instance with those members. */
 void member_found_instance(struct member *member, const struct roster *roster);
+/* After that, in the first group: the nodes with these ids are its followers, and have no addresses yet. */
+void member_found_followers(struct member *member, uint32_t first, uint32_t last);
 /* For a new member of a group in which this node may have been before: it uses no position or number again. */
 void member_go_on_from_known(struct member *member);
 
 /* Has this node heard of any change of members? */
 bool node_knows_rosters(const struct node *node);
-bool node_has_seat(const struct node *node, const struct directory_group *group);
+/* Has it a seat in that group, or does it follow it as a replica? */
+bool node_is_to_host(const struct node *node, const struct directory_group *group);
+/* Is this node a follower or a replica of the member's group, without a seat? */
+bool member_follows(const struct member *member);
 /* At a follower: an index of the first group that is later than all that a former life of this node can have seen, and
  * not later than the moment at which it became `ready` (struct cluster_node). 0: it has none yet. */
 uint64_t node_entered_index(const struct node *node);

@@ -27,7 +27,10 @@
  *     learner.c           being filled, and serving clients meanwhile
  *     learner_serve.c     filling others
  *     followers.c         the nodes that follow the first group without a seat
- *     follower_source.c   from which node a follower learns
+ *     replicas.c          those of them that follow other groups too
+ *     follower_source.c   from which node a follower learns; replica_tree.c has the tree of replicas
+ *     follower_lag.c      how old its copy is
+ *     learner_read.c      its linearizable reads
  *     cluster_nodes.c     the list of all nodes, for fronts and hosts
  *     known.c             the rosters that a node knows, and its peers
  *     known_tell.c        telling them, and believing them
@@ -50,7 +53,17 @@ enum own_record {
 };
 
 /* Of HEADER_NODE. */
-enum succession_message { FILL_ASK = 5, FILL_BATCH, FILL_OFFER, SAY_STOPPED, SAY_ROSTER, SUCCESSION_MESSAGES_END };
+enum succession_message {
+    FILL_ASK = 5,
+    FILL_BATCH,
+    FILL_OFFER,
+    SAY_STOPPED,
+    SAY_ROSTER,
+    FILL_FEED = 11, /* from here on they are for followers, so they need no proofs, and come with LEVEL_REPLICAS */
+    READ_ASK,
+    READ_INDEX,
+    SUCCESSION_MESSAGES_END
+};
 
 enum fill_want {
     WANT_NEXT,       /* when there is something */
@@ -66,6 +79,15 @@ enum fill_want {
 #define SAY_STOPPED_FIELDS(FIELD, S) FIELD(S, U32, instance) FIELD(S, BYTES, signature)
 /* The sender knows that version. Bytes: its signature and what it knows; none in an answer. */
 #define SAY_ROSTER_FIELDS(FIELD, S) FIELD(S, U64, version) FIELD(S, BYTES, bytes)
+/* A batch for a follower. `age_ms` is that of the state at `end`; `progress` rises while the sender is being filled. */
+#define FILL_FEED_FIELDS(FIELD, S) FIELD(S, U32, age_ms) FIELD(S, U64, progress) FILL_BATCH_FIELDS(FIELD, S)
+#define AGE_UNKNOWN UINT32_MAX
+#define READ_ASK_FIELDS(FIELD, S) FIELD(S, U64, turn)
+#define READ_INDEX_FIELDS(FIELD, S)                                                                                    \
+    FIELD(S, U64, start) FIELD(S, U64, turn) FIELD(S, U64, index) FIELD(S, TIME, time_ns)
+MESSAGE_STRUCT(fill_feed, FILL_FEED_FIELDS)
+MESSAGE_STRUCT(read_ask, READ_ASK_FIELDS)
+MESSAGE_STRUCT(read_index, READ_INDEX_FIELDS)
 MESSAGE_STRUCT(fill_ask, FILL_ASK_FIELDS)
 MESSAGE_STRUCT(fill_batch, FILL_BATCH_FIELDS)
 MESSAGE_STRUCT(fill_offer, FILL_OFFER_FIELDS)
@@ -160,6 +182,7 @@ void member_trail_replay(struct member *member, struct span record);
 void member_learner_event(struct member *member, const struct event *event);
 void member_learner_turn(struct member *member, const struct roster *known);
 void member_hears_batch(struct member *member, struct fellow *from, const struct fill_batch *batch);
+void member_hears_feed(struct member *member, struct fellow *from, const struct fill_feed *feed);
 void member_hears_offer(struct fellow *from, const struct fill_offer *offer);
 
 /* learner_serve.c */
@@ -178,15 +201,47 @@ bool followers_read(struct followers *out, struct span *rest);
 /* Gets and sets the list in the member's state. */
 void member_followers(const struct member *member, struct followers *out);
 void member_set_followers(struct member *member, const struct followers *followers);
-/* Is the node a follower of the member's group, by the roster that is known? */
+/* Is the node a follower or a replica of the member's group, without a seat in the roster that is known? */
 bool member_has_follower(const struct member *member, uint32_t node);
 
+/* replicas.c */
+/* Adds it, or replaces that of its node. False: they are too many. */
+bool replicas_put(struct followers *followers, const struct replica *replica);
+/* Removes those that have left the cluster. */
+void replicas_prune(struct followers *followers, const struct roster *roster);
+bool replicas_equal(const struct followers *one, const struct followers *other);
+/* Returns the size. */
+size_t replica_encode(const struct replica *replica, uint8_t out[REPLICA_BYTES_MAX]);
+/* As for the followers. */
+bool replica_decode(struct span *rest, struct replica *out);
+bool replicas_write(const struct followers *followers, struct buffer *out);
+bool replicas_read(struct followers *out, struct span *rest);
+/* Does this node, or that one, keep a copy of the group whether or not it has a seat there? */
+bool node_copies_group(const struct node *node, const struct directory_group *group);
+bool member_is_copied_by(const struct member *member, uint32_t id);
+/* For a group without a roster: at a replica in each turn, and at a member that a replica has asked. */
+void member_want_roster(struct member *member);
+void member_give_roster(struct member *member);
+
+/* replica_tree.c */
+enum { CHILDREN_MAX = 4 };
+/* `own` is this node's place in the known list. */
+uint32_t replica_parent(const struct member *member, const struct roster *known, const struct replica *own);
+
+/* follower_lag.c */
+void member_note_age(struct member *member, uint32_t from, const struct fill_feed *feed);
+uint32_t member_age_ms(const struct member *member);
+
+/* learner_read.c */
+void member_take_reads(struct member *member, uint64_t first, uint32_t count);
+void member_reads_turn(struct member *member);
+void member_hears_read_ask(struct member *member, const struct header *header, const struct read_ask *question);
+void member_hears_read_index(struct member *member, const struct read_index *answer);
+
 /* follower_source.c */
-/* Is this node a follower of the member's group, without a seat? */
-bool member_follows(const struct member *member);
 void member_ask_source(struct member *member, const struct roster *known, uint64_t after, enum fill_want want);
-/* `batch` is NULL for the offer of a checkpoint. */
-void member_source_answered(struct member *member, uint32_t from, const struct fill_batch *batch);
+/* `feed` is NULL for the offer of a checkpoint. */
+void member_source_answered(struct member *member, uint32_t from, const struct fill_feed *feed);
 /* The source answers, and no request waits for it. */
 bool member_source_is_quiet(const struct member *member);
 /* The leader that this member names to those that it fills; 0: none, or it may be out of date. */
@@ -217,8 +272,14 @@ void node_sign_stop(const struct node *node, uint32_t group, struct span roster,
 /* A certificate is the roster after a STOP, u32 count, and u32 node and signature of so many members before it. If they
  * are a quorum, the roster is known from now on. Takes it from the front of any bytes; false: malformed. */
 bool node_take_certificate(struct node *node, uint32_t group, struct span *rest);
-/* True: some have yet to answer. */
-bool node_tell_rosters(struct node *node);
+/* The roster of that group has changed. */
+void node_tell_roster_soon(struct node *node, uint32_t group);
+/* The peer has connected. */
+void node_tell_rosters_anew(struct node *node, struct peer *peer);
+/* One of the two has asked the other for the first group's commands, so they are neighbours for a while. */
+void node_peer_feeds(struct node *node, struct peer *peer);
+/* Returns when it is due again; INT64_MAX if all have answered. */
+int64_t node_tell_rosters(struct node *node);
 void node_hears_roster(struct node *node, struct peer *from, uint32_t group, const struct say_roster *said);
 
 #endif

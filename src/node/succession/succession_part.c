@@ -33,15 +33,6 @@ static bool wants_turn(const struct node *node)
     return rosters_of(node)->known_next_ns == 0;
 }
 
-/* What it knew of the rosters may be gone with its connection. */
-static void connected(struct node *node, struct peer *peer)
-{
-    for (uint32_t i = 0; i < rosters_of(node)->known_count; i++)
-        rosters_of(node)->known[i]->peer_versions[peer - node->peers] = 0;
-    if (rosters_of(node)->known_count > 0 || peer->kind == PEER_KIND_STRANGER)
-        rosters_of(node)->known_next_ns = 0;
-}
-
 /* ---- a member ---- */
 
 static void starts(struct member *member)
@@ -70,6 +61,7 @@ static void dropped(struct member *member)
     struct node *node = member->node;
     if (node_known_roster(node, member->spec->group) == NULL)
         return;
+    rosters_of(node)->dropped_seen = 0; /* its roster was kept while it was hosted */
     struct known *known = node_known(node, member->spec->group);
     known->next_position = wal_next_position(node->wal, known->group);
     known->next_number = member->lanes[0].next_number;
@@ -90,7 +82,7 @@ static bool is_due_now(const struct member *member)
 
 static bool is_awaited(const struct member *member)
 {
-    return succession_of(member)->awaited;
+    return succession_of(member)->awaited_by_seat;
 }
 
 static bool admits(struct member *member, struct peer *from, const struct header *header, const uint8_t *bytes)
@@ -152,7 +144,8 @@ static void restore_begin(struct restoring *restoring, bool has_checkpoint)
         restoring->keep_from = node_known(member->node, member->spec->group)->next_position;
 }
 
-#define MESSAGES (MESSAGE_BIT(SUCCESSION_MESSAGES_END) - MESSAGE_BIT(FILL_ASK))
+#define MESSAGES (MESSAGE_BIT(SAY_ROSTER + 1) - MESSAGE_BIT(FILL_ASK))
+#define MESSAGES_OF_FOLLOWERS (MESSAGE_BIT(SUCCESSION_MESSAGES_END) - MESSAGE_BIT(FILL_FEED))
 
 /* ---- invariants ---- */
 
@@ -177,6 +170,7 @@ const struct node_part succession_part = {
     .rules = RULE_LIST(SUCCESSION_RULES),
     .member_check = member_check,
     .node_state_size = sizeof(struct rosters),
+    .peer_state_size = sizeof(struct peer_rosters),
     .member_state_size = sizeof(struct succession),
     .on_node = {[NODE_MADE] = node_made, [TURN_ARRIVING] = node_turn_if_due, [TURN_ENDS] = node_turn_if_due},
     .on_member = {[MEMBER_MADE] = member_succession_init,
@@ -188,12 +182,12 @@ const struct node_part succession_part = {
                   [MEMBER_SAVED] = member_trail_release,
                   [MEMBER_LOADED] = loaded,
                   [MEMBER_ADOPT_FAILED] = adopt_failed},
-    .on_peer = {[PEER_ON_CONNECTION] = connected},
+    .on_peer = {[PEER_ON_CONNECTION] = node_tell_rosters_anew},
     .next_ns = next_ns,
     .member_next_ns = member_deadline_ns,
     .wants_turn = wants_turn,
     .busy = {[NEEDS_TURN_NOW] = is_due_now, [NEEDS_EVERY_TURN] = is_awaited},
-    .messages = MESSAGES,
+    .messages = MESSAGES | MESSAGES_OF_FOLLOWERS,
     .messages_of_gateways = MESSAGES,
     .receive = succession_receive,
     .admits = admits,

@@ -19,9 +19,14 @@
 #define SUCCESSION_ENDS_ALONE "succession:ends-alone"
 /* A node must vote in `default` to join other groups. */
 #define SAFEGUARD_LEARNER_JOINS_GROUPS "operator:vote-comes-first"
+/* A replica executes a linearizable read without waiting for the leader's index. */
+#define REPLICA_READS_OWN_STATE "replica:reads-own-state"
+/* Each replica is fed by a voter. */
+#define REPLICA_FED_BY_VOTERS "replica:fed-by-voters"
 
 #define SUCCESSION_RULES                                                                                               \
     SUCCESSION_NOT_FILLED, SUCCESSION_BEHIND_STOP, SUCCESSION_SESSIONS_LOST, SUCCESSION_FILES_DROPPED,                 \
-        SUCCESSION_FORMER_LIFE, SUCCESSION_ENDS_ALONE, SAFEGUARD_LEARNER_JOINS_GROUPS
+        SUCCESSION_FORMER_LIFE, SUCCESSION_ENDS_ALONE, SAFEGUARD_LEARNER_JOINS_GROUPS, REPLICA_READS_OWN_STATE,        \
+        REPLICA_FED_BY_VOTERS
 
 #endif

@@ -33,7 +33,8 @@ struct plan {
 /* Another node, to one that is filled by it or fills it. */
 struct fellow {
     uint32_t node;
-    bool waits; /* for what follows */
+    bool waits;   /* for what follows */
+    bool follows; /* it had no seat when it asked last */
     uint64_t after;
     struct buffer batch; /* that it has sent, */
     size_t taken;
@@ -47,6 +48,36 @@ struct source {
     int64_t unanswered_ns; /* since when it has been asked in vain; 0: it has answered */
     int64_t fed_ns;        /* when it last answered and knew a leader */
     int64_t probe_ns;      /* when the parent is asked again, if that is not the source */
+    uint32_t parent;       /* in the tree, when it asked last */
+    uint64_t progress;     /* the most that a source which is being filled has told */
+};
+
+/* When a follower's copy was current (follower_lag.c). Times are 0 where there is none. */
+struct currency {
+    int64_t as_of_ns;
+    uint64_t next_index; /* once it has reached this, */
+    int64_t next_ns;     /* that is the time */
+};
+
+/* The reads of a follower (learner_read.c). */
+enum { READ_QUESTIONS_MAX = 8 };
+struct learner_reads {
+    uint64_t end; /* behind the numbers that it was handed */
+    int64_t again_ns;
+    uint32_t orderer; /* when it asked last */
+    uint32_t count;
+    struct read_question {
+        uint64_t turn, end;
+        bool is_answered;
+        uint64_t index;
+        int64_t time_ns;
+    } questions[READ_QUESTIONS_MAX];
+};
+
+/* Whose question a read of this node stands for. */
+struct read_asker {
+    uint64_t cookie, start, turn;
+    uint32_t node, group;
 };
 
 struct succession {
@@ -68,7 +99,9 @@ struct succession {
     struct fellow *fellows; /* ROSTER_SEATS_MAX more whenever all are taken */
     uint32_t fellow_count, fellow_capacity;
     struct source source;
-    bool awaited; /* by some of them */
+    struct currency currency;
+    struct learner_reads reads;
+    bool awaited, awaited_by_seat; /* by some fellows; by one that is no follower */
     int64_t ask_ns;
     uint32_t asks_in_vain;
     uint64_t version_seen; /* of the roster, by the check */
@@ -90,14 +123,32 @@ struct known {
     uint64_t peer_versions[]; /* that each peer has said to know, at its place in node.peers */
 };
 
+/* What a walk through all groups needs is not in struct known, which is large. */
+struct known_entry {
+    uint32_t group;
+    bool untold;    /* some peer may have to be told its roster, */
+    int64_t due_ns; /* but with followers not before this */
+    struct known *known;
+};
+
+struct peer_rosters {
+    uint64_t incarnation; /* that has said what `peer_versions` have of it */
+    bool hears_all;       /* as it was when rosters were last told */
+    int64_t compares_ns;  /* until then it is expected to send its digests */
+};
+
 struct rosters {
-    struct known **known; /* rosters, ascending by group */
+    struct known_entry *known; /* ascending by group */
+    uint32_t dropped_seen;     /* how many groups had been dropped when their rosters were last forgotten */
     uint32_t known_count, known_capacity;
     uint64_t known_changes;
     int64_t known_next_ns, known_note_ns; /* when they are told; when they are noted, INT64_MAX if they are */
     struct followers followers;           /* that belong to the known roster of the first group */
     uint64_t entered_index;               /* of a learner of the first group: see node_entered_index */
-    bool removed;                         /* this node has no seat any more, and has stopped */
+    int64_t fed_since_ns;                 /* when this replica first asked a source; 0: it has not */
+    struct read_asker *askers;            /* a ring; NULL until the first question */
+    uint64_t asker_count;
+    bool removed; /* this node has no seat any more, and has stopped */
 };
 
 static inline struct succession *succession_of(const struct member *member)

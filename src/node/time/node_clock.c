@@ -39,15 +39,10 @@ static const struct message_type clock_type = MESSAGE_TYPE("CLOCK", node_clock, 
 
 /* ---- the clocks of others ---- */
 
-static bool tells_time(const struct node *node, const struct peer *peer)
-{
-    return peer->id != 0 && peer_is_node(peer) && peer->connected && node->options->groups[0].served_by == NULL;
-}
-
 /* A gateway asks too, though only to learn how far away the members are. */
 static bool is_asked(const struct node *node, const struct peer *peer)
 {
-    return tells_time(node, peer) ||
+    return node_clock_is_told(node, peer) ||
            (peer->id != 0 && peer_is_node(peer) && peer->connected && peer->card.level >= LEVEL_DISTANCE);
 }
 
@@ -55,6 +50,7 @@ static bool is_asked(const struct node *node, const struct peer *peer)
 static void node_clock_greeted(struct node *node, struct peer *peer)
 {
     peer_clock_of(node, peer)->clock_new = true;
+    peer_clock_of(node, peer)->filter.count = peer_clock_of(node, peer)->line.count = 0; /* it may be another machine */
     peer_clock_of(node, peer)->clock_ask_ns = clocks_of(node)->clock_ask_ns = node->now_ns;
 }
 
@@ -96,10 +92,11 @@ static void node_clock_asked(struct node *node, struct peer *from, const struct 
 
 static void node_clock_told(struct node *node, struct peer *from, const struct node_clock *answer)
 {
-    int64_t took_ns = node->now_ns - answer->sent_ns;
-    if (took_ns < 0)
+    if (answer->sent_ns < 0 || answer->sent_ns > node->now_ns)
         return;
-    if (tells_time(node, from))
+    int64_t took_ns = node->now_ns - answer->sent_ns;
+    node_clock_sample(node, from, answer->sent_ns, answer->wall_ns);
+    if (node_clock_is_told(node, from))
         durations_note(&from->contact.round_trips, took_ns, node->now_ns);
     if (node_distance_note(node, from, took_ns))
         peer_clock_of(node, from)->clock_ask_ns = clocks_of(node)->clock_ask_ns = node->now_ns;
@@ -121,7 +118,7 @@ static bool clock_of(const struct member *member, uint32_t place, int64_t *ahead
     const struct peer *peer = id != node->options->id ? node_peer_of(node, id) : NULL;
     *ahead_ns = peer != NULL && peer->card.level >= LEVEL_LIVES ? peer_clock_of(node, peer)->clock_ahead_ns
                                                                 : clocks_of(node)->clock_ahead_ns;
-    return id == node->options->id || (peer != NULL && tells_time(node, peer));
+    return id == node->options->id || (peer != NULL && node_clock_is_told(node, peer));
 }
 
 static void look_at_clocks(struct member *member)
@@ -153,7 +150,7 @@ int64_t node_clock_error_ns(const struct node *node, uint32_t id)
     const struct peer *peer = id != node->options->id ? node_peer_of(node, id) : NULL;
     bool decided = agreed->reached_ns != INT64_MIN && agreed->behind_ns != INT64_MAX &&
                    agreed->behind_ns - agreed->reached_ns <= NS_PER_S;
-    if (id != node->options->id && (peer == NULL || !tells_time(node, peer) || peer->card.level < LEVEL_LIVES))
+    if (id != node->options->id && (peer == NULL || !node_clock_is_told(node, peer) || peer->card.level < LEVEL_LIVES))
         return 0;
     if (peer != NULL && (peer_clock_of(node, peer)->clock_new || peer_clock_of(node, peer)->clock_ahead_ns == 0))
         return 0; /* it has connected, and its clock has not been compared yet */
@@ -187,7 +184,7 @@ static void receive(struct node *node, struct peer *from, const struct header *h
 static const char *check(struct node *node)
 {
     for (uint32_t i = 0; i < node->peer_count; i++)
-        if (node->peers[i].round_trip_ns > node->farthest_ns)
+        if (node->peers[i].round_trip_ns > node->farthest_ns && !node->peers[i].copies)
             return "TIME-1 a peer is farther away than timeouts allow for";
     return NULL;
 }

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "base/time.h"
+#include "node/node_clocks.h"
 #include "testing/node_testing.h"
 
 enum { HOUR_S = 3600 };
@@ -132,6 +133,61 @@ static void without_a_majority_time_goes_on(void **state)
     assert_int_equal(ahead_s(bench_machine(bench, 1)), 0);
 }
 
+static void assert_covers(struct clock_figure figure, int64_t truth, int64_t error_max)
+{
+    assert_true(figure.known && figure.error <= error_max && llabs(figure.value - truth) <= figure.error);
+}
+
+static void a_falseticker_moves_neither_offsets_nor_bounds(void **state)
+{
+    struct bench *bench = *state;
+    bench_machine(bench, 2)->wall_ahead_ns += HOUR_S * NS_PER_S;
+    bench_machine(bench, 3)->wall_ahead_ns += 40 * NS_PER_MS;
+    start(bench, 3);
+    bench_advance(bench, 3 * NS_PER_S);
+    const int64_t offsets_ms[] = {-20, HOUR_S * 1000 - 20, 20}, bounds_ms[] = {40, HOUR_S * 1000, 40};
+    for (uint32_t id = 1; id <= 3; id++) {
+        const struct clock_report report = node_clock_report(bench_machine(bench, id)->node);
+        assert_true(report.compared == 3 && report.truechimers == 2 && report.falseticker == (id == 2));
+        assert_covers(report.offset_ns, offsets_ms[id - 1] * NS_PER_MS, NS_PER_MS);
+        assert_int_equal(report.bound_ns / NS_PER_MS, bounds_ms[id - 1]);
+    }
+    bench_machine(bench, 3)->wall_ahead_ns -= HOUR_S * NS_PER_S;
+    bench_advance(bench, 2 * NS_PER_S);
+    const struct clock_report report = node_clock_report(bench_machine(bench, 1)->node);
+    assert_true(report.compared == 3 && report.truechimers == 0 && !report.offset_ns.known && !report.falseticker);
+}
+
+static void a_drift_is_measured_and_a_step_is_none(void **state)
+{
+    struct bench *bench = *state;
+    start(bench, 3);
+    for (int tick = 1; tick <= 1500; tick++) {
+        bench_machine(bench, 2)->wall_ahead_ns += 200 * NS_PER_US; /* 2,000 ppm */
+        bench_machine(bench, 3)->wall_ahead_ns += tick == 700 ? 100 * NS_PER_MS : 0;
+        bench_advance(bench, 100 * NS_PER_MS);
+        const struct clock_reading stepped = node_clock_reading(bench_machine(bench, 1)->node, 3);
+        assert_true(!stepped.drifts && (stepped.drift_ppb.known || tick % 700 < 60));
+    }
+    const struct clock_reading fast = node_clock_reading(bench_machine(bench, 1)->node, 2);
+    assert_true(fast.drifts && llabs(fast.drift_ppb.value - 2000000) < 5000 && fast.drift_age_ns < 130 * NS_PER_S);
+}
+
+/* Node 1 runs 2,000 ppm fast, and node 3's clock has just been set, so its rate may be any. */
+static void a_drift_that_is_not_known_widens_the_error(void **state)
+{
+    struct bench *bench = *state;
+    start(bench, 3);
+    for (int tick = 0; tick < 60; tick++) {
+        bench_machine(bench, 2)->wall_ahead_ns -= 200 * NS_PER_US;
+        bench_machine(bench, 3)->wall_ahead_ns -= 200 * NS_PER_US + (tick == 45 ? 100 * NS_PER_MS : 0);
+        bench_advance(bench, 100 * NS_PER_MS);
+    }
+    assert_false(node_clock_reading(bench_machine(bench, 1)->node, 3).drift_ppb.known);
+    struct clock_figure drift_ppb = node_clock_report(bench_machine(bench, 1)->node).drift_ppb;
+    assert_true(drift_ppb.known && drift_ppb.value + drift_ppb.error > 1900000);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -143,6 +199,9 @@ int main(void)
         TEST(who_has_slept_is_no_earlier),
         TEST(time_that_is_ahead_runs_slower),
         TEST(without_a_majority_time_goes_on),
+        TEST(a_falseticker_moves_neither_offsets_nor_bounds),
+        TEST(a_drift_is_measured_and_a_step_is_none),
+        TEST(a_drift_that_is_not_known_widens_the_error),
     };
     return cmocka_run_group_tests_name("node clock", tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
  * what one of them took beyond that was a delay, which node_late.c deals with. A peer keeps its distance while it is
  * disconnected, because connecting again takes round trips too. A near peer counts as being at no distance at all. */
 #include "base/time.h"
+#include "node/node_members.h"
 #include "node/time/time_internal.h"
 #include "node/time/time_rules.h"
 
@@ -21,6 +22,17 @@ static int64_t shortest_ns(const struct peer_clock *distance)
     return least_ns;
 }
 
+/* Nobody waits for a replica, unless a switch of sites has yet to take its seats away. */
+static bool is_awaited(const struct node *node, const struct peer *peer)
+{
+    if (!peer->copies || !node_is_replica(node, peer->id))
+        return true;
+    for (uint32_t i = 0; i < node->member_count; i++)
+        if (spec_member_place(node->members[i]->spec, peer->id) >= 0)
+            return true;
+    return false;
+}
+
 bool node_distance_note(struct node *node, struct peer *peer, int64_t took_ns)
 {
     struct peer_clock *distance = peer_clock_of(node, peer);
@@ -34,7 +46,7 @@ bool node_distance_note(struct node *node, struct peer *peer, int64_t took_ns)
     peer->round_trip_ns = least_ns < NEAR_MS * NS_PER_MS ? 0 : least_ns;
     node->farthest_ns = 0;
     for (const struct peer *other = node->peers; other < node->peers + node->peer_count; other++)
-        if (other->id != 0 && other->round_trip_ns > node->farthest_ns)
+        if (other->id != 0 && other->round_trip_ns > node->farthest_ns && is_awaited(node, other))
             node->farthest_ns = other->round_trip_ns;
     return peer->round_trip_ns > 0 && distance->count < DISTANCE_SAMPLES;
 }

@@ -3,8 +3,15 @@
 #define LOCKSTEP_NODE_TIME_TIME_INTERNAL_H
 
 #include "node/part.h"
+#include "protocol/clock/ntp_filter.h"
 
 enum { DISTANCE_SAMPLES = 4 };
+
+/* The samples between which a clock's drift is measured. The middle one becomes the first when it is old enough. */
+struct clock_line {
+    struct ntp_sample first, middle, last;
+    uint32_t count; /* of samples that lie on it, counted until there are enough */
+};
 
 struct peer_clock {
     int64_t clock_ahead_ns;               /* its wall clock, less the monotone one here */
@@ -12,6 +19,8 @@ struct peer_clock {
     int64_t clock_ask_ns;                 /* when it is asked again */
     int64_t samples_ns[DISTANCE_SAMPLES]; /* the latest round trips */
     uint64_t count;                       /* of all that were measured */
+    struct ntp_filter filter;             /* since it has greeted */
+    struct clock_line line;
 };
 
 struct clocks {
@@ -28,6 +37,15 @@ static inline struct peer_clock *peer_clock_of(const struct node *node, const st
 {
     return peer_part_state(node, peer, PART_time, sizeof(struct peer_clock));
 }
+
+static inline bool node_clock_is_told(const struct node *node, const struct peer *peer)
+{
+    return peer->id != 0 && peer_is_node(peer) && peer->connected && node->options->groups[0].served_by == NULL;
+}
+
+/* clock_report.c */
+/* The peer has answered the request of that time, with that reading of its wall clock. */
+void node_clock_sample(struct node *node, struct peer *peer, int64_t asked_ns, int64_t wall_ns);
 
 /* round_trip.c */
 /* The peer has answered after that time. True: it seems far, and should be asked again at once to make sure. */

@@ -7,7 +7,9 @@
 
 /* All timeouts are those of a near network. */
 #define SAFEGUARD_ROUND_TRIPS_ADDED "distance:round-trips-ignored"
+/* The error bound of a clock stays as it was when the clock was read. */
+#define SAFEGUARD_BOUND_GROWS "clocks:bound-stays"
 
-#define TIME_RULES SAFEGUARD_ROUND_TRIPS_ADDED
+#define TIME_RULES SAFEGUARD_ROUND_TRIPS_ADDED, SAFEGUARD_BOUND_GROWS
 
 #endif

@@ -21,10 +21,9 @@
 #ifndef LOCKSTEP_PROTOCOL_CALL_REMOTE_CALL_H
 #define LOCKSTEP_PROTOCOL_CALL_REMOTE_CALL_H
 
+#include "contract/lesson_ops.h"
 #include "contract/protocol.h"
 #include "protocol/call/rpc.h"
-
-enum { REMOTE_CALL_OP_CALL = 235, REMOTE_CALL_OP_CLAIM = 236 };
 
 enum {
     REMOTE_CALL_QUANTUM_TICKS = 6,

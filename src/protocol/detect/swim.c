@@ -154,8 +154,10 @@ static void on_message(struct swim *self, uint32_t from, uint16_t type, const st
         target = spec_member_place(self->spec, message->target);
     if (origin < 0 || target < 0 || origin == target)
         return;
-    if (rumours_hear(&self->rumours, message->rumours))
+    if (rumours_hear(&self->rumours, message->rumours)) {
+        effect_note(out, "refutes", self->rumours.members[self->rumours.place].belief.rank.number);
         feel_worse(self);
+    }
     bool is_origin = message->origin == self->spec->self, is_target = message->target == self->spec->self;
     if (is_target && type == PING) {
         send(self, ACK, *message, from, (uint32_t)target, out);

@@ -42,7 +42,8 @@ enum swim_ablation {
 };
 
 extern const struct detector swim_detector;
-extern const struct protocol swim_protocol; /* that detector alone (monitor.h); it notes "accuses" with the node */
+/* That detector alone (monitor.h). It notes "accuses" with the node, and "refutes" with its new number. */
+extern const struct protocol swim_protocol;
 
 /* The shortest suspicion: D and twice log2 n. */
 int64_t swim_suspicion_periods(const struct group_spec *spec);

@@ -24,13 +24,13 @@
 #ifndef LOCKSTEP_PROTOCOL_GROUP_MEMBERSHIP_SERVER_H
 #define LOCKSTEP_PROTOCOL_GROUP_MEMBERSHIP_SERVER_H
 
+#include "contract/lesson_ops.h"
 #include "protocol/group/footing.h"
 
 extern const struct protocol membership_server_protocol;
 
-/* Commands that the protocol looks at, and delivers like any other. A bundle whose last such one is LEAVE is its
- * sender's last in the group. Who has left refuses all bundles but one with JOIN. */
-enum { MEMBERSHIP_OP_JOIN = 0x7f00, MEMBERSHIP_OP_LEAVE };
+/* The protocol looks at the commands JOIN and LEAVE, and delivers them like any other. A bundle whose last such one is
+ * LEAVE is its sender's last in the group. Who has left refuses all bundles but one with JOIN. */
 
 enum membership_ablation {
     MEMBERSHIP_VIEWS_OVERTAKE,      /* the stream is taken as it arrives */

@@ -2,6 +2,7 @@
 #include "service/calls/calls.h"
 
 #include "base/panic.h"
+#include "contract/lesson_ops.h"
 #include "contract/reply.h"
 #include "service/none/none.h"
 
@@ -12,4 +13,10 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
     invariant(reply_error(out->reply, "ERR only the protocol remote-call makes calls"), "there is room for an answer");
 }
 
-const struct service calls_service = {WITHOUT_STATE, .name = "calls", .deliver = deliver};
+static const struct service_command commands[] = {
+    {.name = "CALL", .op = REMOTE_CALL_OP_CALL, .arguments = 3, .optional = 1},
+    {.name = "CLAIM", .op = REMOTE_CALL_OP_CLAIM},
+    {0},
+};
+
+const struct service calls_service = {WITHOUT_STATE, .name = "calls", .commands = commands, .deliver = deliver};

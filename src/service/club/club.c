@@ -2,6 +2,7 @@
 #include "service/club/club.h"
 
 #include "base/panic.h"
+#include "contract/lesson_ops.h"
 #include "contract/reply.h"
 #include "service/commands.h"
 #include "service/none/none.h"
@@ -15,6 +16,8 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
 
 static const struct service_command commands[] = {
     {.name = "PUBLISH", .op = OP_PUBLISH, .arguments = 2},
+    {.name = "JOIN", .op = MEMBERSHIP_OP_JOIN},
+    {.name = "LEAVE", .op = MEMBERSHIP_OP_LEAVE},
     {0},
 };
 

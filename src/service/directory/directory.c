@@ -101,7 +101,10 @@ int directory_check(const struct directory *directory, const struct directory_gr
     const struct directory_group *owner = directory_owner(directory, prefix_of(group));
     if (owner != NULL && owner->prefix_size == group->prefix_size)
         return refuse(why, why_size, "ERR the prefix is that of group '", owner->name, "' already");
-    if (directory->count >= groups_max)
+    if (directory->count >= DIRECTORY_GROUPS_MAX)
+        return refuse_number(why, why_size, "ERR a cluster has at most ", DIRECTORY_GROUPS_MAX,
+                             " shards and other groups together");
+    if (!directory_is_shard(group) && directory->count - directory->shard_count >= groups_max)
         return refuse_number(why, why_size, "ERR a cluster has at most ", groups_max,
                              " groups beside default; drop one first");
     if (directory->next_number == UINT32_MAX)

@@ -24,7 +24,8 @@
 #include "contract/settings.h"
 
 enum {
-    DIRECTORY_GROUPS_MAX = 1000,    /* beside `default` */
+    DIRECTORY_GROUPS_MAX = 2000,    /* beside `default`, shards included */
+    DIRECTORY_CREATED_MAX = 1000,   /* of them that are no shards */
     DIRECTORY_GROUPS_FEW = 16,      /* the limit below LEVEL_TRANSACTIONS; a directory with more is *crowded* */
     DIRECTORY_MEMBERS_MAX = 16,     /* of one group */
     DIRECTORY_TEXT_SIZE_MAX = 31,   /* bytes of a group's name, protocol's name and service's name */
@@ -96,7 +97,8 @@ static inline bool directory_is_crowded(const struct directory *directory)
 }
 
 /* May the group be entered? 0, or ERROR_INVALID with an error's text (code word first) in `why`: a name or prefix that
- * is malformed or taken, members that are not ascending among `nodes`, or a limit that is named. */
+ * is malformed or taken, members that are not ascending among `nodes`, or a limit that is named. `groups_max`
+ * is the limit for groups that are no shards. */
 int directory_check(const struct directory *directory, const struct directory_group *group, const uint32_t *nodes,
                     uint32_t node_count, uint32_t groups_max, char *why, size_t why_size);
 /* Enters one that may be, under the next number, which `group->number` gets. False, and nothing changes, when the heap

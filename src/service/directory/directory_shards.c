@@ -131,15 +131,6 @@ void directory_end_split(struct directory *directory, uint32_t heir, bool born)
     directory->version++;
 }
 
-const char *directory_shards_need(const struct directory *directory, const struct directory_group *group)
-{
-    if (directory_is_shard(group))
-        return "ERR a shard cannot be dropped, since its slots would have no owner";
-    if (directory->shard_count > 0 && group->prefix_size > 0) /* each shard would go on refusing the prefix */
-        return "ERR a cluster with shards cannot drop a group with a prefix; delete the group's keys instead";
-    return NULL;
-}
-
 void directory_keep_prefixes(struct directory *directory)
 {
     for (uint32_t i = directory->count; i-- > 0;)

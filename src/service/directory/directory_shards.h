@@ -16,6 +16,12 @@ static inline bool directory_is_sharded(const struct directory *directory)
     return directory->sharded;
 }
 
+/* Then a node does not write its file of groups for each change of a shard that it does not host. */
+static inline bool directory_has_many_shards(const struct directory *directory)
+{
+    return directory->shard_count > DIRECTORY_GROUPS_FEW;
+}
+
 /* The number of the group that owns a slot; 0 in a cluster without shards. */
 static inline uint32_t directory_slot_owner(const struct directory *directory, uint32_t slot)
 {
@@ -47,9 +53,6 @@ void directory_end_split(struct directory *directory, uint32_t heir, bool born);
 /* Routes the slots of a reserved shard to it, because its parent has said that they have moved. This is for a node's
  * own copy: it changes neither the version nor the bytes, and the next directory_copy undoes it. */
 void directory_follow_heir(struct directory *directory, uint32_t heir);
-
-/* NULL, or the error that says why a cluster with shards cannot do without that group. */
-const char *directory_shards_need(const struct directory *directory, const struct directory_group *group);
 
 /* Removes all groups but those with a prefix, and all clients. That is what a shard keeps of the directory. */
 void directory_keep_prefixes(struct directory *directory);

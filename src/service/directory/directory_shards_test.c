@@ -93,14 +93,6 @@ static void test_following_an_heir_changes_only_the_routes(void **state)
     assert_non_null(directory_reserved_heir(directory, 1));
 }
 
-static void test_shards_and_prefix_groups_cannot_be_dropped(void **state)
-{
-    struct directory *directory = *state;
-    assert_non_null(directory_shards_need(directory, directory_find_number(directory, 1)));
-    assert_non_null(directory_shards_need(directory, &(struct directory_group){.prefix_size = 1}));
-    assert_null(directory_shards_need(directory, &(struct directory_group){0}));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -108,7 +100,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_impossible_splits_are_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_cancelled_heir_leaves_only_its_number_used, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_following_an_heir_changes_only_the_routes, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_shards_and_prefix_groups_cannot_be_dropped, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

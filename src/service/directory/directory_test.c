@@ -84,7 +84,7 @@ static void test_what_may_be_entered(void **state)
         snprintf(name, sizeof name, "g%d", i);
         add(&directory, name, "");
     }
-    refused(&directory, group_of("x", ""), "at most 1000 groups");
+    refused(&directory, group_of("x", ""), "at most 2000 shards and other groups");
 }
 
 static void test_numbers_never_return(void **state)

@@ -17,12 +17,18 @@
 #include "service/directory/directory_shards.h"
 #include "service/kv/kv.h"
 #include "service/kv/kv_bound.h"
+#include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/shard/kv_shard_state.h"
 #include "service/topic/kv_topics.h"
 
 enum { HEAD_SIZE = 8, HEAD_MAGIC = 0x5244474c, WHY_SIZE = 192, CHANGE_SIZE_MAX = 256 + SETTINGS_SIZE };
 
 static const char no_memory[] = "OOM no memory left for the directory of groups";
+static const char directory_changed[] = "TRYAGAIN a shard or another group was made at the same time, so this group "
+                                        "has not been created; send it again";
+#define HOLDS_PREFIX                                                                                                   \
+    " holds keys with that prefix, which nobody could reach any more; rename or delete them first, and let nobody "    \
+    "wait for one or hold a lock of such a name"
 
 struct kv_groups {
     const struct group_spec *spec; /* borrowed */
@@ -168,50 +174,61 @@ static bool parse_create(const struct command *command, uint32_t level, struct d
     return true;
 }
 
-static void create_group(struct kv_groups *self, const struct delivery *delivery, struct buffer *reply)
+/* False after an answered error. */
+static bool check_group(struct kv_groups *self, const struct delivery *delivery, struct directory_group *group,
+                        struct buffer *reply)
 {
-    struct directory_group group;
-    if (!parse_create(&delivery->command, delivery->level, &group)) {
+    if (!parse_create(&delivery->command, delivery->level, group)) {
         (void)reply_error(reply, "ERR a malformed GROUP.CREATE: names have at most 31 bytes, a group 1 to 16 members");
-        return;
+        return false;
     }
-    if (kv_topic_named(self->kv, span_string(group.name), &(struct topic){0})) {
+    if (kv_topic_named(self->kv, span_string(group->name), &(struct topic){0})) {
         (void)reply_error(reply, "ERR there is a topic of that name already");
-        return;
+        return false;
     }
-    if (group.prefix_size > 0 && self->directory.shard_count > 0) {
-        (void)reply_error(reply, "ERR a cluster with shards takes no new group with a prefix");
-        return;
-    }
-    group.created = delivery->index;
-    /* The checks of the table come before the walk through all keys. */
-    uint32_t most = delivery->level == 0 || delivery->level >= LEVEL_TRANSACTIONS ? DIRECTORY_GROUPS_MAX
+    group->created = delivery->index;
+    uint32_t most = delivery->level == 0 || delivery->level >= LEVEL_TRANSACTIONS ? DIRECTORY_CREATED_MAX
                                                                                   : DIRECTORY_GROUPS_FEW;
     char why[WHY_SIZE];
-    uint32_t nodes[DIRECTORY_MEMBERS_MAX], node_count = nodes_among(self, group.members, group.member_count, nodes);
-    if (directory_check(&self->directory, &group, nodes, node_count, most, why, sizeof why) != OK) {
-        (void)reply_error(reply, why);
-        return;
-    }
-    if (group.prefix_size > 0 && kv_holds_prefix(self->kv, span_of(group.prefix, group.prefix_size))) {
-        (void)reply_error(reply,
-                          "ERR the group default holds keys with that prefix, which nobody could reach any more; "
-                          "rename or delete them first, and let nobody wait for one or hold a lock of such a name");
-        return;
-    }
-    if (directory_add(&self->directory, &group))
+    uint32_t nodes[DIRECTORY_MEMBERS_MAX], node_count = nodes_among(self, group->members, group->member_count, nodes);
+    if (directory_check(&self->directory, group, nodes, node_count, most, why, sizeof why) == OK)
+        return true;
+    (void)reply_error(reply, why);
+    return false;
+}
+
+static bool holds_prefix(const struct kv_groups *self, const struct directory_group *group)
+{
+    return group->prefix_size > 0 && kv_holds_prefix(self->kv, span_of(group->prefix, group->prefix_size));
+}
+
+static void add_group(struct kv_groups *self, struct directory_group *group, struct buffer *reply)
+{
+    if (directory_add(&self->directory, group))
         (void)reply_simple(reply, "OK");
     else
         (void)reply_error(reply, no_memory);
+}
+
+static void create_group(struct kv_groups *self, const struct delivery *delivery, struct buffer *reply)
+{
+    struct directory_group group;
+    if (!check_group(self, delivery, &group, reply))
+        return;
+    if (group.prefix_size > 0 && self->directory.shard_count > 0)
+        (void)reply_error(reply, directory_changed);
+    else if (holds_prefix(self, &group))
+        (void)reply_error(reply, "ERR the group default" HOLDS_PREFIX);
+    else
+        add_group(self, &group, reply);
 }
 
 static void drop_group(struct kv_groups *self, const struct command *command, struct buffer *reply)
 {
     struct span rest = command->arguments, name;
     const struct directory_group *group = argument_next(&rest, &name) ? directory_find(&self->directory, name) : NULL;
-    const char *needed = group != NULL ? directory_shards_need(&self->directory, group) : NULL;
-    if (needed != NULL)
-        (void)reply_error(reply, needed);
+    if (group != NULL && directory_is_shard(group))
+        (void)reply_error(reply, "ERR a shard cannot be dropped, since its slots would have no owner");
     else if (group == NULL || !directory_remove(&self->directory, name))
         (void)reply_error(reply, "ERR there is no group of that name; GROUP.LIST names those that there are");
     else
@@ -306,12 +323,85 @@ static void divide(struct kv_groups *self, const struct delivery *delivery, stru
     encode(self);
 }
 
+/* ---- prefixes among shards ---- */
+
+static void use_up_number(struct directory *directory)
+{
+    directory->next_number++;
+    directory->version++;
+}
+
+static void forget_prefix(struct directory *directory, const struct directory_group *group)
+{
+    if (group != NULL)
+        (void)directory_remove(directory, span_string(group->name));
+}
+
+/* An entry with the same name or prefix is left over, since the claim has found no such group in the directory. */
+static void enter_in_shard(struct kv_groups *self, const struct delivery *create, uint32_t number, struct buffer *reply)
+{
+    struct directory *directory = &self->directory;
+    struct directory_group group;
+    if (!parse_create(&create->command, create->level, &group) || number < directory->next_number ||
+        directory->count >= DIRECTORY_GROUPS_MAX) {
+        (void)reply_error(reply, directory_changed);
+        return;
+    }
+    if (holds_prefix(self, &group)) {
+        (void)reply_error(reply, "ERR a shard" HOLDS_PREFIX);
+        return;
+    }
+    const struct directory_group *owner = directory_owner(directory, span_of(group.prefix, group.prefix_size));
+    forget_prefix(directory, owner != NULL && owner->prefix_size == group.prefix_size ? owner : NULL);
+    forget_prefix(directory, directory_find(directory, span_string(group.name)));
+    directory->next_number = number;
+    add_group(self, &group, reply);
+}
+
+static void take_prefix_step(struct kv_groups *self, const struct delivery *delivery, struct buffer *reply)
+{
+    struct span rest = delivery->command.arguments, bytes;
+    struct delivery create = *delivery;
+    struct directory_group group;
+    uint16_t op = delivery->command.op;
+    uint32_t number;
+    bool in_shard = kv_shard_of(self->kv)->group != 0;
+    if (!take_number(&rest, &number) || number == UINT32_MAX ||
+        (op != OP_PREFIX_FORGET && (!argument_next(&rest, &bytes) || !command_open(bytes, &create.command)))) {
+        (void)reply_error(reply, "ERR a malformed command about a prefix");
+    } else if (op == OP_PREFIX_FORGET) {
+        if (in_shard)
+            forget_prefix(&self->directory, directory_find_number(&self->directory, number));
+        else if (number == self->directory.next_number)
+            use_up_number(&self->directory);
+        (void)reply_simple(reply, "OK");
+    } else if (in_shard && rule_is_off(self->spec, SHARD_PREFIX_UNCHECKED)) {
+        (void)reply_simple(reply, "OK");
+    } else if (in_shard) {
+        enter_in_shard(self, &create, number, reply);
+    } else if (!check_group(self, &create, &group, reply)) {
+        return;
+    } else if (number != self->directory.next_number) {
+        (void)reply_error(reply, directory_changed);
+    } else if (op == OP_PREFIX_CLAIM) {
+        use_up_number(&self->directory);
+        (void)reply_simple(reply, "OK");
+    } else {
+        add_group(self, &group, reply);
+    }
+}
+
 /* ---- delivering ---- */
+
+static bool is_prefix_step(uint16_t op)
+{
+    return op == OP_PREFIX_CLAIM || op == OP_PREFIX_ENTER || op == OP_PREFIX_FORGET;
+}
 
 static bool is_own(const struct delivery *delivery)
 {
     uint16_t op = delivery->command.op;
-    if (op == OP_SPLIT_RESERVE || op == OP_SPLIT_END)
+    if (op == OP_SPLIT_RESERVE || op == OP_SPLIT_END || is_prefix_step(op))
         return delivery->level == 0 || delivery->level >= LEVEL_SHARDS;
     return op == OP_GROUP_CREATE || op == OP_GROUP_DROP || op == OP_GROUP_LIST || op == OP_GROUP_ENROL ||
            op == OP_GROUP_EXPEL || op == OP_GROUP_DIRECTORY;
@@ -336,6 +426,8 @@ static void deliver_own(struct kv_groups *self, const struct delivery *delivery,
         reserve_heir(self, delivery, reply);
     else if (op == OP_SPLIT_END)
         end_split(self, &delivery->command, reply);
+    else if (is_prefix_step(op))
+        take_prefix_step(self, delivery, reply);
     else if (op == OP_GROUP_ENROL)
         enrol_client(self, &delivery->command, reply);
     else
@@ -368,7 +460,7 @@ static void groups_deliver(void *service, const struct delivery *delivery, struc
         return;
     }
     const struct directory_group *owner = directory_owner_of_command(&self->directory, &delivery->command);
-    if (owner == NULL) {
+    if (owner == NULL || kv_shard_of(self->kv)->has_range) { /* a shard refuses the key, and the node routes it anew */
         kv_service.deliver(self->kv, delivery, out);
         return;
     }
@@ -387,12 +479,32 @@ static void groups_hear(void *service, const struct news *news, struct service_o
 
 /* ---- checkpoints ---- */
 
-static void groups_checkpoint_begin(void *service)
+/* Returns the key-value service, which is to be frozen too. */
+static void *freeze_directory(struct kv_groups *self)
 {
-    struct kv_groups *self = service;
     self->frozen.size = directory_encode(&self->directory, self->frozen.data);
     self->frozen_written = false;
-    kv_service.checkpoint_begin(self->kv);
+    return self->kv;
+}
+
+static void groups_checkpoint_begin(void *service)
+{
+    kv_service.checkpoint_begin(freeze_directory(service));
+}
+
+static bool groups_checkpoint_begin_base(void *service)
+{
+    return kv_service.checkpoint_begin_base(freeze_directory(service));
+}
+
+static void groups_checkpoint_begin_increment(void *service)
+{
+    kv_service.checkpoint_begin_increment(freeze_directory(service));
+}
+
+static uint64_t groups_unchanged_bytes(const void *service)
+{
+    return kv_service.unchanged_bytes(((const struct kv_groups *)service)->kv);
 }
 
 static bool groups_checkpoint_next(void *service, struct buffer *out, size_t bytes)
@@ -480,11 +592,25 @@ static bool groups_restore_end(void *service)
 
 /* ---- looking in ---- */
 
-static uint64_t groups_digest(void *service)
+static uint64_t directory_digest(const struct kv_groups *self)
 {
     static const uint64_t key[2] = {UINT64_C(0x6469726563746f72), UINT64_C(0x79206f662067726f)};
+    return hash_keyed(key, self->bytes.data, self->bytes.size);
+}
+
+static uint64_t groups_digest(void *service)
+{
     struct kv_groups *self = service;
-    return hash_mix(kv_service.digest(self->kv), hash_keyed(key, self->bytes.data, self->bytes.size));
+    return hash_mix(kv_service.digest(self->kv), directory_digest(self));
+}
+
+static struct service_slice groups_slice(void *service, struct service_place from, uint64_t bytes)
+{
+    struct kv_groups *self = service;
+    struct service_slice slice = kv_service.slice(self->kv, from, bytes);
+    if (slice.is_last)
+        slice.digest = hash_mix(slice.digest, directory_digest(self));
+    return slice;
 }
 
 static uint64_t groups_bytes_used(const void *service)
@@ -551,10 +677,14 @@ const struct service kv_groups_service = {
     .checkpoint_begin = groups_checkpoint_begin,
     .checkpoint_next = groups_checkpoint_next,
     .checkpoint_end = groups_checkpoint_end,
+    .checkpoint_begin_base = groups_checkpoint_begin_base,
+    .checkpoint_begin_increment = groups_checkpoint_begin_increment,
+    .unchanged_bytes = groups_unchanged_bytes,
     .restore_begin = groups_restore_begin,
     .restore_next = groups_restore_next,
     .restore_end = groups_restore_end,
     .digest = groups_digest,
+    .slice = groups_slice,
     .bytes_used = groups_bytes_used,
     .item_count = groups_item_count,
     .figures = groups_figures,

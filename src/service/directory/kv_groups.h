@@ -21,7 +21,16 @@
  *
  * All other commands go to kv, unchanged.
  *
- * Shards run this service too, because they begin as copies of `default`. They keep only the groups with a prefix. */
+ * Shards run this service too, because they begin as copies of `default`. They keep only the groups with a prefix,
+ * and refuse their keys. So a new prefix must enter every shard before the directory lists it. The group's number ties
+ * the steps together, as the first argument (u32) of these commands. The second is the GROUP.CREATE.
+ *
+ *   PREFIX_CLAIM     in `default`: checks the group, and uses up that number if it is the next one. The number after it
+ *                    is then this creation's alone, and the shards are the same as when the number became the next one
+ *   PREFIX_ENTER     in a shard: enters the prefix under that number, unless the shard has keys with it. Afterwards in
+ *                    `default`: creates the group, if that number is still the next one
+ *   PREFIX_FORGET    without a second argument. In `default`: uses up that number if it is the next one. In a shard:
+ *                    removes the prefix that has it (node/prefix/) */
 #ifndef LOCKSTEP_SERVICE_DIRECTORY_KV_GROUPS_H
 #define LOCKSTEP_SERVICE_DIRECTORY_KV_GROUPS_H
 

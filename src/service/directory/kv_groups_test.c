@@ -198,7 +198,7 @@ static void test_the_limit_rises_with_the_level(void **state)
     (void)state;
     struct fixture *f = begin(&kv_groups_service);
     char name[16];
-    for (int i = 0; i < DIRECTORY_GROUPS_MAX; i++) {
+    for (int i = 0; i < DIRECTORY_CREATED_MAX; i++) {
         snprintf(name, sizeof name, "g%d", i);
         f->level = LEVEL_TRANSACTIONS - 1;
         if (i == DIRECTORY_GROUPS_FEW)

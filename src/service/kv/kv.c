@@ -160,7 +160,7 @@ static void *kv_create(struct heap *heap, const struct group_spec *spec)
     if ((kv->vacancy = kv_table_vacancy(heap)) == NULL)
         return NULL;
     for (uint32_t db = 0; db < KV_ALL_DATABASES; db++)
-        if ((kv->databases[db] = kv_database_create(kv, 0)) == NULL)
+        if ((kv->databases[db] = kv_database_create(kv)) == NULL)
             return NULL; /* the rest goes with the heap */
     kv_shard_load(kv);
     kv_settings_load(kv);
@@ -336,18 +336,20 @@ static size_t guess_keys_of_exec(const struct table *table, struct span argument
     return count;
 }
 
-/* Another guess: neighbours are in the same database. */
+/* Two more guesses: neighbours are in the same database; and a shard shares the processor's cache with the other
+ * shards, which have as many keys in each slot. */
 static void kv_foresee(const void *self, struct span commands)
 {
     enum { CACHED_KEYS = 8192 };
     const struct kv *kv = self;
     const struct table *table = NULL;
+    uint64_t own_slots = kv->shard.has_range ? kv->shard.end_slot - kv->shard.first_slot : SLOT_COUNT;
     uint64_t hashes[FORESEEN_KEYS_MAX];
     size_t count = 0;
     struct command command;
     for (int seen = 0; seen < SERVICE_FORESEEN && command_next(&commands, &command); seen++) {
         table = kv->databases[command.flags & KV_FLAG_DATABASE]->table;
-        if (table->count < CACHED_KEYS)
+        if ((uint64_t)table->count * SLOT_COUNT <= CACHED_KEYS * own_slots)
             return;
         count = command.op == OP_EXEC ? guess_keys_of_exec(table, command.arguments, hashes, count)
                                       : guess_key(table, command, hashes, count);
@@ -407,13 +409,8 @@ static void kv_figures(const void *self, struct service_figures *out)
     out->discarded = kv->pool.discarded;
     out->scripts = kv_script_count(kv);
     kv_wait_count_keys(kv, out);
-    for (uint32_t db = 0; db < KV_DATABASES; db++) {
-        const struct database *database = kv->databases[db];
-        int64_t mean_ms = kv_deadlines_mean(&database->deadlines);
-        out->databases[db].keys = database->table->count;
-        out->databases[db].expiring = database->deadlines.count;
-        out->databases[db].left_ms = mean_ms > kv->now_ms ? mean_ms - kv->now_ms : 0;
-    }
+    for (uint32_t db = 0; db < KV_DATABASES; db++)
+        out->databases[db] = kv_shard_count_keys(kv, db);
 }
 
 static struct service_memory *kv_memory(void *self)
@@ -433,7 +430,7 @@ static uint64_t kv_item_count(const void *self)
     const struct kv *kv = self;
     uint64_t count = 0;
     for (uint32_t db = 0; db < KV_DATABASES; db++)
-        count += kv->databases[db]->table->count;
+        count += kv->shard.sheds ? kv_shard_count_keys(kv, db).keys : kv->databases[db]->table->count;
     return count;
 }
 
@@ -451,10 +448,14 @@ const struct service kv_service = {
     .checkpoint_begin = kv_checkpoint_begin,
     .checkpoint_next = kv_checkpoint_next,
     .checkpoint_end = kv_checkpoint_end,
+    .checkpoint_begin_base = kv_checkpoint_begin_base,
+    .checkpoint_begin_increment = kv_checkpoint_begin_increment,
+    .unchanged_bytes = kv_unchanged_bytes,
     .restore_begin = kv_restore_begin,
     .restore_next = kv_restore_next,
     .restore_end = kv_restore_end,
     .digest = kv_state_digest,
+    .slice = kv_slice,
     .bytes_used = kv_bytes_used,
     .item_count = kv_item_count,
     .figures = kv_figures,

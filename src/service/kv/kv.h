@@ -30,6 +30,12 @@ extern const struct service kv_service;
  * not yet deleted count, and those that somebody waits for. Looks at all keys. */
 bool kv_holds_prefix(const void *self, struct span prefix);
 
+/* For the laboratory: flips a bit of the state, as bad memory would. With an empty key it is one that no client can
+ * see, and otherwise also one in the string of that key in database 0. False: there is no such string. */
+bool kv_spoil(void *self, struct span key, uint64_t draw);
+/* Has that happened to this state, or to the one that it is a copy of? */
+bool kv_is_spoiled(const void *self);
+
 /* For the group that has the directory in its state: scripts keep to that. It is borrowed. */
 struct directory;
 void kv_follow_directory(void *self, const struct directory *directory);

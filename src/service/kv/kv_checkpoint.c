@@ -9,12 +9,15 @@
  * The checkpoint holds the databases as they were numbered at its beginning, so a flush or a swap does not concern it.
  * A row is written in pieces too, from a copy, which costs nothing.
  *
+ * An increment is the same walk through the marked ranges alone (kv_changes.h). A range that is marked while it runs
+ * may be among them, with its entries as they were at the beginning, which does no harm.
+ *
  * Old versions stay until the checkpoint ends, at worst as much as the data. A member that has no memory for them gives
  * its checkpoint up (kv_make_room), and its node begins another later. */
 #include "base/panic.h"
 #include "service/kv/kv_state.h"
 
-enum { WALK_ENTRIES_MAX = 1024 }; /* looked at in one call */
+enum { WALK_ENTRIES_MAX = 1024, WALK_RANGES_MAX = 256 }; /* looked at in one call */
 enum { STRING_PIECE_BYTES = 64 << 10 };
 
 void kv_checkpoint_begin(void *self)
@@ -40,11 +43,52 @@ void kv_checkpoint_begin(void *self)
     }
 }
 
+bool kv_checkpoint_begin_base(void *self)
+{
+    struct kv *kv = self;
+    kv_checkpoint_begin(kv);
+    for (uint32_t db = 0; db < KV_ALL_DATABASES; db++) {
+        struct database *database = kv->databases[db];
+        uint64_t count = database->table->count;
+        changes_end(&database->changes, kv->heap);
+        if (!kv->typed || count == 0 || !changes_begin(&database->changes, kv->heap, changes_bits_for(count)))
+            continue;
+        database->changes.index = kv->index;
+        database->changes.kept_bytes = database->bytes;
+        database->changes.place = db;
+    }
+    return kv->typed;
+}
+
+void kv_checkpoint_begin_increment(void *self)
+{
+    struct kv *kv = self;
+    invariant(kv->typed, "KV-CHECKPOINT an increment has a base");
+    kv_checkpoint_begin(kv);
+    kv->checkpoint.is_increment = true;
+}
+
+uint64_t kv_unchanged_bytes(const void *self)
+{
+    const struct kv *kv = self;
+    uint64_t bytes = 0;
+    for (uint32_t db = 0; db < KV_ALL_DATABASES; db++)
+        bytes += changes_unchanged_bytes(&kv->databases[db]->changes);
+    return bytes;
+}
+
+void kv_checkpoint_mark(struct kv *kv, const struct spot *spot, uint64_t bytes)
+{
+    struct changes *changes = &kv->databases[spot->db]->changes;
+    changes->kept_bytes -= bytes < changes->kept_bytes ? bytes : changes->kept_bytes;
+    changes_mark(changes, kv->heap, changes_range_of(changes, spot->hash));
+}
+
 bool kv_checkpoint_keep(struct kv *kv, const struct spot *spot)
 {
     struct database *database = kv->databases[spot->db];
     if (database->saved == NULL)
-        database->saved = kv_database_create(kv, 0);
+        database->saved = kv_database_create(kv);
     return database->saved != NULL && kv_table_insert(database->saved->table, spot->hash, spot->block);
 }
 
@@ -52,6 +96,9 @@ void kv_checkpoint_set_use(struct kv *kv, const struct spot *spot, uint32_t use)
 {
     if (spot->entry->use == use)
         return;
+    const struct changes *changes = &kv->databases[spot->db]->changes;
+    if (checkpoint_tracks(kv, spot) && !changes_has(changes, changes_range_of(changes, spot->hash)))
+        kv_checkpoint_mark(kv, spot, kv_store_charge(kv, spot->entry));
     struct items *uses = &kv->databases[spot->db]->uses;
     struct item_key key = {.tail = spot->key};
     uint8_t old[4];
@@ -81,7 +128,9 @@ static bool write_header(const struct kv_checkpoint *checkpoint, struct buffer *
     if (at == NULL)
         return false;
     store_u32(at, CHECKPOINT_MAGIC);
-    store_u32(at + 4, checkpoint->typed ? CHECKPOINT_FORMAT_TYPES : CHECKPOINT_FORMAT_STRINGS);
+    store_u32(at + 4, checkpoint->is_increment ? CHECKPOINT_FORMAT_INCREMENT
+                      : checkpoint->typed      ? CHECKPOINT_FORMAT_TYPES
+                                               : CHECKPOINT_FORMAT_STRINGS);
     store_u64(at + 8, checkpoint->index);
     store_u64(at + 16, (uint64_t)checkpoint->now_ns);
     store_u64(at + 24, checkpoint->typed ? checkpoint->part_count : checkpoint->parts[0].count);
@@ -91,10 +140,14 @@ static bool write_header(const struct kv_checkpoint *checkpoint, struct buffer *
 
 static bool write_database(const struct kv_checkpoint *checkpoint, struct buffer *out)
 {
-    uint8_t head[CHECKPOINT_DATABASE_SIZE];
+    const struct changes *changes = &checkpoint->parts[checkpoint->part].database->changes;
+    uint8_t head[CHECKPOINT_CHANGES_SIZE];
     store_u64(head, checkpoint->parts[checkpoint->part].count);
     store_u64(head + 8, checkpoint->parts[checkpoint->part].swapped);
-    return !checkpoint->typed || buffer_append(out, head, sizeof head);
+    store_u32(head + 16, changes->place);
+    store_u32(head + 20, changes->pages != NULL ? changes->bits : 0);
+    return !checkpoint->typed ||
+           buffer_append(out, head, checkpoint->is_increment ? CHECKPOINT_CHANGES_SIZE : CHECKPOINT_DATABASE_SIZE);
 }
 
 static bool write_entry(struct kv *kv, const struct database *database, const struct entry *entry, struct buffer *out)
@@ -103,9 +156,11 @@ static bool write_entry(struct kv *kv, const struct database *database, const st
     size_t head = checkpoint->typed ? CHECKPOINT_ENTRY_SIZE : CHECKPOINT_STRING_SIZE;
     bool in_pieces = entry_value_size(entry) > STRING_PIECE_BYTES;
     size_t content = (size_t)entry->key_size + (in_pieces ? 0 : entry_value_size(entry));
-    uint8_t *at = buffer_grow(out, head + content);
+    uint8_t *at = buffer_grow(out, checkpoint->is_increment + head + content);
     if (at == NULL)
         return false;
+    if (checkpoint->is_increment)
+        *at++ = CHANGES_ENTRY;
     store_u32(at, entry->key_size);
     store_u32(at + 4, entry_value_size(entry));
     store_u64(at + 8, entry->version);
@@ -198,15 +253,17 @@ static bool source_first(const struct source *a, const struct source *b)
     return span_compare(entry_key(a->entry), entry_key(b->entry)) < 0;
 }
 
-/* Writes entries from the position on and moves it; true at the database's end. Those that belong and whose hash is
- * the position are all still there, so the written ones among them are known by their number. */
-static bool walk(struct kv *kv, struct database *database, struct buffer *out, size_t size_max)
+/* Writes entries from the position on and moves it; true when none is left up to `last_hash`. Those that belong and
+ * whose hash is the position are all still there, so the written ones among them are known by their number. */
+static bool walk(struct kv *kv, struct database *database, uint64_t last_hash, struct buffer *out, size_t size_max)
 {
     struct kv_checkpoint *checkpoint = &kv->checkpoint;
     struct source live = source_open(database->table, database->position);
     struct source saved = source_open(database->saved == NULL ? NULL : database->saved->table, database->position);
     for (uint32_t seen = 0, tied = 0; live.entry != NULL || saved.entry != NULL; seen++) {
         struct source *source = source_first(&live, &saved) ? &live : &saved;
+        if (source->hash > last_hash)
+            break;
         if (source->hash != database->position) {
             database->position = source->hash;
             checkpoint->tied = tied = 0;
@@ -225,11 +282,53 @@ static bool walk(struct kv *kv, struct database *database, struct buffer *out, s
     return true;
 }
 
+static bool begin_range(struct kv *kv, struct database *database, uint64_t range, struct buffer *out)
+{
+    uint8_t record[1 + CHECKPOINT_RANGE_SIZE] = {CHANGES_RANGE};
+    store_u32(record + 1, (uint32_t)range);
+    if (!buffer_append(out, record, sizeof record))
+        return false;
+    database->position = changes_first_hash(&database->changes, range);
+    kv->checkpoint.range_begun = true;
+    return true;
+}
+
+/* True behind the last marked range. */
+static bool walk_ranges(struct kv *kv, struct database *database, struct buffer *out, size_t size_max)
+{
+    struct kv_checkpoint *checkpoint = &kv->checkpoint;
+    const struct changes *changes = &database->changes;
+    for (uint32_t seen = 0; seen < WALK_RANGES_MAX && (seen == 0 || out->size < size_max); seen++) {
+        uint64_t range = changes_range_of(changes, database->position);
+        if (!checkpoint->range_begun && !changes_next(changes, &range))
+            return true;
+        uint64_t last_hash = changes_last_hash(changes, range);
+        if ((!checkpoint->range_begun && !begin_range(kv, database, range, out)) ||
+            !walk(kv, database, last_hash, out, size_max))
+            return false;
+        if (last_hash == UINT64_MAX)
+            return true;
+        database->position = last_hash + 1;
+        checkpoint->tied = 0;
+        checkpoint->range_begun = false;
+    }
+    return false;
+}
+
+static bool write_entries(struct kv *kv, struct database *database, struct buffer *out, size_t size_max)
+{
+    if (!kv->checkpoint.is_increment)
+        return walk(kv, database, UINT64_MAX, out, size_max);
+    bool ended = database->changes.pages != NULL ? walk_ranges(kv, database, out, size_max)
+                                                 : walk(kv, database, UINT64_MAX, out, size_max);
+    return ended && buffer_append(out, &(uint8_t){CHANGES_END}, 1);
+}
+
 static void part_end(struct kv *kv)
 {
     struct kv_checkpoint *checkpoint = &kv->checkpoint;
     struct database *database = checkpoint->parts[checkpoint->part++].database;
-    checkpoint->database_begun = false;
+    checkpoint->database_begun = checkpoint->range_begun = false;
     checkpoint->tied = 0;
     kv_database_release(kv, database->saved);
     items_clear(&database->uses);
@@ -250,7 +349,7 @@ bool kv_checkpoint_next(void *self, struct buffer *out, size_t bytes)
     while (checkpoint->begun && checkpoint->part < checkpoint->part_count) {
         checkpoint->database_begun = checkpoint->database_begun || write_database(checkpoint, out);
         if (!checkpoint->database_begun || !write_row(checkpoint, out, size_max) ||
-            !walk(kv, checkpoint->parts[checkpoint->part].database, out, size_max))
+            !write_entries(kv, checkpoint->parts[checkpoint->part].database, out, size_max))
             break;
         part_end(kv);
     }

@@ -2,12 +2,10 @@
 #include "service/kv/kv_notice.h"
 #include "service/kv/wait/kv_wait.h"
 
-struct database *kv_database_create(struct kv *kv, uint64_t count)
+struct database *kv_database_create(struct kv *kv)
 {
     struct database *database = heap_alloc(kv->heap, sizeof *database);
-    struct table *table = database == NULL ? NULL
-                          : count == 0     ? kv_table_create_vacant(kv->heap, kv->spec->hash_key, kv->vacancy)
-                                           : kv_table_create_sized(kv->heap, kv->spec->hash_key, count);
+    struct table *table = database == NULL ? NULL : kv_table_create_vacant(kv->heap, kv->spec->hash_key, kv->vacancy);
     if (table == NULL) {
         heap_free(kv->heap, database);
         return NULL;
@@ -23,6 +21,7 @@ void kv_database_release(struct kv *kv, struct database *database)
     if (database == NULL || --database->users > 0)
         return;
     items_clear(&database->due);
+    changes_end(&database->changes, kv->heap);
     database->next = kv->garbage;
     kv->garbage = database;
     kv->pool.discarded++;
@@ -35,6 +34,7 @@ void kv_database_replace(struct kv *kv, uint32_t db, struct database *database)
     kv->bytes += database->bytes - kv->databases[db]->bytes;
     kv_database_release(kv, kv->databases[db]);
     kv->databases[db] = database;
+    kv->removals.any = kv->index;
     kv->timed |= 1u << db;
     if (kv->waiting.count > 0)
         kv_wait_stir_database(kv, db);
@@ -43,7 +43,7 @@ void kv_database_replace(struct kv *kv, uint32_t db, struct database *database)
 bool kv_database_flush(struct kv *kv, uint32_t db)
 {
     if (kv->databases[db]->table->count > 0) {
-        struct database *empty = kv_database_create(kv, 0);
+        struct database *empty = kv_database_create(kv);
         if (empty == NULL)
             return false;
         kv_database_replace(kv, db, empty);

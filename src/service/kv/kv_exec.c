@@ -17,24 +17,21 @@
 
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_meter.h"
+#include "service/kv/shard/kv_shard_rules.h"
 
-enum { DATABASE_SHIFT = 59, EPOCH_SHIFT = 51 };
+enum { DATABASE_SHIFT = 59, EPOCH_SHIFT = 51, ABSENT_SHIFT = 50 };
 
 /* Above the index it names the database, which may be another by the time of EXEC. It also has the low
  * bits of the shard's epoch, so that a WATCH from before a split fails its EXEC. */
 static uint64_t watch_version(const struct kv *kv, uint32_t db, struct span key)
 {
-    return (uint64_t)db << DATABASE_SHIFT | (kv->shard.epoch & 0xff) << EPOCH_SHIFT | kv_store_version(kv, db, key);
+    uint64_t epoch = rule_is_off(kv->spec, SHARD_WATCH_KEPT) ? 0 : kv->shard.epoch;
+    return (uint64_t)db << DATABASE_SHIFT | (epoch & 0xff) << EPOCH_SHIFT | kv_store_version(kv, db, key);
 }
 
 uint32_t kv_watched_database(uint64_t version)
 {
     return version >> DATABASE_SHIFT & KV_FLAG_DATABASE;
-}
-
-bool kv_watched_is_absent(uint64_t version)
-{
-    return (version & ((UINT64_C(1) << EPOCH_SHIFT) - 1)) == 0;
 }
 
 bool kv_watched_next(struct span *rest, uint64_t *version, struct span *key)
@@ -175,9 +172,24 @@ void kv_exec(struct kv_call *call)
         (void)kv_call_failed(call, kv->meter.error);
 }
 
+/* An index since which the key has not existed, or at which it got the deadline that has passed. */
+static uint64_t absent_since(const struct kv *kv, const struct spot *spot)
+{
+    uint64_t index = kv->removals.by_hash[spot->hash % KV_REMOVAL_PLACES];
+    if (spot->block != NULL && spot->block->version > index)
+        index = spot->block->version;
+    return kv->removals.any > index ? kv->removals.any : index;
+}
+
 void kv_watch(struct kv_call *call)
 {
+    bool tells_absence = call->read && (call->command->flags & KV_FLAG_ABSENCE) != 0;
     (void)reply_array(call->reply, call->argc);
-    for (uint32_t i = 0; i < call->argc; i++)
-        kv_call_count(call, (int64_t)watch_version(call->kv, call->db, kv_call_next(call)));
+    for (uint32_t i = 0; i < call->argc; i++) {
+        struct spot spot = kv_store_find(call->kv, call->db, kv_call_next(call));
+        uint64_t version = watch_version(call->kv, call->db, spot.key);
+        if (tells_absence && spot.entry == NULL)
+            version |= UINT64_C(1) << ABSENT_SHIFT | absent_since(call->kv, &spot);
+        kv_call_count(call, (int64_t)version);
+    }
 }

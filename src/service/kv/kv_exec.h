@@ -5,12 +5,13 @@
 #include "service/kv/kv_call.h"
 
 enum { KV_WATCHED_HEAD_SIZE = 12 };
+/* Of a WATCH that is a read: the version of an absent key changes too if the key has existed in between. It may also
+ * change for no such reason. EXEC does not take these versions. */
+enum { KV_FLAG_ABSENCE = KV_FLAG_BORDERS };
 
 /* Takes the next watched key off the list; false at its end or when it is malformed (`rest` is then not empty). */
 bool kv_watched_next(struct span *rest, uint64_t *version, struct span *key);
 uint32_t kv_watched_database(uint64_t version);
-/* Is that the version of a key that does not exist? */
-bool kv_watched_is_absent(uint64_t version);
 bool kv_watched_are_unchanged(const struct kv *kv, struct span watched);
 
 /* Are the list and the commands, which are arguments, well-formed? */

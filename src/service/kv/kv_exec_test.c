@@ -1,4 +1,5 @@
 /* Transactions as the service sees them. */
+#include "service/kv/kv_exec.h"
 #include "service/kv/kv_test.h"
 
 /* Delivers EXEC with the watched keys that `blob` lists and the commands of the lines. */
@@ -88,6 +89,50 @@ static void test_watch(void **state)
     kv_test_free(t);
 }
 
+/* Has the version of the key "absent" changed since the last call? */
+static bool absence_has_changed(struct kv_test *t)
+{
+    static char last[32];
+    buffer_clear(&t->command);
+    kv_test_encode(&t->command, "WATCH absent");
+    t->flags = KV_FLAG_ABSENCE;
+    kv_test_deliver(t, true);
+    t->flags = 0;
+    bool changed = strcmp(last, kv_test_text(t)) != 0;
+    snprintf(last, sizeof last, "%s", kv_test_text(t));
+    return changed;
+}
+
+static void test_a_read_may_ask_whether_an_absent_key_has_existed(void **state)
+{
+    (void)state;
+    static const char *const ends[] = {"DEL absent", "RENAME absent other", "FLUSHDB", "SWAPDB 0 1",
+                                       "PEXPIRE absent 5"};
+    struct kv_test *t = kv_test_start();
+    (void)absence_has_changed(t);
+    expect(t, "MSET a 1 b 2", "+OK|");
+    expect(t, "DEL a", ":1|");
+    assert_false(absence_has_changed(t));
+    for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++) {
+        expect(t, "SET absent 1", "+OK|");
+        (void)kv_test_run(t, ends[i]);
+        kv_test_pass(t, 10);
+        kv_test_tick(t);
+        expect(t, "EXISTS absent", ":0|");
+        assert_true(absence_has_changed(t));
+    }
+    struct kv_test *restored = kv_test_start();
+    struct buffer bytes = {.heap = t->other};
+    expect(t, "SET absent 1", "+OK|");
+    expect(t, "DEL absent", ":1|");
+    (void)absence_has_changed(restored);
+    kv_test_checkpoint(t, &bytes, 4096);
+    assert_true(kv_test_restore(restored, buffer_span(&bytes), 1000));
+    assert_true(absence_has_changed(restored));
+    kv_test_free(restored);
+    kv_test_free(t);
+}
+
 /* Whatever is malformed is found before anything is executed. */
 static void test_malformed(void **state)
 {
@@ -133,6 +178,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_exec),
         cmocka_unit_test(test_watch),
+        cmocka_unit_test(test_a_read_may_ask_whether_an_absent_key_has_existed),
         cmocka_unit_test(test_malformed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,8 +14,6 @@ static void reclaim_keys(struct kv *kv, uint32_t db)
         if (first == NULL || first->at_ms > kv->now_ms)
             return;
         struct spot spot = {.key = entry_key(first->entry), .hash = first->hash, .block = first->entry, .db = db};
-        if (kv_shard_hides(&kv->shard, spot.key))
-            spot.entry = spot.block; /* so that only its owner counts it as expired */
         if (kv_store_drop(kv, &spot) != NULL)
             return;
     }

@@ -3,8 +3,11 @@
  * that may lie, the digest that they agreed on.
  *
  * The bytes may be split anywhere: each step says how many it waits for, where they go, and which step takes them. A
- * string is filled in the block where it will stay, so it is copied once. The number of entries sizes a table, so they
- * go in without splits. */
+ * string is filled in the block where it will stay, so it is copied once. No call takes a time that grows with the
+ * state: the tables grow, and the state before is freed, as the bytes come.
+ *
+ * An increment comes before its base. So what is outdated in the base is known when it comes, and is passed over: the
+ * store never holds more than it will in the end, which is all the memory that its node has set aside. */
 #include "service/kv/kv_bound.h"
 #include "service/kv/kv_state.h"
 #include "service/kv/lock/kv_lock.h"
@@ -12,13 +15,22 @@
 #include "service/kv/tx/tx.h"
 #include "service/kv/wait/kv_wait.h"
 
-enum { ITEM_ROOM = 64 << 10 };
+enum { ITEM_ROOM = 64 << 10, FREED_PIECE = 64 << 10, FREED_FIRST = 8 << 20, FREED_A_BYTE = 4 };
+enum { MAGIC_AND_WORD_SIZE = 8 };
 
 static bool take_database(struct kv *kv);
 static bool take_entry_head(struct kv *kv);
 static bool take_item_head(struct kv *kv);
+static bool take_record(struct kv *kv);
+static bool take_base_magic(struct kv *kv);
 
-static bool wait_for(struct kv *kv, uint8_t *to, size_t size, bool (*take)(struct kv *kv))
+static void free_former(struct kv *kv, uint64_t bytes)
+{
+    for (uint64_t freed = 0; freed < bytes && (kv->garbage != NULL || kv->pool.garbage != NULL); freed += FREED_PIECE)
+        kv_collect(kv, FREED_PIECE);
+}
+
+static bool wait_for(struct kv *kv, uint8_t *to, uint64_t size, bool (*take)(struct kv *kv))
 {
     kv->restore.to = to;
     kv->restore.missing = size;
@@ -29,9 +41,11 @@ static bool wait_for(struct kv *kv, uint8_t *to, size_t size, bool (*take)(struc
 static bool next_entry(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
+    if (restore->stage == RESTORE_INCREMENT)
+        return wait_for(kv, restore->head, 1, take_record);
     if (restore->entries-- > 0)
         return wait_for(kv, restore->head, kv->typed ? CHECKPOINT_ENTRY_SIZE : CHECKPOINT_STRING_SIZE, take_entry_head);
-    if (kv->typed && ++restore->db < KV_ALL_DATABASES)
+    if (kv->typed && ++restore->part < KV_ALL_DATABASES)
         return wait_for(kv, restore->head, CHECKPOINT_DATABASE_SIZE, take_database);
     return wait_for(kv, NULL, 0, NULL);
 }
@@ -78,6 +92,48 @@ static bool take_entry(struct kv *kv)
     return (string || restore->items > 0) && next_item(kv);
 }
 
+/* ---- entries of a base ---- */
+
+static bool pass_item_head(struct kv *kv);
+
+static bool pass_items(struct kv *kv)
+{
+    return kv->restore.items-- > 0 ? wait_for(kv, kv->restore.head, CHECKPOINT_ITEM_SIZE, pass_item_head)
+                                   : next_entry(kv);
+}
+
+static bool pass_item_head(struct kv *kv)
+{
+    return wait_for(kv, NULL, (uint64_t)load_u32(kv->restore.head) + load_u32(kv->restore.head + 4), pass_items);
+}
+
+static bool pass_row(struct kv *kv)
+{
+    kv->restore.items = load_u64(kv->restore.head);
+    return pass_items(kv);
+}
+
+static bool pass_value(struct kv *kv)
+{
+    uint8_t *head = kv->restore.head;
+    return head[28] == TYPE_STRING ? wait_for(kv, NULL, load_u32(head + 4), next_entry)
+                                   : wait_for(kv, head, ENTRY_ROOT_SIZE, pass_row);
+}
+
+static bool take_base_key(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    const struct database *database = kv->databases[restore->db];
+    uint64_t hash = kv_table_hash(database->table, entry_key(restore->entry));
+    if (!changes_has(&database->changes, changes_range_of(&database->changes, hash)))
+        return wait_for(kv, entry_value_bytes(restore->entry), entry_value_size(restore->entry), take_entry);
+    heap_free(kv->heap, restore->entry);
+    restore->entry = NULL;
+    return pass_value(kv);
+}
+
+/* ---- entries and databases ---- */
+
 static bool take_entry_head(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
@@ -89,6 +145,9 @@ static bool take_entry_head(struct kv *kv)
     if (kv->typed && (head[28] >= TYPE_COUNT || head[29] >= ENCODING_COUNT ||
                       (head[28] != TYPE_STRING && value_size != ENTRY_ROOT_SIZE)))
         return false;
+    if (restore->db == KV_ALL_DATABASES)
+        return wait_for(kv, NULL, key_size, pass_value);
+    free_former(kv, value_size > FREED_PIECE ? value_size : 0); /* its block is taken before its bytes come */
     struct entry *entry = restore->entry = kv_store_block(kv, key_size, value_size, restore->deadline_ms);
     if (entry == NULL)
         return false;
@@ -97,6 +156,8 @@ static bool take_entry_head(struct kv *kv)
         entry->use = load_u32(head + 24);
         entry_set_type(entry, head[28], head[29]);
     }
+    if (restore->stage == RESTORE_BASE)
+        return wait_for(kv, entry->bytes + entry_key_offset(entry), key_size, take_base_key);
     return wait_for(kv, entry->bytes + entry_key_offset(entry), key_size + value_size, take_entry);
 }
 
@@ -104,21 +165,107 @@ static bool open_database(struct kv *kv, uint64_t count)
 {
     if (count > heap_size(kv->heap) / sizeof(struct entry))
         return false;
-    if (count > 0) {
-        struct database *database = kv_database_create(kv, count);
-        if (database == NULL)
-            return false;
-        kv_database_replace(kv, kv->restore.db, database);
-    }
-    kv->restore.entries = count;
+    kv->restore.count = kv->restore.entries = count;
     return next_entry(kv);
+}
+
+/* The number that a database of the base has now. */
+static uint32_t heir_of(const struct kv *kv, uint32_t place)
+{
+    uint32_t db = 0;
+    while (db < KV_ALL_DATABASES &&
+           (kv->databases[db]->changes.pages == NULL || kv->databases[db]->changes.place != place))
+        db++;
+    return db;
 }
 
 static bool take_database(struct kv *kv)
 {
-    kv->swapped[kv->restore.db] = load_u64(kv->restore.head + 8);
-    return open_database(kv, load_u64(kv->restore.head));
+    struct kv_restore *restore = &kv->restore;
+    if (restore->stage == RESTORE_BASE) {
+        restore->db = heir_of(kv, restore->part);
+        restore->count = restore->db < KV_ALL_DATABASES ? restore->counts[restore->db] : 0;
+        restore->entries = load_u64(restore->head);
+        return next_entry(kv);
+    }
+    restore->db = restore->part;
+    kv->swapped[restore->db] = load_u64(restore->head + 8);
+    return open_database(kv, load_u64(restore->head));
 }
+
+/* ---- an increment ---- */
+
+static bool take_changes(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    struct changes *changes = &kv->databases[restore->part]->changes;
+    uint32_t place = load_u32(restore->head + 16), bits = load_u32(restore->head + 20);
+    if (bits > CHANGES_BITS_MAX || (bits > 0 && !changes_begin(changes, kv->heap, bits)))
+        return false;
+    changes->place = place;
+    restore->counts[restore->part] = load_u64(restore->head);
+    return take_database(kv);
+}
+
+static bool take_range(struct kv *kv)
+{
+    struct changes *changes = &kv->databases[kv->restore.db]->changes;
+    uint64_t range = load_u32(kv->restore.head);
+    if (changes->pages == NULL || range >> changes->bits != 0)
+        return false;
+    changes_mark(changes, kv->heap, range);
+    return !changes->overflowed && next_entry(kv);
+}
+
+static bool await_base(struct kv *kv)
+{
+    return wait_for(kv, kv->restore.head, MAGIC_AND_WORD_SIZE, take_base_magic);
+}
+
+static bool take_base_header(struct kv *kv)
+{
+    const uint8_t *head = kv->restore.head;
+    kv->restore.stage = RESTORE_BASE;
+    kv->restore.part = 0;
+    return load_u32(head + 4) == CHECKPOINT_FORMAT_TYPES && load_u64(head + 24) == KV_ALL_DATABASES &&
+           wait_for(kv, kv->restore.head, CHECKPOINT_DATABASE_SIZE, take_database);
+}
+
+static bool take_base_magic(struct kv *kv)
+{
+    uint8_t *head = kv->restore.head;
+    if (load_u32(head) != CHECKPOINT_MAGIC)
+        return wait_for(kv, NULL, load_u32(head + 4), await_base);
+    return wait_for(kv, head + MAGIC_AND_WORD_SIZE, CHECKPOINT_HEADER_SIZE - MAGIC_AND_WORD_SIZE, take_base_header);
+}
+
+static bool take_gap(struct kv *kv)
+{
+    return wait_for(kv, NULL, load_u64(kv->restore.head), await_base);
+}
+
+static bool take_record(struct kv *kv)
+{
+    struct kv_restore *restore = &kv->restore;
+    if (restore->head[0] == CHANGES_RANGE)
+        return wait_for(kv, restore->head, CHECKPOINT_RANGE_SIZE, take_range);
+    if (restore->head[0] == CHANGES_ENTRY)
+        return wait_for(kv, restore->head, CHECKPOINT_ENTRY_SIZE, take_entry_head);
+    if (restore->head[0] != CHANGES_END)
+        return false;
+    return ++restore->part < KV_ALL_DATABASES ? wait_for(kv, restore->head, CHECKPOINT_CHANGES_SIZE, take_changes)
+                                              : wait_for(kv, restore->head, sizeof(uint64_t), take_gap);
+}
+
+static bool has_announced_counts(const struct kv *kv)
+{
+    for (uint32_t db = 0; kv->restore.stage != RESTORE_WHOLE && db < KV_ALL_DATABASES; db++)
+        if (kv->databases[db]->table->count != kv->restore.counts[db])
+            return false;
+    return true;
+}
+
+/* ---- all of it ---- */
 
 static bool take_header(struct kv *kv)
 {
@@ -126,11 +273,15 @@ static bool take_header(struct kv *kv)
     if (load_u32(head) != CHECKPOINT_MAGIC || load_u64(head + 8) > ENTRY_VERSION_MAX ||
         load_u64(head + 16) > INT64_MAX || load_u64(head + 32) > INT64_MAX)
         return false;
-    kv->typed = load_u32(head + 4) == CHECKPOINT_FORMAT_TYPES;
+    bool is_increment = load_u32(head + 4) == CHECKPOINT_FORMAT_INCREMENT;
+    kv->restore.stage = is_increment ? RESTORE_INCREMENT : RESTORE_WHOLE;
+    kv->typed = is_increment || load_u32(head + 4) == CHECKPOINT_FORMAT_TYPES;
     kv->index = load_u64(head + 8);
     kv->now_ns = (int64_t)load_u64(head + 16);
     kv->now_ms = kv->now_ns / NS_PER_MS;
     kv->meter.busy_until_ns = (int64_t)load_u64(head + 32);
+    if (is_increment)
+        return load_u64(head + 24) == KV_ALL_DATABASES && wait_for(kv, head, CHECKPOINT_CHANGES_SIZE, take_changes);
     if (kv->typed)
         return load_u64(head + 24) == KV_ALL_DATABASES && wait_for(kv, head, CHECKPOINT_DATABASE_SIZE, take_database);
     return load_u32(head + 4) == CHECKPOINT_FORMAT_STRINGS && open_database(kv, load_u64(head + 24));
@@ -144,6 +295,8 @@ static void restore_close(struct kv *kv)
         items_clear(&restore->row);
         buffer_free(&restore->item);
     }
+    for (uint32_t db = 0; db < KV_ALL_DATABASES; db++)
+        changes_end(&kv->databases[db]->changes, kv->heap);
     *restore = (struct kv_restore){0};
 }
 
@@ -161,8 +314,7 @@ void kv_restore_begin(void *self)
     buffer_clear(&kv->notices);
     kv->index = 0;
     kv->now_ns = kv->now_ms = 0;
-    while (kv->garbage != NULL || kv->pool.garbage != NULL)
-        kv_collect(kv, UINT64_MAX);
+    free_former(kv, FREED_FIRST);
     wait_for(kv, kv->restore.head, CHECKPOINT_HEADER_SIZE, take_header);
 }
 
@@ -170,13 +322,15 @@ bool kv_restore_next(void *self, struct span bytes)
 {
     struct kv *kv = self;
     struct kv_restore *restore = &kv->restore;
+    free_former(kv, FREED_A_BYTE * (uint64_t)bytes.size);
     while (!restore->failed && restore->take != NULL) {
-        size_t size = restore->missing < bytes.size ? restore->missing : bytes.size;
-        if (size > 0) {
+        size_t size = restore->missing < bytes.size ? (size_t)restore->missing : bytes.size;
+        if (size > 0 && restore->to != NULL) {
             memcpy(restore->to, bytes.data, size);
-            bytes = span_of(bytes.data + size, bytes.size - size);
+            restore->to += size;
         }
-        restore->to += size;
+        if (size > 0)
+            bytes = span_of(bytes.data + size, bytes.size - size);
         restore->missing -= size;
         if (restore->missing > 0)
             return true;
@@ -189,8 +343,9 @@ bool kv_restore_next(void *self, struct span bytes)
 bool kv_restore_end(void *self)
 {
     struct kv *kv = self;
-    bool whole = kv->restore.running && !kv->restore.failed && kv->restore.take == NULL;
+    bool whole = kv->restore.running && !kv->restore.failed && kv->restore.take == NULL && has_announced_counts(kv);
     restore_close(kv);
+    kv->removals = (struct kv_removals){.any = kv->index};
     kv_shard_load(kv);
     kv_settings_load(kv);
     kv_bound_load(kv);

@@ -15,9 +15,13 @@
 #define SAFEGUARD_WORK_PACED "work:back-to-back"
 /* ONCE over several groups keeps no record. */
 #define SAFEGUARD_TOKEN_AT_HOME "tx:token-not-recorded"
+/* An incremental checkpoint leaves a deleted key in its base. */
+#define SAFEGUARD_DELETIONS_MARKED "increment:deletion-forgotten"
+/* An incremental checkpoint leaves the old value of a key in its base. */
+#define SAFEGUARD_WRITES_MARKED "increment:overwrite-forgotten"
 
 #define KV_RULES                                                                                                       \
     SAFEGUARD_ANSWER_AT_CLIENT, SAFEGUARD_ANSWER_ROOM, SAFEGUARD_WORK_COUNTED, SAFEGUARD_WORK_PACED,                   \
-        SAFEGUARD_TOKEN_AT_HOME
+        SAFEGUARD_TOKEN_AT_HOME, SAFEGUARD_DELETIONS_MARKED, SAFEGUARD_WRITES_MARKED
 
 #endif

@@ -201,10 +201,13 @@ void kv_randomkey(struct kv_call *call)
     const struct table *table = call->kv->databases[call->db]->table;
     const struct entry *choice[RANDOM_CHOICE];
     uint32_t count = 0;
+    uint64_t owned = kv_shard_count_keys(call->kv, call->db).keys;
+    /* Where most keys are hidden, the first that is found is as good as any. */
+    uint32_t wanted = owned == 0 ? 0 : owned < table->count / RANDOM_CHOICE ? 1 : RANDOM_CHOICE;
     struct table_cursor cursor;
     kv_table_seek(table, call->typed ? kv_call_random(call, UINT64_MAX) : call->random, &cursor);
     /* Once around the table at most, beginning at a place drawn at random; expired and hidden keys are passed over. */
-    for (uint64_t seen = 0; seen < table->count && count < RANDOM_CHOICE; seen++) {
+    for (uint64_t seen = 0; seen < table->count && count < wanted; seen++) {
         struct entry *entry = kv_table_next(table, &cursor);
         kv_work(call->kv, KV_STEPS_A_KEY);
         if (entry == NULL) {

@@ -11,6 +11,7 @@
 #include "contract/service.h"
 #include "service/kv/items.h"
 #include "service/kv/kv.h"
+#include "service/kv/kv_changes.h"
 #include "service/kv/kv_deadline.h"
 #include "service/kv/kv_entry.h"
 #include "service/kv/kv_setting.h"
@@ -23,12 +24,23 @@
  * values there, and so in checkpoints and digests like any. */
 enum { KV_OWN = KV_DATABASES, KV_ALL_DATABASES };
 
+/* The entries of a range of slots, counted a piece at a time and then kept up to date (shard/kv_tally.c). This is no
+ * part of the state. */
+struct slot_tally {
+    uint32_t first_slot, end_slot; /* both 0: nothing is counted */
+    bool is_whole;
+    uint64_t position; /* until it is whole, entries with lower hashes are counted */
+    uint64_t keys, expiring, bytes;
+};
+
 struct database {
     struct table *table;
     struct deadlines deadlines;
     struct items due; /* hashes with fields that expire, by the key (first deadline, key) */
     uint64_t bytes;   /* charged for the entries */
     uint32_t users;   /* the service, a checkpoint, what undoes a flush */
+    struct slot_tally tally;
+    struct changes changes;
     /* While a checkpoint has yet to write some of it (kv_checkpoint.c): */
     bool wanted;
     uint64_t position;      /* entries with lower hashes have been written */
@@ -42,6 +54,7 @@ struct kv_checkpoint {
     bool running;
     bool begun, database_begun; /* the header has been written */
     bool typed;
+    bool is_increment, range_begun;
     uint64_t index; /* entries of versions up to this belong to it */
     int64_t now_ns, busy_until_ns;
     uint64_t changes; /* of the figures, that it holds */
@@ -61,14 +74,18 @@ struct kv_restore {
     bool running;
     bool failed;
     bool (*take)(struct kv *kv); /* when the bytes that are missing have come; NULL: no more may come */
-    uint8_t *to;
-    size_t missing;
+    uint8_t *to;                 /* NULL: they are passed over */
+    uint64_t missing;
     uint8_t head[40];
-    uint32_t db;
-    uint64_t entries, items; /* that are still to come */
-    struct entry *entry;     /* being filled */
-    int64_t deadline_ms;     /* its deadline */
-    struct items row;        /* its items */
+    enum { RESTORE_WHOLE, RESTORE_INCREMENT, RESTORE_BASE } stage;
+    uint32_t part;                     /* the number of the database in the bytes, */
+    uint32_t db;                       /* and in the store; KV_ALL_DATABASES: it has been flushed since the base */
+    uint64_t counts[KV_ALL_DATABASES]; /* of entries, as an increment has announced them */
+    uint64_t count;                    /* of its entries */
+    uint64_t entries, items;           /* that are still to come */
+    struct entry *entry;               /* being filled */
+    int64_t deadline_ms;               /* its deadline */
+    struct items row;                  /* its items */
     struct buffer item;
 };
 
@@ -153,6 +170,13 @@ struct kv_telling {
     bool tracked, reading, scripted, wraps;
 };
 
+/* When keys may last have been removed, by their hashes, as indexes of the log. A member that has loaded a checkpoint
+ * knows less than others, so this is no part of the replicated state, and only reads may look at it. */
+enum { KV_REMOVAL_PLACES = 128 };
+struct kv_removals {
+    uint64_t any, by_hash[KV_REMOVAL_PLACES];
+};
+
 struct kv {
     struct heap *heap;
     const struct group_spec *spec; /* borrowed */
@@ -200,6 +224,7 @@ struct kv {
     struct kv_telling telling;
     struct kv_answer answer;
     struct script_audit audit;
+    struct kv_removals removals;
 };
 
 /* What the data count for against a node's limit. */
@@ -271,15 +296,19 @@ struct entry *kv_store_block_with_row(struct kv *kv, uint32_t db, struct entry *
 bool kv_store_enter(struct kv *kv, uint32_t db, struct entry *entry, int64_t deadline_ms);
 
 /* What an entry counts for. */
-uint64_t kv_store_charge(struct kv *kv, const struct entry *entry);
+uint64_t kv_store_charge_in(struct item_pool *pool, const struct entry *entry);
+static inline uint64_t kv_store_charge(struct kv *kv, const struct entry *entry)
+{
+    return kv_store_charge_in(&kv->pool, entry);
+}
 
 /* True when the heap has room for so many bytes more, so that what follows will not fail half-way. */
 bool kv_store_has_room(struct kv *kv, uint64_t bytes);
 
 /* --- kv_database.c: databases as wholes, at a cost that does not depend on their size --- */
 
-/* With room for so many keys, and one user. NULL when the heap is full. */
-struct database *kv_database_create(struct kv *kv, uint64_t count);
+/* An empty one with one user. NULL when the heap is full. */
+struct database *kv_database_create(struct kv *kv);
 void kv_database_release(struct kv *kv, struct database *database);
 /* Puts a database, whose user the service becomes, in the place of another. */
 void kv_database_replace(struct kv *kv, uint32_t db, struct database *database);
@@ -293,6 +322,10 @@ void kv_collect(struct kv *kv, uint64_t bytes);
 
 /* Between deliveries: does a bounded piece, if the heap needs it. True: there is more to do. */
 bool kv_compact(struct kv *kv);
+
+/* --- kv_slice.c --- */
+
+struct service_slice kv_slice(void *self, struct service_place from, uint64_t bytes);
 
 /* --- kv_reclaim.c --- */
 
@@ -319,6 +352,9 @@ void kv_undo_note_database(struct kv *kv, uint32_t db);
 /* --- kv_checkpoint.c and kv_restore.c --- */
 
 void kv_checkpoint_begin(void *self);
+bool kv_checkpoint_begin_base(void *self);
+void kv_checkpoint_begin_increment(void *self);
+uint64_t kv_unchanged_bytes(const void *self);
 bool kv_checkpoint_next(void *self, struct buffer *out, size_t bytes);
 void kv_checkpoint_end(void *self);
 /* Frees what only this member holds, until the heap has room for so many bytes more: garbage first, then the old
@@ -334,6 +370,16 @@ static inline bool checkpoint_wants(const struct kv *kv, const struct spot *spot
 
 /* Takes that block, which leaves the store, into the checkpoint. False when the heap is full. */
 bool kv_checkpoint_keep(struct kv *kv, const struct spot *spot);
+
+/* True when a change of that key would be the first since the base of increments, or may be. */
+static inline bool checkpoint_tracks(const struct kv *kv, const struct spot *spot)
+{
+    const struct changes *changes = &kv->databases[spot->db]->changes;
+    return changes->pages != NULL && (spot->block == NULL || spot->block->version <= changes->index);
+}
+
+/* Such a key is about to change, which outdates so many bytes of the base. */
+void kv_checkpoint_mark(struct kv *kv, const struct spot *spot, uint64_t bytes);
 
 /* Sets entry.use of an existing key, which is no new version. */
 void kv_checkpoint_set_use(struct kv *kv, const struct spot *spot, uint32_t use);
@@ -352,16 +398,29 @@ bool kv_restore_end(void *self);
  *   item     = u32 key size, u32 value size, key, value
  *
  * The value of what is no string is a u64: so many items follow. What they mean stands in each type's header, and is
- * part of the format. The bytes are a function of the state alone, whatever happened while they were written. */
+ * part of the format. The bytes are a function of the state alone, whatever happened while they were written.
+ *
+ * Format 3 is an increment (kv_changes.h). It has the header of format 2, and for each database:
+ *
+ *   changes  = u64 number of entries, with those in the base, u64 index of its last SWAPDB,
+ *              u32 its number in the base, u32 bits of a range (0: the base has nothing of it), records, u8 0
+ *   record   = u8 1, u32 range in which the base is outdated; or u8 2, entry
+ *
+ * The gap and the base follow (contract/service.h). A service that wraps this one may have put u32 magic, u32 size and
+ * so many bytes in front of the base's header. */
 enum {
     CHECKPOINT_MAGIC = 0x31564b4c, /* "LKV1" */
     CHECKPOINT_FORMAT_STRINGS = 1,
     CHECKPOINT_FORMAT_TYPES = 2,
+    CHECKPOINT_FORMAT_INCREMENT = 3,
     CHECKPOINT_HEADER_SIZE = 40,
     CHECKPOINT_DATABASE_SIZE = 16,
     CHECKPOINT_STRING_SIZE = 24,
     CHECKPOINT_ENTRY_SIZE = 30,
     CHECKPOINT_ITEM_SIZE = 8,
+    CHECKPOINT_CHANGES_SIZE = 24,
+    CHECKPOINT_RANGE_SIZE = 4,
 };
+enum { CHANGES_END, CHANGES_RANGE, CHANGES_ENTRY };
 
 #endif

@@ -5,8 +5,10 @@
  * first do everything that can fail, then what cannot. */
 #include "base/panic.h"
 #include "service/kv/kv_meter.h"
+#include "service/kv/kv_rules.h"
 #include "service/kv/kv_use.h"
 #include "service/kv/kv_value.h"
+#include "service/kv/shard/kv_shard.h"
 #include "service/kv/wait/kv_wait.h"
 
 enum { ROW_CHARGE = 24 };               /* beside its items */
@@ -39,15 +41,34 @@ static uint64_t row_charge(struct items row)
     return row.root == NULL ? 0 : ROW_CHARGE + items_bytes(&row);
 }
 
-uint64_t kv_store_charge(struct kv *kv, const struct entry *entry)
+uint64_t kv_store_charge_in(struct item_pool *pool, const struct entry *entry)
 {
-    return entry == NULL ? 0 : block_charge(entry) + row_charge(entry_items(kv, entry));
+    return entry == NULL ? 0 : block_charge(entry) + row_charge((struct items){pool, entry_root(entry)});
 }
 
-static void charge(struct kv *kv, uint32_t db, uint64_t before, uint64_t after)
+/* The tally that counts that key, if there is one. */
+static inline struct slot_tally *tally_of(const struct kv *kv, const struct spot *spot)
 {
+    struct slot_tally *tally = &kv->databases[spot->db]->tally;
+    return tally->end_slot != 0 && kv_tally_counts(tally, spot) ? tally : NULL;
+}
+
+static void tally_key(const struct kv *kv, const struct spot *spot, int keys, int expiring)
+{
+    struct slot_tally *tally = tally_of(kv, spot);
+    if (tally == NULL)
+        return;
+    tally->keys += (uint64_t)keys;
+    tally->expiring += (uint64_t)expiring;
+}
+
+static inline void charge(struct kv *kv, const struct spot *spot, uint64_t before, uint64_t after)
+{
+    struct slot_tally *tally = tally_of(kv, spot);
     kv->bytes += after - before;
-    kv->databases[db]->bytes += after - before;
+    kv->databases[spot->db]->bytes += after - before;
+    if (tally != NULL)
+        tally->bytes += after - before;
 }
 
 static void count_fields(struct kv *kv, const struct spot *spot, const struct entry *entry, bool counts)
@@ -71,7 +92,7 @@ static void count_fields(struct kv *kv, const struct spot *spot, const struct en
 static inline void count_row(struct kv *kv, const struct spot *spot, const struct entry *entry, bool counts)
 {
     uint64_t bytes = row_charge(entry_items(kv, entry));
-    charge(kv, spot->db, counts ? 0 : bytes, counts ? bytes : 0);
+    charge(kv, spot, counts ? 0 : bytes, counts ? bytes : 0);
     if (entry->type != TYPE_HASH || entry->encoding != ENCODING_INDEXED)
         return;
     struct item_usage usage = kv->pool.usage; /* when this is done depends on the member's checkpoint */
@@ -101,6 +122,7 @@ static void set_deadline(struct kv *kv, const struct spot *spot, struct entry *e
         kv_deadlines_remove(deadlines, entry);
     else
         kv_deadlines_move(deadlines, entry, deadline_ms);
+    tally_key(kv, spot, 0, (before_ms == KV_NEVER) - (deadline_ms == KV_NEVER));
     kv->timed |= 1u << spot->db;
 }
 
@@ -160,10 +182,12 @@ bool kv_store_enter(struct kv *kv, uint32_t db, struct entry *entry, int64_t dea
     struct database *database = kv->databases[db];
     struct spot spot = kv_store_find(kv, db, entry_key(entry));
     if (spot.block != NULL || (deadline_ms != KV_NEVER && !kv_deadlines_reserve(&database->deadlines)) ||
+        !kv_table_expect(database->table, spot.hash, kv->restore.count) ||
         !kv_table_insert(database->table, spot.hash, entry))
         return false;
     set_deadline(kv, &spot, entry, deadline_ms);
-    charge(kv, db, 0, block_charge(entry));
+    tally_key(kv, &spot, 1, 0);
+    charge(kv, &spot, 0, block_charge(entry));
     count_row(kv, &spot, entry, true);
     return true;
 }
@@ -176,6 +200,7 @@ static void retire(struct kv *kv, const struct spot *spot, bool kept)
     if (at_ms != KV_NEVER) {
         kv_deadlines_remove(&kv->databases[spot->db]->deadlines, old);
         entry_field(old)->at_ms = at_ms;
+        tally_key(kv, spot, 0, -1);
     }
     if (old->type != TYPE_STRING)
         count_row(kv, spot, old, false);
@@ -188,8 +213,11 @@ static void retire(struct kv *kv, const struct spot *spot, bool kept)
 static bool exchange_block(struct kv *kv, const struct spot *spot, struct entry *entry)
 {
     struct table *table = kv->databases[spot->db]->table;
-    if (spot->block == NULL)
-        return kv_table_insert(table, spot->hash, entry);
+    if (spot->block == NULL) {
+        bool inserted = kv_table_insert(table, spot->hash, entry);
+        tally_key(kv, spot, inserted, 0);
+        return inserted;
+    }
     bool wanted = checkpoint_wants(kv, spot);
     if (wanted && !kv_checkpoint_keep(kv, spot))
         return false;
@@ -253,6 +281,13 @@ static struct entry *block_for(struct kv *kv, const struct spot *spot, size_t va
 
 /* ---- changes ---- */
 
+/* Before the key gets its new version. */
+static inline void mark_write(struct kv *kv, const struct spot *spot)
+{
+    if (checkpoint_tracks(kv, spot) && (spot->block == NULL || !rule_is_off(kv->spec, SAFEGUARD_WRITES_MARKED)))
+        kv_checkpoint_mark(kv, spot, kv_store_charge(kv, spot->block));
+}
+
 static void note_changed(struct kv *kv, const struct spot *spot)
 {
     kv_notice_key(kv, spot);
@@ -262,7 +297,7 @@ static void note_changed(struct kv *kv, const struct spot *spot)
 
 static void note_expired(struct kv *kv, const struct spot *spot)
 {
-    kv->figures.expired += spot->db != KV_OWN;
+    kv->figures.expired += spot->db != KV_OWN && !kv_shard_hides(&kv->shard, spot->key);
     kv_notify(kv, spot, NOTIFY_EXPIRED, "expired");
 }
 
@@ -291,6 +326,7 @@ static struct entry *shape(struct kv *kv, struct spot *spot, size_t value_size, 
         return NULL;
     if (kv->undo.running && !keep)
         kv_undo_note(kv, spot);
+    mark_write(kv, spot);
     uint32_t use = kv_use_next(kv, spot, kv->index);
     struct entry *entry = block_for(kv, spot, value_size, deadline_ms, keep);
     if (entry == NULL)
@@ -301,7 +337,7 @@ static struct entry *shape(struct kv *kv, struct spot *spot, size_t value_size, 
     entry_set_version(entry, kv->index);
     entry->use = use;
     entry->noted |= kv->undo.running && !keep;
-    charge(kv, spot->db, before, after);
+    charge(kv, spot, before, after);
     if (spot->entry == NULL && spot->block != NULL)
         note_expired(kv, spot);
     if (spot->entry == NULL)
@@ -358,6 +394,8 @@ struct items kv_store_take_row(struct kv *kv, struct spot *spot)
     }
     if (checkpoint_wants(kv, spot))
         return items_copy(&row); /* the block stays as it is, until it is exchanged */
+    if (checkpoint_tracks(kv, spot))
+        kv_checkpoint_mark(kv, spot, row_charge(row));
     count_row(kv, spot, entry, false);
     if (entry->lodges)
         row = items_copy(&row);
@@ -367,6 +405,7 @@ struct items kv_store_take_row(struct kv *kv, struct spot *spot)
 
 void kv_store_changed(struct kv *kv, const struct spot *spot)
 {
+    mark_write(kv, spot);
     spot->entry->use = kv_use_next(kv, spot, kv->index);
     entry_set_version(spot->entry, kv->index);
     note_changed(kv, spot);
@@ -390,7 +429,7 @@ void kv_store_give_row(struct kv *kv, struct spot *spot, struct items row, enum 
     } else {
         entry = shape(kv, spot, room, deadline_ms, false, UINT64_MAX);
         invariant(entry != NULL, "KV-STORE room for a row was seen to");
-        charge(kv, spot->db, room, ENTRY_ROOT_SIZE);
+        charge(kv, spot, room, ENTRY_ROOT_SIZE);
     }
     entry_set_type(entry, type, encoding);
     set_row(entry, row, room);
@@ -426,11 +465,16 @@ const char *kv_store_drop(struct kv *kv, struct spot *spot)
         return KV_ERROR_MEMORY;
     if (kv->undo.running)
         kv_undo_note(kv, spot);
+    if (checkpoint_tracks(kv, spot) && !rule_is_off(kv->spec, SAFEGUARD_DELETIONS_MARKED))
+        kv_checkpoint_mark(kv, spot, kv_store_charge(kv, spot->block));
     if (spot->entry == NULL)
         note_expired(kv, spot);
     note_changed(kv, spot);
-    charge(kv, spot->db, block_charge(spot->block), 0);
+    charge(kv, spot, block_charge(spot->block), 0);
+    tally_key(kv, spot, -1, 0);
     kv_table_remove(kv->databases[spot->db]->table, spot->hash, spot->block);
+    if (spot->db != KV_OWN)
+        kv->removals.by_hash[spot->hash % KV_REMOVAL_PLACES] = kv->index;
     retire(kv, spot, wanted);
     spot->block = spot->entry = NULL;
     return NULL;

@@ -40,35 +40,6 @@ static void directory_set(struct table *table, struct segment *segment, uint64_t
         table->directory[(prefix << shift) + i] = value;
 }
 
-struct table *kv_table_create_sized(struct heap *heap, const uint64_t hash_key[2], uint64_t count)
-{
-    struct table *table = heap_alloc(heap, sizeof *table);
-    if (table == NULL)
-        return NULL;
-    *table = (struct table){.heap = heap, .hash_key = hash_key};
-    while (count >> table->depth > SEGMENT_FULL * 7 / 8 && table->depth < DEPTH_MAX)
-        table->depth++;
-    uint64_t size = directory_size(table);
-    table->directory =
-        size > heap_size(heap) / sizeof(struct segment) ? NULL : heap_alloc(heap, size * sizeof(uint64_t));
-    uint64_t made = 0;
-    for (struct segment *segment; table->directory != NULL && made < size; made++) {
-        segment = kv_segment_create(heap, table->depth);
-        if (segment == NULL)
-            break;
-        directory_set(table, segment, made);
-    }
-    if (made == size) {
-        table->deepest = size;
-        return table;
-    }
-    while (made > 0)
-        heap_free(heap, segment_at(table, --made));
-    heap_free(heap, table->directory);
-    heap_free(heap, table);
-    return NULL;
-}
-
 struct segment *kv_table_vacancy(struct heap *heap)
 {
     return kv_segment_create(heap, 0);
@@ -270,6 +241,16 @@ bool kv_table_insert(struct table *table, uint64_t hash, struct entry *entry)
         invariant(inserted, "KV-TABLE a widened segment has room");
     }
     table->count++;
+    return true;
+}
+
+bool kv_table_expect(struct table *table, uint64_t hash, uint64_t count)
+{
+    if (table->vacant && !occupy(table))
+        return false;
+    for (uint32_t depth; count >> (depth = segment_of(table, hash)->depth) > SEGMENT_FULL * 7 / 8;)
+        if (depth == DEPTH_MAX || !segment_split(table, hash))
+            return false;
     return true;
 }
 

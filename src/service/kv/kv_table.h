@@ -44,10 +44,9 @@ struct table_cursor {
     uint32_t slot;
 };
 
-/* An empty table, or NULL when the heap is full. `count` entries can be inserted in any order without a split. */
-struct table *kv_table_create_sized(struct heap *heap, const uint64_t hash_key[2], uint64_t count);
 /* Most databases never have a key. Until their first they share a *vacancy*, an empty segment in the same heap. */
 struct segment *kv_table_vacancy(struct heap *heap);
+/* An empty table, or NULL when the heap is full. */
 struct table *kv_table_create_vacant(struct heap *heap, const uint64_t hash_key[2], struct segment *vacancy);
 
 /* Gives back the table's memory and that of its entries, about `bytes` of them (at least one segment's slots are
@@ -64,6 +63,10 @@ void kv_table_foresee(const struct table *table, const uint64_t *hashes, size_t 
 
 /* Adds an entry whose key is not there. False when the heap is full, and then nothing has changed. */
 bool kv_table_insert(struct table *table, uint64_t hash, struct entry *entry);
+
+/* Splits the segment of that hash while it is still empty, as far as a table of `count` entries needs. Entries that
+ * come in the order of their hashes would otherwise crowd at the front of each segment. False when the heap is full. */
+bool kv_table_expect(struct table *table, uint64_t hash, uint64_t count);
 
 /* Puts `entry`, which has the same key, in place of `old`, which must be there. */
 void kv_table_replace(struct table *table, uint64_t hash, const struct entry *old, const struct entry *entry);

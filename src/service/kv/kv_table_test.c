@@ -3,6 +3,16 @@
 
 static const uint64_t hash_key[2] = {3, 4};
 
+/* With a segment of its own, so that all its memory goes with it. */
+static struct table *make_table(struct heap *heap)
+{
+    struct segment *vacancy = kv_table_vacancy(heap);
+    struct table *table = kv_table_create_vacant(heap, hash_key, vacancy);
+    assert_true(kv_table_expect(table, 0, 0));
+    heap_free(heap, vacancy);
+    return table;
+}
+
 static struct entry *make_entry(struct heap *heap, uint64_t number)
 {
     struct entry *entry = heap_alloc(heap, sizeof *entry + sizeof number);
@@ -44,7 +54,7 @@ static void test_against_array(void **state)
     (void)state;
     enum { NUMBERS = 20000, STEPS = 300000 };
     struct heap *heap = heap_create_system((size_t)1 << 30);
-    struct table *table = kv_table_create_sized(heap, hash_key, 0);
+    struct table *table = make_table(heap);
     static struct entry *entries[NUMBERS];
     memset(entries, 0, sizeof entries);
     struct random random;
@@ -89,7 +99,7 @@ static void test_seek(void **state)
     (void)state;
     enum { NUMBERS = 3000 };
     struct heap *heap = heap_create_system((size_t)1 << 30);
-    struct table *table = kv_table_create_sized(heap, hash_key, 0);
+    struct table *table = make_table(heap);
     static uint64_t hashes[NUMBERS];
     for (uint64_t number = 0; number < NUMBERS; number++) {
         hashes[number] = hash_of(table, number);
@@ -119,7 +129,7 @@ static void test_collisions(void **state)
     (void)state;
     enum { KEYS = 3000, PREFIX_BITS = 10 };
     struct heap *heap = heap_create_system((size_t)1 << 30);
-    struct table *table = kv_table_create_sized(heap, hash_key, 0);
+    struct table *table = make_table(heap);
     static uint64_t numbers[KEYS];
     uint32_t count = 0;
     for (uint64_t number = 0; count < KEYS; number++) {
@@ -144,13 +154,16 @@ static void test_sized(void **state)
     (void)state;
     enum { NUMBERS = 10000 };
     struct heap *heap = heap_create_system((size_t)1 << 30);
-    struct table *table = kv_table_create_sized(heap, hash_key, NUMBERS);
+    struct table *table = make_table(heap);
+    assert_true(kv_table_expect(table, 0, NUMBERS));
     uint32_t depth = table->depth;
-    for (uint64_t number = 0; number < NUMBERS; number++)
+    assert_true(heap_used(heap) < NUMBERS * sizeof(uint64_t) / 2); /* most segments do not exist yet */
+    for (uint64_t number = 0; number < NUMBERS; number++) {
+        assert_true(kv_table_expect(table, hash_of(table, number), NUMBERS));
         assert_true(kv_table_insert(table, hash_of(table, number), make_entry(heap, number)));
+    }
     assert_int_equal(table->depth, depth);
     kv_table_check(table);
-    assert_null(kv_table_create_sized(heap, hash_key, UINT64_MAX));
     /* Freed piece by piece, with the entries. */
     uint32_t pieces = 0;
     for (uint64_t bytes = 4096; !kv_table_free_some(table, &bytes); bytes = 4096)
@@ -165,7 +178,7 @@ static void test_full_heap(void **state)
 {
     (void)state;
     struct heap *heap = heap_create_system((size_t)256 << 10);
-    struct table *table = kv_table_create_sized(heap, hash_key, 0);
+    struct table *table = make_table(heap);
     uint64_t number = 0;
     for (;; number++) {
         struct entry *entry = heap_alloc(heap, sizeof *entry + sizeof number);

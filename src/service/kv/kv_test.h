@@ -198,6 +198,34 @@ static inline void kv_test_checkpoint(struct kv_test *test, struct buffer *out, 
     kv_service.checkpoint_end(test->kv);
 }
 
+static inline void kv_test_base(struct kv_test *test, struct buffer *out)
+{
+    buffer_clear(out);
+    assert_true(kv_service.checkpoint_begin_base(test->kv));
+    while (kv_service.checkpoint_next(test->kv, out, 1 << 20))
+        ;
+    kv_service.checkpoint_end(test->kv);
+}
+
+/* Ends the increment that is open, and appends a gap and the base, as a node does. Returns the increment's own size. */
+static inline size_t kv_test_end_increment(struct kv_test *test, struct buffer *out, struct span base)
+{
+    static const uint8_t gap[] = {3, 0, 0, 0, 0, 0, 0, 0, 'g', 'a', 'p'};
+    while (kv_service.checkpoint_next(test->kv, out, 1 << 20))
+        ;
+    kv_service.checkpoint_end(test->kv);
+    size_t size = out->size;
+    assert_true(buffer_append(out, gap, sizeof gap) && buffer_append(out, base.data, base.size));
+    return size;
+}
+
+static inline size_t kv_test_increment(struct kv_test *test, struct buffer *out, struct span base)
+{
+    buffer_clear(out);
+    kv_service.checkpoint_begin_increment(test->kv);
+    return kv_test_end_increment(test, out, base);
+}
+
 /* Restores from bytes, handed over in pieces of `piece` bytes. */
 static inline bool kv_test_restore(struct kv_test *test, struct span bytes, size_t piece)
 {

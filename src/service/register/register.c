@@ -2,6 +2,7 @@
 #include "service/register/register.h"
 
 #include "base/panic.h"
+#include "contract/copies_ops.h"
 #include "contract/reply.h"
 #include "service/none/none.h"
 
@@ -15,3 +16,18 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
 
 const struct service register_service = {WITHOUT_STATE, .name = "register", .needs_reads = READS_WITH_BYTES,
                                          .deliver = deliver};
+
+static const struct service_command copies_commands[] = {
+    {.name = "GET", .op = COPIES_OP_GET, .arguments = 1, .read = true},
+    {.name = "SET", .op = COPIES_OP_SET, .arguments = 2},
+    {.name = "ADD", .op = COPIES_OP_ADD, .arguments = 2},
+    {.name = "MULTIPLY", .op = COPIES_OP_MULTIPLY, .arguments = 3},
+    {.name = "SYNC", .op = COPIES_OP_SYNC},
+    {.name = "ACQUIRE", .op = COPIES_OP_ACQUIRE, .arguments = 1},
+    {.name = "RELEASE", .op = COPIES_OP_RELEASE, .arguments = 1},
+    {.name = "MOVE", .op = COPIES_OP_MOVE, .arguments = 1},
+    {0},
+};
+
+const struct service copies_service = {WITHOUT_STATE, .name = "copies", .commands = copies_commands,
+                                       .needs_reads = READS_WITH_BYTES, .deliver = deliver};

@@ -105,7 +105,8 @@ static bool apply_rules(struct kv_call *call, struct user_draft *draft)
 void kv_users_set(struct kv_call *call)
 {
     struct user_draft draft = {.all_channels = kv_argument_is(kv_call_next(call), "allchannels"),
-                               .before_redis_8 = !kv_has_redis_8(call->kv)};
+                               .before_redis_8 = !kv_has_redis_8(call->kv),
+                               .before_consistency = call->kv->level != 0 && call->kv->level < LEVEL_CONSISTENCY};
     struct span name = kv_call_next(call);
     if (kv_call_failed(call, user_name_check(name) != NULL || call->argc - 2 > USER_RULES_MAX ? KV_ERROR_SYNTAX : NULL))
         return;

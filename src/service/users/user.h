@@ -5,7 +5,7 @@
  *
  *      on nopass              flags
  *      #5e88… #a665…          SHA-256 of its passwords
- *      maxrate=100            limits
+ *      maxrate=100            limits, and last its consistency level
  *      ~app:* %R~shared:*     keys
  *      &news.*                channels
  *      -@all +@read -keys     commands: the last rule that covers one decides
@@ -16,6 +16,7 @@
 
 #include "contract/text.h"
 #include "service/commands.h"
+#include "service/users/consistency_level.h"
 
 enum {
     USER_NAME_SIZE_MAX = 256,
@@ -47,6 +48,8 @@ bool user_has_flag(struct span text, const char *flag);
 const char *user_limit_name(enum user_limit limit);
 /* 0: none. */
 uint64_t user_limit(struct span text, enum user_limit limit);
+#define USER_CONSISTENCY "consistency="
+struct consistency user_consistency(struct span text);
 
 /* The rule that adds this password. */
 void user_hash(struct span password, uint8_t out[USER_HASH_SIZE]);
@@ -73,7 +76,8 @@ struct user_draft {
     /* Does "+get" or "-client|id" name a command? NULL, or why not. Members of two builds might disagree on that, so
      * the service leaves it NULL. */
     const char *(*check_command)(struct span rule);
-    bool before_redis_8; /* the group is below LEVEL_REDIS_8, where members refuse "alldbs" */
+    bool before_redis_8;     /* the group is below LEVEL_REDIS_8, where members refuse "alldbs" */
+    bool before_consistency; /* the same of LEVEL_CONSISTENCY and "consistency=" */
     bool overflows;
     size_t size;
     uint8_t bytes[USER_SIZE_MAX];

@@ -230,17 +230,14 @@ static const char *change_hash(struct user_draft *draft, struct span rule)
     return NULL;
 }
 
-static const char *set_limit(struct user_draft *draft, enum user_limit chosen, struct span digits)
+/* Writes the line of limits anew. The limit `chosen` gets that value, unless it is USER_LIMIT_COUNT. */
+static const char *write_limits(struct user_draft *draft, enum user_limit chosen, uint64_t wanted,
+                                struct consistency level)
 {
-    int64_t wanted;
-    if (!number_parse_i64(digits, &wanted) || wanted < 0)
-        return "A limit is a number such as 100 or 16mb, or 0 for none";
-    if ((chosen == USER_REQUEST || chosen == USER_OUTPUT) && wanted > 0 && wanted < 1024)
-        return "This limit is at least 1024 bytes, or 0 for none";
-    char words[USER_LIMIT_COUNT * 48];
+    char words[(USER_LIMIT_COUNT + 1) * 48];
     struct text line = text_begin(words, sizeof words);
     for (enum user_limit limit = 0; limit < USER_LIMIT_COUNT; limit++) {
-        uint64_t value = limit == chosen ? (uint64_t)wanted : user_limit(text_of(draft), limit);
+        uint64_t value = limit == chosen ? wanted : user_limit(text_of(draft), limit);
         if (value == 0)
             continue;
         text_add(&line, " ");
@@ -248,7 +245,29 @@ static const char *set_limit(struct user_draft *draft, enum user_limit chosen, s
         text_add(&line, "=");
         text_add_u64(&line, value);
     }
+    /* ACL LOAD can bring a level to an older group. Members of an older build drop it here, so all must. */
+    if (level.kind != CONSISTENCY_DEFAULT && !draft->before_consistency) {
+        text_add(&line, " " USER_CONSISTENCY);
+        consistency_print(&line, level, ":");
+    }
     return set_line(draft, USER_LIMITS, words);
+}
+
+static const char *set_limit(struct user_draft *draft, enum user_limit chosen, struct span digits)
+{
+    int64_t wanted;
+    if (!number_parse_i64(digits, &wanted) || wanted < 0)
+        return "A limit is a number such as 100 or 16mb, or 0 for none";
+    if ((chosen == USER_REQUEST || chosen == USER_OUTPUT) && wanted > 0 && wanted < 1024)
+        return "This limit is at least 1024 bytes, or 0 for none";
+    return write_limits(draft, chosen, (uint64_t)wanted, user_consistency(text_of(draft)));
+}
+
+static const char *set_consistency(struct user_draft *draft, struct span name)
+{
+    struct consistency level;
+    return consistency_parse(name, &level) ? write_limits(draft, USER_LIMIT_COUNT, 0, level)
+                                           : "A consistency level is default, " CONSISTENCY_EXPECTED;
 }
 
 static const char *reset(struct user_draft *draft)
@@ -280,6 +299,9 @@ static const char *apply(struct user_draft *draft, struct span rule)
         if (rule.size > name.size && rule.data[name.size] == '=' && command_word_is(name, user_limit_name(limit)))
             return set_limit(draft, limit, span_from(rule, name.size + 1));
     }
+    struct span head = {rule.data, sizeof USER_CONSISTENCY - 1};
+    if (!draft->before_consistency && rule.size >= head.size && command_word_is(head, USER_CONSISTENCY))
+        return set_consistency(draft, span_from(rule, head.size));
     return apply_to_selector(draft, USER_SELECTORS, rule);
 }
 

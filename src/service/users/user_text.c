@@ -75,6 +75,17 @@ uint64_t user_limit(struct span text, enum user_limit limit)
     return 0;
 }
 
+struct consistency user_consistency(struct span text)
+{
+    struct consistency level = {0};
+    for (struct span line = user_line(text, USER_LIMITS), word; user_next_word(&line, &word);) {
+        struct span name = {word.data, size_before(word, '=') + 1};
+        if (name.size <= word.size && command_word_is(name, USER_CONSISTENCY))
+            (void)consistency_parse(span_from(word, name.size), &level);
+    }
+    return level;
+}
+
 void user_hash(struct span password, uint8_t out[USER_HASH_SIZE])
 {
     static const uint8_t digits[] = "0123456789abcdef";

@@ -48,6 +48,7 @@ struct station_host {
     struct peer peers[LOCKSTEP_STATIONS_MAX];
     uv_loop_t loop;
     uv_timer_t timer;
+    uv_async_t roused;
     struct descriptor descriptor;
     pthread_mutex_t lock;
     pthread_t thread;
@@ -227,6 +228,11 @@ static void on_wake(void *context)
     struct station_host *host = context;
     if (!host->working || host->stand_in.lent)
         descriptor_ring(&host->descriptor);
+}
+
+void station_host_rouse(void *host)
+{
+    uv_async_send(&((struct station_host *)host)->roused);
 }
 
 static void on_hold(void *context)
@@ -480,6 +486,7 @@ int lockstep_station_start(struct lockstep_station *station)
     if (!host->threaded && !host->working) {
         static pthread_once_t once = PTHREAD_ONCE_INIT;
         pthread_once(&once, watch_forks);
+        station_share(station);
         host->thread_generation = generation; /* before the thread, which reads it without the lock */
         host->threaded = thread_start_deaf(&host->thread, run, host);
         if (!host->threaded)
@@ -566,11 +573,12 @@ static int open_parts(struct station_host *host, const struct lockstep_station_o
 static void destroy(struct station_host *host)
 {
     if (host->station != NULL)
-        station_close_calls(host->station);
+        station_close_journals(host->station);
     descriptor_close(&host->descriptor);
     if (host->wire != NULL)
         host->wire->close(host->wire);
     uv_close((uv_handle_t *)&host->timer, NULL);
+    uv_close((uv_handle_t *)&host->roused, NULL);
     uv_run(&host->loop, UV_RUN_DEFAULT);
     uv_loop_close(&host->loop);
     free(host->wire);
@@ -613,6 +621,7 @@ int lockstep_station_open(const struct lockstep_station_options *options, struct
     }
     host->descriptor.file = host->descriptor.timer = -1;
     uv_timer_init(&host->loop, &host->timer);
+    uv_async_init(&host->loop, &host->roused, NULL); /* cannot fail: the loop has made the descriptor for itself */
     pthread_mutexattr_t recursive;
     pthread_mutexattr_init(&recursive);
     pthread_mutexattr_settype(&recursive, PTHREAD_MUTEX_RECURSIVE);

@@ -8,4 +8,7 @@
  * stations and without disturbing the parent, whose station goes on. */
 void station_abandon(struct lockstep_station *station);
 
+/* Makes the station of this host work soon. Any thread may call it, without the lock. */
+void station_host_rouse(void *host);
+
 #endif

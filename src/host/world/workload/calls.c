@@ -27,10 +27,4 @@ static void ask_calls(struct world *world, struct client *client, uint32_t node,
     workload_say(world, client, node, drawn == 999 ? "CLAIM" : text);
 }
 
-static const struct service_command commands[] = {
-    {.name = "CALL", .op = REMOTE_CALL_OP_CALL, .arguments = 3, .optional = 1},
-    {.name = "CLAIM", .op = REMOTE_CALL_OP_CLAIM},
-    {0},
-};
-
-const struct workload calls_workload = {.service = "calls", .ask_raw = ask_calls, .protocol_commands = commands};
+const struct workload calls_workload = {.service = "calls", .ask_raw = ask_calls};

@@ -1,6 +1,5 @@
 /* Clients of a club publish messages, and make their nodes join and leave. */
 #include "host/world/workload/workload.h"
-#include "protocol/group/membership_server.h"
 
 /* Goodbyes end with the faults, so that the group comes to rest. */
 static void ask_club(struct world *world, struct client *client, uint32_t node, bool read)
@@ -12,10 +11,4 @@ static void ask_club(struct world *world, struct client *client, uint32_t node, 
         workload_publish(world, client, node, read);
 }
 
-static const struct service_command commands[] = {
-    {.name = "JOIN", .op = MEMBERSHIP_OP_JOIN},
-    {.name = "LEAVE", .op = MEMBERSHIP_OP_LEAVE},
-    {0},
-};
-
-const struct workload club_workload = {.service = "club", .ask_raw = ask_club, .protocol_commands = commands};
+const struct workload club_workload = {.service = "club", .ask_raw = ask_club};

@@ -6,13 +6,18 @@
 #define WORKLOAD_LIST(X)                                                                                               \
     X(kv)                                                                                                              \
     X(kv_groups)                                                                                                       \
+    X(copies)                                                                                                          \
     X(register)                                                                                                        \
     X(desk)                                                                                                            \
     X(account)                                                                                                         \
     X(till)                                                                                                            \
+    X(letters)                                                                                                         \
+    X(coffee)                                                                                                          \
     X(token)                                                                                                           \
     X(proposal)                                                                                                        \
+    X(job)                                                                                                             \
     X(topic)                                                                                                           \
+    X(relay)                                                                                                           \
     X(club)                                                                                                            \
     X(calls)
 

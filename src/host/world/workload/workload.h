@@ -25,9 +25,6 @@ struct workload {
      * false if it has asked nothing. The others use `ask_raw`, which may ignore the wish for a read. */
     bool (*ask)(struct world *world, struct client *client, uint32_t node);
     void (*ask_raw)(struct world *world, struct client *client, uint32_t node, bool read);
-
-    /* Commands that the group's protocol executes in the service's place, as in `struct service`. May be NULL. */
-    const struct service_command *protocol_commands;
 };
 
 /* Never NULL: the clients of a service without a workload ask nothing. */

@@ -16,6 +16,7 @@ FIELDS(leader_read, LEADER_READ_FIELDS)
 FIELDS(leader_read_ack, LEADER_READ_ACK_FIELDS)
 FIELDS(leader_count, LEADER_COUNT_FIELDS)
 FIELDS(leader_count_ack, LEADER_COUNT_ACK_FIELDS)
+FIELDS(leader_lease, LEADER_LEASE_FIELDS)
 FIELDS(paxos_install, PAXOS_INSTALL_FIELDS)
 FIELDS(paxos_recover, PAXOS_RECOVER_FIELDS)
 FIELDS(paxos_recover_ack, PAXOS_RECOVER_ACK_FIELDS)
@@ -40,6 +41,8 @@ static const struct message_type message_types[] = {
     [PAXOS_INSTALL] = MESSAGE_TYPE("INSTALL", paxos_install, paxos_install_fields),
     [PAXOS_RECOVER] = MESSAGE_TYPE("RECOVER", paxos_recover, paxos_recover_fields),
     [PAXOS_RECOVER_ACK] = MESSAGE_TYPE("RECOVER_ACK", paxos_recover_ack, paxos_recover_ack_fields),
+    [PAXOS_LEASE] = MESSAGE_TYPE_SINCE(LEVEL_LEASES, "LEASE", leader_lease, leader_lease_fields),
+    [PAXOS_LEASE_ACK] = MESSAGE_TYPE_SINCE(LEVEL_LEASES, "LEASE_ACK", leader_lease, leader_lease_fields),
 };
 static const struct message_type record_types[] = {
     [PAXOS_ENTRY] = MESSAGE_TYPE("ENTRY", paxos_entry, paxos_entry_fields),
@@ -61,13 +64,19 @@ uint64_t paxos_store(struct paxos *self, const struct event *event, uint16_t typ
     return position;
 }
 
+uint8_t paxos_flags(const struct paxos *self)
+{
+    return (uint8_t)((self->recovering ? PAXOS_RECOVERING : 0) |
+                     (lease_is_owed(&self->lease, self->now_ns) ? PAXOS_OWES_LEASE : 0));
+}
+
 static void state_store(struct paxos *self, const struct event *event, uint8_t flags, struct effects *out)
 {
     const struct paxos_state record = {
         .sequence = ++self->state_sequence,
         .round = self->promised.round,
         .node = self->promised.node,
-        .flags = (uint8_t)(flags | (self->recovering ? PAXOS_RECOVERING : 0)),
+        .flags = (uint8_t)(flags | paxos_flags(self)),
     };
     self->state_position = paxos_store(self, event, PAXOS_STATE, &record, out);
     self->state_dirty = false;
@@ -142,6 +151,7 @@ static void on_rested(struct paxos *self, const struct event *event)
 {
     if (self->role == PAXOS_LEADER) {
         peers_expect(&self->peers, event->now_ns + event->late_ns, self->spec->tuning.election_timeout_ns);
+        lease_rested(&self->lease, &self->peers, event->now_ns);
     } else if (self->leader == event->peer.node) {
         self->heard_ns = event->now_ns;
         election_timer_led(&self->timer, event->now_ns);
@@ -203,6 +213,8 @@ static handler *const handlers[PAXOS_MESSAGE_COUNT] = {
     [PAXOS_INSTALL] = paxos_on_install,
     [PAXOS_RECOVER] = paxos_on_recover,
     [PAXOS_RECOVER_ACK] = paxos_on_recover_ack,
+    [PAXOS_LEASE] = paxos_on_lease,
+    [PAXOS_LEASE_ACK] = paxos_on_lease_ack,
 };
 
 static void on_message(struct paxos *self, const struct event *event, struct effects *out)
@@ -250,6 +262,7 @@ static void step(void *member, const struct event *event, struct effects *out)
         paxos_restore(self, event);
         return;
     case EVENT_START:
+        lease_start(&self->lease, event);
         paxos_start(self, event, out);
         break;
     case EVENT_STORED:
@@ -384,7 +397,7 @@ const struct protocol paxos_protocol = {
     .atomic = true,
     .durable = true,
     .rests = true,
-    .heartbeat_answers = 1 << PAXOS_ACCEPTED | 1 << PAXOS_BEAT_ACK,
+    .heartbeat_answers = 1 << PAXOS_ACCEPTED | 1 << PAXOS_BEAT_ACK | 1 << PAXOS_LEASE_ACK,
     .masks = MASKS_TIMING,
     .members_for_k = MEMBERS_2K_PLUS_1,
     .maturity = MATURITY_PRODUCTION,
@@ -393,6 +406,8 @@ const struct protocol paxos_protocol = {
     .timers = timers,
     .parts = {[DETECTOR_SLOT] = &silence_detector.part},
     .ablations = ablations,
+    .settings = lease_settings,
+    .check_settings = lease_check_settings,
     .heap_size = heap_bytes,
     .effects_max = effects_max,
     .scratch_max = scratch_max,

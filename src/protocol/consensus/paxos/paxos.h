@@ -14,13 +14,13 @@
  * acceptor), paxos_lead.c and paxos_progress.c (phase 2: the leader), paxos_accept.c (phase 2: the acceptor and
  * learner), paxos_request.c (what clients ask for), paxos_snapshot.c (delivery, checkpoints, adoption), paxos_recover.c
  * (members that forgot), paxos_check.c (invariants), paxos_print.c, paxos_look.c, paxos_canonical.c. Shared with Raft:
- * peers.h (who counts), pacing.h (what each is sent), reads.h, intake.h (updates, forwarding), election_timer.h,
- * own_disk.h, quorum.h.
+ * peers.h (who counts), pacing.h (what each is sent), reads.h, lease.h, intake.h (updates, forwarding),
+ * election_timer.h, own_disk.h, quorum.h.
  *
  * Deviations, each explained where it is made: a value that a new leader proposes anew is not written again, a RENEW
  * record says that it was accepted in the new ballot; reports of phase 1 come in pieces that the candidate asks for;
  * acceptances are acknowledged as the prefix accepted in the ballot; a round that raises no ballot comes before phase
- * 1, so that a member that was cut off disturbs nobody. Limits: no change of membership, no leases. */
+ * 1, so that a member that was cut off disturbs nobody. Limits: no change of membership. */
 #ifndef LOCKSTEP_PROTOCOL_CONSENSUS_PAXOS_H
 #define LOCKSTEP_PROTOCOL_CONSENSUS_PAXOS_H
 
@@ -36,21 +36,23 @@ extern const struct protocol paxos_protocol;
 /* Places of the messages in the table, which are their types on the wire: append only. In PREPARE, ACCEPT and INSTALL
  * the ballot's node is the sender, in the answers it is the receiver. */
 enum paxos_message {
-    PAXOS_PREPARE,    /* phase 1a; with `pre`: would you promise? */
-    PAXOS_PROMISE,    /* phase 1b: one run of what was accepted */
-    PAXOS_ACCEPT,     /* phase 2a: proposals, or only news of what is chosen and of the beat */
-    PAXOS_ACCEPTED,   /* phase 2b: on disk up to here */
-    PAXOS_NACK,       /* a higher ballot was promised */
-    PAXOS_BEAT_ACK,   /* "nothing higher than your ballot", sent before the own disk write */
-    PAXOS_FORWARD,    /* a client's bundle, from the member that got it to the leader */
-    PAXOS_REFUSE,     /* answer to FORWARD when the bundle was not taken */
-    PAXOS_READ,       /* which slot must I have executed before I serve reads? */
+    PAXOS_PREPARE,  /* phase 1a; with `pre`: would you promise? */
+    PAXOS_PROMISE,  /* phase 1b: one run of what was accepted */
+    PAXOS_ACCEPT,   /* phase 2a: proposals, or only news of what is chosen and of the beat */
+    PAXOS_ACCEPTED, /* phase 2b: on disk up to here */
+    PAXOS_NACK,     /* a higher ballot was promised */
+    PAXOS_BEAT_ACK, /* "nothing higher than your ballot", sent before the own disk write */
+    PAXOS_FORWARD,  /* a client's bundle, from the member that got it to the leader */
+    PAXOS_REFUSE,   /* answer to FORWARD when the bundle was not taken */
+    PAXOS_READ,     /* which slot must I have executed before I serve reads? */
     PAXOS_READ_ACK,
-    PAXOS_COUNT,      /* how many members have stored this index? */
+    PAXOS_COUNT, /* how many members have stored this index? */
     PAXOS_COUNT_ACK,
-    PAXOS_INSTALL,    /* the slots that you need are gone, adopt my checkpoint */
-    PAXOS_RECOVER,    /* a member that forgot what it promised asks for everybody's promise */
+    PAXOS_INSTALL, /* the slots that you need are gone, adopt my checkpoint */
+    PAXOS_RECOVER, /* a member that forgot what it promised asks for everybody's promise */
     PAXOS_RECOVER_ACK,
+    PAXOS_LEASE, /* leader: promise to elect nobody else for a while */
+    PAXOS_LEASE_ACK,
     PAXOS_MESSAGE_COUNT,
 };
 
@@ -130,6 +132,7 @@ MESSAGE_STRUCT(paxos_state, PAXOS_STATE_FIELDS)
 enum paxos_state_flag {
     PAXOS_RECOVERING = 1, /* the member forgot promises and is not filled yet: it neither promises nor counts */
     PAXOS_AFTER_LOSS = 2, /* it began anew here, without any slot above its checkpoint */
+    PAXOS_OWES_LEASE = 4, /* it may have promised a lease (lease.h) */
 };
 
 #define PAXOS_RENEW_FIELDS(FIELD, S) FIELD(S, U64, round) FIELD(S, NODE, node) FIELD(S, U64, first) FIELD(S, U64, last)
@@ -166,6 +169,7 @@ struct paxos_ballot paxos_promised(const void *self);
 enum paxos_role paxos_role(const void *self);
 const char *paxos_role_name(enum paxos_role role);
 bool paxos_recovering(const void *self);
+int64_t paxos_leased_until_ns(const void *self); /* see leased.h */
 uint64_t paxos_commit_slot(const void *self);  /* all up to it are known to be chosen */
 uint64_t paxos_first_slot(const void *self); /* that is kept in memory; top + 1 when there is none */
 uint64_t paxos_top_slot(const void *self);   /* highest one that was accepted, or the one before the first */

@@ -14,6 +14,7 @@
 #include "protocol/consensus/shared/election_timer.h"
 #include "protocol/consensus/shared/intake.h"
 #include "protocol/consensus/shared/leader_room.h"
+#include "protocol/consensus/shared/lease.h"
 #include "protocol/consensus/shared/own_disk.h"
 #include "protocol/consensus/shared/pacing.h"
 #include "protocol/consensus/shared/reads.h"
@@ -46,6 +47,7 @@ struct paxos {
     struct own_disk disk;
     struct election_timer timer;
     struct reads reads;
+    struct lease lease;
     struct intake intake;
     uint64_t incarnation;
     int64_t now_ns; /* of the event under way */
@@ -127,6 +129,8 @@ static inline struct paxos_ballot paxos_ballot_of(uint64_t round, uint32_t node)
 {
     return (struct paxos_ballot){round, node};
 }
+/* The flags of the state that is stored, in a record or in a checkpoint. */
+uint8_t paxos_flags(const struct paxos *self);
 /* Stores a record and keeps account of the write. */
 uint64_t paxos_store(struct paxos *self, const struct event *event, uint16_t type, const void *body,
                      struct effects *out);
@@ -202,6 +206,8 @@ void paxos_request_create(struct paxos *self);
 void paxos_on_request(struct paxos *self, const struct event *event, struct effects *out);
 /* FORWARD to COUNT_ACK: what is handed on to the leader, and its answers. */
 void paxos_on_leader_message(struct paxos *self, const struct event *event, struct effects *out);
+void paxos_on_lease(struct paxos *self, const struct event *event, struct effects *out);
+void paxos_on_lease_ack(struct paxos *self, const struct event *event, struct effects *out);
 void paxos_read_timeout(struct paxos *self, const struct event *event, struct effects *out);
 /* Leader, before it sends: ends the round that a majority answered, begins the next one. */
 void paxos_read_beats(struct paxos *self, const struct event *event, struct effects *out);

@@ -28,6 +28,7 @@ void paxos_propose(struct paxos *self, const struct event *event, struct span bu
 void paxos_lead(struct paxos *self, const struct event *event, struct effects *out)
 {
     self->reads.remote_gathered = 0;
+    self->lease.ask_due = true;
     self->own_match = self->commit;
     self->checkpoint_wanted = 0;
     peers_lead(&self->peers, self->window.top + 1, event->now_ns + event->late_ns,
@@ -77,6 +78,7 @@ void paxos_heartbeat(struct paxos *self, const struct event *event, struct effec
         return;
     }
     peers_heartbeat(&self->peers, event->now_ns, out);
+    self->lease.ask_due = true;
     effect_arm(out, PAXOS_SLOT, PAXOS_TIMER_HEARTBEAT, 0, event->now_ns + self->spec->tuning.heartbeat_ns);
 }
 
@@ -174,4 +176,5 @@ void paxos_lead_turn(struct paxos *self, const struct event *event, struct effec
     const struct pacing_bounds bounds = {self->now_ns, &self->spec->tuning, self->window.head,
                                          self->checkpoints.send_from};
     pacing_turn(&self->peers, &source, self, &bounds, out);
+    lease_ask(&self->lease, &self->peers, self->promised.round, event, out);
 }

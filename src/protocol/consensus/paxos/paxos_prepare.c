@@ -158,6 +158,8 @@ void paxos_election_timeout(struct paxos *self, const struct event *event, struc
         election_timer_arm(&self->timer, out);
         return;
     }
+    if (lease_defers_campaign(&self->lease, &self->timer, event->now_ns, out))
+        return;
     paxos_make_room(self);
     bool hangs = own_disk_stalled(&self->disk, event->now_ns, election_timer_patience_ns(&self->timer));
     bool able = !paxos_abstains(self) && !self->checkpoints.adopting && !hangs && paxos_window_room(&self->window) > 0;
@@ -181,6 +183,7 @@ void paxos_peer_lost(struct paxos *self, const struct event *event, uint32_t nod
     if (node != self->leader || self->role == PAXOS_LEADER)
         return;
     paxos_set_leader(self, event, 0, out);
+    lease_leader_lost(&self->lease);
     election_timer_broken(&self->timer, event->now_ns);
     election_timer_arm(&self->timer, out);
 }

@@ -84,6 +84,7 @@ void paxos_print(const void *member, struct text *out)
         number(out, "checkpoint", self->checkpoint_slot);
     if (self->checkpoints.adopting)
         text_add(out, " adopts=yes");
+    lease_print(&self->lease, &self->peers, self->role == PAXOS_LEADER, self->now_ns, out);
     if (self->disk.full)
         text_add(out, " disk=full");
 }

@@ -113,7 +113,8 @@ void paxos_on_prepare(struct paxos *self, const struct event *event, struct effe
 {
     const struct paxos_prepare *prepare = event->message.body;
     struct paxos_ballot ballot = paxos_ballot_of(prepare->round, event->message.from.node);
-    bool able = !paxos_abstains(self) && prepare->from >= paxos_first_sendable(self);
+    bool able = !paxos_abstains(self) && prepare->from >= paxos_first_sendable(self) &&
+                !lease_forbids_vote(&self->lease, event->now_ns);
     if (prepare->pre) {
         on_pre(self, event, able, out);
         return;

@@ -1,4 +1,4 @@
-/* Paxos: what its clients ask for: how intake.h and reads.h see a Paxos member.
+/* Paxos: what its clients ask for: how intake.h, reads.h and lease.h see a Paxos member.
  *
  * Reads (MPX-4) are confirmed by a majority of which nobody has promised a higher ballot. Whatever was chosen before,
  * in any ballot up to its own, the leader knew or had to choose again; so it must have chosen all that it took over
@@ -14,6 +14,8 @@ static const struct leader_wire wire = {
     .read_ack = PAXOS_READ_ACK,
     .count = PAXOS_COUNT,
     .count_ack = PAXOS_COUNT_ACK,
+    .lease = PAXOS_LEASE,
+    .lease_ack = PAXOS_LEASE_ACK,
     .read_timer = PAXOS_TIMER_READ,
 };
 
@@ -72,6 +74,7 @@ void paxos_request_create(struct paxos *self)
     self->intake = (struct intake){.order = &order, .self = self, .peers = &self->peers, .reads = &self->reads};
     self->reads.wire = &wire;
     self->reads.spec = self->spec;
+    lease_create(&self->lease, self->spec, &wire);
 }
 
 static struct intake_role part(const struct paxos *self, const struct event *event)
@@ -95,6 +98,30 @@ void paxos_on_leader_message(struct paxos *self, const struct event *event, stru
         paxos_reject(out, why, event->message.from.node);
 }
 
+void paxos_on_lease(struct paxos *self, const struct event *event, struct effects *out)
+{
+    const struct leader_lease *request = event->message.body;
+    if (request->term != self->promised.round || event->message.from.node != self->leader || paxos_refills(self))
+        return;
+    struct effect_send *answer = lease_promise(&self->lease, event, &self->state_dirty, out);
+    if (answer != NULL)
+        answer->after = paxos_state_after(self, event, out);
+}
+
+void paxos_on_lease_ack(struct paxos *self, const struct event *event, struct effects *out)
+{
+    const struct leader_lease *answer = event->message.body;
+    (void)out;
+    if (self->role == PAXOS_LEADER && answer->term == self->promised.round)
+        lease_on_answer(&self->lease, &self->peers, event);
+}
+
+int64_t paxos_leased_until_ns(const void *member)
+{
+    const struct paxos *self = member;
+    return self->role == PAXOS_LEADER ? lease_until_ns(&self->lease, &self->peers) : 0;
+}
+
 void paxos_read_timeout(struct paxos *self, const struct event *event, struct effects *out)
 {
     if (self->role != PAXOS_LEADER)
@@ -111,6 +138,7 @@ void paxos_read_beats(struct paxos *self, const struct event *event, struct effe
     const struct reads_leader leader = {
         .commit = self->commit,
         .current = self->commit >= self->takeover_last,
+        .leased = lease_covers_reads(&self->lease, &self->peers, event->now_ns),
         .trust = paxos_ablated(self, PAXOS_ABLATION_READ_NO_ROUND),
         .time_ns = event->wall_ns > self->applied_time_ns ? event->wall_ns : self->applied_time_ns,
     };

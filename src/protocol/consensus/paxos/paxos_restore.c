@@ -41,6 +41,7 @@ static void restore_part(struct paxos *self, const struct event_restore *restore
     self->promised = paxos_ballot_of(part.round, part.node);
     self->state_sequence = part.sequence;
     self->recovering = (part.flags & PAXOS_RECOVERING) != 0;
+    self->lease.restored |= (part.flags & PAXOS_OWES_LEASE) != 0;
 }
 
 /* All that is not in the checkpoint is forgotten. */
@@ -76,6 +77,7 @@ static void restore_untold(struct paxos *self, const struct paxos_state *record,
 static void restore_state(struct paxos *self, const struct paxos_state *record, uint64_t position)
 {
     if (self->restore_untold.either) {
+        self->lease.restored |= (record->flags & PAXOS_OWES_LEASE) != 0;
         restore_untold(self, record, position);
         return;
     }
@@ -87,6 +89,7 @@ static void restore_state(struct paxos *self, const struct paxos_state *record, 
     self->state_position = position;
     self->promised = paxos_ballot_of(record->round, record->node);
     self->recovering = (record->flags & PAXOS_RECOVERING) != 0;
+    self->lease.restored = (record->flags & PAXOS_OWES_LEASE) != 0;
 }
 
 static bool restore_entry(struct paxos *self, const struct event_restore *restore)

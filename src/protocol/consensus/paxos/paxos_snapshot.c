@@ -103,7 +103,7 @@ void paxos_checkpoint(struct paxos *self, struct effects *out)
         .sequence = self->state_sequence,
         .round = self->promised.round,
         .node = self->promised.node,
-        .flags = self->recovering ? PAXOS_RECOVERING : 0,
+        .flags = paxos_flags(self),
         .head = keep,
     };
     uint64_t keep_from = keep_position(self, keep, out->next_position);

@@ -15,6 +15,7 @@ FIELDS(leader_read, LEADER_READ_FIELDS)
 FIELDS(leader_read_ack, LEADER_READ_ACK_FIELDS)
 FIELDS(leader_count, LEADER_COUNT_FIELDS)
 FIELDS(leader_count_ack, LEADER_COUNT_ACK_FIELDS)
+FIELDS(leader_lease, LEADER_LEASE_FIELDS)
 FIELDS(raft_install, RAFT_INSTALL_FIELDS)
 FIELDS(raft_recover, RAFT_RECOVER_FIELDS)
 FIELDS(raft_recover_ack, RAFT_RECOVER_ACK_FIELDS)
@@ -38,6 +39,8 @@ static const struct message_type message_types[] = {
     [RAFT_INSTALL] = MESSAGE_TYPE("INSTALL", raft_install, raft_install_fields),
     [RAFT_RECOVER] = MESSAGE_TYPE("RECOVER", raft_recover, raft_recover_fields),
     [RAFT_RECOVER_ACK] = MESSAGE_TYPE("RECOVER_ACK", raft_recover_ack, raft_recover_ack_fields),
+    [RAFT_LEASE] = MESSAGE_TYPE_SINCE(LEVEL_LEASES, "LEASE", leader_lease, leader_lease_fields),
+    [RAFT_LEASE_ACK] = MESSAGE_TYPE_SINCE(LEVEL_LEASES, "LEASE_ACK", leader_lease, leader_lease_fields),
 };
 static const struct message_type record_types[] = {
     [RAFT_ENTRY] = MESSAGE_TYPE("ENTRY", raft_entry, raft_entry_fields),
@@ -59,13 +62,19 @@ uint64_t raft_store(struct raft *self, const struct event *event, uint16_t type,
     return position;
 }
 
+uint8_t raft_flags(const struct raft *self)
+{
+    return (uint8_t)((self->recovering ? RAFT_RECOVERING : 0) |
+                     (lease_is_owed(&self->lease, self->now_ns) ? RAFT_OWES_LEASE : 0));
+}
+
 static void hard_store(struct raft *self, const struct event *event, uint8_t flags, struct effects *out)
 {
     const struct raft_hard_state record = {
         .sequence = ++self->hard_sequence,
         .term = self->term,
         .voted_for = self->voted_for,
-        .flags = (uint8_t)(flags | (self->recovering ? RAFT_RECOVERING : 0)),
+        .flags = (uint8_t)(flags | raft_flags(self)),
         .last_index = raft_log_last_index(&self->log),
         .last_term = raft_log_last_term(&self->log),
     };
@@ -122,6 +131,7 @@ static void on_rested(struct raft *self, const struct event *event)
 {
     if (self->role == RAFT_LEADER) {
         peers_expect(&self->peers, event->now_ns + event->late_ns, self->spec->tuning.election_timeout_ns);
+        lease_rested(&self->lease, &self->peers, event->now_ns);
     } else if (self->leader == event->peer.node) {
         self->heard_ns = event->now_ns;
         election_timer_led(&self->timer, event->now_ns);
@@ -182,6 +192,8 @@ static handler *const handlers[RAFT_MESSAGE_COUNT] = {
     [RAFT_INSTALL] = raft_on_install,
     [RAFT_RECOVER] = raft_on_recover,
     [RAFT_RECOVER_ACK] = raft_on_recover_ack,
+    [RAFT_LEASE] = raft_on_lease,
+    [RAFT_LEASE_ACK] = raft_on_lease_ack,
 };
 
 static void on_message(struct raft *self, const struct event *event, struct effects *out)
@@ -228,6 +240,7 @@ static void step(void *member, const struct event *event, struct effects *out)
         raft_restore(self, event);
         return;
     case EVENT_START:
+        lease_start(&self->lease, event);
         raft_start(self, event, out);
         break;
     case EVENT_STORED:
@@ -412,7 +425,7 @@ const struct protocol raft_protocol = {
     .atomic = true,
     .durable = true,
     .rests = true,
-    .heartbeat_answers = 1 << RAFT_APPEND_ACK | 1 << RAFT_ROUND_ACK,
+    .heartbeat_answers = 1 << RAFT_APPEND_ACK | 1 << RAFT_ROUND_ACK | 1 << RAFT_LEASE_ACK,
     .masks = MASKS_TIMING,
     .members_for_k = MEMBERS_2K_PLUS_1,
     .maturity = MATURITY_PRODUCTION,
@@ -421,6 +434,8 @@ const struct protocol raft_protocol = {
     .timers = timers,
     .parts = {[DETECTOR_SLOT] = &silence_detector.part},
     .ablations = ablations,
+    .settings = lease_settings,
+    .check_settings = lease_check_settings,
     .heap_size = heap_bytes,
     .effects_max = effects_max,
     .scratch_max = scratch_max,

@@ -13,13 +13,13 @@
  * raft_append.c and raft_progress.c (leader), raft_follow.c (follower), raft_request.c (what clients ask for),
  * raft_snapshot.c (delivery, checkpoints, adoption), raft_recover.c (members that forgot), raft_log.c (the log in
  * memory), raft_check.c (invariants), raft_print.c and raft_canonical.c (the state for people and for the explorer).
- * Shared with Paxos: peers.h (who counts), pacing.h (what each is sent), reads.h, intake.h (updates, forwarding),
- * election_timer.h, own_disk.h, quorum.h.
+ * Shared with Paxos: peers.h (who counts), pacing.h (what each is sent), reads.h, lease.h, intake.h (updates,
+ * forwarding), election_timer.h, own_disk.h, quorum.h.
  *
  * Deviations from the thesis, each explained where it is made: entries are bundles; commitment is pushed to the member
  * whose client waits; reads of followers go through the leader's round (section 6.4) and are served locally; a member
  * that lost its disk is refilled before it may vote (not in the thesis); the candidate sends its requests for votes
- * while its own vote is being written. Limits: no leases. Members and the lead change by succession, in node/. */
+ * while its own vote is being written. Members and the lead change by succession, in node/. */
 #ifndef LOCKSTEP_PROTOCOL_CONSENSUS_RAFT_H
 #define LOCKSTEP_PROTOCOL_CONSENSUS_RAFT_H
 
@@ -33,20 +33,22 @@ extern const struct protocol raft_protocol;
 
 /* Places of the messages in the table, which are their types on the wire: append only. */
 enum raft_message {
-    RAFT_APPEND,      /* leader: records, or only news of its commit index and round */
-    RAFT_APPEND_ACK,  /* what is on disk, or why the records did not fit */
-    RAFT_ROUND_ACK,   /* "you still lead", sent before the own disk write */
-    RAFT_VOTE,        /* candidate, or pre-candidate */
+    RAFT_APPEND,     /* leader: records, or only news of its commit index and round */
+    RAFT_APPEND_ACK, /* what is on disk, or why the records did not fit */
+    RAFT_ROUND_ACK,  /* "you still lead", sent before the own disk write */
+    RAFT_VOTE,       /* candidate, or pre-candidate */
     RAFT_VOTE_ACK,
-    RAFT_FORWARD,     /* a client's bundle, from the member that got it to the leader */
-    RAFT_REFUSE,      /* answer to FORWARD when the bundle was not taken */
-    RAFT_READ,        /* follower: which index must I reach before I serve reads? */
+    RAFT_FORWARD, /* a client's bundle, from the member that got it to the leader */
+    RAFT_REFUSE,  /* answer to FORWARD when the bundle was not taken */
+    RAFT_READ,    /* follower: which index must I reach before I serve reads? */
     RAFT_READ_ACK,
-    RAFT_COUNT,       /* follower: how many members have stored this index? */
+    RAFT_COUNT, /* follower: how many members have stored this index? */
     RAFT_COUNT_ACK,
-    RAFT_INSTALL,     /* leader: the entries that you need are gone, adopt my checkpoint */
-    RAFT_RECOVER,     /* a member that forgot what it promised asks for everybody's term */
+    RAFT_INSTALL, /* leader: the entries that you need are gone, adopt my checkpoint */
+    RAFT_RECOVER, /* a member that forgot what it promised asks for everybody's term */
     RAFT_RECOVER_ACK,
+    RAFT_LEASE, /* leader: promise to elect nobody else for a while */
+    RAFT_LEASE_ACK,
     RAFT_MESSAGE_COUNT,
 };
 
@@ -118,6 +120,7 @@ MESSAGE_STRUCT(raft_hard_state, RAFT_HARD_STATE_FIELDS)
 enum raft_hard_flag {
     RAFT_RECOVERING = 1, /* the member forgot promises and is not filled yet: it neither votes nor counts */
     RAFT_AFTER_LOSS = 2, /* it knew of all damage before this record, and went on from where its log ended then */
+    RAFT_OWES_LEASE = 4, /* it may have promised a lease (lease.h) */
 };
 
 #define RAFT_BASE_FIELDS(FIELD, S) FIELD(S, U64, index) FIELD(S, U64, term) FIELD(S, TIME, time)
@@ -155,6 +158,7 @@ uint64_t raft_commit_index(const void *self);
 uint64_t raft_first_index(const void *self);     /* of the log kept in memory; last + 1 when it is empty */
 uint64_t raft_last_index(const void *self);
 bool raft_recovering(const void *self);
+int64_t raft_leased_until_ns(const void *self); /* see leased.h */
 
 /* The entry that covers `index`; false when the log does not hold it. */
 bool raft_entry_at(const void *self, uint64_t index, uint64_t *term, uint64_t *first, uint32_t *count,

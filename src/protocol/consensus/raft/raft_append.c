@@ -44,6 +44,7 @@ void raft_lead(struct raft *self, const struct event *event, struct effects *out
 {
     self->term_first = raft_log_last_index(&self->log) + 1;
     self->reads.remote_gathered = 0;
+    self->lease.ask_due = true;
     peers_lead(&self->peers, self->log.tail, event->now_ns + event->late_ns, self->spec->tuning.election_timeout_ns);
     invariant(raft_log_after(&self->log, self->commit, &self->committed), "the commit index is a boundary");
     self->uncommitted_bytes = 0;
@@ -88,6 +89,7 @@ void raft_heartbeat(struct raft *self, const struct event *event, struct effects
         return;
     }
     peers_heartbeat(&self->peers, event->now_ns, out);
+    self->lease.ask_due = true;
     effect_arm(out, RAFT_SLOT, RAFT_TIMER_HEARTBEAT, 0, event->now_ns + self->spec->tuning.heartbeat_ns);
 }
 
@@ -193,4 +195,5 @@ void raft_lead_turn(struct raft *self, const struct event *event, struct effects
     const struct pacing_bounds bounds = {self->now_ns, &self->spec->tuning, self->log.head,
                                          self->checkpoints.send_from};
     pacing_turn(&self->peers, &source, self, &bounds, out);
+    lease_ask(&self->lease, &self->peers, self->term, event, out);
 }

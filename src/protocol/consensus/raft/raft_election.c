@@ -137,6 +137,8 @@ void raft_election_timeout(struct raft *self, const struct event *event, struct 
         election_timer_arm(&self->timer, out);
         return;
     }
+    if (lease_defers_campaign(&self->lease, &self->timer, event->now_ns, out))
+        return;
     raft_log_make_room(self);
     bool hangs = own_disk_stalled(&self->disk, event->now_ns, election_timer_patience_ns(&self->timer));
     bool able = !raft_abstains(self) && !self->checkpoints.adopting && !hangs && raft_log_room(&self->log) > 0;
@@ -160,6 +162,7 @@ void raft_election_peer_lost(struct raft *self, const struct event *event, uint3
     if (node != self->leader || self->role == RAFT_LEADER)
         return;
     raft_set_leader(self, event, 0, out);
+    lease_leader_lost(&self->lease);
     election_timer_broken(&self->timer, event->now_ns);
     election_timer_arm(&self->timer, out);
 }
@@ -238,6 +241,10 @@ void raft_on_vote(struct raft *self, const struct event *event, struct effects *
     const struct raft_vote *request = event->message.body;
     uint32_t candidate = event->message.from.node;
     bool heard = leader_heard(self, event->now_ns);
+    if (lease_forbids_vote(&self->lease, event->now_ns)) {
+        answer(self, event, false, out);
+        return;
+    }
     if (request->pre) {
         bool granted = !raft_abstains(self) && !heard && request->term > self->term && log_current(self, request);
         answer(self, event, granted, out);

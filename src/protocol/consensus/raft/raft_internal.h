@@ -13,6 +13,7 @@
 #include "protocol/consensus/shared/election_timer.h"
 #include "protocol/consensus/shared/intake.h"
 #include "protocol/consensus/shared/leader_room.h"
+#include "protocol/consensus/shared/lease.h"
 #include "protocol/consensus/shared/own_disk.h"
 #include "protocol/consensus/shared/pacing.h"
 #include "protocol/consensus/shared/reads.h"
@@ -42,6 +43,7 @@ struct raft {
     struct own_disk disk;
     struct election_timer timer;
     struct reads reads;
+    struct lease lease;
     struct intake intake;
     uint64_t incarnation;
     int64_t now_ns; /* of the event under way */
@@ -110,6 +112,8 @@ static inline bool raft_ablated(const struct raft *self, uint32_t bit)
 {
     return (self->spec->ablations & bit) != 0;
 }
+/* The flags of the state that is stored, in a record or in a checkpoint. */
+uint8_t raft_flags(const struct raft *self);
 /* Stores a record and keeps account of the write. */
 uint64_t raft_store(struct raft *self, const struct event *event, uint16_t type, const void *body,
                     struct effects *out);
@@ -169,6 +173,8 @@ void raft_request_create(struct raft *self);
 void raft_on_request(struct raft *self, const struct event *event, struct effects *out);
 /* FORWARD to COUNT_ACK: what is handed on to the leader, and its answers. */
 void raft_on_leader_message(struct raft *self, const struct event *event, struct effects *out);
+void raft_on_lease(struct raft *self, const struct event *event, struct effects *out);
+void raft_on_lease_ack(struct raft *self, const struct event *event, struct effects *out);
 void raft_read_timeout(struct raft *self, const struct event *event, struct effects *out);
 /* Leader, before it sends: ends the round that a majority answered, begins the next one. */
 void raft_read_rounds(struct raft *self, const struct event *event, struct effects *out);

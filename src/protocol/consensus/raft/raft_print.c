@@ -72,6 +72,7 @@ void raft_print(const void *member, struct text *out)
         number(out, "checkpoint", self->checkpoints.index);
     if (self->checkpoints.adopting)
         text_add(out, " adopts=yes");
+    lease_print(&self->lease, &self->peers, self->role == RAFT_LEADER, self->now_ns, out);
     if (self->disk.full)
         text_add(out, " disk=full");
 }

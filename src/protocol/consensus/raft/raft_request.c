@@ -1,4 +1,4 @@
-/* Raft: what its clients ask for (thesis 6.2 to 6.4): how intake.h and reads.h see a Raft member.
+/* Raft: what its clients ask for (thesis 6.2 to 6.4): how intake.h, reads.h and lease.h see a Raft member.
  *
  * Reads are served by a leader that has committed an entry of its own term, else its commit index may be behind (6.4,
  * step 1). The read's mark is the commit index. */
@@ -13,6 +13,8 @@ static const struct leader_wire wire = {
     .read_ack = RAFT_READ_ACK,
     .count = RAFT_COUNT,
     .count_ack = RAFT_COUNT_ACK,
+    .lease = RAFT_LEASE,
+    .lease_ack = RAFT_LEASE_ACK,
     .read_timer = RAFT_TIMER_READ,
 };
 
@@ -48,6 +50,7 @@ void raft_request_create(struct raft *self)
     self->intake = (struct intake){.order = &order, .self = self, .peers = &self->peers, .reads = &self->reads};
     self->reads.wire = &wire;
     self->reads.spec = self->spec;
+    lease_create(&self->lease, self->spec, &wire);
 }
 
 static struct intake_role part(const struct raft *self, const struct event *event)
@@ -71,6 +74,30 @@ void raft_on_leader_message(struct raft *self, const struct event *event, struct
         raft_reject(out, why, event->message.from.node);
 }
 
+void raft_on_lease(struct raft *self, const struct event *event, struct effects *out)
+{
+    const struct leader_lease *request = event->message.body;
+    if (request->term != self->term || event->message.from.node != self->leader || raft_refills(self))
+        return;
+    struct effect_send *answer = lease_promise(&self->lease, event, &self->hard_dirty, out);
+    if (answer != NULL)
+        answer->after = raft_hard_after(self, event, out);
+}
+
+void raft_on_lease_ack(struct raft *self, const struct event *event, struct effects *out)
+{
+    const struct leader_lease *answer = event->message.body;
+    (void)out;
+    if (self->role == RAFT_LEADER && answer->term == self->term)
+        lease_on_answer(&self->lease, &self->peers, event);
+}
+
+int64_t raft_leased_until_ns(const void *member)
+{
+    const struct raft *self = member;
+    return self->role == RAFT_LEADER ? lease_until_ns(&self->lease, &self->peers) : 0;
+}
+
 void raft_read_timeout(struct raft *self, const struct event *event, struct effects *out)
 {
     if (self->role != RAFT_LEADER)
@@ -87,6 +114,7 @@ void raft_read_rounds(struct raft *self, const struct event *event, struct effec
     const struct reads_leader leader = {
         .commit = self->commit,
         .current = self->commit >= self->term_first,
+        .leased = lease_covers_reads(&self->lease, &self->peers, event->now_ns),
         .trust = raft_ablated(self, RAFT_ABLATION_READ_NO_ROUND),
         .time_ns = event->wall_ns > self->applied_time_ns ? event->wall_ns : self->applied_time_ns,
     };

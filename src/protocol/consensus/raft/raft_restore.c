@@ -54,6 +54,7 @@ static void restore_part(struct raft *self, const struct event_restore *restore)
     self->voted_for = part.voted_for;
     self->hard_sequence = part.sequence;
     self->recovering = (part.flags & RAFT_RECOVERING) != 0;
+    self->lease.restored |= (part.flags & RAFT_OWES_LEASE) != 0;
     self->part_base_index = part.base_index;
     raft_log_reset(&self->log, part.base_index, part.base_term, 0);
 }
@@ -85,6 +86,7 @@ static void restore_untold(struct raft *self, const struct raft_hard_state *reco
 static void restore_hard_state(struct raft *self, const struct raft_hard_state *record, uint64_t position)
 {
     if (self->restore_untold.either) {
+        self->lease.restored |= (record->flags & RAFT_OWES_LEASE) != 0;
         restore_untold(self, record, position);
         return;
     }
@@ -95,6 +97,7 @@ static void restore_hard_state(struct raft *self, const struct raft_hard_state *
     self->term = record->term;
     self->voted_for = record->voted_for;
     self->recovering = (record->flags & RAFT_RECOVERING) != 0;
+    self->lease.restored = (record->flags & RAFT_OWES_LEASE) != 0;
 }
 
 /* Makes the log end right before `index`. False when it cannot. */

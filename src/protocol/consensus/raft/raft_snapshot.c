@@ -79,7 +79,7 @@ void raft_checkpoint(struct raft *self, struct effects *out)
         .sequence = self->hard_sequence,
         .term = self->term,
         .voted_for = self->voted_for,
-        .flags = self->recovering ? RAFT_RECOVERING : 0,
+        .flags = raft_flags(self),
         .base_index = raft_log_before_index(&self->log, keep),
         .base_term = raft_log_before_term(&self->log, keep),
     };

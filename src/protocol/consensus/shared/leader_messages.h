@@ -29,10 +29,15 @@ MESSAGE_STRUCT(leader_count, LEADER_COUNT_FIELDS)
 #define LEADER_COUNT_ACK_FIELDS(FIELD, S) FIELD(S, U64, number) FIELD(S, U32, count)
 MESSAGE_STRUCT(leader_count_ack, LEADER_COUNT_ACK_FIELDS)
 
+/* LEASE: promise to elect nobody else for so long (lease.h). LEASE_ACK: I do, for so long. `sent` is the time on the
+ * leader's monotone clock at which it asked, and means nothing to the follower. */
+#define LEADER_LEASE_FIELDS(FIELD, S) FIELD(S, U64, term) FIELD(S, TIME, sent) FIELD(S, U32, length_ms)
+MESSAGE_STRUCT(leader_lease, LEADER_LEASE_FIELDS)
+
 struct leader_wire {
     const struct message_table *table;
     uint8_t slot; /* of the contract */
-    uint16_t forward, refuse, read, read_ack, count, count_ack; /* types */
+    uint16_t forward, refuse, read, read_ack, count, count_ack, lease, lease_ack; /* types */
     uint16_t read_timer;
 };
 

@@ -13,7 +13,7 @@ static uint32_t flight_max(const struct group_spec *spec)
 size_t peers_bytes(const struct group_spec *spec)
 {
     size_t of_one = sizeof(struct peer) + flight_max(spec) * sizeof(struct flight);
-    of_one += 2 * sizeof(uint32_t) + 2 * (sizeof(uint64_t) + 2 * sizeof(uint32_t));
+    of_one += 2 * sizeof(uint32_t) + 3 * (sizeof(uint64_t) + 2 * sizeof(uint32_t));
     return spec->member_count * of_one + detector_of(spec->protocol)->size(spec);
 }
 
@@ -52,6 +52,7 @@ void peers_create(struct peers *peers, struct heap *heap, const struct group_spe
     peers->detector->init(peers->detector_state, spec, 0, seed);
     quorum_create(heap, &peers->match_quorum, count);
     quorum_create(heap, &peers->beat_quorum, count);
+    quorum_create(heap, &peers->lease_quorum, count);
     uint32_t others = 0;
     for (uint32_t i = 0; i < count; i++) {
         peers->list[i].node = spec->members[i];
@@ -108,6 +109,7 @@ void peers_lead(struct peers *peers, uint64_t next, int64_t since_ns, int64_t ti
         peer->read_gathered = peer->read_flying = 0;
         quorum_set(&peers->match_quorum, i, 0);
         quorum_set(&peers->beat_quorum, i, own ? UINT64_MAX : 0);
+        quorum_set(&peers->lease_quorum, i, own ? INT64_MAX : 0);
     }
 }
 
@@ -218,6 +220,7 @@ void peers_restarted(struct peers *peers, struct peer *peer, uint64_t next)
 {
     peers_voter(peers, peer, false);
     peers_match(peers, peer, 0);
+    quorum_set(&peers->lease_quorum, (uint32_t)(peer - peers->list), 0);
     pacing_probe(peer, next);
 }
 

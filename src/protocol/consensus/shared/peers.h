@@ -82,6 +82,7 @@ struct peers {
     uint32_t self_node, self_place, count, majority;
     uint32_t flight_max;
     struct quorum match_quorum, beat_quorum; /* members that do not count have 0 */
+    struct quorum lease_quorum;              /* until when the leader counts on each member's promise (lease.h) */
     uint64_t beat;
     bool beat_due, heartbeat_due, told_due;
     bool commit_due; /* what a majority has on disk may have risen */

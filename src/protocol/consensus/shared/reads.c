@@ -126,7 +126,7 @@ static void take_off(struct reads *reads)
     reads->confirmed = false;
 }
 
-static void begin_beat(struct reads *reads, struct peers *peers, uint64_t commit)
+static void begin_beat(struct reads *reads, struct peers *peers, const struct reads_leader *leader)
 {
     take_off(reads);
     for (uint32_t i = 0; reads->remote_gathered > 0 && i < peers->count; i++) {
@@ -134,23 +134,26 @@ static void begin_beat(struct reads *reads, struct peers *peers, uint64_t commit
         peers->list[i].read_gathered = 0;
     }
     reads->remote_gathered = 0;
-    reads->mark = commit;
+    reads->mark = leader->commit;
+    if (leader->leased)
+        return;
     reads->beat = ++peers->beat;
     peers->beat_due = true;
 }
 
 void reads_lead_turn(struct reads *reads, struct peers *peers, const struct reads_leader *leader, struct effects *out)
 {
-    if (reads->out && !reads->confirmed && (leader->trust || peers_beaten(peers) >= reads->beat))
+    bool sure = leader->leased || leader->trust;
+    if (reads->out && !reads->confirmed && (sure || peers_beaten(peers) >= reads->beat))
         confirm(reads, peers, leader->time_ns, out);
     land(reads);
     bool waiting = reads->gathered.count > 0 || reads->remote_gathered > 0;
     if (reads->out || !waiting || !(leader->current || leader->trust))
         return;
-    begin_beat(reads, peers, leader->commit);
-    if (!leader->trust && peers_beaten(peers) < reads->beat)
+    begin_beat(reads, peers, leader);
+    if (!sure && peers_beaten(peers) < reads->beat)
         return;
-    confirm(reads, peers, leader->time_ns, out); /* a group of one needs nobody's answer */
+    confirm(reads, peers, leader->time_ns, out); /* under a lease, or in a group of one, nobody's answer is needed */
     land(reads);
 }
 

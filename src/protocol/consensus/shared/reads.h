@@ -10,6 +10,8 @@
  * however late it comes; an answer to an earlier one does not, so that no read is served by a mark from before it came.
  * With no leader in sight, reads that are not ready go back to node/ with REPLY_AGAIN.
  *
+ * A leader that holds a lease (lease.h) needs no beat, for its own reads or for those of its followers.
+ *
  * When a leader knows enough to answer is the protocol's matter: it says when its commit mark counts. */
 #ifndef LOCKSTEP_PROTOCOL_CONSENSUS_READS_H
 #define LOCKSTEP_PROTOCOL_CONSENSUS_READS_H
@@ -62,6 +64,7 @@ void reads_on_question(struct reads *reads, struct peer *peer, const struct lead
 struct reads_leader {
     uint64_t commit; /* mark */
     bool current;    /* the commit mark counts: all that was committed before this leader is below it */
+    bool leased;     /* nobody else can lead now */
     bool trust;      /* no beat is needed: the rule is switched off */
     int64_t time_ns; /* agreed time of what is served now */
 };

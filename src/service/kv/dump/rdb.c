@@ -5,6 +5,7 @@
 #include <liblzf/lzf.h>
 
 #include "base/number.h"
+#include "base/vector_state.h"
 
 enum {
     LENGTH_14 = 0x40,
@@ -18,7 +19,9 @@ enum {
 uint64_t rdb_checksum(uint64_t seed, struct span bytes)
 {
     /* ISA-L inverts before and after, Redis does not. */
-    return ~crc64_jones_refl(~seed, bytes.data, bytes.size);
+    uint64_t crc = ~crc64_jones_refl(~seed, bytes.data, bytes.size);
+    vector_state_clean();
+    return crc;
 }
 
 bool rdb_open_payload(struct span payload, struct rdb_reader *out)

@@ -68,6 +68,11 @@ uint64_t kv_token_next(struct kv *kv)
     return token;
 }
 
+void kv_token_forget(struct kv *kv)
+{
+    kv_row_clear(kv, TOKEN);
+}
+
 /* ---- time ---- */
 
 static struct countdown count_down(int64_t left_ns, int64_t step_ns, int64_t now_ns)

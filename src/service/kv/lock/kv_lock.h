@@ -8,6 +8,7 @@
  * holder, at the barrier. Only the end of a delivery serves them, so a script that is undone has answered nobody.
  *
  *     OP_LOCK_BOUND    a read. Argument: a node (u32). Answers whether a lease is bound to it
+ *     OP_GUARD_CHECK   a read. Arguments: name and token. Answers OK, or the error that GUARD would
  *     OP_LOCK_UNBIND   the same argument. Until they are renewed, those leases end by their time alone */
 #ifndef LOCKSTEP_SERVICE_KV_LOCK_H
 #define LOCKSTEP_SERVICE_KV_LOCK_H
@@ -30,6 +31,8 @@ bool kv_leases_have_prefix(const struct kv *kv, struct span prefix);
 void kv_leases_unbind_all(struct kv *kv);
 /* Drops the leases of names that belong to another shard. */
 void kv_leases_shed(struct kv *kv);
+/* Only for SHARD_TOKEN_FORGOTTEN. */
+void kv_token_forget(struct kv *kv);
 
 /* Answers who can be answered in the lines of a name that was stirred. */
 void kv_lock_serve(struct kv *kv, const struct spot *name);

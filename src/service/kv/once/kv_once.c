@@ -20,6 +20,7 @@
 #include "service/kv/kv_meter.h"
 #include "service/kv/kv_rules.h"
 #include "service/kv/kv_value.h"
+#include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/tx/tx_internal.h"
 #include "service/users/user.h"
 
@@ -82,6 +83,8 @@ static void record_find(const struct kv *kv, struct span token, struct record *o
 {
     memcpy(out->key, ONCE_RECORD_PREFIX, PREFIX_SIZE);
     memcpy(out->key + PREFIX_SIZE, token.data, token.size);
+    if (rule_is_off(kv->spec, SHARD_ONCE_FORGOTTEN)) /* each shard looks under another name */
+        out->key[PREFIX_SIZE] ^= (uint8_t)kv->shard.group;
     out->spot = kv_store_find(kv, KV_OWN, span_of(out->key, PREFIX_SIZE + token.size));
 }
 

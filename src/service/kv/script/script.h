@@ -37,6 +37,9 @@ struct script {
     bool runs;  /* it is executed, not just loaded */
     bool joins; /* it is part of a transaction, which is undone with it */
     bool began, wrote;
+    bool has_key;               /* it has named one of its own shard */
+    bool follows;               /* it was ended to run in the shard of its first key, */
+    uint32_t followed_slot;     /* which has this slot */
     uint32_t writes;            /* a checksum of those commands */
     char error[48];             /* how the last error of a command begins, until it is counted */
     uint64_t grown_bytes;       /* of the data, since the last flush */

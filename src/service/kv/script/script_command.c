@@ -80,7 +80,10 @@ static bool is_of_redis_8(const struct command_spec *spec)
 /* A script must get the same error on a member of an older build, which does not know the newer names. */
 static const struct command_spec *if_agreed(const struct command_spec *spec)
 {
-    return spec != NULL && is_of_redis_8(spec) && !kv_has_redis_8(script_now()->call->kv) ? NULL : spec;
+    const struct kv *kv = script_now()->call->kv;
+    if (spec != NULL && spec->op >= OP_SHARDS_FIRST && kv->level != 0 && kv->level < LEVEL_SHARDS)
+        return NULL;
+    return spec != NULL && is_of_redis_8(spec) && !kv_has_redis_8(kv) ? NULL : spec;
 }
 
 const struct command_spec *script_command_named(lua_State *lua)
@@ -137,8 +140,18 @@ static uint32_t owner_of(const struct script *script, struct span key)
     return owner != NULL ? owner->number : script->call->kv->shard.group;
 }
 
-static const char *check_keys(const struct script *script, const struct command_spec *spec,
-                              const struct command *command)
+/* The author cannot know where a split will fall, so the script is undone whole. One that declares no keys has no shard
+ * yet: its node is told to take it to that of its first key. */
+static void stop_straying(struct script *script, struct span key)
+{
+    const struct kv_call *call = script->call;
+    script->follows = script->key_count == 0 && !script->has_key && !call->nested &&
+                      owner_of(script, key) == call->kv->shard.group;
+    script->followed_slot = slot_of_key(key);
+    script_stop(SCRIPT_STRAYED);
+}
+
+static const char *check_keys(struct script *script, const struct command_spec *spec, const struct command *command)
 {
     const struct directory *directory = script->call->kv->directory;
     const struct kv_shard *shard = &script->call->kv->shard;
@@ -147,11 +160,11 @@ static const char *check_keys(const struct script *script, const struct command_
     if ((spec->key_flags & KEYS_OF_ALL_GROUPS) != 0)
         return "CROSSGROUP this concerns all groups, and a script runs in one";
     struct command_keys keys = command_keys_of(spec, command);
-    for (struct span key; command_keys_next(&keys, &key);) {
+    for (struct span key; command_keys_next(&keys, &key); script->has_key = true) {
         if ((owner_of(script, key) == shard->group && kv_shard_owns(shard, key)) || tx_is_guest(script->call->kv, key))
             continue;
-        if (shard->has_range) /* the author cannot know where a split will fall, so the script is undone whole */
-            script_stop(SCRIPT_STRAYED);
+        if (shard->has_range)
+            stop_straying(script, key);
         return "CROSSGROUP the script named a key of another group, which is not among its KEYS";
     }
     return NULL;

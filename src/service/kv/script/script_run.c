@@ -3,6 +3,7 @@
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_meter.h"
 #include "service/kv/script/script.h"
+#include "service/kv/shard/kv_shard.h"
 
 bool script_count_keys(struct script *script, const char *error)
 {
@@ -132,6 +133,8 @@ void script_run(struct script *script)
     if (!script->joins)
         kv_undo_end(call->kv, within_budget);
     call->kv->change_counted &= within_budget;
+    if (script->follows)
+        kv_shard_refuses_script(call, script->followed_slot);
     script_tally_end(script);
     if (within_budget && script->wrote)
         script_audit_add(call->kv, script->writes);

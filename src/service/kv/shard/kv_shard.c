@@ -7,6 +7,7 @@
 #include "base/number.h"
 #include "contract/text.h"
 #include "service/directory/directory_keys.h"
+#include "service/kv/kv_answer.h"
 #include "service/kv/kv_row.h"
 #include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/tx/tx.h"
@@ -64,16 +65,69 @@ const struct kv_shard *kv_shard_of(const struct kv *kv)
     return &kv->shard;
 }
 
+void kv_shard_assign(struct kv *kv, uint32_t group, uint32_t first_slot, uint32_t end_slot)
+{
+    struct kv_shard *shard = &kv->shard;
+    bool has_range = group != 0 || end_slot < SLOT_COUNT;
+    if (!has_range && !shard->has_range && shard->split.heir == 0)
+        return; /* it has never been split */
+    if (shard->has_range != has_range || shard->first_slot != first_slot || shard->end_slot != end_slot) {
+        shard->sheds = has_range;
+        shard->shed_db = 0;
+        shard->shed_position = 0;
+    }
+    shard->group = group;
+    shard->has_range = has_range;
+    shard->first_slot = first_slot;
+    shard->end_slot = has_range ? end_slot : 0;
+    shard->split = (struct kv_split){0};
+    kv_shard_store(kv);
+}
+
+bool kv_shard_drop_keys(struct kv *kv)
+{
+    for (uint32_t db = 0; db < KV_DATABASES; db++)
+        if (!kv_database_flush(kv, db))
+            return false;
+    return true;
+}
+
 /* ---- refusals ---- */
+
+static void print_refusal(const struct kv *kv, uint32_t slot, struct text *text)
+{
+    const struct kv_split *split = &kv->shard.split;
+    text_add(text, SHARD_REFUSAL);
+    text_add_u64(text, slot >= split->first_slot && slot < split->end_slot ? kv_shard_latest_heir(&kv->shard) : 0);
+}
 
 struct span kv_shard_refusal(const struct kv *kv, struct span key, char out[SHARD_REFUSAL_SIZE])
 {
-    const struct kv_split *split = &kv->shard.split;
-    uint32_t slot = slot_of_key(key);
     struct text text = text_begin(out, SHARD_REFUSAL_SIZE);
-    text_add(&text, SHARD_REFUSAL);
-    text_add_u64(&text, slot >= split->first_slot && slot < split->end_slot ? kv_shard_latest_heir(&kv->shard) : 0);
+    print_refusal(kv, slot_of_key(key), &text);
     return span_string(out);
+}
+
+/* MONITOR shows the script in the shard that runs it. Undoing it has removed the notices that came after its own. */
+static void withdraw_notice(struct kv *kv)
+{
+    struct span rest = buffer_span(&kv->notices);
+    for (struct command notice; command_next(&rest, &notice);)
+        if (rest.size == 0 && notice.op == NOTICE_COMMAND && kv->telling.phase == IN_COMMAND)
+            kv->notices.size -= notice.whole.size;
+}
+
+void kv_shard_refuses_script(struct kv_call *call, uint32_t slot)
+{
+    char refusal[SHARD_REFUSAL_SIZE + sizeof " 16383"];
+    struct text text = text_begin(refusal, sizeof refusal);
+    print_refusal(call->kv, slot, &text);
+    text_add(&text, " ");
+    text_add_u64(&text, slot);
+    kv_answer_cut(call, call->reply_begin);
+    (void)reply_append(call->reply, span_string(refusal));
+    tx_defer_followers(call);
+    withdraw_notice(call->kv);
 }
 
 struct span shard_refusal_command(struct span answer)
@@ -93,17 +147,20 @@ uint32_t shard_refusal_heir(struct span answer)
     return named ? (uint32_t)heir : 0;
 }
 
-static bool is_foreign(void *shard, struct span key)
+static bool is_foreign(void *context, struct span key)
 {
-    return !kv_shard_owns(shard, key);
+    const struct kv *kv = context;
+    return !kv_shard_owns(&kv->shard, key) ||
+           (kv->directory != NULL && kv->directory->prefix_count > 0 && directory_owner(kv->directory, key) != NULL);
 }
 
 bool kv_shard_refuses(struct kv_call *call, const struct command *command)
 {
     struct kv *kv = call->kv;
-    struct span key;
+    struct span key = span_string("");
     char refusal[SHARD_REFUSAL_SIZE];
-    if (!command_find_key(command, is_foreign, &kv->shard, &key) || rule_is_off(kv->spec, SHARD_OWNER_UNCHECKED))
+    if (!(command_find_key(command, is_foreign, kv, &key) || kv_shard_misses_heirs(kv, command)) ||
+        rule_is_off(kv->spec, SHARD_OWNER_UNCHECKED))
         return false;
     (void)reply_append(call->reply, kv_shard_refusal(kv, key, refusal));
     return true;

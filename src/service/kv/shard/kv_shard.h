@@ -21,6 +21,7 @@
  *     kv_shard.c   the state, and refusals
  *     kv_split.c   the commands of a split
  *     kv_shed.c    dropping the keys of other slots
+ *     kv_tally.c   counting the keys of its own slots meanwhile
  *     kv_whole.c   commands without keys */
 #ifndef LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_H
 #define LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_H
@@ -38,13 +39,22 @@ struct span kv_shard_refusal(const struct kv *kv, struct span key, char out[SHAR
 /* If the command has a key that the shard does not own, this answers with a refusal and returns true. */
 bool kv_shard_refuses(struct kv_call *call, const struct command *command);
 
+/* Replaces the answer of a script without declared keys, which has named a key of that slot and has been undone. */
+void kv_shard_refuses_script(struct kv_call *call, uint32_t slot);
+
 /* The command inside a SHARD_READ or a SHARD_UPDATE. False: it is neither. */
 bool kv_shard_unwrap(const struct command *command, struct command *out);
+/* Is it a change for all groups, or an EXEC with a command for all, which its node has sent to `default` alone because
+ * it knows of no shards? */
+bool kv_shard_misses_heirs(const struct kv *kv, const struct command *command);
 /* For a command over a whole database. True after an answered error: its node took `default` for the owner of all keys.
  */
 bool kv_shard_refuses_database(struct kv_call *call);
-/* Without the hidden keys. While there are any, this looks at all keys that SPLIT_SHED has not reached. */
-struct database_figures kv_shard_count_keys(struct kv *kv, uint32_t db);
+/* Without the hidden keys. */
+struct database_figures kv_shard_count_keys(const struct kv *kv, uint32_t db);
+/* For the store: must a change of that key be entered into the tally? */
+bool kv_tally_counts(const struct slot_tally *tally, const struct spot *spot);
+void kv_shard_tally_end(struct kv *kv);
 /* Makes SPLIT_SHED begin at the first database again, because keys have changed their database. */
 void kv_shard_shed_anew(struct kv *kv);
 

@@ -51,6 +51,12 @@ struct kv;
 /* It stays at this address for as long as the service lives. */
 const struct kv_shard *kv_shard_of(const struct kv *kv);
 
+/* Between deliveries: counts a piece of the keys in those slots, which the shard owns or is about to. True: all are
+ * counted. This changes no answer, but without it the first DBSIZE after a split would walk all keys. */
+bool kv_shard_tally_some(struct kv *kv, uint32_t first_slot, uint32_t end_slot);
+/* That the hidden keys take. Keys that are not counted yet are taken for hidden. */
+uint64_t kv_shard_hidden_bytes(const struct kv *kv);
+
 static inline bool kv_shard_owns_slot(const struct kv_shard *shard, uint32_t slot)
 {
     return !shard->has_range || (slot >= shard->first_slot && slot < shard->end_slot);
@@ -80,6 +86,20 @@ static inline bool split_nodes_have(const struct split_nodes *set, uint32_t node
             return true;
     return false;
 }
+
+/* The end of the slots of which it still has all keys. Until its heir is confirmed, those include the heir's. */
+static inline uint32_t kv_shard_kept_end(const struct kv_shard *shard)
+{
+    return !shard->has_range                     ? SLOT_COUNT
+           : shard->split.phase == SPLIT_DIVIDED ? shard->split.end_slot
+                                                 : shard->end_slot;
+}
+
+/* For a new cluster: makes this the state of that group, with those slots and no split under way. The keys of other
+ * slots are hidden and not dropped, so one state can be given to several shards in turn. */
+void kv_shard_assign(struct kv *kv, uint32_t group, uint32_t first_slot, uint32_t end_slot);
+/* For a shard of a new cluster that begins empty. False when the heap is full. */
+bool kv_shard_drop_keys(struct kv *kv);
 
 /* ---- refusals ---- */
 

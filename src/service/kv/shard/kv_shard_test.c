@@ -1,7 +1,10 @@
 /* A keyspace as a shard. A parent and its twin get the same commands until they divide at slot 8192.
  *
  * The keys b and c have slots below that, and a and d above. */
+#include "base/random.h"
 #include "service/directory/directory.h"
+#include "service/kv/kv_evict.h"
+#include "service/kv/kv_exec.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/shard/kv_shard_rules.h"
 #include "service/kv/wait/kv_wait_test.h"
@@ -30,6 +33,12 @@ static void confirm(struct kv_test *test)
 static void shed(struct kv_test *test)
 {
     say(test, OP_SPLIT_SHED, (uint32_t[]){0}, 1);
+}
+
+/* With the hidden keys. */
+static uint64_t stored(const struct kv_test *test)
+{
+    return test->kv->databases[0]->table->count + test->kv->databases[1]->table->count;
 }
 
 static struct kv_test *start_default(void)
@@ -136,7 +145,11 @@ static void test_hidden_keys_are_invisible(void **state)
     expect(test, "PEXPIRE c 1000", ":1|");
     split(test, 2, MIDDLE);
     for (int dropped = 0; dropped < 2; dropped++) {
-        assert_int_equal(kv_service.item_count(test->kv), dropped ? 1 : 3);
+        struct service_figures figures;
+        kv_service.figures(test->kv, &figures);
+        assert_int_equal(stored(test), dropped ? 1 : 3);
+        assert_int_equal(kv_service.item_count(test->kv), 1);
+        assert_int_equal(figures.databases[0].keys, 1);
         expect(test, "DBSIZE", ":1|");
         expect(test, "KEYS *", "*1|$1|a|");
         expect(test, "SCAN 0", "*2|$1|0|*1|$1|a|");
@@ -163,7 +176,7 @@ static void test_only_the_owner_tells_of_an_expiry(void **state)
         test->notices_wanted = WANTS_MESSAGES | WANTS_KEYS;
         kv_test_pass(test, 2000);
         kv_test_tick(test);
-        assert_int_equal(kv_service.item_count(test->kv), 2);
+        assert_int_equal(stored(test), 2);
         assert_int_equal(test->kv->notices.size > 0, side == TWIN);
         assert_int_equal(test->kv->figures.expired, side == TWIN);
         kv_test_free(test);
@@ -184,14 +197,84 @@ static void test_keys_are_counted_and_dropped_across_a_swap(void **state)
     test->flags = 0;
     split(test, 2, MIDDLE);
     shed(test);
-    assert_int_equal(kv_service.item_count(test->kv), MANY + 3); /* the heir is not confirmed */
+    assert_int_equal(stored(test), MANY + 3); /* the heir is not confirmed */
     confirm(test);
     shed(test);
     assert_int_equal(test->kv->shard.shed_db, 1);
     expect(test, "SWAPDB 0 1", "+OK|");
     for (; test->kv->shard.sheds; shed(test))
         expect(test, "DBSIZE", ":1500|");
-    assert_int_equal(kv_service.item_count(test->kv), MANY / 2 + 2);
+    assert_int_equal(stored(test), MANY / 2 + 2);
+    kv_test_free(test);
+}
+
+static void test_hidden_keys_are_evicted_first_and_in_silence(void **state)
+{
+    (void)state;
+    struct kv_test *test = start(TWIN);
+    split(test, 2, MIDDLE);
+    test->kv->settings[KV_POLICY] = POLICY_ALLKEYS_RANDOM;
+    test->kv->settings[KV_EVENTS] = NOTIFY_KEYSPACE | NOTIFY_EVICTED | NOTIFY_GENERIC;
+    test->notices_wanted = WANTS_MESSAGES | WANTS_KEYS;
+    assert_true(kv_shard_tally_some(test->kv, MIDDLE, SLOT_COUNT));
+    buffer_clear(&test->command);
+    assert_true(kv_upkeep_propose(test->kv, kv_bytes(test->kv) - kv_shard_hidden_bytes(test->kv), &test->command));
+    kv_test_deliver(test, false);
+    assert_int_equal(stored(test), 1);
+    assert_int_equal(test->kv->notices.size + test->kv->figures.evicted, 0);
+    expect(test, "GET a", "$1|1|");
+    kv_test_free(test);
+}
+
+static void change_some_key(struct kv_test *test, struct random *random)
+{
+    static const char *const lines[][2] = {
+        {"SET", "value"},      {"SET", "v PX 30"},   {"DEL", ""},      {"PEXPIRE", "5000"},
+        {"PERSIST", ""},       {"APPEND", "more"},   {"RPUSH", "a b"}, {"LPOP", "3"},
+        {"HSET", "field 1"},   {"HPEXPIRE", "20 FIELDS 1 field"},
+        {"EVAL redis.call('set',KEYS[1],'undone','px',99);while(true)do(type)(1)end 1", ""}};
+    enum { LINES = sizeof lines / sizeof *lines };
+    const char *const *words = lines[random_below(random, random_chance(random, 1, 50) ? LINES : LINES - 1)];
+    char line[160];
+    snprintf(line, sizeof line, "%s k%u%s%s", words[0], (unsigned)random_below(random, 300) * 20,
+             words[1][0] != '\0' ? " " : "", words[1]);
+    (void)kv_test_run(test, line);
+    kv_test_pass(test, 1);
+}
+
+/* The count is complete at the split, so that no command has to walk the keys, and equals one that is made anew. */
+static void test_own_keys_are_counted_ahead_while_they_change(void **state)
+{
+    (void)state;
+    struct kv_test *test = start(PARENT);
+    struct random random;
+    char line[64];
+    random_seed(&random, 1);
+    test->kv->settings[KV_SCRIPT_STEPS] = 1000;
+    for (int i = 0; i < 6000; i++) {
+        snprintf(line, sizeof line, "SET k%d x", i);
+        expect(test, line, "+OK|");
+    }
+    uint32_t pieces = 0;
+    for (bool is_whole = false; !is_whole; pieces++) {
+        is_whole = kv_shard_tally_some(test->kv, 0, MIDDLE);
+        for (int i = 0; i < 1000; i++)
+            change_some_key(test, &random);
+    }
+    assert_true(pieces > 2);
+    split(test, 2, MIDDLE);
+    confirm(test);
+    for (struct slot_tally *tally = &test->kv->databases[0]->tally; test->kv->shard.sheds; shed(test)) {
+        for (int i = 0; i < 300; i++)
+            change_some_key(test, &random);
+        struct slot_tally kept = *tally;
+        *tally = (struct slot_tally){0};
+        assert_true(kept.is_whole);
+        assert_int_equal(kv_shard_count_keys(test->kv, 0).keys, kept.keys);
+        assert_int_equal(tally->expiring, kept.expiring);
+        assert_int_equal(tally->bytes, kept.bytes);
+    }
+    assert_int_equal(test->kv->databases[0]->tally.end_slot, 0);
     kv_test_free(test);
 }
 
@@ -213,6 +296,8 @@ static void test_an_answer_names_its_slots(void **state)
     assert_string_equal(for_all_shards(first, OP_SHARD_READ, "DBSIZE"), "*4|:0|:0|:1|:0|");
     assert_non_null(strstr(kv_test_run(first, "DBSIZE"), "-TRYAGAIN"));
     assert_non_null(strstr(kv_test_run(first, "FLUSHALL"), "-TRYAGAIN"));
+    expect(first, "SCRIPT LOAD return", SHARD_REFUSAL "1");
+    expect(first, "FUNCTION FLUSH", SHARD_REFUSAL "1");
     kv_test_free(test);
     kv_test_free(first);
 }
@@ -247,6 +332,100 @@ static void test_a_bound_lock_outlives_the_split(void **state)
     kv_test_free(test);
 }
 
+static struct kv_test *start_heir_without(const char *const *rules, bool broken)
+{
+    struct kv_test *test = start(TWIN);
+    test->spec.rules_off = broken ? rules : NULL;
+    return test;
+}
+
+/* Within one microsecond only the last token makes the next one higher. */
+static void test_tokens_go_on_rising(void **state)
+{
+    static const char *const without[] = {SHARD_TOKEN_FORGOTTEN, NULL};
+    (void)state;
+    for (int broken = 0; broken < 2; broken++) {
+        struct kv_test *test = start_heir_without(without, broken);
+        uint64_t token = acquire(test, "LOCK.ACQUIRE a TTL 60000 SHARED");
+        split(test, 2, MIDDLE);
+        assert_int_equal(acquire(test, "LOCK.ACQUIRE a TTL 60000 SHARED") > token, !broken);
+        kv_test_free(test);
+    }
+}
+
+/* The heir's first leader has a clock that is behind. */
+static void test_time_does_not_go_back(void **state)
+{
+    static const char *const without[] = {SHARD_TIME_FORGOTTEN, NULL};
+    (void)state;
+    for (int broken = 0; broken < 2; broken++) {
+        struct kv_test *test = start_heir_without(without, broken);
+        expect(test, "PEXPIRE a 1000", ":1|");
+        split(test, 2, MIDDLE);
+        kv_test_pass(test, -5000);
+        expect(test, "SET d 1", "+OK|");
+        expect(test, "PTTL a", broken ? ":6000|" : ":1000|");
+        kv_test_free(test);
+    }
+}
+
+static const char *exec_watching(struct kv_test *test, const char *key, uint64_t version)
+{
+    uint8_t watched[KV_WATCHED_HEAD_SIZE + 1];
+    store_u64(watched, version);
+    store_u32(watched + 8, 1);
+    watched[KV_WATCHED_HEAD_SIZE] = (uint8_t)key[0];
+    buffer_clear(&test->command);
+    size_t at = command_begin(&test->command, OP_EXEC, 0, 1);
+    command_argument(&test->command, span_of(watched, sizeof watched));
+    command_end(&test->command, at);
+    kv_test_deliver(test, false);
+    return kv_test_text(test);
+}
+
+static void test_a_watch_from_before_fails_its_exec(void **state)
+{
+    static const char *const without[] = {SHARD_WATCH_KEPT, NULL};
+    (void)state;
+    for (int broken = 0; broken < 2; broken++) {
+        struct kv_test *test = start_heir_without(without, broken);
+        uint64_t version = strtoull(strchr(kv_test_run(test, "WATCH a"), ':') + 1, NULL, 10);
+        assert_string_equal(exec_watching(test, "a", version), "*0|");
+        split(test, 2, MIDDLE);
+        assert_int_equal(strcmp(exec_watching(test, "a", version), "*0|") == 0, broken);
+        kv_test_free(test);
+    }
+}
+
+static bool watches_all(void *context, uint32_t node)
+{
+    (void)context, (void)node;
+    return true;
+}
+
+/* `default` does not bind a lock to node 4, which is no member. If its twin did, the heir would grant it again. */
+static void test_a_twin_does_not_release_a_lock_that_its_parent_keeps(void **state)
+{
+    (void)state;
+    const struct view_member without_it = {1, 1};
+    for (int side = 0; side < SIDES; side++) {
+        struct kv_test *test = start_default();
+        struct kv_waiters clients;
+        test->spec.is_shard = side == TWIN;
+        kv_waiters_join(&clients, test);
+        clients.voice.watches = watches_all;
+        test->origin = 4;
+        assert_int_not_equal(acquire(test, "LOCK.ACQUIRE a TTL 60000"), 0);
+        kv_waiters_hear(&clients, (struct news){.kind = NEWS_VIEW, .view = {&without_it, 1}});
+        if (side == TWIN)
+            split(test, 1, 0);
+        assert_int_equal(acquire(test, "LOCK.ACQUIRE a TTL 60000"), 0);
+        assert_int_not_equal(acquire(test, "LOCK.ACQUIRE b TTL 60000"), 0);
+        assert_int_equal(strstr(kv_test_run(test, "LOCK.INFO b"), "node|:4|") != NULL, side == TWIN);
+        kv_test_free(test);
+    }
+}
+
 static void test_a_script_that_strays_is_undone(void **state)
 {
     (void)state;
@@ -272,8 +451,14 @@ int main(void)
         cmocka_unit_test(test_hidden_keys_are_invisible),
         cmocka_unit_test(test_only_the_owner_tells_of_an_expiry),
         cmocka_unit_test(test_keys_are_counted_and_dropped_across_a_swap),
+        cmocka_unit_test(test_hidden_keys_are_evicted_first_and_in_silence),
+        cmocka_unit_test(test_own_keys_are_counted_ahead_while_they_change),
         cmocka_unit_test(test_an_answer_names_its_slots),
+        cmocka_unit_test(test_a_twin_does_not_release_a_lock_that_its_parent_keeps),
         cmocka_unit_test(test_a_bound_lock_outlives_the_split),
+        cmocka_unit_test(test_tokens_go_on_rising),
+        cmocka_unit_test(test_time_does_not_go_back),
+        cmocka_unit_test(test_a_watch_from_before_fails_its_exec),
         cmocka_unit_test(test_a_script_that_strays_is_undone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

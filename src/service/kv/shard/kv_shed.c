@@ -5,13 +5,12 @@
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_shard.h"
 
-enum { PIECE_KEYS = 1024 };
+enum { PIECE_KEYS = 1024, BYTES_A_KEY = 4096 /* of a large string count as one more key */ };
 
 /* False: there is no memory for the version that a running checkpoint needs. */
 static bool drop(struct kv *kv, uint32_t db, const struct entry *entry)
 {
     struct spot spot = kv_store_find(kv, db, entry_key(entry));
-    spot.entry = spot.block; /* so that it does not count as expired */
     return kv_store_drop(kv, &spot) == NULL;
 }
 
@@ -26,9 +25,14 @@ static bool shed_database(struct kv *kv, uint32_t *left)
     if (table->count == 0 || (shard->first_slot == shard->end_slot && kv_database_flush(kv, shard->shed_db)))
         return true;
     kv_table_seek(table, shard->shed_position, &cursor);
-    for (; (entry = kv_table_next(table, &cursor)) != NULL && *left > 0; --*left)
-        if (!kv_shard_owns(shard, entry_key(entry)))
+    while ((entry = kv_table_next(table, &cursor)) != NULL && *left > 0) {
+        uint32_t weight = 1;
+        if (!kv_shard_owns(shard, entry_key(entry))) {
             foreign[count++] = entry;
+            weight += entry_value_size(entry) / BYTES_A_KEY;
+        }
+        *left -= weight < *left ? weight : *left;
+    }
     uint64_t next = entry != NULL ? kv_table_hash(table, entry_key(entry)) : 0;
     for (uint32_t i = 0; i < count; i++)
         if (!drop(kv, shard->shed_db, foreign[i]))
@@ -58,8 +62,10 @@ void kv_split_shed(struct kv_call *call)
         }
         kv->telling.wanted = wanted;
         shard->sheds = shard->shed_db < KV_DATABASES;
-        if (!shard->sheds)
+        if (!shard->sheds) {
             kv_leases_shed(kv);
+            kv_shard_tally_end(kv);
+        }
         kv_shard_store(kv);
     }
     kv_call_ok(call);

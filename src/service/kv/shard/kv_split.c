@@ -63,6 +63,8 @@ void kv_split_cancel(struct kv_call *call)
     struct kv_split *split = filling_split(call->kv, &command);
     if (split != NULL) {
         split->phase = SPLIT_CANCELLED;
+        if (!call->kv->shard.sheds)
+            kv_shard_tally_end(call->kv);
         kv_shard_store(call->kv);
     }
     kv_call_ok(call);
@@ -123,11 +125,17 @@ static void become_heir(struct kv *kv)
     struct kv_shard *shard = &kv->shard;
     (void)tx_settle(kv, (struct span){0});
     kv_leases_unbind_all(kv); /* its view of the nodes begins empty, which would end the bound ones */
+    kv->figures.expired = kv->figures.evicted = 0; /* the parent has counted those */
+    shard->sheds = shard->group != 0;              /* `default` keeps no slot */
     shard->group = shard->split.heir;
     shard->first_slot = shard->split.first_slot;
     shard->end_slot = shard->split.end_slot;
     shard->born = kv->index;
     shard->split = (struct kv_split){0};
+    if (rule_is_off(kv->spec, SHARD_TOKEN_FORGOTTEN))
+        kv_token_forget(kv);
+    if (rule_is_off(kv->spec, SHARD_TIME_FORGOTTEN))
+        kv->now_ns = kv->now_ms = 0;
 }
 
 /* A twin may begin from a state of its parent's parent. So it is asked for its slot, and not for its number. */

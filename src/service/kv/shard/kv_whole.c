@@ -11,9 +11,7 @@ bool kv_shard_unwrap(const struct command *command, struct command *out)
 
 static bool is_for_all_shards(uint16_t op)
 {
-    const struct command_spec *spec = command_of_service(op);
-    return spec != NULL && ((spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) != 0 || op == OP_CONFIGURE ||
-                            op == OP_CONTENTS || op == OP_SHARD_KEYSPACE || op == OP_SCRIPT_SHOW);
+    return tx_is_for_all_groups(op) || op == OP_CONTENTS || op == OP_SHARD_KEYSPACE || op == OP_SCRIPT_SHOW;
 }
 
 void kv_shard_read(struct kv_call *call)
@@ -40,35 +38,30 @@ void kv_shard_update(struct kv_call *call)
     kv_shard_read(call);
 }
 
+bool kv_shard_misses_heirs(const struct kv *kv, const struct command *command)
+{
+    struct command meant = *command;
+    if (kv->shard.first_slot != kv->shard.end_slot)
+        return false;
+    if (tx_is_for_all_groups(meant.op)) /* the others are harmless here, or get an error of their own */
+        return !tx_is_over_database(meant.op) && command_of_service(meant.op)->kind == COMMAND_UPDATE;
+    if (meant.op == OP_ONCE)
+        (void)command_unwrap(&meant, &meant);
+    struct span rest = meant.arguments, bytes;
+    if (meant.op != OP_EXEC || !argument_next(&rest, &bytes))
+        return false;
+    while (argument_next(&rest, &bytes) && command_open(bytes, &meant))
+        if (tx_is_for_all_groups(meant.op))
+            return true;
+    return false;
+}
+
 bool kv_shard_refuses_database(struct kv_call *call)
 {
     const struct kv_shard *shard = &call->kv->shard;
     return !call->nested && shard->has_range && shard->first_slot == shard->end_slot &&
            kv_call_failed(call, "TRYAGAIN the keys have moved to shards, which this node has not learnt yet; nothing "
                                 "was executed, send it again");
-}
-
-struct database_figures kv_shard_count_keys(struct kv *kv, uint32_t db)
-{
-    const struct kv_shard *shard = &kv->shard;
-    const struct database *database = kv->databases[db];
-    int64_t mean_ms = kv_deadlines_mean(&database->deadlines);
-    struct database_figures figures = {.keys = database->table->count,
-                                       .expiring = database->deadlines.count,
-                                       .left_ms = mean_ms > kv->now_ms ? mean_ms - kv->now_ms : 0};
-    if (!shard->sheds || db < shard->shed_db)
-        return figures;
-    if (shard->first_slot == shard->end_slot)
-        return (struct database_figures){0};
-    struct table_cursor cursor;
-    kv_table_seek(database->table, db == shard->shed_db ? shard->shed_position : 0, &cursor);
-    for (const struct entry *entry; (entry = kv_table_next(database->table, &cursor)) != NULL;) {
-        if (kv_shard_owns(shard, entry_key(entry)))
-            continue;
-        figures.keys--;
-        figures.expiring -= entry_deadline_ms(entry) != KV_NEVER;
-    }
-    return figures;
 }
 
 void kv_shard_keyspace(struct kv_call *call)

@@ -1,7 +1,7 @@
 /* SORT and SORT_RO: the elements are laid into an array, weighed, merged, and a window of them is answered or stored.
  *
  * ALPHA compares bytes, as Redis does in the locale "C": members must agree whatever theirs is. Patterns find the keys
- * of this service alone, which are those of one group. */
+ * of one group, and those that a transaction has borrowed from other shards. */
 #include "service/kv/hash/kv_hash.h"
 #include "service/kv/kv_meter.h"
 #include "service/kv/list/kv_list.h"
@@ -89,10 +89,11 @@ static struct span fetch(struct sort *sort, struct span pattern, struct span ele
     if (!buffer_append(&sort->key, pattern.data, star) || !buffer_append(&sort->key, element.data, element.size) ||
         !buffer_append(&sort->key, pattern.data + star + 1, (in_hash ? arrow : pattern.size) - star - 1))
         sort->error = KV_ERROR_MEMORY;
-    const struct kv *kv = sort->call->kv;
+    struct kv *kv = sort->call->kv;
     if (!kv_shard_owns(&kv->shard, buffer_span(&sort->key)) && !tx_is_guest(kv, buffer_span(&sort->key))) {
-        sort->error = "CROSSGROUP a pattern of SORT names a key of another shard; nothing was executed: give all its "
-                      "keys the same hash tag";
+        if (!tx_step_wants(kv, sort->call->db, buffer_span(&sort->key)))
+            sort->error = "CROSSGROUP a pattern of SORT names a key of another shard; nothing was executed: give all "
+                          "its keys the same hash tag";
         return (struct span){0};
     }
     struct spot spot = kv_call_find(sort->call, buffer_span(&sort->key));

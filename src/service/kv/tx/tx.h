@@ -16,6 +16,8 @@
  *     tx_step.c       a step
  *     tx_workspace.c  the private copies; values that travel
  *     tx_draft.c      drafts; children
+ *     tx_blind.c      steps that only set keys, and need neither
+ *     tx_exclusive.c  a part that holds its whole group; commands for all groups
  *     tx_part.c       parts and their locks
  *     tx_mail.c       letters; leases
  *     tx_settle.c     ending all of them for a new cluster
@@ -66,6 +68,8 @@ bool tx_stops_waiter(struct kv *kv, const struct command *command);
 bool tx_step_admits(struct kv_call *call);
 /* While a step runs: one of its commands has failed with that error, whose text outlasts the step. */
 void tx_step_notes_failure(const struct kv_call *call, const char *error);
+/* While a step runs: a command needs that key of another group. False: the front cannot lend it, or no step runs. */
+bool tx_step_wants(struct kv *kv, uint32_t db, struct span key);
 /* Has the step borrowed that key from another group? */
 bool tx_is_guest(const struct kv *kv, struct span key);
 

@@ -191,7 +191,44 @@ struct span drafts_first_key(const struct kv *kv, struct tx_id id)
 {
     struct item item;
     bool found = kv_row_from(kv, DRAFTS, tx_key(id), &item) && tx_id_equal(tx_id_load(item.key.data), id);
-    return found ? place_in(item, TX_ID_SIZE).key : (struct span){0};
+    return found ? place_in(item, TX_ID_SIZE).key : blind_first_key(kv, id);
+}
+
+void drafts_install(struct kv *kv, struct tx_id id)
+{
+    struct item item;
+    for (struct kv_row_walk walk = kv_row_walk(kv, DRAFTS, tx_key(id)); kv_row_next(&walk, &item);) {
+        struct place place = place_in(item, TX_ID_SIZE);
+        draft_install(kv, place.db, place.key, draft_value(kv, id, place.db, place.key, draft_in(item.value).epoch));
+    }
+}
+
+uint64_t drafts_preview_bytes(struct kv *kv, struct tx_id id)
+{
+    enum { KEY_ROOM = 256 };
+    struct item item;
+    uint64_t bytes = 0;
+    for (struct kv_row_walk walk = kv_row_walk(kv, DRAFTS, tx_key(id)); kv_row_next(&walk, &item);) {
+        struct place place = place_in(item, TX_ID_SIZE);
+        const struct entry *old = kv_store_find(kv, place.db, place.key).block;
+        const struct entry *value = draft_value(kv, id, place.db, place.key, draft_in(item.value).epoch);
+        bytes += KEY_ROOM + 2 * place.key.size + (old != NULL ? entry_value_size(old) : 0) +
+                 (value != NULL ? entry_value_size(value) : 0);
+    }
+    return bytes;
+}
+
+void drafts_drop(struct kv *kv, struct tx_part *part, uint32_t databases)
+{
+    struct item item;
+    for (struct kv_row_walk walk = kv_row_walk(kv, DRAFTS, tx_key(part->id)); kv_row_next(&walk, &item);) {
+        struct place place = place_in(item, TX_ID_SIZE);
+        if ((databases >> place.db & 1) == 0)
+            continue;
+        part->shared_bytes -= draft_in(item.value).shared_bytes;
+        set_value(kv, place, draft_in(item.value).epoch, NULL);
+        (void)kv_row_remove(kv, DRAFTS, tx_name_key(item.key));
+    }
 }
 
 void drafts_end(struct kv *kv, struct tx_id id, bool commits)

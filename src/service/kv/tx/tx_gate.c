@@ -20,10 +20,11 @@ bool gate_is_taken(struct kv *kv, struct span key, struct tx_id self)
 static bool stops_reader(struct kv *kv, uint32_t db, struct span key)
 {
     struct tx_id holder;
-    struct draft draft;
+    struct draft draft = {.outdated_ms = KV_NEVER};
     struct tx_part part;
-    if (!part_holder(kv, key, &holder) || !draft_find(kv, holder, db, key, &draft) || !part_find(kv, holder, &part) ||
-        (part.state != TX_PREPARED && kv->now_ms < draft.outdated_ms) || rule_is_off(kv->spec, TX_READERS_PASS))
+    if (!part_holder(kv, key, &holder) || !part_find(kv, holder, &part) ||
+        !(part.blind || draft_find(kv, holder, db, key, &draft) || exclusive_changes(kv, db)) ||
+        (!part_hides(&part) && kv->now_ms < draft.outdated_ms) || rule_is_off(kv->spec, TX_READERS_PASS))
         return false;
     kv->tx.hindrance = (struct tx_hindrance){HINDERED_KEY, holder};
     return true;
@@ -48,9 +49,11 @@ static bool stops_one(struct kv *kv, struct command command)
     const struct command_spec *spec = command_of_service(command.op);
     if (spec == NULL || spec->group == GROUP_LOCKS)
         return false;
+    if (kv->tx.exclusive.held && exclusive_postpones(command.op))
+        return gate_is_taken(kv, (struct span){0}, (struct tx_id){0});
     bool whole = (spec->key_flags & KEYS_OF_ALL_GROUPS) != 0;
     bool writes = spec->kind == COMMAND_UPDATE && (spec->flags & CMD_READONLY) == 0;
-    if ((whole && writes) || (kv->tx.prepared > 0 && (whole || reads_any_key(&command)))) {
+    if ((whole && writes) || (kv->tx.hiding > 0 && (whole || reads_any_key(&command)))) {
         kv->tx.hindrance = (struct tx_hindrance){.kind = HINDERED_ANY};
         return true;
     }

@@ -4,6 +4,7 @@
  *   tx locks      key  ->  id
  *   tx held       id, key
  *   tx drafts     id, database (1), key  ->  struct draft; its value is the own key "T", id, epoch, database, key
+ *   tx blind      id  ->  the commands of a part that has only blind writes, and so is in none of the three above
  *   tx saved      id, complement of the epoch (4), database (1), key  ->  the draft before that epoch, or nothing
  *   tx messages   id, epoch (4), index (8)  ->  notices, for the commit
  *   tx letters    addressee (4), id  ->  u8 word, i64 since when in ms
@@ -11,7 +12,9 @@
  *   tx fences     node (4), door (1)  ->  the highest id that the home has answered for without knowing it
  *   tx deferring  node (4)
  *   tx detained   index (8)  ->  struct detained
- *   tx marks      "closed"  ->  i64 until when in ms; "stalled": a waiter was passed over for a lock */
+ *   tx marks      "closed"  ->  i64 until when in ms; "stalled": a waiter was passed over for a lock;
+ *                 "exclusive"  ->  see tx_exclusive.c;
+ *                 "queue"  ->  the id of the last part with TX_QUEUES, which may have ended */
 #ifndef LOCKSTEP_SERVICE_KV_TX_INTERNAL_H
 #define LOCKSTEP_SERVICE_KV_TX_INTERNAL_H
 
@@ -36,6 +39,8 @@ struct tx_part {
     uint8_t state;    /* TX_OPEN, TX_VOTING or TX_PREPARED */
     bool in_view;     /* its node is in the group's view, so that its end is heard of */
     bool awaits_view; /* it began before the group had a view; `in_view` is set when its node appears there */
+    bool guarded;     /* by TX_GUARDED */
+    bool blind;       /* it has only blind writes (tx_blind.c) */
     uint8_t outsider_count;
     uint8_t yes, no; /* bits, by the place of the outsider */
     uint32_t keys;
@@ -80,6 +85,12 @@ static inline bool tx_is_hindered(const struct kv *kv)
     return kv->tx.hindrance.kind != HINDERED_NOT;
 }
 
+/* Must a reader of one of its drafts wait? */
+static inline bool part_hides(const struct tx_part *part)
+{
+    return part->state == TX_PREPARED || part->guarded;
+}
+
 /* --- tx_part.c --- */
 
 bool part_find(const struct kv *kv, struct tx_id id, struct tx_part *out);
@@ -110,8 +121,53 @@ void draft_install(struct kv *kv, uint32_t db, struct span key, const struct ent
 void drafts_add_messages(struct kv *kv, struct tx_id id, uint32_t epoch, struct span notices);
 void drafts_undo(struct kv *kv, struct tx_part *part, uint32_t from_epoch);
 void drafts_end(struct kv *kv, struct tx_id id, bool commits);
-/* Empty if the transaction has no draft. It is valid until the drafts change. */
+/* Installs them and keeps them, for a preview. The second returns about how much memory that and its undoing take. */
+void drafts_install(struct kv *kv, struct tx_id id);
+uint64_t drafts_preview_bytes(struct kv *kv, struct tx_id id);
+/* Forgets those of some databases, given as bits. The part has no children. */
+void drafts_drop(struct kv *kv, struct tx_part *part, uint32_t databases);
+/* Empty if the transaction has written nothing. It is valid until the drafts change. */
 struct span drafts_first_key(const struct kv *kv, struct tx_id id);
+
+/* --- tx_exclusive.c --- */
+
+/* The committed database that a step sees under that number. */
+static inline uint32_t exclusive_place(const struct kv *kv, uint32_t db)
+{
+    return kv->tx.exclusive.held ? kv->tx.exclusive.places[db] : db;
+}
+
+/* These two take the number of a committed database. */
+static inline bool exclusive_has_flushed(const struct kv *kv, uint32_t db)
+{
+    return (kv->tx.exclusive.flushed >> db & 1) != 0;
+}
+bool exclusive_changes(const struct kv *kv, uint32_t db);
+
+void exclusive_load(struct kv *kv);
+/* After each step with TX_EXCLUSIVE that has succeeded. */
+void exclusive_take(struct kv *kv, struct tx_id id);
+/* In the place of drafts_end. */
+void exclusive_end(struct kv *kv, bool commits);
+bool exclusive_is_for_all_groups(const struct tx_step *step);
+/* Is it a change to scripts, functions or settings? Those of others wait while the group is held. */
+bool exclusive_postpones(uint16_t op);
+/* In the place of workspace_run, for a step of such commands. */
+bool exclusive_run(struct kv_call *call, const struct tx_step *step, struct tx_part *part);
+
+/* --- tx_blind.c --- */
+
+bool blind_suits(const struct kv_call *call, const struct tx_step *step);
+/* For a step that suits, in the place of workspace_run. */
+bool blind_run(struct kv_call *call, const struct tx_step *step, struct tx_part *part);
+/* Executes the part's commands, or forgets them, and releases their keys. */
+void blind_end(struct kv *kv, const struct tx_part *part, bool commits);
+bool blind_holder(const struct kv *kv, struct span key, struct tx_id *out);
+bool blind_holds_prefix(const struct kv *kv, struct span prefix);
+/* Empty if that is no such part. It is valid until one of them begins or ends. */
+struct span blind_first_key(const struct kv *kv, struct tx_id id);
+/* Makes the locks from the rows. */
+void blind_load(struct kv *kv);
 
 /* --- tx_history.c --- */
 

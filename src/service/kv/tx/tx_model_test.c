@@ -8,6 +8,7 @@ enum { ROUNDS = 150, DEPTH_MAX = 4, HOUR_MS = 3600000 };
 struct model {
     struct random random;
     struct group group, twin; /* the twin is the same member, but is restarted now and then */
+    struct kv_test *loaded;   /* from incremental checkpoints */
     struct kv_test *plain;    /* executes each step at once, and goes back to checkpoints */
     struct kv_test *idle;     /* sees only what has been committed */
     struct step step;
@@ -117,6 +118,17 @@ static void end(struct model *model, bool commits)
     expect_committed(model);
 }
 
+/* Drafts, locks and the databases that stand in for others get into an increment like any state. */
+static void expect_increment(struct model *model, struct span base)
+{
+    struct kv_test *test = model->group.test;
+    struct buffer bytes = {.heap = test->other};
+    kv_test_increment(test, &bytes, base);
+    assert_true(kv_test_restore(model->loaded, buffer_span(&bytes), 1 << 20));
+    assert_int_equal(kv_service.digest(model->loaded->kv), kv_service.digest(test->kv));
+    buffer_free(&bytes);
+}
+
 /* A checkpoint is being written meanwhile. */
 static void transact(struct model *model, uint32_t id)
 {
@@ -126,7 +138,7 @@ static void transact(struct model *model, uint32_t id)
     model->depth = 0;
     run_everywhere(model, draw_lines(&model->random));
     copy_state(test, &before, NULL);
-    kv_service.checkpoint_begin(test->kv);
+    assert_true(kv_service.checkpoint_begin_base(test->kv));
     bool writing = true;
     for (uint64_t left = random_below(&model->random, 60); left > 0; left--) {
         if (random_chance(&model->random, 1, 3))
@@ -137,6 +149,10 @@ static void transact(struct model *model, uint32_t id)
         if (random_chance(&model->random, 3, 4))
             run_everywhere(model, draw_lines(&model->random));
         writing = writing && kv_service.checkpoint_next(test->kv, &during, before.size / 60);
+        if (!writing && left % 8 == 0) {
+            kv_service.checkpoint_end(test->kv);
+            expect_increment(model, buffer_span(&before));
+        }
     }
     expect_committed(model);
     end(model, random_chance(&model->random, 2, 3));
@@ -144,6 +160,7 @@ static void transact(struct model *model, uint32_t id)
         writing = kv_service.checkpoint_next(test->kv, &during, 1 << 20);
     kv_service.checkpoint_end(test->kv);
     assert_true(span_equal(buffer_span(&before), buffer_span(&during)));
+    expect_increment(model, buffer_span(&before));
     buffer_free(&before);
     buffer_free(&during);
 }
@@ -152,7 +169,7 @@ static void transact(struct model *model, uint32_t id)
 static void test_steps_and_children_do_what_plain_commands_do(void **state)
 {
     (void)state;
-    struct model model = {.plain = kv_test_start(), .idle = kv_test_start()};
+    struct model model = {.plain = kv_test_start(), .idle = kv_test_start(), .loaded = kv_test_start()};
     random_seed(&model.random, test_seed("tx_model_test"));
     group_join(&model.group, HOME, kv_test_start());
     group_join(&model.twin, HOME, kv_test_start());
@@ -169,6 +186,7 @@ static void test_steps_and_children_do_what_plain_commands_do(void **state)
     all[1] = model.twin.test;
     for (int i = 0; i < 4; i++)
         kv_test_free(all[i]);
+    kv_test_free(model.loaded);
 }
 
 /* ---- every command of the table ---- */

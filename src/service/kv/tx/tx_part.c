@@ -16,6 +16,8 @@ struct tx_part part_in(struct item item)
                            .keys = load_u32(at + 8),
                            .outsider_count = at[12],
                            .awaits_view = at[13] != 0,
+                           .guarded = at[14] != 0,
+                           .blind = at[15] != 0,
                            .seniority = (int64_t)load_u64(at + 16),
                            .began_ms = (int64_t)load_u64(at + 24),
                            .due_ms = (int64_t)load_u64(at + 32),
@@ -38,6 +40,7 @@ bool part_find(const struct kv *kv, struct tx_id id, struct tx_part *out)
 static void count_in(struct kv *kv, const struct tx_part *part)
 {
     kv->tx.prepared += part->state == TX_PREPARED;
+    kv->tx.hiding += part_hides(part);
     kv->tx.shared_bytes += part->shared_bytes;
 }
 
@@ -47,6 +50,7 @@ static void count_out(struct kv *kv, struct tx_id id)
     if (!part_find(kv, id, &stored))
         return;
     kv->tx.prepared -= stored.state == TX_PREPARED;
+    kv->tx.hiding -= part_hides(&stored);
     kv->tx.shared_bytes -= stored.shared_bytes;
 }
 
@@ -55,6 +59,8 @@ void part_store(struct kv *kv, const struct tx_part *part)
     uint8_t at[PART_HEAD_SIZE + 4 * TX_OUTSIDERS_MAX] = {
         [4] = part->state, [5] = part->in_view, [6] = part->yes, [7] = part->no, [12] = part->outsider_count};
     at[13] = part->awaits_view;
+    at[14] = part->guarded;
+    at[15] = part->blind;
     store_u32(at, part->home);
     store_u32(at + 8, part->keys);
     store_u64(at + 16, (uint64_t)part->seniority);
@@ -79,11 +85,13 @@ void tx_count(struct kv *kv)
 void tx_load(struct kv *kv)
 {
     struct kv_row_walk walk = kv_row_walk(kv, TX_PARTS, (struct item_key){0});
-    kv->tx.prepared = kv->tx.shared_bytes = 0;
+    kv->tx.prepared = kv->tx.hiding = kv->tx.shared_bytes = 0;
+    exclusive_load(kv);
     for (struct item item; kv_row_next(&walk, &item);) {
         struct tx_part part = part_in(item);
         count_in(kv, &part);
     }
+    blind_load(kv);
     kv->tx.wholes = detained_count_wholes(kv);
     kv->tx.sweeps = kv->tx.released = false;
     tx_count(kv);
@@ -94,7 +102,13 @@ void tx_load(struct kv *kv)
 bool part_holder(const struct kv *kv, struct span key, struct tx_id *out)
 {
     struct span id;
-    if (kv->tx.parts == 0 || !kv_row_get(kv, TX_LOCKS, tx_name_key(key), &id))
+    if (kv->tx.exclusive.held) {
+        *out = kv->tx.exclusive.holder;
+        return true;
+    }
+    if (blind_holder(kv, key, out))
+        return true;
+    if (kv->tx.parts == kv->tx.blind.parts || !kv_row_get(kv, TX_LOCKS, tx_name_key(key), &id))
         return false;
     *out = tx_id_load(id.data);
     return true;
@@ -120,6 +134,8 @@ bool tx_holds_key(const struct kv *kv, struct span key)
 bool tx_frees_key(struct kv *kv, struct span key)
 {
     struct tx_part part;
+    if (kv->tx.exclusive.held) /* it ends soon, and may be about to free everything */
+        return false;
     if (!part_holder(kv, key, &part.id) || !part_find(kv, part.id, &part))
         return true;
     if (part.state != TX_PREPARED)
@@ -130,8 +146,9 @@ bool tx_frees_key(struct kv *kv, struct span key)
 bool tx_holds_prefix(const struct kv *kv, struct span prefix)
 {
     struct item lock;
-    return kv_row_from(kv, TX_LOCKS, tx_name_key(prefix), &lock) && lock.key.size >= prefix.size &&
-           memcmp(lock.key.data, prefix.data, prefix.size) == 0;
+    return (kv_row_from(kv, TX_LOCKS, tx_name_key(prefix), &lock) && lock.key.size >= prefix.size &&
+            memcmp(lock.key.data, prefix.data, prefix.size) == 0) ||
+           blind_holds_prefix(kv, prefix);
 }
 
 static void release(struct kv *kv, struct tx_id id)
@@ -141,6 +158,10 @@ static void release(struct kv *kv, struct tx_id id)
         (void)kv_row_remove(kv, TX_LOCKS, tx_name_key(kv_key_name(held.key, TX_ID_SIZE)));
         (void)kv_row_remove(kv, TX_HELD, tx_name_key(held.key));
     }
+}
+
+static void note_released(struct kv *kv)
+{
     kv->tx.released = true;
     if (kv_row_remove(kv, TX_MARKS, tx_name_key(span_string("stalled"))))
         for (uint32_t db = 0; db < KV_DATABASES && kv->waiting.count > 0; db++)
@@ -151,8 +172,15 @@ void part_end(struct kv *kv, const struct tx_part *part, bool commits)
 {
     if (commits && part->home != kv->shard.group)
         history_note_commit(kv, part);
-    drafts_end(kv, part->id, commits);
-    release(kv, part->id);
+    if (kv->tx.exclusive.held)
+        exclusive_end(kv, commits);
+    else if (part->blind)
+        blind_end(kv, part, commits);
+    else
+        drafts_end(kv, part->id, commits);
+    if (!part->blind)
+        release(kv, part->id);
+    note_released(kv);
     if (part->home != kv->shard.group)
         mail_withdraw(kv, part->home, part->id);
     for (uint32_t i = 0; i < part->outsider_count; i++)

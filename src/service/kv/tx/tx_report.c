@@ -44,10 +44,10 @@ static void add_part(struct reporting *reporting, const struct tx_part *part)
     for (uint32_t i = 0; part->state == TX_VOTING && i < part->outsider_count; i++)
         if ((part->yes >> i & 1) == 0)
             awaited = part->outsiders[i];
-    bool holds = part->keys > 0 && kv_row_from(reporting->call->kv, TX_HELD, tx_key(part->id), &held);
+    bool holds = part->keys > 0 && !part->blind && kv_row_from(reporting->call->kv, TX_HELD, tx_key(part->id), &held);
     add(reporting,
         (struct tx_report){part->id, part->state, awaited, age_ms(reporting->call, part->began_ms), part->keys, 0},
-        holds ? kv_key_name(held.key, TX_ID_SIZE) : (struct span){0});
+        holds ? kv_key_name(held.key, TX_ID_SIZE) : blind_first_key(reporting->call->kv, part->id));
 }
 
 /* One that waits for the next sweep is no news. */
@@ -60,6 +60,25 @@ static void add_letter(struct reporting *reporting, struct item letter)
                                      .age_ms = age_ms(reporting->call, (int64_t)load_u64(letter.value.data + 1))};
     if ((word == TX_COMMIT || word == TX_ABORT) && report.age_ms > 2 * TX_SWEEP_MS)
         add(reporting, report, (struct span){0});
+}
+
+bool tx_state_of(const struct kv *kv, struct tx_id id, enum tx_state *out)
+{
+    struct tx_part part;
+    struct item letter;
+    if (part_find(kv, id, &part)) {
+        *out = (enum tx_state)part.state;
+        return true;
+    }
+    *out = TX_COMMITTED;
+    for (uint64_t to = 0; to <= UINT32_MAX && kv_row_from(kv, TX_LETTERS, tx_number_key(to, 4), &letter); to++) {
+        struct item_key key = tx_number_key(to = item_key_number(letter.key, 0, 4), 4);
+        struct span value;
+        item_key_add_id(&key, id);
+        if (kv_row_get(kv, TX_LETTERS, key, &value) && value.data[0] == TX_COMMIT)
+            return true;
+    }
+    return false;
 }
 
 void kv_tx_parts(struct kv_call *call)

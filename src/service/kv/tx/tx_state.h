@@ -20,12 +20,30 @@ struct tx_hindrance {
     struct tx_id holder;
 };
 
+/* The part that holds the whole group, if any (tx_exclusive.c). */
+struct tx_exclusive {
+    bool held;
+    struct tx_id holder;
+    uint16_t flushed;             /* a bit for each committed database */
+    uint8_t places[KV_DATABASES]; /* which committed database the holder sees under each number */
+};
+
+/* The locks of the parts that have only blind writes (tx_blind.c). */
+struct blind_locks {
+    struct blind_lock *places;
+    uint32_t count, capacity; /* the second is a power of two, or 0 */
+    uint64_t parts;
+};
+
 struct kv_tx {
     uint64_t parts, prepared;
+    uint64_t hiding; /* parts whose drafts make readers wait */
+    struct tx_exclusive exclusive;
     uint64_t wholes;       /* detained commands that need all keys */
     uint64_t shared_bytes; /* that drafts are charged for, and share with what they were made from */
     bool gated;            /* a command may have to wait */
     bool busy;             /* there is something for sweeps to look after */
+    struct blind_locks blind;
 
     /* Within a delivery: */
     bool sweeps;   /* one is due */

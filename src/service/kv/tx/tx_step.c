@@ -70,6 +70,27 @@ static bool may_take_all(struct kv_call *call, const struct tx_step *step)
 
 /* ---- its part ---- */
 
+/* The front does not know all shards, and would leave some keys out. */
+static bool has_other_slots(const struct kv *kv, const struct tx_head *head)
+{
+    return (head->flags & TX_EXCLUSIVE) != 0 &&
+           head->end_slot != (kv->shard.has_range ? kv->shard.end_slot : SLOT_COUNT);
+}
+
+/* Sets the hindrance. */
+static bool must_wait_to_begin(struct kv *kv, const struct tx_head *head)
+{
+    if (kv->tx.exclusive.held)
+        kv->tx.hindrance = (struct tx_hindrance){HINDERED_KEY, kv->tx.exclusive.holder};
+    else if (kv->tx.parts > 0 && (head->flags & TX_EXCLUSIVE) != 0)
+        kv->tx.hindrance = (struct tx_hindrance){.kind = HINDERED_ANY};
+    else if (kv->tx.parts > 0 && kv->tx.wholes > 0)
+        kv->tx.hindrance = (struct tx_hindrance){.kind = HINDERED_BEHIND};
+    else
+        return false;
+    return true;
+}
+
 /* False after an answered error, or with a hindrance. */
 static bool find_or_begin(struct kv_call *call, const struct tx_head *head, struct tx_part *out)
 {
@@ -81,19 +102,35 @@ static bool find_or_begin(struct kv_call *call, const struct tx_head *head, stru
         return !kv_call_failed(call, ended);
     if (mail_is_closed(kv))
         return !kv_call_failed(call, closed);
-    if (kv_shard_is_closed(kv))
+    if (kv_shard_is_closed(kv) || has_other_slots(kv, head))
         return !kv_call_failed(call, TX_ERROR_STRAYS);
-    if (kv->tx.wholes > 0 && kv->tx.parts > 0) {
-        kv->tx.hindrance = (struct tx_hindrance){.kind = HINDERED_BEHIND};
+    if (must_wait_to_begin(kv, head))
         return false;
-    }
     *out = (struct tx_part){.id = head->id,
                             .home = head->home,
                             .in_view = kv->voice != NULL && kv->voice->watches(kv->voice->context, head->id.node),
                             .awaits_view = kv->voice == NULL && call->bounded,
+                            .guarded = (head->flags & TX_GUARDED) != 0,
                             .seniority = head->seniority,
                             .began_ms = kv->now_ms};
     return true;
+}
+
+static struct item_key queue_key(void)
+{
+    return tx_name_key(span_string("queue"));
+}
+
+/* False with a hindrance. */
+static bool has_its_turn(struct kv *kv, const struct tx_head *head)
+{
+    struct span last;
+    struct tx_part before;
+    if ((head->flags & TX_QUEUES) == 0 || !kv_row_get(kv, TX_MARKS, queue_key(), &last) ||
+        !part_find(kv, tx_id_load(last.data), &before) || tx_id_equal(before.id, head->id))
+        return true;
+    kv->tx.hindrance = (struct tx_hindrance){HINDERED_KEY, before.id};
+    return false;
 }
 
 static bool enlist(struct tx_part *part, struct span others)
@@ -138,10 +175,21 @@ static void decide(struct kv *kv, const struct tx_part *part, const struct tx_st
         mail_write(kv, load_u32(other), (struct tx_letter){part->id, TX_COMMIT});
         history_note_decision(kv, step, load_u32(other));
     }
-    if (part_find(kv, part->id, &(struct tx_part){0}))
+    if (part->blind)
+        return; /* it has just been executed, and was never stored */
+    if (kv->tx.exclusive.held || part_find(kv, part->id, &(struct tx_part){0}))
         part_end(kv, part, true);
     else
         drafts_end(kv, part->id, true);
+}
+
+/* A part is exclusive from its first step on, and then has no children. */
+static bool suits_exclusion(const struct kv *kv, const struct tx_head *head)
+{
+    bool holds = kv->tx.exclusive.held && tx_id_equal(kv->tx.exclusive.holder, head->id);
+    if ((head->flags & TX_EXCLUSIVE) == 0)
+        return !holds;
+    return head->epoch == 0 && head->undo_from == 0 && (holds || !part_find(kv, head->id, &(struct tx_part){0}));
 }
 
 static bool is_sound(const struct kv_call *call, const struct tx_step *step)
@@ -149,9 +197,22 @@ static bool is_sound(const struct kv_call *call, const struct tx_step *step)
     bool at_home = step->head.home == call->kv->shard.group;
     bool unlimited = call->kv->level == 0 || call->kv->level >= LEVEL_SHARDS;
     size_t groups_max = unlimited ? DIRECTORY_GROUPS_MAX : TX_GROUPS_MAX;
-    return !call->nested && (step->head.flags & (at_home ? TX_PREPARE : TX_DECIDE)) == 0 &&
+    uint32_t wrong = (at_home ? TX_PREPARE : TX_DECIDE) | (unlimited ? 0 : TX_EXCLUSIVE | TX_GUARDED | TX_MAY_WANT);
+    return !call->nested && (step->head.flags & wrong) == 0 && suits_exclusion(call->kv, &step->head) &&
            step->others.size <= 4 * (at_home ? groups_max + TX_OUTSIDERS_MAX : 0) &&
            kv_exec_is_whole(step->watched, step->commands);
+}
+
+static bool run(struct kv_call *call, const struct tx_step *step, struct tx_part *part)
+{
+    if (part->outsider_count == 0 && blind_suits(call, step))
+        return blind_run(call, step, part);
+    if ((step->head.flags & TX_EXCLUSIVE) == 0)
+        return workspace_run(call, step, part);
+    bool done = (exclusive_is_for_all_groups(step) ? exclusive_run : workspace_run)(call, step, part);
+    if (done)
+        exclusive_take(call->kv, part->id);
+    return done;
 }
 
 void kv_tx_step(struct kv_call *call)
@@ -160,7 +221,7 @@ void kv_tx_step(struct kv_call *call)
     struct tx_step step;
     struct tx_part part;
     if (kv_call_failed(call, step_open(call->command, &step) && is_sound(call, &step) ? NULL : TX_ERROR_MALFORMED) ||
-        !find_or_begin(call, &step.head, &part) || !may_take_all(call, &step) ||
+        !find_or_begin(call, &step.head, &part) || !has_its_turn(kv, &step.head) || !may_take_all(call, &step) ||
         kv_call_failed(call, enlist(&part, step.others) ? NULL : TX_ERROR_MALFORMED))
         return;
     if (!kv_watched_are_unchanged(kv, step.watched)) {
@@ -173,7 +234,7 @@ void kv_tx_step(struct kv_call *call)
         drafts_undo(kv, &part, step.head.undo_from);
         part_store(kv, &part);
     }
-    if (((step.head.flags & TX_DECIDE) != 0 && !has_votes(call, &part)) || !workspace_run(call, &step, &part))
+    if (((step.head.flags & TX_DECIDE) != 0 && !has_votes(call, &part)) || !run(call, &step, &part))
         return;
     if ((step.head.flags & TX_DECIDE) != 0) {
         decide(kv, &part, &step);
@@ -184,4 +245,6 @@ void kv_tx_step(struct kv_call *call)
         part_lock(kv, &part, key);
     part.state = (step.head.flags & TX_PREPARE) != 0 ? TX_PREPARED : part.state;
     part_store(kv, &part);
+    if ((step.head.flags & TX_QUEUES) != 0)
+        kv_row_put(kv, TX_MARKS, queue_key(), span_of(tx_key(part.id).head, TX_ID_SIZE));
 }

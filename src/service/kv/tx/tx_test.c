@@ -507,6 +507,58 @@ static void test_a_script_with_a_key_of_a_new_group_does_nothing(void **state)
     assert_int_equal(home.test->kv->tx.parts, 0);
 }
 
+/* ---- parts that hold their whole group ---- */
+
+static void test_an_exclusive_part_changes_databases_only_when_it_commits(void **state)
+{
+    (void)state;
+    expect(away.test, "MSET a 1 b 2", "+OK|");
+    for (uint32_t id = 1; id <= 2; id++) {
+        expect_step(&away, "DEL a;SET c 3", ":1|+OK|", .id = id, .flags = TX_FIRST | TX_EXCLUSIVE);
+        expect_step(&away, "DBSIZE;SWAPDB 0 1;DBSIZE", ":2|+OK|:0|", .id = id, .flags = TX_EXCLUSIVE);
+        expect_step(&away, "SET d 4", "+OK|", .id = id, .flags = TX_EXCLUSIVE);
+        expect(away.test, "EXISTS a b c d", ":2|");
+        expect(away.test, "SET other 1", SERVICE_DEFERRED);
+        group_restart(&away);
+        expect_step(&away, "FLUSHDB;SWAPDB 0 2", "+OK|+OK|", .id = id, .flags = TX_EXCLUSIVE | TX_PREPARE);
+        expect(away.test, "GET b", SERVICE_DEFERRED);
+        group_restart(&away);
+        tell(&away, id, id == 1 ? TX_ABORT : TX_COMMIT);
+        expect(away.test, "EXISTS a b c d", id == 1 ? ":2|" : ":0|");
+    }
+    away.test->flags = 1;
+    expect(away.test, "MGET a b c d", "*4|_|$1|2|$1|3|_|");
+    away.test->flags = 2;
+    expect(away.test, "DBSIZE", ":0|");
+}
+
+static void test_an_exclusive_part_has_no_other_beside_it(void **state)
+{
+    (void)state;
+    expect_step(&away, "GET a", "_|", .id = 1, .flags = TX_FIRST);
+    assert_string_equal(run_step(&away, (struct step){.id = 2, .flags = TX_FIRST | TX_EXCLUSIVE}, ""),
+                        SERVICE_DEFERRED);
+    tell(&away, 1, TX_ABORT);
+    expect_step(&away, "", "", .id = 2, .flags = TX_FIRST | TX_EXCLUSIVE);
+    assert_string_equal(run_step(&away, (struct step){.id = 3, .flags = TX_FIRST}, ""), SERVICE_DEFERRED);
+}
+
+static void test_a_front_that_has_missed_a_split_cannot_hold_the_shard(void **state)
+{
+    (void)state;
+    away.test->kv->shard.has_range = true;
+    away.test->kv->shard.end_slot = SLOT_COUNT / 2;
+    expect_error(run_step(&away, (struct step){.id = 1, .flags = TX_FIRST | TX_EXCLUSIVE}, "FLUSHALL"), "-TRYAGAIN");
+}
+
+static void test_readers_wait_while_tokens_are_checked(void **state)
+{
+    (void)state;
+    expect_step(&away, "SET b new", "+OK|", .id = 1, .flags = TX_FIRST | TX_GUARDED);
+    expect(away.test, "GET b", SERVICE_DEFERRED);
+    expect(away.test, "DBSIZE", SERVICE_DEFERRED);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -538,6 +590,10 @@ int main(void)
         TEST(test_a_failed_piece_of_a_command_fails_its_step),
         TEST(test_locks_do_not_fill_the_heap),
         TEST(test_malformed_words_get_errors),
+        TEST(test_an_exclusive_part_changes_databases_only_when_it_commits),
+        TEST(test_an_exclusive_part_has_no_other_beside_it),
+        TEST(test_a_front_that_has_missed_a_split_cannot_hold_the_shard),
+        TEST(test_readers_wait_while_tokens_are_checked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

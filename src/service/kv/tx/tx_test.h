@@ -106,7 +106,7 @@ static inline void encode_step(struct kv_test *test, struct step step, const cha
     uint8_t head[TX_HEAD_SIZE], away[4];
     store_u32(away, AWAY);
     tx_head_store(head, &(struct tx_head){id_of(step.id), step.flags, HOME, step.epoch, step.undo_from,
-                                          step.lease_ms > 0 ? step.lease_ms : LEASE_MS, step.seniority});
+                                          step.lease_ms > 0 ? step.lease_ms : LEASE_MS, step.seniority, SLOT_COUNT});
     encode(test, OP_TX_STEP,
            (struct span[]){{head, sizeof head}, {away, step.with_away ? 4 : 0}, step.watched, step.parcel}, 4, lines);
 }

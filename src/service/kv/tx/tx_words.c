@@ -50,7 +50,8 @@ void tx_head_store(uint8_t out[TX_HEAD_SIZE], const struct tx_head *head)
 {
     uint8_t *at = out + TX_ID_SIZE;
     tx_id_store(out, head->id);
-    store_u32(at, head->flags);
+    store_u16(at, (uint16_t)head->flags);
+    store_u16(at + 2, head->end_slot);
     store_u32(at + 4, head->home);
     store_u32(at + 8, head->epoch);
     store_u32(at + 12, head->undo_from);
@@ -64,7 +65,8 @@ bool tx_head_load(struct span bytes, struct tx_head *out)
         return false;
     const uint8_t *at = bytes.data + TX_ID_SIZE;
     *out = (struct tx_head){.id = tx_id_load(bytes.data),
-                            .flags = load_u32(at),
+                            .flags = load_u16(at),
+                            .end_slot = load_u16(at + 2),
                             .home = load_u32(at + 4),
                             .epoch = load_u32(at + 8),
                             .undo_from = load_u32(at + 12),
@@ -106,6 +108,18 @@ bool tx_may_step(const struct command_spec *spec)
     return (spec->key_flags & KEYS_OF_ALL_GROUPS) == 0 && spec->group != GROUP_LOCKS &&
            spec->group != GROUP_TRANSACTIONS && !command_wraps(spec->op) &&
            (command_has_keys(spec) || spec->kind == COMMAND_READ);
+}
+
+bool tx_is_over_database(uint16_t op)
+{
+    const struct command_spec *spec = command_of_service(op);
+    return spec != NULL && (spec->key_flags & KEYS_OF_ALL_GROUPS) != 0;
+}
+
+bool tx_is_for_all_groups(uint16_t op)
+{
+    const struct command_spec *spec = command_of_service(op);
+    return op == OP_CONFIGURE || (spec != NULL && (spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) != 0);
 }
 
 uint32_t tx_outsider_number(struct span name)

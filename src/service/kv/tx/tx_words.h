@@ -2,7 +2,8 @@
  *
  *   TX_STEP   head (struct tx_head), others (u32 each), what is watched (as for EXEC), parcel, then whole commands
  *             answer: an array of the commands' answers and a parcel; null: a watched key has changed; an error.
- *             After the last two the step has done nothing, and the transaction is to be aborted
+ *             With TX_MAY_WANT it may also be a bulk string: a parcel that names keys which the step must borrow.
+ *             After all but an array the step has done nothing, and the transaction is to be aborted
  *   TX_MAIL   sender (u32), letters; answer: letters, as a bulk string
  *   TX_AWAIT  u32 ms that it has waited and u32 ms that it still may; a whole command. It is the one command that is
  *             held where another is deferred; when its time is over it gets an error. From LEVEL_DISTANCE on a third
@@ -50,6 +51,12 @@ enum tx_step_flag {
     TX_RETURN = 1 << 5,  /* it has new values for keys that were lent */
     TX_HOLDS = 1 << 6,   /* keys, here or elsewhere: so its waiting could be part of a deadlock */
     TX_PIECES = 1 << 7,  /* an MSET, DEL or UNLINK may be a piece of a command: if it fails, the step fails */
+
+    /* From LEVEL_SHARDS on: */
+    TX_QUEUES = 1 << 8,     /* it waits until the group's last part that had this flag has ended */
+    TX_EXCLUSIVE = 1 << 12, /* the part holds the whole group. A step may then consist of commands for all groups */
+    TX_GUARDED = 1 << 13,   /* readers wait as if the part were prepared, since its front is about to check tokens */
+    TX_MAY_WANT = 1 << 14,  /* a host that needs more keys of other groups names them, in the place of an error */
 };
 
 struct tx_head {
@@ -59,6 +66,7 @@ struct tx_head {
     uint32_t undo_from; /* what was done from that epoch on is taken back first; 0: nothing */
     uint32_t lease_ms;  /* from now on; 0: as it is */
     int64_t seniority;  /* who has the higher number yields; 0: never, for it takes its keys in the order of groups */
+    uint16_t end_slot;  /* with TX_EXCLUSIVE: where the front believes the group's slots to end */
 };
 
 /* Of a letter, and what may answer it. One that gets no answer comes again. */
@@ -102,9 +110,18 @@ bool tx_letter_next(struct span *rest, struct tx_letter *out);
 /* Appends a TX_MAIL. False when the heap is full. */
 bool tx_mail_encode(struct buffer *out, uint32_t sender, struct span letters);
 
+/* For pictures: the state of the group's part, or TX_COMMITTED while it still owes others that outcome. False: it knows
+ * nothing of that transaction. */
+struct kv;
+bool tx_state_of(const struct kv *kv, struct tx_id id, enum tx_state *out);
+
 /* Can that command be executed in a step? */
 struct command_spec;
 bool tx_may_step(const struct command_spec *spec);
+bool tx_is_over_database(uint16_t op);
+/* Is it such a command, or one about what each group has a copy of: scripts, functions and settings? These need
+ * TX_EXCLUSIVE, and a step without other commands. */
+bool tx_is_for_all_groups(uint16_t op);
 
 /* The connector that stands for the outside participant of that name. */
 uint32_t tx_outsider_number(struct span name);

@@ -16,11 +16,15 @@ enum {
     NAMES_SHARE = 8, /* of the limit of the data: SORT and scripts can make up any number of names */
 };
 
+static const char TOO_MUCH_TRAVELS[] = "ERR the values that must travel between groups are larger than the limit "
+                                       "command_bytes_max; nothing was executed";
+
 struct workspace {
     const struct tx_step *step;
     struct database *real[KV_DATABASES]; /* NULL: it is in its place */
     struct items touched;                /* database (1), key  ->  u8 it was there */
     struct items guests;                 /* key */
+    struct buffer wanted;                /* a parcel of keys that must be borrowed too */
     const char *error;
     bool receiving; /* guests */
 };
@@ -34,17 +38,17 @@ static struct item_key touched_key(uint32_t db, struct span key)
 
 static const struct entry *committed_entry(struct kv *kv, uint32_t db, struct span key)
 {
-    struct database *spare = kv->databases[db];
-    kv->databases[db] = kv->tx.workspace->real[db];
+    struct database *present = kv->databases[db], *real = kv->tx.workspace->real[db];
+    kv->databases[db] = real != NULL ? real : present;
     const struct entry *entry = kv_store_find(kv, db, key).entry;
-    kv->databases[db] = spare;
-    return entry;
+    kv->databases[db] = present;
+    return exclusive_has_flushed(kv, db) ? NULL : entry;
 }
 
 static void stand_in(struct kv *kv, uint32_t db)
 {
     if (kv->tx.spares[db] == NULL)
-        kv->tx.spares[db] = kv_database_create(kv, 0);
+        kv->tx.spares[db] = kv_database_create(kv);
     invariant(kv->tx.spares[db] != NULL, "KV-TX room for empty databases was seen to");
     kv->tx.workspace->real[db] = kv->databases[db];
     kv->databases[db] = kv->tx.spares[db];
@@ -87,15 +91,17 @@ static void fetch(struct kv *kv, struct spot *spot)
 {
     struct workspace *space = kv->tx.workspace;
     struct tx_id id = space->step->head.id;
+    uint32_t db = exclusive_place(kv, spot->db);
     struct draft draft;
     if (tx_is_guest(kv, spot->key)) {
-        space->error = "CROSSGROUP a key of another group was named in another database; nothing was executed";
+        if (!tx_step_wants(kv, spot->db, spot->key))
+            space->error = "CROSSGROUP a key of another group was named in another database; nothing was executed";
     } else if (strays(kv, spot->key)) {
         space->error = TX_ERROR_STRAYS;
     } else if (!gate_is_taken(kv, spot->key, id)) {
-        const struct entry *source = draft_find(kv, id, spot->db, spot->key, &draft)
-                                         ? draft_value(kv, id, spot->db, spot->key, draft.epoch)
-                                         : committed_entry(kv, spot->db, spot->key);
+        const struct entry *source = draft_find(kv, id, db, spot->key, &draft)
+                                         ? draft_value(kv, id, db, spot->key, draft.epoch)
+                                         : committed_entry(kv, db, spot->key);
         if (source != NULL)
             copy_in(kv, spot, source);
     }
@@ -141,14 +147,25 @@ bool tx_is_guest(const struct kv *kv, struct span key)
            items_search(&kv->tx.workspace->guests, &(struct item_key){.tail = key}, &rank, NULL);
 }
 
+bool tx_step_wants(struct kv *kv, uint32_t db, struct span key)
+{
+    struct workspace *space = kv->tx.workspace;
+    if (space == NULL || (space->step->head.flags & TX_MAY_WANT) == 0)
+        return false;
+    if (space->wanted.size + key.size > kv->command_max)
+        space->error = TOO_MUCH_TRAVELS;
+    else if (!tx_parcel_add(&space->wanted, (struct tx_parcelled){db, key, {0}}))
+        space->error = KV_ERROR_MEMORY;
+    return true;
+}
+
 static void pack(struct kv *kv, struct buffer *parcel, const struct spot *spot)
 {
     struct buffer value = {.heap = kv->heap};
     uint8_t deadline[8];
     store_u64(deadline, (uint64_t)spot_deadline_ms(spot));
     if (parcel->size + kv_store_charge(kv, spot->entry) > kv->command_max)
-        kv->tx.workspace->error = "ERR the values that must travel between groups are larger than the limit "
-                                  "command_bytes_max; nothing was executed";
+        kv->tx.workspace->error = TOO_MUCH_TRAVELS;
     else if (!buffer_append(&value, deadline, sizeof deadline) || !kv_dump_append(kv, spot, &value) ||
              !tx_parcel_add(parcel, (struct tx_parcelled){spot->db, spot->key,
                                                           span_of(value.data, value.size > 8 ? value.size : 0)}))
@@ -198,6 +215,7 @@ static void open_parcel(struct kv_call *call, struct buffer *answer)
             receive(call, item);
         } else if ((flags & TX_RETURN) != 0) {
             unpack(call, item);
+            buffer_clear(&call->kv->notices); /* the host has the events of the commands */
         } else {
             uint64_t known = items_count(&space->touched);
             struct spot spot = tx_workspace_find(call->kv, item.db, item.key);
@@ -231,6 +249,11 @@ bool tx_step_admits(struct kv_call *call)
     for (struct span key; (flags & TX_HOST) != 0 && command_keys_next(&keys, &key);)
         if (strays(call->kv, key))
             call->kv->tx.workspace->error = TX_ERROR_STRAYS;
+    /* Until it has shed them, a shard has outdated copies of its heir's leases. */
+    struct span arguments = call->command->arguments, lock;
+    if ((spec->op == OP_GUARD || spec->op == OP_GUARD_CHECK) && argument_next(&arguments, &lock) &&
+        !kv_shard_owns(&call->kv->shard, lock))
+        call->kv->tx.workspace->error = TX_ERROR_STRAYS;
     if (!admitted)
         kv_call_error_named(call, "ERR '", "' cannot be part of a transaction that stays open or spans groups");
     return admitted;
@@ -297,12 +320,13 @@ static void install(struct kv *kv, const struct spot *spot, struct kv_telling *t
 static void keep(struct kv *kv, struct tx_part *part, struct span notices, struct kv_telling *telling)
 {
     const struct workspace *space = kv->tx.workspace;
-    bool at_once = (space->step->head.flags & TX_DECIDE) != 0 && part->keys == 0;
+    bool at_once = (space->step->head.flags & TX_DECIDE) != 0 && part->keys == 0 && !kv->tx.exclusive.held;
     struct items_cursor cursor = items_from(&space->touched, 0);
     for (struct item touched; items_next(&cursor, &touched);) {
         struct spot spot = spot_of(kv, touched);
         if (tx_is_guest(kv, spot.key))
             continue;
+        spot.db = exclusive_place(kv, spot.db);
         if (!at_once)
             part_lock(kv, part, spot.key);
         if (has_changed(&spot, touched) && at_once)
@@ -334,6 +358,7 @@ static void clear(struct kv *kv)
     }
     items_clear(&space->touched);
     items_clear(&space->guests);
+    buffer_free(&space->wanted);
     kv->tx.workspace = NULL;
 }
 
@@ -345,10 +370,24 @@ static void answer(struct kv_call *call, struct span parcel)
         call->kv->tx.workspace->error = "ERR the answer would be over the limit of 1 GiB; nothing was executed";
 }
 
+/* The commands have run without some of their keys, so the names of those replace their answers. */
+static bool names_wanted_keys(struct kv_call *call)
+{
+    const struct buffer *wanted = &call->kv->tx.workspace->wanted;
+    if (wanted->size == 0)
+        return false;
+    kv_answer_cut(call, call->reply_begin);
+    call->kv->answer.needed = 0;
+    kv_call_bulk(call, buffer_span(wanted));
+    (void)kv_answer_fits(call);
+    return true;
+}
+
 bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_part *part)
 {
     struct kv *kv = call->kv;
-    struct workspace space = {.step = step, .touched.pool = &kv->pool, .guests.pool = &kv->pool};
+    struct workspace space = {
+        .step = step, .touched.pool = &kv->pool, .guests.pool = &kv->pool, .wanted.heap = kv->heap};
     struct kv_telling telling = kv->telling;
     struct buffer parcel = {.heap = kv->heap};
     uint64_t bytes_before = kv_bytes(kv);
@@ -356,8 +395,8 @@ bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_p
     kv_call_array(call, step->count + 1);
     struct buffer notices = run_for_notices(call, &parcel);
     answer(call, buffer_span(&parcel));
-    bool kept = !tx_is_hindered(kv) && !kv_call_failed(call, space.error) && kv_answer_fits(call) &&
-                has_room_to_keep(call, bytes_before);
+    bool kept = !tx_is_hindered(kv) && !kv_call_failed(call, space.error) && !names_wanted_keys(call) &&
+                kv_answer_fits(call) && has_room_to_keep(call, bytes_before);
     if (kept)
         keep(kv, part, buffer_span(&notices), &telling);
     clear(kv);

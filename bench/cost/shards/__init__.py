@@ -1,0 +1,1 @@
+"""What shards cost, and what they give: one module for each section."""

@@ -1,0 +1,29 @@
+-- Two processes save their states independently, each time between a receipt and the next send. Whichever checkpoint
+-- one goes back to, it takes back a message that the other's checkpoint has received, so they end where they began.
+-- That is the domino effect (Elnozahy et al. 2002, section 3).
+-- Disagrees with --break rollback-not-passed-on: RL-1
+scenario "the domino effect: one crash rolls both processes back to the start"
+
+group { protocol = "independent-checkpoints", nodes = 2 }
+picture { hide = "clients,HEARD" }
+wait "100ms"
+
+for turn = 0, 3 do
+    local from, to = 1 + turn % 2, 2 - turn % 2
+    ask(from, "SEND " .. to)
+    wait(to .. " notes delivers m#")
+    if turn < 3 then
+        wait "1ms"
+        ask(to, "CHECKPOINT"):answers "OK"
+        wait "1ms"
+    end
+end
+
+crash(2, "10ms")
+wait "P2 notes rolls back to checkpoint # with value=2"
+wait "P1 notes rolls back to checkpoint # with value=1"
+wait "P2 notes rolls back to checkpoint # with value=1"
+wait "P1 notes rolls back to checkpoint # with value=0"
+wait "P2 notes rolls back to checkpoint # with value=0"
+print "all three checkpoints were useless"
+wait "5ms"

@@ -1,0 +1,17 @@
+-- Three ranks in a ring each send to the next and then receive (CM-2). A synchronous send returns only when its receive
+-- has begun, so all three wait for ever. If each posts its receive first, the same sends go through.
+scenario "a cycle of synchronous sends deadlocks, unless the receives are posted first"
+
+picture { hide = "START,FINISHED,clients,IN WAIT,wait,receives" }
+
+group { protocol = "mpi", nodes = 3, with = "program=irecv,ssend", title = "irecv, then ssend" }
+wait "100ms"
+ask(1, "RUN"):answers "OK"
+expect("any notes ssend returns", 3)
+
+group { protocol = "mpi", nodes = 3, with = "program=ssend,recv", title = "ssend, then recv" }
+wait "100ms"
+violates "MPI-3"
+never "any notes ssend returns"
+ask(1, "RUN")
+wait "MPI-3 breaks"

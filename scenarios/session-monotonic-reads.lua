@@ -1,0 +1,14 @@
+-- A user reads mail at server A, and moves to server B, which does not have it yet. With monotonic reads the notebook
+-- says what it has seen, and B fetches that first (Terry and others 1994).
+-- Disagrees with --break no-monotonic-reads: GET mail
+scenario "monotonic reads: what a user has seen does not vanish after a move"
+picture { names = { "notebook", "A", "B" }, hide = "ACK" }
+
+for _, case in ipairs { { "none", "without the guarantee", "nil" }, { "MR", "with it", "a" } } do
+    group { protocol = "session-guarantees", nodes = 3, with = "guarantees=" .. case[1], title = case[2] }
+    wait "100ms"
+    ask(2, "SET mail a"):answers "OK"
+    ask(1, "GET mail"):answers "a"
+    ask(1, "MOVE 3"):answers "OK"
+    ask(1, "GET mail"):answers(case[3])
+end

@@ -1,0 +1,15 @@
+-- A user installs a library at server A, and at server B a program that needs it. With monotonic writes B fetches the
+-- first write before it takes the second, so whoever finds the program finds the library (Terry and others 1994).
+-- Disagrees with --break no-monotonic-writes: GET lib
+scenario "monotonic writes: a user's writes take effect in their order everywhere"
+picture { names = { "notebook", "A", "B" }, hide = "ACK" }
+
+for _, case in ipairs { { "none", "without the guarantee", "nil" }, { "MW", "with it", "a" } } do
+    group { protocol = "session-guarantees", nodes = 3, with = "guarantees=" .. case[1], title = case[2] }
+    wait "100ms"
+    ask(1, "SET lib a"):answers "OK"
+    ask(1, "MOVE 3"):answers "OK"
+    ask(1, "SET app b"):answers "OK"
+    ask(3, "GET app"):answers "b"
+    ask(3, "GET lib"):answers(case[3])
+end

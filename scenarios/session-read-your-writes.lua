@@ -1,0 +1,13 @@
+-- A user changes a page at server A, and moves to server B, which does not have the change yet. With read-your-writes
+-- the notebook says what it has written, and B fetches that first (Terry and others 1994).
+-- Disagrees with --break no-read-your-writes: GET page
+scenario "read your writes: users see their own writes after a move"
+picture { names = { "notebook", "A", "B" }, hide = "ACK" }
+
+for _, case in ipairs { { "none", "without the guarantee", "nil" }, { "RYW", "with it", "a" } } do
+    group { protocol = "session-guarantees", nodes = 3, with = "guarantees=" .. case[1], title = case[2] }
+    wait "100ms"
+    ask(1, "SET page a"):answers "OK"
+    ask(1, "MOVE 3"):answers "OK"
+    ask(1, "GET page"):answers(case[3])
+end

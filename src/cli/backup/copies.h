@@ -1,0 +1,24 @@
+/* The copies of groups in the data directories that `lockstep recover` has opened, and which of them it takes.
+ *
+ * A group goes on from its youngest copy. The copies of shards may end on different sides of a split, so each range of
+ * slots goes to the latest state that has all its keys: the shard's own, or else one of an ancestor from before the
+ * split. */
+#ifndef LOCKSTEP_CLI_BACKUP_COPIES_H
+#define LOCKSTEP_CLI_BACKUP_COPIES_H
+
+#include "cli/backup/new_cluster.h"
+
+struct copies {
+    const char *empty; /* the value of --empty, or NULL */
+    struct copy *list;
+    uint32_t count, capacity;
+};
+
+/* Executes the logs of all groups of that node. `path` is borrowed. */
+void copies_add(struct copies *copies, struct node *node, const char *path);
+/* The copy of `default`. Ends the program if there is none. */
+struct revival *copies_choose_first(const struct copies *copies);
+/* For the other groups. It ends the program if one of them has no copy and is not named in `empty`. */
+struct group_source copies_source(struct copies *copies);
+
+#endif

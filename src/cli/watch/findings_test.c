@@ -1,0 +1,109 @@
+/* What is found and shown in a sharded cluster, in moments that real nodes pass too quickly for a test. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "cli/watch/figures.c"
+#include "cli/watch/findings.c"
+#include "cli/watch/findings_disks.c"
+#include "cli/watch/findings_groups.c"
+#include "cli/watch/findings_members.c"
+#include "cli/watch/findings_network.c"
+#include "cli/watch/findings_scrub.c"
+#include "cli/watch/findings_settings.c"
+#include "cli/watch/findings_transactions.c"
+#include "cli/watch/quorums.c"
+#include "cli/watch/remedies.c"
+#include "cli/watch/shard_rows.c"
+#include "cli/watch/survey.c"
+#include "cli/watch/tally.c"
+#include "cli/words.c"
+
+static json_t *group_of(int number, bool member, int leader)
+{
+    return json_pack("{s:i, s:s, s:s, s:i, s:i, s:[i], s:b, s:b, s:b, s:i}", "group", number, "name", "some",
+                     "protocol", "raft", "k", 0, "members", 1, "member_ids", 1, "ordered", true, "member", member,
+                     "voter", member, "leader", leader);
+}
+
+static bool finds(const json_t *node, const char *name)
+{
+    json_t *nodes = json_pack("[O]", node), *findings = findings_of(nodes);
+    bool found = false;
+    FOR_EACH (finding, findings)
+        found |= strcmp(figure_text(finding, "name"), name) == 0;
+    json_decref(findings);
+    json_decref(nodes);
+    return found;
+}
+
+static void a_shard_may_change_its_leader_unless_reads_fail(void **state)
+{
+    (void)state;
+    json_t *shard = group_of(1, true, 0);
+    json_t *node = json_pack("{s:i, s:b, s:[oo]}", "node", 1, "reads_tried", true, "groups", group_of(0, true, 1),
+                             shard);
+    assert_true(finds(node, "no-leader"));
+    json_object_set_new(node, "shards", json_array());
+    assert_false(finds(node, "no-leader"));
+    json_object_set_new(shard, "read_failure", json_string("no reply within 1 s"));
+    assert_true(finds(node, "no-leader"));
+    json_decref(node);
+}
+
+static void a_node_of_a_sharded_cluster_needs_no_vote(void **state)
+{
+    (void)state;
+    json_t *node = json_pack("{s:i, s:[o]}", "node", 2, "groups", group_of(0, false, 1));
+    assert_true(finds(node, "learner"));
+    json_object_set_new(node, "shards", json_array());
+    assert_false(finds(node, "learner"));
+    json_decref(node);
+}
+
+static void slow_round_trips_of_a_closed_connection_are_forgotten(void **state)
+{
+    (void)state;
+    json_t *node = json_pack("{s:{s:i}}", "settings", "election_timeout_us", 200000);
+    json_t *trips = json_pack("{s:i, s:i, s:i}", "count", 9, "usual_us", 82000, "age_ms", 900);
+    json_t *peer = json_pack("{s:b, s:i, s:o}", "connected", true, "last_heard_ms", 0, "round_trips", trips);
+    assert_string_equal(link_fault(node, peer).text, "round trips take 82 ms");
+    json_object_set_new(trips, "age_ms", json_integer(60000));
+    assert_string_equal(link_fault(node, peer).text, "");
+    json_decref(peer);
+    json_decref(node);
+}
+
+static void a_short_table_has_the_changing_and_the_busiest_shards(void **state)
+{
+    (void)state;
+    json_t *rows = json_array();
+    for (int i = 0; i < 10; i++)
+        json_array_append_new(rows, json_pack("{s:o, s:s, s:i}", "name", json_sprintf("shard-%d", i), "state",
+                                              i == 8 ? "moving" : "ok", "ops", i == 5 ? 100 : 1));
+    char *text;
+    size_t size;
+    FILE *out = open_memstream(&text, &size);
+    shard_rows_print(out, rows, 2);
+    fclose(out);
+    assert_true(strstr(text, "shard-8") != NULL && strstr(text, "shard-5") != NULL &&
+                strstr(text, "and 8 more") != NULL);
+    free(text);
+    json_decref(rows);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_shard_may_change_its_leader_unless_reads_fail),
+        cmocka_unit_test(a_node_of_a_sharded_cluster_needs_no_vote),
+        cmocka_unit_test(slow_round_trips_of_a_closed_connection_are_forgotten),
+        cmocka_unit_test(a_short_table_has_the_changing_and_the_busiest_shards),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

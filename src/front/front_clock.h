@@ -1,0 +1,15 @@
+/* The node's clock against the others' (node/node_clocks.h), for LOCKSTEP STATUS and LOCKSTEP CLOCK. */
+#ifndef LOCKSTEP_FRONT_FRONT_CLOCK_H
+#define LOCKSTEP_FRONT_FRONT_CLOCK_H
+
+#include "front/front_internal.h"
+#include "node/node_clocks.h"
+
+/* Each appends a comma and the JSON member "clock": that of the node, and that of one of its peers. */
+void front_print_clock(const struct clock_report *report, struct buffer *out);
+void front_print_peer_clock(const struct front *front, const struct clock_report *report, uint32_t peer,
+                            struct buffer *out);
+
+front_plain front_lockstep_clock;
+
+#endif

@@ -1,0 +1,531 @@
+/* The disks of a real node (host_mirror.h).
+ *
+ * A running node never makes a side's directory: where a disk was unmounted, that would put the copy on the file system
+ * below it. */
+#include "host/real/mirror/host_mirror.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+
+#include "base/error.h"
+#include "base/heap_system.h"
+#include "front/front_text.h"
+#include "host/real/clock.h"
+#include "host/real/durable.h"
+#include "host/real/host_internal.h"
+#include "host/real/mirror/side_files.h"
+#include "storage/mirror/mirror.h"
+
+enum {
+    TICK_MS = 250,
+    FILLING_TICK_MS = 10,
+    RETRY_S_MAX = 64, /* a disk that fails again and again is tried that seldom */
+    REPAIRS_TOLD_S = 10,
+    IN_MEMORY_INLINE_BYTES_MAX = 1 << 20,
+    HEAP_KEPT_BYTES = 1 << 20,
+};
+
+/* Address space: a repair holds a segment three times, and a segment may have a record of 1 GiB. */
+static const size_t HEAP_BYTES = (size_t)4 << 30;
+
+static const char *const side_names[MIRROR_SIDES] = {"data", "mirror"};
+
+struct side {
+    struct real_host *host;
+    unsigned place;
+    const char *path;
+    struct real_disk *disk;   /* NULL: the host has let go of it */
+    struct real_disk *closed; /* is freed when the loop has run once more */
+    dev_t device;             /* of the directory that was opened last, or looked at since */
+    ino_t inode;
+    bool in_memory, gone_told;
+    int64_t retry_ns, current_ns, repairs_told_ns;
+    uint32_t retry_s;
+    uint64_t repairs_told;
+    char reason_told[MIRROR_REASON_SIZE];
+};
+
+struct host_mirror {
+    struct heap *heap;
+    struct mirror *mirror;
+    struct side sides[MIRROR_SIDES];
+    uv_timer_t timer;
+    bool ticks;
+};
+
+static const struct mirror_status *status_of(const struct side *side)
+{
+    return mirror_status(side->host->mirror->mirror, side->place);
+}
+
+static struct side *other_of(const struct side *side)
+{
+    return &side->host->mirror->sides[1 - side->place];
+}
+
+static void on_node_complete(void *context, uint64_t token, int status)
+{
+    struct real_host *host = context;
+    node_disk_complete(host->node, token, status);
+}
+
+static int open_directory(struct real_host *host, struct real_disk **out, struct real_disk_options options, char *why,
+                          size_t why_size)
+{
+    options.slow_ns = host->options.disk_slow_ns;
+    int status = real_disk_open(out, &host->loop, &options, why, why_size);
+    if (status == OK && real_disk_caution(*out) != NULL)
+        report(&host->report, REPORT_WARNING, "node %u: %s", host->options.id, real_disk_caution(*out));
+    return status;
+}
+
+/* ---- one side ---- */
+
+static void on_side_complete(void *context, uint64_t token, int status)
+{
+    const struct side *side = context;
+    mirror_complete(side->host->mirror->mirror, side->place, token, status);
+}
+
+/* True if the path leads to another directory than it did, or to none. */
+static bool side_look(struct side *side)
+{
+    struct stat status;
+    if (stat(side->path, &status) != 0 || !S_ISDIR(status.st_mode))
+        status = (struct stat){0};
+    bool moved = status.st_dev != side->device || status.st_ino != side->inode;
+    side->device = status.st_dev;
+    side->inode = status.st_ino;
+    return moved;
+}
+
+static bool side_is_the_other(const struct side *side)
+{
+    const struct side *other = other_of(side);
+    return other->disk != NULL && side->device == other->device && side->inode == other->inode;
+}
+
+/* The loop writes to memory itself, which takes less than to wake a thread. */
+static int side_open(struct side *side, char *why, size_t why_size)
+{
+    struct statfs system;
+    size_t inline_max = (size_t)side->host->options.disk_inline_bytes_max;
+    side->in_memory = statfs(side->path, &system) == 0 && system.f_type == TMPFS_MAGIC;
+    if (side->in_memory && inline_max > 0 && inline_max < IN_MEMORY_INLINE_BYTES_MAX)
+        inline_max = IN_MEMORY_INLINE_BYTES_MAX;
+    const struct real_disk_options options = {
+        .path = side->path, .inline_bytes_max = inline_max, .complete = on_side_complete, .context = side};
+    int status = open_directory(side->host, &side->disk, options, why, why_size);
+    (void)side_look(side);
+    return status;
+}
+
+static void side_let_go(struct side *side)
+{
+    real_disk_close(side->disk);
+    side->closed = side->disk;
+    side->disk = NULL;
+}
+
+/* The first current side is the host's home. The loop may wait for that disk, while a thread writes to the other. */
+static void choose_home(struct real_host *host)
+{
+    struct side *home = &host->mirror->sides[status_of(&host->mirror->sides[0])->state == MIRROR_CURRENT ? 0 : 1];
+    struct side *other = other_of(home);
+    if (other->disk != NULL)
+        real_disk_spare_loop(other->disk, !other->in_memory);
+    if (host->disk == home->disk)
+        return;
+    host->disk = home->disk;
+    host->home = home->path;
+    real_disk_spare_loop(home->disk, false);
+    crash_file_move(&host->crashes, home->path);
+    if (host->moved != NULL)
+        host->moved(host->moved_context);
+}
+
+/* ---- the log ---- */
+
+static void tell_away(struct side *side)
+{
+    const char *reason = status_of(side)->reason;
+    if (strcmp(reason, side->reason_told) == 0)
+        return;
+    snprintf(side->reason_told, sizeof side->reason_told, "%s", reason);
+    report(&side->host->report, REPORT_WARNING, "node %u goes on with %s alone, because %s is away: %s",
+           side->host->options.id, other_of(side)->path, side->path, reason);
+}
+
+static void on_changed(void *context, unsigned place)
+{
+    struct real_host *host = context;
+    struct side *side = &host->mirror->sides[place];
+    enum mirror_state state = status_of(side)->state;
+    int64_t now_ns = clock_monotone_ns();
+    if (state == MIRROR_AWAY) {
+        bool lasted = side->current_ns != 0 && now_ns - side->current_ns > RETRY_S_MAX * NS_PER_S;
+        side->retry_s = lasted || side->retry_s == 0  ? 1
+                        : side->retry_s < RETRY_S_MAX ? 2 * side->retry_s
+                                                      : RETRY_S_MAX;
+        side->retry_ns = now_ns + side->retry_s * NS_PER_S;
+        side->current_ns = 0;
+        side->reason_told[0] = '\0';
+        tell_away(side);
+    } else if (state == MIRROR_FILLING) {
+        report(&host->report, REPORT_NOTICE, "node %u fills %s from %s", host->options.id, side->path,
+               other_of(side)->path);
+    } else {
+        side->current_ns = now_ns;
+        report(&host->report, REPORT_NOTICE, "node %u has its data on both %s and %s", host->options.id,
+               host->options.data, host->options.mirror);
+    }
+}
+
+static void tell_repairs(struct side *side, int64_t now_ns)
+{
+    uint64_t repaired = status_of(side)->repaired_blocks;
+    if (repaired == side->repairs_told || (side->repairs_told > 0 && now_ns < side->repairs_told_ns))
+        return;
+    report(&side->host->report, REPORT_WARNING,
+           "node %u has repaired %" PRIu64 " blocks of %s from %s. A crash leaves a few; otherwise check that disk",
+           side->host->options.id, repaired - side->repairs_told, side->path, other_of(side)->path);
+    side->repairs_told = repaired;
+    side->repairs_told_ns = now_ns + REPAIRS_TOLD_S * NS_PER_S;
+}
+
+/* ---- while the node runs ---- */
+
+/* Writes to the open files of a directory that was removed succeed, so nothing else would notice it. */
+static void side_watch(struct side *side)
+{
+    if (!side_look(side) && side_has_note(side->path))
+        return;
+    if (mirror_lose(side->host->mirror->mirror, side->place, "it was emptied or replaced, or cannot be read") ||
+        side->gone_told)
+        return;
+    side->gone_told = true;
+    report(
+        &side->host->report, REPORT_ERROR,
+        "node %u: %s was emptied or replaced, or cannot be read, and it was the only current copy; save a backup now",
+        side->host->options.id, side->path);
+}
+
+/* Opens the directory and has it filled. False: `reason` says why not, unless the mirror does. */
+static bool side_offer(struct side *side, char reason[MIRROR_REASON_SIZE])
+{
+    char stranger[64], why[512];
+    struct mirror *mirror = side->host->mirror->mirror;
+    if (side->inode == 0)
+        snprintf(reason, MIRROR_REASON_SIZE, "there is no such directory; make an empty one, and it is filled");
+    else if (side_is_the_other(side))
+        snprintf(reason, MIRROR_REASON_SIZE, "it is the same directory as the other side");
+    else if (side->place == 1 && side_has_stranger(side->path, stranger, sizeof stranger))
+        snprintf(reason, MIRROR_REASON_SIZE, "it holds %s, and nothing is overwritten; empty it, and it is filled",
+                 stranger);
+    else if (side_open(side, why, sizeof why) != OK)
+        snprintf(reason, MIRROR_REASON_SIZE, "%.*s", MIRROR_REASON_SIZE - 1, why);
+    if (side->disk == NULL || !mirror_attach(mirror, side->place, real_disk_door(side->disk)))
+        return false;
+    if (!side_copy_all(other_of(side)->path, side->path, true))
+        snprintf(reason, MIRROR_REASON_SIZE, "the users or keys cannot be copied to it: %s", strerror(errno));
+    return reason[0] == '\0';
+}
+
+static void side_seek(struct side *side, int64_t now_ns)
+{
+    char reason[MIRROR_REASON_SIZE] = "";
+    struct mirror *mirror = side->host->mirror->mirror;
+    if (side_look(side) && side->retry_s > 1) { /* another disk gets its chance at once */
+        side->retry_s = 0;
+        side->retry_ns = now_ns;
+    }
+    if (now_ns < side->retry_ns)
+        return;
+    side->retry_ns = now_ns + NS_PER_S;
+    if (side_offer(side, reason))
+        return;
+    if (reason[0] != '\0')
+        (void)mirror_lose(mirror, side->place, reason);
+    if (status_of(side)->state == MIRROR_AWAY)
+        tell_away(side);
+}
+
+static void on_tick(uv_timer_t *timer);
+
+static void tend(struct real_host *host)
+{
+    struct host_mirror *pair = host->mirror;
+    int64_t now_ns = clock_monotone_ns();
+    bool filling = false;
+    for (struct side *side = pair->sides; side < pair->sides + MIRROR_SIDES; side++) {
+        if (status_of(side)->state != MIRROR_AWAY)
+            side_watch(side);
+        else if (side->disk == NULL && side->closed == NULL)
+            side_seek(side, now_ns);
+        tell_repairs(side, now_ns);
+        filling |= status_of(side)->state == MIRROR_FILLING;
+    }
+    mirror_tick(pair->mirror, now_ns);
+    choose_home(host);
+    for (struct side *side = pair->sides; side < pair->sides + MIRROR_SIDES; side++)
+        if (side->disk != NULL && mirror_is_rid_of(pair->mirror, side->place))
+            side_let_go(side);
+    heap_trim_unused(pair->heap, HEAP_KEPT_BYTES);
+    uv_timer_start(&pair->timer, on_tick, filling ? FILLING_TICK_MS : TICK_MS, 0);
+}
+
+static void free_closed(struct host_mirror *pair)
+{
+    for (struct side *side = pair->sides; side < pair->sides + MIRROR_SIDES; side++) {
+        if (side->closed != NULL)
+            real_disk_free(side->closed);
+        side->closed = NULL;
+    }
+}
+
+static void on_tick(uv_timer_t *timer)
+{
+    struct real_host *host = timer->data;
+    free_closed(host->mirror);
+    tend(host);
+}
+
+void host_mirror_share(struct real_host *host, const char *name)
+{
+    char reason[MIRROR_REASON_SIZE];
+    for (unsigned place = 0; host->mirror != NULL && place < MIRROR_SIDES; place++) {
+        const struct side *side = &host->mirror->sides[place];
+        if (side->path == host->home || status_of(side)->state == MIRROR_AWAY ||
+            side_copy_file(host->home, side->path, name))
+            continue;
+        snprintf(reason, sizeof reason, "the file %s cannot be copied to it: %s", name, strerror(errno));
+        (void)mirror_lose(host->mirror->mirror, place, reason);
+    }
+}
+
+/* ---- the start ---- */
+
+static int open_single(struct real_host *host, char *why, size_t why_size)
+{
+    const char *path = host->options.data;
+    const struct real_disk_options options = {.path = path,
+                                              .inline_bytes_max = (size_t)host->options.disk_inline_bytes_max,
+                                              .complete = on_node_complete,
+                                              .context = host};
+    int status = open_directory(host, &host->disk, options, why, why_size);
+    if (status != OK)
+        return status;
+    host->door = real_disk_door(host->disk);
+    host->home = path;
+    if (!side_has_note(path))
+        return OK;
+    enum mirror_word word;
+    struct heap *heap = heap_create_system(HEAP_KEPT_BYTES);
+    status = heap != NULL ? mirror_check_single(host->door, heap, path, &word, why, why_size) : ERROR_NO_MEMORY;
+    heap_destroy_system(heap);
+    if (status == OK)
+        report(&host->report, REPORT_WARNING,
+               "node %u had a mirror, and is started without --mirror; if that is meant, remove %s/" MIRROR_NOTE_NAME,
+               host->options.id, path);
+    return status;
+}
+
+/* A side that cannot be opened is away if the other has been paired. Otherwise it is more likely a wrong option. */
+static int open_sides(struct host_mirror *pair, char *why, size_t why_size)
+{
+    struct side *sides = pair->sides;
+    char stranger[64];
+    if (side_has_stranger(sides[1].path, stranger, sizeof stranger)) {
+        snprintf(why, why_size,
+                 "the mirror %s holds %s, and nothing is overwritten; give an empty directory as --mirror",
+                 sides[1].path, stranger);
+        return ERROR_EXISTS;
+    }
+    for (struct side *side = sides; side < sides + MIRROR_SIDES; side++) {
+        (void)side_look(side);
+        if (side_is_the_other(side)) {
+            snprintf(why, why_size, "--mirror %s is the data directory itself; give one on another disk", side->path);
+            return ERROR_INVALID;
+        }
+        if (side->inode == 0)
+            (void)durable_make_directory(side->path, 0750); /* to see its file system; opening tells what is wrong */
+        int status = side_open(side, why, why_size);
+        if (status == OK || (status != ERROR_BUSY && side_has_note(other_of(side)->path)))
+            continue;
+        if (side->place == 1)
+            snprintf(why + strlen(why), why_size - strlen(why), " (this is the directory of --mirror)");
+        return status;
+    }
+    return OK;
+}
+
+static int open_pair(struct real_host *host, char *why, size_t why_size)
+{
+    struct host_mirror *pair = host->mirror = calloc(1, sizeof *pair);
+    if (pair == NULL || (pair->heap = host_make_heap(HEAP_BYTES)) == NULL)
+        return ERROR_NO_MEMORY;
+    struct mirror_options options = {.names = {host->options.data, host->options.mirror},
+                                     .pair = host_draw_seed(),
+                                     .complete = on_node_complete,
+                                     .changed = on_changed,
+                                     .context = host};
+    for (unsigned place = 0; place < MIRROR_SIDES; place++)
+        pair->sides[place] = (struct side){.host = host, .place = place, .path = options.names[place]};
+    int status = open_sides(pair, why, why_size);
+    for (unsigned place = 0; place < MIRROR_SIDES; place++)
+        options.sides[place] = pair->sides[place].disk != NULL ? real_disk_door(pair->sides[place].disk) : NULL;
+    if (status == OK)
+        status = mirror_open(&pair->mirror, pair->heap, &options, why, why_size);
+    if (status != OK)
+        return status;
+    host->door = mirror_door(pair->mirror);
+    choose_home(host);
+    if (status_of(&pair->sides[0])->state == MIRROR_CURRENT && status_of(&pair->sides[1])->state == MIRROR_CURRENT) {
+        /* What fails here is reported by whoever needs the file. */
+        (void)side_copy_all(options.names[1], options.names[0], false);
+        (void)side_copy_all(options.names[0], options.names[1], true);
+    }
+    return OK;
+}
+
+int host_disks_open(struct real_host *host, char *why, size_t why_size)
+{
+    return host_has_mirror(&host->options) ? open_pair(host, why, why_size) : open_single(host, why, why_size);
+}
+
+int host_disks_begin(struct real_host *host, char *why, size_t why_size)
+{
+    struct host_mirror *pair = host->mirror;
+    if (pair == NULL)
+        return OK;
+    int status = mirror_begin(pair->mirror);
+    if (status != OK) {
+        snprintf(why, why_size, "the file %s/" MIRROR_NOTE_NAME " cannot be written: %s", host->home,
+                 error_text(status));
+        return status;
+    }
+    uv_timer_init(&host->loop, &pair->timer);
+    pair->timer.data = host;
+    pair->ticks = true;
+    for (struct side *side = pair->sides; side < pair->sides + MIRROR_SIDES; side++) {
+        if (side->disk == NULL || !mirror_is_rid_of(pair->mirror, side->place))
+            continue;
+        if (!mirror_attach(pair->mirror, side->place, real_disk_door(side->disk)))
+            tell_away(side);
+        else if (!side_copy_all(other_of(side)->path, side->path, true))
+            (void)mirror_lose(pair->mirror, side->place, "the users or keys cannot be copied to it");
+    }
+    uv_timer_start(&pair->timer, on_tick, 0, 0);
+    return OK;
+}
+
+/* ---- the end ---- */
+
+void host_disks_stop(struct real_host *host)
+{
+    if (host->mirror == NULL && host->disk != NULL)
+        real_disk_stop(host->disk);
+    for (unsigned place = 0; host->mirror != NULL && place < MIRROR_SIDES; place++)
+        if (host->mirror->sides[place].disk != NULL)
+            real_disk_stop(host->mirror->sides[place].disk);
+}
+
+void host_disks_close(struct real_host *host)
+{
+    struct host_mirror *pair = host->mirror;
+    if (pair == NULL && host->disk != NULL)
+        real_disk_close(host->disk);
+    if (pair == NULL)
+        return;
+    if (pair->ticks)
+        uv_close((uv_handle_t *)&pair->timer, NULL);
+    if (pair->mirror != NULL)
+        mirror_close(pair->mirror, true);
+    /* The data directory last: a successor that has its lock expects to get the other's too. */
+    for (unsigned place = MIRROR_SIDES; place-- > 0;)
+        if (pair->sides[place].disk != NULL)
+            side_let_go(&pair->sides[place]);
+}
+
+void host_disks_free(struct real_host *host)
+{
+    if (host->mirror == NULL && host->disk != NULL)
+        real_disk_free(host->disk);
+    if (host->mirror == NULL)
+        return;
+    free_closed(host->mirror);
+    heap_destroy_system(host->mirror->heap);
+    free(host->mirror);
+}
+
+/* ---- figures ---- */
+
+uint64_t host_disks_total(const struct real_host *host)
+{
+    uint64_t least = real_disk_total(host->disk);
+    for (unsigned place = 0; host->mirror != NULL && place < MIRROR_SIDES; place++) {
+        const struct real_disk *disk = host->mirror->sides[place].disk;
+        uint64_t total = disk != NULL ? real_disk_total(disk) : 0;
+        if (total != 0 && (least == 0 || total < least))
+            least = total;
+    }
+    return least;
+}
+
+const char *host_disks_fullest(const struct real_host *host)
+{
+    const struct side *second = host->mirror != NULL ? &host->mirror->sides[1] : NULL;
+    bool is_fuller = second != NULL && status_of(second)->state == MIRROR_CURRENT &&
+                     real_disk_space(second->disk).free_bytes < real_disk_space(host->disk).free_bytes;
+    return is_fuller ? second->path : host->home;
+}
+
+void host_mirror_print_figures(const struct real_host *host, struct buffer *out)
+{
+    for (unsigned place = 0; host->mirror != NULL && place < MIRROR_SIDES; place++) {
+        const struct side *side = &host->mirror->sides[place];
+        const struct mirror_status *status = status_of(side);
+        front_print(
+            out, "%s{\"side\":\"%s\",\"state\":\"%s\",\"current\":%s,\"reason\":", place == 0 ? ",\"mirror\":[" : ",",
+            side_names[place], mirror_state_name(status->state), status->state == MIRROR_CURRENT ? "true" : "false");
+        front_print_json(out, span_string(status->reason));
+        front_print(out, ",\"directory\":");
+        front_print_json(out, span_string(side->path));
+        host_print_path(out, "path", side->path);
+        if (status->state != MIRROR_AWAY)
+            front_print(out, ",\"bytes\":%" PRIu64 ",\"free_bytes\":%" PRIu64 ",\"in_memory\":%s",
+                        real_disk_total(side->disk), real_disk_space(side->disk).free_bytes,
+                        real_disk_space(side->disk).in_memory ? "true" : "false");
+        front_print(out,
+                    ",\"left_bytes\":%" PRIu64 ",\"total_bytes\":%" PRIu64 ",\"failures\":%" PRIu64
+                    ",\"refills\":%" PRIu64 ",\"repaired_blocks\":%" PRIu64 "}%s",
+                    status->total_bytes - status->copied_bytes, status->total_bytes, status->failures, status->refills,
+                    status->repaired_blocks, place == MIRROR_SIDES - 1 ? "]" : "");
+    }
+}
+
+void host_mirror_print_info(void *context, struct buffer *out)
+{
+    const struct real_host *host = context;
+    if (host->mirror == NULL)
+        return;
+    const struct mirror_status *statuses[MIRROR_SIDES] = {status_of(&host->mirror->sides[0]),
+                                                          status_of(&host->mirror->sides[1])};
+    enum mirror_state worse = statuses[0]->state < statuses[1]->state ? statuses[0]->state : statuses[1]->state;
+    front_print(out, "mirror_status:%s\r\n", worse == MIRROR_CURRENT ? "ok" : mirror_state_name(worse));
+    for (unsigned place = 0; place < MIRROR_SIDES; place++) {
+        const struct mirror_status *status = statuses[place];
+        front_print(out,
+                    "mirror_side%u:name=%s,state=%s,left_bytes=%" PRIu64 ",failures=%" PRIu64 ",refills=%" PRIu64
+                    ",repaired_blocks=%" PRIu64 "\r\n",
+                    place, side_names[place], mirror_state_name(status->state),
+                    status->total_bytes - status->copied_bytes, status->failures, status->refills,
+                    status->repaired_blocks);
+    }
+}

@@ -1,0 +1,114 @@
+/* The host's files in a side's directory (side_files.h). All of them are small. */
+#include "host/real/mirror/side_files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "host/real/disk_home.h"
+#include "host/real/durable.h"
+#include "host/real/promotion/promotion.h"
+#include "storage/mirror/mirror.h"
+
+static const char *path_in(char out[PATH_MAX], const char *directory, const char *name)
+{
+    if (snprintf(out, PATH_MAX, "%s/%s", directory, name) >= PATH_MAX)
+        out[0] = '\0'; /* which names no file */
+    return out;
+}
+
+static bool exists(const char *directory, const char *name)
+{
+    char path[PATH_MAX];
+    return access(path_in(path, directory, name), F_OK) == 0;
+}
+
+bool side_has_note(const char *directory)
+{
+    return exists(directory, MIRROR_NOTE_NAME);
+}
+
+bool side_has_stranger(const char *directory, char *name, size_t name_size)
+{
+    /* What a new file system has, and what a start leaves that ended before the note had its name. */
+    static const char *const harmless[] = {
+        ".", "..", "lost+found", DISK_LOCK_NAME, DISK_TRIED_NAME, MIRROR_NOTE_NAME ".new",
+    };
+    DIR *entries = side_has_note(directory) ? NULL : opendir(directory);
+    bool found = false;
+    if (entries == NULL)
+        return false;
+    for (const struct dirent *entry; !found && (entry = readdir(entries)) != NULL;) {
+        found = true;
+        for (size_t i = 0; i < sizeof harmless / sizeof harmless[0]; i++)
+            found = found && strcmp(entry->d_name, harmless[i]) != 0;
+        if (found)
+            snprintf(name, name_size, "%.*s", (int)name_size - 1, entry->d_name);
+    }
+    closedir(entries);
+    return found;
+}
+
+static bool copy_open_file(int source, const char *target)
+{
+    struct stat status;
+    if (fstat(source, &status) != 0)
+        return false;
+    if (!S_ISREG(status.st_mode))
+        return true;
+    size_t size = (size_t)status.st_size;
+    uint8_t *bytes = malloc(size + 1);
+    if (bytes == NULL)
+        return false;
+    errno = EIO; /* of a read that is short */
+    bool good = pread(source, bytes, size, 0) == (ssize_t)size &&
+                durable_replace(target, span_of(bytes, size), status.st_mode & 0777);
+    sodium_memzero(bytes, size); /* it may be a secret */
+    free(bytes);
+    return good;
+}
+
+bool side_copy_file(const char *from, const char *to, const char *name)
+{
+    char source[PATH_MAX], target[PATH_MAX];
+    path_in(target, to, name);
+    int fd = open(path_in(source, from, name), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0)
+        return errno == ENOENT && (unlink(target) == 0 ? durable_sync_name(target) : errno == ENOENT);
+    bool good = copy_open_file(fd, target);
+    int error = errno;
+    close(fd);
+    errno = error;
+    return good;
+}
+
+static bool copy_keys(const char *from, const char *to)
+{
+    char source[PATH_MAX], target[PATH_MAX];
+    DIR *entries = opendir(path_in(source, from, "keys"));
+    if (entries == NULL)
+        return errno == ENOENT || errno == ENOTDIR;
+    bool good = durable_make_directory(path_in(target, to, "keys"), 0700);
+    for (const struct dirent *entry; good && (entry = readdir(entries)) != NULL;)
+        good = exists(target, entry->d_name) || side_copy_file(source, target, entry->d_name);
+    int error = errno;
+    closedir(entries);
+    errno = error;
+    return good;
+}
+
+bool side_copy_all(const char *from, const char *to, bool replace)
+{
+    static const char *const names[] = {"users", "last-backup", PREDECESSOR_FILE};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if ((replace || !exists(to, names[i])) && !side_copy_file(from, to, names[i]))
+            return false;
+    return copy_keys(from, to);
+}

@@ -1,0 +1,19 @@
+/* What a side's directory holds beside the node's files: those of the host (the users, the time of the last backup, the
+ * keys), and perhaps those of strangers. */
+#ifndef LOCKSTEP_HOST_REAL_MIRROR_SIDE_FILES_H
+#define LOCKSTEP_HOST_REAL_MIRROR_SIDE_FILES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* Does the directory have the mirror's note? */
+bool side_has_note(const char *directory);
+/* True, with its name, if a directory without that note has an entry that no empty one has. */
+bool side_has_stranger(const char *directory, char *name, size_t name_size);
+
+/* These return false with errno. Makes the file in `to` what it is in `from`, absent too. */
+bool side_copy_file(const char *from, const char *to, const char *name);
+/* Copies all files of the host that `to` lacks, or with `replace` all that differ. A key is never replaced. */
+bool side_copy_all(const char *from, const char *to, bool replace);
+
+#endif

@@ -1,0 +1,64 @@
+/* A node of a cluster whose standby site was promoted (promotion.h). */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "host/real/durable.h"
+#include "host/real/host_internal.h"
+#include "host/real/promotion/promotion.h"
+#include "node/node_members.h"
+
+static void explain(const char *directory, char *why, size_t why_size)
+{
+    snprintf(why, why_size,
+             "its cluster is superseded, because a standby site was promoted; send the clients there. Keep %s, which "
+             "may have writes that the new cluster lacks: `lockstep recover` reads them. To make this node a standby, "
+             "start it with an empty --data, --join and --replica",
+             directory);
+}
+
+static bool has_mark(const char *directory, char *why, size_t why_size)
+{
+    char path[HOST_PATH_SIZE];
+    if (directory == NULL || directory[0] == '\0')
+        return false;
+    snprintf(path, sizeof path, "%s/" SUPERSEDED_FILE, directory);
+    if (access(path, F_OK) != 0)
+        return false;
+    explain(directory, why, why_size);
+    return true;
+}
+
+bool superseded_is_marked(const struct host_options *options, char *why, size_t why_size)
+{
+    return has_mark(options->data, why, why_size) || has_mark(options->mirror, why, why_size);
+}
+
+static void mark(struct real_host *host, const char *from)
+{
+    char path[HOST_PATH_SIZE], text[256];
+    snprintf(path, sizeof path, "%s/" SUPERSEDED_FILE, host->home);
+    snprintf(text, sizeof text, "A node at %s has announced that a standby site of this cluster was promoted.\n", from);
+    if (durable_replace(path, span_string(text), 0600))
+        host_mirror_share(host, SUPERSEDED_FILE);
+    else
+        report(&host->report, REPORT_WARNING,
+               "cannot write %s: %s. After a restart the node runs until it is told again", path, strerror(errno));
+}
+
+uint8_t superseded_hear(void *context, const uint8_t *notice, const char *from)
+{
+    struct real_host *host = context;
+    uint64_t own = node_cluster_number(host->node);
+    char why[1024];
+    if (own != 0 && own == load_u64(notice + NOTICE_SUCCESSOR_AT))
+        return NOTICE_AT_SUCCESSOR;
+    /* Where lies are masked no single node is believed, and there are no replicas to promote. */
+    if (own == 0 || own != load_u64(notice + NOTICE_FORMER_AT) || spec_proven(&host->spec))
+        return NOTICE_IGNORED;
+    mark(host, from);
+    explain(host->home, why, sizeof why);
+    host_fail(host, why);
+    return NOTICE_OBEYED;
+}

@@ -1,0 +1,564 @@
+/* What clients of shards do beside the transactions of tx_clients_testing.h. A *task* is a few requests on one line,
+ * whose replies are checked as they come.
+ *
+ *     ONCE    a command under ONCE executes once, whenever and wherever it is repeated
+ *     RISE    a lock's token is higher than all that were returned before it was asked for
+ *     FENCE   writes under GUARD take effect in the order of their tokens
+ *     HELD    a lock that is never released is granted once
+ *     ATOMIC  MSET, DEL, MGET, EXISTS and SORT treat their keys at one instant, and MULTI a whole database
+ *     COVER   SCAN, KEYS, DBSIZE and FLUSHDB miss no key, and KEYS and DBSIZE count none twice
+ *     QUEUE   an element goes to one client, and is lost only with a reply
+ *     CALM    without faults no request gets an error
+ *
+ * A client that waits without a timeout must also be answered, once its element has been pushed. */
+#ifndef LOCKSTEP_LAB_JUDGE_SHARD_TASKS_TESTING_H
+#define LOCKSTEP_LAB_JUDGE_SHARD_TASKS_TESTING_H
+
+#include "lab/judge/tx_clients_testing.h"
+#include "node/node_shards.h"
+
+enum { TASK_ITEMS_MAX = 1024, MARKS_MAX = 240, MARKS_AT_ONCE = 3, SLEEPERS_MAX = 2 };
+enum { BUNDLE_KEYS = 5, BUNDLERS_MAX = 3 }; /* more would queue for longer than the request timeout */
+
+enum task_kind {
+    TASK_ONCE,
+    TASK_LOCK,
+    TASK_HOLD,
+    TASK_BUNDLE,
+    TASK_SCAN,
+    TASK_FLUSH,
+    TASK_JOB,
+    TASK_SLEEP,
+    TASK_KINDS
+};
+
+struct task {
+    struct line *line;
+    void (*hear)(struct task *task, struct span reply); /* NULL: the line has no task */
+    uint32_t replies, heeded;                           /* that it awaits; which of them `hear` gets */
+    uint32_t *doubts;                                   /* counts it until its outcome is known */
+    uint32_t number, owner;                             /* of its item; the shard, or the count of shards, at first */
+    uint64_t floor;                                     /* what had been returned when it began */
+    int64_t wake_ns;
+    bool seen[MARKS_MAX];
+    char text[REQUEST_SIZE];
+};
+
+struct grant {
+    uint64_t token, fence;
+};
+
+static struct {
+    uint32_t kinds;  /* bits */
+    uint32_t one_in; /* of what clients do is a task */
+    uint32_t numbers;
+    uint32_t token_count, token_owners[TASK_ITEMS_MAX];
+    struct {
+        uint64_t highest;
+        uint32_t owner, count;
+        struct grant grants[TASK_ITEMS_MAX];
+    } locks[GROUPS];
+    uint32_t hold_count, holders[TASK_ITEMS_MAX];          /* the shard that has granted it, plus one */
+    uint32_t marks_asked, marks_stored, stored[MARKS_MAX]; /* marks_stored just after it was stored, or 0 */
+    uint32_t job_count, doubtful_pops;
+    bool pushed[TASK_ITEMS_MAX], popped[TASK_ITEMS_MAX];
+    struct task *sleepers[SLEEPERS_MAX]; /* whose element has not been pushed */
+    struct task *bundlers[BUNDLERS_MAX];
+    struct task list[SITES_MAX][SITE_LINES];
+} tasks;
+
+/* What must happen in a campaign. */
+#define SHARD_SIGHTS(X)                                                                                                \
+    X(BORN, "shards were born")                                                                                        \
+    X(MOVED, "had a member that their parent had not given them")                                                      \
+    X(REMOTE, "transactions committed in a shard that their node did not host")                                        \
+    X(FOLLOWER, "at a node that did not vote in default")                                                              \
+    X(UNKNOWN, "requests were answered with INDETERMINATE")                                                           \
+    X(MULTI, "MULTI committed over several shards")                                                                    \
+    X(WATCH, "of them with WATCH")                                                                                     \
+    X(SCRIPT, "scripts")                                                                                               \
+    X(OPEN, "transactions of TX.BEGIN")                                                                                \
+    X(PIPELINE, "pipelines went on in another shard")                                                                  \
+    X(BATCH, "times a batch was under way")                                                                            \
+    X(RIDER, "with the pipelines of several clients")                                                                  \
+    X(QUEUED, "in a queue with the batches of other nodes")                                                            \
+    X(LOG_FREE, "times a read was in its second round")                                                                \
+    X(BUNDLE, "MSET, DEL, MGET and EXISTS spanned shards")                                                             \
+    X(ONCE, "repetitions of ONCE reached an heir")                                                                     \
+    X(TOKEN, "tokens followed one of an ancestor")                                                                     \
+    X(HELD, "locks were still held in an heir")                                                                        \
+    X(SCAN, "scans lasted through a split")                                                                            \
+    X(WHOLE, "KEYS, DBSIZE and FLUSHDB covered several shards")                                                        \
+    X(EXCLUSIVE, "MULTI held all shards")                                                                              \
+    X(POP, "pops waited in several shards")                                                                            \
+    X(SLEEP, "clients were woken in an heir")
+#define SHARD_SIGHT_ENUM(name, text) SEEN_##name,
+enum { SHARD_SIGHTS(SHARD_SIGHT_ENUM) SEEN_COUNT };
+static uint64_t seen[SEEN_COUNT];
+
+/* ---- asking ---- */
+
+static inline struct world *task_world(const struct task *task)
+{
+    return task->line->site->process->world;
+}
+
+static inline const struct directory *task_directory(const struct task *task)
+{
+    return node_directory(task->line->site->process->node);
+}
+
+/* The shard that has the key of that format and number, as far as the task's node knows. */
+static inline uint32_t task_owner(const struct task *task, const char *name, uint32_t number)
+{
+    char key[32];
+    snprintf(key, sizeof key, "%s%u", name, number);
+    return directory_slot_owner(task_directory(task), slot_of_key(span_string(key)));
+}
+
+static inline bool is_heir(uint32_t now, uint32_t before)
+{
+    return before != 0 && now > before;
+}
+
+/* Sends commands that end with a line feed each. `hear` gets the reply to the last one that is no SELECT. */
+__attribute__((format(printf, 3, 4))) static inline void task_say(struct task *task,
+                                                                  void (*hear)(struct task *, struct span),
+                                                                  const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(task->text, sizeof task->text, format, arguments);
+    va_end(arguments);
+    task->hear = hear;
+    task->replies = 0;
+    for (const char *at = task->text; *at != '\0'; at = strchr(at, '\n') + 1, task->replies++)
+        task->heeded = strncmp(at, "SELECT", 6) != 0 ? task->replies : task->heeded;
+    line_say(task->line, "%s", task->text);
+}
+
+static inline void task_fail(const struct task *task, const char *property, struct span reply)
+{
+    char request[64], text[96];
+    snprintf(request, sizeof request, "%.*s", (int)sizeof request - 1, task->text);
+    snprintf(text, sizeof text, "%.*s", (int)reply.size, (const char *)reply.data);
+    for (char *at; (at = strpbrk(request, "\r\n")) != NULL || (at = strpbrk(text, "\r\n")) != NULL;)
+        *at = ' ';
+    world_fail(task_world(task), property, "node %u answers \"%s\" with %s", task->line->site->process->id, request,
+               text);
+}
+
+/* The digits that end a value; 0 for null. */
+static inline uint64_t number_in(struct span value)
+{
+    struct span text = is_null(value) ? (struct span){0} : resp_content(value);
+    uint64_t number = 0;
+    for (size_t i = 0; i < text.size; i++)
+        number = text.data[i] >= '0' && text.data[i] <= '9' ? 10 * number + text.data[i] - '0' : 0;
+    return number;
+}
+
+static inline void hear_nothing(struct task *task, struct span reply)
+{
+    (void)task, (void)reply;
+}
+
+/* Mostly an item that was used before. */
+static inline uint32_t old_or_new(uint32_t *count)
+{
+    return *count == 0 || (*count < TASK_ITEMS_MAX && draw(3) == 0) ? (*count)++ : draw(*count);
+}
+
+/* ---- ONCE ---- */
+
+static inline void hear_once(struct task *task, struct span reply)
+{
+    static const char *const replies[] = {":1\r\n", "*2\r\n:1\r\n:1\r\n", ":2\r\n"};
+    uint32_t *first = &tasks.token_owners[task->number], owner = task_owner(task, "once", task->number);
+    if (!span_equal(reply, span_string(replies[task->number % 3])))
+        task_fail(task, "ONCE", reply);
+    seen[SEEN_ONCE] += is_heir(owner, *first);
+    *first = *first != 0 ? *first : owner;
+}
+
+static inline void begin_once(struct task *task)
+{
+    static const char sum[] = "return redis.call('INCR', KEYS[1]) + redis.call('INCR', KEYS[2])";
+    uint32_t n = task->number = old_or_new(&tasks.token_count);
+    if (n % 3 == 0)
+        task_say(task, hear_once, "ONCE t%u INCR once%u\n", n, n);
+    else if (n % 3 == 1)
+        task_say(task, hear_once, "MULTI\nINCR once%u\nINCR too%u\nONCE t%u EXEC\n", n, n, n);
+    else
+        task_say(task, hear_once, "ONCE t%u EVAL \"%s\" 2 once%u too%u\n", n, sum, n, n);
+}
+
+/* ---- locks ---- */
+
+static inline void hear_guarded(struct task *task, struct span reply)
+{
+    struct grant grant = {task->floor, number_in(reply)}, *grants = tasks.locks[task->number].grants;
+    uint32_t *count = &tasks.locks[task->number].count;
+    for (uint32_t i = 0; i < *count; i++)
+        if (grants[i].token == grant.token || (grants[i].token < grant.token) != (grants[i].fence < grant.fence))
+            task_fail(task, "FENCE", reply);
+    if (*count < TASK_ITEMS_MAX)
+        grants[(*count)++] = grant;
+    task_say(task, hear_nothing, "LOCK.RELEASE %s0 %llu\n", prefixes[task->number], (unsigned long long)grant.token);
+}
+
+static inline void hear_grant(struct task *task, struct span reply)
+{
+    const char *tag = prefixes[task->number];
+    uint64_t token = number_in(reply), *highest = &tasks.locks[task->number].highest;
+    if (is_null(reply))
+        return;
+    if (token <= task->floor)
+        task_fail(task, "RISE", reply);
+    seen[SEEN_TOKEN] += is_heir(task_owner(task, tag, 0), tasks.locks[task->number].owner);
+    tasks.locks[task->number].owner = task_owner(task, tag, 0);
+    *highest = token > *highest ? token : *highest;
+    task->floor = token;
+    task_say(task, hear_guarded, "GUARD %s0 %llu INCR %sfence%u\n", tag, (unsigned long long)token,
+             prefixes[task->number & 1], task->number); /* the last lock has it in another slot */
+}
+
+static inline void begin_lock(struct task *task)
+{
+    task->number = draw(GROUPS);
+    task->floor = tasks.locks[task->number].highest;
+    task_say(task, hear_grant, "LOCK.ACQUIRE %s0 TTL 400%s\n", prefixes[task->number], draw(2) ? " WAIT 500" : "");
+}
+
+static inline void hear_hold(struct task *task, struct span reply)
+{
+    uint32_t *holder = &tasks.holders[task->number], owner = task_owner(task, "held", task->number);
+    if (is_null(reply))
+        seen[SEEN_HELD] += *holder != 0 && is_heir(owner, *holder - 1);
+    else if (*holder != 0)
+        task_fail(task, "HELD", reply);
+    else
+        *holder = owner + 1;
+}
+
+static inline void begin_hold(struct task *task)
+{
+    task->number = old_or_new(&tasks.hold_count);
+    task_say(task, hear_hold, "LOCK.ACQUIRE held%u TTL 31536000000 DETACHED\n", task->number);
+}
+
+/* ---- a bundle of keys that are always set and deleted together ---- */
+
+static inline void hear_bundle(struct task *task, struct span reply)
+{
+    bool whole = reply.data[0] != ':' || number_in(reply) == 0 || number_in(reply) == BUNDLE_KEYS;
+    if (reply.data[0] == '*') {
+        struct span values = resp_elements(reply), first = resp_next(&values);
+        for (uint32_t i = 1; i < BUNDLE_KEYS; i++)
+            whole &= span_equal(resp_next(&values), first);
+    }
+    if (!whole)
+        task_fail(task, "ATOMIC", reply);
+    seen[SEEN_BUNDLE] += task_owner(task, "{a}v", 0) != task_owner(task, "{b}v", 0);
+}
+
+static inline void begin_bundle(struct task *task)
+{
+    static const char *const others[] = {"DEL", "MGET", "MGET", "EXISTS"};
+    uint32_t n = ++tasks.numbers;
+    struct task **place = &tasks.bundlers[draw(BUNDLERS_MAX)];
+    if (*place != NULL && (*place)->hear == hear_bundle)
+        return;
+    *place = task;
+    if (draw(3) == 0)
+        task_say(task, hear_bundle, "MSET {a}v0 %u {b}v0 %u {c}v0 %u {d}v0 %u {e}v0 %u\n", n, n, n, n, n);
+    else if (draw(8) == 0)
+        task_say(task, hear_bundle, "RPUSH s%u 0\nSORT s%u GET {a}v* GET {b}v* GET {c}v* GET {d}v* GET {e}v*\n", n, n);
+    else
+        task_say(task, hear_bundle, "%s {a}v0 {b}v0 {c}v0 {d}v0 {e}v0\n", others[draw(4)]);
+}
+
+/* ---- commands without keys. Database 2 has *marks*, which are never deleted. ---- */
+
+static inline void hear_marked(struct task *task, struct span reply)
+{
+    (void)reply;
+    tasks.marks_stored += MARKS_AT_ONCE;
+    for (uint32_t i = 0; i < MARKS_AT_ONCE; i++)
+        tasks.stored[task->number + i] = tasks.marks_stored;
+}
+
+/* Returns how many had been seen before. */
+static inline uint32_t see_marks(struct task *task, struct span array)
+{
+    uint32_t again = 0;
+    for (struct span keys = resp_elements(array); keys.size > 0;) {
+        bool *mark = &task->seen[number_in(resp_next(&keys)) % MARKS_MAX];
+        again += *mark;
+        *mark = true;
+    }
+    return again;
+}
+
+static inline void expect_all_marks(const struct task *task)
+{
+    for (uint32_t i = 0; i < MARKS_MAX; i++)
+        if (tasks.stored[i] != 0 && tasks.stored[i] <= task->floor && !task->seen[i])
+            world_fail(task_world(task), "COVER", "%.4s at node %u has missed the key m%u",
+                       strchr(task->text, '\n') + 1, task->line->site->process->id, i);
+}
+
+static inline void hear_scan(struct task *task, struct span reply)
+{
+    struct span rest = resp_elements(reply);
+    unsigned long long cursor = number_in(resp_next(&rest));
+    (void)see_marks(task, rest);
+    if (cursor != 0) {
+        task_say(task, hear_scan, "SELECT 2\nSCAN %llu COUNT %u\nSELECT 0\n", cursor, 1 + draw(8));
+        return;
+    }
+    expect_all_marks(task);
+    seen[SEEN_SCAN] += task->floor > 0 && task_directory(task)->count > task->owner;
+}
+
+static inline void hear_keys(struct task *task, struct span reply)
+{
+    if (see_marks(task, reply) > 0)
+        task_fail(task, "COVER", reply);
+    expect_all_marks(task);
+    seen[SEEN_WHOLE] += task->owner > 2;
+}
+
+static inline void hear_size(struct task *task, struct span reply)
+{
+    bool in_multi = reply.data[0] == '*';
+    uint64_t size = number_in(in_multi ? resp_elements(reply) : reply);
+    if (size < task->floor || size > tasks.marks_asked)
+        task_fail(task, "COVER", reply);
+    if (in_multi && size % MARKS_AT_ONCE != 0)
+        task_fail(task, "ATOMIC", reply);
+    seen[SEEN_EXCLUSIVE] += in_multi && task->owner > 2;
+    seen[SEEN_WHOLE] += task->owner > 2;
+}
+
+static inline void begin_scan(struct task *task)
+{
+    uint32_t drawn = draw(5), n = task->number = tasks.marks_asked;
+    task->floor = tasks.marks_stored;
+    task->owner = task_directory(task)->count;
+    if (n < MARKS_MAX && (drawn < 2 || tasks.marks_stored < 4 * MARKS_AT_ONCE)) {
+        tasks.marks_asked += MARKS_AT_ONCE;
+        task_say(task, hear_marked, "SELECT 2\nMSET m%u x m%u x m%u x\nSELECT 0\n", n, n + 1, n + 2);
+    } else if (drawn == 2) {
+        task_say(task, hear_keys, "SELECT 2\nKEYS *\nSELECT 0\n");
+    } else if (drawn == 3) {
+        task_say(task, hear_size, "SELECT 2\n%s\nSELECT 0\n", draw(4) == 0 ? "MULTI\nDBSIZE\nEXEC" : "DBSIZE");
+    } else {
+        task_say(task, hear_scan, "SELECT 2\nSCAN 0 COUNT 1\nSELECT 0\n");
+    }
+}
+
+static inline void hear_flushed(struct task *task, struct span reply)
+{
+    if (number_in(reply) != 0)
+        task_fail(task, "COVER", reply);
+    seen[SEEN_WHOLE] += task_directory(task)->count > 2;
+}
+
+static inline void hear_refilled(struct task *task, struct span reply)
+{
+    if (!span_equal(reply, span_string("*3\r\n+OK\r\n+OK\r\n:2\r\n")))
+        task_fail(task, "ATOMIC", reply);
+    seen[SEEN_EXCLUSIVE] += task_directory(task)->count > 2;
+}
+
+static inline void begin_flush(struct task *task)
+{
+    uint32_t n = ++tasks.numbers;
+    if (draw(3) == 0) {
+        task_say(task, hear_refilled, "SELECT 3\nMULTI\nFLUSHDB\nMSET e%u x f%u x\nDBSIZE\nEXEC\nSELECT 0\n", n, n);
+        return;
+    }
+    task_say(task, hear_flushed, "SELECT 3\nMSET e%u x f%u x g%u x\nFLUSHDB\nEXISTS e%u f%u g%u\nSELECT 0\n", n, n, n,
+             n, n, n);
+}
+
+/* ---- blocking pops ---- */
+
+static inline void hear_pushed(struct task *task, struct span reply)
+{
+    (void)reply;
+    tasks.pushed[task->number] = true;
+}
+
+static inline uint64_t popped_number(struct span reply)
+{
+    struct span pair = resp_elements(reply);
+    (void)resp_next(&pair);
+    return number_in(pair);
+}
+
+static inline void hear_popped(struct task *task, struct span reply)
+{
+    if (is_null(reply))
+        return;
+    uint64_t job = popped_number(reply);
+    if (job >= tasks.job_count || tasks.popped[job])
+        task_fail(task, "QUEUE", reply);
+    else
+        tasks.popped[job] = true;
+    seen[SEEN_POP] += task->number && task_owner(task, "{a}jobs", 0) != task_owner(task, "{b}jobs", 0);
+}
+
+static inline void begin_job(struct task *task)
+{
+    if (tasks.job_count < TASK_ITEMS_MAX && draw(5) < 2) {
+        task->number = tasks.job_count++;
+        task_say(task, hear_pushed, "RPUSH %sjobs0 %u\n", prefixes[draw(GROUPS)], task->number);
+        return;
+    }
+    task->doubts = &tasks.doubtful_pops;
+    tasks.doubtful_pops++;
+    if ((task->number = draw(2)) != 0)
+        task_say(task, hear_popped, "BLPOP %sjobs0 %sjobs0 %sjobs0 0.4\n", prefixes[0], prefixes[1], prefixes[2]);
+    else
+        task_say(task, hear_popped, "BLPOP %sjobs0 0.4\n", prefixes[draw(GROUPS)]);
+}
+
+/* At the end. `left` elements are still in the queues. */
+static inline void tasks_expect_no_lost_job(struct world *world, uint64_t left)
+{
+    uint32_t missing = 0;
+    for (uint32_t job = 0; job < tasks.job_count; job++)
+        missing += tasks.pushed[job] && !tasks.popped[job];
+    if (missing > left + tasks.doubtful_pops)
+        world_fail(world, "QUEUE", "%u elements were not popped, %u are left, and only %u pops have had no reply",
+                   missing, (uint32_t)left, tasks.doubtful_pops);
+}
+
+static inline void hear_woken(struct task *task, struct span reply)
+{
+    if (is_null(reply) || popped_number(reply) != task->number)
+        task_fail(task, "QUEUE", reply);
+    seen[SEEN_SLEEP] += is_heir(task_owner(task, "bed", task->number), task->owner);
+}
+
+static inline void hear_wake_up(struct task *task, struct span reply)
+{
+    (void)reply;
+    for (uint32_t i = 0; i < SLEEPERS_MAX; i++)
+        if (tasks.sleepers[i] != NULL && tasks.sleepers[i]->number == task->number)
+            tasks.sleepers[i] = NULL;
+}
+
+static inline bool is_asleep(const struct task *task)
+{
+    return task != NULL && task->hear == hear_woken;
+}
+
+static inline void begin_sleep(struct task *task)
+{
+    struct task **place = &tasks.sleepers[draw(SLEEPERS_MAX)];
+    if (is_asleep(*place))
+        return;
+    *place = task;
+    uint32_t n = task->number = ++tasks.numbers;
+    task->owner = task_owner(task, "bed", n);
+    task->wake_ns = task_world(task)->now_ns + draw(2000) * NS_PER_MS;
+    if (draw(2) == 0)
+        task_say(task, hear_woken, "BLPOP bed%u 0\n", n);
+    else
+        task_say(task, hear_woken, "BLPOP sofa%u bed%u 0\n", n, n);
+}
+
+/* ---- a line's tasks ---- */
+
+static inline struct task *task_of(const struct line *line)
+{
+    return &tasks.list[line->site->process->place][line->number];
+}
+
+/* Each run has only some kinds, so that those meet often. */
+static inline void tasks_begin(void)
+{
+    memset(&tasks, 0, sizeof tasks);
+    tasks.kinds = draw(1 << TASK_KINDS) | draw(1 << TASK_KINDS) | 1u << draw(TASK_KINDS);
+    tasks.one_in = 2;
+}
+
+/* For an idle line. It pushes the element of a client that has waited long enough, if there is one. */
+static inline bool task_wakes_somebody(struct line *line)
+{
+    int64_t now_ns = line->site->process->world->now_ns;
+    for (uint32_t i = 0; i < SLEEPERS_MAX; i++) {
+        struct task *sleeper = tasks.sleepers[i], *task = task_of(line);
+        if (!is_asleep(sleeper) || sleeper->wake_ns > now_ns)
+            continue;
+        sleeper->wake_ns = now_ns + NS_PER_S; /* in case this push fails */
+        *task = (struct task){.line = line, .number = sleeper->number};
+        task_say(task, hear_wake_up, "RPUSH bed%u %u\n", task->number, task->number);
+        return true;
+    }
+    return false;
+}
+
+static inline void task_draw(struct line *line)
+{
+    static void (*const begins[TASK_KINDS])(struct task *) = {begin_once, begin_lock,  begin_hold, begin_bundle,
+                                                              begin_scan, begin_flush, begin_job,  begin_sleep};
+    uint32_t kind;
+    do
+        kind = draw(TASK_KINDS);
+    while ((tasks.kinds >> kind & 1) == 0 || (kind == TASK_FLUSH && draw(4) != 0));
+    *task_of(line) = (struct task){.line = line};
+    begins[kind](task_of(line));
+}
+
+/* False if the error may have had an effect. */
+static inline bool task_hear_error(struct task *task, struct span error)
+{
+    if (says(error, "-STALE "))
+        return true;
+    if (task_world(task)->options.calm)
+        task_fail(task, "CALM", error);
+    if (!has_had_no_effect(error) && !says(error, "-INDETERMINATE "))
+        task_fail(task, "ANSWER", error);
+    return has_had_no_effect(error);
+}
+
+/* Unless its connection has ended. */
+static inline bool task_waits(struct task *task)
+{
+    if (line_is_open(task->line))
+        return true;
+    task->hear = NULL;
+    task->line->received.size = 0;
+    return false;
+}
+
+/* A task ends with its first error. Returns true while it goes on. */
+static inline bool task_goes_on(struct line *line)
+{
+    struct task *task = task_of(line);
+    struct span rest = span_of(line->received.data, line->received.size), heeded = {0}, error = {0};
+    void (*hear)(struct task *, struct span) = task->hear;
+    if (hear == NULL)
+        return false;
+    for (uint32_t i = 0; i < task->replies; i++) {
+        if (resp_value_size(rest) == 0)
+            return task_waits(task);
+        struct span reply = resp_next(&rest);
+        heeded = i == task->heeded ? reply : heeded;
+        error = reply.data[0] == '-' ? reply : error;
+    }
+    size_t size = line->received.size - rest.size;
+    task->hear = NULL;
+    if ((error.size == 0 || task_hear_error(task, error)) && task->doubts != NULL)
+        --*task->doubts;
+    if (error.size == 0)
+        hear(task, heeded);
+    site_bytes_drop(&line->received, size);
+    return task->hear != NULL;
+}
+
+#endif

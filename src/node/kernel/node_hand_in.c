@@ -1,0 +1,285 @@
+/* Handing this node's bundles (node_request.c) to the member when somebody orders, and handing them in again when that
+ * changes or nothing comes back.
+ *
+ * Updates may be handed in as often as we like: sessions see to it that they execute once. The order sent is kept
+ * because the session skips a number whose predecessor is missing, and what was skipped is handed in again in order.
+ * node_overdue.c deals with the requests that the group does not answer in time. */
+#include "base/time.h"
+#include "node/kernel/node_assembly.h"
+#include "node/kernel/node_lane.h"
+#include "node/kernel/node_parts.h"
+#include "node/kernel/node_peer.h"
+#include "node/node_shards.h"
+
+enum { RETRY_DELAYS_MAX = 8 };
+enum { TRANSIT_NS_A_MIB = 20 * NS_PER_MS }; /* to be sent, stored, sent on and stored again */
+enum { LEAVING_TRANSITS_MAX = 8 };          /* after that a slow receiver no longer puts off the next try */
+
+static int64_t gathers_until_ns(const struct member *member, const struct lane *lane)
+{
+    return member->role->gathers_until_ns != NULL ? member->role->gathers_until_ns(member, lane) : 0;
+}
+
+static bool bundle_complete(const struct member *member, const struct lane *lane)
+{
+    return lane->building_count > 0 && gathers_until_ns(member, lane) <= member->node->now_ns;
+}
+
+static void write_bundle_header(struct member *member, struct lane *lane, struct outgoing *outgoing)
+{
+    struct bundle header = {.node = member->node->options->id,
+                            .count = outgoing->count,
+                            .incarnation = member->node->incarnation,
+                            .first_number = outgoing->first,
+                            .first_incomplete = lane->first_incomplete,
+                            .level = member_level(member),
+                            .flags = member->bundle_flags};
+    bundle_header_write(outgoing->bytes.data, &header);
+}
+
+/* Where members may lie, digests and proofs of a large bundle take about as long again as moving it. */
+static void begin_transit(const struct member *member, struct lane *lane, const struct outgoing *outgoing)
+{
+    size_t size = outgoing->bytes.size;
+    lane->transit_number = outgoing->first;
+    lane->transit_ns = (int64_t)(size >> 20) * TRANSIT_NS_A_MIB * (spec_proven(member->spec) ? 2 : 1);
+    lane->in_transit_until_ns = member->node->now_ns + lane->transit_ns;
+    lane->leaving_until_ns = member->node->now_ns + LEAVING_TRANSITS_MAX * lane->transit_ns;
+    if (size < BULK_BYTES)
+        return;
+    /* If it was lost after all, there must be time left for two more tries. */
+    lane->expected_until_ns = earlier_ns(lane->leaving_until_ns,
+                                         member->node->now_ns + node_bundle_timeout_ns(member->node, size) / 3);
+    /* A gateway cannot see how far the members have got with it. */
+    if (member->spec->served_by != NULL && lane->in_transit_until_ns < lane->expected_until_ns)
+        lane->in_transit_until_ns = lane->expected_until_ns;
+}
+
+/* A large bundle is not repeated while there are signs that it is on its way: it is leaving, it is coming back from
+ * the leader, or it is in the log. A second copy would only wait in memory behind the first, at every node. */
+static void extend_transit(const struct member *member, struct lane *lane)
+{
+    const struct node *node = member->node;
+    bool leaves = node->now_ns < lane->leaving_until_ns && node_sends_large(node);
+    bool seen = node->now_ns < lane->expected_until_ns &&
+                (leaves || member->bulk_position != 0 || node_awaits_bulk(node, member->spec->group));
+    if (leaves && lane->in_transit_until_ns < node->now_ns + lane->transit_ns)
+        lane->in_transit_until_ns = node->now_ns + lane->transit_ns;
+    if (seen && lane->in_transit_until_ns < node->now_ns + member_patience_ns(member))
+        lane->in_transit_until_ns = node->now_ns + member_patience_ns(member);
+}
+
+static void hand_in_one(struct member *member, struct lane *lane, struct outgoing *outgoing)
+{
+    write_bundle_header(member, lane, outgoing);
+    if (outgoing->handed > 0)
+        member->node->counters.resubmitted++;
+    outgoing->handed++;
+    if (outgoing->bytes.size >> 20 > 0)
+        begin_transit(member, lane, outgoing);
+    outgoing->with_member = true;
+    struct event event = {.kind = EVENT_REQUEST};
+    event.request = (struct event_request){
+        .kind = lane->read ? REQUEST_READ : REQUEST_UPDATE,
+        .incarnation = member->node->incarnation,
+        .first_number = outgoing->first,
+        .count = outgoing->count,
+        .first_incomplete = lane->first_incomplete,
+        .bytes = {outgoing->bytes.data, outgoing->bytes.size},
+    };
+    member_step(member, &event);
+}
+
+/* Protocols that name no orderer (plain members) take requests at any time; a client of a group names itself as long as
+ * it reaches enough members. */
+static bool may_hand_in(const struct member *member)
+{
+    bool needs_orderer = member->protocol->traits.needs_leader || member->spec->served_by != NULL;
+    return member->adopting.phase == ADOPT_NONE && (member->orderer != 0 || !needs_orderer);
+}
+
+bool node_knows_orderer(const struct node *node, uint32_t group)
+{
+    const struct member *member = node_asker_of(node, group);
+    return member != NULL && may_hand_in(member);
+}
+
+/* A bundle is to be closed; or one waits to be handed in, and can be. */
+bool member_hand_in_due(const struct member *member)
+{
+    if (bundle_complete(member, &member->lanes[0]) || bundle_complete(member, &member->lanes[1]))
+        return true;
+    return (member->lanes[0].hand_in || member->lanes[1].hand_in) && may_hand_in(member);
+}
+
+/* What was refused must never be handed in again, even while an earlier bundle still waits. */
+static bool has_unanswered(const struct lane *lane, const struct outgoing *outgoing)
+{
+    for (uint64_t number = outgoing->first; number < outgoing->first + outgoing->count; number++)
+        if (lane_waiting(lane, number))
+            return true;
+    return false;
+}
+
+void lane_hand_in(struct member *member, struct lane *lane)
+{
+    if (!lane->hand_in || !may_hand_in(member))
+        return;
+    lane->hand_in = false;
+    while (!lane->hand_in) {
+        /* A step may answer, and so free, bundles that were not looked at yet. */
+        if (lane->bundles_looked < lane->bundles_head)
+            lane->bundles_looked = lane->bundles_head;
+        if (lane->bundles_looked == lane->bundles_tail)
+            break;
+        if (!may_hand_in(member)) {
+            lane->hand_in = true;
+            break;
+        }
+        struct outgoing *outgoing = lane_bundle(lane, lane->bundles_looked++);
+        if (!outgoing->with_member && (outgoing->ticks == outgoing->count || has_unanswered(lane, outgoing)))
+            hand_in_one(member, lane, outgoing);
+    }
+    if (lane->retry_at_ns == INT64_MAX && lane->bundles_head != lane->bundles_tail) {
+        lane->retry_delay_ns = member_patience_ns(member);
+        lane->retry_at_ns = member->node->now_ns + lane->retry_delay_ns;
+    }
+}
+
+/* Who orders has changed: what is unanswered must reach the new one. Reads are the protocol's until it gives them back.
+ */
+void lane_orderer_changed(struct lane *lane)
+{
+    if (lane->bundles_head == lane->bundles_tail)
+        return;
+    lane->hand_in = true;
+    lane->bundles_looked = lane->bundles_head;
+    if (lane->read)
+        return;
+    for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++)
+        lane_bundle(lane, place)->with_member = false;
+}
+
+bool member_postpones_updates(struct member *member)
+{
+    struct lane *lane = &member->lanes[0];
+    for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++) {
+        struct outgoing *outgoing = lane_bundle(lane, place);
+        if (outgoing->handed == 0 || outgoing->bytes.size < BULK_BYTES || member->spec->served_by != NULL)
+            continue;
+        outgoing->with_member = true; /* also if a try became due while there was no leader */
+        begin_transit(member, lane, outgoing);
+        lane->in_transit_until_ns = lane->retry_at_ns = member->node->now_ns + member_patience_ns(member);
+        return true;
+    }
+    return false;
+}
+
+void member_requests_take_back(struct member *member)
+{
+    for (struct lane *lane = member->lanes; lane < member->lanes + 2; lane++) {
+        lane_orderer_changed(lane);
+        for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++)
+            lane_bundle(lane, place)->with_member = false;
+    }
+}
+
+/* The member did not take them; if it never had them before, they certainly have not happened. */
+void lane_given_back(struct member *member, struct lane *lane, uint64_t first, uint32_t count)
+{
+    lane->again_at_ns = member->node->now_ns + AGAIN_DELAY_MS * NS_PER_MS;
+    for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++) {
+        struct outgoing *outgoing = lane_bundle(lane, place);
+        if (outgoing->first + outgoing->count <= first || outgoing->first >= first + count)
+            continue;
+        if (!outgoing->with_member)
+            continue;
+        outgoing->with_member = false;
+        outgoing->handed--;
+    }
+}
+
+static void retry_lane(struct member *member, struct lane *lane)
+{
+    if (lane->again_at_ns <= member->node->now_ns) {
+        lane->again_at_ns = INT64_MAX;
+        lane->hand_in = true;
+        lane->bundles_looked = lane->bundles_head;
+    }
+    extend_transit(member, lane);
+    if (lane->retry_at_ns < lane->in_transit_until_ns)
+        lane->retry_at_ns = lane->in_transit_until_ns;
+    if (lane->retry_at_ns > member->node->now_ns)
+        return;
+    if (!lane->read)
+        for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++)
+            lane_bundle(lane, place)->with_member = false;
+    lane->hand_in = true;
+    lane->bundles_looked = lane->bundles_head;
+    lane->retried_ns = member->node->now_ns;
+    int64_t longest = RETRY_DELAYS_MAX * member_patience_ns(member);
+    lane->retry_delay_ns = lane->retry_delay_ns * 2 < longest ? lane->retry_delay_ns * 2 : longest;
+    lane->retry_at_ns = member->node->now_ns + lane->retry_delay_ns;
+}
+
+void member_requests_expire(struct member *member)
+{
+    for (int read = 0; read < 2; read++) {
+        struct lane *lane = &member->lanes[read];
+        if (bundle_complete(member, lane))
+            lane_close_bundle(member, lane);
+        lane_expire(member, lane);
+        retry_lane(member, lane);
+    }
+    member_counts_expire(member);
+}
+
+int64_t member_requests_next_ns(const struct member *member)
+{
+    int64_t next = member_counts_next_ns(member);
+    for (int read = 0; read < 2; read++) {
+        const struct lane *lane = &member->lanes[read];
+        if (lane->first_incomplete == lane->next_number)
+            continue;
+        next = earlier_ns(next, lane_expiry_ns(member, lane));
+        if (lane->retry_at_ns < next)
+            next = lane->retry_at_ns;
+        if (lane->again_at_ns < next)
+            next = lane->again_at_ns;
+        int64_t gathered_ns = gathers_until_ns(member, lane);
+        if (gathered_ns > member->node->now_ns && gathered_ns < next)
+            next = gathered_ns;
+    }
+    return next;
+}
+
+/* Messages of the service to other members of its group come to its own protocol. */
+static void hand_in_calls(struct member *member)
+{
+    size_t at = 0;
+    while (at < member->calls.size) {
+        const uint8_t *entry = member->calls.data + at;
+        uint32_t size = load_u32(entry + 8);
+        struct event event = {.kind = EVENT_REQUEST};
+        event.request = (struct event_request){.kind = REQUEST_CALL,
+                                               .incarnation = member->node->incarnation,
+                                               .count = 1,
+                                               .to = {load_u32(entry), load_u32(entry + 4)},
+                                               .bytes = {entry + 12, size}};
+        at += 12 + size;
+        member_step(member, &event);
+    }
+    buffer_clear(&member->calls);
+}
+
+void member_requests_turn(struct member *member)
+{
+    hand_in_calls(member);
+    member_resume_turn(member);
+    for (int read = 0; read < 2; read++) {
+        if (bundle_complete(member, &member->lanes[read]))
+            lane_close_bundle(member, &member->lanes[read]);
+        lane_hand_in(member, &member->lanes[read]);
+    }
+    member_counts_hand_in(member);
+}

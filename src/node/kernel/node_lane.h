@@ -1,0 +1,27 @@
+/* What the files that work on a node's own requests call of each other. Private to them.
+ *     node_request.c  numbering requests, and laying them out in bundles
+ *     node_hand_in.c  handing the bundles to the member, and again
+ *     node_answer.c   their answers
+ *     node_count.c    the requests behind WAIT
+ *     node_tick.c     a service's ticks */
+#ifndef LOCKSTEP_NODE_KERNEL_NODE_LANE_H
+#define LOCKSTEP_NODE_KERNEL_NODE_LANE_H
+
+#include "node/kernel/node_internal.h"
+
+enum { AGAIN_DELAY_MS = 10 }; /* before something that was given back or refused is handed in again */
+
+extern const char lane_dropped_refused[];
+
+/* How long the requests in a bundle of that size wait for their answers. */
+int64_t node_bundle_timeout_ns(const struct node *node, size_t size);
+
+void member_counts_hand_in(struct member *member);
+void member_counts_expire(struct member *member);
+int64_t member_counts_next_ns(const struct member *member);
+/* Refuses them all, because their group has been dropped. */
+void member_counts_drop(struct member *member);
+
+void member_tick_answered(struct member *member, const struct answer *answer);
+
+#endif

@@ -1,0 +1,54 @@
+/* The ticks that a node proposes for a service whose deadline has come. */
+#include "base/time.h"
+#include "node/kernel/node_lane.h"
+
+enum { TICK_DOUBLINGS_MAX = 4 }; /* member.tick_doublings is one more once a full bundle was proposed */
+
+static bool submit_tick(struct node *node, uint32_t group)
+{
+    if (!node_request_room(node, group, false))
+        return false;
+    struct buffer *out = node_request_begin(node, group, false);
+    size_t at = command_begin(out, OP_TICK, 0, 0);
+    if (at == SIZE_MAX) {
+        node_request_abandon(node, group, false);
+        return false;
+    }
+    command_end(out, at);
+    node_request_commit(node, group, false, 0);
+    return true;
+}
+
+/* A service that stays behind, as when many keys expire, gets more and more ticks in one bundle, and then rests
+ * between them. One after the other they would keep the disk busy, with a block of the log for each. */
+void member_submit_tick(struct member *member)
+{
+    struct node *node = member->node;
+    if (member->tick_at_ns > member->state_time_ns)
+        member->tick_doublings = 0;
+    uint32_t doublings = member->tick_doublings < TICK_DOUBLINGS_MAX ? member->tick_doublings : TICK_DOUBLINGS_MAX;
+    for (uint32_t i = 0; i < 1u << doublings && submit_tick(node, member->spec->group); i++)
+        member->tick_pending = true;
+    if (!member->tick_pending)
+        member->tick_again_at_ns = node->now_ns + AGAIN_DELAY_MS * NS_PER_MS;
+    member->tick_doublings = (uint8_t)(doublings + 1);
+}
+
+/* One that was refused (the disk is full, say) is proposed again, but not at once and for ever. Between full bundles
+ * the disks and processors are left to clients for most of the time, and the longer the slower they are. */
+void member_tick_answered(struct member *member, const struct answer *answer)
+{
+    enum { REST_FACTOR = 3, REST_MS_MIN = 2, REST_MS_MAX = 10 };
+    int64_t rest_ns = 0;
+    member->tick_pending = false;
+    if (answer->kind != ANSWER_VALUE || member->tick_at_ns > member_time_ns(member))
+        member->tick_doublings = 0;
+    if (answer->kind != ANSWER_VALUE) {
+        rest_ns = AGAIN_DELAY_MS * NS_PER_MS;
+    } else if (member->tick_doublings > TICK_DOUBLINGS_MAX) {
+        rest_ns = REST_FACTOR * (answer->now_ns - answer->taken_ns);
+        rest_ns = rest_ns < REST_MS_MIN * NS_PER_MS ? REST_MS_MIN * NS_PER_MS : rest_ns;
+        rest_ns = rest_ns > REST_MS_MAX * NS_PER_MS ? REST_MS_MAX * NS_PER_MS : rest_ns;
+    }
+    member->tick_again_at_ns = member->node->now_ns + rest_ns;
+}

@@ -1,0 +1,94 @@
+/* The memory that a node needs for a while beside its data, because two groups hold the same keys (memory_internal.h).
+ *
+ * A group's *surplus* is what it holds of another group's keys. It stays until they are in no checkpoint that a restart
+ * would load. The surplus does not count against maxmemory, and the node lends memory for it beyond the data's share:
+ * otherwise a node that is more than half full could not split a shard. */
+#include "base/time.h"
+#include "node/kernel/node_parts.h"
+#include "node/memory/memory_internal.h"
+#include "node/node_maxmemory.h"
+
+enum {
+    NOTICED_PARTS = 1024,           /* of the share: a smaller surplus is not worth a checkpoint, */
+    SHRUNK_PARTS = 32,              /* nor does a second copy wait for one if the data has shrunk by less */
+    KEPT_FILE_BYTES_MAX = 16 << 20, /* of surplus in the older of a group's two checkpoints */
+};
+
+uint64_t member_duplicate_bytes(const struct member *member)
+{
+    uint64_t bytes = 0, data = data_of(member);
+    FOR_PARTS_WITH(duplicate_bytes, bytes += part->duplicate_bytes(member));
+    return smaller(bytes, data);
+}
+
+static uint64_t surplus_of(const struct member *member)
+{
+    const struct member_grant *state = grant_of(member);
+    return member_duplicate_bytes(member) + (state->has_surplus ? beyond(state->peak_bytes, data_of(member)) : 0);
+}
+
+/* Up to three quarters of the node's memory, which leaves the clients theirs. */
+static uint64_t budget_max(const struct node *node)
+{
+    return larger(node_data_share(node), node->options->memory_bytes / 4 * 3);
+}
+
+uint64_t node_data_budget(const struct node *node)
+{
+    uint64_t share = node_data_share(node);
+    return share + smaller(grants_of(node)->surplus_bytes, budget_max(node) - share);
+}
+
+struct node_surplus node_surplus(const struct node *node)
+{
+    struct node_surplus surplus = {.budget_bytes = node->options->memory_bytes != 0 ? budget_max(node) : 0};
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        surplus.duplicate_bytes += member_duplicate_bytes(node->members[i]);
+        surplus.bytes += surplus_of(node->members[i]);
+    }
+    return surplus;
+}
+
+bool node_data_has_shrunk(const struct node *node, uint32_t group)
+{
+    const struct member *member = node_member_of(node, group);
+    return beyond(grant_of(member)->peak_bytes, data_of(member)) > node_data_share(node) / SHRUNK_PARTS;
+}
+
+/* The checkpoint before it would otherwise stay until the next one, which `default` may never write. */
+void member_surplus_saved(struct member *member)
+{
+    struct member_grant *state = grant_of(member);
+    state->surplus_saved = state->saves_own_alone;
+    if (state->surplus_saved && state->surplus_bytes > KEPT_FILE_BYTES_MAX)
+        (void)checkpoint_remove_others(member->node->disk, &member->checkpoint_head);
+}
+
+void member_surplus_loaded(struct member *member)
+{
+    grant_of(member)->surplus_saved = member_duplicate_bytes(member) == 0;
+}
+
+bool member_surplus_turn(struct member *member)
+{
+    struct node *node = member->node;
+    struct member_grant *state = grant_of(member);
+    uint64_t duplicates = member_duplicate_bytes(member);
+    if (duplicates == 0 && !state->has_surplus)
+        return false;
+    uint64_t bytes = surplus_of(member);
+    state->has_surplus = duplicates > 0 || (bytes > node_data_share(node) / NOTICED_PARTS && !state->surplus_saved);
+    state->surplus_saved &= duplicates == 0;
+    bytes = state->has_surplus ? bytes : 0;
+    grants_of(node)->surplus_bytes += bytes - state->surplus_bytes;
+    state->surplus_bytes = bytes;
+    if (!state->has_surplus || duplicates > 0) {
+        state->surplus_ask_ns = 0;
+    } else if (state->surplus_ask_ns <= node->now_ns) {
+        state->surplus_ask_ns = node->now_ns + NS_PER_S; /* it may fail, as on a full disk */
+        member_forget_base(member);                      /* it has the other group's keys */
+        if (member->checkpointing.writer == NULL && !member->saving.asked)
+            node_checkpoint_ask(node, member->spec->group);
+    }
+    return true;
+}

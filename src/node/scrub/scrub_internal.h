@@ -1,0 +1,171 @@
+/* The part that scrubs (node/node_scrub.h).
+ *     scrub_part.c     where the kernel calls it; status and reports
+ *     scrub_read.c     reading the files back
+ *     scrub_repair.c   replacing those that are damaged
+ *     scrub_slices.c   the commands at which members take digests
+ *     scrub_verdict.c  comparing these, and what a member does that differs */
+#ifndef LOCKSTEP_NODE_SCRUB_SCRUB_INTERNAL_H
+#define LOCKSTEP_NODE_SCRUB_SCRUB_INTERNAL_H
+
+#include "node/kernel/node_parts.h"
+#include "node/node_scrub.h"
+#include "node/scrub/scrub_rules.h"
+#include "storage/file_check.h"
+
+/* Of HEADER_NODE. */
+enum scrub_message { SCRUB_DIGEST = 60, SCRUB_MAY_I_GO, SCRUB_YOU_MAY, SCRUB_MESSAGES_END };
+
+/* A voter has few marks unsettled, but keeps more, so that a replica which lags still finds its own. */
+enum { MARKS_KEPT = 64, VOTER_MARKS_OPEN_MAX = 8, MARK_VARIANTS_MAX = 3 };
+
+/* ---- files ---- */
+
+/* The small ones come first. */
+enum file_kind { FILE_IDENTITY, FILE_INVENTORY, FILE_GROUPS, FILE_JOINED, FILE_CHECKPOINT, FILE_SEGMENT };
+
+struct scrub_file {
+    enum file_kind kind;
+    uint32_t group;  /* of a checkpoint */
+    uint64_t number; /* the index of a checkpoint, or the number of a segment */
+};
+
+struct reading {
+    int64_t due_ns;  /* of the next pass */
+    int64_t next_ns; /* of the next piece */
+    int64_t piece_began_ns;
+    uint64_t rate_bytes;      /* that was asked for; 0: that of the options */
+    uint64_t mended_blocks;   /* by the mirror, when the pass began */
+    struct scrub_file *files; /* that this pass has yet to read, the next one last; an array of base/array.h */
+    uint32_t file_count, file_capacity;
+    bool is_open, is_fetching, has_fetched;
+    uint32_t handle;
+    struct file_check check;
+    uint8_t *piece; /* FILE_CHECK_PIECE_BYTES, while a pass runs */
+    void *piece_block;
+};
+
+struct repair {
+    struct scrub_file file;
+    int64_t found_ns;
+};
+
+/* ---- states ---- */
+
+/* The digests of one slice. Masks have a bit for each place in the group's specification. */
+struct mark {
+    uint64_t index, digest;
+    int64_t settles_ns; /* when it is judged although digests are missing */
+    uint32_t instance;
+    uint32_t heard, agree; /* this member is in both, if it has a place */
+    struct variant {
+        uint64_t digest;
+        uint32_t holders;
+    } variants[MARK_VARIANTS_MAX];
+    bool is_first, is_last; /* of a pass */
+};
+
+struct member_scrub {
+    /* The pass, as the last slice has left it. */
+    int64_t due_ns;
+    bool is_asked; /* by node_scrub_ask, since the last pass began */
+    bool is_open;
+    struct service_place next;
+
+    struct mark *marks;           /* MARKS_KEPT of them, by their number; NULL until the first */
+    uint64_t mark_count, settled; /* all, and those that have been judged */
+    uint32_t late;                /* members that the last mark has waited for in vain */
+    uint32_t reported;            /* members that have been reported as differing in this pass */
+    bool is_sound;                /* a majority has agreed with all slices of this pass */
+    bool is_disputed, is_outvoted;
+
+    /* While it is outvoted: */
+    uint64_t plea; /* the number of the last question */
+    uint32_t spared_by;
+    int64_t plead_ns;
+    int64_t ask_ns; /* when a learner asks again for the digests that it lacks */
+
+    /* While one of its checkpoints is damaged: */
+    enum { SAVE_NONE, SAVE_WANTED, SAVE_BEGUN } save;
+};
+
+struct scrub {
+    struct scrub_counters counters;
+    struct reading reading;
+    struct repair *repairs; /* an array of base/array.h */
+    uint32_t repair_count, repair_capacity;
+    int64_t repair_ns;
+    struct buffer joined; /* the host's note of how this node joined, which never changes; empty: there is none */
+
+    /* A node has one of the groups that it leads compared at a time. */
+    bool drives;
+    uint32_t driven;   /* that group, or the last one */
+    int64_t look_ns;   /* when another may be due */
+    int64_t slice_ns;  /* no slice is proposed before */
+    int64_t awaits_ns; /* until when the one that was proposed is waited for; 0: none is */
+    uint64_t asked_rate_bytes;
+
+    bool has_stopped;
+    uint64_t report_count, last_report_seen;
+    struct scrub_report reports[SCRUB_REPORTS_KEPT];
+};
+
+static inline struct scrub *scrub_of(const struct node *node)
+{
+    return node->parts[PART_scrub];
+}
+
+static inline struct member_scrub *member_scrub_of(const struct member *member)
+{
+    return member->parts[PART_scrub];
+}
+
+/* Would a start read the member's checkpoint file of that index? */
+static inline bool member_starts_from(const struct member *member, uint64_t index)
+{
+    return index != 0 && (index == member->checkpoint_index || index == member->checkpoint_head.base.index);
+}
+
+/* scrub_part.c */
+__attribute__((format(printf, 4, 5))) void scrub_report(struct node *node, enum scrub_news news, uint32_t about,
+                                                        const char *format, ...);
+/* When the next pass is due if one ends now. */
+int64_t scrub_due_ns(const struct node *node);
+/* How long so many bytes take at that rate, or with 0 at that of the options. */
+int64_t scrub_pause_ns(const struct node *node, uint64_t bytes, uint64_t rate_bytes);
+
+/* scrub_read.c */
+void scrub_file_name(const struct scrub_file *file, char out[DISK_NAME_SIZE_MAX]);
+void scrub_read_turn(struct node *node);
+int64_t scrub_read_next_ns(const struct node *node);
+void scrub_read_complete(struct node *node, uint64_t token, int status);
+void scrub_read_close(struct node *node);
+
+/* scrub_repair.c */
+/* `error` says what is wrong with it. */
+void scrub_repair_begin(struct node *node, const struct scrub_file *file, int error);
+void scrub_repair_turn(struct node *node);
+void scrub_save_begun(struct member *member);
+void scrub_saved(struct member *member);
+
+/* scrub_slices.c */
+/* Are there other members that should have the same state? And do they all know how to compare it? */
+bool member_has_equals(const struct member *member);
+static inline bool member_is_comparable(const struct member *member)
+{
+    return member_has_equals(member) && member_level(member) >= LEVEL_SCRUB;
+}
+/* Proposes a command that changes nothing but the index, if the group knows such a one. */
+void member_nudge(struct member *member);
+void scrub_drive_turn(struct node *node);
+void scrub_propose(struct member *member);
+int64_t scrub_propose_next_ns(const struct member *member);
+bool scrub_execute(struct member *member, const struct delivery *delivery);
+
+/* scrub_verdict.c */
+/* The member has taken the digest of a slice at that index. */
+void scrub_mark(struct member *member, uint64_t index, const struct service_slice *slice, bool is_first);
+void scrub_receive(struct node *node, struct peer *from, const struct header *header, struct span body);
+void scrub_verdict_turn(struct member *member);
+int64_t scrub_verdict_next_ns(const struct member *member);
+
+#endif

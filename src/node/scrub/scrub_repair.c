@@ -1,0 +1,179 @@
+/* Replacing a damaged file.
+ *
+ * All that a running node has on its disk it has in memory too, or has executed. So it needs no other node for this,
+ * goes on serving, and a cluster of one is repaired like any other:
+ *
+ *   - A small file is written again.
+ *   - A checkpoint is removed once a new one is durable that owes nothing to the old files.
+ *   - A segment of the log is closed, and each group that has records in it, or before it, cuts its log behind them. The
+ *     log then removes the file.
+ *   - A spare segment is removed at once.
+ *
+ * Nothing is removed or overwritten before its replacement is durable. A node that stops earlier finds the damage when
+ * it starts, and is filled from the others (kernel/node_restore.c). */
+#include "base/array.h"
+#include "base/time.h"
+#include "node/directory/directory.h"
+#include "node/identity/identity.h"
+#include "node/scrub/scrub_internal.h"
+#include "storage/note.h"
+
+enum { AGAIN_MS = 250, AFTER_FAILURE_S = 5 };
+
+static int rewrite(struct node *node, const struct scrub_file *file)
+{
+    char name[DISK_NAME_SIZE_MAX];
+    scrub_file_name(file, name);
+    if (file->kind == FILE_IDENTITY)
+        return node_identity_write(node, &node->identity);
+    if (file->kind == FILE_GROUPS)
+        return node_groups_note(node, node->first_from);
+    if (file->kind == FILE_JOINED)
+        return note_write(node->disk, node->heap, name, 0, 0, buffer_span(&scrub_of(node)->joined));
+    return node->inventory_file.busy ? ERROR_BUSY : node_kept_reopen(node);
+}
+
+/* Some members take a checkpoint only at a later index than their last. */
+static void urge(struct member *member, const struct repair *repair)
+{
+    if (member->state_index == member->checkpoint_index && member->node->now_ns > repair->found_ns)
+        member_nudge(member);
+    member_wake(member);
+}
+
+/* ---- checkpoints ---- */
+
+void scrub_save_begun(struct member *member)
+{
+    if (member_scrub_of(member)->save == SAVE_WANTED && member->checkpointing.head.base.index == 0)
+        member_scrub_of(member)->save = SAVE_BEGUN;
+}
+
+void scrub_saved(struct member *member)
+{
+    if (member_scrub_of(member)->save != SAVE_BEGUN)
+        return;
+    member_scrub_of(member)->save = SAVE_NONE;
+    scrub_of(member->node)->repair_ns = member->node->now_ns;
+}
+
+static bool replace_checkpoint(struct node *node, const struct repair *repair)
+{
+    struct member *member = node_member_of(node, repair->file.group);
+    char name[DISK_NAME_SIZE_MAX];
+    if (member == NULL)
+        return true; /* its files go with it */
+    struct member_scrub *state = member_scrub_of(member);
+    if (state->save != SAVE_NONE) {
+        if (member_starts_from(member, repair->file.number))
+            member->cutting.failures = 0; /* else member_make_room would remove the sound ones, and keep this one */
+        const struct node_saving *last = &member->saving;
+        bool pauses = last->failed && node->now_ns < last->began_ns + last->took_ns + AFTER_FAILURE_S * NS_PER_S;
+        if (member->checkpointing.writer == NULL && !pauses) {
+            state->save = SAVE_WANTED; /* also after one that failed */
+            member_forget_base(member);
+            member->cutting.asked = true;
+            urge(member, repair);
+        }
+        return false;
+    }
+    if (member->serving != NULL) /* it may be the old file */
+        checkpoint_reader_free(member->serving);
+    member->serving = NULL;
+    scrub_file_name(&repair->file, name);
+    return member_starts_from(member, repair->file.number) || /* the new file has taken its name */
+           node->disk->now(node->disk, &(struct disk_request){.op = DISK_REMOVE, .name = name}) == OK;
+}
+
+/* ---- segments ---- */
+
+static bool replace_segment(struct node *node, const struct repair *repair)
+{
+    uint32_t number = (uint32_t)repair->file.number, younger;
+    bool is_youngest = true;
+    if (wal_use_of(node->wal, number) == WAL_USE_SPARE)
+        return wal_spare_discard(node->wal, number) == OK;
+    if (!wal_has_segment(node->wal, number))
+        return !wal_is_recycling(node->wal);
+    wal_segment_close(node->wal, number);
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        struct member *member = node->members[i];
+        uint64_t position = wal_position_behind(node->wal, member->spec->group, number);
+        if (position <= wal_first_position(node->wal, member->spec->group))
+            continue;
+        if (member->mended_from < position)
+            member->mended_from = position;
+        urge(member, repair);
+    }
+    for (uint32_t place = 0; wal_segment_number(node->wal, place, &younger); place++)
+        is_youngest = younger == number;
+    if (is_youngest) /* only a record begins the next one */
+        member_nudge(node->members[0]);
+    return false;
+}
+
+/* ---- the list ---- */
+
+static bool is_same(const struct scrub_file *a, const struct scrub_file *b)
+{
+    return a->kind == b->kind && a->group == b->group && a->number == b->number;
+}
+
+void scrub_repair_begin(struct node *node, const struct scrub_file *file, int error)
+{
+    struct scrub *scrub = scrub_of(node);
+    char name[DISK_NAME_SIZE_MAX];
+    for (uint32_t i = 0; i < scrub->repair_count; i++)
+        if (is_same(&scrub->repairs[i].file, file))
+            return;
+    if (!array_append(node->heap, &scrub->repairs, &scrub->repair_count, &scrub->repair_capacity,
+                      (struct repair){*file, node->now_ns}))
+        return; /* the next pass finds it again */
+    scrub->counters.damaged_files++;
+    scrub->repair_ns = node->now_ns;
+    scrub_file_name(file, name);
+    scrub_report(node, SCRUB_DAMAGED, node->options->id, "the file %s of node %u %s", name, (unsigned)node->options->id,
+                 error == ERROR_NOT_FOUND ? "is missing"
+                 : error == ERROR_IO      ? "cannot be read"
+                                          : "is damaged");
+    if (file->kind != FILE_CHECKPOINT)
+        return;
+    member_scrub_of(node_member_of(node, file->group))->save = SAVE_WANTED;
+    member_forget_base(node_member_of(node, file->group));
+}
+
+static bool try_repair(struct node *node, const struct repair *repair)
+{
+    if (rule_is_off(&node->options->groups[0], SCRUB_DAMAGE_KEPT))
+        return true;
+    if (repair->file.kind == FILE_CHECKPOINT)
+        return replace_checkpoint(node, repair);
+    return repair->file.kind == FILE_SEGMENT ? replace_segment(node, repair) : rewrite(node, &repair->file) == OK;
+}
+
+void scrub_repair_turn(struct node *node)
+{
+    struct scrub *scrub = scrub_of(node);
+    char name[DISK_NAME_SIZE_MAX];
+    uint32_t left = 0;
+    if (scrub->repair_count == 0 || scrub->repair_ns > node->now_ns)
+        return;
+    scrub->repair_ns = node->now_ns + AGAIN_MS * NS_PER_MS;
+    for (uint32_t i = 0; i < scrub->repair_count; i++) {
+        const struct repair repair = scrub->repairs[i];
+        bool is_spare = repair.file.kind == FILE_SEGMENT &&
+                        wal_use_of(node->wal, (uint32_t)repair.file.number) == WAL_USE_SPARE;
+        if (!try_repair(node, &repair)) {
+            scrub->repairs[left++] = repair;
+            continue;
+        }
+        scrub->counters.repaired_files++;
+        scrub_file_name(&repair.file, name);
+        scrub_report(node, SCRUB_REPAIRED, node->options->id, "node %u has %s %s", (unsigned)node->options->id,
+                     repair.file.kind <= FILE_JOINED ? "rewritten the file"
+                     : is_spare                      ? "removed the spare segment"
+                                                     : "written a checkpoint that replaces",
+                     name);
+    }
+    scrub->repair_count = left;
+}

@@ -1,0 +1,232 @@
+/* Who goes to be refilled, and above all who does not. The simulator has the rest (host/world/world_scrub.h). */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "node/scrub/scrub_internal.h"
+#include "protocol/registry.h"
+#include "testing/node_testing.h"
+
+enum { SLICES = 12, TOTAL_AT = 2, TICKS_AT = 9 };
+
+static struct bench *bench;
+static struct service sliced;
+static const char *rules_off[2];
+
+static struct service_slice slice(void *self, struct service_place from, uint64_t bytes)
+{
+    const struct tally *tally = self;
+    uint64_t digest = from.position == TOTAL_AT ? (uint64_t)tally->total : from.position == TICKS_AT ? tally->ticks : 0;
+    return (struct service_slice){digest, bytes, from.position + 1 == SLICES, {.position = from.position + 1}};
+}
+
+static struct machine *at(uint32_t id)
+{
+    return bench_machine(bench, id);
+}
+
+static void start(uint32_t id, bool init)
+{
+    assert_int_equal(machine_start(at(id), init), 0);
+    for (uint32_t other = 1; other <= bench->node_count; other++)
+        if (other != id && at(other)->node != NULL)
+            bench_connect(bench, id, other);
+}
+
+/* As a host does, a node that stops to begin anew is started again. Returns a bit for the id of each that did. */
+static uint32_t pass(int64_t ms)
+{
+    uint32_t restarted = 0;
+    for (; ms > 0; ms -= 10) {
+        bench_advance(bench, 10 * NS_PER_MS);
+        for (uint32_t id = 1; id <= bench->node_count; id++) {
+            if (at(id)->node == NULL || node_failure(at(id)->node) == NULL)
+                continue;
+            assert_true(node_scrub_has_stopped(at(id)->node) && node_begins_anew(at(id)->node));
+            machine_stop(at(id));
+            start(id, false);
+            restarted |= 1u << id;
+        }
+    }
+    return restarted;
+}
+
+static uint32_t scrub_all(void)
+{
+    for (uint32_t id = 1; id <= bench->node_count; id++)
+        if (at(id)->node != NULL)
+            node_scrub_ask(at(id)->node, 0);
+    return pass(4000);
+}
+
+static struct scrub_status status(uint32_t id)
+{
+    return node_scrub_status(at(id)->node);
+}
+
+/* Returns the leader. */
+static uint32_t begin(const char *protocol, uint32_t nodes)
+{
+    sliced = tally_service;
+    sliced.slice = slice;
+    bench = bench_create(nodes, protocol_find(protocol), &sliced);
+    for (uint32_t id = 1; id <= nodes; id++) {
+        at(id)->options.seed = 100 * id;
+        at(id)->options.wal_segment_bytes = 256 << 10;
+        at(id)->options.allow_ablations = true;
+        at(id)->spec.rules_off = rules_off;
+        at(id)->spec.k = (nodes - 1) / 2;
+        start(id, true);
+    }
+    pass(2000);
+    machine_request(at(1), false, TALLY_ADD, 40, 1);
+    pass(200);
+    assert_int_equal(machine_tally(at(nodes))->total, 40);
+    return at(1)->node->members[0]->orderer;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    bench_free(bench);
+    rules_off[0] = NULL;
+    return 0;
+}
+
+static void a_leader_that_differs_is_refilled_and_the_next_one_ends_the_pass(void **state)
+{
+    uint32_t leader = begin(*state, 3), other = leader % 3 + 1;
+    machine_tally(at(leader))->total ^= 1;
+    node_checkpoint_ask(at(leader)->node, BENCH_GROUP);
+    pass(200);
+    assert_int_equal(scrub_all(), 1u << leader);
+    assert_int_equal(machine_tally(at(leader))->total, 40);
+    assert_int_equal(status(leader).counters.refills, 1);
+    assert_int_equal(node_scrub_report(at(other)->node, 1)->node, leader);
+    assert_true(status(other).counters.compared_groups > 0);
+    assert_int_equal(status(other).groups_left, 0);
+    assert_int_equal(scrub_all(), 0);
+}
+
+static void of_two_members_neither_goes(void **state)
+{
+    (void)state;
+    begin("raft", 2);
+    machine_tally(at(2))->total ^= 1;
+    assert_int_equal(scrub_all(), 0);
+    assert_int_equal(status(1).groups_disputed + status(2).groups_disputed, 2);
+    machine_tally(at(2))->total ^= 1;
+    assert_int_equal(scrub_all(), 0);
+    assert_int_equal(status(1).groups_disputed + status(2).groups_disputed, 0);
+}
+
+static void nobody_goes_while_the_third_is_away(void **state)
+{
+    (void)state;
+    uint32_t wrong = begin("raft", 3) % 3 + 1, away = wrong % 3 + 1;
+    machine_stop(at(away));
+    machine_tally(at(wrong))->total ^= 1;
+    assert_int_equal(scrub_all() | pass(4000), 0);
+    assert_int_equal(status(wrong).groups_disputed, 1);
+    assert_int_equal(status(wrong).counters.slices_partial, SLICES);
+    start(away, false);
+    uint32_t gone = pass(1000); /* its digests of the marks that it has missed may decide it already */
+    assert_int_equal(gone | scrub_all(), 1u << wrong);
+}
+
+static bool loses_pleas(struct bench *same, const struct header *header)
+{
+    (void)same;
+    return header->kind == HEADER_NODE && header->type == SCRUB_MAY_I_GO;
+}
+
+/* If both went, the third alone could fill neither. */
+static void two_of_three_that_differ_in_different_slices_both_stay(void **state)
+{
+    (void)state;
+    begin("raft", 3);
+    machine_tally(at(1))->total ^= 1;
+    machine_tally(at(2))->ticks ^= 1;
+    bench->lose = loses_pleas;
+    assert_int_equal(scrub_all(), 0);
+    bench->lose = NULL;
+    assert_int_equal(pass(4000), 0);
+    assert_int_equal(status(1).groups_outvoted + status(2).groups_outvoted, 2);
+    assert_int_equal(status(3).groups_outvoted, 0);
+}
+
+static void two_of_five_that_agree_with_each_other_are_both_refilled(void **state)
+{
+    (void)state;
+    begin("raft", 5);
+    machine_tally(at(2))->total = machine_tally(at(4))->total = 41;
+    assert_int_equal(scrub_all(), 1u << 2 | 1u << 4);
+    assert_int_equal(machine_tally(at(2))->total + machine_tally(at(4))->total, 80);
+}
+
+/* An older build would take the command for one of the service's. */
+static void nothing_is_ordered_below_the_level(void **state)
+{
+    (void)state;
+    uint32_t leader = begin("raft", 3);
+    uint64_t index = at(leader)->node->members[0]->state_index;
+    for (uint32_t id = 1; id <= 3; id++) {
+        at(id)->options.holds_level = true;
+        at(id)->node->members[0]->sessions.level = LEVEL_SCRUB - 1;
+    }
+    assert_int_equal(scrub_all(), 0);
+    assert_int_equal(at(leader)->node->members[0]->state_index, index);
+    assert_int_equal(status(leader).groups_below_level, 1);
+    assert_int_equal(status(leader).counters.passes, 1);
+}
+
+static void a_member_whose_clock_is_an_hour_ahead_is_compared_too(void **state)
+{
+    (void)state;
+    uint32_t wrong = begin("raft", 3) % 3 + 1;
+    at(wrong)->wall_ahead_ns += 3600 * NS_PER_S;
+    machine_tally(at(wrong))->total ^= 1;
+    assert_int_equal(scrub_all(), 1u << wrong);
+}
+
+static void with_one_witness_a_sound_member_takes_itself_for_wrong(void **state)
+{
+    (void)state;
+    rules_off[0] = SCRUB_ONE_WITNESS;
+    begin("raft", 3);
+    machine_tally(at(1))->total ^= 1;
+    scrub_all();
+    assert_int_equal(status(2).groups_outvoted, 1);
+}
+
+static void a_checkpoint_that_is_kept_brings_the_fault_back(void **state)
+{
+    (void)state;
+    rules_off[0] = SCRUB_CHECKPOINT_KEPT;
+    begin("raft", 3);
+    machine_tally(at(1))->total ^= 1;
+    node_checkpoint_ask(at(1)->node, BENCH_GROUP);
+    pass(200);
+    assert_int_equal(scrub_all(), 1u << 1);
+    assert_int_equal(machine_tally(at(1))->total, 41);
+}
+
+int main(void)
+{
+    static char raft[] = "raft", paxos[] = "paxos";
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_prestate_setup_teardown(a_leader_that_differs_is_refilled_and_the_next_one_ends_the_pass, NULL, end, raft),
+        cmocka_unit_test_prestate_setup_teardown(a_leader_that_differs_is_refilled_and_the_next_one_ends_the_pass, NULL, end, paxos),
+        cmocka_unit_test_teardown(of_two_members_neither_goes, end),
+        cmocka_unit_test_teardown(nobody_goes_while_the_third_is_away, end),
+        cmocka_unit_test_teardown(two_of_three_that_differ_in_different_slices_both_stay, end),
+        cmocka_unit_test_teardown(two_of_five_that_agree_with_each_other_are_both_refilled, end),
+        cmocka_unit_test_teardown(nothing_is_ordered_below_the_level, end),
+        cmocka_unit_test_teardown(a_member_whose_clock_is_an_hour_ahead_is_compared_too, end),
+        cmocka_unit_test_teardown(with_one_witness_a_sound_member_takes_itself_for_wrong, end),
+        cmocka_unit_test_teardown(a_checkpoint_that_is_kept_brings_the_fault_back, end),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

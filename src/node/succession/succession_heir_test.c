@@ -1,0 +1,143 @@
+/* How the heir of a split gets its state. In most of these tests it is born at one node alone, which then dies for
+ * good. The two others must make it again from what they have of its parent. */
+#include "node/node_shards.h"
+#include "node/shard/shard_rules.h"
+#include "node/succession/succession_testing.h"
+#include "service/commands.h"
+#include "service/directory/kv_groups.h"
+
+enum { CLUSTER = 3, DEFAULT = 0, PARENT = 1, HEIR = 2, HEIR_SLOT = 8192 }; /* "a" is above that slot, and "b" below */
+enum { PADDING = 2 }; /* so many entries that node 3 cannot catch up from the log */
+static uint64_t cookie;
+
+/* Nothing if no answer comes. */
+static const char *increment(uint32_t id, uint32_t group, const char *key)
+{
+    assert_true(node_reach_group(node_at(id), group));
+    struct buffer *out = node_request_begin(node_at(id), group, false);
+    size_t at = command_begin(out, OP_INCR, 0, 1);
+    assert_true(command_argument(out, span_string(key)));
+    command_end(out, at);
+    node_request_commit(node_at(id), group, false, ++cookie);
+    pass(1000);
+    const struct bench_answer *answer = machine_answer(bench_machine(bench, id), cookie);
+    return answer != NULL ? answer->text : "";
+}
+
+static void split(uint32_t parent, uint32_t slot)
+{
+    if (!node_shard_split(node_at(1), parent, slot, ++cookie, why))
+        fail_msg("%s", why);
+}
+
+/* Node 2 does not hear that the heir is reserved, so it has no twin. Node 3 falls behind once its twin is ready. */
+static bool lose(struct bench *lossy, const struct header *header)
+{
+    const struct kv_split *split = &node_shard(node_at(1), PARENT)->split;
+    (void)lossy;
+    if (header->group == DEFAULT)
+        return header->kind == HEADER_MESSAGE && lossy->receiver == 2;
+    return header->group == HEIR || (lossy->receiver == 3 && split_nodes_have(&split->ready, 3));
+}
+
+/* One shard has all keys, and node 1 leads it. */
+static void found_shard(const char *const *rules)
+{
+    prepare(CLUSTER);
+    for (struct machine *machine = bench->machines; machine < bench->machines + NODES; machine++) {
+        machine->spec.group = DEFAULT;
+        machine->spec.service = &kv_groups_service;
+        machine->spec.rules_off = rules;
+        machine->options.groups_max = HEIR;
+        machine->options.allow_ablations = true;
+    }
+    found();
+    const struct member_plan led_by_1 = {.group = DEFAULT, .k = PLAN_K_KEPT, MEMBERS(1, 2, 3), .first = 1};
+    assert_true(node_plan(node_at(1), &led_by_1, ++cookie, why));
+    pass(1000);
+    split(DEFAULT, 0);
+    pass(2000);
+}
+
+static bool heir_survives(const char *rule_off)
+{
+    const char *const rules[] = {rule_off, NULL};
+    found_shard(rules);
+    assert_string_equal(increment(1, PARENT, "a"), ":1\r\n");
+
+    bench->lose = lose;
+    split(PARENT, HEIR_SLOT);
+    pass(5000);
+    assert_int_equal(node_shard(node_at(2), PARENT)->split.phase, SPLIT_DIVIDED);
+    assert_int_equal(node_shard(node_at(3), PARENT)->split.phase, SPLIT_FILLING);
+    assert_false(node_hosts(node_at(2), HEIR));
+    for (int i = 0; i < 2; i++) {
+        for (int j = 0; j < PADDING; j++)
+            assert_int_equal(increment(2, PARENT, "{b}padding")[0], ':');
+        assert_int_equal(increment(2, PARENT, "b")[0], ':');
+        node_checkpoint_ask(node_at(2), PARENT);
+        pass(1000);
+    }
+
+    bench->lose = NULL;
+    machine_stop(bench_machine(bench, 1));
+    pass(10000);
+    bool survives = strcmp(increment(2, HEIR, "a"), ":2\r\n") == 0;
+    assert_string_equal(increment(3, PARENT, "b"), ":3\r\n");
+    bench_free(bench);
+    return survives;
+}
+
+static void the_parent_keeps_the_state_at_the_split(void **state)
+{
+    (void)state;
+    assert_true(heir_survives(NULL));
+}
+
+static void otherwise_the_keys_of_the_heir_are_lost(void **state)
+{
+    (void)state;
+    assert_false(heir_survives(SHARD_STATE_NOT_KEPT));
+}
+
+/* Its node serves clients between the turns. */
+static void a_twin_takes_expensive_commands_a_few_at_a_time(void **state)
+{
+    enum { SCRIPTS = 8 };
+    (void)state;
+    found_shard(NULL);
+    const struct member *parent = node_member_of(node_at(1), PARENT), *twin = NULL;
+    for (int i = 0; i < SCRIPTS; i++) {
+        struct buffer *out = node_request_begin(node_at(1), PARENT, false);
+        size_t at = command_begin(out, OP_EVAL, 0, 3);
+        assert_true(command_argument(out, span_string("for i = 1, 1000000 do end")) &&
+                    command_argument(out, span_string("1")) && command_argument(out, span_string("a")));
+        command_end(out, at);
+        node_request_commit(node_at(1), PARENT, false, ++cookie);
+        pass(100);
+    }
+    uint64_t each = member_steps(parent) / SCRIPTS;
+    assert_true(each > LEARN_PIECE_STEPS);
+    split(PARENT, HEIR_SLOT);
+    bench_settle(bench);
+    for (uint64_t done = 0; done < (SCRIPTS - 1) * each; bench_advance(bench, NS_PER_MS)) {
+        twin = node_member_of(node_at(1), HEIR);
+        assert_non_null(twin);
+        assert_true(member_steps(twin) <= done + 3 * each);
+        done = member_steps(twin);
+    }
+    bench_free(bench);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_parent_keeps_the_state_at_the_split),
+        cmocka_unit_test(otherwise_the_keys_of_the_heir_are_lost),
+        cmocka_unit_test(a_twin_takes_expensive_commands_a_few_at_a_time),
+    };
+    int failed = 0;
+    for (const char *const *name = (const char *[]){"raft", "paxos", NULL}; *name != NULL; name++)
+        failed += cmocka_run_group_tests_name(protocol_name = *name, tests, NULL, NULL);
+    return failed;
+}

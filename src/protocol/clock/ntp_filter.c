@@ -1,0 +1,86 @@
+/* NTP's clock filter and its selection of truechimers (ntp_filter.h). */
+#include "protocol/clock/ntp_filter.h"
+
+#include <string.h>
+
+#include "base/time.h"
+
+bool ntp_sample_of(int64_t asked_ns, int64_t remote_ns, int64_t answered_ns, struct ntp_sample *out)
+{
+    if (asked_ns < 0 || asked_ns > answered_ns || remote_ns < 0 || remote_ns > NTP_TIME_NS_MAX)
+        return false;
+    int64_t half_ns = (answered_ns - asked_ns + 1) / 2;
+    *out = (struct ntp_sample){remote_ns - (asked_ns + half_ns), half_ns, asked_ns};
+    return true;
+}
+
+int64_t ntp_drift_ns(int64_t duration_ns, int64_t rate_ppb)
+{
+    return duration_ns / NS_PER_S * rate_ppb + (duration_ns % NS_PER_S * rate_ppb + NS_PER_S - 1) / NS_PER_S;
+}
+
+int64_t ntp_divergence_ppb(int64_t rho_ppb)
+{
+    return 2 * rho_ppb * NS_PER_S / (NS_PER_S - rho_ppb) + 1;
+}
+
+bool ntp_filter_add(struct ntp_filter *filter, struct ntp_sample sample)
+{
+    if (filter->count > 0 && sample.asked_ns <= filter->samples[0].asked_ns)
+        return false;
+    memmove(filter->samples + 1, filter->samples, (NTP_SAMPLES - 1) * sizeof sample);
+    filter->samples[0] = sample;
+    filter->count += filter->count < NTP_SAMPLES;
+    return true;
+}
+
+bool ntp_filter_read(const struct ntp_filter *filter, int64_t now_ns, int64_t divergence_ppb, struct ntp_sample *out)
+{
+    for (uint32_t i = 0; i < filter->count; i++) {
+        struct ntp_sample aged = filter->samples[i];
+        aged.error_ns += ntp_drift_ns(now_ns - aged.asked_ns, divergence_ppb);
+        int64_t apart_ns = i > 0 ? aged.offset_ns - out->offset_ns : 0;
+        if (i > 0 && (apart_ns < 0 ? -apart_ns : apart_ns) > aged.error_ns + out->error_ns)
+            break;
+        if (i == 0 || aged.error_ns < out->error_ns)
+            *out = aged;
+    }
+    return filter->count > 0;
+}
+
+static uint32_t depth_at(const struct ntp_interval *intervals, uint32_t count, int64_t point)
+{
+    uint32_t depth = 0;
+    for (uint32_t i = 0; i < count; i++)
+        depth += intervals[i].low <= point && point <= intervals[i].high;
+    return depth;
+}
+
+uint32_t ntp_intersect(const struct ntp_interval *intervals, uint32_t count, struct ntp_interval *out)
+{
+    uint32_t most = 0;
+    *out = (struct ntp_interval){0, 0};
+    for (uint32_t i = 0; i < 2 * count; i++) {
+        int64_t point = i < count ? intervals[i].low : intervals[i - count].high;
+        uint32_t depth = depth_at(intervals, count, point);
+        if (depth > most || (depth == most && point < out->low))
+            out->low = point;
+        if (depth > most || (depth == most && point > out->high))
+            out->high = point;
+        most = depth > most ? depth : most;
+    }
+    return most;
+}
+
+int64_t ntp_median(int64_t *values, uint32_t count)
+{
+    for (uint32_t i = 1; i < count; i++) {
+        int64_t value = values[i];
+        uint32_t at = i;
+        for (; at > 0 && values[at - 1] > value; at--)
+            values[at] = values[at - 1];
+        values[at] = value;
+    }
+    int64_t low = values[(count - 1) / 2], high = values[count / 2];
+    return low + (int64_t)(((uint64_t)high - (uint64_t)low) / 2);
+}

@@ -1,0 +1,8 @@
+/* Paxos with leases (replica_leases.h). */
+#include "protocol/consensus/paxos/paxos_testing.h"
+#include "protocol/consensus/shared/replica_leases.h"
+
+int main(void)
+{
+    return leases_main(&paxos_subject, paxos_leased_until_ns);
+}

@@ -1,0 +1,219 @@
+/* The mirror's decisions at a start, and the repairs that faults of one side at a time do not reach. Its behaviour
+ * under a running node is tested in the simulator (lab/search/mirror_crash_test.c). */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/error.h"
+#include "base/heap_system.h"
+#include "storage/identity.h"
+#include "storage/mirror/mirror.h"
+#include "storage/note.h"
+#include "testing/disk_testing.h"
+
+static struct heap *heap;
+static struct disk_testing disks[3];
+static struct mirror *mirror;
+static const char *const *rules_off;
+static char why[400];
+
+static int open_with(struct disk_testing *first, struct disk_testing *second)
+{
+    static uint64_t pair;
+    const struct mirror_options options = {
+        .sides = {first != NULL ? &first->door : NULL, second != NULL ? &second->door : NULL},
+        .names = {"A", "B"},
+        .rules_off = rules_off,
+        .pair = ++pair};
+    return mirror_open(&mirror, heap, &options, why, sizeof why);
+}
+
+static void states_are(enum mirror_state first, enum mirror_state second)
+{
+    assert_int_equal(mirror_status(mirror, 0)->state, first);
+    assert_int_equal(mirror_status(mirror, 1)->state, second);
+}
+
+static void store(struct disk *disk, const char *text)
+{
+    assert_int_equal(note_write(disk, heap, "groups", 1, 1, span_string(text)), OK);
+}
+
+static void holds(struct disk *disk, const char *text)
+{
+    struct buffer read = {.heap = heap};
+    assert_int_equal(note_read(disk, "groups", 1, 1, &read), OK);
+    assert_true(span_equal(buffer_span(&read), span_string(text)));
+    buffer_free(&read);
+}
+
+/* Two current sides that hold the note "old", and are closed. */
+static int set_up(void **state)
+{
+    (void)state;
+    heap = heap_create_system(64 << 20);
+    for (size_t i = 0; i < 3; i++)
+        disk_testing_init(&disks[i], heap, i);
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    store(mirror_door(mirror), "old");
+    assert_int_equal(identity_write(mirror_door(mirror), heap, &(struct identity){.node = 1}), OK);
+    assert_int_equal(mirror_begin(mirror), OK);
+    assert_true(mirror_attach(mirror, 1, &disks[1].door));
+    states_are(MIRROR_CURRENT, MIRROR_CURRENT);
+    mirror_close(mirror, true);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    heap_destroy_system(heap);
+    return 0;
+}
+
+static void go_on_without(unsigned side, const char *text)
+{
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    assert_int_equal(mirror_begin(mirror), OK);
+    disks[side].fail_writes = ERROR_IO;
+    store(mirror_door(mirror), text);
+    disks[side].fail_writes = 0;
+    assert_int_equal(mirror_status(mirror, side)->state, MIRROR_AWAY);
+    mirror_close(mirror, false);
+}
+
+static void either_copy_of_the_note_says_alone(void **state)
+{
+    (void)state;
+    go_on_without(0, "new");
+    for (size_t copy = 0; copy < 2; copy++) {
+        uint8_t *byte = disk_testing_file(&disks[1], MIRROR_NOTE_NAME)->seen + copy * DISK_ALIGNMENT + 6;
+        *byte ^= 3;
+        assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+        states_are(MIRROR_AWAY, MIRROR_CURRENT);
+        assert_false(mirror_door(mirror)->may_be_stale);
+        holds(mirror_door(mirror), "new");
+        mirror_close(mirror, false);
+        *byte ^= 3;
+    }
+}
+
+static void without_the_note_a_stale_side_is_believed(void **state)
+{
+    (void)state;
+    static const char *const off[] = {SAFEGUARD_MIRROR_NOTE, NULL};
+    rules_off = off;
+    go_on_without(0, "new");
+    rules_off = NULL;
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    holds(mirror_door(mirror), "old");
+}
+
+static void nothing_is_complete_while_the_note_cannot_be_written(void **state)
+{
+    (void)state;
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    assert_int_equal(mirror_begin(mirror), OK);
+    disks[0].fail_writes = ERROR_IO;
+    assert_true(mirror_lose(mirror, 1, "it is gone"));
+    const struct disk_request request = {.op = DISK_REMOVE, .name = "groups"};
+    assert_int_equal(mirror_door(mirror)->now(mirror_door(mirror), &request), ERROR_IO);
+    disks[0].fail_writes = 0;
+    assert_int_equal(mirror_door(mirror)->now(mirror_door(mirror), &request), OK);
+    assert_false(mirror_lose(mirror, 0, "it is the last"));
+}
+
+static void sides_that_have_both_gone_on_are_not_overwritten(void **state)
+{
+    (void)state;
+    go_on_without(0, "on B");
+    assert_int_equal(open_with(&disks[0], NULL), OK);
+    assert_true(mirror_door(mirror)->may_be_stale);
+    assert_int_equal(mirror_begin(mirror), OK);
+    store(mirror_door(mirror), "on A");
+    assert_false(mirror_attach(mirror, 1, &disks[1].door));
+    mirror_close(mirror, true);
+    assert_int_equal(open_with(&disks[0], &disks[1]), ERROR_EXISTS);
+
+    assert_int_equal(open_with(&disks[0], &disks[2]), OK);
+    assert_int_equal(mirror_begin(mirror), OK);
+    assert_true(mirror_attach(mirror, 1, &disks[2].door));
+    mirror_close(mirror, true);
+    assert_int_equal(open_with(&disks[0], &disks[1]), ERROR_EXISTS);
+    holds(&disks[1].door, "on B");
+    holds(&disks[2].door, "on A");
+}
+
+static void a_release_without_mirrors_leaves_the_other_side_stale(void **state)
+{
+    (void)state;
+    assert_int_equal(identity_write(&disks[1].door, heap, &(struct identity){.node = 1, .incarnation = 2}), OK);
+    store(&disks[1].door, "new");
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    states_are(MIRROR_AWAY, MIRROR_CURRENT);
+    holds(mirror_door(mirror), "new");
+}
+
+static void a_side_that_is_half_filled_is_never_used(void **state)
+{
+    (void)state;
+    enum mirror_word word;
+    go_on_without(0, "new");
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    assert_int_equal(mirror_begin(mirror), OK);
+    disks[0].completes_later = true;
+    assert_true(mirror_attach(mirror, 0, &disks[0].door));
+    states_are(MIRROR_FILLING, MIRROR_CURRENT);
+    disk_testing_crash(&disks[0]);
+    assert_int_equal(open_with(&disks[0], NULL), ERROR_NOT_FOUND);
+    assert_int_equal(open_with(&disks[0], &disks[2]), ERROR_NOT_FOUND);
+    assert_int_equal(mirror_check_single(&disks[0].door, heap, "A", &word, why, sizeof why), ERROR_INVALID);
+    assert_int_equal(mirror_check_single(&disks[1].door, heap, "B", &word, why, sizeof why), OK);
+}
+
+/* A crash between two renames leaves such a file. The side with the bad sector may have more of them. */
+static void a_file_that_one_side_has_and_cannot_read_costs_that_side(void **state)
+{
+    (void)state;
+    const struct disk_request request = {.op = DISK_ALLOCATE, .name = "log-0000000007", .size = 2 * DISK_ALIGNMENT};
+    assert_int_equal(disks[1].door.now(&disks[1].door, &request), OK);
+    disk_testing_file(&disks[1], request.name)->bad[1] = 1;
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    states_are(MIRROR_CURRENT, MIRROR_AWAY);
+    assert_null(disk_testing_file(&disks[0], request.name));
+}
+
+static void a_copy_is_not_overwritten_by_one_that_is_damaged_too(void **state)
+{
+    (void)state;
+    struct buffer read = {.heap = heap};
+    disk_testing_file(&disks[0], "groups")->seen[100] ^= 1;
+    disk_testing_file(&disks[1], "groups")->seen[200] ^= 1;
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    assert_int_equal(note_read(mirror_door(mirror), "groups", 1, 1, &read), ERROR_CORRUPT);
+    assert_int_equal(mirror_door(mirror)->repaired_blocks, 0);
+    disk_testing_file(&disks[1], "groups")->seen[200] ^= 1;
+    holds(mirror_door(mirror), "old");
+    holds(&disks[0].door, "old");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(either_copy_of_the_note_says_alone),
+        TEST(without_the_note_a_stale_side_is_believed),
+        TEST(nothing_is_complete_while_the_note_cannot_be_written),
+        TEST(sides_that_have_both_gone_on_are_not_overwritten),
+        TEST(a_release_without_mirrors_leaves_the_other_side_stale),
+        TEST(a_side_that_is_half_filled_is_never_used),
+        TEST(a_file_that_one_side_has_and_cannot_read_costs_that_side),
+        TEST(a_copy_is_not_overwritten_by_one_that_is_damaged_too),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,130 @@
+#!/usr/bin/python3
+"""The lessons on real nodes: each is a group of one cluster, and a RESP client drives it.
+
+    tests/lessons_test.py [PROTOCOL...]
+
+The nodes record, and `lockstep replay` judges the recordings as far as recordings allow. Elections and
+multicasts are in lab_groups_test.py, and the commit protocols in commit_cluster_test.py.
+"""
+import collections
+import contextlib
+import glob
+import json
+import re
+import subprocess
+import sys
+import tempfile
+
+from support.cluster import Cluster
+from support.program import PROGRAM
+from support.resp import Client, ask, plain
+from support.waiting import until
+
+# `options` are added to GROUP.CREATE. A step is (node, command, reply), and is repeated until it gets that reply. The
+# steps in `after` follow a kill and restart of node 3. A lesson without them, which may tolerate no crash, is
+# dropped before that.
+Lesson = collections.namedtuple("Lesson", "protocol options steps after", defaults=((),))
+
+ASK = "GROUP.ASK {group} "
+LETTERS = [(3, ASK + "SEND 1", "OK"), (1, ASK + "SEND 3", "OK"), (3, ASK + "CHECKPOINT", "OK"),
+           (3, ASK + "SEND 2", "OK")]
+RELAYS = [(1, ASK + "RELAY 23!", "OK"), (3, ASK + "RELAY !13!", "OK")]
+BOUNDED = re.compile(r"\d+:\d\d:\d\d\.\d{3} \+/- ")
+CACHED = [(2, "SET {prefix}x 1", "OK"), (3, "GET {prefix}x", "1"), (2, "SET {prefix}x 2", "OK"),
+          (3, "GET {prefix}x", "2")]
+
+LESSONS = [
+    *(Lesson(f"{scheme}-checkpoints", "SERVICE letters", LETTERS, LETTERS)
+      for scheme in ("independent", "coordinated", "restricted")),
+    *(Lesson(f"{scheme}-logging", "SERVICE relay", RELAYS, RELAYS)
+      for scheme in ("pessimistic", "optimistic", "causal", "sender-based")),
+    Lesson("coffee-shop", "SERVICE coffee", [(1, ASK + "ORDER good spills", "served"),
+                                             (2, ASK + "ORDER declined works", "written-off")],
+           after=[(3, ASK + "ORDER good broken", "refunded")]),
+    Lesson("mpi", "SERVICE job WITH program isend,recv", [
+        (1, ASK + "RUN", "OK"),
+        (1, ASK + "RUN twice", re.compile("-ERR unknown command or wrong number .* has RUN with 0$")),
+        (1, ASK + "WALK", re.compile("-ERR unknown command"))]),
+    Lesson("chandy-lamport", "SERVICE token", [(2, ASK + "SNAPSHOT", re.compile(r"\[\[[123], "))]),
+    Lesson("remote-call", "SERVICE calls", [(1, ASK + "CALL 3 add exactly-once", 1)],
+           after=[(2, ASK + "CALL 3 add exactly-once", 2)]),
+    Lesson("synod", "SERVICE proposal", [(1, ASK + "PROPOSE 7", 7)], after=[(3, ASK + "PROPOSE 8", 7)]),
+    Lesson("weighted-quorums", "", [(1, "SET {prefix}x 1", "OK")], after=[(3, "GET {prefix}x", "1")]),
+    *(Lesson(protocol, "", [(3, "SET {prefix}x 1", "OK"), (2, "GET {prefix}x", "1"),
+                            (1, "INCR {prefix}x", re.compile(f"-ERR {protocol} takes only"))],
+             after=[(2, "SET {prefix}x 2", "OK"), (3, "GET {prefix}x", "2")])
+      for protocol in ("primary-backup", "local-write", "causal-memory")),
+    *(Lesson(protocol, "SERVICE copies" + settings,
+             [(3, ASK + "ADD {prefix}x 5", "OK"), (2, "GET {prefix}x", "5"),
+              (2, ASK + "MULTIPLY {prefix}y {prefix}x 2", "OK")], after=[(3, "GET {prefix}y", "10")])
+      for protocol, settings in (("active-replication", ""), ("conits", " WITH staleness 0"))),
+    Lesson("weak-consistency", "SERVICE copies", [(3, "SET {prefix}x 1", "OK")],
+           after=[(1, "GET {prefix}x", None), (3, ASK + "SYNC", "OK"), (1, "GET {prefix}x", "1")]),
+    Lesson("entry-consistency", "SERVICE copies", [(3, ASK + "ACQUIRE {prefix}x", "OK"), (3, "SET {prefix}x 1", "OK")],
+           after=[(2, ASK + "ACQUIRE {prefix}x", "OK"), (2, "GET {prefix}x", "1")]),
+    Lesson("session-guarantees", "SERVICE copies WITH guarantees RYW", [(1, "SET {prefix}x 1", "OK")],
+           after=[(1, ASK + "MOVE 3", "OK"), (1, "GET {prefix}x", "1")]),
+    *(Lesson(protocol, "SERVICE clock", [(3, ASK + "NOW", BOUNDED)], after=[(3, ASK + "NOW", BOUNDED)])
+      for protocol in ("cristian", "ntp", "berkeley")),
+    *(Lesson(protocol, options, CACHED, after=[(3, "GET {prefix}x", "2")])
+      for protocol, options in (("cache-invalidation", "WITH writes back"), ("cache-update", ""))),
+    Lesson("dynamic-replication", "", [(2, "SET {prefix}x 1", "OK"), (3, "GET {prefix}x", "1")],
+           after=[(3, "GET {prefix}x", "1")]),
+    Lesson("anti-entropy", "SERVICE till", [(1, "DEPOSIT {prefix}x 5", re.compile("[^-]")),
+                                            (2, ASK + "BALANCE {prefix}x", re.compile("5$"))]),
+]
+
+
+def drive(cluster, lesson, steps):
+    for node, command, wanted in steps:
+        words = command.format(group=lesson.protocol, prefix=f"{lesson.protocol}:").split()
+
+        def is_answered(port=cluster.nodes[node - 1].port, words=words, wanted=wanted):
+            with contextlib.closing(Client(port)) as client:
+                reply = client.call(words)
+            reply = reply if isinstance(reply, list) else plain(reply)  # a list may hold bytes that are no text
+            assert wanted.match(str(reply)) if isinstance(wanted, re.Pattern) else reply == wanted, reply
+            return True
+
+        until(f"node {node} answers {' '.join(words)} with {wanted}", is_answered, despite=(AssertionError, OSError))
+        cluster.check_alive(lesson.protocol)
+
+
+def drop(cluster, lesson):
+    assert ask(cluster.nodes[0].port, "GROUP.DROP", lesson.protocol) == "OK"
+    for node in cluster.nodes:
+        until(f"{lesson.protocol} has ended", lambda port=node.port: all(
+            group["name"] != lesson.protocol for group in json.loads(ask(port, "LOCKSTEP", "STATUS"))["groups"]))
+
+
+def replay(*arguments):
+    done = subprocess.run([PROGRAM, "replay", *arguments], capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout[-2000:] + done.stderr
+    return done.stdout
+
+
+def main():
+    lessons = [lesson for lesson in LESSONS if lesson.protocol in sys.argv[1:] or not sys.argv[1:]]
+    assert lessons, "no row has that protocol"
+    with tempfile.TemporaryDirectory() as folder:
+        with Cluster(folder, "raft", "--lab", "yes", "--record", f"{folder}/recorded") as cluster:
+            for lesson in lessons:
+                create = "GROUP.CREATE {group} PROTOCOL {group} PREFIX {prefix} " + lesson.options
+                drive(cluster, lesson, [(1, create, "OK"), *lesson.steps])
+            for lesson in lessons:
+                if not lesson.after:
+                    drop(cluster, lesson)
+            cluster.nodes[2].kill()
+            cluster.nodes[2].start()
+            for lesson in lessons:
+                drive(cluster, lesson, lesson.after)
+        verdict = replay(f"{folder}/recorded")
+        assert "no violation" in verdict, verdict
+        if not sys.argv[1:]:
+            steps = replay("--print", "1..1000000", max(glob.glob(f"{folder}/recorded/node-3-*")))
+            assert "NOTE rolls back to checkpoint" in steps and "NOTE output" in steps, "node 3 has recovered"
+        print(len(lessons), "lessons;", verdict.splitlines()[-1])
+
+
+if __name__ == "__main__":
+    main()

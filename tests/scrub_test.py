@@ -1,0 +1,150 @@
+#!/usr/bin/python3
+# test: long timeout=300
+"""Scrubbing on real nodes whose files are damaged while they run, and one of which has other data than the rest.
+
+usage: scrub_test.py [--protocol raft|paxos|pbft]
+"""
+import argparse
+import json
+import os
+import pathlib
+import subprocess
+import tempfile
+
+from support.cluster import Cluster
+from support.program import PROGRAM
+from support.resp import Client, ask, talk
+from support.rot import falsify_log, flip, places
+from support.waiting import until
+
+PATIENCE_S = 60
+
+
+def lockstep(node, *words):
+    return subprocess.run([PROGRAM, *words, "-a", f"127.0.0.1:{node.port}"], capture_output=True, text=True,
+                          timeout=200, check=False)
+
+
+def scrub(node):
+    """What it has found in the pass. On a busy machine a member's digest may come too late, and then it is repeated."""
+    found = []
+    for _ in range(5):
+        result = lockstep(node, "scrub", "-o", "json", "--rate", "256mb", "--patience", "90s")
+        said = json.loads(result.stdout)
+        new = [report for report in said["found"] if not report["earlier"]]
+        found += new
+        assert result.returncode == (1 if said["problems"] else 3 if new else 0), result
+        if not said["problems"]:
+            assert all(row["read_bytes"] > 0 for row in said["nodes"]), said
+            return found
+        assert all("scrub again" in problem for problem in said["problems"]), said
+    raise AssertionError(said)
+
+
+def texts(found, news):
+    return " ".join(report["text"] for report in found if report["news"] == news)
+
+
+def local(node, key):
+    return (talk(node.port, "READONLY", ("GET", key)) or [None])[-1]
+
+
+def write(nodes, key, value):
+    until("a write succeeds", lambda: ask(nodes[0].port, "SET", key, value) == "OK", PATIENCE_S)
+    for node in nodes:
+        until("all have it", lambda node=node: local(node, key) == value, PATIENCE_S)
+
+
+def damage_everything(nodes, node):
+    """Returns the names of the files."""
+    write(nodes, "saved", "in-the-checkpoint")
+    until("it saves", lambda: ask(node.port, "SAVE") == "OK", PATIENCE_S)
+    write(nodes, "logged", "only-in-the-log")
+    data = pathlib.Path(node.data)
+    hurt = places(data, "checkpoint-0-*[0-9]", b"in-the-checkpoint") + places(data, "log-*", b"only-in-the-log")
+    assert len(hurt) >= 2, hurt
+    for path, offset in [*hurt, (data / "identity", 4096 + 100)]:
+        flip(path, offset)
+    os.remove(data / "groups")
+    return [path.name for path, _ in hurt] + ["identity", "groups"]
+
+
+def restart_finds_nothing(node):
+    node.kill()
+    os.truncate(node.log, 0)
+    node.start()
+    until("it has its data", lambda: local(node, "logged") == "only-in-the-log", PATIENCE_S)
+    assert local(node, "saved") == "in-the-checkpoint"
+    log = pathlib.Path(node.log).read_text()
+    assert "damaged" not in log and "missing" not in log, log
+
+
+def check_files(cluster):
+    node = cluster.nodes[1]
+    names = damage_everything(cluster.nodes, node)
+    start = node.status()["incarnation"]
+    found = scrub(cluster.nodes[0])
+    assert all(name in texts(found, "damaged") and name in texts(found, "repaired") for name in names), (names, found)
+    assert {report["node"] for report in found} == {node.number}, found
+    assert node.status()["incarnation"] == start, "it has not gone on serving"
+    assert f"scrubbing: the file identity of node {node.number} is damaged" in pathlib.Path(node.log).read_text()
+    assert "rot" in [finding["name"] for finding in json.loads(lockstep(node, "doctor", "-o", "json").stdout)]
+    restart_finds_nothing(node)
+
+
+def check_wrong_data(cluster):
+    """The wrong value gets into the node's checkpoint too. If it can be arranged, that node leads."""
+    wrong, *others = cluster.nodes
+    cluster.wait_whole("before the data is falsified")
+    write(cluster.nodes, "balance", "1000-exactly")
+    wrong.end()
+    falsify_log(wrong.data, b"1000-exactly")
+    wrong.start()
+    until("it has the wrong value", lambda: local(wrong, "balance") == "0000-exactly", PATIENCE_S)
+    until("it saves", lambda: ask(wrong.port, "SAVE") == "OK", PATIENCE_S)
+    until("it leads", lambda: lockstep(wrong, "leader", "transfer", str(wrong.number)).returncode == 0, PATIENCE_S)
+    starts = [node.status()["incarnation"] for node in others]
+    found = scrub(others[0])
+    assert found and {report["node"] for report in found} == {wrong.number}, found
+    assert local(wrong, "balance") == "1000-exactly"
+    assert [node.status()["incarnation"] for node in others] == starts and not wrong.died()
+    assert wrong.status()["scrub"]["refills"] == 1
+    assert "differs from the majority's" in pathlib.Path(wrong.log).read_text()
+
+
+def check_alone(folder):
+    """A cluster of one repairs itself too, and does so unasked."""
+    cluster = Cluster(folder, "raft", "--log-size", "16mb")
+    node = cluster.nodes[0]
+    node.command = lambda: ["server", "--listen", f"127.0.0.1:{node.port}", "--data", node.data, *cluster.options]
+    try:
+        node.start()
+        names = damage_everything([node], node)
+        assert "takes a rate of at least" in ask(node.port, "LOCKSTEP", "SCRUB", "1")
+        assert all(name in texts(found, "repaired") for found in [scrub(node)] for name in names)
+        node.more = ["--scrub-interval", "100ms"]
+        restart_finds_nothing(node)
+        flip(os.path.join(node.data, "identity"), 100)
+        until("it is repaired", lambda: node.status()["scrub"]["repaired_files"] == 1, PATIENCE_S)
+    finally:
+        node.kill()
+
+
+def main():
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--protocol", default="raft")
+    protocol = parser.parse_args().protocol
+    with tempfile.TemporaryDirectory() as folder, Cluster(folder, protocol, "--segment-size", "1mb") as cluster:
+        first = Client(cluster.nodes[0].port)
+        first(*[f"SET key:{number} {'x' * 100}" for number in range(2000)])
+        assert scrub(cluster.nodes[0]) == []
+        assert all(node.status()["scrub"]["slices"] > 2 for node in cluster.nodes)
+        check_files(cluster)
+        if protocol != "pbft":  # whose requests are checked against their digests
+            check_wrong_data(cluster)
+    with tempfile.TemporaryDirectory() as folder:
+        check_alone(folder)
+
+
+if __name__ == "__main__":
+    main()
