@@ -38,7 +38,7 @@ static bool is_at_rest(struct world *world, const struct process *process, const
     return shard->end_slot == group->shard.end_slot || UNSETTLED("PROGRESS node %u is behind", process->id);
 }
 
-struct node *settled_member(struct world *world, const struct directory_group *group)
+static struct node *level_member(struct world *world, const struct directory_group *group, bool compares_states)
 {
     struct node *first = NULL;
     uint64_t index = 0;
@@ -53,12 +53,18 @@ struct node *settled_member(struct world *world, const struct directory_group *g
                      UNSETTLED("PROGRESS node %u is not level with the others in %s", at->id, group->name);
         if (!level || !is_at_rest(world, at, group))
             return NULL;
-        if (first != NULL && node_digest(at->node, group->number) != node_digest(first, group->number))
+        if (compares_states && first != NULL &&
+            node_digest(at->node, group->number) != node_digest(first, group->number))
             world_fail(world, "DIGEST", "nodes %u and %u differ in %s", node_id(first), at->id, group->name);
         first = at->node;
         index = status.state_index;
     }
     return first;
+}
+
+struct node *settled_member(struct world *world, const struct directory_group *group)
+{
+    return level_member(world, group, true);
 }
 
 const struct directory *newest_directory(const struct world *world)
@@ -85,13 +91,14 @@ static bool all_groups_are_settled(struct world *world, const struct directory *
     return true;
 }
 
-/* Executes a read of that key at a member of its group, and frees the command. The reply lives as long as the world. */
+/* Executes a read of that key at a member of its group, and frees the command. The reply lives as long as the world.
+ * The members' states were compared when the cluster settled. */
 static struct span read_settled(struct world *world, struct span key, struct buffer *command)
 {
     const struct directory *directory = newest_directory(world);
     struct buffer value = {.heap = world->heap};
     uint32_t group = directory_slot_owner(directory, slot_of_key(key));
-    struct node *node = settled_member(world, group != 0 ? directory_find_number(directory, group) : &first_group);
+    struct node *node = level_member(world, group != 0 ? directory_find_number(directory, group) : &first_group, false);
     bool read = command->size > 0 && node_read_local(node, group, buffer_span(command), &value);
     invariant(read && !await_is_deferred(buffer_span(&value)), "a member that has settled answers a read at once");
     buffer_free(command);
