@@ -60,7 +60,10 @@ release: setup-build
 	@cmake --preset release >/dev/null
 	@cmake --build --preset release
 
-up: build
+# The libraries and the examples are left to `make`, so that a first cluster runs sooner.
+up: setup-build
+	@cmake --preset plain >/dev/null
+	@cmake --build --preset plain --target lockstep
 	@exec build/lockstep up $(if $(filter-out 0,$(FRESH)),--fresh) $(ARGS)
 
 # Ninja configures again by itself after any other change.
