@@ -213,7 +213,7 @@ static void take_setting(lua_State *state, struct stage *stage, const char *name
             state,
             "group has no '%s'; it has protocol, service, nodes, gateways, vote, clients, seed, breaks, time, heal, "
             "dead, latency, elections, append_bytes, checkpoint_bytes, drawn, workload, increments, scrub, fronts, "
-            "with, title",
+            "founders, mirror, detector, with, title",
             name);
 }
 

@@ -250,6 +250,7 @@ static void errors_say_where(void **state)
     comes_to(SCENARIO_ERROR, "\ngroup { protocol = 'raf' }", ":2: there is no protocol 'raf'; there are raft");
     comes_to(SCENARIO_ERROR, "group {}", ":1: group wants a protocol");
     comes_to(SCENARIO_ERROR, "group { protocol = 'raft', nods = 3 }", "group has no 'nods'; it has protocol");
+    comes_to(SCENARIO_ERROR, "group { protocol = 'raft', mirrors = 2 }", "founders, mirror, detector, with, title");
     comes_to(SCENARIO_ERROR, "group { protocol = 'raft', nodes = 65 }", "nodes must be a number from 1 to 64");
     comes_to(SCENARIO_ERROR, "group { protocol = 'raft', breaks = { 'x' } }", "raft has no rule 'x' to switch off");
     comes_to(SCENARIO_ERROR, "group { protocol = 'raft', time = '3 days' }", "'3 days' is no time");
