@@ -32,6 +32,8 @@ def one_to_seven_and_back(cluster):
     assert cluster.join(2) == [2, 3]
     assert cluster.nodes[2].said("`lockstep member add 2")
     cluster.count_at(cluster.nodes[3])
+    refusal = ask(first.port, "GROUP.CREATE", "early", "PROTOCOL", "raft", "MEMBERS", "1,2,3")
+    assert "node 2 is a learner" in refusal and "`lockstep member add 2 --group early`" in refusal, refusal
     cluster.do("member", "add", 2, 3)
     cluster.expect([1, 2, 3], 1)
     cluster.check_counts()

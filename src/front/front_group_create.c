@@ -98,17 +98,34 @@ const char *front_group_members(struct span text, uint32_t members[DIRECTORY_MEM
     return NULL;
 }
 
-static const char *check_followers(const struct front *front, const struct wish *wish)
+/* The directory takes only the voters and followers of `default`, and knows nothing of its other seats. */
+static const char *check_seat(struct front *front, uint32_t id, const char *group)
 {
     struct cluster_node listed;
+    if (!node_cluster_node(front->node, id, &listed) || listed.ready)
+        return NULL;
+    if ((listed.seat.flags & SEAT_FOLLOWS) != 0)
+        return "TRYAGAIN one of these members has not finished joining the cluster; start it, or wait for it";
+    buffer_clear(&front->text);
+    if ((listed.seat.flags & SEAT_LEAVES) != 0)
+        front_print(&front->text, "ERR node %u is leaving the cluster; leave it out", id);
+    else
+        front_print(&front->text,
+                    "ERR node %u is a learner, and a new group cannot begin with one. Run `lockstep member add %u` "
+                    "first, or create the group without it and run `lockstep member add %u --group %s`",
+                    id, id, id, group);
+    return front_error_text(front);
+}
+
+static const char *check_members(struct front *front, const struct wish *wish)
+{
+    const char *error = NULL;
     for (uint32_t i = 0; i < wish->spec.member_count; i++)
         if (node_is_replica(front->node, wish->members[i]))
             return "ERR one of these members is a replica, which gets no vote; leave it out";
-    for (uint32_t i = 0; i < wish->spec.member_count; i++)
-        if (node_cluster_node(front->node, wish->members[i], &listed) && !listed.ready &&
-            (listed.seat.flags & SEAT_FOLLOWS) != 0)
-            return "TRYAGAIN one of these members has not finished joining the cluster; start it, or wait for it";
-    return NULL;
+    for (uint32_t i = 0; error == NULL && i < wish->spec.member_count; i++)
+        error = check_seat(front, wish->members[i], wish->spec.name);
+    return error;
 }
 
 /* Without a text they are those of `default`. */
@@ -234,7 +251,7 @@ static const char *check(struct front_call *call, struct wish *wish)
                "level raised to 6";
     error = read_members(front, wish);
     if (error == NULL)
-        error = check_followers(front, wish);
+        error = check_members(front, wish);
     if (error == NULL)
         error = check_protocol(front, status.spec, wish->spec.protocol);
     if (error == NULL)
