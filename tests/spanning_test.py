@@ -147,6 +147,21 @@ def check_guards(client):
     expect([None, "2", "2"], "MGET g h i")
 
 
+def check_tokens_without_keys(client):
+    def expect(reply, *commands):
+        got = settled(client, *commands)
+        assert got == reply, (commands, got)
+
+    assert "TOKENUSED" in settled(client, "ONCE unsplit PUBLISH news again")
+    expect(1, "ONCE.ACK b unsplit")
+    expect(0, "ONCE unsplit PUBLISH news again")
+    for key in "abc":
+        expect(0, f"ONCE keyless PUBLISH news {key}")
+        expect(0, f"ONCE keyed-{key} EXISTS {{{key}}}absent")
+        expect(2, f"ONCE.ACK {key} keyless keyed-{key} absent")
+        expect(0, f"ONCE.ACK {key} keyless")
+
+
 def swap(port, stop):
     client = Client(port)
     while not stop.wait(0.01):
@@ -163,6 +178,7 @@ def read_swapped(port, stop, wrong):
 
 with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster:
     first, second, _ = cluster.nodes
+    assert settled(Client(first.port), "ONCE unsplit PUBLISH news x") == 0
     split(first.port, "default", 0, "shard-1")
     split(first.port, "shard-1", 16384 * (SHARDS - 1) // SHARDS, "shard-2")
     early = Client(first.port)
@@ -196,3 +212,4 @@ with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster
     check_undeclared_keys(client)
     check_events(client, Client(first.port, timeout_s=60))
     check_guards(Client(second.port))
+    check_tokens_without_keys(Client(first.port))

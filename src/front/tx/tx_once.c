@@ -12,6 +12,7 @@
 #include "front/front_memory.h"
 #include "front/front_errand.h"
 #include "front/front_text.h"
+#include "front/shards/sharded.h"
 #include "front/tx/coordinator.h"
 #include "service/kv/once/kv_once.h"
 
@@ -104,7 +105,10 @@ void once_answer_from(const struct coordinator *coordinator, struct span record,
 /* ---- ONCE.ACK key token ... ----
  *
  * The key may be any key of the transaction, but the record is in its oldest group. So if the key's group does not have
- * all the tokens, the older groups are asked to forget those of transactions in which the key's group took part. */
+ * all the tokens, the older groups are asked to forget those of transactions in which the key's group took part.
+ *
+ * The records of commands without keys are in `default`, to which no key leads once there are shards. So the key of any
+ * shard also stands for `default`. */
 
 enum { FIRST_TOKEN = 2 };
 
@@ -123,9 +127,21 @@ static uint32_t count_recorded(const struct front_call *call, uint32_t group)
     return count;
 }
 
+static bool key_is_of_shard(const struct front_call *call)
+{
+    return shards_hide_groups(call->front) &&
+           directory_owner(node_directory(call->front->node), call_argument(call, 1)) == NULL;
+}
+
+/* The shard may have the record as well, if that is older than the first split. */
+static bool default_has_record(const struct front_call *call)
+{
+    return key_is_of_shard(call) && count_recorded(call, 0) > 0;
+}
+
 bool tx_ack_may_span(const struct front_call *call, uint32_t group)
 {
-    return group != 0 && count_recorded(call, group) < call->words.count - FIRST_TOKEN;
+    return group != 0 && (count_recorded(call, group) < call->words.count - FIRST_TOKEN || default_has_record(call));
 }
 
 /* The older groups that may hold the missing records: those whose copies show them, or else all. */
@@ -158,21 +174,19 @@ static enum front_outcome older_groups_answered(struct front_call *call)
 {
     const struct errand *errand = call->connection->errand;
     struct buffer *value = &call->front->value;
-    uint64_t count = count_in(&errand->parts[0].kept);
+    uint64_t count = count_in(&errand->parts[0].kept), tokens = call->words.count - FIRST_TOKEN;
     for (uint32_t i = 0; i < errand->count; i++)
         count += count_in(&errand->parts[i].answer);
     buffer_clear(value);
-    (void)reply_integer(value, (int64_t)count);
+    (void)reply_integer(value, (int64_t)(count < tokens ? count : tokens)); /* a split copies records */
     connection_answer_new(call->connection, buffer_span(value));
     return FRONT_DONE;
 }
 
-static void encode_ack_for(const struct front_call *call, uint32_t group, struct buffer *out)
+/* `group` is the first argument of ONCE_ACK_FOR. */
+static void encode_ack_for(const struct front_call *call, struct span group, struct buffer *out)
 {
-    uint8_t number[4];
-    store_u32(number, group);
-    bool whole = command_begin(out, OP_ONCE_ACK_FOR, 0, call->words.count) == 0 &&
-                 command_argument(out, span_of(number, sizeof number)) &&
+    bool whole = command_begin(out, OP_ONCE_ACK_FOR, 0, call->words.count) == 0 && command_argument(out, group) &&
                  command_argument(out, call->connection->caller.user->name);
     for (uint32_t place = FIRST_TOKEN; whole && place < call->words.count; place++)
         whole = command_argument(out, call_argument(call, place));
@@ -188,7 +202,7 @@ static enum front_outcome own_group_answered(struct front_call *call)
     const struct errand_part *part = &connection->errand->parts[0];
     uint64_t forgotten = count_in(&part->answer), tokens = call->words.count - FIRST_TOKEN;
     uint32_t group = part->group, older[FRONT_GROUPS_MAX], count = 0;
-    if (part->answer.data[0] == ':' && forgotten < tokens)
+    if (part->answer.data[0] == ':' && (forgotten < tokens || default_has_record(call)))
         count = list_older_groups(call, group, tokens - forgotten, older);
     if (count == 0) {
         connection_answer_new(connection, front_explain_unknown(buffer_span(&part->answer)));
@@ -198,7 +212,12 @@ static enum front_outcome own_group_answered(struct front_call *call)
     if (!errand_begin(connection, older, count))
         return FRONT_STALL;
     (void)reply_integer(&connection->errand->parts[0].kept, (int64_t)forgotten);
-    encode_ack_for(call, group, &connection->errand->command);
+    uint8_t number[4];
+    store_u32(number, group);
+    encode_ack_for(call, span_of(number, sizeof number), &connection->errand->command);
+    for (uint32_t i = 0; i < count; i++)
+        if (older[i] == 0 && key_is_of_shard(call))
+            encode_ack_for(call, span_string(""), &connection->errand->parts[i].command);
     return errand_ask(call, false, older_groups_answered);
 }
 

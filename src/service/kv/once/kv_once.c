@@ -362,7 +362,7 @@ void kv_once_ack(struct kv_call *call)
 void kv_once_ack_for(struct kv_call *call)
 {
     struct span group = kv_call_next(call);
-    acknowledge(call, &group);
+    acknowledge(call, group.size == 0 && call->kv->shard.has_range ? NULL : &group);
 }
 
 void kv_once_knows(struct kv_call *call)

@@ -13,7 +13,8 @@
  *                   From LEVEL_SHARDS on, a command that is no MULTI stands behind an ONCE without arguments.
  *                   A new record holds the known answers followed by those of the step's commands. If the known
  *                   answers are empty, they were too large to send, and the record says so.
- *     ONCE_ACK_FOR  u32 group, user, tokens. Like ONCE.ACK, for transactions in which that other group took part
+ *     ONCE_ACK_FOR  u32 group, user, tokens. Like ONCE.ACK, for transactions in which that other group took part.
+ *                   Once there are shards, an empty group means all records, which is how `default` is asked
  *     ONCE_KNOWS    (read) token. Answers 1 if it has a record, else 0 */
 #ifndef LOCKSTEP_SERVICE_KV_ONCE_H
 #define LOCKSTEP_SERVICE_KV_ONCE_H
