@@ -153,8 +153,8 @@ NAMED_INSTEAD = {"config": "--data", "tls-key-file": "private key"}
 
 
 def listed_options():
-    """A front for study tests its own options, in its folder. With --check-config no member starts."""
-    text = run("server", "--help").partition("\nFronts for study")[0]
+    """With --check-config no member starts."""
+    text = run("server", "--help")
     names = re.findall(r"^  (?:-\w, )?--([a-z][a-z0-9-]*)", text, re.MULTILINE)
     return [name for name in names if name != "check-config"]
 

@@ -83,7 +83,6 @@ struct front_tls_port {
 /* `front` is what `create` has returned, and `connection` what `accept` has. */
 struct front_kind {
     const char *name;
-    bool lab; /* it is there to be studied, and runs only under --lab yes */
     /* The option that opens its port, on the host of --listen. Without that option the front does not run. */
     struct front_option port;
     struct front_tls_port tls;
@@ -153,12 +152,9 @@ struct front_request {
     const char *const *values; /* of the front's options */
 };
 
-/* Every client takes the request "GET key", and answers it as the Redis command would. Runs with drawn faults send such
- * reads through the front, and check them for linearizability together with all other operations. */
 struct front_client {
     /* Options that are different in the simulator unless a run sets them, as in world_options.fronts; may be NULL. */
     const char *options;
-    bool own_keys; /* the front does not read the keyspace, so drawn runs send it no GET */
     /* Appends what the client sends. False: the words are no request of this protocol. */
     bool (*encode)(const struct front_request *request, struct buffer *out);
     /* Looks at all that the client has received. If the answer is whole, appends it as one RESP3 value and returns

@@ -230,8 +230,8 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
              "or 2; the file may follow in place of --config"},
     {0}};
 
-static struct option *add_front_option(const struct front_kind *kind, const struct front_option *declared,
-                                       enum option_kind type, size_t offset, size_t size)
+static struct option *add_front_option(const struct front_option *declared, enum option_kind type, size_t offset,
+                                       size_t size)
 {
     struct option *option = config_options;
     while (option->name != NULL)
@@ -243,37 +243,25 @@ static struct option *add_front_option(const struct front_kind *kind, const stru
                               .value = declared->value,
                               .offset = offset,
                               .size = size,
-                              .help = declared->help,
-                              .only = kind->lab ? "server" : NULL};
+                              .help = declared->help};
     return option;
 }
 
-static void add_fronts(bool lab, const char *heading)
+void config_options_add_fronts(void)
 {
     for (uint32_t place = 1; front_kind_at(place) != NULL; place++) {
         const struct front_kind *kind = front_kind_at(place);
-        if (kind->lab != lab)
-            continue;
         size_t at = offsetof(struct host_options, fronts) + place * sizeof(struct host_front_options);
-        struct option *port = add_front_option(kind, &kind->port, OPTION_NUMBER,
+        struct option *port = add_front_option(&kind->port, OPTION_NUMBER,
                                                at + offsetof(struct host_front_options, port), sizeof(uint32_t));
         port->max = UINT16_MAX;
-        port->heading = heading;
-        heading = NULL;
         if (kind->tls.port.name != NULL) {
-            port = add_front_option(kind, &kind->tls.port, OPTION_NUMBER,
-                                    at + offsetof(struct host_front_options, tls_port), sizeof(uint32_t));
+            port = add_front_option(&kind->tls.port, OPTION_NUMBER, at + offsetof(struct host_front_options, tls_port),
+                                    sizeof(uint32_t));
             port->max = UINT16_MAX;
         }
         at += offsetof(struct host_front_options, values);
         for (uint32_t i = 0; i < front_kind_option_count(kind); i++)
-            (void)add_front_option(kind, &kind->options[i], OPTION_TEXT, at + i * sizeof(char *), sizeof(char *));
+            (void)add_front_option(&kind->options[i], OPTION_TEXT, at + i * sizeof(char *), sizeof(char *));
     }
-}
-
-/* Fronts for study stand apart in --help, and their own pages describe them instead of the manual page. */
-void config_options_add_fronts(void)
-{
-    add_fronts(false, NULL);
-    add_fronts(true, "Fronts for study, which need --lab yes:");
 }

@@ -29,9 +29,8 @@ struct option {
                             size */
     uint64_t min, max;   /* both allowed */
     const char *help;
-    const char *also;    /* another name for it, which --help shows last */
-    const char *only;    /* the one subcommand that takes it, where several share a table */
-    const char *heading; /* that --help prints above it, and so above those that follow */
+    const char *also; /* another name for it, which --help shows last */
+    const char *only; /* the one subcommand that takes it, where several share a table */
     /* Reads the value into the field. NULL, or what it takes: "a time such as 4y". */
     const char *(*take)(void *field, const struct option *option, const char *value);
 };

@@ -196,8 +196,8 @@ static const struct option sim_table[] = {
      .help = "the nodes scrub without pause, and each false alarm is a violation; with rot, bits of their memory and "
              "files flip too"},
     {"fronts", 0, OPTION_OWN, "LIST", AT(campaign.world.fronts), .take = take_fronts,
-     .help = "fronts that each node runs beside RESP, separated by commas, each followed by any OPTION=VALUE; clients "
-             "send some of their reads through them"},
+     .help = "fronts that each node runs beside RESP, separated by commas, each followed by any OPTION=VALUE; only "
+             "the workloads names and mqtt send them requests"},
     {"detector", 0, OPTION_OWN, "NAME", AT(campaign.world.detector), .take = take_detector,
      .help = "the failure detector that each node lives by, as that of `lockstep server` (default: silence)"},
     {"with", 0, OPTION_OWN, "NAME=VALUE", AT(campaign.world.settings), .take = take_setting,

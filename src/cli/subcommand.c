@@ -176,8 +176,6 @@ static void help_print(const struct subcommand *command, const void *into)
             continue;
         if (option == command->options)
             putchar('\n');
-        if (option->heading != NULL)
-            printf("\n%s\n", option->heading);
         option_print(into, option, value, sizeof value);
         bool shown = !stands_alone(option) && value[0] != '\0';
         snprintf(text, sizeof text, "%s%s%s%s%s%s", option->help, shown ? " (" : "", shown ? value : "",

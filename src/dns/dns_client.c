@@ -90,4 +90,4 @@ static bool decode(const struct front_request *request, struct span bytes, struc
     return sound || reply_error(value, "MALFORMED");
 }
 
-const struct front_client dns_front_client = {.encode = encode, .decode = decode, .own_keys = true};
+const struct front_client dns_front_client = {.encode = encode, .decode = decode};

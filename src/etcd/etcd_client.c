@@ -475,4 +475,4 @@ static bool decode(const struct front_request *request, struct span bytes, struc
     return whole;
 }
 
-const struct front_client etcd_front_client = {.own_keys = true, .encode = encode, .decode = decode};
+const struct front_client etcd_front_client = {.encode = encode, .decode = decode};

@@ -60,4 +60,4 @@ static bool decode(const struct front_request *request, struct span bytes, struc
     return false;
 }
 
-const struct front_client mqtt_front_client = {.encode = encode, .decode = decode, .own_keys = true};
+const struct front_client mqtt_front_client = {.encode = encode, .decode = decode};

@@ -67,11 +67,6 @@ static int check_front(const struct real_host *host, uint32_t place, char *why, 
 {
     const struct front_kind *kind = front_kind_at(place);
     const struct host_front_options *options = &host->options.fronts[place];
-    if (kind->lab && !host->options.lab) {
-        snprintf(why, why_size, "--%s opens a front that is only there to be studied; add --lab yes, or leave it out",
-                 kind->port.name);
-        return ERROR_INVALID;
-    }
     const char *fault = kind->check(options->values);
     if (fault != NULL) {
         snprintf(why, why_size, "%s", fault);

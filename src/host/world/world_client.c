@@ -259,7 +259,7 @@ void client_act(struct world *world, struct client *client, uint64_t epoch)
     uint32_t place = draw_place(world, client);
     if (client->wire != NULL)
         place = client->wire->place;
-    if (!fronts_ask(world, client, place + 1) && !world->workload->ask(world, client, place + 1)) {
+    if (!world->workload->ask(world, client, place + 1)) {
         act_later(world, client, world->think_ns);
         return;
     }

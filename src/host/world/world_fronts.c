@@ -113,8 +113,7 @@ bool world_fronts_fit(const struct world_options *options, char *why, size_t why
     if (!workload_is_served(workload_of(options)) && options->groups_max == 0)
         fault = "fronts are for protocols that replicate the keyspace, such as raft, paxos and pbft";
     for (const struct world_front *front = fronts.list; fault == NULL && front < fronts.list + fronts.count; front++)
-        fault = front->kind->lab && options->gateways > 0 ? "a front that is there to be studied runs at no gateway"
-                                                          : front->kind->check(front->values);
+        fault = front->kind->check(front->values);
     if (fault != NULL)
         snprintf(why, why_size, "%s", fault);
     return fault == NULL;
@@ -157,24 +156,6 @@ void fronts_boot(struct process *process)
 }
 
 /* ---- asking ---- */
-
-bool fronts_ask(struct world *world, struct client *client, uint32_t node)
-{
-    struct random *random = &client->random;
-    if (world->fronts == NULL || own_front(world) != NULL || world->options.workload != WORKLOAD_STRINGS ||
-        (world->healed && !client->wrote_after_heal) || !random_chance(random, 1, 3))
-        return false;
-    const struct world_front *front = &world->fronts->list[random_below(random, world->fronts->count)];
-    const struct front_kind *kind = front->kind;
-    if (clients[front->place]->own_keys)
-        return false;
-    bool datagram = kind->datagram != NULL && (kind->accept == NULL || random_chance(random, 1, 2));
-    char text[64];
-    snprintf(text, sizeof text, "%s/%s GET %c%c", kind->name, datagram ? "udp" : "tcp",
-             world->processes[node - 1].turned ? 't' : 'k', (char)('a' + random_below(random, world->key_count)));
-    workload_say(world, client, node, text);
-    return true;
-}
 
 static bool names(struct span word, const struct front_kind *kind, const char *transport)
 {

@@ -13,9 +13,6 @@ void fronts_begin(struct world *world);
 /* After the RESP fronts of the process have been made. */
 void fronts_boot(struct process *process);
 
-/* In some of a client's acts: reads a key through one of these fronts. False: it has not asked anything. */
-bool fronts_ask(struct world *world, struct client *client, uint32_t node);
-
 /* Takes a first word such as dns/udp off the words, and fills in `out` but for its text. False: there is none. */
 bool exchange_begin(const struct world *world, struct words *words, struct exchange *out);
 /* Appends what the client sends. False: the front's client does not take the text. */
