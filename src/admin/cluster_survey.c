@@ -176,14 +176,34 @@ static json_t *foreign_node(double id, json_t *foreign)
     return node;
 }
 
+/* An embedded node may have no port for clients. The others then know it, but not its address. */
+static bool is_connected(const json_t *nodes, double id)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *peer = find_id(json_object_get(json_array_get(nodes, i), "peers"), id);
+        if (json_is_true(json_object_get(peer, "connected")))
+            return true;
+    }
+    return false;
+}
+
+static json_t *portless_node(double id)
+{
+    json_t *node = silent_node(id, "", false, "it has no port for clients");
+    json_object_set_new(node, "portless", json_true());
+    return node;
+}
+
 static json_t *missing_node(const struct visits *visits, const json_t *nodes, const json_t *peer, const char *cluster)
 {
     const char *address = address_of(nodes, id_of(peer));
     const struct visit *visit = visit_at(visits, address);
-    char why[CLUSTER_WHY_SIZE] = "it has not connected, so its address is not known";
+    char why[CLUSTER_WHY_SIZE] = "it is not connected, and its address is not known";
     EACH_VISIT (other, visits)
         if (address[0] == '\0' && other->node != NULL && id_of(other->node) == id_of(peer))
             visit = other;
+    if (visit == NULL && address[0] == '\0' && is_connected(nodes, id_of(peer)))
+        return portless_node(id_of(peer));
     if (visit != NULL && visit->node != NULL && !belongs_to(visit->node, cluster))
         return foreign_node(id_of(peer), visit->node);
     if (visit != NULL && visit->node != NULL)

@@ -91,6 +91,7 @@ void node_view_read(struct node_view *out, const json_t *root)
     text_of(root, "silent", out->why, sizeof out->why);
     out->reachable = out->why[0] == '\0';
     out->foreign = json_object_get(root, "foreign") != NULL;
+    out->portless = json_is_true(json_object_get(root, "portless"));
     out->node = (uint32_t)number_of(root, "node");
     out->pid = (int64_t)number_of(root, "pid");
     build_read(root, out);

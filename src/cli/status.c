@@ -90,6 +90,9 @@ static void print_table(const struct cluster *cluster)
         suspects_print(cluster, node->node, suspects, sizeof suspects);
         if (node->foreign)
             table_row(&table, "%" PRIu32 "\t%s\t%s", node->node, node->address, node->why);
+        else if (node->portless)
+            table_row(&table, "%" PRIu32 "\t-\tup  %s, so it was not asked (suspected by %s)", node->node, node->why,
+                      suspects);
         else if (!node->reachable)
             table_row(&table, "%" PRIu32 "\t%s\tdown  %s (suspected by %s)", node->node,
                       node->address[0] != '\0' ? node->address : "?", node->why, suspects);
@@ -331,6 +334,8 @@ static void print_json(const struct cluster *cluster)
             json_object_set_new(object, "wrong_answers_of", wrong_answers_json(node));
         } else {
             json_object_set_new(object, "why", json_string(node->why));
+            if (node->portless)
+                json_object_set_new(object, "portless", json_true());
         }
         if (json_array_size(cluster->shards) > 0)
             json_object_set_new(object, "shards", shards_json(cluster, node->node));
@@ -349,6 +354,16 @@ static bool knows_all_leaders(const struct node_view *node)
     return true;
 }
 
+/* Of a node without a port for clients, only the others can tell. */
+static bool is_up(const struct cluster *cluster, const struct node_view *node)
+{
+    char suspects[128];
+    if (!node->portless)
+        return node->reachable;
+    suspects_print(cluster, node->node, suspects, sizeof suspects);
+    return strcmp(suspects, "-") == 0;
+}
+
 static int verdict(const struct cluster *cluster)
 {
     bool leader = false;
@@ -356,7 +371,7 @@ static int verdict(const struct cluster *cluster)
         if (figure_holds(node, "superseded"))
             return CLI_FAILED;
     for (size_t i = 0; i < cluster->count; i++) {
-        if (!cluster->nodes[i].reachable || !knows_all_leaders(&cluster->nodes[i]))
+        if (!is_up(cluster, &cluster->nodes[i]) || !knows_all_leaders(&cluster->nodes[i]))
             return CLI_FAILED;
         for (uint32_t j = 0; j < cluster->nodes[i].group_count; j++)
             leader = leader || cluster->nodes[i].groups[j].leader != 0;
@@ -545,4 +560,5 @@ const struct subcommand cli_status = {
         "duration of the last durable write, and by whom a node is suspected; of gateways, which node gave wrong\n"
         "answers; and transactions that have lasted a second. Of a node with more than 17 groups the table has the first,\n"
         "five that are in trouble, and a sum. The exit status is 0 if all nodes answer, belong to one cluster, and know\n"
-        "the leader of each of their groups. With --can-stop it is 0 if that node can be stopped. Otherwise it is 1."};
+        "the leader of each of their groups. A node without a port for clients need only be connected and not\n"
+        "suspected. With --can-stop it is 0 if that node can be stopped. Otherwise it is 1."};

@@ -213,6 +213,13 @@ static void add_gray(const struct exam *exam, const json_t *node, uint32_t id, c
 
 static void add_not_asked(const struct exam *exam, const json_t *node, uint32_t id)
 {
+    if (figure_holds(node, "portless")) {
+        (void)finding_add(exam, FINDING_NOT_ASKED, id,
+                          "node %u is connected to the others, but could not be examined: %s\n"
+                          "If it is to be examined, let its program set options.listen.",
+                          id, figure_text(node, "silent"));
+        return;
+    }
     struct advice advice = {exam,
                             finding_add(exam, FINDING_NOT_ASKED, id,
                                         "%s %u is connected to the others, but could not be examined: %s\n"
