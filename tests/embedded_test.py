@@ -117,6 +117,8 @@ def main():
             for number in range(int(os.environ.get("EMBEDDED_ROUNDS", "2"))):
                 victim = programs[(until("a leader", programs[0].leader) - 1 + number % 2) % 3]
                 one_round(victim, *(program for program in programs if program is not victim), number)
+            programs[0].expect(PLAIN, ("GROUP.CREATE mqtt PROTOCOL raft SERVICE broker", "+OK"),
+                               ("GROUP.CREATE names PROTOCOL raft SERVICE names", "+OK"))
             for program in programs:
                 program.process.stdin.close()
             assert [program.process.wait() for program in programs] == [0, 0, 0]

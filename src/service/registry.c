@@ -31,8 +31,8 @@
     NOT_IN_LIBRARY(X(shapes_service))                                                                                  \
     X(coffee_service)                                                                                                  \
     X(clock_service)                                                                                                   \
-    NOT_IN_LIBRARY(X(names_service))                                                                                   \
-    NOT_IN_LIBRARY(X(broker_service))                                                                                  \
+    X(names_service)                                                                                                   \
+    X(broker_service)                                                                                                  \
     X(none_service)
 
 #define SERVICE_DECLARE(object) extern const struct service object;

@@ -1,4 +1,4 @@
-/* How routes reach the MQTT broker. The C library has this front but no broker, so the host names the functions. */
+/* How routes reach the MQTT broker. The host names the functions, so that this front can be linked without them. */
 #ifndef LOCKSTEP_FRONT_ROUTE_BROKER_H
 #define LOCKSTEP_FRONT_ROUTE_BROKER_H
 

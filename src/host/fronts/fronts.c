@@ -30,9 +30,6 @@ uint32_t front_kind_option_count(const struct front_kind *kind)
 
 const struct route_broker *fronts_route_broker(void)
 {
-#ifdef LOCKSTEP_EMBEDDED
-    return NULL;
-#else
     static const struct route_broker broker = {.door = FRONT_KINDS_MAX + 1,
                                                .create = broker_link_create,
                                                .destroy = broker_link_destroy,
@@ -42,7 +39,6 @@ const struct route_broker *fronts_route_broker(void)
                                                .next_ns = broker_link_next_ns,
                                                .filter_append = broker_filter_append};
     return &broker;
-#endif
 }
 
 bool fronts_turn(const struct open_front *fronts, uint32_t count, int64_t now_ns, int64_t wall_ns)

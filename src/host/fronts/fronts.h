@@ -18,7 +18,7 @@ static inline uint32_t front_kind_door(uint32_t place)
     return place + 1;
 }
 
-/* For the options of the first kind. NULL in the C library. */
+/* For the options of the first kind. */
 const struct route_broker *fronts_route_broker(void);
 
 /* A front that runs. */

@@ -5,9 +5,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/time.h"
 #include "contract/text.h"
 #include "node/node_leadership.h"
+#include "node/node_members.h"
+#include "protocol/registry.h"
+#include "service/directory/directory_shards.h"
+#include "service/registry.h"
 
 enum {
     LINES_MAX = 5, /* of one kind of news, until there has been none for QUIET_S */
@@ -192,6 +197,37 @@ static void follow_quorum(const struct look *look)
     told->quorum_lost = false;
 }
 
+/* ---- groups that this build cannot run ---- */
+
+static bool is_lacked(const struct node *node, const struct directory_group *group)
+{
+    struct roster roster;
+    return !directory_is_shard(group) && !node_hosts(node, group->number) &&
+           (protocol_find(group->protocol) == NULL || service_find(group->service) == NULL) &&
+           node_roster(node, group->number, &roster) && roster_place(&roster, node_id(node)) >= 0;
+}
+
+static void tell_lacked(struct groups_log *log, struct report *log_report, const struct node *node)
+{
+    const struct directory *directory = node_directory(node);
+    uint64_t lacked = 0;
+    for (uint32_t i = 0; i < directory->count; i++)
+        if (is_lacked(node, &directory->groups[i]))
+            lacked = hash_mix(lacked, directory->groups[i].number);
+    for (uint32_t i = 0; lacked != log->lacked && i < directory->count; i++) {
+        const struct directory_group *group = &directory->groups[i];
+        if (!is_lacked(node, group))
+            continue;
+        bool has_protocol = protocol_find(group->protocol) != NULL;
+        report(log_report, REPORT_WARNING,
+               "group %s has node %" PRIu32 " as a member, but this program lacks its %s %s. Drop the group with "
+               "GROUP.DROP, and create it with MEMBERS that are servers",
+               group->name, node_id(node), has_protocol ? "service" : "protocol",
+               has_protocol ? group->service : group->protocol);
+    }
+    log->lacked = lacked;
+}
+
 /* ---- all groups ---- */
 
 /* Makes the entry at that place the group's. Both the entries and the calls go by ascending numbers. */
@@ -219,6 +255,7 @@ void groups_log_turn(struct groups_log *log, struct report *report, const struct
     groups_log_summarise(log, report, now_ns);
     if (now_ns < log->look_ns)
         return;
+    tell_lacked(log, report, node);
     struct look look = {.log = log, .report = report, .now_ns = now_ns};
     uint32_t place = 0;
     for (uint32_t group; place <= DIRECTORY_GROUPS_MAX && node_group_number(node, place, &group); place++) {

@@ -32,6 +32,7 @@ struct group_told {
 /* All zeros is the state at the start. */
 struct groups_log {
     int64_t look_ns;
+    uint64_t lacked; /* a hash of the groups that this build cannot run, as they were logged last */
     uint32_t count;
     struct group_told groups[DIRECTORY_GROUPS_MAX + 1]; /* in the order of their numbers */
     struct news_count {
