@@ -213,6 +213,7 @@ bool casting_hand_in(struct casting *self, struct buffer *bundle, uint32_t count
                                           .incarnation = companion->life,
                                           .first_number = self->next_number,
                                           .count = count,
+                                          .first_incomplete = self->next_number,
                                           .manner = manner,
                                           .bytes = buffer_span(bundle)};
     self->given_back = false;

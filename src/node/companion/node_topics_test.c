@@ -269,6 +269,26 @@ static void a_follower_changes_its_voter_without_closing_subscribers(void **stat
     bench_free(run.bench);
 }
 
+/* Each node begins a new member for the new voters, and goes on numbering its messages. */
+static void those_who_have_published_still_can_when_the_voters_have_changed(void **state)
+{
+    (void)state;
+    char why[NODE_WHY_SIZE];
+    begin(3, 1, NULL);
+    order(OP_TOPIC_CREATE, 3);
+    for (uint32_t round = 0; round < 2; round++) {
+        for (uint32_t id = 1; id <= 4; id++)
+            publish(id);
+        advance(NS_PER_S);
+        assert_true(round > 0 || node_plan_voters(node_at(1), (uint32_t[]){1, 2, 4}, 3, COOKIE_OF_TOPIC, why));
+        advance(5 * NS_PER_S);
+    }
+    assert_true(node_follows(node_at(1), 3));
+    for (uint32_t number = 1; number <= 8; number++)
+        assert_int_equal(run.messages[number].answer, ANSWER_VALUE);
+    bench_free(run.bench);
+}
+
 static void crash(uint32_t id)
 {
     machine_stop(bench_machine(run.bench, id));
@@ -332,6 +352,7 @@ int main(void)
         cmocka_unit_test(ten_thousand_cost_as_much_as_one),
         cmocka_unit_test(who_was_left_out_is_closed_only_if_it_has_missed_something),
         cmocka_unit_test(a_follower_changes_its_voter_without_closing_subscribers),
+        cmocka_unit_test(those_who_have_published_still_can_when_the_voters_have_changed),
         cmocka_unit_test(nobody_misses_a_message_unawares),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
