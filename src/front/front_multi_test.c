@@ -264,6 +264,25 @@ static void test_wait_deadline(void **state)
     end(&f);
 }
 
+/* The quorum had the write before it was acknowledged. */
+static void test_wait_without_a_leader(void **state)
+{
+    static const struct protocol log = {.name = "log", .traits = TRAITS_OF_LOG(quorum_majority)};
+    (void)state;
+    struct fixture f = begin();
+    f.w.node->spec.protocol = &log;
+    f.w.node->spec.k = 1;
+    f.w.node->hold_counts = true;
+    client_send(&f.w, f.c, "SET a 1\r\nWAIT 2 50\r\n");
+    fake_world_turn(&f.w);
+    f.w.now_ns += 50 * NS_PER_MS;
+    fake_world_turn(&f.w);
+    client_expect(f.c, "+OK\r\n:1\r\n");
+    f.w.node->hold_counts = false;
+    fake_world_turn(&f.w);
+    end(&f);
+}
+
 static void test_wait_and_gone(void **state)
 {
     (void)state;
@@ -297,7 +316,7 @@ int main(void)
         cmocka_unit_test(test_wait),
         cmocka_unit_test(test_wait_polls),
         cmocka_unit_test(test_wait_deadline),
-        cmocka_unit_test(test_wait_and_gone),
+        cmocka_unit_test(test_wait_without_a_leader), cmocka_unit_test(test_wait_and_gone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,6 +8,7 @@
 #include "base/number.h"
 #include "base/time.h"
 #include "front/front_internal.h"
+#include "node/node_members.h"
 
 static const int64_t POLL_NS = 10 * NS_PER_MS;
 
@@ -93,6 +94,16 @@ void front_wait_in_transaction(struct front_call *call, struct buffer *reply)
         reply_count(reply, call->spec->op == OP_WAITAOF, known ? status.spec->k : 0);
 }
 
+/* How many more copies an acknowledged write has for certain. That holds even if no leader can be asked. */
+static uint32_t copies_promised(const struct front *front, uint32_t group)
+{
+    struct node_group_status status;
+    struct roster roster;
+    if (node_group_status(front->node, group, &status))
+        return protocol_is_consensus(status.spec->protocol) ? status.spec->k : 0;
+    return node_roster(front->node, group, &roster) ? roster.k : 0; /* it is a shard on other nodes */
+}
+
 enum front_outcome front_wait(struct front_call *call)
 {
     struct front *front = call->front;
@@ -122,6 +133,7 @@ enum front_outcome front_wait(struct front_call *call)
                                         : (uint32_t)target,
         .with_local = call->spec->op == OP_WAITAOF,
         .sequence = sequence,
+        .seen = copies_promised(front, connection->last_write_group),
         .group = connection->last_write_group,
         .index = connection->last_write_index,
         .deadline_ns = for_ever ? INT64_MAX : front->now_ns + timeout_ms * NS_PER_MS,
