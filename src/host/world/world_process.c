@@ -144,7 +144,7 @@ bool process_is_believed(const struct process *process)
 bool process_is_shunned(const struct process *process)
 {
     const struct world *world = process->world;
-    return world->healed && (process->turned || (world->acts.dead >> process->place & 1) != 0 ||
+    return world->healed && (process->turned || process->removed || (world->acts.dead >> process->place & 1) != 0 ||
                              acts_full_for_good(world, process->place) ||
                              (!process_is_gateway(process) && !operator_seats(world, process->place)));
 }

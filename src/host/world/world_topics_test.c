@@ -1,47 +1,27 @@
 /* Topics in the simulated world, used through real fronts (world_sites_testing.h).
  *
- * At each node one client publishes fresh numbers, in turn to a safe topic in total order and to one in FIFO order.
- * One subscriber listens to each topic and watches its views.
+ * The clients and their checks are those of sites/subscribers.h. The subscribers also watch the views.
  *
- *     MESSAGE   until it is closed, a subscriber of the safe topic hears the same sequence as all others, without a gap
- *     FIFO      a subscriber hears the messages of one publisher once, and in their order
- *     REFUSED   nobody hears a message that was refused
  *     HEALTHY   while only one node fails and returns, the others stay in every view and keep their subscribers
  *
  * After healing, the subscribers of every healthy node must hear messages again.
  *
  * `world_topics_test FIRST LAST` runs those seeds. */
+#include "host/world/sites/subscribers.h"
 #include "host/world/world_sites_testing.h"
 #include "node/companion/companion_rules.h"
 #include "protocol/cast/synchrony_view_rules.h"
 #include "protocol/detect/detector.h"
 #include "service/directory/kv_groups.h"
 
-enum role { PUBLISHES, HEARS_SAFE, HEARS_FIFO };
-enum { MESSAGES_MAX = 1 << 15, TOPICS = 2, TIMEOUT_MS = 200 };
-
-struct user {
-    uint32_t awaited;              /* answers, or pushes that confirm a command */
-    uint32_t topics;               /* that it has seen to exist */
-    uint32_t number;               /* the message that it published last, or heard last */
-    uint32_t last_from[SITES_MAX]; /* by the place of the publisher */
-    bool subscribed;
-};
+enum { TIMEOUT_MS = 200 };
 
 static struct {
-    struct user users[SITES_MAX][SITE_LINES];
-    struct message {
-        uint32_t place; /* of its publisher */
-        uint32_t next;  /* in the safe topic; 0: nobody has heard one behind it */
-        bool heard, refused;
-    } messages[MESSAGES_MAX];
-    uint32_t count;
     uint32_t victim; /* the id of the one node that fails, or 0 if any may */
     enum plan_kind blow;
     int64_t next_blow_ns;
     uint32_t view_size; /* of the last view that a healthy node has pushed */
     uint32_t returns;   /* of the victim into the view */
-    uint32_t served;    /* places whose safe subscriber heard a message after the world had healed, one bit each */
     place_set faulty;   /* places that are faulty now; a disk may stay full when all else heals */
 } run;
 
@@ -53,29 +33,6 @@ static uint32_t place_of(const struct line *line)
 }
 
 /* ---- judging ---- */
-
-static void judge_fate(struct world *world, uint32_t number)
-{
-    if (run.messages[number].heard && run.messages[number].refused)
-        world_fail(world, "REFUSED", "message %u was refused, and a subscriber heard it", number);
-}
-
-static void hear_message(struct world *world, const struct line *line, struct user *user, uint32_t number)
-{
-    assert_in_range(number, 1, run.count);
-    struct message *message = &run.messages[number], *before = &run.messages[user->number];
-    message->heard = true;
-    judge_fate(world, number);
-    if (number <= user->last_from[message->place])
-        world_fail(world, "FIFO", "a subscriber of node %u heard message %u behind %u", place_of(line) + 1, number,
-                   user->last_from[message->place]);
-    if (line->number == HEARS_SAFE && user->number != 0 && before->next != 0 && before->next != number)
-        world_fail(world, "MESSAGE", "behind message %u a subscriber of node %u heard %u, and another one %u",
-                   user->number, place_of(line) + 1, number, before->next);
-    before->next = user->number = user->last_from[message->place] = number;
-    run.served |= (uint32_t)(line->number == HEARS_SAFE && world->healed) << place_of(line);
-    messages_heard++;
-}
 
 static bool is_healthy(const struct line *line)
 {
@@ -103,69 +60,16 @@ static void hear_view(struct world *world, const struct line *line, const char *
     }
 }
 
-static void hear_as_subscriber(struct world *world, struct line *line, struct user *user, const char *text)
+static void hear_close(struct world *world, const struct line *line)
 {
-    uint32_t number = 0;
-    if (sscanf(text, ">3 $7 message $3 %*c:c $%*d %u", &number) == 1) {
-        hear_message(world, line, user, number);
-        return;
-    }
-    if (strstr(text, "members") != NULL)
-        hear_view(world, line, text);
-    user->subscribed |= strstr(text, "subscribe") != NULL && text[0] == '>';
-    if (text[0] == '-')
-        line_close(line);
-}
-
-static void hear_as_publisher(struct world *world, struct user *user, const char *text)
-{
-    user->awaited--;
-    if (user->topics < TOPICS) {
-        user->topics += text[0] == '*';
-    } else if (strncmp(text, "-CLUSTERDOWN", strlen("-CLUSTERDOWN")) == 0) {
-        run.messages[user->number].refused = true;
-        judge_fate(world, user->number);
-    }
-}
-
-/* ---- asking ---- */
-
-/* Until its node knows a topic, PUBLISH would go through the log. */
-static void ask_as_publisher(struct line *line, struct user *user)
-{
-    if (user->topics < TOPICS) {
-        user->topics = 0;
-        user->awaited = 2 * TOPICS;
-        line_say(line, "GROUP.CREATE s SERVICE topic SAFE yes PREFIX s:\n"
-                       "GROUP.CREATE f SERVICE topic ORDER fifo PREFIX f:\nGROUP.MEMBERS s\nGROUP.MEMBERS f\n");
-        return;
-    }
-    assert_true(++run.count < MESSAGES_MAX);
-    run.messages[run.count].place = place_of(line);
-    user->number = run.count;
-    user->awaited = 1;
-    line_say(line, "PUBLISH %c:c %u\n", run.count % 2 == 0 ? 's' : 'f', run.count);
+    if (is_healthy(line))
+        world_fail(world, "HEALTHY", "a subscriber of the healthy node %u was closed", place_of(line) + 1);
 }
 
 static void serve(struct world *world, struct line *line)
 {
-    struct user *user = &run.users[place_of(line)][line->number];
     run.faulty = world_faulty(world);
-    for (char text[SITE_ANSWER_SIZE]; line_hear(line, text);)
-        if (line->number == PUBLISHES)
-            hear_as_publisher(world, user, text);
-        else
-            hear_as_subscriber(world, line, user, text);
-    if (line_connects(line)) {
-        char topic = line->number == HEARS_SAFE ? 's' : 'f';
-        if (user->subscribed && is_healthy(line))
-            world_fail(world, "HEALTHY", "a subscriber of the healthy node %u was closed", place_of(line) + 1);
-        *user = (struct user){0};
-        if (line->number != PUBLISHES)
-            line_say(line, "HELLO 3\nGROUP.WATCH %c\nSUBSCRIBE %c:c\n", topic, topic);
-    }
-    if (line->number == PUBLISHES && line_is_open(line) && user->awaited == 0 && random_chance(&sites.random, 1, 2))
-        ask_as_publisher(line, user);
+    subscribers_serve(world, line, line->number);
 }
 
 /* ---- runs ---- */
@@ -196,6 +100,7 @@ static struct world_result run_with(struct world_options options, uint32_t victi
     memset(&run, 0, sizeof run);
     run.victim = victim;
     run.blow = blow;
+    subscribers_begin((struct subscribers_plot){.one_in = 2, .hear_view = hear_view, .hear_close = hear_close});
     return sites_run(options, (struct sites_plot){.serve = serve, .attend = victim != 0 ? strike_victim : NULL});
 }
 
@@ -224,7 +129,8 @@ static void topics_keep_their_promises_under_all_faults(void **state)
         options.node_count = 3 + (uint32_t)(seed % 3);
         options.detector = seed % 2 == 0 ? detector_find("heartbeat") : NULL;
         sites_expect_sound("world_topics_test", seed, run_with(options, 0, PLAN_PAUSE));
-        if ((run.served | run.faulty) != (UINT32_C(1) << options.node_count) - 1)
+        messages_heard += subscribers.heard[HEARS_SAFE] + subscribers.heard[HEARS_FIFO];
+        if ((subscribers.served[HEARS_SAFE] | run.faulty) != (UINT32_C(1) << options.node_count) - 1)
             fail_msg("seed %llu: a healthy node heard no message after healing", (unsigned long long)seed);
     }
     print_message("%llu messages and %llu views were heard\n", (unsigned long long)messages_heard,

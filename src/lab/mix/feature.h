@@ -1,9 +1,9 @@
 /* The contract between the mixed campaign (mix.h) and one feature.
  *
  * A run calls `configure` of each feature that it has, makes the world, and calls `start` before any node boots. From
- * then on it has a *moment* every 20 ms on average, with `serve`, `act` and `has_occurred`. Once all has healed it asks
- * `has_settled`, and at the end `judge`. Every function but has_occurred may be NULL. A feature keeps its state in its
- * own file, and resets it in `configure`. It takes random numbers from draw(), from `start` on. */
+ * then on it has a *moment* every 20 ms on average, with `serve`, `talk`, `act` and `has_occurred`. Once all has healed
+ * it asks `has_settled`, and at the end `judge`. Every function but has_occurred may be NULL. A feature keeps its state
+ * in its own file, and resets it in `configure`. It takes random numbers from draw(), from `start` on. */
 #ifndef LOCKSTEP_LAB_MIX_FEATURE_H
 #define LOCKSTEP_LAB_MIX_FEATURE_H
 
@@ -25,7 +25,7 @@ struct mix {
     uint32_t features;
     bool is_sequel;               /* this run goes on from what an earlier one has left (feature.has_sequel) */
     struct world_options options; /* `configure` may change these, */
-    uint32_t followers, replicas; /* and how many nodes join */
+    uint32_t followers, replicas; /* and how many nodes join; one that is to leave counts no more */
     struct workload workload;     /* of the world's own clients */
     struct world *world;          /* from `start` on */
 };
@@ -42,6 +42,9 @@ struct feature {
     /* Is offered each line in each moment, and returns whether that line is its own. Lines that nobody takes run the
      * clients of shard_clients.h. */
     bool (*serve)(struct mix *mix, struct line *line);
+    /* Each site gets so many more lines for it alone. `which` counts them from 0. */
+    uint32_t line_count;
+    void (*talk)(struct mix *mix, struct line *line, uint32_t which);
     /* It gets so many of the world's own clients, which act as in workload.ask. */
     uint32_t client_count;
     bool (*ask)(struct world *world, struct client *client, uint32_t node);
@@ -66,6 +69,8 @@ static inline bool mix_has(const struct mix *mix, enum feature_place place)
 
 /* A number below `count` that follows from the seed and the feature alone, for `configure`. */
 uint32_t mix_setting(const struct mix *mix, enum feature_place place, uint32_t count);
+/* The number of the first of the lines that a site has for that feature alone. */
+uint32_t mix_first_line(const struct mix *mix, enum feature_place place);
 /* For `configure`: each node runs that front too. */
 void mix_open_front(struct mix *mix, const char *name);
 /* True in one moment of about every `mean_ms`. */

@@ -25,7 +25,13 @@
     FEATURE(distance) \
     FEATURE(slips) \
     FEATURE(scrub) \
-    FEATURE(increments)
+    FEATURE(increments) \
+    FEATURE(topics) \
+    FEATURE(consistency) \
+    FEATURE(waits) \
+    FEATURE(large) \
+    FEATURE(caches) \
+    FEATURE(departures)
 /* clang-format on */
 
 #endif

@@ -4,6 +4,8 @@
 #include "service/directory/kv_groups.h"
 
 enum { GROUPS_MAX = 2 * MIX_SHARDS_MAX + 3, DISK_BYTES = 64 << 20, FIVE_FOUNDERS_ONE_IN = 4, AMNESIA_ONE_IN = 3 };
+/* Any feature without a setting of its own will do, as long as the choice stays the same. */
+static const enum feature_place FOUNDERS_SETTING = FEATURE_topics;
 static const int64_t CALM_NS_MAX = 2 * NS_PER_S, FAULTS_NS = 5 * NS_PER_S, SEQUEL_FAULTS_NS = 2 * NS_PER_S,
                      PATIENCE_NS = 60 * NS_PER_S;
 
@@ -30,6 +32,14 @@ static bool ask(struct world *world, struct client *client, uint32_t node)
 
 static void serve(struct world *world, struct line *line)
 {
+    uint32_t first = SITE_LINES;
+    EACH_FEATURE (at) {
+        if (line->number >= first && line->number < first + (*at)->line_count) {
+            (*at)->talk(&run.mix, line, line->number - first);
+            return;
+        }
+        first += (*at)->line_count;
+    }
     EACH_FEATURE (at)
         if ((*at)->serve != NULL && (*at)->serve(&run.mix, line))
             return;
@@ -160,7 +170,7 @@ static void configure(const struct world_options *base, uint32_t features, bool 
     options->followers = mix->followers + mix->replicas > 0;
     options->founders = options->followers ? MIX_FOUNDERS : 0;
     options->node_count = MIX_FOUNDERS + mix->followers + mix->replicas;
-    if (!options->followers && !is_sequel && mix_setting(mix, FEATURE_COUNT, FIVE_FOUNDERS_ONE_IN) == 0)
+    if (!options->followers && !is_sequel && mix_setting(mix, FOUNDERS_SETTING, FIVE_FOUNDERS_ONE_IN) == 0)
         options->node_count = 5;
 }
 
@@ -169,7 +179,9 @@ static uint32_t run_world(void *region, size_t region_size, struct world_result 
 {
     uint32_t lasting = 0;
     bool has_sequel = false;
-    sites_begin(&run.mix.options, (struct sites_plot){.serve = serve, .attend = attend}, made);
+    uint32_t more_lines = mix_first_line(&run.mix, FEATURE_COUNT) - SITE_LINES;
+    sites_begin(&run.mix.options, (struct sites_plot){.serve = serve, .attend = attend, .more_lines = more_lines},
+                made);
     run.mix.options.watch = mix_judges_begin(&run.mix);
     world_run(region, region_size, &run.mix.options, result, made);
     if (!result->violated)

@@ -6,6 +6,14 @@ uint32_t mix_setting(const struct mix *mix, enum feature_place place, uint32_t c
     return (uint32_t)(world_key(mix->options.seed, KEY_OUTSIDE, 4, place) % count);
 }
 
+uint32_t mix_first_line(const struct mix *mix, enum feature_place place)
+{
+    uint32_t first = SITE_LINES;
+    for (uint32_t before = 0; before < place; before++)
+        first += mix_has(mix, before) ? mix_features[before]->line_count : 0;
+    return first;
+}
+
 void mix_open_front(struct mix *mix, const char *name)
 {
     char *fronts = mix->options.fronts;
@@ -38,7 +46,8 @@ bool mix_has_room(const struct mix *mix)
 
 void mix_draw_voters(const struct mix *mix, uint32_t count, uint32_t *out)
 {
-    for (uint32_t id = 1, last = mix->world->node_count - mix->replicas; id <= last; id++) {
+    uint32_t last = world_founders(&mix->options) + mix->followers;
+    for (uint32_t id = 1; id <= last; id++) {
         if (draw(last - id + 1) < count) {
             *out++ = id;
             count--;

@@ -28,6 +28,11 @@ void site_bytes_drop(struct site_bytes *bytes, size_t size)
 
 /* ---- lines ---- */
 
+static uint32_t line_count(void)
+{
+    return SITE_LINES + sites.plot.more_lines;
+}
+
 static size_t line_piece(size_t size)
 {
     return sites.plot.whole || random_chance(&sites.random, 3, 4) ? size : random_below(&sites.random, size + 1);
@@ -51,7 +56,8 @@ void line_carry(struct line *line)
         front_receive(line->site->front, connection, line->sent.data, size);
     site_bytes_drop(&line->sent, size);
     struct span output = connection_output(connection);
-    if ((size = line_piece(output.size)) > 0) {
+    size_t room = sizeof line->received.data - line->received.size;
+    if ((size = line_piece(output.size < room ? output.size : room)) > 0) {
         site_bytes_add(&line->received, span_of(output.data, size));
         connection_output_sent(connection, size);
     }
@@ -155,7 +161,7 @@ static void site_start(struct site *site, struct process *process)
     if (sites.plot.flaw == SITE_FORGETS_MARKS)
         (void)node_notices_behind(process->node, WORLD_GROUP, 0);
     site->parcel.size = 0;
-    for (uint32_t number = 0; number < SITE_LINES; number++) {
+    for (uint32_t number = 0; number < line_count(); number++) {
         struct line *line = &site->lines[number];
         lines_closed += line->parked;
         line->site = site;
@@ -169,7 +175,8 @@ static void site_pack(struct site *site)
     struct buffer state = {.heap = site->front->heap};
     invariant(handover_pack(site->front, &(struct handover_host){.name = site_name}, &state),
               "a site's front has room to pack its connections");
-    site_bytes_add(&site->parcel, buffer_span(&state));
+    invariant(state.size <= sizeof site->parcel.data, "a site has room for its parcel");
+    memcpy(site->parcel.data, state.data, site->parcel.size = state.size);
     buffer_free(&state);
 }
 
@@ -203,7 +210,7 @@ static void sites_mark(void *context, int64_t at_ns, uint32_t place, enum world_
     struct site *site = &sites.list[place];
     if (mark == WORLD_MARK_UP)
         site_start(site, process);
-    for (struct line *line = site->lines; mark == WORLD_MARK_DOWN && line < site->lines + SITE_LINES; line++) {
+    for (struct line *line = site->lines; mark == WORLD_MARK_DOWN && line < site->lines + line_count(); line++) {
         lines_closed += line->connection != NULL && !line->parked;
         line->connection = NULL;
     }
@@ -227,7 +234,7 @@ static void sites_ring(void *context, struct world *world, uint64_t number)
             roster.instance > sites.instance)
             sites.instance = roster.instance;
         (void)front_turn(site->front, world->now_ns, world->now_ns);
-        for (struct line *line = site->lines; line < site->lines + SITE_LINES; line++) {
+        for (struct line *line = site->lines; line < site->lines + line_count(); line++) {
             line_carry(line);
             sites.plot.serve(world, line);
             if (!world->options.calm && random_chance(&sites.random, 1, 1000))
@@ -258,6 +265,7 @@ void sites_begin(struct world_options *options, struct sites_plot plot, struct w
 {
     size_t list_bytes = WORLD_NODES_MAX * sizeof *sites.list;
     size_t front_bytes = (size_t)world_process_count(options) * SITE_FRONT_BYTES;
+    invariant(plot.more_lines <= SITE_MORE_LINES_MAX, "a site has room for its lines");
     sites = (struct sites_state){.plot = plot,
                                  .random = world_dice(options->seed, KEY_OUTSIDE, 0, 0),
                                  .list = sites_map(sites.list, list_bytes, list_bytes)};

@@ -12,7 +12,7 @@
 #include "front/front_internal.h"
 #include "host/world/world_state.h"
 
-enum { SITE_LINES = 3, SITE_FRONT_BYTES = 4 << 20, SITE_ANSWER_SIZE = 256 };
+enum { SITE_LINES = 3, SITE_MORE_LINES_MAX = 12, SITE_FRONT_BYTES = 4 << 20, SITE_ANSWER_SIZE = 256 };
 
 struct site_bytes {
     uint8_t data[1 << 16];
@@ -31,11 +31,15 @@ struct line {
 struct site {
     struct process *process;
     struct front *front;
-    struct line lines[SITE_LINES];
+    struct line lines[SITE_LINES + SITE_MORE_LINES_MAX];
     int64_t started_ns;
     int64_t stop_by_ns; /* 0: it does not stop */
     uint32_t losses;    /* of its disk */
-    struct site_bytes users, parcel;
+    struct site_bytes users;
+    struct {
+        uint8_t data[1 << 19]; /* it may hold half of a large request */
+        size_t size;
+    } parcel;
 };
 
 /* A rule that a site's host breaks. */
@@ -56,9 +60,10 @@ struct sites_plot {
     bool successions; /* there is one more node, and an operator keeps changing the members */
     void (*equip)(struct site *site, struct front_options *options); /* NULL, or before each front is made */
     enum site_flaw flaw;
-    bool brisk;    /* fronts and clients get a moment every 4 ms on average, and not every 20 */
-    bool is_alone; /* the world has no clients of its own */
-    uint32_t gap;  /* so many nodes without a site follow each that has one */
+    bool brisk;          /* fronts and clients get a moment every 4 ms on average, and not every 20 */
+    bool is_alone;       /* the world has no clients of its own */
+    uint32_t gap;        /* so many nodes without a site follow each that has one */
+    uint32_t more_lines; /* each site has so many lines beyond SITE_LINES */
 };
 
 extern struct sites_state {

@@ -3,7 +3,7 @@
 
 static uint32_t first_replica(const struct mix *mix)
 {
-    return MIX_FOUNDERS + mix->followers + 1;
+    return mix->world->node_count - mix->replicas + 1;
 }
 
 static void configure(struct mix *mix)

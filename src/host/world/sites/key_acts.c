@@ -1,56 +1,28 @@
-/* What the clients of world_consistency_test.c have done, and whether each read has kept the promise of its level.
- *
- *     LINEARIZABLE  the writes and the linearizable reads are linearizable
- *     BOUNDED       they still are with the bounded reads, if each of those is taken to have begun its bound earlier.
- *                   This is delta-atomicity (Golab, Li and Shah, "Analyzing consistency properties for fun and profit",
- *                   PODC 2011)
- *     SESSION       sessions read their writes, and their reads are monotonic. No read returns what nobody wrote
- *     SEQUENTIAL    for keys that are always in one group, they have the other two session guarantees too, and are
- *                   causally and sequentially consistent
- *     EVENTUAL      once writes and faults have ended, all nodes come to give the latest values */
-#ifndef LOCKSTEP_LAB_JUDGE_CONSISTENCY_HISTORY_TESTING_H
-#define LOCKSTEP_LAB_JUDGE_CONSISTENCY_HISTORY_TESTING_H
+/* Checking the promise of each consistency level (key_acts.h). */
+#include "host/world/sites/key_acts.h"
+
+#include <stdlib.h>
 
 #include "base/heap_system.h"
 #include "check/causal/causal.h"
 #include "check/object/object.h"
-#include "host/world/world_sites_testing.h"
 
-enum { ACTS_MAX = 1 << 14, TAGS = 3, KEYS = 2 * TAGS, ALL_TAGS = TAGS, NOBODY = 1 << 20 };
+struct key_acts key_acts;
+struct order_searches order_searches;
 
-/* A read or a write of one key. Key k has the hash tag k % TAGS. */
-struct key_act {
-    uint32_t key, value; /* 0: nil */
-    bool writes, answered;
-    struct consistency level;
-    uint32_t session; /* whose token covers it; or NOBODY */
-    int64_t begun_ns, ended_ns;
-};
-
-static struct {
-    uint32_t count;
-    struct key_act list[ACTS_MAX];
-} acts;
-
-/* The reads of the level `kind` are held against the promise of `as`. All others are held against their own. */
-struct pretence {
-    enum consistency_kind kind;
-    struct consistency as;
-};
-
-static inline struct consistency promise_of(const struct key_act *act, struct pretence pretence)
+static struct consistency promise_of(const struct key_act *act, struct pretence pretence)
 {
     return act->level.kind == pretence.kind ? pretence.as : act->level;
 }
 
-static inline uint32_t act_invoke(struct record *record, const struct key_act *act, uint32_t process)
+static uint32_t act_invoke(struct record *record, const struct key_act *act, uint32_t process)
 {
     return record_invoke(
         record, record_process(record, process), record_text(record, span_string(act->writes ? "write" : "read")),
         record_integer(record, act->key), act->writes ? record_integer(record, act->value) : VALUE_NONE, act->begun_ns);
 }
 
-static inline void act_end(struct record *record, const struct key_act *act, uint32_t operation)
+static void act_end(struct record *record, const struct key_act *act, uint32_t operation)
 {
     uint32_t value = act->value != 0 ? record_integer(record, act->value) : record_null(record);
     record_end(record, operation, RECORD_OK, value, act->ended_ns);
@@ -65,7 +37,7 @@ struct moment {
 };
 
 /* What touches counts as concurrent. */
-static inline int moments_compare(const void *one, const void *other)
+static int moments_compare(const void *one, const void *other)
 {
     const struct moment *a = one, *b = other;
     if (a->at_ns != b->at_ns)
@@ -74,14 +46,14 @@ static inline int moments_compare(const void *one, const void *other)
 }
 
 /* The writes, the linearizable reads, and the reads of one more level from that act on. Each is a process. */
-static inline void record_in_time(struct record *record, struct pretence pretence, enum consistency_kind also,
-                                  uint32_t first_read)
+static void record_in_time(struct record *record, struct pretence pretence, enum consistency_kind also,
+                           uint32_t first_read)
 {
     static struct moment moments[2 * ACTS_MAX];
     static uint32_t operations[ACTS_MAX];
     size_t count = 0;
-    for (uint32_t i = 0; i < acts.count; i++) {
-        const struct key_act *act = &acts.list[i];
+    for (uint32_t i = 0; i < key_acts.count; i++) {
+        const struct key_act *act = &key_acts.list[i];
         struct consistency level = promise_of(act, pretence);
         bool counts = act->answered && i >= first_read &&
                       (level.kind == CONSISTENCY_LINEARIZABLE || level.kind == also);
@@ -94,9 +66,9 @@ static inline void record_in_time(struct record *record, struct pretence pretenc
     qsort(moments, count, sizeof *moments, moments_compare);
     for (const struct moment *at = moments; at < moments + count; at++) {
         if (at->ends)
-            act_end(record, &acts.list[at->act], operations[at->act]);
+            act_end(record, &key_acts.list[at->act], operations[at->act]);
         else
-            operations[at->act] = act_invoke(record, &acts.list[at->act], at->act);
+            operations[at->act] = act_invoke(record, &key_acts.list[at->act], at->act);
     }
 }
 
@@ -104,20 +76,20 @@ static inline void record_in_time(struct record *record, struct pretence pretenc
 
 /* The reads of sessions, and all writes. With `with_others` also the other reads, each as a session of its own. A write
  * of no session that nobody has read could stand at the end of any order, so it is left out. */
-static inline void record_sessions(struct record *record, struct pretence pretence, uint32_t tag, bool with_others)
+static void record_sessions(struct record *record, struct pretence pretence, uint32_t tag, bool with_others)
 {
     static bool was_read[ACTS_MAX + 1][KEYS], counts[ACTS_MAX], in_session[ACTS_MAX];
     memset(was_read, 0, sizeof was_read);
-    for (uint32_t i = 0; i < acts.count; i++) {
-        const struct key_act *act = &acts.list[i];
+    for (uint32_t i = 0; i < key_acts.count; i++) {
+        const struct key_act *act = &key_acts.list[i];
         in_session[i] = act->answered && act->session != NOBODY &&
                         (act->writes || promise_of(act, pretence).kind <= CONSISTENCY_SESSION);
         counts[i] = in_session[i] || (!act->writes && act->answered && with_others);
         if (counts[i] && !act->writes && act->value <= ACTS_MAX)
             was_read[act->value][act->key] = true;
     }
-    for (uint32_t i = 0; i < acts.count; i++) {
-        const struct key_act *act = &acts.list[i];
+    for (uint32_t i = 0; i < key_acts.count; i++) {
+        const struct key_act *act = &key_acts.list[i];
         if ((tag != ALL_TAGS && act->key % TAGS != tag) ||
             !(counts[i] || (act->writes && was_read[act->value][act->key])))
             continue;
@@ -137,14 +109,14 @@ struct court {
 
 static const struct verdict_bounds NO_BOUNDS = {0};
 
-static inline struct court court_open(struct world_result *result)
+static struct court court_open(struct world_result *result)
 {
     struct heap *heap = heap_create_system(1 << 30);
     return (struct court){heap, record_create(heap), result};
 }
 
 /* A checker that cannot decide confirms nothing, so that counts as a violation too. */
-static inline void court_hear(struct court *court, const char *property, struct verdict *verdict)
+static void court_hear(struct court *court, const char *property, struct verdict *verdict)
 {
     struct world_result *result = court->result;
     if (verdict->kind != VERDICT_OK && !result->violated) {
@@ -156,8 +128,8 @@ static inline void court_hear(struct court *court, const char *property, struct 
     verdict_clear(verdict, court->heap);
 }
 
-static inline void check_in_time(struct court *court, struct pretence pretence, enum consistency_kind also,
-                                 const char *property)
+static void check_in_time(struct court *court, struct pretence pretence, enum consistency_kind also,
+                          const char *property)
 {
     struct verdict verdict;
     record_clear(court->record);
@@ -166,19 +138,14 @@ static inline void check_in_time(struct court *court, struct pretence pretence, 
     court_hear(court, property, &verdict);
 }
 
-static inline void check_causal(struct court *court, enum causal_level level, const char *property)
+static void check_causal(struct court *court, enum causal_level level, const char *property)
 {
     struct verdict verdict;
     causal_check(court->record, level, &NO_BOUNDS, court->heap, &verdict);
     court_hear(court, property, &verdict);
 }
 
-/* Deciding sequential consistency is NP-complete, so a search may end without a verdict. The others always have one. */
-static struct {
-    uint64_t count, undecided;
-} searches;
-
-static inline void check_one_group(struct court *court, struct pretence pretence, uint32_t tag)
+static void check_one_group(struct court *court, struct pretence pretence, uint32_t tag)
 {
     struct verdict verdict;
     record_clear(court->record);
@@ -190,14 +157,13 @@ static inline void check_one_group(struct court *court, struct pretence pretence
         return;
     object_check(court->record, OBJECT_REGISTER, OBJECT_SEQUENTIAL, &(struct verdict_bounds){.work_max = 50000},
                  court->heap, &verdict);
-    searches.count++;
-    searches.undecided += verdict.kind == VERDICT_UNKNOWN;
+    order_searches.count++;
+    order_searches.undecided += verdict.kind == VERDICT_UNKNOWN;
     if (verdict.kind != VERDICT_UNKNOWN)
         court_hear(court, "SEQUENTIAL", &verdict);
 }
 
-/* Makes the result a violation if a promise is broken. */
-static inline void acts_judge(struct world_result *result, struct pretence pretence, bool sharded)
+void key_acts_judge(struct world_result *result, struct pretence pretence, bool sharded)
 {
     struct court court = court_open(result);
     check_in_time(&court, pretence, CONSISTENCY_LINEARIZABLE, "LINEARIZABLE");
@@ -211,8 +177,7 @@ static inline void acts_judge(struct world_result *result, struct pretence prete
     heap_destroy_system(court.heap);
 }
 
-/* Do the reads from that act on agree, and on the latest writes? If not, the result says why. */
-static inline bool acts_have_converged(uint32_t first_read, struct world_result *result)
+bool key_acts_have_converged(uint32_t first_read, struct world_result *result)
 {
     struct court court = court_open(result);
     struct verdict verdict;
@@ -223,5 +188,3 @@ static inline bool acts_have_converged(uint32_t first_read, struct world_result 
     heap_destroy_system(court.heap);
     return !result->violated;
 }
-
-#endif

@@ -1,0 +1,42 @@
+/* Each node has a publisher, and subscribers of two topics and of a channel of the log
+ * (host/world/sites/subscribers.h). Once all has healed, each of them must hear a message again. */
+#include "host/world/sites/subscribers.h"
+#include "lab/mix/feature.h"
+
+enum { PUBLISHES_ONE_IN = 12 };
+
+static void configure(struct mix *mix)
+{
+    (void)mix;
+    subscribers_begin((struct subscribers_plot){.uses_log = true, .one_in = PUBLISHES_ONE_IN});
+}
+
+static void talk(struct mix *mix, struct line *line, uint32_t which)
+{
+    subscribers_serve(mix->world, line, which);
+}
+
+static bool has_occurred(const struct mix *mix)
+{
+    return !mix->world->healed && subscribers.heard[HEARS_SAFE] > 0;
+}
+
+static bool has_settled(struct mix *mix)
+{
+    for (uint32_t place = 0; place < mix->world->node_count; place++)
+        for (uint32_t role = HEARS_SAFE; role < SUBSCRIBER_ROLES; role++)
+            if ((subscribers.served[role] & place_set_of(place)) == 0 &&
+                !process_is_shunned(&mix->world->processes[place]))
+                return UNSETTLED("PROGRESS subscriber %u of node %u hears no message", role, place + 1);
+    subscribers.publishers_rest = true;
+    return true;
+}
+
+const struct feature topics_feature = {.name = "topics",
+                                       .evidence = "a topic delivered a message before the faults ended",
+                                       .percent = 15,
+                                       .configure = configure,
+                                       .line_count = SUBSCRIBER_ROLES,
+                                       .talk = talk,
+                                       .has_occurred = has_occurred,
+                                       .has_settled = has_settled};
