@@ -266,6 +266,7 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     kv->audit.origin = delivery->origin;
     kv_notices_begin(kv, out);
     kv->voice = out->voice;
+    kv_foresee_step(&kv->foreseen);
     if (!delivery->read)
         advance(kv, delivery);
     struct kv_call call = {
@@ -312,50 +313,6 @@ static bool kv_keeps_quiet(const void *self, const struct command *command)
 {
     const struct kv *kv = self;
     return kv->waiting.count == 0 && !kv->tx.busy && !tx_concerns(kv, command->op) && command->op != OP_SPLIT_NOW;
-}
-
-enum { FORESEEN_KEYS_MAX = 4 * SERVICE_FORESEEN };
-
-/* A guess: most commands begin with their key. Returns the new count. */
-static size_t guess_key(const struct table *table, struct command command, uint64_t *hashes, size_t count)
-{
-    enum { KEY_SIZE_MAX = 128 };
-    struct span key;
-    if (count < FORESEEN_KEYS_MAX && argument_next(&command.arguments, &key) && key.size <= KEY_SIZE_MAX)
-        hashes[count++] = kv_table_hash(table, key);
-    return count;
-}
-
-static size_t guess_keys_of_exec(const struct table *table, struct span arguments, uint64_t *hashes, size_t count)
-{
-    struct span bytes;
-    struct command command;
-    (void)argument_next(&arguments, &bytes); /* what is watched */
-    while (count < FORESEEN_KEYS_MAX && argument_next(&arguments, &bytes) && command_next(&bytes, &command))
-        count = guess_key(table, command, hashes, count);
-    return count;
-}
-
-/* Two more guesses: neighbours are in the same database; and a shard shares the processor's cache with the other
- * shards, which have as many keys in each slot. */
-static void kv_foresee(const void *self, struct span commands)
-{
-    enum { CACHED_KEYS = 8192 };
-    const struct kv *kv = self;
-    const struct table *table = NULL;
-    uint64_t own_slots = kv->shard.has_range ? kv->shard.end_slot - kv->shard.first_slot : SLOT_COUNT;
-    uint64_t hashes[FORESEEN_KEYS_MAX];
-    size_t count = 0;
-    struct command command;
-    for (int seen = 0; seen < SERVICE_FORESEEN && command_next(&commands, &command); seen++) {
-        table = kv->databases[command.flags & KV_FLAG_DATABASE]->table;
-        if ((uint64_t)table->count * SLOT_COUNT <= CACHED_KEYS * own_slots)
-            return;
-        count = command.op == OP_EXEC ? guess_keys_of_exec(table, command.arguments, hashes, count)
-                                      : guess_key(table, command, hashes, count);
-    }
-    if (count > 0)
-        kv_table_foresee(table, hashes, count);
 }
 
 static uint64_t digest_bytes(const struct kv *kv, uint64_t digest, struct span bytes)

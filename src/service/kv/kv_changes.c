@@ -50,6 +50,13 @@ bool changes_has(const struct changes *changes, uint64_t range)
     return changes->overflowed || (page != NULL && (page[range % PAGE_RANGES / WORD_BITS] >> range % WORD_BITS & 1));
 }
 
+void changes_fetch(const struct changes *changes, uint64_t range)
+{
+    const uint64_t *page = changes->pages[range / PAGE_RANGES];
+    if (page != NULL)
+        __builtin_prefetch(&page[range % PAGE_RANGES / WORD_BITS]);
+}
+
 void changes_mark(struct changes *changes, struct heap *heap, uint64_t range)
 {
     if (changes_has(changes, range))

@@ -50,6 +50,8 @@ static inline uint64_t changes_last_hash(const struct changes *changes, uint64_t
 
 void changes_mark(struct changes *changes, struct heap *heap, uint64_t range);
 bool changes_has(const struct changes *changes, uint64_t range);
+/* Begins to fetch the mark of that range into the processor's cache. */
+void changes_fetch(const struct changes *changes, uint64_t range);
 /* Moves `range` on to the first marked one that is not before it. False: there is none. */
 bool changes_next(const struct changes *changes, uint64_t *range);
 

@@ -178,6 +178,14 @@ struct kv_removals {
     uint64_t any, by_hash[KV_REMOVAL_PLACES];
 };
 
+/* The entries that the next commands are likely to use (kv_foresee.c). */
+enum { KV_FORESEEN_KEYS_MAX = 4 * SERVICE_FORESEEN };
+struct kv_foreseen {
+    uint32_t count, fetched;
+    uint32_t step;                            /* so many more are fetched with each command */
+    const void *blocks[KV_FORESEEN_KEYS_MAX]; /* never read: they may have been freed */
+};
+
 struct kv {
     struct heap *heap;
     const struct group_spec *spec; /* borrowed */
@@ -226,6 +234,7 @@ struct kv {
     struct kv_answer answer;
     struct script_audit audit;
     struct kv_removals removals;
+    struct kv_foreseen foreseen;
 };
 
 /* What the data count for against a node's limit. */
@@ -323,6 +332,17 @@ void kv_collect(struct kv *kv, uint64_t bytes);
 
 /* Between deliveries: does a bounded piece, if the heap needs it. True: there is more to do. */
 bool kv_compact(struct kv *kv);
+
+/* --- kv_foresee.c --- */
+
+void kv_foresee(const void *self, struct span commands);
+
+/* Before each command. */
+static inline void kv_foresee_step(struct kv_foreseen *foreseen)
+{
+    for (uint32_t left = foreseen->step; foreseen->fetched < foreseen->count && left > 0; left--)
+        kv_table_fetch(foreseen->blocks[foreseen->fetched++]);
+}
 
 /* --- kv_slice.c --- */
 

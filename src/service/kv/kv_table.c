@@ -107,17 +107,6 @@ bool kv_table_free_some(struct table *table, uint64_t *bytes)
     return true;
 }
 
-/* Begins to fetch the first lines of an entry at once, instead of one after the other. Inlined by force: gcc takes a
- * function that only prefetches for one without effect, and may drop its calls. */
-static inline __attribute__((always_inline)) void fetch(const struct entry *entry)
-{
-    enum { LINE_SIZE = 64 };
-    __builtin_prefetch((const uint8_t *)entry - 1); /* the size of its block, which a write asks for */
-    __builtin_prefetch(entry);
-    __builtin_prefetch((const uint8_t *)entry + LINE_SIZE);
-    __builtin_prefetch((const uint8_t *)entry + 2 * LINE_SIZE);
-}
-
 static inline const uint64_t *home_slot(const struct table *table, uint64_t hash, uint64_t *tag)
 {
     uint64_t word = table->directory[prefix_of(hash, table->depth)];
@@ -126,35 +115,51 @@ static inline const uint64_t *home_slot(const struct table *table, uint64_t hash
     return segment->slots + tag_home(*tag);
 }
 
-void kv_table_foresee(const struct table *table, const uint64_t *hashes, size_t count)
+/* The first slot from `home` on that is empty, or whose tag is not lower. Tags ascend, and an empty slot is followed
+ * only by higher ones. So the first few slots can be counted without a branch, which the processor would often
+ * mispredict. */
+static inline const uint64_t *probe(const uint64_t *home, uint64_t tag)
+{
+    uint64_t bound = tag << SLOT_PLACE_BITS; /* an empty slot, less one, is above every bound */
+    const uint64_t *at = home + (home[0] - 1 < bound) + (home[1] - 1 < bound) + (home[2] - 1 < bound) +
+                         (home[3] - 1 < bound);
+    while (*at - 1 < bound)
+        at++;
+    return at;
+}
+
+/* Each loop does nothing else, so that the processor translates many addresses at the same time. */
+void kv_table_foresee(const struct table *table, const uint64_t *hashes, size_t count, const void **blocks)
 {
     uint64_t tag;
-    for (size_t i = 0; i < count; i++)
-        __builtin_prefetch(home_slot(table, hashes[i], &tag));
     for (size_t i = 0; i < count; i++) {
-        const uint64_t *at = home_slot(table, hashes[i], &tag);
-        while (*at != 0 && slot_tag(*at) < tag)
-            at++;
-        if (*at != 0 && slot_tag(*at) == tag)
-            fetch(slot_entry(table->heap, *at));
-        else /* an insertion may follow, which reads the segment's header */
-            __builtin_prefetch(segment_of(table, hashes[i]));
+        const uint64_t *home = home_slot(table, hashes[i], &tag);
+        __builtin_prefetch(home);
+        __builtin_prefetch(home + 4);
     }
+    for (size_t i = 0; i < count; i++) {
+        const uint64_t *home = home_slot(table, hashes[i], &tag);
+        uint64_t slot = *probe(home, tag);
+        if (slot != 0 && slot_tag(slot) == tag)
+            blocks[i] = slot_entry(table->heap, slot);
+        else /* an insertion may follow, which reads the segment's header */
+            blocks[i] = segment_of(table, hashes[i]);
+    }
+    for (size_t i = 0; i < count; i++)
+        __builtin_prefetch(blocks[i]);
 }
 
 struct entry *kv_table_find(const struct table *table, uint64_t hash, struct span key)
 {
     uint64_t tag;
-    for (const uint64_t *at = home_slot(table, hash, &tag);; at++) {
-        if (*at == 0 || slot_tag(*at) > tag)
-            return NULL;
-        if (slot_tag(*at) < tag)
-            continue;
+    const uint64_t *home = home_slot(table, hash, &tag);
+    for (const uint64_t *at = probe(home, tag); *at != 0 && slot_tag(*at) == tag; at++) {
         struct entry *entry = slot_entry(table->heap, *at);
-        fetch(entry);
+        kv_table_fetch(entry);
         if (span_equal(entry_key(entry), key))
             return entry;
     }
+    return NULL;
 }
 
 /* Doubles the directory; every segment then stands in twice as many places. */
@@ -326,7 +331,7 @@ static inline __attribute__((always_inline)) void fetch_ahead(const struct table
 {
     enum { AHEAD = 12 };
     if (slot + AHEAD < segment->capacity && segment->slots[slot + AHEAD] != 0)
-        fetch(slot_entry(table->heap, segment->slots[slot + AHEAD]));
+        kv_table_fetch(slot_entry(table->heap, segment->slots[slot + AHEAD]));
 }
 
 struct entry *kv_table_next(const struct table *table, struct table_cursor *cursor)

@@ -58,8 +58,20 @@ static inline uint64_t kv_table_hash(const struct table *table, struct span key)
 /* The entry of that key, or NULL. */
 struct entry *kv_table_find(const struct table *table, uint64_t hash, struct span key);
 
-/* Begins to fetch what finding or inserting these hashes will read, so that their misses of the cache overlap. */
-void kv_table_foresee(const struct table *table, const uint64_t *hashes, size_t count);
+/* Begins to fetch the first bytes of what finding or inserting these hashes will read, so that their misses of the
+ * cache overlap. `blocks` gets the addresses, which are good only for kv_table_fetch. */
+void kv_table_foresee(const struct table *table, const uint64_t *hashes, size_t count, const void **blocks);
+
+/* Begins to fetch the first lines of an entry at once, instead of one after the other. It may have been freed. Inlined
+ * by force: gcc takes a function that only prefetches for one without effect, and may drop its calls. */
+static inline __attribute__((always_inline)) void kv_table_fetch(const void *entry)
+{
+    enum { LINE_SIZE = 64 };
+    __builtin_prefetch((const uint8_t *)entry - 1); /* the size of its block, which a write asks for */
+    __builtin_prefetch(entry);
+    __builtin_prefetch((const uint8_t *)entry + LINE_SIZE);
+    __builtin_prefetch((const uint8_t *)entry + 2 * LINE_SIZE);
+}
 
 /* Adds an entry whose key is not there. False when the heap is full, and then nothing has changed. */
 bool kv_table_insert(struct table *table, uint64_t hash, struct entry *entry);
