@@ -12,6 +12,7 @@
 #include "service/kv/kv_bound.h"
 #include "service/kv/kv_call.h"
 #include "service/kv/kv_meter.h"
+#include "service/kv/kv_plain.h"
 #include "service/kv/kv_rules.h"
 #include "service/kv/listen/kv_listen.h"
 #include "service/kv/lock/kv_lock.h"
@@ -257,21 +258,12 @@ static void defer_followers(struct kv_call *call)
         tx_defer_followers(call);
 }
 
-static void kv_deliver(void *self, const struct delivery *delivery, struct service_out *out)
+/* Any command, through all that may refuse, defer, meter or watch it. */
+static void execute_any(struct kv *kv, const struct delivery *delivery, struct buffer *reply)
 {
-    struct kv *kv = self;
-    kv->asked_here = delivery->asked_here;
-    kv->log = out->log;
-    kv->tally = out->tally;
-    kv->audit.origin = delivery->origin;
-    kv_notices_begin(kv, out);
-    kv->voice = out->voice;
-    kv_foresee_step(&kv->foreseen);
-    if (!delivery->read)
-        advance(kv, delivery);
     struct kv_call call = {
         .kv = kv,
-        .reply = out->reply,
+        .reply = reply,
         .read = delivery->read,
         .admitted = delivery->admitted,
         .typed = is_typed(delivery),
@@ -281,9 +273,8 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
         .bounded = delivery->level == 0 || delivery->level >= LEVEL_BOUNDS,
         .time_ms = delivery->time_ns > kv->now_ns ? delivery->time_ns / NS_PER_MS : kv->now_ms,
         .random = delivery->read ? delivery->random : delivery->index,
-        .reply_max = is_typed(delivery) ? out->reply->size + kv->answer_max : SIZE_MAX,
+        .reply_max = is_typed(delivery) ? reply->size + kv->answer_max : SIZE_MAX,
     };
-    prepare_answers(kv, delivery->level, out);
     kv_answer_begin(&call, !delivery->unawaited);
     if (delivery->command.op == OP_TICK)
         kv_call_null(&call);
@@ -298,6 +289,23 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     if (kv->answer.needed != 0)
         tx_defer_for_room(&call, &delivery->command);
     kv_answer_end(&call);
+}
+
+static void kv_deliver(void *self, const struct delivery *delivery, struct service_out *out)
+{
+    struct kv *kv = self;
+    kv->asked_here = delivery->asked_here;
+    kv->log = out->log;
+    kv->tally = out->tally;
+    kv->audit.origin = delivery->origin;
+    kv_notices_begin(kv, out);
+    kv->voice = out->voice;
+    kv_foresee_step(&kv->foreseen);
+    if (!delivery->read)
+        advance(kv, delivery);
+    prepare_answers(kv, delivery->level, out);
+    if (!kv_plain_execute(kv, delivery, out->reply))
+        execute_any(kv, delivery, out->reply);
     if (!delivery->read)
         finish_update(kv, delivery->command.whole.size);
     kv_notices_end(kv, out);

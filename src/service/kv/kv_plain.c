@@ -1,0 +1,82 @@
+/* The short path of GET and SET (kv_plain.h). */
+#include "service/kv/kv_plain.h"
+
+#include "service/kv/kv_meter.h"
+
+/* Such a value fits the smallest room for an answer (kv_room.h), and such a command does not make its group busy. */
+enum { KEY_SIZE_MAX = 1024, VALUE_SIZE_MAX = 4096 };
+_Static_assert(KV_STEPS_A_KEY + KEY_SIZE_MAX / 8 + VALUE_SIZE_MAX / KV_BYTES_A_STEP < METER_CHEAP_STEPS / 2,
+               "a plain command is cheap");
+
+/* True when nothing would refuse, defer, meter or watch a cheap command. Waking a waiter is work for the meter. */
+static bool is_quiet(const struct kv *kv, const struct delivery *delivery)
+{
+    int64_t busy_until_ns = delivery->read ? kv->meter.read_busy_until_ns : kv->meter.busy_until_ns;
+    return (delivery->level == 0 || delivery->level >= LEVEL_BOUNDS) && !kv->shard.has_range && !kv->tx.gated &&
+           kv->settings[KV_POLICY] == POLICY_NOEVICTION && kv->settings[KV_EVENTS] == 0 && kv->telling.wanted == 0 &&
+           busy_until_ns <= delivery->time_ns && (delivery->read || kv->waiting.count == 0);
+}
+
+static bool get(struct kv *kv, const struct spot *spot, struct buffer *reply)
+{
+    if (spot->entry == NULL) {
+        kv->figures.misses += kv->asked_here;
+        (void)reply_null(reply);
+        return true;
+    }
+    struct span value = entry_value(spot->entry);
+    if (spot->entry->type != TYPE_STRING || value.size > VALUE_SIZE_MAX)
+        return false;
+    kv->figures.hits += kv->asked_here;
+    kv_work(kv, 4 + value.size / KV_BYTES_A_STEP);
+    (void)reply_bulk(reply, value);
+    return true;
+}
+
+/* True when only the bytes of the value and the version change. */
+static bool keeps_shape(const struct kv *kv, const struct spot *spot, size_t value_size)
+{
+    const struct entry *entry = spot->block;
+    return entry != NULL && entry->encoding == 0 && entry_value_size(entry) == value_size &&
+           entry_deadline_ms(entry) == KV_NEVER && !checkpoint_wants(kv, spot);
+}
+
+static bool set(struct kv *kv, struct spot *spot, struct span value, bool admitted, struct buffer *reply)
+{
+    static const char ok[] = "+OK\r\n";
+    uint64_t bytes_max = admitted ? kv->admitted_max : kv->bytes_max;
+    uint64_t bytes = kv->bytes + entry_charge(spot->key.size, value.size, KV_NEVER);
+    bool bounded = kv->memory.share != 0;
+    if (value.size > VALUE_SIZE_MAX || (spot->block != NULL && spot->block->type != TYPE_STRING) || bytes > bytes_max ||
+        (bounded && bytes > kv->memory.bound))
+        return false;
+    if (bounded && (kv->checkpoint.running || kv->garbage != NULL || kv->pool.garbage != NULL))
+        kv_make_room(kv, 0);
+    if (keeps_shape(kv, spot, value.size)) {
+        kv_store_changed(kv, spot);
+        kv_work(kv, value.size / KV_BYTES_A_STEP);
+        memcpy(entry_value_bytes(spot->block), value.data, value.size);
+    } else if (kv_store_put(&(struct kv_call){.kv = kv, .bytes_max = bytes_max}, spot, value, KV_NEVER) != NULL) {
+        return false;
+    }
+    uint8_t *answer = buffer_grow(reply, sizeof ok - 1);
+    if (answer != NULL)
+        memcpy(answer, ok, sizeof ok - 1);
+    return true;
+}
+
+bool kv_plain_execute(struct kv *kv, const struct delivery *delivery, struct buffer *reply)
+{
+    const struct command *command = &delivery->command;
+    struct span rest = command->arguments, key, value;
+    bool is_plain = delivery->read ? command->op == OP_GET && command->argc == 1
+                                   : command->op == OP_SET && command->argc == 2;
+    if (!is_plain || !is_quiet(kv, delivery) || !argument_next(&rest, &key) || key.size > KEY_SIZE_MAX)
+        return false;
+    kv->pool.usage = (struct item_usage){0};
+    kv->change_counted = false;
+    struct spot spot = kv_find(kv, command->flags & KV_FLAG_DATABASE, key);
+    if (delivery->read)
+        return get(kv, &spot, reply);
+    return argument_next(&rest, &value) && set(kv, &spot, value, delivery->admitted, reply);
+}
