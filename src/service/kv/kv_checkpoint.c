@@ -2,8 +2,8 @@
  *
  * An entry belongs to the checkpoint if its version is not above the index at which it began, so nothing has to be
  * marked. The walk goes through the table in hash order. An update that changes or deletes an entry which belongs and
- * which the walk has not reached puts the old block, as it is, into a second table (`saved`) instead of freeing it; the
- * walk merges the two tables by hash. So an update pays one insertion, no encoding, and the checkpoint's bytes are a
+ * which the walk has not reached puts the old block, or a copy of a small one, into a second table (`saved`); the walk
+ * merges the two tables by hash. So an update pays one insertion, no encoding, and the checkpoint's bytes are a
  * function of the state at its beginning alone: members that checkpoint at the same index write the same bytes.
  *
  * The checkpoint holds the databases as they were numbered at its beginning, so a flush or a swap does not concern it.

@@ -176,12 +176,33 @@ static void test_damage(void **state)
     kv_test_free(t);
 }
 
+/* Holes all over the heap would make the member compact it after each checkpoint. */
+static void test_small_strings_stay(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    struct buffer before = {.heap = t->other}, during = {.heap = t->other};
+    expect(t, "SET a old PX 5000", "+OK|");
+    kv_test_checkpoint(t, &before, 1 << 20);
+    const struct entry *block = kv_store_find(t->kv, 0, span_string("a")).block;
+    kv_service.checkpoint_begin(t->kv);
+    expect(t, "SET a new", "+OK|");
+    expect(t, "APPEND a r", ":4|");
+    assert_ptr_equal(kv_store_find(t->kv, 0, span_string("a")).block, block);
+    while (kv_service.checkpoint_next(t->kv, &during, 500))
+        ;
+    kv_service.checkpoint_end(t->kv);
+    assert_true(span_equal(buffer_span(&before), buffer_span(&during)));
+    expect(t, "GET a", "$4|newr|");
+    kv_test_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_some),   cmocka_unit_test(test_all),         cmocka_unit_test(test_expiry),
         cmocka_unit_test(test_flush),  cmocka_unit_test(test_full_output), cmocka_unit_test(test_empty_and_given_up),
-        cmocka_unit_test(test_damage),
+        cmocka_unit_test(test_damage), cmocka_unit_test(test_small_strings_stay),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -278,6 +278,22 @@ static struct entry *place_block(struct kv *kv, const struct spot *spot, size_t 
     return NULL;
 }
 
+/* The checkpoint gets a copy of a small string, so that the key can stay in its block. The copies lie together, and
+ * leave no holes when they are freed. The old blocks would leave them all over the heap, and cause a compaction. */
+static bool keep_copy(struct kv *kv, const struct spot *spot)
+{
+    size_t size = entry_block_size(spot->key.size, entry_value_size(spot->block), entry_has_field(spot->block));
+    struct spot copy = *spot;
+    copy.block = heap_alloc(kv->heap, size);
+    if (copy.block == NULL)
+        return false;
+    memcpy(copy.block, spot->block, size);
+    if (kv_checkpoint_keep(kv, &copy))
+        return true;
+    heap_free(kv->heap, copy.block);
+    return false;
+}
+
 /* The block that a string of that size will have. */
 static struct entry *block_for(struct kv *kv, const struct spot *spot, size_t value_size, int64_t deadline_ms,
                                bool keep)
@@ -285,12 +301,14 @@ static struct entry *block_for(struct kv *kv, const struct spot *spot, size_t va
     struct entry *old = spot->block;
     bool grows = keep && value_size > entry_value_size(old);
     size_t slack = grows ? value_size / 8 : 0;
-    if (old != NULL && entry_root(old) == NULL && (entry_has_field(old) || !needs_field(value_size, deadline_ms)) &&
-        !checkpoint_wants(kv, spot)) {
+    if (old != NULL && entry_root(old) == NULL && (entry_has_field(old) || !needs_field(value_size, deadline_ms))) {
         size_t size = entry_block_size(spot->key.size, value_size, entry_has_field(old));
-        if (block_suits(old, size))
+        bool wanted = checkpoint_wants(kv, spot), suits = block_suits(old, size);
+        if (suits && !wanted)
             return old;
-        if (grows)
+        if (suits && old->type == TYPE_STRING && entry_value_size(old) < ENTRY_LARGE)
+            return keep_copy(kv, spot) ? old : NULL;
+        if (grows && !wanted)
             return grow_block(kv, spot, size + slack);
     }
     return place_block(kv, spot, value_size + slack, deadline_ms,

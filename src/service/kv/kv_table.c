@@ -71,7 +71,10 @@ static bool occupy(struct table *table)
 
 static void segment_free_entries(struct table *table, struct segment *segment, uint64_t *bytes)
 {
+    enum { AHEAD = 12 };
     for (uint32_t i = segment->capacity; i > 0 && segment->count > 0 && *bytes > 0; i--) {
+        if (i > AHEAD && segment->slots[i - AHEAD] != 0)
+            __builtin_prefetch((const uint8_t *)slot_entry(table->heap, segment->slots[i - AHEAD]) - 1);
         if (segment->slots[i - 1] == 0)
             continue;
         struct entry *entry = slot_entry(table->heap, segment->slots[i - 1]);
