@@ -26,7 +26,9 @@
 
 enum {
     PIECE_BYTES = 64 * 1024,
-    LARGE_PIECE_BYTES = 1 << 20, /* of a checkpoint that cannot keep up with the log otherwise */
+    BUSY_PIECE_BYTES = 256 * 1024, /* in turns of hundreds of commands */
+    LARGE_PIECE_BYTES = 1 << 20,   /* of a checkpoint that cannot keep up with the log otherwise */
+    PIECE_BYTES_A_COMMAND = 512,
     PIECE_INTERVAL_US = 1000,
     FULL_RETRY_MS = 500,             /* after one that found no room, when there seems to be enough */
     CHECKPOINT_OVERHEAD = 64 * 1024, /* of a file, beside the service's data */
@@ -421,6 +423,18 @@ static bool is_behind(const struct member *member)
     return hurries && !state->finishing; /* reading back is fast, and is done on the loop */
 }
 
+/* A turn can add megabytes to the log, so a small piece in each turn may not be enough. And while a checkpoint is open,
+ * each command may make the service keep an old value. So a turn that executes many commands writes more, which takes
+ * about as long as those commands do. */
+static size_t piece_bytes(const struct member *member)
+{
+    const struct checkpointing *state = &member->checkpointing;
+    if (log_is_ahead(member, 2))
+        return LARGE_PIECE_BYTES;
+    uint64_t due_bytes = (member->state_index - state->head.index) * PIECE_BYTES_A_COMMAND;
+    return due_bytes > state->added_bytes + BUSY_PIECE_BYTES ? BUSY_PIECE_BYTES : PIECE_BYTES;
+}
+
 /* The service is always asked for the same size, so that the content does not depend on the hurry. */
 static void lay_out(struct member *member, size_t bytes)
 {
@@ -463,8 +477,7 @@ void member_checkpoint_drive(struct member *member)
     } else if (is_given_up(member)) {
         result = ERROR_NO_MEMORY;
     } else {
-        /* A turn can add megabytes to the log, so a small piece in each turn may not be enough. */
-        size_t bytes = log_is_ahead(member, 2) ? LARGE_PIECE_BYTES : PIECE_BYTES;
+        size_t bytes = piece_bytes(member);
         if (state->piece.size == 0)
             lay_out(member, bytes);
         bool empty = add_piece(member, bytes, &result);

@@ -143,6 +143,34 @@ static void updates_go_on_while_a_checkpoint_is_written(void **state)
     assert_int_equal(machine_tally(machine)->padding, PADDING);
 }
 
+/* Milliseconds until a checkpoint is durable, while so many commands are executed in each. */
+static int checkpoint_ms(struct machine *machine, int commands)
+{
+    struct node_group_status status = {.checkpointing = true};
+    int ms = 0;
+    keep_from = 1;
+    give_order(machine, CHECKPOINT_NOW);
+    for (; status.checkpointing; ms++) {
+        for (int i = 0; i < commands; i++)
+            add(machine, 1);
+        machine->bench->now_ns += NS_PER_MS;
+        machine_settle(machine);
+        assert_true(ms < 100 && node_group_status(machine->node, BENCH_GROUP, &status));
+    }
+    assert_false(status.saving.failed);
+    return ms;
+}
+
+static void many_commands_make_a_checkpoint_hurry(void **state)
+{
+    struct machine *machine = started(*state, 1);
+    machine_request(machine, false, TALLY_GROW, PADDING, 1);
+    machine_settle(machine);
+    int usual_ms = checkpoint_ms(machine, 1);
+    assert_int_equal(checkpoint_ms(machine, 60), usual_ms);
+    assert_true(checkpoint_ms(machine, 700) <= usual_ms / 2);
+}
+
 static void a_full_disk_fails_a_checkpoint_and_nothing_else(void **state)
 {
     struct machine *machine = started(*state, 1);
@@ -784,6 +812,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(updates_go_on_while_a_checkpoint_is_written),
+        TEST(many_commands_make_a_checkpoint_hurry),
         TEST(a_full_disk_fails_a_checkpoint_and_nothing_else),
         TEST(sessions_live_on_in_the_checkpoint),
         TEST(what_was_answered_survives_any_crash),
