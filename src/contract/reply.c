@@ -86,16 +86,17 @@ static bool append_counted(struct buffer *out, char type, struct span prefix, st
 
 bool reply_bulk(struct buffer *out, struct span bytes)
 {
-    if (bytes.size == 0 || bytes.size >= 100)
+    if (bytes.size == 0 || bytes.size >= 10000)
         return append_counted(out, '$', (struct span){0}, bytes);
-    /* Most elements of a long answer are short. */
-    size_t head_size = bytes.size < 10 ? 4 : 5;
+    /* Most values are short, and their size is printed in its place. */
+    size_t digits = bytes.size < 10 ? 1 : bytes.size < 100 ? 2 : bytes.size < 1000 ? 3 : 4;
+    size_t head_size = 1 + digits + LINE_END.size;
     uint8_t *at = buffer_grow(out, head_size + bytes.size + LINE_END.size);
     if (at == NULL)
         return false;
     at[0] = '$';
-    at[1] = (uint8_t)('0' + bytes.size / 10);
-    at[head_size - 3] = (uint8_t)('0' + bytes.size % 10);
+    for (uint32_t rest = (uint32_t)bytes.size; digits > 0; rest /= 10)
+        at[digits--] = (uint8_t)('0' + rest % 10);
     memcpy(at + head_size - LINE_END.size, LINE_END.data, LINE_END.size);
     memcpy(at + head_size + bytes.size, LINE_END.data, LINE_END.size);
     memcpy(at + head_size, bytes.data, bytes.size);

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include <cmocka.h>
@@ -53,6 +54,21 @@ static void doubles_are_the_shortest_that_read_back(void **state)
     assert_written(",-inf\r\n");
 }
 
+static void bulk_has_the_size_in_any_number_of_digits(void **state)
+{
+    (void)state;
+    static const size_t sizes[] = {1, 9, 10, 99, 100, 999, 1000, 4096, 9999, 10000};
+    static _Alignas(HEAP_ALIGNMENT) uint8_t large_region[64 << 10];
+    static char value[10000], wanted[sizeof value + 32];
+    memset(value, 'x', sizeof value);
+    buffer_init(&out, heap_init(large_region, sizeof large_region));
+    for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
+        snprintf(wanted, sizeof wanted, "$%zu\r\n%.*s\r\n", sizes[i], (int)sizes[i], value);
+        assert_true(reply_bulk(&out, span_of(value, sizes[i])));
+        assert_written(wanted);
+    }
+}
+
 static void bulk_holds_any_bytes(void **state)
 {
     (void)state;
@@ -99,6 +115,7 @@ int main(void)
         cmocka_unit_test_setup(scalars, begin),
         cmocka_unit_test_setup(doubles_are_the_shortest_that_read_back, begin),
         cmocka_unit_test_setup(bulk_holds_any_bytes, begin),
+        cmocka_unit_test_setup(bulk_has_the_size_in_any_number_of_digits, begin),
         cmocka_unit_test_setup(aggregates_count_their_elements, begin),
         cmocka_unit_test_setup(a_line_cannot_forge_a_second_reply, begin),
         cmocka_unit_test_setup(a_value_goes_in_whole_or_not_at_all, begin),
