@@ -63,6 +63,17 @@ bool command_open(struct span bytes, struct command *out)
     return command_next(&bytes, out) && bytes.size == 0 && arguments_whole(out);
 }
 
+/* A bundle is executed some turns after it was stored, and has left the nearest cache by then. Each command's size
+ * leads to the next command, so the walk would wait for one line after the other. */
+static inline __attribute__((always_inline)) void fetch_ahead(struct span rest)
+{
+    enum { LINE_SIZE = 64, DISTANCE = 16 * LINE_SIZE };
+    if (rest.size <= DISTANCE + LINE_SIZE)
+        return;
+    __builtin_prefetch(rest.data + DISTANCE);
+    __builtin_prefetch(rest.data + DISTANCE + LINE_SIZE);
+}
+
 bool bundle_open(struct span bytes, struct bundle *out)
 {
     *out = (struct bundle){0};
@@ -79,9 +90,11 @@ bool bundle_open(struct span bytes, struct bundle *out)
 
     struct span rest = out->commands;
     struct command command;
-    for (uint32_t i = 0; i < out->count; i++)
+    for (uint32_t i = 0; i < out->count; i++) {
+        fetch_ahead(rest);
         if (!command_next(&rest, &command) || !arguments_whole(&command))
             return false;
+    }
     return rest.size == 0;
 }
 
