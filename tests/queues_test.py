@@ -218,11 +218,15 @@ def an_outbox_that_no_answer_can_hold_is_published_once(cluster):
 
 
 def an_entry_that_the_broker_cannot_take_becomes_one_dead_letter(cluster):
-    """The outbox and the source are in different shards. While the source is no queue, the entry stays."""
+    """The outbox and the source are in different shards. While the source is no queue, the entry stays.
+    The limit on arguments is lowered below the entries after they were written."""
     client, listener = Client(cluster.ports[0]), connected(cluster.mqtt_ports[0])
     listener.subscribe("huge", options=0)
     bodies = ["1", "2" * (4 << 20), "3" * (4 << 20), "4"]
     client("SET {b}huge text", *(("XADD", "route-out:{a}", "*", "body", body) for body in bodies))
+    assert "5 MiB" in str(client(("XADD", "route-out:{a}", "*", "body", "0" * (5 << 20))))
+    for port in cluster.ports:
+        assert ask(port, *"CONFIG SET proto-max-bulk-len 1mb".split()) == "OK"
     assert client("ROUTE.SET {a} FROM QUEUE {b}huge TO MQTT huge") == "OK"
     assert listener.expect(PUBLISH).rest == b"1"
     until("the first is deleted", lambda: client("XLEN route-out:{a}") == 3)
@@ -233,6 +237,8 @@ def an_entry_that_the_broker_cannot_take_becomes_one_dead_letter(cluster):
     assert info(cluster.ports[0], "{b}huge")["added"] == 3
     until("the outbox is empty", lambda: client("XLEN route-out:{a}") == 0 and waits_for_its_outbox(cluster, 0))
     assert client("ROUTE.DEL {a}") == 1
+    for port in cluster.ports:
+        assert ask(port, *"CONFIG SET proto-max-bulk-len 64mb".split()) == "OK"
     listener.close()
 
 

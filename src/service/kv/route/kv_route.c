@@ -196,6 +196,15 @@ void kv_route_list(struct kv_call *call)
     }
 }
 
+const char *kv_route_entry_error(const struct kv *kv, struct span key, struct span fields)
+{
+    if (fields.size <= ROUTE_OUTBOX_ENTRY_BYTES_MAX || !begins_with(key, ROUTE_OUTBOX_PREFIX) ||
+        (kv->level != 0 && kv->level < LEVEL_SHARDS))
+        return NULL;
+    return "ERR the entry is too large: streams whose names begin with " ROUTE_OUTBOX_PREFIX
+           " belong to routes, and their entries may have at most 5 MiB";
+}
+
 void kv_route_append(struct kv_call *call)
 {
     struct kv_call ahead = *call;

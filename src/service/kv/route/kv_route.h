@@ -38,6 +38,12 @@ struct route {
 /* Its spans lie in those two. */
 struct route route_of(struct span name, struct span record);
 
+/* The most that the fields of an outbox's entry take in a command. That is more than MQTT takes, and so little that any
+ * node can read the entry and make a dead letter of it. */
+enum { ROUTE_OUTBOX_ENTRY_BYTES_MAX = 5 << 20 };
+/* Why the stream `key` must not get an entry with those fields, or NULL. */
+const char *kv_route_entry_error(const struct kv *kv, struct span key, struct span fields);
+
 /* It changes whenever the routes do, and is 0 while there are none. NULL is a state without routes. */
 uint64_t kv_routes_version(const struct kv *kv);
 /* In the order of their names; false behind the last. Valid until the service's next step. */

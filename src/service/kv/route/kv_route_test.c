@@ -65,12 +65,35 @@ static void test_no_cycle_passes_a_channel(void **state)
     kv_test_free(t);
 }
 
+static const char *add_entry(struct kv_test *t, const char *command, int body_bytes)
+{
+    static char line[ROUTE_OUTBOX_ENTRY_BYTES_MAX + 64];
+    snprintf(line, sizeof line, "%s body %0*d", command, body_bytes, 0);
+    return kv_test_run(t, line);
+}
+
+static void test_an_outbox_takes_no_entry_that_its_route_could_not_read(void **state)
+{
+    enum { BODY_BYTES_MAX = ROUTE_OUTBOX_ENTRY_BYTES_MAX - 2 * ARGUMENT_HEADER_SIZE - 4 };
+    (void)state;
+    struct kv_test *t = kv_test_new(128 << 20, 0);
+    assert_non_null(strstr(add_entry(t, "XADD route-out:r 1-1", BODY_BYTES_MAX + 1), "at most 5 MiB"));
+    assert_non_null(strstr(add_entry(t, "ROUTE.APPEND route-out:r *", BODY_BYTES_MAX + 1), "at most 5 MiB"));
+    expect(t, "EXISTS route-out:r", ":0|");
+    assert_string_equal(add_entry(t, "XADD route-out:r 1-1", BODY_BYTES_MAX), "$3|1-1|");
+    assert_string_equal(add_entry(t, "XADD route-in:r 1-1", BODY_BYTES_MAX + 1), "$3|1-1|");
+    t->level = LEVEL_SHARDS - 1;
+    assert_string_equal(add_entry(t, "XADD route-out:r 1-2", BODY_BYTES_MAX + 1), "$3|1-2|");
+    kv_test_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_routes_are_set_listed_and_deleted),
         cmocka_unit_test(test_bad_routes_are_refused),
         cmocka_unit_test(test_no_cycle_passes_a_channel),
+        cmocka_unit_test(test_an_outbox_takes_no_entry_that_its_route_could_not_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
 /* Commands that add and remove entries: XADD, XTRIM, XDEL, XSETID. */
+#include "service/kv/route/kv_route.h"
 #include "service/kv/stream/kv_stream_call.h"
 
 enum trim_rule { TRIM_NONE, TRIM_MAXLEN, TRIM_MINID };
@@ -189,6 +190,7 @@ void kv_xadd(struct kv_call *call)
     struct options options;
     struct kv_value stream;
     if (!options_read(call, true, &options) || !new_entry_check(call, &options) ||
+        kv_call_failed(call, kv_route_entry_error(call->kv, key, call->rest)) ||
         !kv_value_find(call, key, TYPE_STREAM, &stream))
         return;
     if (options.must_exist && stream.spot.entry == NULL) {
