@@ -115,6 +115,8 @@ struct event_stored {
                             before this position if it can. Told again when none came, or none was written */
     int64_t latency_ns;  /* of the write that made it durable */
     uint64_t spacing; /* not 0: the data is large, so a checkpoint is worth its work only after so many bytes of log */
+    uint64_t held_from; /* not 0: a checkpoint is behind the log, so new work should wait. Commands in the records from
+                           this position on had better be neither acknowledged nor committed. Told when it changes */
 };
 
 struct event_result {

@@ -21,6 +21,8 @@
 #define ABLATION_FAILED_KEPT "node:failed-requests-kept"
 /* Expensive commands do not make a checkpoint due. */
 #define SAFEGUARD_WORK_CHECKPOINT "work:all-replayed"
+/* Writes are committed however far the log is ahead of a checkpoint. */
+#define SAFEGUARD_BACK_PRESSURE "work:log-outruns-checkpoint"
 /* A node dies in the same entry at each start. */
 #define SAFEGUARD_LAST_RESORT "crash:entry-tried-for-ever"
 /* Each group repeats its view change as if it were alone. */
@@ -33,6 +35,7 @@
 #define KERNEL_RULES                                                                                                   \
     ABLATION_ACK_BEFORE_SYNC, ABLATION_SESSIONS_NOT_KEPT, ABLATION_LOG_NOT_CUT, ABLATION_OWN_CLOCK,                    \
         ABLATION_DAMAGED_END_CUT, ABLATION_MISSED_PUSH_IGNORED, SAFEGUARD_WORK_CHECKPOINT, SAFEGUARD_LAST_RESORT,      \
-        SAFEGUARD_REPEATS_PACED, SAFEGUARD_WINDOWS_BOUNDED, SAFEGUARD_WAVE_PATIENCE, ABLATION_FAILED_KEPT
+        SAFEGUARD_REPEATS_PACED, SAFEGUARD_WINDOWS_BOUNDED, SAFEGUARD_WAVE_PATIENCE, ABLATION_FAILED_KEPT,             \
+        SAFEGUARD_BACK_PRESSURE
 
 #endif

@@ -202,10 +202,12 @@ static void put_event(struct recorder *recorder, const struct protocol *protocol
         put_u64(recorder, event->stored.position);
         put_u64(recorder, event->stored.room_bytes);
         put_i64(recorder, event->stored.latency_ns);
-        if (event->stored.cut != 0 || event->stored.spacing != 0)
+        if (event->stored.cut != 0 || event->stored.spacing != 0 || event->stored.held_from != 0)
             put_u64(recorder, event->stored.cut);
-        if (event->stored.spacing != 0)
+        if (event->stored.spacing != 0 || event->stored.held_from != 0)
             put_u64(recorder, event->stored.spacing);
+        if (event->stored.held_from != 0)
+            put_u64(recorder, event->stored.held_from);
         break;
     case EVENT_RESULT:
         put_u64(recorder, event->result.tag);

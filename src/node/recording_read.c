@@ -248,6 +248,8 @@ static bool take_event(struct reader *reader, struct recording_step *out)
             event->stored.cut = take_u64(reader);
         if (reader->rest.size > RECORDING_STEP_END)
             event->stored.spacing = take_u64(reader);
+        if (reader->rest.size > RECORDING_STEP_END)
+            event->stored.held_from = take_u64(reader);
         return true;
     case EVENT_RESULT:
         event->result.tag = take_u64(reader);

@@ -74,6 +74,8 @@ void checkpoint_writer_free(struct checkpoint_writer *writer);
 int checkpoint_step(struct checkpoint_writer *writer);
 /* True when checkpoint_step has something to do now, rather than wait for the disk. */
 bool checkpoint_wants_step(const struct checkpoint_writer *writer);
+/* How much of the file has been read back. */
+uint64_t checkpoint_verified_bytes(const struct checkpoint_writer *writer);
 
 /* ---- writing an increment ---- */
 /* What an increment must know of its base in order not to read it. */

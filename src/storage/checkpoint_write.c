@@ -423,6 +423,11 @@ bool checkpoint_wants_step(const struct checkpoint_writer *writer)
     return !writer_busy(writer) && (writer->state != STATE_FILL || writer->error != OK);
 }
 
+uint64_t checkpoint_verified_bytes(const struct checkpoint_writer *writer)
+{
+    return writer->verified;
+}
+
 int checkpoint_complete(struct checkpoint_writer *writer, uint64_t token_value, int status)
 {
     unsigned slot = (unsigned)(token_value & 0xff);

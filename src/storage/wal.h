@@ -148,6 +148,8 @@ void wal_leave_room(struct wal *wal, uint64_t bytes, bool awaited);
 /* When the segments from the group's first record on take more than `bytes_max` on the disk: the first position that
  * may be kept so that they take `bytes_kept` at most, or one segment. 0: they do not, or nothing would be gained. */
 uint64_t wal_cut(const struct wal *wal, uint32_t group, uint64_t bytes_max, uint64_t bytes_kept);
+/* What the segments take on the disk from the group's first record at or behind `position` on; 0: it has none. */
+uint64_t wal_bytes_from(const struct wal *wal, uint32_t group, uint64_t position);
 
 struct wal_counters {
     uint64_t writes, bytes, records, reads_cold, segments, allocations_refused;

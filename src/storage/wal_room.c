@@ -87,6 +87,18 @@ uint64_t wal_cut(const struct wal *wal, uint32_t group, uint64_t bytes_max, uint
     return bytes > bytes_max && kept > first ? first_position_from(found, kept) : 0;
 }
 
+uint64_t wal_bytes_from(const struct wal *wal, uint32_t group, uint64_t position)
+{
+    const struct wal_group *found = wal_group_find(wal, group);
+    if (found == NULL || found->first == found->next || position >= found->next)
+        return 0;
+    uint32_t first = wal_index_at(found, position > found->first ? position : found->first)->segment;
+    uint64_t bytes = 0;
+    for (size_t i = wal->segment_count; i > 0 && wal->segments[i - 1]->number >= first; i--)
+        bytes += wal->segments[i - 1]->size;
+    return bytes;
+}
+
 /* ---- without room ---- */
 
 void wal_request_wait(struct wal *wal, struct wal_request *request)

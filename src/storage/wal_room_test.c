@@ -349,6 +349,20 @@ static void test_spares_give_way_to_a_large_record(void **state)
     assert_int_equal(last(GROUP), stored);
 }
 
+static void test_spares_do_not_stay_beside_large_records(void **state)
+{
+    (void)state;
+    wal_close(f.wal);
+    f.options.bytes_max = 24 * SEGMENT;
+    assert_int_equal(log_open(), OK);
+    for (int i = 0; i < 15 * 20; i++)
+        assert_int_equal(put(GROUP, SMALL), 1);
+    wal_release(f.wal, GROUP, last(GROUP) + 1);
+    assert_true(disk_testing_bytes(&f.disk) > 12 * SEGMENT);
+    assert_int_equal(put(GROUP, SEGMENT + 1), 1);
+    assert_true(disk_testing_bytes(&f.disk) <= f.options.bytes_max);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -365,6 +379,7 @@ int main(void)
         TEST(test_a_log_that_takes_too_much_names_where_to_cut),
         TEST(test_segments_are_kept_for_reuse),
         TEST(test_spares_give_way_to_a_large_record),
+        TEST(test_spares_do_not_stay_beside_large_records),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -195,6 +195,11 @@ int wal_spare_complete(struct wal *wal, struct wal_request *request, int status)
     return remove_complete(wal, &done, status);
 }
 
+static uint64_t bytes_of_files(const struct wal *wal)
+{
+    return wal->counters.segment_bytes + (wal->spare_count + wal->spares_coming) * wal->options.segment_bytes;
+}
+
 /* At least one is kept even when none is allocated ahead: recycling costs nothing, and to allocate one means to write
  * all of it. More are not where others need the room. */
 static bool spares_enough(const struct wal *wal)
@@ -202,9 +207,8 @@ static bool spares_enough(const struct wal *wal)
     uint32_t count = wal->spare_count + wal->spares_coming;
     if (count > 0 && wal->leave_bytes > 0 && wal_disk_room(wal) == 0)
         return true;
-    uint64_t files = wal->segment_count + count;
     return count >= WAL_SPARES_MAX ||
-           (count >= wal->options.segments_ahead + 2 && files * wal->options.segment_bytes >= wal->options.bytes_max);
+           (count >= wal->options.segments_ahead + 2 && bytes_of_files(wal) >= wal->options.bytes_max);
 }
 
 int wal_spare_recycle(struct wal *wal, uint32_t number, uint32_t handle, uint64_t size)
@@ -273,6 +277,13 @@ static int overtaken_rename(struct wal *wal)
     return OK;
 }
 
+static int spare_remove_last(struct wal *wal)
+{
+    struct wal_spare spare = wal->spares[--wal->spare_count];
+    wal->disk->close(wal->disk, spare.handle);
+    return remove_submit(wal, "log", spare.number, false);
+}
+
 /* Spares count as room for the log, but a record that needs a larger segment cannot use them. If the disk has room for
  * that segment only without some of them, they are removed. Nothing else could become durable before it anyway. */
 static int spares_give_way(struct wal *wal, uint64_t size)
@@ -282,18 +293,27 @@ static int spares_give_way(struct wal *wal, uint64_t size)
     if (room >= needed || needed - room > wal->spare_count * segment)
         return OK;
     int result = OK;
-    for (; result == OK && room < needed; room += segment) {
-        struct wal_spare spare = wal->spares[--wal->spare_count];
-        wal->disk->close(wal->disk, spare.handle);
-        result = remove_submit(wal, "log", spare.number, false);
-    }
+    for (; result == OK && room < needed; room += segment)
+        result = spare_remove_last(wal);
+    return result;
+}
+
+/* Nor do they stay beside such segments once the log has its full size. */
+static int spares_trim(struct wal *wal, uint64_t size)
+{
+    int result = OK;
+    while (result == OK && wal->spare_count > wal->options.segments_ahead + 2 &&
+           bytes_of_files(wal) + size > wal->options.bytes_max)
+        result = spare_remove_last(wal);
     return result;
 }
 
 /* Like allocate_now, with account kept of a full disk. */
 static int make_now(struct wal *wal, uint64_t size, uint32_t number, uint32_t *handle)
 {
-    int result = spares_give_way(wal, size);
+    int result = spares_trim(wal, size);
+    if (result == OK)
+        result = spares_give_way(wal, size);
     if (result != OK)
         return result;
     bool left = wal->leave_bytes > 0 && !wal->awaited && wal_disk_room(wal) < size; /* a checkpoint needs it more */

@@ -209,6 +209,7 @@ static const struct exhibit_spare sharded_spares[] = {
     {"mirror", "takes a node that has only its mirror to rely on: mirror_crash_test.c and mirror_start_test.c find it"},
     {"no-fence", "seeds hardly draw it: `explore --transaction` and world_transactions_test.c find it"},
     {"lease", "seeds hardly draw it: the scenarios lease-* and raft_lease_test.c find it"},
+    {"log-outruns-checkpoint", "takes large values and slow checkpoints: world_log_size_test.c finds it"},
     {0},
 };
 

@@ -198,6 +198,8 @@ void trace_words_event(const struct protocol *protocol, const struct event *even
         put(out, "position=%llu room=%llu", U64(event->stored.position), U64(event->stored.room_bytes));
         if (event->stored.cut != 0)
             put(out, " cut=%llu", U64(event->stored.cut));
+        if (event->stored.held_from != 0)
+            put(out, " held=%llu", U64(event->stored.held_from));
         break;
     case EVENT_RESULT:
         put(out, "tag=%llu bytes=[%zu]", U64(event->result.tag), event->result.bytes.size);

@@ -21,6 +21,7 @@
 #include "node/kernel/node_increment.h"
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_parts.h"
+#include "node/kernel/node_pressure.h"
 #include "node/node_rules.h"
 #include "protocol/consensus/pbft/pbft_rules.h"
 
@@ -390,19 +391,19 @@ static bool keeps_much(const struct member *member)
     return member->node->memory_is_scarce && heap_used(member->service_heap) > data + data / 4 + NOTICED_BYTES;
 }
 
-/* While a checkpoint is written, the log may grow by three eighths of its size, or by half of the data if that is more.
- * It may take `eighths` of that at once, and another half in step with the checkpoint; the rest is for reading back.
- * Has it taken more? A small checkpoint ends soon in any case. */
+/* Of its growth during a checkpoint, the log may take `eighths` at once, and another half in step with the checkpoint;
+ * the rest is for reading back. Has it taken more, or are writes held already? A small checkpoint ends soon in any
+ * case. */
 static bool log_is_ahead(const struct member *member, uint64_t eighths)
 {
     enum { STEPS = 1024 };
     const struct checkpointing *state = &member->checkpointing;
-    uint64_t growth = member->node->options->log_bytes / 8 * 3;
+    uint64_t growth = member_log_growth(member);
     if (growth == 0 || state->data_bytes <= LARGE_PIECE_BYTES)
         return false;
-    uint64_t half = member->service->bytes_used(member->service_self) / 2;
+    if (member_log_excess(member) > 0)
+        return true;
     uint64_t done = state->added_bytes < state->data_bytes ? STEPS * state->added_bytes / state->data_bytes : STEPS;
-    growth = half > growth ? half : growth;
     uint64_t share = growth / 8 * eighths + growth / 2 * done / STEPS;
     share += member->node->options->wal_segment_bytes; /* the log counts its current segment as full */
     return wal_cut(member->node->wal, member->spec->group, 0, share) > state->began_position;

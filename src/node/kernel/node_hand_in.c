@@ -78,6 +78,7 @@ static void hand_in_one(struct member *member, struct lane *lane, struct outgoin
     if (outgoing->bytes.size >> 20 > 0)
         begin_transit(member, lane, outgoing);
     outgoing->with_member = true;
+    outgoing->position = wal_next_position(member->node->wal, member->spec->group);
     struct event event = {.kind = EVENT_REQUEST};
     event.request = (struct event_request){
         .kind = lane->read ? REQUEST_READ : REQUEST_UPDATE,
@@ -199,6 +200,15 @@ void lane_given_back(struct member *member, struct lane *lane, uint64_t first, u
     }
 }
 
+/* The oldest bundle cannot have been answered yet (node_pressure.c). Repeating it would only make the log longer. */
+static bool is_held(const struct member *member, struct lane *lane)
+{
+    if (member->cutting.held_from == 0 || lane->read || lane->bundles_head == lane->bundles_tail)
+        return false;
+    const struct outgoing *oldest = lane_bundle(lane, lane->bundles_head);
+    return oldest->with_member && oldest->position >= member->cutting.held_from;
+}
+
 static void retry_lane(struct member *member, struct lane *lane)
 {
     if (lane->again_at_ns <= member->node->now_ns) {
@@ -207,6 +217,8 @@ static void retry_lane(struct member *member, struct lane *lane)
         lane->bundles_looked = lane->bundles_head;
     }
     extend_transit(member, lane);
+    if (is_held(member, lane))
+        lane->retry_at_ns = member->node->now_ns + member_patience_ns(member);
     if (lane->retry_at_ns < lane->in_transit_until_ns)
         lane->retry_at_ns = lane->in_transit_until_ns;
     if (lane->retry_at_ns > member->node->now_ns)

@@ -108,10 +108,17 @@ static bool ticks_soon(struct member *member)
            member->tick_at_ns < member_time_ns(member) + 4 * PATROL_MS * NS_PER_MS;
 }
 
+/* No event tells when the checkpoint of another group releases them (node_pressure.c). */
+static bool holds_records(const struct member *member)
+{
+    uint64_t held_from = member->cutting.held_from;
+    return held_from != 0 && held_from < wal_next_position(member->node->wal, member->spec->group);
+}
+
 /* With what goes on without events and timers. */
 static bool is_busy(const struct member *member)
 {
-    bool files = member->checkpointing.writer != NULL || member->adopting.phase != ADOPT_NONE;
+    bool files = member->checkpointing.writer != NULL || member->adopting.phase != ADOPT_NONE || holds_records(member);
     bool successor = member_learns(member) || member->instance.stopped || parts_busy(member, NEEDS_EVERY_TURN);
     return files || successor || member->rest.untidy || member->resume_due || member_has_input(member);
 }

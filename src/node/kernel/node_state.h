@@ -66,6 +66,7 @@ struct outgoing {
     uint32_t handed; /* how often it was handed to the member and not given back */
     uint32_t ticks;  /* failed commands that were replaced; a bundle of nothing else is handed in to fill the gap */
     bool with_member;
+    uint64_t position; /* the next of the group's log when it was last handed in */
 };
 
 struct lane {
@@ -126,6 +127,7 @@ struct checkpointing {
     size_t piece_sent;
     uint64_t began_position;          /* of the log */
     uint64_t data_bytes, added_bytes; /* of the service then, that it is to write; of the file so far */
+    uint64_t lead_bytes;              /* the most by which it has been ahead of the slowest pace (node_pressure.c) */
     bool service_open, service_done, finishing;
     int64_t next_piece_ns; /* pieces keep a distance, so that commands and the other processes get their time */
 };
@@ -135,9 +137,10 @@ struct cutting {
     bool asked;    /* by node_checkpoint_ask, and the member has not heard it yet */
     uint64_t told; /* position; 0: nothing */
     int64_t told_ns;
-    uint32_t failures; /* checkpoints in a row that found no room, the last at told_ns */
-    uint64_t segments; /* of the log when its size was looked at last, */
-    int64_t look_ns;   /* and when that is due again though they are as many */
+    uint32_t failures;  /* checkpoints in a row that found no room, the last at told_ns */
+    uint64_t segments;  /* of the log when its size was looked at last, */
+    int64_t look_ns;    /* and when that is due again though they are as many */
+    uint64_t held_from; /* as in EVENT_STORED (node_pressure.c) */
 };
 
 /* LEAVE: the holder is given up, and its file too once the disk has done with it. REST: it found no room, and the
@@ -452,6 +455,7 @@ struct node {
     uint32_t checkpoints_open, checkpoints_urged; /* that are being written; that members were asked for in this turn,
                                                    */
     uint64_t urged_turn;                          /* which is this one */
+    uint64_t log_excess_bytes; /* so much at the end of the log waits for a checkpoint (node_pressure.c) */
     struct heap *heap;
     struct disk *disk;
     struct wal *wal;

@@ -9,6 +9,7 @@
 #include "node/kernel/node_assembly.h"
 #include "node/kernel/node_crowd.h"
 #include "node/kernel/node_parts.h"
+#include "node/kernel/node_pressure.h"
 
 enum { TIMEOUTS_A_TURN_MAX = 64, ROOM_SCARCE = 1 << 30 };
 
@@ -133,13 +134,14 @@ void member_step_stored(struct member *member)
     /* Where there is little, a record may wait until there is room for all of it. */
     bool room_turned = (room == 0) != (member->room_told == 0) ||
                        (room > member->room_told && member->room_told < ROOM_SCARCE);
-    uint64_t cut = member_log_cut(member);
-    if (stored <= member->stored_told && !room_turned && cut == 0)
+    uint64_t cut = member_log_cut(member), held_from = member_held_from(member);
+    if (stored <= member->stored_told && !room_turned && cut == 0 && held_from == member->cutting.held_from)
         return;
     if (stored < member->stored_told) stored = member->stored_told;
     member_release_held(member, stored);
     member->stored_told = stored;
     member->room_told = room;
+    member->cutting.held_from = held_from;
     if (stored == member->instance.stop_position && stored > member->start.position)
         stored--; /* that record is not the core's */
     struct event event = {.kind = EVENT_STORED};
@@ -147,7 +149,8 @@ void member_step_stored(struct member *member)
                                          .room_bytes = room,
                                          .cut = cut,
                                          .latency_ns = node->counters.last_sync_ns,
-                                         .spacing = member_checkpoint_spacing(member)};
+                                         .spacing = member_checkpoint_spacing(member),
+                                         .held_from = held_from};
     member_step(member, &event);
 }
 
@@ -496,6 +499,7 @@ void member_start(struct member *member)
     member_step(member, &event);
     member_time_restored(member);
     member->room_told = UINT64_MAX; /* it has heard nothing of a full disk yet */
+    member->cutting.held_from = 0;
     member_start_service(member);
 }
 
@@ -542,6 +546,7 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
         return;
     parts_on_node(node, TURN_HOSTING);
     node_kept_turn(node);
+    node_measure_excess(node);
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         if (member_stays_calm(member))
             continue;

@@ -59,11 +59,17 @@ static bool awaits_other_shard(const struct member *member)
     return false;
 }
 
+/* Some of what it has stored is held (kernel/node_pressure.c). */
+static bool waits_for_checkpoint(const struct member *member)
+{
+    return member->cutting.held_from != 0 && member->cutting.held_from <= member->stored_told;
+}
+
 bool member_may_learn(const struct member *member)
 {
     const struct node *node = member->node;
     return !node->failed && wal_room(node->wal) > 0 && wal_write_size(node->wal) < UNWRITTEN_BYTES_MAX &&
-           !awaits_other_shard(member);
+           !waits_for_checkpoint(member) && !awaits_other_shard(member);
 }
 
 /* ---- believing ---- */

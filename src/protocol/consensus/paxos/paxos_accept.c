@@ -173,8 +173,10 @@ void paxos_accept_turn(struct paxos *self, const struct event *event, struct eff
 {
     if (self->leader != 0 && self->beat_ack_due)
         send_beat_ack(self, out);
-    if (self->leader != 0 && self->ack_due)
+    bool is_held = self->ack_due && own_disk_holds(&self->disk, self->match_after);
+    if (self->leader != 0 && self->ack_due && !is_held)
         send_accepted(self, event, out);
-    self->beat_ack_due = self->ack_due = false;
+    self->beat_ack_due = false;
+    self->ack_due = is_held;
     paxos_read_ask(self, event, out);
 }

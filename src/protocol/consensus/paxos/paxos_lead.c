@@ -82,12 +82,21 @@ void paxos_heartbeat(struct paxos *self, const struct event *event, struct effec
     effect_arm(out, PAXOS_SLOT, PAXOS_TIMER_HEARTBEAT, 0, event->now_ns + self->spec->tuning.heartbeat_ns);
 }
 
+/* `last`, or the slot before the first one up to there that is held. */
+static uint64_t before_held(const struct paxos *self, uint64_t last)
+{
+    for (uint64_t slot = self->commit + 1; self->disk.held_from != 0 && slot <= last; slot++)
+        if (own_disk_holds(&self->disk, paxos_window_at(&self->window, slot)->position))
+            return slot - 1;
+    return last;
+}
+
 /* Accepted by a majority in one ballot: chosen (PMS 2.2). Whose clients wait is told at once. */
 static void choose_counted(struct paxos *self)
 {
-    self->peers.commit_due = false;
     uint64_t before = self->commit;
-    uint64_t chosen = peers_matched(&self->peers);
+    uint64_t matched = peers_matched(&self->peers), chosen = before_held(self, matched);
+    self->peers.commit_due = chosen < matched;
     if (paxos_ablated(self, PAXOS_ABLATION_LEARN_EARLY))
         chosen = self->own_match;
     if (chosen <= before)

@@ -93,11 +93,24 @@ void raft_heartbeat(struct raft *self, const struct event *event, struct effects
     effect_arm(out, RAFT_SLOT, RAFT_TIMER_HEARTBEAT, 0, event->now_ns + self->spec->tuning.heartbeat_ns);
 }
 
+/* `index`, or the boundary before the first entry up to there that is held. */
+static uint64_t before_held(const struct raft *self, uint64_t index)
+{
+    for (uint64_t at = self->committed; self->disk.held_from != 0 && at < self->log.tail; at++) {
+        const struct raft_slot *slot = raft_log_at(&self->log, at);
+        if (slot->index > index)
+            break;
+        if (own_disk_holds(&self->disk, slot->position))
+            return slot->index - 1;
+    }
+    return index;
+}
+
 /* Thesis 3.6.2 and figure 3.7: counting replicas commits entries of the own term only, earlier ones with them. */
 static void commit_counted(struct raft *self)
 {
-    self->peers.commit_due = false;
-    uint64_t index = peers_matched(&self->peers);
+    uint64_t matched = peers_matched(&self->peers), index = before_held(self, matched);
+    self->peers.commit_due = index < matched;
     bool own_term = index >= self->term_first || raft_ablated(self, RAFT_ABLATION_COMMIT_OLD_TERM);
     if (index <= self->commit || !own_term)
         return;

@@ -181,7 +181,9 @@ void raft_follow_turn(struct raft *self, const struct event *event, struct effec
         };
         effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_ROUND_ACK, &ack, self->leader);
     }
-    if (self->leader != 0 && self->ack_due) {
+    uint64_t position = self->ack_due ? position_of(self, self->matched) : 0;
+    bool is_held = own_disk_holds(&self->disk, position);
+    if (self->leader != 0 && self->ack_due && !is_held) {
         const struct raft_append_ack ack = {
             .term = self->term,
             .match = self->matched,
@@ -189,10 +191,11 @@ void raft_follow_turn(struct raft *self, const struct event *event, struct effec
             .voter = peers_word(!raft_refills(self), self->disk.full),
         };
         uint64_t after = raft_hard_after(self, event, out);
-        uint64_t records = own_disk_after(&self->disk, position_of(self, self->matched));
+        uint64_t records = own_disk_after(&self->disk, position);
         effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_APPEND_ACK, &ack, self->leader)->after =
             records > after ? records : after;
     }
-    self->round_ack_due = self->ack_due = false;
+    self->round_ack_due = false;
+    self->ack_due = is_held;
     raft_read_ask(self, event, out);
 }

@@ -17,8 +17,9 @@ struct own_disk {
     bool full;        /* no room for new work */
     uint64_t room;    /* … and bytes that there is room for; 0 without being full: as many as one likes */
     int64_t full_since_ns;
-    uint64_t cut;     /* a checkpoint is wanted that keeps no record before this position; 0: none is */
-    uint64_t spacing; /* bytes of log between two checkpoints, at least */
+    uint64_t cut;       /* a checkpoint is wanted that keeps no record before this position; 0: none is */
+    uint64_t spacing;   /* bytes of log between two checkpoints, at least */
+    uint64_t held_from; /* entries from this position on wait for a checkpoint that is behind the log; 0: none do */
 };
 
 /* A restarted member: everything up to `position` is on disk. */
@@ -44,6 +45,7 @@ static inline bool own_disk_stored(struct own_disk *disk, const struct event_sto
     disk->full = stored->room_bytes == 0;
     disk->room = stored->room_bytes;
     disk->spacing = stored->spacing;
+    disk->held_from = stored->held_from;
     if (stored->cut != 0)
         disk->cut = stored->cut;
     if (stored->position <= disk->stored)
@@ -75,6 +77,12 @@ static inline bool own_disk_takes(struct own_disk *disk, uint64_t size, int64_t 
 static inline bool own_disk_stays_full(const struct own_disk *disk, int64_t now_ns, int64_t timeout_ns)
 {
     return disk->full && now_ns - disk->full_since_ns > timeout_ns;
+}
+
+/* Is the entry at that position neither to be acknowledged nor committed yet? That slows down whoever writes. */
+static inline bool own_disk_holds(const struct own_disk *disk, uint64_t position)
+{
+    return disk->held_from != 0 && position >= disk->held_from;
 }
 
 /* The position that a message which depends on it must wait for: 0 when it is on disk already. */

@@ -1,0 +1,97 @@
+/* Back-pressure: only a finished checkpoint lets the log be cut, so the log must not grow faster than a checkpoint
+ * advances.
+ *
+ * A checkpoint begins at the latest when its group's log has five eighths of the log's size, or the size of the data if
+ * that is more. The log may then grow by member_log_growth. Half of that is free, and the checkpoint hurries meanwhile
+ * (node_checkpoint.c). The other half is given out as the checkpoint is written and read back. A log that was too long
+ * from the start gets only this second half.
+ *
+ * The newest records, as far as they exceed that allowance, are *held*: a leader does not commit them, a follower does
+ * not acknowledge them, and a learner takes no more. They are stored and sent as usual, so no request is lost or
+ * refused. Clients wait for their replies, and the protocol's windows bound what else arrives. All groups share the
+ * log, so the records of all are held. PBFT's are not, since its members would take a slow primary for a faulty one.
+ *
+ * This cannot deadlock, since a checkpoint waits only for the disk. The exception is a standby's, which waits for more
+ * of the log once it is written, and holds nothing then. The allowance always rises by at least a segment each
+ * second, so writes go on even if a checkpoint hangs. */
+#include "node/kernel/node_pressure.h"
+
+#include "base/time.h"
+#include "node/node_rules.h"
+
+enum {
+    STEPS = 1024,
+    WRITING_STEPS = 768, /* the others are for reading back */
+};
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static uint64_t beyond(uint64_t bytes, uint64_t allowed)
+{
+    return bytes > allowed ? bytes - allowed : 0;
+}
+
+static uint64_t share(uint64_t steps, uint64_t done, uint64_t all)
+{
+    return done < all ? steps * done / all : steps;
+}
+
+static uint64_t steps_done(const struct checkpointing *state)
+{
+    if (!state->finishing)
+        return share(WRITING_STEPS, state->added_bytes, state->data_bytes);
+    return WRITING_STEPS + share(STEPS - WRITING_STEPS, checkpoint_verified_bytes(state->writer), state->added_bytes);
+}
+
+uint64_t member_log_growth(const struct member *member)
+{
+    uint64_t size = member->node->options->log_bytes;
+    return size > 0 ? larger(size / 8 * 3, member->service->bytes_used(member->service_self) / 2) : 0;
+}
+
+/* What the slowest pace has allowed since the checkpoint began. */
+static uint64_t bytes_for_time(const struct member *member)
+{
+    const struct node *node = member->node;
+    return node->options->wal_segment_bytes * (uint64_t)((node->now_ns - member->saving.began_ns) / NS_PER_MS) / 1000;
+}
+
+static uint64_t lead_bytes(const struct member *member)
+{
+    uint64_t for_progress = member_log_growth(member) / 2 * steps_done(&member->checkpointing) / STEPS;
+    return larger(member->checkpointing.lead_bytes, beyond(for_progress, bytes_for_time(member)));
+}
+
+uint64_t member_log_excess(const struct member *member)
+{
+    const struct checkpointing *state = &member->checkpointing;
+    const struct node *node = member->node;
+    if (state->writer == NULL || (!state->service_open && !state->finishing) || node->options->log_bytes == 0 ||
+        rule_is_off(member->spec, SAFEGUARD_BACK_PRESSURE))
+        return 0;
+    uint64_t start = node->options->log_bytes / 8 * 5, segment = node->options->wal_segment_bytes;
+    uint64_t half = member_log_growth(member) / 2, earned = lead_bytes(member) + bytes_for_time(member);
+    /* Older records that are kept for a reader have limits of their own (succession/trail.c). */
+    uint64_t length = wal_bytes_from(node->wal, member->spec->group, member->checkpoint_head.keep_from);
+    uint64_t grown = wal_bytes_from(node->wal, member->spec->group, state->began_position);
+    uint64_t unearned = larger(start, member->service->bytes_used(member->service_self)) + half;
+    uint64_t excess = beyond(length, unearned + earned);
+    uint64_t most = beyond(grown, segment + earned); /* the segment in which it began was there before */
+    return excess < most ? excess : most;
+}
+
+void node_measure_excess(struct node *node)
+{
+    node->log_excess_bytes = 0;
+    if (node->checkpoints_open == 0 || wal_counters(node->wal)->segment_bytes <= node->options->log_bytes / 4 * 3)
+        return;
+    for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
+        if (member->checkpointing.writer == NULL)
+            continue;
+        member->checkpointing.lead_bytes = lead_bytes(member);
+        node->log_excess_bytes = larger(node->log_excess_bytes, member_log_excess(member));
+    }
+}

@@ -1,0 +1,23 @@
+/* Back-pressure on writes while a checkpoint is behind the log (node_pressure.c). */
+#ifndef LOCKSTEP_NODE_KERNEL_NODE_PRESSURE_H
+#define LOCKSTEP_NODE_KERNEL_NODE_PRESSURE_H
+
+#include "node/kernel/node_state.h"
+
+/* By how many bytes the log is meant to grow at most while the member writes a checkpoint; 0: it has no limit. */
+uint64_t member_log_growth(const struct member *member);
+/* By how many bytes the log is longer than the member's checkpoint allows at its present stage; 0 without one. */
+uint64_t member_log_excess(const struct member *member);
+/* Sets node.log_excess_bytes, before the members of a turn are stepped. */
+void node_measure_excess(struct node *node);
+
+/* For event_stored.held_from. */
+static inline uint64_t member_held_from(const struct member *member)
+{
+    const struct node *node = member->node;
+    if (node->log_excess_bytes == 0 || spec_proven(member->spec))
+        return 0;
+    return wal_cut(node->wal, member->spec->group, 0, node->log_excess_bytes);
+}
+
+#endif
