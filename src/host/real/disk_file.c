@@ -87,6 +87,13 @@ static bool direct_ended(int fd)
     return flags >= 0 && (flags & O_DIRECT) != 0 && fcntl(fd, F_SETFL, flags & ~O_DIRECT) == 0;
 }
 
+/* False: the file system has no O_DIRECT, or it was on already. */
+static bool direct_begun(int fd)
+{
+    int flags = fcntl(fd, F_GETFL);
+    return flags >= 0 && (flags & O_DIRECT) == 0 && fcntl(fd, F_SETFL, flags | O_DIRECT) == 0;
+}
+
 static int open_error(void)
 {
     return errno == EMFILE || errno == ENFILE ? ERROR_BUSY : disk_error_from_errno(errno);
@@ -299,10 +306,16 @@ static bool is_unsupported(int error)
  * large checkpoint would flood the disk, and the log's writes would wait behind all of it.
  *
  * Linux reports a failed write once for each open file, to the first call that waits for it. That is this call, so the
- * later DISK_SYNC would succeed. */
+ * later DISK_SYNC would succeed.
+ *
+ * Aligned pieces bypass the cache, since fetch would drop their pages anyway. */
 static int write_behind(const struct disk_job *job)
 {
+    bool aligned = ((uintptr_t)job->data | job->offset | job->size) % DISK_ALIGNMENT == 0;
+    bool direct = aligned && job->size >= WRITE_BEHIND_SIZE && direct_begun(job->fd);
     int status = write_all(job->fd, job->data, (size_t)job->size, job->offset);
+    if (direct)
+        (void)direct_ended(job->fd);
     if (status != OK || job->size < WRITE_BEHIND_SIZE)
         return status;
     unsigned flags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
