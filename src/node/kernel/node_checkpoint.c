@@ -36,6 +36,7 @@ enum {
     LOOK_MS = 1000,
     SPACING_LOGS_MAX = 4,
     SPACING_SEGMENTS_MAX = 128, /* each is an open file */
+    LARGE_COMMAND_BYTES = 1024, /* on average */
     CROWDED_OPEN_MAX = 4,
     HURRY_BYTES_A_NUMBER = 4096,
     REPLAY_STEPS_MAX = 150000000,
@@ -73,15 +74,25 @@ int64_t member_checkpoint_next_ns(const struct member *member)
 
 /* ---- the log's size ---- */
 
+/* Large commands are as fast to execute again as a checkpoint is to load, and it is the disk's bandwidth that limits
+ * them. So they get twice the usual log, or twice the data if that is less. 0: the commands are small. */
+static uint64_t spacing_of_large_commands(const struct member *member, uint64_t data)
+{
+    uint64_t usual = member->spec->tuning.checkpoint_log_bytes;
+    bool are_few = member->state_index - member->checkpoint_index < usual / LARGE_COMMAND_BYTES;
+    return are_few && !spec_proven(member->spec) ? 2 * (data < usual ? data : usual) : 0;
+}
+
 /* Half of the data: then checkpoints write twice as much as the log, and a restart executes half as much as it loads.
  */
 uint64_t member_checkpoint_spacing(const struct member *member)
 {
-    uint64_t size = member->node->options->log_bytes, half = member->service->bytes_used(member->service_self) / 2;
+    uint64_t size = member->node->options->log_bytes, data = member->service->bytes_used(member->service_self);
+    uint64_t large = spacing_of_large_commands(member, data), wanted = large > data / 2 ? large : data / 2;
     uint64_t most = SPACING_SEGMENTS_MAX * member->node->options->wal_segment_bytes;
     if (most > SPACING_LOGS_MAX * size)
         most = SPACING_LOGS_MAX * size;
-    return half <= size / 4 ? 0 : half < most ? half : most;
+    return wanted <= size / 4 ? 0 : wanted < most ? wanted : most;
 }
 
 /* Is it time to say it again? */

@@ -143,6 +143,7 @@ static void much_data_has_a_longer_log(void **state)
 static void much_data_has_rarer_checkpoints(void **state)
 {
     struct machine *machine = bench_machine(*state, 1);
+    machine->spec.tuning.checkpoint_log_bytes = LOG / 8;
     static const uint64_t data[] = {LOG / 4, LOG, 12 * LOG}, wanted[] = {0, LOG / 2, 4 * LOG};
     for (size_t i = 0; i < 3; i++) {
         grow(machine, (int64_t)data[i]);
@@ -153,6 +154,24 @@ static void much_data_has_rarer_checkpoints(void **state)
     grow(machine, 20 * LOG);
     assert_true(add(machine));
     assert_int_equal(spacing, 128 * SEGMENT);
+}
+
+/* If 256 commands fill a quarter of this log, they have 1 KiB each. */
+static void large_commands_have_rarer_checkpoints(void **state)
+{
+    struct machine *machine = bench_machine(*state, 1);
+    static const uint64_t data[] = {LOG / 16, LOG / 16 * 3, LOG / 2}, wanted[] = {0, LOG / 8 * 3, LOG / 2};
+    machine->spec.tuning.checkpoint_log_bytes = LOG / 4;
+    obedient = false;
+    for (size_t i = 0; i < 3; i++) {
+        grow(machine, (int64_t)data[i]);
+        assert_true(add(machine));
+        assert_in_range(spacing, wanted[i], wanted[i] + wanted[i] / 100);
+    }
+    grow(machine, LOG / 4);
+    for (int i = 0; i < 256; i++)
+        assert_true(add(machine));
+    assert_int_equal(spacing, 0);
 }
 
 static bool checkpoints(const struct machine *machine)
@@ -407,6 +426,7 @@ int main(void)
         TEST(a_member_is_not_pestered),
         TEST(much_data_has_a_longer_log),
         TEST(much_data_has_rarer_checkpoints),
+        TEST(large_commands_have_rarer_checkpoints),
         TEST(a_checkpoint_hurries_before_its_member_has_too_many_entries),
         TEST(a_checkpoint_hurries_before_the_log_has_too_many_bytes),
         TEST(a_full_disk_is_made_room_on),
