@@ -351,7 +351,7 @@ static uint32_t lending(const struct coordinator *coordinator, const struct surv
 static void add_moves(struct coordinator *coordinator, const struct survey *found, bool commits, uint32_t host,
                       uint32_t home)
 {
-    uint32_t places[FRONT_GROUPS_MAX] = {0};
+    uint32_t places[FRONT_GROUPS_MAX];
     uint32_t count = descending(coordinator, places);
     bool travels = found->travels;
     for (uint32_t i = 0; travels && i < count; i++) {

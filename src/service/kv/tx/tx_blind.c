@@ -1,5 +1,5 @@
-/* Steps of a shard that have only *blind writes*: commands such as a plain SET, whose answer and effect do not depend
- * on what the key holds. Pipelines and MSET are mostly made of them.
+/* Steps that have only *blind writes*: commands such as a plain SET, whose answer and effect do not depend on what the
+ * key holds. Pipelines and MSET are mostly made of them.
  *
  * Such a step needs no workspace and no drafts. If it prepares, its commands are kept as they came, in one item, and
  * are executed at the commit. Their keys are locked as any others, but those locks are no rows: they are a hash table
@@ -201,7 +201,8 @@ bool blind_suits(const struct kv_call *call, const struct tx_step *step)
 {
     const struct kv *kv = call->kv;
     uint32_t flags = step->head.flags & ~(uint32_t)(TX_HOLDS | TX_PIECES | TX_QUEUES), count = 0;
-    if (!kv->shard.has_range || (flags != (TX_FIRST | TX_PREPARE) && flags != (TX_FIRST | TX_DECIDE)) ||
+    bool has_level = kv->shard.has_range || kv->level == 0 || kv->level >= LEVEL_SHARDS;
+    if (!has_level || (flags != (TX_FIRST | TX_PREPARE) && flags != (TX_FIRST | TX_DECIDE)) ||
         step->watched.size + step->parcel.size > 0 || !kv_meter_has_room(kv, room_for(step)) ||
         kv->bytes + room_for(step) > (call->admitted ? kv->admitted_max : kv->bytes_max))
         return false;

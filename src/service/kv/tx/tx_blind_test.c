@@ -31,6 +31,19 @@ static int tear_down(void **state)
     return 0;
 }
 
+static void test_a_group_that_is_no_shard_has_them_from_level_10_on(void **state)
+{
+    (void)state;
+    away.test->kv->shard.has_range = false;
+    kv_shard_store(away.test->kv);
+    away.test->level = LEVEL_SHARDS - 1;
+    expect_step(&away, "SET a 1", "+OK|", .id = 1, .flags = PREPARE);
+    assert_int_equal(away.test->kv->tx.blind.count, 0);
+    away.test->level = LEVEL_SHARDS;
+    expect_step(&away, "SET b 1", "+OK|", .id = 2, .flags = PREPARE);
+    assert_int_equal(away.test->kv->tx.blind.count, 1);
+}
+
 static void test_they_take_effect_at_the_commit_also_after_a_restart(void **state)
 {
     (void)state;
@@ -152,6 +165,7 @@ static void test_a_part_releases_its_own_keys_only(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(test_a_group_that_is_no_shard_has_them_from_level_10_on),
         TEST(test_they_take_effect_at_the_commit_also_after_a_restart),
         TEST(test_an_abort_leaves_nothing),
         TEST(test_the_home_executes_them_at_once_and_keeps_the_decision),

@@ -1,6 +1,8 @@
 /* The bytes of tx_words.h. */
 #include "service/kv/tx/tx_words.h"
 
+#include <endian.h>
+
 #include "base/crc32c.h"
 #include "service/kv/kv_call.h"
 
@@ -9,11 +11,13 @@ bool tx_id_equal(struct tx_id one, struct tx_id other)
     return one.node == other.node && one.incarnation == other.incarnation && one.number == other.number;
 }
 
+/* Not by store_u64, since gcc makes a hundred instructions of these bytes. */
 void tx_id_store(uint8_t out[TX_ID_SIZE], struct tx_id id)
 {
-    store_u32(out, __builtin_bswap32(id.node));
-    store_u64(out + 4, __builtin_bswap64(id.incarnation));
-    store_u64(out + 12, __builtin_bswap64(id.number));
+    uint32_t node = htobe32(id.node);
+    uint64_t rest[] = {htobe64(id.incarnation), htobe64(id.number)};
+    memcpy(out, &node, sizeof node);
+    memcpy(out + sizeof node, rest, sizeof rest);
 }
 
 struct tx_id tx_id_load(const uint8_t bytes[TX_ID_SIZE])
