@@ -504,12 +504,25 @@ static bool all_count(const struct node *node)
     return true;
 }
 
-/* Each member has stored, first of all, that it forgot: from here on its own records tell. */
+/* These members may never store anything. If the node waited for them, it would forget again at each start, in all its
+ * groups. A learner without a roster, such as the twin of a split that is held up, has no core. The core that it gets
+ * later is judged by the start with which this life began (member_start_kind). */
+static bool has_no_loss_to_note(const struct member *member)
+{
+    if (member_learns(member))
+        return node_known_roster(member->node, member->spec->group) == NULL;
+    return member->protocol->records.count == 0;
+}
+
+/* Each member has stored, first of all, that it forgot or that it only learns: from here on its own records tell. */
 static bool all_noted_loss(const struct node *node)
 {
-    for (uint32_t i = 0; i < node->member_count; i++)
-        if (wal_stored_position(node->wal, node->members[i]->spec->group) <= node->members[i]->start.position)
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        const struct member *member = node->members[i];
+        if (!has_no_loss_to_note(member) &&
+            wal_stored_position(node->wal, member->spec->group) <= member->start.position)
             return false;
+    }
     return true;
 }
 

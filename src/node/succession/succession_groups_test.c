@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/node_shards.h"
 #include "node/succession/succession_rules.h"
 #include "node/succession/succession_testing.h"
 #include "service/commands.h"
@@ -246,6 +247,61 @@ static void otherwise_two_healthy_members_stop(void **state)
     assert_false(survives_the_death_of_the_new_member(SAFEGUARD_LEARNER_JOINS_GROUPS));
 }
 
+/* ---- a disk that went back in time, with a member that stores nothing ---- */
+
+/* Node 3 is left alone, and starts as it does on one side of its mirror. */
+static void forgets_only_once(void)
+{
+    struct machine *third = bench_machine(bench, 3);
+    for (uint32_t id = 1; id <= CLUSTER; id++)
+        machine_stop(bench_machine(bench, id));
+    third->disk.door.may_be_stale = true;
+    start(3, false);
+    third->disk.door.may_be_stale = false;
+    pass(1000);
+    const struct member *silent = node_member_of(third->node, group);
+    assert_non_null(silent);
+    assert_int_equal(wal_stored_position(third->node->wal, group), silent->start.position);
+    assert_int_equal(node_member_of(third->node, DEFAULT)->start.kind, START_AMNESIAC);
+
+    machine_stop(third);
+    for (uint32_t id = 1; id <= CLUSTER; id++)
+        start(id, false);
+    assert_int_equal(node_member_of(third->node, DEFAULT)->start.kind, START_RESTARTED);
+}
+
+static bool holds_split_up(struct bench *unused, const struct header *header)
+{
+    (void)unused;
+    return header->group == DEFAULT && node_member_of(node_at(3), group) != NULL;
+}
+
+static void a_twin_that_waits_does_not_make_its_node_forget_again(void **state)
+{
+    (void)state;
+    group++;
+    bench->lose = holds_split_up;
+    if (!node_shard_split(node_at(1), DEFAULT, 0, ++cookie, why))
+        fail_msg("%s", why);
+    pass(200);
+    bench->lose = NULL;
+    forgets_only_once();
+    assert_null(node_known_roster(node_at(3), group));
+}
+
+static void nor_does_a_protocol_without_records(void **state)
+{
+    (void)state;
+    uint8_t k[4] = {0}, only[4] = {3};
+    const struct span words[] = {span_string("a"),  span_string("heartbeat"), span_string("none"),
+                                 span_string("a:"), span_of(k, sizeof k),     span_of(only, sizeof only)};
+    submit(1, DEFAULT, OP_GROUP_CREATE, words, 6);
+    assert_int_not_equal(answer_at(1)[0], '-');
+    group++;
+    pass(1000);
+    forgets_only_once();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -258,7 +314,14 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_seat_without_a_vote_is_enough_to_join_a_group, set_up_cluster, tear_down),
         cmocka_unit_test_setup_teardown(otherwise_two_healthy_members_stop, set_up_cluster, tear_down),
     };
+    const struct CMUnitTest forgetting[] = {
+        cmocka_unit_test_setup_teardown(a_twin_that_waits_does_not_make_its_node_forget_again, set_up_cluster,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(nor_does_a_protocol_without_records, set_up_cluster, tear_down),
+    };
     int failed = 0;
+    for (const char *const *name = (const char *[]){"raft", "paxos", NULL}; *name != NULL; name++)
+        failed += cmocka_run_group_tests_name(protocol_name = *name, forgetting, NULL, NULL);
     for (const char *const *name = (const char *[]){"raft", "paxos", NULL}; *name != NULL; name++)
         failed += cmocka_run_group_tests_name(protocol_name = *name, replacing, NULL, NULL);
     for (const char *const *name = (const char *[]){"raft", "paxos", "pbft", NULL}; *name != NULL; name++)
