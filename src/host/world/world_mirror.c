@@ -497,10 +497,13 @@ int mirrored_boot(struct process *process, char *why, size_t why_size)
 
 /* ---- faults ---- */
 
-/* A node that starts with one side counts as a lost disk, which the others must be able to bear. */
+/* A node that starts with one side counts as a lost disk, which the others must be able to bear. The world knows for
+ * its first group alone whether an earlier loss has been made good. */
 static bool others_are_whole(const struct process *process)
 {
     const struct world *world = process->world;
+    if (world->options.groups_max > 0 && (world->acts.forgot & ~place_set_of(process->place)) != 0)
+        return false;
     for (const struct process *other = world->processes; other < world->processes + world->member_count; other++)
         if (other != process &&
             (!other->whole || !other->mirror->sides[0].current || !other->mirror->sides[1].current ||
@@ -523,7 +526,7 @@ static bool break_side(struct process *process, struct side *side, struct side *
     if (is_broken(side) || !others_are_whole(process))
         return false;
     if (only && world->options.groups_max > 0 && world->acts.forgot != 0)
-        return false; /* the world knows for its first group alone whether an earlier loss has been made good */
+        return false; /* not even the same node is made to forget twice */
     if (only ? item->amount != 0 || other->decayed || !process->up : !may_lean_on(other))
         return false;
     side->fails_until_ns = item->duration_ns == PLAN_FOREVER ? PLAN_FOREVER : world->now_ns + item->duration_ns;
