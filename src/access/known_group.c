@@ -51,12 +51,14 @@ static void raise_level(struct known_group *entry, uint32_t level)
         entry->level = (uint16_t)level;
 }
 
+/* A member below LEVEL_SHARDS serves no other node, so a request to a remote group waits for that level. This says
+ * nothing about the level that the group has now, and the node may come to host it. So it is not remembered. */
 bool known_group_has_level(struct access *access, uint32_t group, uint32_t level)
 {
     struct known_group *entry = known_group_of(access, group);
     struct node_group_status status;
     if (entry->level < level && node_reaches_remotely(access->node, group) && !node_hosts(access->node, group))
-        raise_level(entry, LEVEL_SHARDS); /* a replica of a lower level serves no remote member */
+        return level <= LEVEL_SHARDS;
     if (entry->level < level && node_group_status(access->node, group, &status) && status.spec->served_by == NULL)
         raise_level(entry, status.level);
     return entry->level >= level;
@@ -64,6 +66,6 @@ bool known_group_has_level(struct access *access, uint32_t group, uint32_t level
 
 void known_group_note_level(struct access *access, uint32_t group, uint32_t level)
 {
-    if (node_hosts(access->node, group))
+    if (node_hosts(access->node, group) || node_reaches_remotely(access->node, group))
         raise_level(known_group_of(access, group), level);
 }

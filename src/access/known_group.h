@@ -22,10 +22,10 @@ struct known_groups {
     struct known_group list[DIRECTORY_GROUPS_MAX + 1]; /* ascending; `default` is always the first */
 };
 
-/* The entry of a group that is hosted here, made if there is none. It is valid until the next call. */
+/* The entry of a group that is hosted or reached from here, made if there is none. It is valid until the next call. */
 struct known_group *known_group_of(struct access *access, uint32_t group);
 bool known_group_has_level(struct access *access, uint32_t group, uint32_t level);
-/* The group has shown that it has this level. Does nothing unless the group is hosted here. */
+/* The group has shown that it has this level. Does nothing unless the group is hosted or reached from here. */
 void known_group_note_level(struct access *access, uint32_t group, uint32_t level);
 
 #endif

@@ -7,7 +7,20 @@
 #include "front/front_errand.h"
 #include "front/front_text.h"
 #include "front/front_wrapper.h"
+#include "node/node_shards.h"
 #include "service/kv/dump/rdb.h"
+
+/* A request that waits for a remote group goes to this node's own member as soon as there is one, whatever its level.
+ * If the group then did not know the command, ONCE would keep that error as the outcome. So a remote group is asked
+ * too, unless it began at that level. */
+static bool is_known_at_level(struct front *front, uint32_t group, uint32_t level)
+{
+    const struct node *node = front->node;
+    if (node_hosts(node, group) || !node_reaches_remotely(node, group))
+        return known_group_has_level(&front->access, group, level);
+    return node_birth_level(node) >= level || directory_is_shard(directory_find_number(node_directory(node), group)) ||
+           known_group_of(&front->access, group)->level >= level;
+}
 
 static bool needs_types(const struct front_call *call)
 {
@@ -33,7 +46,7 @@ bool front_level_unknown(struct front_call *call, uint32_t *group)
     uint32_t groups[FRONT_GROUPS_MAX], count = 1;
     if (needs_users(call))
         return front_route(call->connection, call->spec, &call->words, group) == NULL &&
-               !known_group_has_level(&call->front->access, *group, LEVEL_OPERATED);
+               !is_known_at_level(call->front, *group, LEVEL_OPERATED);
     if (call->untyped || !needs_types(call))
         return false;
     if (front_goes_everywhere(call))
@@ -42,7 +55,7 @@ bool front_level_unknown(struct front_call *call, uint32_t *group)
         return false; /* it is refused for that */
     for (uint32_t i = 0; i < count; i++) {
         *group = groups[i];
-        if (!known_group_has_level(&call->front->access, *group, LEVEL_TYPES))
+        if (!is_known_at_level(call->front, *group, LEVEL_TYPES))
             return true;
     }
     return false;
@@ -132,7 +145,7 @@ static bool has_key_below_level(const struct front_call *call, uint32_t *group)
         *group = front_group_of_key(call->front, word);
         if (front_reach(call->connection, *group, word) != NULL)
             return false; /* it is refused for that */
-        if (!known_group_has_level(&call->front->access, *group, front_level_of_new(call->spec)))
+        if (!is_known_at_level(call->front, *group, front_level_of_new(call->spec)))
             return true;
     }
     return false;
@@ -145,7 +158,7 @@ bool front_new_level_unknown(struct front_call *call, uint32_t *group)
         return false;
     if (front_route(call->connection, call->spec, &call->words, group) != NULL)
         return has_key_below_level(&inner, group);
-    return !known_group_has_level(&call->front->access, *group, front_level_of_new(inner.spec));
+    return !is_known_at_level(call->front, *group, front_level_of_new(inner.spec));
 }
 
 static enum front_outcome new_level_heard(struct front_call *call)
