@@ -44,16 +44,45 @@ static void note_cold(struct member *member, const struct fellow *fellow)
         state->cold_ns = fellow->cold_ns;
 }
 
+/* Begins with what was gathered. The log stays held from where the learner is, in case the batch is lost. */
+static int read_batch(struct member *member, struct fellow *to, size_t size, struct buffer *out)
+{
+    struct gathering *gathering = &to->gathering;
+    *out = gathering->bytes.size > 0 ? gathering->bytes : node_buffer_take(member->node);
+    buffer_init(&gathering->bytes, member->node->heap);
+    int error = member_trail_read(member, to, out->size > 0 ? gathering->last_index : to->after, size, out);
+    if (error == OK) {
+        gathering->last_index = to->hold.read_to;
+        to->hold.after = to->after;
+    }
+    return error;
+}
+
+/* One read from the disk may bring only a few of the group's records, since the log has padding and other groups too.
+ * With one such read in a round trip, a far learner might never catch up. So its batch waits for further reads. */
+static bool awaits_next_read(const struct node *node, const struct fellow *to)
+{
+    return to->cold_ns > node->now_ns && to->cold_ns < to->gathering.until_ns;
+}
+
 static void answer(struct member *member, struct fellow *to)
 {
     struct node *node = member->node;
     const struct group_spec *spec = member->spec;
     const struct peer *peer = node_peer_of(node, to->node);
     to->waits = false;
-    if (peer == NULL || !peer->connected || peer->large_bytes > 0) /* the last one is still on its way */
+    if (peer == NULL || !peer->connected || peer->large_bytes > 0) { /* the last one is still on its way */
+        buffer_free(&to->gathering.bytes);
         return;
-    struct buffer bytes = node_buffer_take(node);
-    int error = member_trail_read(member, to, to->after, batch_bytes(&spec->tuning, peer), &bytes);
+    }
+    struct buffer bytes;
+    int error = read_batch(member, to, batch_bytes(&spec->tuning, peer), &bytes);
+    if (error == OK && bytes.size > 0 && awaits_next_read(node, to)) {
+        to->gathering.bytes = bytes;
+        to->waits = true;
+        note_cold(member, to);
+        return;
+    }
     const struct fill_batch batch = {member->state_index, spec->instance, member_leader_for_learners(member),
                                      buffer_span(&bytes)};
     if (error == OK && to->follows)
@@ -83,6 +112,11 @@ void member_hears_ask(struct member *member, struct fellow *from, const struct f
     /* Only the checkpoints of one instance are the same at all its members. */
     if (ask->want == WANT_CHECKPOINT && !member_learns(member) && member->checkpoint_index <= member->spec->before)
         member->cutting.asked = member->touched = true;
+    if (ask->after != from->after)
+        buffer_free(&from->gathering.bytes);
+    /* Any other question also tests whether this node is alive, so it is answered at once. */
+    int64_t gathers_ns = ask->want == WANT_NEXT ? node_round_trip_ns(member->node, from->node) / 2 : 0;
+    from->gathering.until_ns = member->node->now_ns + gathers_ns;
     from->after = ask->after;
     from->waits = state->awaited = true;
     state->awaited_by_seat |= !from->follows;

@@ -3,6 +3,7 @@
 #include "node/succession/succession_testing.h"
 
 enum { REPLICA = 2, SEGMENT_BYTES = 256 << 10, WRITES_A_SEGMENT = SEGMENT_BYTES / DISK_ALIGNMENT };
+enum { FAR_SEGMENTS = 14 };
 
 /* One voter, which writes checkpoints only to keep its log that short, and one replica. */
 static void grow(uint64_t log_bytes, const char *const *rules_off)
@@ -54,6 +55,55 @@ static void without_the_rule_it_reads_all_at_once(void **state)
     assert_true(most_cold_reads(RULE_LIST(REPLICA_READS_UNPACED)) > 1);
 }
 
+/* Messages take half a round trip, and the voter's disk completes its fetches in between. */
+static int round_trips_to_catch_up(void)
+{
+    enum { ROUND_TRIP_MS = 100 };
+    struct machine *voter = bench_machine(bench, 1), *learner = bench_machine(bench, REPLICA);
+    const uint64_t *reads = &node_wal_counters(voter->node)->reads_cold, first = *reads;
+    int ms = 0;
+    machine_stop(learner);
+    add(1, FAR_SEGMENTS * (uint32_t)(voter->options.wal_segment_bytes / DISK_ALIGNMENT));
+    start(REPLICA, false);
+    bench_connect(bench, 1, REPLICA);
+    voter->disk.completes_later = true;
+    for (; (uint64_t)machine_tally(learner)->total < total; ms++, bench->now_ns += NS_PER_MS) {
+        assert_true(ms < 100 * ROUND_TRIP_MS);
+        node_peer_of(voter->node, REPLICA)->round_trip_ns = ROUND_TRIP_MS * NS_PER_MS;
+        uint64_t before = *reads;
+        machine_settle(voter);
+        machine_disk(voter);
+        machine_settle(learner);
+        assert_true(*reads - before <= 1);
+        if (ms % ROUND_TRIP_MS == 0)
+            (void)bench_carry(bench, REPLICA, 1);
+        if (ms % ROUND_TRIP_MS == ROUND_TRIP_MS - 1)
+            (void)bench_carry(bench, 1, REPLICA);
+    }
+    assert_true(*reads - first >= FAR_SEGMENTS - 4 && node_counters(learner->node)->adoptions == 0);
+    return ms / ROUND_TRIP_MS;
+}
+
+static void a_far_replica_gets_several_reads_from_the_disk_in_a_batch(void **state)
+{
+    (void)state;
+    grow(64 << 20, NULL);
+    assert_in_range(round_trips_to_catch_up(), 1, FAR_SEGMENTS / 2);
+}
+
+static void so_does_a_far_learner_with_a_seat(void **state)
+{
+    (void)state;
+    protocol_name = "raft";
+    prepare(1);
+    bench->machines[0].spec.tuning.log_entries_max = 1 << 14;
+    bench->machines[0].options.wal_segment_bytes = 1 << 20; /* shorter ones are not fetched in the background */
+    found();
+    join(REPLICA);
+    add(REPLICA, 1);
+    assert_in_range(round_trips_to_catch_up(), 1, FAR_SEGMENTS / 2);
+}
+
 static void a_replica_gets_a_checkpoint_rather_than_a_longer_log(void **state)
 {
     enum { LOG_SEGMENTS = 4 };
@@ -93,6 +143,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_source_reads_its_disk_once_a_turn_and_pauses, tear_down),
         cmocka_unit_test_teardown(without_the_rule_it_reads_all_at_once, tear_down),
+        cmocka_unit_test_teardown(a_far_replica_gets_several_reads_from_the_disk_in_a_batch, tear_down),
+        cmocka_unit_test_teardown(so_does_a_far_learner_with_a_seat, tear_down),
         cmocka_unit_test_teardown(a_replica_gets_a_checkpoint_rather_than_a_longer_log, tear_down),
         cmocka_unit_test_teardown(a_save_that_cannot_begin_at_once_begins_later, tear_down),
     };

@@ -34,8 +34,10 @@ void member_succession_free(struct member *member)
     struct succession *state = succession_of(member);
     buffer_free(&state->early);
     buffer_free(&state->replay);
-    for (uint32_t i = 0; i < state->fellow_count; i++)
+    for (uint32_t i = 0; i < state->fellow_count; i++) {
         buffer_free(&state->fellows[i].batch);
+        buffer_free(&state->fellows[i].gathering.bytes);
+    }
     heap_free(member->node->heap, state->fellows);
     heap_free(member->node->heap, member->instance.followers);
     heap_free(member->node->heap, succession_of(member)->trail.steps);
@@ -59,7 +61,7 @@ static struct fellow *add_fellows(struct member *member)
     if (!array_reserve(heap, &state->fellows, &state->fellow_capacity, state->fellow_count + ROSTER_SEATS_MAX))
         return NULL;
     for (uint32_t i = 0; i < ROSTER_SEATS_MAX; i++)
-        state->fellows[state->fellow_count++] = (struct fellow){.batch.heap = heap};
+        state->fellows[state->fellow_count++] = (struct fellow){.gathering.bytes.heap = heap, .batch.heap = heap};
     return &state->fellows[state->fellow_count - ROSTER_SEATS_MAX];
 }
 
@@ -84,7 +86,9 @@ struct fellow *member_fellow(struct member *member, uint32_t node)
     if (vacant == NULL && (vacant = add_fellows(member)) == NULL)
         return NULL;
     buffer_free(&vacant->batch);
-    *vacant = (struct fellow){.node = node, .batch = vacant->batch, .hold = vacant->hold};
+    buffer_free(&vacant->gathering.bytes);
+    *vacant = (struct fellow){
+        .node = node, .gathering.bytes = vacant->gathering.bytes, .batch = vacant->batch, .hold = vacant->hold};
     return vacant;
 }
 

@@ -173,7 +173,7 @@ void member_trail_add(struct member *member, const struct effect_deliver *delive
 /* After a checkpoint: records before it go, unless somebody reads the stream there. */
 void member_trail_release(struct member *member);
 /* node_stream_read for a fellow, who has one hold and displaces no other. It gets nothing until reader->cold_ns if the
- * log must be read from the disk for it. */
+ * log must be read from the disk for it. `out` may hold what was gathered for its batch so far. */
 int member_trail_read(struct member *member, struct fellow *reader, uint64_t after, size_t bytes, struct buffer *out);
 uint64_t member_trail_store(struct member *member, enum own_record type);
 /* All of such a record that follows the state, or nothing. */

@@ -36,7 +36,12 @@ struct fellow {
     bool waits;   /* for what follows */
     bool follows; /* it had no seat when it asked last */
     uint64_t after;
-    int64_t cold_ns;     /* when the log may be read from the disk for it; 0: it does not wait for that */
+    int64_t cold_ns;   /* when the log may be read from the disk for it; 0: it does not wait for that */
+    struct gathering { /* of its next batch, over several reads from the disk */
+        struct buffer bytes;
+        uint64_t last_index;
+        int64_t until_ns;
+    } gathering;
     struct buffer batch; /* that it has sent, */
     size_t taken;
     struct checkpoint_head offer; /* or the checkpoint that it has instead; index 0: none */

@@ -157,13 +157,20 @@ static bool takes_cold_read(struct node *node, struct fellow *follower)
     return true;
 }
 
+/* Would its next read from the disk come while its batch is still being gathered? */
+static bool is_read_in_time(const struct node *node, const struct fellow *follower)
+{
+    int64_t read_ns = follower->cold_ns != 0 ? follower->cold_ns : rosters_of(node)->cold_ns;
+    return node->now_ns < follower->gathering.until_ns && read_ns < follower->gathering.until_ns;
+}
+
 static bool may_read(struct member *member, struct fellow *reader, const struct trail_step *step, bool is_first)
 {
     struct node *node = member->node;
     uint32_t group = member->spec->group;
     if (reader != NULL && reader->follows)
         return !wal_is_cold(node->wal, group, step->position) || rule_is_off(member->spec, REPLICA_READS_UNPACED) ||
-               (is_first && takes_cold_read(node, reader));
+               ((is_first || is_read_in_time(node, reader)) && takes_cold_read(node, reader));
     bool is_there = wal_fetch(node->wal, group, step->position);
     if (!is_there && reader != NULL)
         reader->cold_ns = node->now_ns + FETCH_POLL_MS * NS_PER_MS;
@@ -178,10 +185,10 @@ static int read_steps(struct member *member, struct fellow *reader, bool can_wai
     if (after < member->state_index && (place == trail->count || trail->steps[place].index != after + 1))
         return ERROR_NOT_FOUND;
     for (; place < trail->count && out->size < bytes; place++) {
-        if (place > first &&
-            wal_record_size(member->node->wal, member->spec->group, trail->steps[place].position) > bytes)
+        bool is_first = reader != NULL ? out->size == 0 : place == first;
+        if (!is_first && wal_record_size(member->node->wal, member->spec->group, trail->steps[place].position) > bytes)
             break; /* a large one goes alone */
-        if (can_wait && !may_read(member, reader, &trail->steps[place], place == first))
+        if (can_wait && !may_read(member, reader, &trail->steps[place], is_first))
             break;
         int error = append_delivery(member, &trail->steps[place], out);
         if (error < 0)
