@@ -15,5 +15,7 @@ struct node_leadership {
 
 /* False if the group has no leader by its protocol, or if this node is not one of its members yet. */
 bool node_leadership(const struct node *node, uint32_t group, struct node_leadership *out);
+/* Does the node have a member of that group, which does not lead it? Cheap enough for each turn. */
+bool node_is_led(const struct node *node, uint32_t group);
 
 #endif

@@ -15,6 +15,7 @@
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
 #include "host/real/promotion/promotion.h"
+#include "node/node_leadership.h"
 #include "node/node_members.h"
 
 enum {
@@ -43,6 +44,12 @@ static void step(struct real_host *host)
         transport_compact(host->transport);
         host_follow_rosters(host);
         transport_follow(host->transport);
+        /* A round for reads need not wait for the fronts. Records do, so that what the fronts add shares their sync. */
+        if (node_write_size(host->node) == 0) {
+            stopwatch_lap(&host->watch, WAY_TURN);
+            transport_flush(host->transport);
+            stopwatch_lap(&host->watch, WAY_SEND);
+        }
         if (!fronts_turn(host->fronts, host->front_count, now_ns, wall_ns))
             return;
     }
@@ -51,9 +58,7 @@ static void step(struct real_host *host)
 /* In a group that masks lies all members speak to all about each write, so there it tells nothing of other work. */
 static bool follows(const struct real_host *host)
 {
-    struct node_group_status status;
-    return !spec_proven(&host->spec) && node_group_status(host->node, host->spec.group, &status) &&
-           status.member.orderer != host->options.id;
+    return !spec_proven(&host->spec) && node_is_led(host->node, host->spec.group);
 }
 
 /* What a follower sends while nothing has become durable is no acknowledgement of a write. */

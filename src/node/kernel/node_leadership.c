@@ -27,3 +27,9 @@ bool node_leadership(const struct node *node, uint32_t group, struct node_leader
     }
     return true;
 }
+
+bool node_is_led(const struct node *node, uint32_t group)
+{
+    const struct member *member = node_member_of(node, group);
+    return member != NULL && member->orderer != node->options->id;
+}
