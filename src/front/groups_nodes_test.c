@@ -43,8 +43,8 @@ static void make_shard(void)
     assert_true(directory_is_sharded(node_directory(node_at(1))));
 }
 
-/* Messages travel one hop. */
-static void hop(void)
+/* Messages travel one hop. Those to the node `late` stay on their way; 0: there is no such node. */
+static void hop(uint32_t late)
 {
     bench->now_ns += 5 * NS_PER_MS;
     for (uint32_t id = 1; id <= NODES; id++) {
@@ -53,7 +53,7 @@ static void hop(void)
     }
     for (uint32_t from = 1; from <= NODES; from++)
         for (uint32_t to = 1; to <= NODES; to++)
-            if (from != to)
+            if (from != to && to != late)
                 (void)bench_carry(bench, from, to);
 }
 
@@ -78,7 +78,7 @@ static void rivals_for_a_prefix_do_not_defeat_each_other_for_ever(void **state)
                 send_to(clients[place], create);
             }
         }
-        hop();
+        hop(0);
     }
     pass(100);
     int created = 0;
@@ -176,6 +176,43 @@ static void a_new_member_sends_its_group_no_command_above_its_level(void **state
     ask(client, "ONCE remote QUEUE.PUT b:q three", ":*");
 }
 
+/* Returns a client of a node that has not yet learnt of the first split. `default` refuses its SCRIPT FLUSH, which the
+ * node then repeats as a transaction. */
+static struct connection *connect_behind_first_split(void)
+{
+    char why[NODE_WHY_SIZE];
+    found();
+    uint32_t leader = node_group_leader(node_at(1), 0), follower = leader % NODES + 1;
+    struct connection *client = connect_to(follower);
+    ask(client, "SCRIPT FLUSH", "+OK"); /* so the front knows the level */
+    assert_true(node_shard_split(node_at(leader), 0, 0, UNHEARD, why));
+    for (int hops = 0; !directory_is_sharded(node_directory(node_at(leader))); hops++) {
+        assert_true(hops < 1000);
+        hop(follower);
+    }
+    assert_false(front_keys_are_spread(fronts[follower]));
+    return client;
+}
+
+static void a_command_that_meets_the_first_split_does_not_end_the_transaction_behind_it(void **state)
+{
+    (void)state;
+    struct connection *client = connect_behind_first_split();
+    send_to(client, "SCRIPT FLUSH;TX.BEGIN;SET k 1;TX.ABORT;GET k");
+    pass(3000);
+    hears(client, "+OK +OK +OK +OK $-1");
+}
+
+static void a_command_that_meets_the_first_split_does_not_end_the_transaction_around_it(void **state)
+{
+    (void)state;
+    struct connection *client = connect_behind_first_split();
+    send_to(client, "TX.BEGIN;SCRIPT FLUSH;SET k 1;TX.ABORT;GET k");
+    pass(3000);
+    hears(client, "+OK -TRYAGAIN * send it again +OK +OK $-1");
+    ask(client, "TX.BEGIN;SCRIPT FLUSH;TX.COMMIT", "+OK +OK +OK");
+}
+
 static void submit_setrange(const char *key, const char *offset)
 {
     struct buffer *out = node_request_begin(node_at(1), 0, false);
@@ -231,6 +268,10 @@ int main(void)
         cmocka_unit_test_teardown(a_transaction_may_be_repeated_while_a_group_lags_behind_the_level_of_shards,
                                   tear_down),
         cmocka_unit_test_teardown(a_new_member_sends_its_group_no_command_above_its_level, tear_down),
+        cmocka_unit_test_teardown(a_command_that_meets_the_first_split_does_not_end_the_transaction_behind_it,
+                                  tear_down),
+        cmocka_unit_test_teardown(a_command_that_meets_the_first_split_does_not_end_the_transaction_around_it,
+                                  tear_down),
         cmocka_unit_test_teardown(a_group_that_restarts_before_its_first_entry_bounds_its_first_command, tear_down),
         cmocka_unit_test_teardown(a_group_bounds_its_first_command_after_a_long_election, tear_down),
     };

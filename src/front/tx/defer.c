@@ -243,6 +243,8 @@ static bool hand_in(struct connection *connection, uint32_t sequence, bool alone
         error = "TRYAGAIN the group is no longer on this node; nothing was executed";
     else if (verdict == RESERVE_REFUSED)
         error = reserve_error_full(front);
+    else if (spans && connection->coordinator != NULL) /* such as SCRIPT LOAD after TX.BEGIN, at the first split */
+        error = "TRYAGAIN the keys have just moved to shards; nothing was executed, send it again";
     else if (spans)
         error = tx_span(connection, sequence, command);
     else if (read)

@@ -7,7 +7,6 @@
 #include "front/front_group.h"
 #include "front/front_text.h"
 #include "front/front_wrapper.h"
-#include "front/shards/sharded.h"
 #include "front/topics/topics.h"
 #include "front/tx/coordinator.h"
 
@@ -130,8 +129,9 @@ enum front_outcome front_tx_begin(struct front_call *call)
     uint64_t lease_ms = LEASE_MS;
     if (call->connection->coordinator != NULL)
         return begin_child(call, call->connection->coordinator);
-    /* After a split, an earlier command may yet need the connection for a transaction of its own. */
-    if (shards_move_keys(node_directory(front->node)) && waits_for_answers(call->connection))
+    /* After a split, an earlier command may yet need the connection for a transaction of its own. That holds without
+     * shards too, because this node may not have learnt of the first split. */
+    if (waits_for_answers(call->connection))
         return FRONT_STALL;
     if (call->words.count > 1 && (call->words.count != 3 || !front_same(call_argument(call, 1), "lease")))
         return front_group_error(call, "ERR syntax error; it is TX.BEGIN [LEASE milliseconds]");
