@@ -24,4 +24,9 @@ struct node_surplus node_surplus(const struct node *node);
  * that is much more than the group has now. */
 bool node_data_has_shrunk(const struct node *node, uint32_t group);
 
+/* For a twin that this node hosts (memory/node_twins.c). May it go on with what its parent has executed? */
+bool node_twin_has_room(const struct node *node, uint32_t heir);
+/* Will it have room whatever the parent executes within its present grant? */
+bool node_twin_can_follow(const struct node *node, uint32_t heir);
+
 #endif

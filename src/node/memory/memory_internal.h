@@ -93,12 +93,21 @@ int64_t member_upkeep_next_ns(const struct member *member);
 uint64_t member_duplicate_bytes(const struct member *member);
 /* The share, and what is lent beside it. */
 uint64_t node_data_budget(const struct node *node);
+/* The same for a new grant to that group: without what is lent for keys that it has dropped. */
+uint64_t member_data_budget(const struct member *member);
+/* The share, and the most that can be lent. */
+uint64_t node_budget_max(const struct node *node);
 void member_surplus_saved(struct member *member);
 void member_surplus_loaded(struct member *member);
 /* True if the member has a surplus, or had one until now. */
 bool member_surplus_turn(struct member *member);
 
+/* node_twins.c. NULL: the member is no twin, or this node does not host its parent. */
+struct member *member_twin_parent(const struct member *member);
+
 /* node_grant.c */
+/* The greater of the group's bound and this node's grant, which may be on its way. */
+uint64_t member_granted(const struct member *member);
 void member_grant_init(struct member *member);
 void member_grant_free(struct member *member);
 /* After the member's turn. */

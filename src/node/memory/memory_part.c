@@ -1,6 +1,7 @@
 /* The part that keeps a node within its memory.
  *     node_grant.c    divides the memory for data among the groups
  *     node_surplus.c  lends memory for the second copy of a split
+ *     node_twins.c    keeps that copy within the memory while it follows its parent
  *     node_memory.c   starts eviction above maxmemory
  *     node_reserve.c  keeps a share for clients' requests and answers */
 #include "node/kernel/node_parts.h"

@@ -63,7 +63,7 @@ static bool is_proposing(const struct member *member)
     return !lane_has_passed(&member->lanes[0], grant_of(member)->next_number);
 }
 
-static uint64_t granted(const struct member *member)
+uint64_t member_granted(const struct member *member)
 {
     const struct service_memory *memory = member->memory;
     if (memory == NULL)
@@ -74,17 +74,37 @@ static uint64_t granted(const struct member *member)
 
 static uint64_t held(const struct member *member)
 {
-    return larger(granted(member), larger(grant_of(member)->peak_bytes, data_of(member)));
+    return larger(member_granted(member), larger(grant_of(member)->peak_bytes, data_of(member)));
 }
 
-/* The most that this group could be granted now. */
+/* The parent whose new commands a twin will execute too. NULL: there is none, or the split is over. */
+static const struct member *followed_by(const struct member *member)
+{
+    const struct member *parent = member_twin_parent(member);
+    const struct directory *directory = &member->node->directory;
+    return parent != NULL && directory_find_number(directory, member->spec->group)->shard.standing == SHARD_RESERVED
+               ? parent
+               : NULL;
+}
+
+/* The most that this group could be granted now. It must also fit when each twin has grown as far as its parent may,
+ * and the node lends all that it can. */
 static uint64_t available(const struct member *member)
 {
     const struct node *node = member->node;
-    uint64_t others = 0;
-    for (uint32_t i = 0; i < node->member_count && !rule_is_off(member->spec, SAFEGUARD_MEMORY_SHARED); i++)
-        others += node->members[i] != member ? held(node->members[i]) : 0;
-    return smaller(beyond(node_data_budget(node), others), share_of(member));
+    uint64_t others = 0, others_later = 0, copies = 1;
+    for (uint32_t i = 0; i < node->member_count && !rule_is_off(member->spec, SAFEGUARD_MEMORY_SHARED); i++) {
+        const struct member *other = node->members[i], *parent = followed_by(other);
+        uint64_t bytes = other != member ? held(other) : 0;
+        others += bytes;
+        if (parent == member)
+            copies++;
+        else
+            others_later += parent != NULL ? larger(bytes, held(parent)) : bytes;
+    }
+    uint64_t now = beyond(member_data_budget(member), others);
+    uint64_t later = beyond(node_budget_max(node), others_later) / copies;
+    return smaller(smaller(now, later), share_of(member));
 }
 
 /* ---- taking back ---- */
@@ -111,7 +131,7 @@ static void lower(struct member *member, uint64_t bytes)
 
 static uint64_t spare_of(const struct member *member)
 {
-    return beyond(granted(member), larger(grant_of(member)->peak_bytes, data_of(member)));
+    return beyond(member_granted(member), larger(grant_of(member)->peak_bytes, data_of(member)));
 }
 
 /* A copy of a group has that group's grant too, and lent memory is taken back. Both can leave more granted than there
@@ -128,9 +148,9 @@ static void fit_grants(struct node *node)
     uint64_t kept_of_1000 = beyond(node_data_budget(node), all - spare) * 875 / spare;
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member *member = node->members[i];
-        uint64_t unused = spare_of(member), bytes = granted(member) - unused + unused / 1000 * kept_of_1000;
+        uint64_t unused = spare_of(member), bytes = member_granted(member) - unused + unused / 1000 * kept_of_1000;
         bytes = larger(bytes, needed_by(member));
-        if (grants(member) && bytes + unused / 16 + first_grant(node) < granted(member))
+        if (grants(member) && bytes + unused / 16 + first_grant(node) < member_granted(member))
             lower(member, bytes);
     }
 }
@@ -167,7 +187,8 @@ static bool lower_others(const struct member *member, bool urgent)
         if (other == member || !grants(other))
             continue;
         uint64_t data = data_of(other), enough = urgent ? needed_by(other) : 2 * data + first;
-        bool has_spare = granted(other) > (urgent ? enough + data / 32 : 4 * enough + node_data_share(node) / 16);
+        uint64_t tolerated = urgent ? enough + data / 32 : 4 * enough + node_data_share(node) / 16;
+        bool has_spare = member_granted(other) > tolerated;
         bool was_larger = urgent && grant_of(other)->peak_bytes > enough + data / 32;
         if (has_spare && !too_late && grant_of(other)->lower_to == 0 && !is_proposing(other))
             lower(other, enough);

@@ -28,20 +28,33 @@ static uint64_t surplus_of(const struct member *member)
 }
 
 /* Up to three quarters of the node's memory, which leaves the clients theirs. */
-static uint64_t budget_max(const struct node *node)
+uint64_t node_budget_max(const struct node *node)
 {
     return larger(node_data_share(node), node->options->memory_bytes / 4 * 3);
 }
 
-uint64_t node_data_budget(const struct node *node)
+static uint64_t budget_with(const struct node *node, uint64_t surplus_bytes)
 {
     uint64_t share = node_data_share(node);
-    return share + smaller(grants_of(node)->surplus_bytes, budget_max(node) - share);
+    return share + smaller(surplus_bytes, node_budget_max(node) - share);
+}
+
+uint64_t node_data_budget(const struct node *node)
+{
+    return budget_with(node, grants_of(node)->surplus_bytes);
+}
+
+/* New data of the group would take the place of the keys that it has dropped, and stay when the loan has ended. */
+uint64_t member_data_budget(const struct member *member)
+{
+    uint64_t surplus = grant_of(member)->surplus_bytes;
+    uint64_t dropped = surplus != 0 ? beyond(surplus, member_duplicate_bytes(member)) : 0;
+    return budget_with(member->node, grants_of(member->node)->surplus_bytes - dropped);
 }
 
 struct node_surplus node_surplus(const struct node *node)
 {
-    struct node_surplus surplus = {.budget_bytes = node->options->memory_bytes != 0 ? budget_max(node) : 0};
+    struct node_surplus surplus = {.budget_bytes = node->options->memory_bytes != 0 ? node_budget_max(node) : 0};
     for (uint32_t i = 0; i < node->member_count; i++) {
         surplus.duplicate_bytes += member_duplicate_bytes(node->members[i]);
         surplus.bytes += surplus_of(node->members[i]);

@@ -1,6 +1,7 @@
 /* What a node says for a split (shard_internal.h). It says what the state lacks, again and again until that shows. */
 #include "base/time.h"
 #include "node/kernel/node_parts.h"
+#include "node/node_maxmemory.h"
 #include "node/shard/shard_internal.h"
 #include "node/succession/succession.h"
 #include "service/commands.h"
@@ -117,7 +118,8 @@ static uint16_t op_while_filling(struct member *parent, const struct directory_g
     if (leads(parent) && is_hopeless(parent, heir))
         return OP_SPLIT_CANCEL;
     if (twin != NULL && splitting_of(twin)->caught_up && has_counted(twin) && has_counted(parent) &&
-        !has_ready(&splitting_of(parent)->shard->split, heir, parent->spec->self))
+        !has_ready(&splitting_of(parent)->shard->split, heir, parent->spec->self) &&
+        node_twin_can_follow(parent->node, heir->number))
         return OP_SPLIT_READY;
     return leads(parent) && twins_are_ready(parent, heir) ? OP_SPLIT_NOW : 0;
 }

@@ -180,31 +180,19 @@ static bool awaits_checkpoint(struct member *twin, struct member *parent)
     return true;
 }
 
-static uint64_t bytes_of(const struct member *member)
-{
-    return member->service->bytes_used(member->service_self);
-}
-
-/* What a twin that has begun will yet take. */
-static uint64_t bytes_to_come(const struct member *member)
-{
-    bool has_begun = member_is_twin(member) && (member->state_index > 0 || member->adopting.phase != ADOPT_NONE);
-    const struct member *parent = has_begun ? parent_of(member) : NULL;
-    return parent != NULL && bytes_of(parent) > bytes_of(member) ? bytes_of(parent) - bytes_of(member) : 0;
-}
-
-/* A node that was down during several splits has a twin for each, and cannot hold that many copies at once. One that
- * waits is filled later, or by the heir's other members. */
+/* One that waits is filled later, or by the heir's other members. The checkpoint of a group that has shrunk makes room.
+ * That of the parent does not, since the twin still passes through its larger states. */
 static bool awaits_room(struct member *twin, const struct member *parent)
 {
-    const struct node *node = twin->node;
-    if (twin->state_index > 0 || node->options->memory_bytes == 0)
+    struct node *node = twin->node;
+    if (node_twin_has_room(node, twin->spec->group))
         return false;
-    uint64_t bytes = node_data_bytes(node) + bytes_of(parent);
-    for (uint32_t i = 0; i < node->member_count; i++)
-        bytes += bytes_to_come(node->members[i]);
-    if (bytes <= node->options->memory_bytes / 8 * 7)
-        return false;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        const struct member *other = node->members[i];
+        if (other != parent && !member_is_twin(other) && node_data_has_shrunk(node, other->spec->group) &&
+            other->checkpointing.writer == NULL && !other->saving.asked && !other->saving.failed)
+            node_checkpoint_ask(node, other->spec->group);
+    }
     splitting_of(twin)->piece_ns = node->now_ns + twin->spec->tuning.heartbeat_ns;
     return true;
 }

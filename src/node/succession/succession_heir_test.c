@@ -129,14 +129,20 @@ static void a_twin_takes_expensive_commands_a_few_at_a_time(void **state)
     bench_free(bench);
 }
 
-static void write_large(const char *key)
+/* Makes a value of about that size. */
+static void begin_write(const char *key, const char *size)
 {
     struct buffer *out = node_request_begin(node_at(1), PARENT, false);
     size_t at = command_begin(out, OP_SETRANGE, 0, 3);
-    assert_true(command_argument(out, span_string(key)) && command_argument(out, span_string("200000")) &&
+    assert_true(command_argument(out, span_string(key)) && command_argument(out, span_string(size)) &&
                 command_argument(out, span_string("x")));
     command_end(out, at);
     node_request_commit(node_at(1), PARENT, false, ++cookie);
+}
+
+static void write_large(const char *key)
+{
+    begin_write(key, "200000");
     pass(1000);
 }
 
@@ -151,7 +157,7 @@ static void a_twin_is_not_filled_where_its_copy_has_no_room(void **state)
     found_shard(NULL);
     write_large("b");
     assert_true(node_data_bytes(node_at(3)) > 200000);
-    bench_machine(bench, 3)->options.memory_bytes = node_data_bytes(node_at(3)) / 10 * 22;
+    bench_machine(bench, 3)->options.memory_bytes = node_data_bytes(node_at(3)) / 10 * 24;
     bench->lose = lose_heir_at_3;
     split(PARENT, HEIR_SLOT);
     pass(5000);
@@ -160,6 +166,72 @@ static void a_twin_is_not_filled_where_its_copy_has_no_room(void **state)
     bench->lose = NULL;
     pass(5000);
     assert_int_equal(node_shard(node_at(3), HEIR)->group, HEIR);
+    bench_free(bench);
+}
+
+enum { SMALL_BYTES = 4 << 20 };
+
+/* Asks again while the command is deferred for a larger grant, as a front does. Returns the answer. */
+static const char *write_nearly_half_of_small(void)
+{
+    enum { TRIES = 400 };
+    const struct bench_answer *answer = NULL;
+    for (int i = 0; i < TRIES && (answer == NULL || answer->text[0] == '?'); i++) {
+        begin_write("b", "1900000");
+        bench_advance(bench, NS_PER_MS);
+        answer = machine_answer(bench_machine(bench, 1), cookie);
+        assert_non_null(answer);
+    }
+    return answer->text;
+}
+
+/* Node 3 has the small memory. */
+static void found_shard_with_memory(uint64_t others_bytes)
+{
+    found_shard(NULL);
+    for (uint32_t id = 1; id <= CLUSTER; id++)
+        bench_machine(bench, id)->options.memory_bytes = id == 3 ? SMALL_BYTES : others_bytes;
+    assert_string_equal(increment(1, PARENT, "a"), ":1\r\n");
+}
+
+static bool lose_default_at_2(struct bench *lossy, const struct header *header)
+{
+    return header->group == DEFAULT && header->kind == HEADER_MESSAGE && lossy->receiver == 2;
+}
+
+/* Node 2 does not hear of the split, so the leader waits for its twin. Returns the answer to the write. */
+static const char *write_during_split(void)
+{
+    bench->lose = lose_default_at_2;
+    split(PARENT, HEIR_SLOT);
+    pass(100);
+    const struct kv_split *state = &node_shard(node_at(1), PARENT)->split;
+    assert_true(split_nodes_have(&state->ready, 3));
+    const char *answer = write_nearly_half_of_small();
+    pass(100);
+    assert_int_equal(state->phase, SPLIT_FILLING);
+    assert_true(node_data_bytes(node_at(3)) < SMALL_BYTES / 4 * 3);
+    return answer;
+}
+
+static void a_shard_that_splits_is_granted_what_fits_twice(void **state)
+{
+    (void)state;
+    found_shard_with_memory(SMALL_BYTES);
+    assert_memory_equal(write_during_split(), "-OOM", 4);
+    bench->lose = NULL;
+    pass(5000);
+    assert_string_equal(increment(3, HEIR, "a"), ":2\r\n");
+    assert_int_equal(write_nearly_half_of_small()[0], ':');
+    bench_free(bench);
+}
+
+static void the_twin_of_an_outvoted_node_stops_where_it_has_no_room(void **state)
+{
+    (void)state;
+    found_shard_with_memory(4 * SMALL_BYTES);
+    assert_int_equal(write_during_split()[0], ':');
+    assert_true(node_member_of(node_at(3), HEIR)->state_index < node_member_of(node_at(3), PARENT)->state_index);
     bench_free(bench);
 }
 
@@ -197,6 +269,8 @@ int main(void)
         cmocka_unit_test(otherwise_the_keys_of_the_heir_are_lost),
         cmocka_unit_test(a_twin_takes_expensive_commands_a_few_at_a_time),
         cmocka_unit_test(a_twin_is_not_filled_where_its_copy_has_no_room),
+        cmocka_unit_test(a_shard_that_splits_is_granted_what_fits_twice),
+        cmocka_unit_test(the_twin_of_an_outvoted_node_stops_where_it_has_no_room),
         cmocka_unit_test(a_member_that_sheds_keys_can_load_a_checkpoint),
     };
     int failed = 0;

@@ -1,0 +1,69 @@
+/* The room for twins (memory_internal.h).
+ *
+ * A twin executes whatever its parent has executed, and can refuse none of it. So until the split, each byte that the
+ * parent may take counts twice. Three rules see to that:
+ *
+ *   - A node grants a parent no more than fits together with its twin (node_grant.c).
+ *   - It says that its twin is ready only when the parent's grant fits twice, since a grant may be older than the twin.
+ *     A quorum must say so, and any quorum that could raise the bound afterwards has one of those nodes in it.
+ *   - A twin takes nothing from its parent while it has no room for all that the parent has held. That protects a node
+ *     that is not ready yet, that was outvoted, or that was down during several splits. */
+#include "node/memory/memory_internal.h"
+#include "node/node_maxmemory.h"
+#include "node/node_members.h"
+
+enum { SMALL_STEP_PARTS = 64 }; /* of the node's memory */
+
+struct member *member_twin_parent(const struct member *member)
+{
+    const struct node *node = member->node;
+    const struct directory_group *group = member->role->is_silent
+                                              ? directory_find_number(&node->directory, member->spec->group)
+                                              : NULL;
+    return group != NULL ? node_member_of(node, group->shard.parent) : NULL;
+}
+
+/* Beyond what the node can lend, all that the heaps hold counts, since that is what a node stops for. */
+static bool fits(const struct node *node, uint64_t more_bytes)
+{
+    return node_data_bytes(node) + more_bytes <= node_budget_max(node) ||
+           node_load(node).heap_bytes + more_bytes <= node->options->memory_bytes / 8 * 7;
+}
+
+/* What a twin will yet take as it passes through its parent's states. */
+static uint64_t bytes_to_come(const struct member *member)
+{
+    const struct member *parent = member_twin_parent(member);
+    return parent != NULL ? beyond(larger(grant_of(parent)->peak_bytes, data_of(parent)), data_of(member)) : 0;
+}
+
+static bool has_begun(const struct member *twin)
+{
+    return twin->state_index > 0 || twin->adopting.phase != ADOPT_NONE;
+}
+
+/* Each group counts with the most data that a restart would pass through. Twins that have begun do not wait for each
+ * other, and one that keeps pace with its parent grows within the grants. */
+bool node_twin_has_room(const struct node *node, uint32_t heir)
+{
+    const struct member *twin = node_member_of(node, heir);
+    uint64_t memory = node->options->memory_bytes, bytes = memory != 0 ? bytes_to_come(twin) : 0;
+    if (memory == 0 || (has_begun(twin) && bytes < memory / SMALL_STEP_PARTS))
+        return true;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        const struct member *other = node->members[i];
+        uint64_t after_restart = beyond(grant_of(other)->peak_bytes, data_of(other));
+        if (other != twin)
+            bytes += larger(after_restart, has_begun(other) && !has_begun(twin) ? bytes_to_come(other) : 0);
+    }
+    return fits(node, bytes);
+}
+
+bool node_twin_can_follow(const struct node *node, uint32_t heir)
+{
+    const struct member *twin = node_member_of(node, heir), *parent = member_twin_parent(twin);
+    if (node->options->memory_bytes == 0 || parent == NULL)
+        return true;
+    uint64_t most = larger(member_granted(parent), data_of(parent));
+    return node_twin_has_room(node, heir) && fits(node, most - data_of(parent) + beyond(most, data_of(twin)));
+}
