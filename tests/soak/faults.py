@@ -73,6 +73,7 @@ class Faults:
 
     def stop_one(self):
         node = self.one_of(self.staying())
+        self.cluster.wait(f"node {node.number} has started", node.status)  # before that, it may not handle signals yet
         node.process.terminate()
         assert node.process.wait(PATIENCE_S) == 0, f"node {node.number} did not stop cleanly: {node.last_words()}"
         node.kill()
