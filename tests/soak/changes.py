@@ -47,9 +47,10 @@ class Changes:
         self.cluster.wait(" ".join(map(str, words)), attempt, check=False)
 
     def split(self):
+        """The balancer may split large shards meanwhile."""
         count = len(self.cluster.listing("shard")) + 1
         return lambda: self.carry_out(["shard", "split", "--into", count],
-                                      lambda: len(self.cluster.listing("shard")) == count)
+                                      lambda: len(self.cluster.listing("shard")) >= count)
 
     def move(self):
         def attempt():
