@@ -18,6 +18,7 @@ enum feature_place { MIX_FEATURES(FEATURE_PLACE) FEATURE_COUNT };
 
 /* The nodes are numbered in this order: founders, followers, replicas. */
 enum { MIX_FOUNDERS = 3, MIX_FOLLOWERS_MAX = 2, MIX_REPLICAS_MAX = 2, MIX_SHARDS_MAX = 5, MIX_MOMENT_MS = 20 };
+enum { MIX_NODES_MAX = MIX_FOUNDERS + MIX_FOLLOWERS_MAX + MIX_REPLICAS_MAX };
 /* For requests whose answer nobody takes. */
 #define MIX_UNHEARD ((uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT)
 

@@ -31,7 +31,10 @@
     FEATURE(waits) \
     FEATURE(large) \
     FEATURE(caches) \
-    FEATURE(departures)
+    FEATURE(departures) \
+    FEATURE(sentinels) \
+    FEATURE(stops) \
+    FEATURE(errors)
 /* clang-format on */
 
 #endif

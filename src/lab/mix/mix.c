@@ -142,7 +142,7 @@ struct world_options mix_largest(const struct protocol *protocol)
 {
     return (struct world_options){.protocol = protocol,
                                   .service = &kv_groups_service,
-                                  .node_count = MIX_FOUNDERS + MIX_FOLLOWERS_MAX + MIX_REPLICAS_MAX,
+                                  .node_count = MIX_NODES_MAX,
                                   .groups_max = GROUPS_MAX,
                                   .heal_at_ns = PLAN_FOREVER,
                                   .time_ns = 2 * PATIENCE_NS};

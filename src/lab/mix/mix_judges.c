@@ -1,6 +1,6 @@
 /* Agreement is checked in every run. The protocol's invariants across members (its facts) assume members that never
- * change and a log that begins empty, so they are checked where no node joins, none is drained by a slip, and nothing
- * was restored. */
+ * change and a log that begins empty, so they are checked where no node joins, none is drained by a slip, no leader
+ * steps down, which begins a new instance, and nothing was restored. */
 #include "lab/mix/mix_judges.h"
 
 #include "base/heap_system.h"
@@ -34,7 +34,7 @@ struct world_watch mix_judges_begin(const struct mix *mix)
     memset(&judges, 0, sizeof judges);
     judges.heap = heap_create_system(HEAP_BYTES);
     invariant(judges.heap != NULL, "there is address space for the checkers (see ulimit -v)");
-    if (!mix->options.followers && !mix_has(mix, FEATURE_slips) && !mix->is_sequel)
+    if (!mix->options.followers && !mix_has(mix, FEATURE_slips) && !mix_has(mix, FEATURE_stops) && !mix->is_sequel)
         watch_facts(&mix->options);
     judge_agreement_init(&judges.agreement, judges.heap);
     watch_list_add(&judges.watches, judge_agreement_begin(&judges.agreement));

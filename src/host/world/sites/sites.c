@@ -85,7 +85,7 @@ bool line_connects(struct line *line)
 {
     if (line_is_open(line) || line->site->stop_by_ns != 0)
         return false;
-    line->connection = front_accept(line->site->front, "10.2.0.1:1", "10.0.0.1:6379", line);
+    line->connection = front_accept(line->site->front, "10.2.0.1:1", line->site->process->address, line);
     line->sent.size = line->received.size = 0;
     line->ending = false;
     return true;
@@ -135,7 +135,7 @@ static struct connection *site_accept(void *context, uint64_t name)
         return NULL;
     lines_taken++;
     line->parked = false;
-    return line->connection = front_accept(line->site->front, "10.2.0.1:1", "10.0.0.1:6379", line);
+    return line->connection = front_accept(line->site->front, "10.2.0.1:1", line->site->process->address, line);
 }
 
 static void site_start(struct site *site, struct process *process)

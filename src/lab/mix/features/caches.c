@@ -4,7 +4,7 @@
  *            an old value */
 #include "lab/mix/feature.h"
 
-enum { NODES_MAX = MIX_FOUNDERS + MIX_FOLLOWERS_MAX + MIX_REPLICAS_MAX, THINK_MS = 250, UNKNOWN = -1 };
+enum { THINK_MS = 250, UNKNOWN = -1 };
 
 struct cache {
     enum { IDLE, GREETS, TRACKS, READS, WRITES } awaits;
@@ -13,7 +13,7 @@ struct cache {
 };
 
 static struct {
-    struct cache caches[NODES_MAX];
+    struct cache caches[MIX_NODES_MAX];
     int64_t highest[GROUPS]; /* that a write has returned */
     uint32_t invalidated;    /* values that were in a cache */
 } run;

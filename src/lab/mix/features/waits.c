@@ -6,18 +6,18 @@
  * Once all has healed, a client at a node that votes in the key's group must be told of three copies. */
 #include "lab/mix/feature.h"
 
-enum { NODES_MAX = MIX_FOUNDERS + MIX_FOLLOWERS_MAX + MIX_REPLICAS_MAX, THINK_MS = 600, OTHERS = MIX_FOUNDERS - 1 };
+enum { THINK_MS = 600, OTHERS = MIX_FOUNDERS - 1 };
 
 struct waiter {
     uint32_t awaited; /* replies */
     bool has_written;
     int64_t asked_ns;
-    int64_t paused_until_ns[NODES_MAX]; /* of each node, when it asked */
-    uint64_t lives[NODES_MAX];
+    int64_t paused_until_ns[MIX_NODES_MAX]; /* of each node, when it asked */
+    uint64_t lives[MIX_NODES_MAX];
 };
 
 static struct {
-    struct waiter waiters[NODES_MAX];
+    struct waiter waiters[MIX_NODES_MAX];
     bool fell_short, all_have_it;
 } run;
 
