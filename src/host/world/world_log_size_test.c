@@ -30,6 +30,7 @@ struct trial {
     int64_t slow_ms; /* of each operation of such a checkpoint; 0: SLOW_MS */
     uint32_t writer; /* the place of the node that has the clients */
     bool two_groups; /* two thirds of the clients write to a second group */
+    int64_t idle_ms; /* but not before then */
 };
 
 static struct {
@@ -52,10 +53,11 @@ static int submit_slowly(struct disk *door, const struct disk_request *request)
     return status;
 }
 
-static void write_value(struct line *line)
+static void write_value(const struct world *world, struct line *line)
 {
     static const char value[VALUE_BYTES];
-    char group = run.trial.two_groups && line->number > 0 ? 'b' : 'a';
+    bool is_idle = world->now_ns < run.trial.idle_ms * NS_PER_MS;
+    char group = run.trial.two_groups && line->number > 0 && !is_idle ? 'b' : 'a';
     line_say(line, "*3\r\n$3\r\nSET\r\n$3\r\n%c:%u\r\n$%d\r\n", group, run.writes % KEYS, VALUE_BYTES);
     site_bytes_add(&line->sent, span_of(value, sizeof value));
     line_say(line, "\r\n");
@@ -82,7 +84,7 @@ static void serve(struct world *world, struct line *line)
     if (lacks_group)
         line_say(line, "GROUP.CREATE b PROTOCOL %s PREFIX b:\n", run.trial.protocol);
     else
-        write_value(line);
+        write_value(world, line);
 }
 
 static uint64_t log_bytes(const struct world_disk *disk)
@@ -100,9 +102,9 @@ static void watch_slow_node(struct world *world, struct process *process)
         process->disk.door.submit = submit_slowly;
     }
     run.checkpoints = node_counters(process->node)->checkpoints;
-    /* The others go on without a slow follower or learner, so it gets a whole window. */
+    /* The others go on without a slow follower or learner, so it gets a whole window in each group. */
     bool lags = (run.trial.slow & LEADER) == 0;
-    uint64_t under_way = lags ? WINDOW_BYTES : 2 * SITE_LINES * VALUE_BYTES;
+    uint64_t under_way = lags ? (1u + run.trial.two_groups) * WINDOW_BYTES : 2 * SITE_LINES * VALUE_BYTES;
     uint64_t bytes = log_bytes(&process->disk);
     uint64_t seconds = run.trial.slow_ms != 0 ? (uint64_t)(world->now_ns / NS_PER_S) : 0;
     if (bytes > LOG_BYTES + SLACK_BYTES + under_way + seconds * SEGMENT_BYTES)
@@ -199,6 +201,16 @@ static void writes_go_on_while_a_checkpoint_hangs(void **state)
     assert_true(run.writes * VALUE_BYTES > LOG_BYTES / 2 && run.checkpoints == 0);
 }
 
+/* The first group has used up the follower's allowance before the second stores its first record. */
+static void a_group_whose_whole_log_is_beyond_the_allowance_is_held_too(void **state)
+{
+    (void)state;
+    const struct trial trial = {
+        .protocol = "raft", .slow = FOLLOWER, .slow_ms = 60000, .two_groups = true, .idle_ms = 2000};
+    assert_string_equal(try(trial).sentence, "");
+    assert_true(run.writes * VALUE_BYTES > 10 * LOG_BYTES);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -208,6 +220,7 @@ int main(void)
         cmocka_unit_test(only_a_learner_is_slow),
         cmocka_unit_test(two_groups_share_the_log),
         cmocka_unit_test(writes_go_on_while_a_checkpoint_hangs),
+        cmocka_unit_test(a_group_whose_whole_log_is_beyond_the_allowance_is_held_too),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,9 +15,12 @@ void node_measure_excess(struct node *node);
 static inline uint64_t member_held_from(const struct member *member)
 {
     const struct node *node = member->node;
+    uint32_t group = member->spec->group;
     if (node->log_excess_bytes == 0 || spec_proven(member->spec))
         return 0;
-    return wal_cut(node->wal, member->spec->group, 0, node->log_excess_bytes);
+    uint64_t first = wal_first_position(node->wal, group), cut = wal_cut(node->wal, group, 0, node->log_excess_bytes);
+    /* There is no cut if all records of the group are within the excess. */
+    return cut == 0 && first < wal_next_position(node->wal, group) ? first : cut;
 }
 
 #endif
