@@ -179,6 +179,48 @@ static void invalidations_stand_between_old_and_new_answers(void **state)
     hears(one, "> invalidate here > invalidate nil");
 }
 
+/* What the connection's front hands in now is executed. No other front has a turn. */
+static void step(const struct connection *connection)
+{
+    (void)front_turn(connection->front, bench->now_ns, 1500 * NS_PER_MS);
+    bench_settle(bench);
+}
+
+/* The first attempt of the read finds too little room for its answer. */
+static void invalidations_precede_the_answer_of_a_read_that_is_tried_again(void **state)
+{
+    (void)state;
+    one->output_bytes_max = 100 << 10; /* so a request gets 4 KiB of room at first */
+    said(one, "HELLO 3;CLIENT TRACKING on;SETRANGE k 6000 x;STRLEN k");
+    send_to(one, "GET k");
+    step(one);
+    assert_int_equal(one->deferred, 1);
+    send_to(far, "SET k new");
+    step(far);
+    settle();
+    hears(one, "> invalidate k new");
+}
+
+/* The value grows after the first attempt, so the second one, which may wait at the group, is deferred too. */
+static void invalidations_precede_the_answer_of_a_write_that_is_deferred_twice(void **state)
+{
+    (void)state;
+    one->output_bytes_max = 100 << 10; /* so a request gets 4 KiB of room at first */
+    said(one, "HELLO 3;CLIENT TRACKING on;SETRANGE k 6000 x;GET j");
+    send_to(one, "GETDEL k");
+    step(one);
+    assert_int_equal(one->deferred, 1);
+    send_to(far, "SETRANGE k 30000 x");
+    step(far);
+    step(one);
+    assert_int_equal(one->deferred, 1);
+    send_to(far, "MSET j new k new");
+    step(far);
+    bench_advance(bench, 100 * NS_PER_MS);
+    settle();
+    hears(one, "> invalidate j new > invalidate nil");
+}
+
 static void who_waited_hears_of_its_own_change_behind_the_answer(void **state)
 {
     (void)state;
@@ -277,6 +319,8 @@ int main(void)
         TEST(scripts_are_heard_unless_they_are_undone),
         TEST(events_are_of_clients_keys_alone),
         TEST(invalidations_stand_between_old_and_new_answers),
+        TEST(invalidations_precede_the_answer_of_a_read_that_is_tried_again),
+        TEST(invalidations_precede_the_answer_of_a_write_that_is_deferred_twice),
         TEST(who_waited_hears_of_its_own_change_behind_the_answer),
         TEST(what_has_expired_is_invalidated_before_it_is_missed),
         TEST(modes_choose_the_keys),

@@ -101,6 +101,20 @@ static void note_key_slot(struct slot *slot, struct span refusal)
         slot->key_slot = (uint16_t)(number + 1);
 }
 
+/* Pushes must not stay behind an answer that is thrown away, or the next attempt's answer would show changes whose
+ * invalidations have not left. They stay only if an answer of a group is kept, which they may make stale. */
+static void release_pushes(struct connection *connection)
+{
+    if (connection->listener == NULL || !connection->listener->defers)
+        return;
+    for (uint32_t at = connection->head; at != connection->tail; at++) {
+        const struct slot *slot = connection_slot(connection, at);
+        if (slot->answered && (slot->kind == SLOT_READ || slot->kind == SLOT_UPDATE))
+            return;
+    }
+    listener_release(connection);
+}
+
 bool defer_hears(struct connection *connection, uint32_t sequence, const struct answer *answer)
 {
     if (connection->span_wait != NULL)
@@ -115,12 +129,15 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
     deferred |= answer->kind == ANSWER_INDETERMINATE && front_rule_is_off(connection->front, SHARD_UNANSWERED_REROUTED);
     if (slot->awaits) {
         await_answered(&connection->front->access, &connection->patience);
-        listen_unnoticed(connection, sequence);
+        if (!deferred)
+            listen_unnoticed(connection, sequence);
         connection->head_awaited = !deferred;
         if (!deferred && answer->bytes.size > 0 && answer->bytes.data[0] != '-')
             connection->patience = (struct patience){0}; /* an error leaves less for those behind */
     }
     slot->awaits = false;
+    if (deferred)
+        release_pushes(connection);
     if (!deferred || connection->broken) {
         forget_command(connection, slot);
         return false;
