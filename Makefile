@@ -12,7 +12,7 @@ JOBS ?= $(shell echo $$(($$(nproc) + 1)))
 CTEST = ctest --preset dev --no-tests=error -j $(JOBS)
 
 .DELETE_ON_ERROR:
-.PHONY: all help setup-build setup-test setup-long setup-lint setup-bench setup-deb build release up
+.PHONY: all help setup-build setup-test setup-long setup-lint setup-bench setup-deb build release program up
 .PHONY: quick test test-long test-extra lint bench install deb clean
 
 all: build
@@ -61,9 +61,11 @@ release: setup-build
 	@cmake --build --preset release
 
 # The libraries and the examples are left to `make`, so that a first cluster runs sooner.
-up: setup-build
+program: setup-build
 	@cmake --preset plain >/dev/null
 	@cmake --build --preset plain --target lockstep
+
+up: program
 	@exec build/lockstep up $(if $(filter-out 0,$(FRESH)),--fresh) $(ARGS)
 
 # Ninja configures again by itself after any other change.

@@ -37,7 +37,7 @@ KEEPS_RUNNING = re.compile(r" &$| #.*until Ctrl-C.*")
 # shell that is told to end waits for its server.
 PRELUDE = """set -e -o pipefail
 redis-cli() { command redis-cli --no-raw -e "$@"; }
-make() { command make -o build -o release SITE=no "$@"; }
+make() { command make -o build -o program -o release SITE=no "$@"; }
 trap : TERM
 """
 
