@@ -26,6 +26,10 @@ done
 "$program" sim raft --features shards,memory,distance --seed 6139 >"$folder/refilled" ||
     fail "$(cat "$folder/refilled")"
 
+# Distant replicas are never level with the members while the publishers and the wandering clients write.
+"$program" sim raft --features shards,followers,moves,members,replicas,etcd,threads,distance,topics,consistency \
+    --seed 18247 >"$folder/distant" || fail "$(cat "$folder/distant")"
+
 # The first failing seed, by its replay command.
 "$program" sim raft --features all --break owner-not-checked --seeds 1..4 --hash --resume "$folder/journal" \
     >"$folder/broken" && fail "a shard that serves the keys of others is not noticed"

@@ -2,8 +2,9 @@
  *
  * A run calls `configure` of each feature that it has, makes the world, and calls `start` before any node boots. From
  * then on it has a *moment* every 20 ms on average, with `serve`, `talk`, `act` and `has_occurred`. Once all has healed
- * it asks `has_settled`, and at the end `judge`. Every function but has_occurred may be NULL. A feature keeps its state
- * in its own file, and resets it in `configure`. It takes random numbers from draw(), from `start` on. */
+ * it asks `has_settled`, then `has_converged`, and at the end `judge`. Every function but has_occurred may be NULL. A
+ * feature keeps its state in its own file, and resets it in `configure`. It takes random numbers from draw(), from
+ * `start` on. */
 #ifndef LOCKSTEP_LAB_MIX_FEATURE_H
 #define LOCKSTEP_LAB_MIX_FEATURE_H
 
@@ -51,8 +52,11 @@ struct feature {
     bool (*ask)(struct world *world, struct client *client, uint32_t node);
     void (*act)(struct mix *mix);
     bool (*has_occurred)(const struct mix *mix);
-    /* Returns true, or UNSETTLED(...) with the tag of a property. */
+    /* Returns true, or UNSETTLED(...) with the tag of a property. It is asked only if the features before it have
+     * settled. The clients of later ones may write until then, so it must not wait for the writes to end. */
     bool (*has_settled)(struct mix *mix);
+    /* The same for what needs the clients at rest. It is asked once all features and the cluster have settled. */
+    bool (*has_converged)(struct mix *mix);
     /* Reports through world_fail. */
     void (*judge)(struct mix *mix);
     /* After a run without a violation. True: a shorter one follows, in a new world. */

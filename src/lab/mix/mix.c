@@ -99,7 +99,12 @@ static bool has_settled(struct world *world)
     EACH_FEATURE (at)
         if ((*at)->has_settled != NULL && !(*at)->has_settled(&run.mix))
             return false;
-    return cluster_has_settled(world);
+    if (!cluster_has_settled(world))
+        return false;
+    EACH_FEATURE (at)
+        if ((*at)->has_converged != NULL && !(*at)->has_converged(&run.mix))
+            return false;
+    return true;
 }
 
 static void end_if_settled(struct world *world)

@@ -11,5 +11,8 @@
 struct process *draw_member(struct world *world, uint32_t group);
 /* The nodes from `first_replica` on must be replicas. False: `unsettled` says why not. */
 bool all_are_copied(struct world *world, uint32_t first_replica);
+/* The same while clients still write. The newest commands are then always on their way to a distant replica, so it may
+ * lack those of the last two round trips. */
+bool all_keep_up(struct world *world, uint32_t first_replica);
 
 #endif

@@ -237,7 +237,7 @@ static void sites_ring(void *context, struct world *world, uint64_t number)
         for (struct line *line = site->lines; line < site->lines + line_count(); line++) {
             line_carry(line);
             sites.plot.serve(world, line);
-            if (!world->options.calm && random_chance(&sites.random, 1, 1000))
+            if (!world->options.calm && !sites.keeps_lines && random_chance(&sites.random, 1, 1000))
                 line_close(line);
         }
         process_wake(process, world->now_ns);

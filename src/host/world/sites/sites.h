@@ -71,6 +71,7 @@ extern struct sites_state {
     struct random random;
     struct site *list; /* by place; valid until the next run begins */
     uint32_t instance; /* the latest that a node has known of */
+    bool keeps_lines;  /* a run may set this: no line is closed at random any more */
 } sites;
 
 /* Of all runs: lines that were taken over; that their site closed, or lost by a crash. */

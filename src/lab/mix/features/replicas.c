@@ -30,7 +30,14 @@ static bool has_occurred(const struct mix *mix)
 
 static bool has_settled(struct mix *mix)
 {
-    return !is_over(mix->world) || all_are_copied(mix->world, first_replica(mix));
+    return !is_over(mix->world) || all_keep_up(mix->world, first_replica(mix));
+}
+
+/* A subscriber that connects again writes to the log, and each write is followed by markers in all groups. */
+static bool has_converged(struct mix *mix)
+{
+    sites.keeps_lines = true;
+    return all_are_copied(mix->world, first_replica(mix));
 }
 
 const struct feature replicas_feature = {.name = "replicas",
@@ -40,4 +47,5 @@ const struct feature replicas_feature = {.name = "replicas",
                                          .lasts = true,
                                          .act = act,
                                          .has_occurred = has_occurred,
-                                         .has_settled = has_settled};
+                                         .has_settled = has_settled,
+                                         .has_converged = has_converged};
