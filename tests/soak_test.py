@@ -104,6 +104,7 @@ class Soak:
         self.faults.spared = None
         self.window(windows + 1, lambda _: self.faults.inflict("power_loss_of_all"))
         self.bulk.check_all()
+        self.cluster.insist("shard", "rebalance")  # a group that moves during the scrub is compared only in part
         status, text = self.cluster.attempt("scrub", "--rate", "1gb", "--patience", "5m")
         print(f"{windows + 1} windows and restored backups; operations: {listed(self.outcomes)}\n"
               f"changes: {listed(self.changes.counts)}\nfaults: {listed(self.faults.counts)}\n"
