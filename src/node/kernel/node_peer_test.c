@@ -10,6 +10,7 @@
 
 #include "base/error.h"
 #include "base/time.h"
+#include "node/kernel/node_state.h"
 #include "testing/node_testing.h"
 
 enum { LARGE = 1 << 20 };
@@ -148,6 +149,31 @@ static void over_its_bound_a_peers_buffer_drops(void **state)
     assert_true(status.dropped >= 2 && status.output_bytes <= 2 * LARGE);
     bench_settle(bench);
     assert_true(puppet_count(machine_puppet(bench_machine(bench, 2)), EVENT_MESSAGE, 0) >= 2);
+}
+
+static void many_notes(struct puppet *puppet, const struct event *event, struct effects *out)
+{
+    for (int i = 0; i < 8 && event->kind == EVENT_REQUEST; i++)
+        puppet_send(out, 3 - puppet->spec->self, 1, 32 << 10);
+}
+
+static void the_memory_of_a_backlog_is_given_back_once_it_is_sent(void **state)
+{
+    struct bench *bench = *state;
+    struct machine *sender = bench_machine(bench, 1);
+    uint64_t before = heap_used(sender->node->heap);
+    machine_puppet(sender)->script = many_notes;
+    for (uint64_t cookie = 1; cookie <= 8; cookie++) {
+        machine_request(sender, true, TALLY_GET, 0, cookie);
+        machine_settle(sender);
+    }
+    node_trim(sender->node);
+    assert_true(node_output(sender->node, 2).size > 2 * LARGE);
+    bench_settle(bench);
+    assert_int_equal(puppet_count(machine_puppet(bench_machine(bench, 2)), EVENT_MESSAGE, 0), 64);
+    assert_true(heap_used(sender->node->heap) > before + 2 * LARGE);
+    node_trim(sender->node);
+    assert_true(heap_used(sender->node->heap) < before + LARGE / 4);
 }
 
 static void messages_to_nobody_are_lost(void **state)
@@ -419,6 +445,7 @@ int main(void)
         TEST(small_ones_interleave_with_fragments),
         TEST(a_new_connection_forgets_half_a_message),
         TEST(over_its_bound_a_peers_buffer_drops),
+        TEST(the_memory_of_a_backlog_is_given_back_once_it_is_sent),
         TEST(messages_to_nobody_are_lost),
         TEST(messages_come_before_timers),
         TEST(every_reason_is_counted),

@@ -119,4 +119,10 @@ void node_trim(struct node *node)
     enum { KEPT_BYTES = 256 << 10 };
     for (uint32_t i = 0; i < node->member_count; i++)
         heap_trim_unused(node->members[i]->service_heap, KEPT_BYTES);
+    /* These buffers would otherwise stay as large as they have ever been, also those of peers that have left. */
+    for (struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
+        if (peer->out.size == 0 && peer->out.capacity > KEPT_BYTES)
+            buffer_free(&peer->out);
+    while (node->pool_count > 0)
+        buffer_free(&node->pool[--node->pool_count]);
 }
