@@ -260,6 +260,28 @@ static void a_group_bounds_its_first_command_after_a_long_election(void **state)
     expect_first_command_bounded();
 }
 
+/* The voters have no other group, so they grant all to `default`, and the follower cannot lower that. */
+static void a_follower_gives_its_groups_the_memory_that_default_does_not_use(void **state)
+{
+    (void)state;
+    prepare(4 << 20);
+    for (uint32_t id = 1; id <= NODES; id++)
+        start(id, true);
+    bench_connect(bench, 1, 2);
+    join_third();
+    struct connection *client = connect_to(1);
+    ask(client, "SETRANGE large 1100000 x", ":1100001");
+    ask(client, "MEMBER.PLAN default 1,2 K 0 STAY", "*");
+    pass(2000);
+    assert_true(node_follows(node_at(3), 3));
+    client = connect_to(3);
+    ask(client, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 3 PREFIX a:", "+OK");
+    pass(2000);
+    assert_int_equal(node_member_of(node_at(3), 0)->memory->bound, 2 << 20);
+    ask(client, "SETRANGE a:fits 500000 x", ":500001");
+    ask(client, "SETRANGE a:more 700000 x", "-OOM *");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -274,6 +296,7 @@ int main(void)
                                   tear_down),
         cmocka_unit_test_teardown(a_group_that_restarts_before_its_first_entry_bounds_its_first_command, tear_down),
         cmocka_unit_test_teardown(a_group_bounds_its_first_command_after_a_long_election, tear_down),
+        cmocka_unit_test_teardown(a_follower_gives_its_groups_the_memory_that_default_does_not_use, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,7 +9,9 @@
  * enough, the group refuses commands for a while without asking again, unless another group frees memory meanwhile.
  *
  * The bound is what a quorum has granted. So if groups compete for the last room at the same moment, a node that is
- * outvoted can end up above its share; the memory that it keeps beside the data takes that. */
+ * outvoted can end up above its share; the memory that it keeps beside the data takes that. So can a follower of
+ * `default`, which has no say in that group's bound: rather than refuse a command, it grants what `default` does not
+ * use. */
 #include "node/memory/memory_internal.h"
 
 #include <inttypes.h>
@@ -72,9 +74,14 @@ uint64_t member_granted(const struct member *member)
                   is_proposing(member) ? grant_of(member)->proposed.bytes : 0);
 }
 
+static uint64_t used_by(const struct member *member)
+{
+    return larger(grant_of(member)->peak_bytes, data_of(member));
+}
+
 static uint64_t held(const struct member *member)
 {
-    return larger(member_granted(member), larger(grant_of(member)->peak_bytes, data_of(member)));
+    return larger(member_granted(member), used_by(member));
 }
 
 /* The parent whose new commands a twin will execute too. NULL: there is none, or the split is over. */
@@ -88,14 +95,15 @@ static const struct member *followed_by(const struct member *member)
 }
 
 /* The most that this group could be granted now. It must also fit when each twin has grown as far as its parent may,
- * and the node lends all that it can. */
-static uint64_t available(const struct member *member)
+ * and the node lends all that it can. As a `last_resort`, a follower counts only what `default` uses. */
+static uint64_t grantable(const struct member *member, bool last_resort)
 {
     const struct node *node = member->node;
     uint64_t others = 0, others_later = 0, copies = 1;
     for (uint32_t i = 0; i < node->member_count && !rule_is_off(member->spec, SAFEGUARD_MEMORY_SHARED); i++) {
         const struct member *other = node->members[i], *parent = followed_by(other);
-        uint64_t bytes = other != member ? held(other) : 0;
+        bool yields = last_resort && other->spec->group == 0 && member_learns(other);
+        uint64_t bytes = other == member ? 0 : yields ? used_by(other) : held(other);
         others += bytes;
         if (parent == member)
             copies++;
@@ -105,6 +113,11 @@ static uint64_t available(const struct member *member)
     uint64_t now = beyond(member_data_budget(member), others);
     uint64_t later = beyond(node_budget_max(node), others_later) / copies;
     return smaller(smaller(now, later), share_of(member));
+}
+
+static uint64_t available(const struct member *member)
+{
+    return grantable(member, false);
 }
 
 /* ---- taking back ---- */
@@ -131,7 +144,7 @@ static void lower(struct member *member, uint64_t bytes)
 
 static uint64_t spare_of(const struct member *member)
 {
-    return beyond(member_granted(member), larger(grant_of(member)->peak_bytes, data_of(member)));
+    return beyond(member_granted(member), used_by(member));
 }
 
 /* A copy of a group has that group's grant too, and lent memory is taken back. Both can leave more granted than there
@@ -308,6 +321,8 @@ static void answer_want(struct member *member)
         state->next_ns = now_ns + LOOK_MS * NS_PER_MS;
         return;
     }
+    if (most < wanted && grantable(member, true) >= wanted)
+        most = grantable(member, true);
     /* A transaction that was stopped half-way needs more than it has asked for. */
     uint64_t generous = wanted + smaller(wanted, beyond(most, wanted) / 2);
     propose(member, larger(member->memory->own.bytes, smaller(larger(generous, ample(member, most)), most)));
