@@ -7,6 +7,7 @@
  * look younger than a lease. Peers are written first, so that the followers' disks work at the same time as this one's.
  * A log write that goes to the thread begins before clients are answered, one that blocks the loop (demand.h) after
  * that. The loop never sleeps while there is something to do, and with nothing to do stays awake only for a vigil. */
+#include <malloc.h>
 #include <poll.h>
 #include <sched.h>
 
@@ -211,6 +212,12 @@ static void on_trim(uv_timer_t *timer)
     node_trim(host->node);
     heap_trim_unused(host->node_heap, KEPT_BYTES);
     heap_trim_unused(host->front_heap, KEPT_BYTES);
+#ifdef __GLIBC__
+    /* The buffers of connections come from malloc, which keeps what is freed below a block in use. A program that
+     * embeds a node handles the signals itself, and its heap is left to it too. */
+    if (host->signals_open)
+        malloc_trim(KEPT_BYTES);
+#endif
 }
 
 static void on_signal(uv_signal_t *signal, int number)
