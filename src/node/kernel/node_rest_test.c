@@ -10,6 +10,7 @@
 
 #include "contract/command.h"
 #include "node/kernel/node_internal.h"
+#include "node/kernel/node_pressure.h"
 #include "protocol/consensus/raft/raft.h"
 #include "service/commands.h"
 
@@ -156,6 +157,24 @@ static void reads_of_one_group_wake_no_other(void **state)
     assert_int_equal(run.messages[2] + run.messages[3], 0);
 }
 
+static void back_pressure_wakes_none(void **state)
+{
+    (void)state;
+    set(1, 1, "x");
+    assert_all_rest();
+    for (uint32_t id = 1; id <= NODES; id++) {
+        struct node *node = node_at(id);
+        node->log_excess_bytes = node->options->wal_segment_bytes; /* as a turn measures it before the patrol */
+        assert_true(member_held_from(node_member_of(node, 1)) != 0);
+        uint64_t steps = node->counters.steps, patrolled = node->patrolled;
+        node->patrol_ns = node->now_ns;
+        node_rest_turn(node);
+        assert_true(node->patrolled > patrolled + GROUPS);
+        assert_int_equal(node->resting_count, GROUPS);
+        assert_int_equal(node->counters.steps, steps);
+    }
+}
+
 static void the_word_may_be_lost(void **state)
 {
     (void)state;
@@ -258,6 +277,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         UNDER_BOTH(a_request_at_any_node_is_answered_at_once_and_without_an_election),
         UNDER_BOTH(reads_of_one_group_wake_no_other),
+        UNDER_BOTH(back_pressure_wakes_none),
         UNDER_BOTH(the_word_may_be_lost),
         UNDER_BOTH(a_leader_that_dies_is_replaced_and_filled_when_it_is_back),
         UNDER_BOTH(a_leader_that_falls_silent_is_replaced_unasked),

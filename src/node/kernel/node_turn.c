@@ -134,8 +134,12 @@ void member_step_stored(struct member *member)
     /* Where there is little, a record may wait until there is room for all of it. */
     bool room_turned = (room == 0) != (member->room_told == 0) ||
                        (room > member->room_told && member->room_told < ROOM_SCARCE);
-    uint64_t cut = member_log_cut(member), held_from = member_held_from(member);
-    if (stored <= member->stored_told && !room_turned && cut == 0 && held_from == member->cutting.held_from)
+    uint64_t cut = member_log_cut(member);
+    bool has_news = stored > member->stored_told || room_turned || cut != 0;
+    if (!has_news && member->rest.state == REST_RESTS)
+        return; /* it has nothing to hold back, and hears of back-pressure once it is awake */
+    uint64_t held_from = member_held_from(member);
+    if (!has_news && held_from == member->cutting.held_from)
         return;
     if (stored < member->stored_told) stored = member->stored_told;
     member_release_held(member, stored);
