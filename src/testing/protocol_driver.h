@@ -91,6 +91,7 @@ struct driver_member {
     uint32_t record_count, record_capacity;
     uint64_t last_position, stored, stored_told;
     bool full, full_told;        /* full: STORED says that the log has no room for new work */
+    uint64_t held_from;          /* for each STORED that the driver makes */
     bool auto_store;             /* driver_pump() finishes its writes and checkpoints */
     struct driver_message *held; /* by hand: until their position is stored */
     uint32_t held_count, held_capacity;

@@ -11,6 +11,8 @@
  * refused. Clients wait for their replies, and the protocol's windows bound what else arrives. All groups share the
  * log, so the records of all are held. PBFT's are not, since its members would take a slow primary for a faulty one.
  *
+ * What a new leader has taken over is not held, since its reads wait for that (struct takeover in own_disk.h).
+ *
  * This cannot deadlock, since a checkpoint waits only for the disk. The exception is a standby's, which waits for more
  * of the log once it is written, and holds nothing then. The allowance always rises by at least a segment each
  * second, so writes go on even if a checkpoint hangs. */

@@ -70,6 +70,7 @@ void driver_tell_stored(struct driver *driver, struct driver_member *member)
     member->full_told = member->full;
     struct event event = {.kind = EVENT_STORED,
                           .stored = {.position = member->stored, .room_bytes = member->full ? 0 : 1 << 30}};
+    event.stored.held_from = member->held_from;
     driver_step(driver, member->spec.self, event);
 }
 

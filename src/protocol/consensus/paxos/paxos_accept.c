@@ -37,6 +37,7 @@ void paxos_match_anew(struct paxos *self)
     self->match_after = self->disk.written;
     self->beat_seen = 0;
     self->beat_ack_due = self->ack_due = false;
+    self->takeover = (struct takeover){0};
 }
 
 /* Moves the prefix over what was accepted in the promised ballot. */
@@ -133,6 +134,7 @@ void paxos_on_accept(struct paxos *self, const struct event *event, struct effec
     }
     if (!paxos_follow_leader(self, event, accept->round, accept->beat, out))
         return;
+    takeover_hear(&self->takeover, accept->commit, accept->last);
     if (accept->records.size > 0)
         take_records(self, event, accept->records, ballot, out);
     match_on(self);
@@ -173,7 +175,7 @@ void paxos_accept_turn(struct paxos *self, const struct event *event, struct eff
 {
     if (self->leader != 0 && self->beat_ack_due)
         send_beat_ack(self, out);
-    bool is_held = self->ack_due && own_disk_holds(&self->disk, self->match_after);
+    bool is_held = self->ack_due && self->takeover.is_done && own_disk_holds(&self->disk, self->match_after);
     if (self->leader != 0 && self->ack_due && !is_held)
         send_accepted(self, event, out);
     self->beat_ack_due = false;

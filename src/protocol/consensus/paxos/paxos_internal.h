@@ -84,6 +84,7 @@ struct paxos {
     uint64_t match_after; /* position of the last record that `matched` depends on */
     uint64_t beat_seen;
     bool beat_ack_due, ack_due;
+    struct takeover takeover;
 
     /* leader */
     uint64_t takeover_last;  /* reads wait until everything up to it is chosen again */

@@ -82,11 +82,12 @@ void paxos_heartbeat(struct paxos *self, const struct event *event, struct effec
     effect_arm(out, PAXOS_SLOT, PAXOS_TIMER_HEARTBEAT, 0, event->now_ns + self->spec->tuning.heartbeat_ns);
 }
 
-/* `last`, or the slot before the first one up to there that is held. */
+/* `last`, or the slot before the first one up to there that is held. Reads wait for the slots that were taken
+ * over, so those are not. */
 static uint64_t before_held(const struct paxos *self, uint64_t last)
 {
     for (uint64_t slot = self->commit + 1; self->disk.held_from != 0 && slot <= last; slot++)
-        if (own_disk_holds(&self->disk, paxos_window_at(&self->window, slot)->position))
+        if (slot > self->takeover_last && own_disk_holds(&self->disk, paxos_window_at(&self->window, slot)->position))
             return slot - 1;
     return last;
 }

@@ -93,14 +93,15 @@ void raft_heartbeat(struct raft *self, const struct event *event, struct effects
     effect_arm(out, RAFT_SLOT, RAFT_TIMER_HEARTBEAT, 0, event->now_ns + self->spec->tuning.heartbeat_ns);
 }
 
-/* `index`, or the boundary before the first entry up to there that is held. */
+/* `index`, or the boundary before the first entry up to there that is held. Reads wait for the no-op, so neither it nor
+ * the entries before it are. */
 static uint64_t before_held(const struct raft *self, uint64_t index)
 {
     for (uint64_t at = self->committed; self->disk.held_from != 0 && at < self->log.tail; at++) {
         const struct raft_slot *slot = raft_log_at(&self->log, at);
         if (slot->index > index)
             break;
-        if (own_disk_holds(&self->disk, slot->position))
+        if (slot->index > self->term_first && own_disk_holds(&self->disk, slot->position))
             return slot->index - 1;
     }
     return index;

@@ -49,6 +49,7 @@ static void forget_agreement(struct raft *self, uint32_t leader)
     self->matched_leader = leader;
     self->round_seen = 0;
     self->round_ack_due = self->ack_due = false;
+    self->takeover = (struct takeover){0};
 }
 
 /* Thesis 3.3: whoever sees a higher term takes it over and is a follower from then on. */

@@ -144,6 +144,7 @@ void raft_on_append(struct raft *self, const struct event *event, struct effects
     const struct raft_append *append = event->message.body;
     if (!raft_follow_leader(self, event, append->term, append->round, out))
         return;
+    takeover_hear(&self->takeover, append->commit, append->last);
     uint64_t at;
     if (!prev_matches(self, append, &at)) {
         refuse_append(self, event, append->prev_index, append->prev_term, out);
@@ -182,7 +183,7 @@ void raft_follow_turn(struct raft *self, const struct event *event, struct effec
         effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_ROUND_ACK, &ack, self->leader);
     }
     uint64_t position = self->ack_due ? position_of(self, self->matched) : 0;
-    bool is_held = own_disk_holds(&self->disk, position);
+    bool is_held = self->takeover.is_done && own_disk_holds(&self->disk, position);
     if (self->leader != 0 && self->ack_due && !is_held) {
         const struct raft_append_ack ack = {
             .term = self->term,

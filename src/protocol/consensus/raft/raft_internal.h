@@ -75,6 +75,7 @@ struct raft {
     uint64_t round_seen;
     uint32_t matched_leader; /* whose log that is */
     bool round_ack_due, ack_due;
+    struct takeover takeover;
 
     /* leader */
     uint64_t term_first; /* index of the no-op that begins the term */

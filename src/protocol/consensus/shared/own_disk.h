@@ -85,6 +85,22 @@ static inline bool own_disk_holds(const struct own_disk *disk, uint64_t position
     return disk->held_from != 0 && position >= disk->held_from;
 }
 
+/* What a follower knows of a new leader's start. That leader serves no reads until it has committed what it took over,
+ * so the follower holds nothing until then. The last entry that the leader's first message names is no earlier than
+ * those. All zero: no message has come yet. */
+struct takeover {
+    uint64_t last;
+    bool is_known, is_done;
+};
+
+/* With the leader's commit index and last index, or the slots of these, from each message that has them. */
+static inline void takeover_hear(struct takeover *takeover, uint64_t commit, uint64_t last)
+{
+    if (!takeover->is_known)
+        *takeover = (struct takeover){.last = last, .is_known = true};
+    takeover->is_done |= commit >= takeover->last;
+}
+
 /* The position that a message which depends on it must wait for: 0 when it is on disk already. */
 static inline uint64_t own_disk_after(const struct own_disk *disk, uint64_t position)
 {

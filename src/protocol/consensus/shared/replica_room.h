@@ -196,6 +196,44 @@ static void a_checkpoint_that_failed_is_tried_when_told(void **state)
     assert_true(member->has_checkpoint);
 }
 
+/* Back-pressure begins for all that this member stores from now on, or ends. */
+static void room_hold(uint32_t place, bool holds)
+{
+    struct driver_member *member = &room.members[place];
+    member->held_from = holds ? member->last_position + 1 : 0;
+    const struct event_stored stored = {
+        .position = member->stored, .room_bytes = 1 << 30, .held_from = member->held_from};
+    replica_step(&room, place, (struct event){.kind = EVENT_STORED, .stored = stored});
+}
+
+/* The new leader inherits a held write, which its only follower lacks, and gets another one at once. */
+static void back_pressure_holds_no_reads_of_a_new_leader(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < 3; i++)
+        room_hold(i, true);
+    replica_isolate(&room, 2, true);
+    assert_false(room_serves(0));
+    replica_crash(&room, 0);
+    replica_isolate(&room, 2, false);
+    replica_elect(&room, 1);
+    replica_update(&room, 1, 1);
+    replica_read(&room, 1, 1);
+    replica_read(&room, 2, 1);
+    driver_run(&room, 60);
+    assert_int_equal(room.members[1].reads_done, 1);
+    assert_int_equal(room.members[2].reads_done, 1);
+    /* Writes are still held, by the leader and by the follower, each on its own. */
+    room_hold(2, false);
+    assert_false(room_serves(1));
+    room_hold(1, false);
+    assert_true(room_serves(1));
+    room_hold(2, true);
+    assert_false(room_serves(1));
+    room_hold(2, false);
+    assert_true(room_serves(1));
+}
+
 static int room_main(const struct replica_subject *subject)
 {
     room_subject = subject;
@@ -210,6 +248,7 @@ static int room_main(const struct replica_subject *subject)
         test(who_has_room_is_elected_first),
         test(a_log_that_is_too_long_is_cut),
         test(a_checkpoint_that_failed_is_tried_when_told),
+        test(back_pressure_holds_no_reads_of_a_new_leader),
     };
 #undef test
     return cmocka_run_group_tests(tests, NULL, NULL);
