@@ -222,6 +222,7 @@ struct world_options {
     const int64_t *election_timeouts_ns; /* NULL, or one for each node; 0: as above */
     uint64_t append_bytes_max;     /* of calm runs, at most 128 KiB; 0: 128 KiB. 1: each record travels alone */
     uint64_t checkpoint_log_bytes; /* of calm runs, at most 128 KiB; 0: 128 KiB */
+    uint32_t checkpoint_interval;  /* of PBFT; 0: 16 */
     struct world_ear ear;
     uint32_t ablations;                       /* of the protocol */
     const char *rules_off[RULES_OFF_MAX + 1]; /* all other rules, at members and gateways; ends with NULL */

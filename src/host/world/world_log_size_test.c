@@ -5,6 +5,7 @@
  *     STEADY    the first leader stays */
 #include "host/world/world_sites_testing.h"
 #include "host/world/world_disk_file.h"
+#include "node/kernel/node_state.h"
 #include "node/node_rules.h"
 #include "service/directory/kv_groups.h"
 
@@ -22,6 +23,8 @@ enum {
     FOLLOWER = 1 << 1,
     LEARNER = 1 << 3,
     VOTERS = 7,
+    PBFT_MEMBERS = 15,
+    GATEWAY_PLACE = 4,
 };
 
 struct trial {
@@ -31,6 +34,7 @@ struct trial {
     uint32_t writer; /* the place of the node that has the clients */
     bool two_groups; /* two thirds of the clients write to a second group */
     int64_t idle_ms; /* but not before then */
+    bool is_mixed;   /* that group uses Raft, whatever the first one uses */
 };
 
 static struct {
@@ -39,6 +43,7 @@ static struct {
     int64_t asked_ns[SITE_LINES]; /* 0: no answer is awaited */
     bool has_group, has_learner;
     uint32_t writes;
+    uint64_t excess_bytes;      /* the most of a slow node */
     uint64_t view, checkpoints; /* the latter of slow nodes */
 } run;
 
@@ -82,7 +87,7 @@ static void serve(struct world *world, struct line *line)
         return;
     *asked_ns = world->now_ns;
     if (lacks_group)
-        line_say(line, "GROUP.CREATE b PROTOCOL %s PREFIX b:\n", run.trial.protocol);
+        line_say(line, "GROUP.CREATE b PROTOCOL %s PREFIX b:\n", run.trial.is_mixed ? "raft" : run.trial.protocol);
     else
         write_value(world, line);
 }
@@ -102,6 +107,10 @@ static void watch_slow_node(struct world *world, struct process *process)
         process->disk.door.submit = submit_slowly;
     }
     run.checkpoints = node_counters(process->node)->checkpoints;
+    if (run.excess_bytes < process->node->log_excess_bytes)
+        run.excess_bytes = process->node->log_excess_bytes;
+    if (run.trial.is_mixed && run.trial.slow != PBFT_MEMBERS)
+        return; /* it must store what the faster nodes accept */
     /* The others go on without a slow follower or learner, so it gets a whole window in each group. */
     bool lags = (run.trial.slow & LEADER) == 0;
     uint64_t under_way = lags ? (1u + run.trial.two_groups) * WINDOW_BYTES : 2 * SITE_LINES * VALUE_BYTES;
@@ -139,6 +148,8 @@ static struct world_result try(struct trial trial)
         options.service = &kv_groups_service;
         options.groups_max = 2;
     }
+    options.checkpoint_interval = 1024; /* as in production, the log is full long before a regular checkpoint */
+    options.gateways = trial.writer == GATEWAY_PLACE;
     if (trial.slow == LEARNER) {
         options.node_count = 4;
         options.founders = 3;
@@ -150,17 +161,19 @@ static struct world_result try(struct trial trial)
     return sites_run(options, plot);
 }
 
+static void expect_bounded_under(const char *protocol, struct trial trial)
+{
+    trial.protocol = protocol;
+    assert_string_equal(try(trial).sentence, "");
+    assert_true(run.writes * VALUE_BYTES > 3 * LOG_BYTES && run.checkpoints >= 2);
+    trial.rule_off = SAFEGUARD_BACK_PRESSURE;
+    assert_string_equal(try(trial).property, "LOG-SIZE");
+}
+
 static void expect_bounded(struct trial trial)
 {
-    static const char *const protocols[] = {"raft", "paxos"};
-    for (size_t i = 0; i < 2; i++) {
-        trial.protocol = protocols[i];
-        trial.rule_off = NULL;
-        assert_string_equal(try(trial).sentence, "");
-        assert_true(run.writes * VALUE_BYTES > 3 * LOG_BYTES && run.checkpoints >= 2);
-        trial.rule_off = SAFEGUARD_BACK_PRESSURE;
-        assert_string_equal(try(trial).property, "LOG-SIZE");
-    }
+    expect_bounded_under("raft", trial);
+    expect_bounded_under("paxos", trial);
 }
 
 static void all_checkpoints_are_slow(void **state)
@@ -211,6 +224,34 @@ static void a_group_whose_whole_log_is_beyond_the_allowance_is_held_too(void **s
     assert_true(run.writes * VALUE_BYTES > 10 * LOG_BYTES);
 }
 
+static void pbft_holds_the_clients_of_a_member(void **state)
+{
+    (void)state;
+    expect_bounded_under("pbft", (struct trial){.slow = PBFT_MEMBERS, .writer = 1});
+}
+
+static void pbft_holds_the_clients_of_a_gateway(void **state)
+{
+    (void)state;
+    expect_bounded_under("pbft", (struct trial){.slow = PBFT_MEMBERS, .writer = GATEWAY_PLACE});
+}
+
+static void pbft_and_raft_share_the_log(void **state)
+{
+    (void)state;
+    expect_bounded_under("pbft", (struct trial){.slow = PBFT_MEMBERS, .two_groups = true, .is_mixed = true});
+}
+
+/* A fast node accepts writes for PBFT, while the checkpoint of Raft's leader hangs. */
+static void raft_does_not_wait_for_what_pbft_has_written(void **state)
+{
+    (void)state;
+    const struct trial trial = {
+        .protocol = "pbft", .slow = LEADER, .slow_ms = 60000, .writer = 1, .two_groups = true, .is_mixed = true};
+    assert_string_equal(try(trial).sentence, "");
+    assert_true(run.excess_bytes > LOG_BYTES);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +262,10 @@ int main(void)
         cmocka_unit_test(two_groups_share_the_log),
         cmocka_unit_test(writes_go_on_while_a_checkpoint_hangs),
         cmocka_unit_test(a_group_whose_whole_log_is_beyond_the_allowance_is_held_too),
+        cmocka_unit_test(pbft_holds_the_clients_of_a_member),
+        cmocka_unit_test(pbft_holds_the_clients_of_a_gateway),
+        cmocka_unit_test(pbft_and_raft_share_the_log),
+        cmocka_unit_test(raft_does_not_wait_for_what_pbft_has_written),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -221,6 +221,8 @@ static void options_fill(struct process *process)
     if (process_is_gateway(process))
         make_gateway(process);
     process->spec.tuning.election_timeout_ns = world_election_timeout_ns(world, process->place);
+    if (world->options.checkpoint_interval != 0)
+        process->spec.tuning.checkpoint_interval = world->options.checkpoint_interval;
     node_options_default(&process->options);
     process->options.id = process->id;
     process->options.cluster_name = "world";

@@ -27,11 +27,12 @@ struct look {
     struct buffer bundle;
 };
 
-/* Answers of this turn to one client's session. */
+/* Answers to one client's session: of this turn, or held by back-pressure. */
 struct told {
     uint32_t client;
     uint64_t session;
     bool looks;
+    uint64_t log_end; /* the position after the group's last record when the first of them was added */
     struct buffer answers;
 };
 

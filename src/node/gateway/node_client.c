@@ -13,6 +13,7 @@
 #include "base/panic.h"
 #include "node/gateway/gateway_internal.h"
 #include "node/gateway/gateway_rules.h"
+#include "node/kernel/node_pressure.h"
 
 enum {
     ANSWERS_FIELDS_SIZE = 8 + 1 + 4 + 4, /* of CLIENT_ANSWERS, before the list */
@@ -50,12 +51,16 @@ void member_clients_free(struct member *member)
 static struct told *told_of(struct member *member, const struct peer *client, bool looks)
 {
     struct clients *clients = clients_of(member);
-    for (uint32_t i = 0; i < clients->told_count; i++)
-        if (clients->told[i].client == client->id && clients->told[i].looks == looks) return &clients->told[i];
+    for (uint32_t i = 0; i < clients->told_count; i++) {
+        struct told *told = &clients->told[i];
+        if (told->client == client->id && told->session == client->incarnation && told->looks == looks)
+            return told;
+    }
     if (!array_reserve(member->node->heap, &clients->told, &clients->told_capacity, clients->told_count + 1))
         return NULL;
     struct told *told = &clients->told[clients->told_count++];
     *told = (struct told){.client = client->id, .session = client->incarnation, .looks = looks};
+    told->log_end = wal_next_position(member->node->wal, member->spec->group);
     told->answers = node_buffer_take(member->node);
     return told;
 }
@@ -122,12 +127,17 @@ static void send_told(struct member *member, const struct told *told)
 void member_answer_clients(struct member *member)
 {
     struct clients *clients = clients_of(member);
+    uint32_t held = 0;
     for (uint32_t i = 0; i < clients->told_count; i++) {
         struct told *told = &clients->told[i];
+        if (!told->looks && member_holds_client(member, told->log_end - 1)) {
+            clients->told[held++] = *told;
+            continue;
+        }
         if (member_client(member, told->client, told->session) != NULL) send_told(member, told);
         node_buffer_give(member->node, &told->answers);
     }
-    clients->told_count = 0;
+    clients->told_count = held;
 }
 
 /* ---- requests ---- */

@@ -338,7 +338,8 @@ static void note_unhurried(struct node *node)
 
 static void interpret_store(struct member *member, const struct effect_store *store)
 {
-    uint64_t position = 0;
+    const struct wal_counters *log = wal_counters(member->node->wal);
+    uint64_t position = 0, log_bytes = log->segment_bytes;
     if (store->unhurried)
         note_unhurried(member->node);
     int error = wal_append(member->node->wal, member->spec->group, store->slot ^ member_record_slot(member),
@@ -348,6 +349,8 @@ static void interpret_store(struct member *member, const struct effect_store *st
         return;
     }
     invariant(position == store->position, "a STORE gets the position that the member counted");
+    if (log->segment_bytes > log_bytes && spec_proven(member->spec))
+        member->node->log_proven_bytes += log->segment_bytes - log_bytes;
     if (store->tail.size >= BULK_BYTES)
         member->bulk_position = position;
 }

@@ -9,6 +9,7 @@
 #include "node/kernel/node_lane.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_peer.h"
+#include "node/kernel/node_pressure.h"
 #include "node/node_shards.h"
 
 enum { RETRY_DELAYS_MAX = 8 };
@@ -78,7 +79,7 @@ static void hand_in_one(struct member *member, struct lane *lane, struct outgoin
     if (outgoing->bytes.size >> 20 > 0)
         begin_transit(member, lane, outgoing);
     outgoing->with_member = true;
-    outgoing->position = wal_next_position(member->node->wal, member->spec->group);
+    uint64_t position = outgoing->position = wal_next_position(member->node->wal, member->spec->group);
     struct event event = {.kind = EVENT_REQUEST};
     event.request = (struct event_request){
         .kind = lane->read ? REQUEST_READ : REQUEST_UPDATE,
@@ -89,6 +90,9 @@ static void hand_in_one(struct member *member, struct lane *lane, struct outgoin
         .bytes = {outgoing->bytes.data, outgoing->bytes.size},
     };
     member_step(member, &event);
+    uint64_t next = wal_next_position(member->node->wal, member->spec->group);
+    if (next > position)
+        member->cutting.admitted = next - 1;
 }
 
 /* Protocols that name no orderer (plain members) take requests at any time; a client of a group names itself as long as
@@ -105,12 +109,22 @@ bool node_knows_orderer(const struct node *node, uint32_t group)
     return member != NULL && may_hand_in(member);
 }
 
+bool lane_is_held(const struct member *member, const struct lane *lane)
+{
+    return !lane->read && member_holds_client(member, member->cutting.admitted);
+}
+
+static bool hands_in(const struct member *member, const struct lane *lane)
+{
+    return lane->hand_in && may_hand_in(member) && !lane_is_held(member, lane);
+}
+
 /* A bundle is to be closed; or one waits to be handed in, and can be. */
 bool member_hand_in_due(const struct member *member)
 {
     if (bundle_complete(member, &member->lanes[0]) || bundle_complete(member, &member->lanes[1]))
         return true;
-    return (member->lanes[0].hand_in || member->lanes[1].hand_in) && may_hand_in(member);
+    return hands_in(member, &member->lanes[0]) || hands_in(member, &member->lanes[1]);
 }
 
 /* What was refused must never be handed in again, even while an earlier bundle still waits. */
@@ -124,7 +138,7 @@ static bool has_unanswered(const struct lane *lane, const struct outgoing *outgo
 
 void lane_hand_in(struct member *member, struct lane *lane)
 {
-    if (!lane->hand_in || !may_hand_in(member))
+    if (!hands_in(member, lane))
         return;
     lane->hand_in = false;
     while (!lane->hand_in) {

@@ -16,6 +16,9 @@ extern const char lane_dropped_refused[];
 /* How long the requests in a bundle of that size wait for their answers. */
 int64_t node_bundle_timeout_ns(const struct node *node, size_t size);
 
+/* Back-pressure keeps its bundles from the member (node_pressure.c). */
+bool lane_is_held(const struct member *member, const struct lane *lane);
+
 void member_counts_hand_in(struct member *member);
 void member_counts_expire(struct member *member);
 int64_t member_counts_next_ns(const struct member *member);

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/time.h"
+#include "node/kernel/node_lane.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_peer.h"
 #include "node/node_rules.h"
@@ -24,6 +25,8 @@ static const char no_quorum[] =
     "CLUSTERDOWN too few nodes can be reached, so nobody orders requests; it has not been executed";
 static const char too_few[] =
     "CLUSTERDOWN too few nodes of the cluster can be reached for an answer; it has not been executed";
+static const char held_back[] =
+    "CLUSTERDOWN this node holds writes back until its checkpoint catches up; it has not been executed";
 const char lane_no_leader_read[] = "CLUSTERDOWN no leader: the read could not be confirmed in time";
 static const char unknown_fate[] =
     "INDETERMINATE no answer in time: the command may have been executed, or may yet be; read before trying again";
@@ -229,6 +232,7 @@ static bool end_overdue(struct member *member, struct lane *lane)
             fail_or_wait(member, lane, number, ANSWER_REFUSED,
                          member->spec->served_by != NULL ? too_few
                          : lane->read                    ? lane_no_leader_read
+                         : lane_is_held(member, lane)    ? held_back
                                                          : no_leader);
         any = true;
     }

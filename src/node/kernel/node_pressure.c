@@ -9,7 +9,12 @@
  * The newest records, as far as they exceed that allowance, are *held*: a leader does not commit them, a follower does
  * not acknowledge them, and a learner takes no more. They are stored and sent as usual, so no request is lost or
  * refused. Clients wait for their replies, and the protocol's windows bound what else arrives. All groups share the
- * log, so the records of all are held. PBFT's are not, since its members would take a slow primary for a faulty one.
+ * log, so the records of all are held.
+ *
+ * PBFT's members would take one that holds its votes for a faulty one, so it is their clients that are held. The node
+ * hands in no more writes while its last ones are in held records (node_hand_in.c), and keeps a gateway's answers as
+ * long (gateway/node_client.c). Writes that faster nodes let in must be stored nevertheless. So the other groups do not
+ * wait for the part of the excess that PBFT has written.
  *
  * What a new leader has taken over is not held, since its reads wait for that (struct takeover in own_disk.h).
  *
@@ -85,15 +90,23 @@ uint64_t member_log_excess(const struct member *member)
     return excess < most ? excess : most;
 }
 
-void node_measure_excess(struct node *node)
+static uint64_t log_excess(struct node *node)
 {
-    node->log_excess_bytes = 0;
+    uint64_t excess = 0;
     if (node->checkpoints_open == 0 || wal_counters(node->wal)->segment_bytes <= node->options->log_bytes / 4 * 3)
-        return;
+        return 0;
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         if (member->checkpointing.writer == NULL)
             continue;
         member->checkpointing.lead_bytes = lead_bytes(member);
-        node->log_excess_bytes = larger(node->log_excess_bytes, member_log_excess(member));
+        excess = larger(excess, member_log_excess(member));
     }
+    return excess;
+}
+
+void node_measure_excess(struct node *node)
+{
+    node->log_excess_bytes = log_excess(node);
+    if (node->log_proven_bytes > node->log_excess_bytes)
+        node->log_proven_bytes = node->log_excess_bytes;
 }

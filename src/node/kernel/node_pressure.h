@@ -16,11 +16,20 @@ static inline uint64_t member_held_from(const struct member *member)
 {
     const struct node *node = member->node;
     uint32_t group = member->spec->group;
-    if (node->log_excess_bytes == 0 || spec_proven(member->spec))
+    uint64_t excess = node->log_excess_bytes;
+    if (excess > 0 && !spec_proven(member->spec))
+        excess = excess > node->log_proven_bytes ? excess - node->log_proven_bytes : 0;
+    if (excess == 0)
         return 0;
-    uint64_t first = wal_first_position(node->wal, group), cut = wal_cut(node->wal, group, 0, node->log_excess_bytes);
+    uint64_t first = wal_first_position(node->wal, group), cut = wal_cut(node->wal, group, 0, excess);
     /* There is no cut if all records of the group are within the excess. */
     return cut == 0 && first < wal_next_position(node->wal, group) ? first : cut;
+}
+
+/* Under PBFT: must a client whose writes have reached this position of the log wait? */
+static inline bool member_holds_client(const struct member *member, uint64_t position)
+{
+    return member->cutting.held_from != 0 && position >= member->cutting.held_from && spec_proven(member->spec);
 }
 
 #endif

@@ -141,6 +141,7 @@ struct cutting {
     uint64_t segments;  /* of the log when its size was looked at last, */
     int64_t look_ns;    /* and when that is due again though they are as many */
     uint64_t held_from; /* as in EVENT_STORED (node_pressure.c) */
+    uint64_t admitted;  /* the last position that the member stored when it was handed a bundle of this node */
 };
 
 /* LEAVE: the holder is given up, and its file too once the disk has done with it. REST: it found no room, and the
@@ -456,6 +457,7 @@ struct node {
                                                    */
     uint64_t urged_turn;                          /* which is this one */
     uint64_t log_excess_bytes; /* so much at the end of the log waits for a checkpoint (node_pressure.c) */
+    uint64_t log_proven_bytes; /* of those, the segments that records of PBFT began */
     struct heap *heap;
     struct disk *disk;
     struct wal *wal;

@@ -503,7 +503,7 @@ void member_start(struct member *member)
     member_step(member, &event);
     member_time_restored(member);
     member->room_told = UINT64_MAX; /* it has heard nothing of a full disk yet */
-    member->cutting.held_from = 0;
+    member->cutting.held_from = member->cutting.admitted = 0;
     member_start_service(member);
 }
 
