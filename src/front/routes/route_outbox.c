@@ -13,7 +13,7 @@
  *
  * The pump writes no entry that is too large for the broker, but the topic may have grown since, and anyone can add to
  * a stream. Once such an entry is the first, one transaction deletes it and makes a dead letter of it. That is done
- * under WATCH, so two publishers cannot both do it. XADD refuses an entry that is too large even for that. */
+ * under WATCH, so two publishers cannot both do it. No outbox takes an entry that is too large even for that. */
 #include "base/hash.h"
 #include "front/routes/route_broker.h"
 #include "front/routes/route_runner.h"

@@ -1,6 +1,7 @@
 /* Commands on keys whatever their value: delete, count, rename, move, copy; and on databases. */
 #include "service/kv/kv_call.h"
 #include "service/kv/kv_meter.h"
+#include "service/kv/route/kv_route.h"
 #include "service/kv/shard/kv_shard.h"
 
 void kv_del(struct kv_call *call)
@@ -47,6 +48,17 @@ void kv_dbsize(struct kv_call *call)
         kv_call_count(call, (int64_t)kv_shard_count_keys(call->kv, call->db).keys);
 }
 
+/* Gives `to` the value and the deadline of `from`. */
+static const char *copy(struct kv_call *call, const struct spot *from, struct spot *to)
+{
+    const char *error = NULL;
+    if (from->entry->type == TYPE_STREAM) {
+        const struct items stream = entry_items(call->kv, from->entry);
+        error = kv_route_stream_error(call->kv, to->key, &stream);
+    }
+    return error != NULL ? error : kv_store_copy(call, to, from->entry, entry_deadline_ms(from->entry));
+}
+
 /* Moves the value and the deadline of one key to another, which differs from it. */
 static const char *move(struct kv_call *call, struct spot *from, struct spot to)
 {
@@ -54,7 +66,7 @@ static const char *move(struct kv_call *call, struct spot *from, struct spot to)
     /* Deleting the old name needs memory while a checkpoint runs, so it is made sure of beforehand. */
     if (!kv_store_has_room(call->kv, heap_size_of(from->entry) + to.key.size + ROOM_MIN))
         return KV_ERROR_MEMORY;
-    const char *error = kv_store_copy(call, &to, from->entry, entry_deadline_ms(from->entry));
+    const char *error = copy(call, from, &to);
     if (error != NULL)
         return error;
     kv_notify(call->kv, from, NOTIFY_GENERIC, from->db == to.db ? "rename_from" : "move_from");
@@ -144,7 +156,7 @@ void kv_copy(struct kv_call *call)
         kv_call_count(call, 0);
     } else if (!kv_meter_allows(call->kv, call->kv->bytes, kv_store_charge(call->kv, from.entry), 0)) {
         kv_call_error(call, KV_ERROR_MEMORY); /* the copy of a row takes memory later, as either is changed */
-    } else if (!kv_call_failed(call, kv_store_copy(call, &to, from.entry, entry_deadline_ms(from.entry)))) {
+    } else if (!kv_call_failed(call, copy(call, &from, &to))) {
         kv_notify(call->kv, &to, NOTIFY_GENERIC, "copy_to");
         kv_call_count(call, 1);
     }

@@ -6,6 +6,7 @@
 #include "service/kv/hash/kv_hash.h"
 #include "service/kv/kv_use.h"
 #include "service/kv/list/kv_list.h"
+#include "service/kv/route/kv_route.h"
 #include "service/kv/set/kv_set.h"
 #include "service/kv/zset/kv_zset.h"
 
@@ -266,6 +267,17 @@ const char *kv_dump_restore(struct kv_call *call, struct span key, struct span p
     return error;
 }
 
+/* Only for a client's payload. A transaction must get back whatever value it has taken. */
+static const char *check_outbox(struct restoring *restoring)
+{
+    if (restoring->value.type != TYPE_STREAM)
+        return NULL;
+    const char *error = kv_route_stream_error(restoring->call->kv, restoring->key, &restoring->value.items);
+    if (error != NULL)
+        kv_value_free(&restoring->value);
+    return error;
+}
+
 void kv_restore(struct kv_call *call)
 {
     struct restoring restoring = {.call = call, .key = kv_call_next(call), .idle_s = -1, .frequency = -1};
@@ -276,7 +288,7 @@ void kv_restore(struct kv_call *call)
     if (!restoring.replace && kv_call_find(call, restoring.key).entry != NULL) {
         kv_call_error(call, "BUSYKEY Target key name already exists.");
     } else if (!kv_call_failed(call, take_deadline(&restoring, time)) &&
-               !kv_call_failed(call, build(&restoring, payload))) {
+               !kv_call_failed(call, build(&restoring, payload)) && !kv_call_failed(call, check_outbox(&restoring))) {
         store(&restoring);
         kv_call_ok(call);
     }

@@ -3,6 +3,7 @@
 
 #include "proto/mqtt/mqtt_packet.h"
 #include "service/kv/kv_row.h"
+#include "service/kv/stream/kv_stream.h"
 
 enum { RECORD_HEAD_SIZE = 3, RECORD_SIZE_MAX = RECORD_HEAD_SIZE + 3 * (ARGUMENT_HEADER_SIZE + ROUTE_WORD_SIZE_MAX) };
 
@@ -196,13 +197,32 @@ void kv_route_list(struct kv_call *call)
     }
 }
 
+static const char ENTRY_TOO_LARGE[] = "ERR the entry is too large: streams whose names begin with " ROUTE_OUTBOX_PREFIX
+                                      " belong to routes, and their entries may have at most 5 MiB";
+
+static bool is_outbox(const struct kv *kv, struct span key)
+{
+    return begins_with(key, ROUTE_OUTBOX_PREFIX) && (kv->level == 0 || kv->level >= LEVEL_SHARDS);
+}
+
 const char *kv_route_entry_error(const struct kv *kv, struct span key, struct span fields)
 {
-    if (fields.size <= ROUTE_OUTBOX_ENTRY_BYTES_MAX || !begins_with(key, ROUTE_OUTBOX_PREFIX) ||
-        (kv->level != 0 && kv->level < LEVEL_SHARDS))
+    return fields.size > ROUTE_OUTBOX_ENTRY_BYTES_MAX && is_outbox(kv, key) ? ENTRY_TOO_LARGE : NULL;
+}
+
+const char *kv_route_stream_error(const struct kv *kv, struct span key, const struct items *stream)
+{
+    if (!is_outbox(kv, key))
         return NULL;
-    return "ERR the entry is too large: streams whose names begin with " ROUTE_OUTBOX_PREFIX
-           " belong to routes, and their entries may have at most 5 MiB";
+    struct stream_walk walk = kv_stream_entries(stream, STREAM_ID_MIN, STREAM_ID_MAX);
+    for (struct stream_entry entry; kv_stream_next_entry(&walk, &entry);) {
+        uint64_t bytes = 0;
+        for (struct span name, value; kv_stream_next_field(&entry, &name, &value);)
+            bytes += 2 * ARGUMENT_HEADER_SIZE + name.size + value.size;
+        if (bytes > ROUTE_OUTBOX_ENTRY_BYTES_MAX)
+            return ENTRY_TOO_LARGE;
+    }
+    return NULL;
 }
 
 void kv_route_append(struct kv_call *call)

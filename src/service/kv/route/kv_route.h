@@ -11,6 +11,7 @@
 
 #include "base/bytes.h"
 
+struct items;
 struct kv;
 
 enum { ROUTES_MAX = 64, ROUTE_WORD_SIZE_MAX = 256 };
@@ -43,6 +44,8 @@ struct route route_of(struct span name, struct span record);
 enum { ROUTE_OUTBOX_ENTRY_BYTES_MAX = 5 << 20 };
 /* Why the stream `key` must not get an entry with those fields, or NULL. */
 const char *kv_route_entry_error(const struct kv *kv, struct span key, struct span fields);
+/* The same for all entries of a stream that is to get that name. */
+const char *kv_route_stream_error(const struct kv *kv, struct span key, const struct items *stream);
 
 /* It changes whenever the routes do, and is 0 while there are none. NULL is a state without routes. */
 uint64_t kv_routes_version(const struct kv *kv);

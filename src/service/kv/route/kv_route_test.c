@@ -65,6 +65,8 @@ static void test_no_cycle_passes_a_channel(void **state)
     kv_test_free(t);
 }
 
+enum { BODY_BYTES_MAX = ROUTE_OUTBOX_ENTRY_BYTES_MAX - 2 * ARGUMENT_HEADER_SIZE - 4 };
+
 static const char *add_entry(struct kv_test *t, const char *command, int body_bytes)
 {
     static char line[ROUTE_OUTBOX_ENTRY_BYTES_MAX + 64];
@@ -74,7 +76,6 @@ static const char *add_entry(struct kv_test *t, const char *command, int body_by
 
 static void test_an_outbox_takes_no_entry_that_its_route_could_not_read(void **state)
 {
-    enum { BODY_BYTES_MAX = ROUTE_OUTBOX_ENTRY_BYTES_MAX - 2 * ARGUMENT_HEADER_SIZE - 4 };
     (void)state;
     struct kv_test *t = kv_test_new(128 << 20, 0);
     assert_non_null(strstr(add_entry(t, "XADD route-out:r 1-1", BODY_BYTES_MAX + 1), "at most 5 MiB"));
@@ -87,6 +88,27 @@ static void test_an_outbox_takes_no_entry_that_its_route_could_not_read(void **s
     kv_test_free(t);
 }
 
+static void test_nor_does_such_an_entry_come_with_a_whole_stream(void **state)
+{
+    static const char RESTORE[] =
+        "EVAL return(redis.pcall('RESTORE',KEYS[2],0,redis.call('DUMP',KEYS[1]))) 2 s route-out:restored";
+    (void)state;
+    struct kv_test *t = kv_test_new(256 << 20, 0);
+    assert_string_equal(add_entry(t, "XADD s 1-1", BODY_BYTES_MAX), "$3|1-1|");
+    assert_string_equal(add_entry(t, "XADD s 1-2", BODY_BYTES_MAX + 1), "$3|1-2|");
+    expect_error(t, RESTORE, "at most 5 MiB");
+    expect_error(t, "COPY s route-out:copied", "at most 5 MiB");
+    expect_error(t, "RENAME s route-out:renamed", "at most 5 MiB");
+    expect_error(t, "RENAMENX s route-out:renamed", "at most 5 MiB");
+    expect(t, "DBSIZE", ":1|");
+    expect(t, "COPY s route-in:copied", ":1|");
+    expect(t, "XDEL s 1-2", ":1|");
+    expect(t, RESTORE, "+OK|");
+    expect(t, "COPY s route-out:copied", ":1|");
+    expect(t, "RENAME s route-out:renamed", "+OK|");
+    kv_test_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -94,6 +116,7 @@ int main(void)
         cmocka_unit_test(test_bad_routes_are_refused),
         cmocka_unit_test(test_no_cycle_passes_a_channel),
         cmocka_unit_test(test_an_outbox_takes_no_entry_that_its_route_could_not_read),
+        cmocka_unit_test(test_nor_does_such_an_entry_come_with_a_whole_stream),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
