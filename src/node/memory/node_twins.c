@@ -7,10 +7,13 @@
  *   - It says that its twin is ready only when the parent's grant fits twice, since a grant may be older than the twin.
  *     A quorum must say so, and any quorum that could raise the bound afterwards has one of those nodes in it.
  *   - A twin takes nothing from its parent while it has no room for all that the parent has held. That protects a node
- *     that is not ready yet, that was outvoted, or that was down during several splits. */
+ *     that is not ready yet, that was outvoted, or that was down during several splits.
+ *
+ * The heir's log passes through the same states, so the last rule also holds for what other nodes send. A twin without
+ * room waits until both groups have dropped each other's keys, and then takes a checkpoint of the heir. */
 #include "node/memory/memory_internal.h"
 #include "node/node_maxmemory.h"
-#include "node/node_members.h"
+#include "node/node_shards.h"
 
 enum { SMALL_STEP_PARTS = 64 }; /* of the node's memory */
 
@@ -66,4 +69,35 @@ bool node_twin_can_follow(const struct node *node, uint32_t heir)
         return true;
     uint64_t most = larger(member_granted(parent), data_of(parent));
     return node_twin_has_room(node, heir) && fits(node, most - data_of(parent) + beyond(most, data_of(twin)));
+}
+
+static bool is_before_split(const struct member *parent, const struct member *twin)
+{
+    const struct kv_shard *shard = node_shard(parent->node, parent->spec->group);
+    return shard == NULL || kv_shard_owns_slot(shard, twin->spec->first_slot);
+}
+
+/* What a twin gets ahead of its parent counts twice, since the parent cannot refuse it later. */
+bool node_twin_can_receive(const struct node *node, uint32_t heir, uint64_t checkpoint_bytes)
+{
+    const struct member *twin = node_member_of(node, heir), *parent = member_twin_parent(twin);
+    if (node->options->memory_bytes == 0 || parent == NULL)
+        return true;
+    uint64_t most = checkpoint_bytes;
+    bool parent_follows = is_before_split(parent, twin);
+    if (parent_follows && twin->state_index >= parent->state_index)
+        most = larger(most, larger(member_granted(twin), data_of(twin)));
+    return node_twin_has_room(node, heir) &&
+           fits(node, beyond(most, data_of(twin)) + (parent_follows ? beyond(most, data_of(parent)) : 0));
+}
+
+bool node_twin_parent_has_shed(const struct node *node, uint32_t heir)
+{
+    const struct member *twin = node_member_of(node, heir), *parent = member_twin_parent(twin);
+    return parent != NULL && !is_before_split(parent, twin) && member_duplicate_bytes(parent) == 0;
+}
+
+bool node_holds_duplicates(const struct node *node, uint32_t group)
+{
+    return member_duplicate_bytes(node_member_of(node, group)) > 0;
 }

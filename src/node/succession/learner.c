@@ -6,6 +6,7 @@
  * before it. */
 #include "base/time.h"
 #include "node/kernel/node_parts.h"
+#include "node/node_maxmemory.h"
 #include "node/succession/succession_internal.h"
 
 enum { UNWRITTEN_BYTES_MAX = 8 << 20, ASKS_BEFORE_CHECKPOINT = 4 };
@@ -41,8 +42,14 @@ static bool has_ancestors_state(const struct member *member)
     return member->spec->is_shard && !member->role->holds_copy;
 }
 
+static bool lacks_room(const struct member *member, uint64_t checkpoint_bytes)
+{
+    return has_ancestors_state(member) && !node_twin_can_receive(member->node, member->spec->group, checkpoint_bytes);
+}
+
 /* The log of a young shard begins with the data of its ancestors, which a node may be unable to hold once for each of
- * several such shards. So while it is short of memory, it fills them one after the other. */
+ * several such shards. So while it is short of memory, it fills them one after the other. A shard that lacks room
+ * may be waiting for its ancestors, which have lower numbers, so those do not wait for it. */
 static bool awaits_other_shard(const struct member *member)
 {
     const struct node *node = member->node;
@@ -53,7 +60,8 @@ static bool awaits_other_shard(const struct member *member)
         const struct directory_group *listed = has_ancestors_state(other)
                                                    ? directory_find_number(&node->directory, other->spec->group)
                                                    : NULL;
-        if (listed != NULL && listed->shard.standing == SHARD_LISTED && other->state_index > 0)
+        if (listed != NULL && listed->shard.standing == SHARD_LISTED && other->state_index > 0 &&
+            !(member->spec->group < other->spec->group && lacks_room(other, 0)))
             return node_data_bytes(node) > node->options->memory_bytes / 2;
     }
     return false;
@@ -146,7 +154,8 @@ static bool is_to_begin(const struct member *member, const struct roster *known)
 
 static bool takes_more(const struct member *member, const struct roster *known)
 {
-    return member->adopting.phase == ADOPT_NONE && !is_to_begin(member, known) && member_may_learn(member);
+    return member->adopting.phase == ADOPT_NONE && !is_to_begin(member, known) && member_may_learn(member) &&
+           !lacks_room(member, 0);
 }
 
 static void ask(struct member *member, uint32_t node, uint64_t after, enum fill_want want)
@@ -249,6 +258,8 @@ static bool fetch(struct member *member, const struct roster *known, const struc
             holders.nodes[holders.count++] = at->node;
     if (!are_enough(member, known, &holders, offer->index))
         return false;
+    if (lacks_room(member, offer->seal.size) && !node_twin_parent_has_shed(member->node, member->spec->group))
+        return true;
     if (parts_keep_stream(member, STREAM_REPLACED))
         return true;
     member_store_role(member, RECORD_LEARN);
@@ -326,6 +337,8 @@ void member_learner_turn(struct member *member, const struct roster *known)
         ask_all(member, known, member->adopting.index, WANT_HOLD);
     else if (takes_more(member, known))
         ask_all(member, known, member->state_index, stuck ? WANT_CHECKPOINT : WANT_ANSWER);
+    else if (lacks_room(member, 0) && node_twin_parent_has_shed(member->node, member->spec->group))
+        ask_all(member, known, member->state_index, WANT_OWN_KEYS);
 }
 
 /* ---- in the place of a core ---- */

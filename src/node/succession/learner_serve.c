@@ -1,5 +1,6 @@
 /* Filling learners: a question is answered by one batch of the stream, as soon as there is one; or by the checkpoint
  * that has taken its place. */
+#include "node/node_maxmemory.h"
 #include "node/succession/succession_internal.h"
 
 enum { BATCH_BYTES_MAX = 256 << 10, FAR_BATCH_BYTES_MAX = 2 << 20 };
@@ -26,6 +27,20 @@ static void offer_checkpoint(struct member *member, struct fellow *to)
     const struct fill_offer offer = {head->index, head->digest, head->seal.size, seal[0], seal[1], seal[2], seal[3]};
     (void)member_trail_read(member, to, head->index, 0, &(struct buffer){0});
     succession_send(member->node, group, to->node, FILL_OFFER, &offer);
+}
+
+/* The learner asks again until there is such a checkpoint. */
+static void offer_own_keys(struct member *member, struct fellow *to)
+{
+    struct node *node = member->node;
+    uint32_t group = member->spec->group;
+    to->waits = false;
+    if (node_holds_duplicates(node, group))
+        return;
+    if (member->checkpoint_index > member->spec->before && !node_data_has_shrunk(node, group))
+        offer_checkpoint(member, to);
+    else if (member->checkpointing.writer == NULL && !member->saving.asked && !member->saving.failed)
+        node_checkpoint_ask(node, group);
 }
 
 static void feed(struct member *member, uint32_t to, const struct fill_batch *batch)
@@ -107,6 +122,10 @@ void member_hears_ask(struct member *member, struct fellow *from, const struct f
         member_wake(member);
     if (ask->want == WANT_HOLD) {
         (void)member_trail_read(member, from, ask->after, 0, &(struct buffer){0});
+        return;
+    }
+    if (ask->want == WANT_OWN_KEYS) {
+        offer_own_keys(member, from);
         return;
     }
     /* Only the checkpoints of one instance are the same at all its members. */

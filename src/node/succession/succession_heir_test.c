@@ -235,6 +235,50 @@ static void the_twin_of_an_outvoted_node_stops_where_it_has_no_room(void **state
     bench_free(bench);
 }
 
+static void pass_within_small_memory(int ms)
+{
+    for (int i = 0; i < ms; i++) {
+        bench_advance(bench, NS_PER_MS);
+        assert_true(node_data_bytes(node_at(3)) < SMALL_BYTES / 8 * 7);
+    }
+}
+
+static void expect_heir_within_small_memory(void)
+{
+    bench->lose = NULL;
+    pass_within_small_memory(5000);
+    assert_int_equal(node_shard(node_at(3), HEIR)->group, HEIR);
+    assert_string_equal(increment(3, HEIR, "a"), ":2\r\n");
+    assert_int_equal(node_member_of(node_at(3), HEIR)->state_index, node_member_of(node_at(1), HEIR)->state_index);
+    bench_free(bench);
+}
+
+static void nor_do_other_nodes_fill_it_beyond_that_room(void **state)
+{
+    (void)state;
+    found_shard_with_memory(4 * SMALL_BYTES);
+    assert_int_equal(write_during_split()[0], ':');
+    expect_heir_within_small_memory();
+}
+
+/* The parent is held back until the heir has the large value, and the heir from then on. */
+static bool lose_parent_then_heir_at_3(struct bench *lossy, const struct header *header)
+{
+    return lossy->receiver == 3 && header->group == (node_data_bytes(node_at(3)) < SMALL_BYTES / 4 ? PARENT : HEIR);
+}
+
+static void nor_ahead_of_a_parent_that_has_yet_to_grow(void **state)
+{
+    (void)state;
+    found_shard_with_memory(4 * SMALL_BYTES);
+    bench->lose = lose_parent_then_heir_at_3;
+    assert_int_equal(write_nearly_half_of_small()[0], ':');
+    split(PARENT, HEIR_SLOT);
+    pass_within_small_memory(5000);
+    assert_true(node_member_of(node_at(3), HEIR)->state_index > node_member_of(node_at(3), PARENT)->state_index);
+    expect_heir_within_small_memory();
+}
+
 static bool lose_parent_while_3_sheds(struct bench *lossy, const struct header *header)
 {
     return header->group == PARENT && lossy->receiver == 3 && node_shard(node_at(3), PARENT)->sheds;
@@ -271,6 +315,8 @@ int main(void)
         cmocka_unit_test(a_twin_is_not_filled_where_its_copy_has_no_room),
         cmocka_unit_test(a_shard_that_splits_is_granted_what_fits_twice),
         cmocka_unit_test(the_twin_of_an_outvoted_node_stops_where_it_has_no_room),
+        cmocka_unit_test(nor_do_other_nodes_fill_it_beyond_that_room),
+        cmocka_unit_test(nor_ahead_of_a_parent_that_has_yet_to_grow),
         cmocka_unit_test(a_member_that_sheds_keys_can_load_a_checkpoint),
     };
     int failed = 0;

@@ -70,6 +70,7 @@ enum fill_want {
     WANT_ANSWER,     /* and an empty batch until then */
     WANT_CHECKPOINT, /* and a new checkpoint, since those offered differ */
     WANT_HOLD,       /* nothing yet */
+    WANT_OWN_KEYS,   /* only a checkpoint without the keys of the shard's parent, since it has no room for those */
 };
 #define FILL_ASK_FIELDS(FIELD, S) FIELD(S, U64, after) FIELD(S, U8, want)
 #define FILL_BATCH_FIELDS(FIELD, S) FIELD(S, U64, end) FIELD(S, U32, instance) FIELD(S, NODE, orderer) FIELD(S, BYTES, bytes)
