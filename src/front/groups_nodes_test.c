@@ -261,16 +261,14 @@ static void a_group_bounds_its_first_command_after_a_long_election(void **state)
 }
 
 /* The voters have no other group, so they grant all to `default`, and the follower cannot lower that. */
-static void a_follower_gives_its_groups_the_memory_that_default_does_not_use(void **state)
+static struct connection *connect_to_follower_with_group(void)
 {
-    (void)state;
     prepare(4 << 20);
     for (uint32_t id = 1; id <= NODES; id++)
         start(id, true);
     bench_connect(bench, 1, 2);
     join_third();
     struct connection *client = connect_to(1);
-    ask(client, "SETRANGE large 1100000 x", ":1100001");
     ask(client, "MEMBER.PLAN default 1,2 K 0 STAY", "*");
     pass(2000);
     assert_true(node_follows(node_at(3), 3));
@@ -278,8 +276,26 @@ static void a_follower_gives_its_groups_the_memory_that_default_does_not_use(voi
     ask(client, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 3 PREFIX a:", "+OK");
     pass(2000);
     assert_int_equal(node_member_of(node_at(3), 0)->memory->bound, 2 << 20);
+    return client;
+}
+
+static void a_follower_gives_its_groups_the_memory_that_default_does_not_use(void **state)
+{
+    (void)state;
+    struct connection *client = connect_to_follower_with_group();
+    ask(client, "SETRANGE large 1400000 x", ":1400001");
     ask(client, "SETRANGE a:fits 500000 x", ":500001");
-    ask(client, "SETRANGE a:more 700000 x", "-OOM *");
+    ask(client, "SETRANGE a:more 400000 x", "-OOM *");
+}
+
+static void a_follower_keeps_room_for_default_to_grow(void **state)
+{
+    (void)state;
+    struct connection *client = connect_to_follower_with_group();
+    ask(client, "SETRANGE a:fits 900000 x", ":900001");
+    ask(client, "SETRANGE a:more 900000 x", "-OOM *");
+    ask(client, "SETRANGE large 1900000 x", ":1900001");
+    assert_in_range(node_data_bytes(node_at(3)), 2800000, 3 << 20);
 }
 
 int main(void)
@@ -297,6 +313,7 @@ int main(void)
         cmocka_unit_test_teardown(a_group_that_restarts_before_its_first_entry_bounds_its_first_command, tear_down),
         cmocka_unit_test_teardown(a_group_bounds_its_first_command_after_a_long_election, tear_down),
         cmocka_unit_test_teardown(a_follower_gives_its_groups_the_memory_that_default_does_not_use, tear_down),
+        cmocka_unit_test_teardown(a_follower_keeps_room_for_default_to_grow, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

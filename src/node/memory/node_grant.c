@@ -9,9 +9,10 @@
  * enough, the group refuses commands for a while without asking again, unless another group frees memory meanwhile.
  *
  * The bound is what a quorum has granted. So if groups compete for the last room at the same moment, a node that is
- * outvoted can end up above its share; the memory that it keeps beside the data takes that. So can a follower of
- * `default`, which has no say in that group's bound: rather than refuse a command, it grants what `default` does not
- * use. */
+ * outvoted can end up above its share; the memory that it keeps beside the data takes that.
+ *
+ * A follower of `default` has no say in that group's bound. Rather than refuse a command, it grants what `default` does
+ * not use, but only so much that it can still lend `default` all that the voters may ever grant. */
 #include "node/memory/memory_internal.h"
 
 #include <inttypes.h>
@@ -20,6 +21,7 @@
 #include "base/time.h"
 #include "node/memory/memory_rules.h"
 #include "node/node_members.h"
+#include "service/directory/directory_shards.h"
 
 enum {
     FIRST_GRANT_PARTS = 8192, /* of the share: a thousand idle groups hold an eighth of it */
@@ -94,6 +96,31 @@ static const struct member *followed_by(const struct member *member)
                : NULL;
 }
 
+/* Can clients fill `default` without a grant of this node? With shards, that group has no keys. */
+static bool follows_keys(const struct node *node)
+{
+    return node_follows(node, node->options->id) && !directory_is_sharded(&node->directory);
+}
+
+/* The share, and half of the other memory. */
+static uint64_t follower_budget(const struct node *node)
+{
+    return node_data_share(node) + beyond(node->options->memory_bytes, node_data_share(node)) / 2;
+}
+
+/* What remains of a follower's budget for this group when `default` is full. */
+static uint64_t room_beside_default(const struct member *member)
+{
+    const struct node *node = member->node;
+    const struct member *first = node->members[0];
+    if (member == first || first->memory == NULL || !follows_keys(node))
+        return UINT64_MAX;
+    uint64_t others = larger(used_by(first), smaller(first->memory->share, node_data_share(node)));
+    for (uint32_t i = 1; i < node->member_count; i++)
+        others += node->members[i] != member ? held(node->members[i]) : 0;
+    return beyond(follower_budget(node), others);
+}
+
 /* The most that this group could be granted now. It must also fit when each twin has grown as far as its parent may,
  * and the node lends all that it can. As a `last_resort`, a follower counts only what `default` uses. */
 static uint64_t grantable(const struct member *member, bool last_resort)
@@ -112,7 +139,7 @@ static uint64_t grantable(const struct member *member, bool last_resort)
     }
     uint64_t now = beyond(member_data_budget(member), others);
     uint64_t later = beyond(node_budget_max(node), others_later) / copies;
-    return smaller(smaller(now, later), share_of(member));
+    return smaller(smaller(now, later), smaller(share_of(member), room_beside_default(member)));
 }
 
 static uint64_t available(const struct member *member)
@@ -419,6 +446,8 @@ static void watch_heap(struct member *member)
     state->heap_bytes = used;
     uint64_t allowed = larger(memory / 16 * 11, node_data_share(node) + (memory - node_data_share(node)) / 8 * 3);
     allowed = larger(allowed, node_data_budget(node) + (grants_of(node)->surplus_bytes > 0 ? memory / 16 : 0));
+    if (grants_of(node)->heap_bytes > node_data_share(node) && follows_keys(node))
+        allowed = larger(allowed, smaller(node_data_bytes(node), follower_budget(node)) + memory / 16);
     uint64_t room = beyond(allowed, grants_of(node)->heap_bytes) / larger(node->checkpoints_open, 1);
     member->memory->heap_max = smaller(used + room, heap_size(member->service_heap) / 8 * 7);
     if (grants_of(node)->heap_bytes > memory / 16 * 15 && node_data_bytes(node) > memory / 4 * 3 &&
