@@ -493,10 +493,24 @@ static void judge_own_past(struct node *node)
               node->begins_anew ? "it starts again by itself" : error_text(error), error);
 }
 
+static bool has_stored(const struct member *member)
+{
+    return wal_stored_position(member->node->wal, member->spec->group) > member->start.position;
+}
+
+/* What it has on the disk is from before the loss, and does not tell of it. */
+static bool must_stay_amnesiac(const struct member *member)
+{
+    bool has_past = member->start.position > 0 || member->checkpoint_index > 0;
+    return member->start.kind == START_AMNESIAC && has_past && !has_stored(member) && member_is_lost_for_good(member);
+}
+
 static bool all_count(const struct node *node)
 {
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member_status status;
+        if (must_stay_amnesiac(node->members[i]))
+            return false;
         member_status(node->members[i], &status);
         if (!status.voter && !(i == 0 ? node_follows(node, node->options->id) : member_follows(node->members[i])))
             return false;
@@ -506,12 +520,14 @@ static bool all_count(const struct node *node)
 
 /* These members may never store anything. If the node waited for them, it would forget again at each start, in all its
  * groups. A learner without a roster, such as the twin of a split that is held up, has no core. The core that it gets
- * later is judged by the start with which this life began (member_start_kind). */
+ * later is judged by the start with which this life began (member_start_kind). A member that is lost for good stays
+ * amnesiac by itself. */
 static bool has_no_loss_to_note(const struct member *member)
 {
     if (member_learns(member))
         return node_known_roster(member->node, member->spec->group) == NULL;
-    return member->protocol->records.count == 0;
+    return member->protocol->records.count == 0 ||
+           (!member->node->identity.initialised && member_is_lost_for_good(member));
 }
 
 /* Each member has stored, first of all, that it forgot or that it only learns: from here on its own records tell. */
@@ -519,8 +535,7 @@ static bool all_noted_loss(const struct node *node)
 {
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *member = node->members[i];
-        if (!has_no_loss_to_note(member) &&
-            wal_stored_position(node->wal, member->spec->group) <= member->start.position)
+        if (!has_no_loss_to_note(member) && !has_stored(member))
             return false;
     }
     return true;

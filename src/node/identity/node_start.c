@@ -147,11 +147,17 @@ static enum start_kind judge(const struct opening *opening)
     return opening->identity.initialised ? START_RESTARTED : START_AMNESIAC;
 }
 
+bool member_is_lost_for_good(const struct member *member)
+{
+    return member->home != NULL && member->protocol->traits.quorum == NULL &&
+           node_group_was_lost(member->node, member->spec->group);
+}
+
 /* A member of the directory. The note was durable before it could store anything, and one that has stored nothing has
  * promised nothing, unless what it stored is lost. */
 static enum start_kind judge_noted(const struct opening *opening, const struct restoring *restoring)
 {
-    if (opening->identity.forgot)
+    if (opening->identity.forgot || (!opening->identity.initialised && member_is_lost_for_good(restoring->member)))
         return START_AMNESIAC;
     if (restoring->has_state || restoring->damaged) return START_RESTARTED;
     bool log_lost = opening->condition == WAL_NEW && !opening->fresh;
@@ -271,7 +277,8 @@ static void renew_identity(struct opening *opening)
     bool forgot = opening->note_lost, forgot_all = true;
     for (uint32_t i = 0; i < node->member_count; i++) {
         bool amnesiac = node->members[i]->start.kind == START_AMNESIAC;
-        forgot = forgot || opening->restoring[i].damaged || amnesiac;
+        /* A new loss also shows in the first group, which is never lost for good. */
+        forgot = forgot || opening->restoring[i].damaged || (amnesiac && !member_is_lost_for_good(node->members[i]));
         forgot_all = forgot_all && amnesiac;
     }
     identity->incarnation = node->incarnation;

@@ -302,6 +302,63 @@ static void nor_does_a_protocol_without_records(void **state)
     forgets_only_once();
 }
 
+/* Its member at node 3 has stored an update. */
+static void create_lesson(const char *protocol)
+{
+    const uint8_t numbers[][4] = {{0}, {1}, {2}, {3}}; /* k, and the members */
+    struct span words[8] = {span_string("a"), span_string(protocol), span_string("till"), span_string("a:")};
+    for (int i = 0; i < 4; i++)
+        words[4 + i] = span_of(numbers[i], 4);
+    submit(1, DEFAULT, OP_GROUP_CREATE, words, 8);
+    assert_int_not_equal(answer_at(1)[0], '-');
+    group++;
+    pass(1000);
+    submit(3, group, OP_INCRBY, (struct span[]){span_string("a:n"), span_string("1")}, 2);
+    assert_string_equal(answer_at(3), ":1\r\n");
+    pass(1000);
+}
+
+static void expect_only_the_lesson_lost(void)
+{
+    uint64_t life = node_at(3)->identity.since;
+    assert_int_not_equal(life, 0);
+    for (int i = 0; i < 2; i++) {
+        pass(3000);
+        assert_int_equal(node_member_of(node_at(3), group)->start.kind, START_AMNESIAC);
+        machine_stop(bench_machine(bench, 3));
+        start(3, false);
+        assert_int_equal(node_member_of(node_at(3), DEFAULT)->start.kind, START_RESTARTED);
+        assert_int_equal(node_member_of(node_at(3), group)->start.kind, START_AMNESIAC);
+        assert_int_equal(node_at(3)->identity.since, life);
+    }
+}
+
+/* These members never take part again, so they must not go on from their old records either. */
+static void nor_does_a_member_that_cannot_be_refilled(void **state)
+{
+    for (const char *const *name = (const char *[]){"two-phase-commit", "three-phase-commit", "anti-entropy", NULL};
+         *name != NULL; name++) {
+        set_up_cluster(state);
+        create_lesson(*name);
+        forgets_only_once();
+        expect_only_the_lesson_lost();
+        tear_down(state);
+    }
+}
+
+static void nor_after_an_empty_disk(void **state)
+{
+    (void)state;
+    struct machine *machine = bench_machine(bench, 3);
+    create_lesson("two-phase-commit");
+    machine_stop(machine);
+    disk_testing_free(&machine->disk);
+    disk_testing_init(&machine->disk, machine->disk_heap, 5);
+    start(3, false);
+    pass(3000);
+    expect_only_the_lesson_lost();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -318,6 +375,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_twin_that_waits_does_not_make_its_node_forget_again, set_up_cluster,
                                         tear_down),
         cmocka_unit_test_setup_teardown(nor_does_a_protocol_without_records, set_up_cluster, tear_down),
+        cmocka_unit_test(nor_does_a_member_that_cannot_be_refilled),
+        cmocka_unit_test_setup_teardown(nor_after_an_empty_disk, set_up_cluster, tear_down),
     };
     int failed = 0;
     for (const char *const *name = (const char *[]){"raft", "paxos", NULL}; *name != NULL; name++)
