@@ -50,7 +50,6 @@ bool companion_begin(struct companion *self)
                                      .tuning = node->members[0]->spec->tuning};
     self->circle = companion_circle(node);
     self->life = self->life < node->incarnation ? node->incarnation : self->life + 1;
-    buffer_init(&self->to_self, node->heap);
     if (!make_core(self)) {
         companion_end(self);
         return false;
@@ -65,15 +64,13 @@ void companion_end(struct companion *self)
     runner_stop(&self->runner);
     runner_free_effects(&self->runner, heap);
     heap_free(heap, self->heap);
-    if (self->to_self.heap != NULL)
-        buffer_free(&self->to_self);
     self->heap = NULL;
     self->circle = self->lost = self->connected = 0;
 }
 
 /* ---- effects ---- */
 
-/* Without memory the message is lost. */
+/* Without memory the message is lost. No protocol of a companion sends to its own member. */
 static void send(struct companion *self, const struct effect_send *send)
 {
     struct node *node = self->node;
@@ -92,9 +89,7 @@ static void send(struct companion *self, const struct effect_send *send)
         memcpy(blob->bytes + HEADER_SIZE + send->head.size, send->tail.data, send->tail.size);
     for (const uint32_t *to = send->to; to < send->to + send->to_count; to++) {
         const struct peer *peer = node_peer_of(node, *to);
-        if (*to == node->options->id)
-            (void)buffer_append(&self->to_self, blob->bytes, blob->size);
-        else if (peer != NULL && self->may_send(self, peer, send->slot))
+        if (peer != NULL && self->may_send(self, peer, send->slot))
             node_send(node, NULL, *to, span_of(blob->bytes, blob->size), blob);
     }
     node_blob_release(node, blob);
@@ -176,23 +171,9 @@ void companion_receive(struct companion *self, const struct header *header, stru
     companion_step(self, &(struct event){.kind = EVENT_MESSAGE, .message = message});
 }
 
-static void hear_self(struct companion *self)
-{
-    struct buffer batch = self->to_self;
-    struct header header;
-    buffer_init(&self->to_self, batch.heap);
-    for (size_t at = 0; at < batch.size; at += HEADER_SIZE + header.length) {
-        header_decode(batch.data + at, &header);
-        companion_receive(self, &header, span_of(batch.data + at + HEADER_SIZE, header.length));
-    }
-    buffer_free(&batch);
-}
-
 void companion_turn(struct companion *self)
 {
     hear_hints(self);
-    if (self->to_self.size > 0)
-        hear_self(self);
     for (uint32_t fired = 0; fired < TIMERS_MAX && runner_next_ns(&self->runner) <= self->node->now_ns; fired++) {
         struct event event = runner_take_earliest(&self->runner);
         companion_step(self, &event);
@@ -203,7 +184,7 @@ void companion_turn(struct companion *self)
 
 int64_t companion_next_ns(const struct companion *self)
 {
-    if (self->runner.again || self->to_self.size > 0)
+    if (self->runner.again)
         return self->node->now_ns;
     return runner_next_ns(&self->runner);
 }

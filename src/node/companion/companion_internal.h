@@ -54,8 +54,7 @@ struct companion {
     uint64_t life; /* the core's incarnation: above that of each core before it */
     struct heap *heap;
     struct effect_arm timers[TIMERS_MAX]; /* the runner's list */
-    struct buffer to_self;
-    uint32_t lost, connected; /* hints that it has yet to hear, a bit for each place */
+    uint32_t lost, connected;             /* hints that it has yet to hear, a bit for each place */
 };
 
 /* What the cluster's members are now, as one number; 0: this node is not among them, or can have no companions. */

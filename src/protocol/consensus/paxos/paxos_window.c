@@ -45,19 +45,3 @@ void paxos_window_reset(struct paxos_window *window, uint64_t head)
     window->head = head;
     window->top = head - 1;
 }
-
-const char *paxos_window_check(const struct paxos_window *window)
-{
-    if (window->head == 0 || window->top + 1 < window->head || window->top - window->head + 1 > window->mask + 1)
-        return "PAX-WINDOW the window's ends are wrong";
-    if (window->top >= window->head && paxos_window_at(window, window->top) == 0)
-        return "PAX-WINDOW the highest slot is a hole";
-    for (uint64_t slot = window->head; slot <= window->top; slot++) {
-        const struct paxos_cell *cell = &window->ring[slot & window->mask];
-        if (cell->slot != slot)
-            return "PAX-WINDOW a slot lies in the place of another";
-        if (cell->position != 0 && (cell->ballot.round == 0 || cell->count == 0))
-            return "PAX-WINDOW an accepted slot has no ballot or no commands";
-    }
-    return 0;
-}

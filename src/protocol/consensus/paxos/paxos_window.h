@@ -64,7 +64,4 @@ void paxos_window_evict(struct paxos_window *window, uint64_t head);
 /* Empties the window; it goes on at this slot. */
 void paxos_window_reset(struct paxos_window *window, uint64_t head);
 
-/* NULL, or what is wrong. Looks at every cell: for tests, and rarely. */
-const char *paxos_window_check(const struct paxos_window *window);
-
 #endif

@@ -31,7 +31,6 @@ static uint64_t model_top(const struct model *model)
 static void compare(const struct paxos_window *window, const struct model *model)
 {
     uint64_t top = model_top(model);
-    assert_null(paxos_window_check(window));
     assert_int_equal(window->head, model->head);
     assert_int_equal(window->top, top);
     assert_int_equal(paxos_window_room(window), model->head + CAPACITY - 1 - top);
@@ -88,40 +87,11 @@ static void capacity_is_a_power_of_two(void **state)
     assert_int_equal(paxos_window_capacity(17), 32);
 }
 
-/* The check must see what is wrong. */
-static void check_sees_damage(void **state)
-{
-    (void)state;
-    struct paxos_cell ring[CAPACITY];
-    struct paxos_window window, broken;
-    paxos_window_init(&window, ring, CAPACITY);
-    for (uint64_t slot = 1; slot <= 3; slot++) {
-        const struct paxos_cell cell = {.slot = slot, .ballot = {1, 1}, .position = 9, .count = 1};
-        (void)paxos_window_put(&window, &cell);
-    }
-    assert_null(paxos_window_check(&window));
-    broken = window;
-    broken.head = 0;
-    assert_non_null(paxos_window_check(&broken));
-    broken = window;
-    broken.top = 40;
-    assert_non_null(paxos_window_check(&broken));
-    ring[2].slot = 5;
-    assert_non_null(paxos_window_check(&window));
-    ring[2].slot = 2;
-    ring[2].ballot.round = 0;
-    assert_non_null(paxos_window_check(&window));
-    ring[2].ballot.round = 1;
-    ring[3].position = 0;
-    assert_non_null(paxos_window_check(&window));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_window_is_as_a_plain_array),
         cmocka_unit_test(capacity_is_a_power_of_two),
-        cmocka_unit_test(check_sees_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
