@@ -116,7 +116,7 @@ struct protocol {
     bool (*progress)(const void *self, uint32_t place, struct member_progress *out);
     /* For a group that has lost its quorum, between RESTORE and START: what the log holds behind the checkpoint,
      * decided or not, in order and up to the first hole. Each call moves `cursor`, at first 0, and sets `record` and
-     * `time_ns` of the next; false at the end. May be NULL. */
+     * `time_ns` of the next, and `tag` to the term in which it was accepted; false at the end. May be NULL. */
     bool (*undelivered)(const void *self, uint64_t *cursor, struct effect_deliver *next);
     /* The state in one line for people: words "name=value" separated by blanks, what tells most first. */
     void (*print)(const void *self, struct text *out);

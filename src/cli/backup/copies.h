@@ -1,17 +1,14 @@
-/* The copies of groups in the data directories that `lockstep recover` has opened, and which of them it takes.
- *
- * A group goes on from its youngest copy. The copies of shards may end on different sides of a split, so each range of
- * slots goes to the latest state that has all its keys: the shard's own, or else one of an ancestor from before the
- * split. */
+/* The copies of groups in the data directories that `lockstep recover` has opened. It takes those that
+ * node/backup/salvage.h chooses, and tells the operator what is lost. */
 #ifndef LOCKSTEP_CLI_BACKUP_COPIES_H
 #define LOCKSTEP_CLI_BACKUP_COPIES_H
 
 #include "cli/backup/new_cluster.h"
+#include "node/backup/salvage.h"
 
 struct copies {
     const char *empty; /* the value of --empty, or NULL */
-    struct copy *list;
-    uint32_t count, capacity;
+    struct salvage salvage;
 };
 
 /* Executes the logs of all groups of that node. `path` is borrowed. */

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "base/array.h"
+#include "base/crc32c.h"
 #include "node/backup/backup_rules.h"
 #include "node/backup/former.h"
 #include "node/backup/marker_internal.h"
@@ -136,16 +138,37 @@ const char *revival_apply(struct revival *revival, const struct stream_delivery 
 
 /* ---- from a data directory ---- */
 
-static void execute_log(struct member *member)
+static void execute_entry(struct member *member, const struct effect_deliver *deliver, struct heap *heap,
+                          struct log_tail *tail)
+{
+    struct tail_entry entry = {.time_ns = deliver->time_ns, .term = deliver->tag};
+    struct span bytes;
+    if (deliver->record != 0 && member_bundle_at(member, deliver->record, &bytes) >= 0)
+        entry.checksum = crc32c(0, bytes.data, bytes.size);
+    member_deliver(member, deliver);
+    entry.index = member->state_index;
+    if (!array_append(heap, &tail->entries, &tail->count, &tail->capacity, entry))
+        node_fail(member->node, "the log of group %s cannot be compared with those of the other directories (%s)",
+                  member->spec->name, ERROR_NO_MEMORY);
+}
+
+static void execute_log(struct member *member, struct heap *heap, struct log_tail *tail)
 {
     struct effect_deliver next = {0};
+    struct member_status status;
     uint64_t cursor = 0;
+    if (member_learns(member)) /* its time is that of the last delivery that was not held behind a marker */
+        member_marker_give_up(member);
+    member_status(member, &status);
+    *tail = (struct log_tail){.instance = member->instance.roster->instance,
+                              .decided_index = member->state_index,
+                              .decided_time_ns = status.time_ns};
     if (member_learns(member) || member->protocol->undelivered == NULL)
         return;
     while (!member->instance.stopped && !member->node->failed &&
            member->protocol->undelivered(member->runner.core, &cursor, &next)) {
         next.index = member->state_index + 1;
-        member_deliver(member, &next);
+        execute_entry(member, &next, heap, tail);
     }
 }
 
@@ -156,7 +179,7 @@ void revival_keep_history(struct revival *revival, struct heap *heap)
         tx_history_begin(kv, &revival->history, heap);
 }
 
-struct revival *revival_salvage(struct node *node, uint32_t group, struct heap *heap)
+struct revival *revival_salvage(struct node *node, uint32_t group, struct heap *heap, struct log_tail *tail)
 {
     struct backup_offer offer;
     struct revival *revival = heap_alloc_zero(node->heap, sizeof *revival);
@@ -165,7 +188,7 @@ struct revival *revival_salvage(struct node *node, uint32_t group, struct heap *
     revival->member = node_member_of(node, group);
     revival->base.origin = offer.origin;
     revival_keep_history(revival, heap);
-    execute_log(revival->member);
+    execute_log(revival->member, heap, tail);
     member_marker_give_up(revival->member);
     return revival;
 }

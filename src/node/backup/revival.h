@@ -4,6 +4,7 @@
 #define LOCKSTEP_NODE_BACKUP_REVIVAL_H
 
 #include "node/backup/archive.h"
+#include "node/backup/log_tail.h"
 #include "node/backup/partial.h"
 #include "node/roster.h"
 #include "service/kv/tx/tx_settle.h"
@@ -28,8 +29,8 @@ const char *revival_apply(struct revival *revival, const struct stream_delivery 
 
 /* The other way to one: from a node that was created on a copy of a data directory, and has had no turn. Executes what
  * its log has of the group, committed or not, up to the first hole. It lives as long as the node, which is of no other
- * use afterwards. Its history is kept in `heap`. NULL: no such group with a stream is there. */
-struct revival *revival_salvage(struct node *node, uint32_t group, struct heap *heap);
+ * use afterwards. Its history and `tail` are kept in `heap`. NULL: no such group with a stream is there. */
+struct revival *revival_salvage(struct node *node, uint32_t group, struct heap *heap, struct log_tail *tail);
 /* From now on it notes the transactions over groups that it commits (service/kv/tx/tx_history.h). */
 void revival_keep_history(struct revival *revival, struct heap *heap);
 /* The specification that a server has for that origin, as far as the meaning of commands depends on it. */

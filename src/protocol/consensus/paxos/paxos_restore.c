@@ -261,6 +261,7 @@ bool paxos_undelivered(const void *member, uint64_t *cursor, struct effect_deliv
     if (cell == NULL)
         return false;
     next->record = cell->position;
+    next->tag = cell->ballot.round << 32 | cell->ballot.node;
     next->time_ns = cell->time_ns > time_ns ? cell->time_ns : time_ns;
     return true;
 }

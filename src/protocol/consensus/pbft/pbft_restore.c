@@ -164,6 +164,7 @@ bool pbft_undelivered(const void *member, uint64_t *cursor, struct effect_delive
                                                                                 : &slot->accepted.value;
     const struct pbft_known *known = pbft_value_null(value) ? NULL : pbft_known_find(self, value->digest);
     next->record = known != NULL ? known->position : 0;
+    next->tag = slot->prepared.view >= slot->accepted.view ? slot->prepared.view : slot->accepted.view;
     next->time_ns = value->time > time_ns ? value->time : time_ns;
     return known != NULL || pbft_value_null(value);
 }

@@ -294,7 +294,7 @@ bool raft_undelivered(const void *member, uint64_t *cursor, struct effect_delive
     const struct raft *self = member;
     while (self->log.head + *cursor < self->log.tail) {
         const struct raft_slot *slot = raft_log_at(&self->log, self->log.head + (*cursor)++);
-        *next = (struct effect_deliver){.record = slot->position, .time_ns = slot->time_ns};
+        *next = (struct effect_deliver){.record = slot->position, .time_ns = slot->time_ns, .tag = slot->term};
         if (raft_slot_last(slot) > self->applied)
             return true;
     }

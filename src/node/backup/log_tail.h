@@ -1,0 +1,32 @@
+/* What a survivor's log holds behind its checkpoint, for comparing it with another survivor's.
+ *
+ * Nothing says how much of such a tail was decided. A deposed leader may have the longest log, and the one with the
+ * latest time too, and yet lack commands that its successor has acknowledged. But a decided entry is the same in every
+ * later term. So where two logs first differ, the entry of the earlier term was not decided, and nothing behind it in
+ * that log was acknowledged. This holds for Paxos' ballots too, where the term of the last entry would not tell: a new
+ * leader proposes the decided entries again, and may have got only part of the way. */
+#ifndef LOCKSTEP_NODE_BACKUP_LOG_TAIL_H
+#define LOCKSTEP_NODE_BACKUP_LOG_TAIL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct tail_entry {
+    uint64_t index; /* of its last command */
+    int64_t time_ns;
+    uint64_t term;
+    uint32_t checksum; /* of its commands */
+};
+
+struct log_tail {
+    uint32_t instance;       /* of the group's members, at the checkpoint */
+    uint64_t decided_index;  /* at which the checkpoint is */
+    int64_t decided_time_ns; /* of the entry that ends there; 0: not known */
+    struct tail_entry *entries;
+    uint32_t count, capacity;
+};
+
+/* Of two copies of one group. If it is true, `one` has all acknowledged commands that `other` has. */
+bool log_tail_is_ahead(const struct log_tail *one, const struct log_tail *other);
+
+#endif

@@ -1,0 +1,60 @@
+/* Choosing among the survivors' copies (salvage.h). */
+#include "node/backup/salvage.h"
+
+#include "base/array.h"
+
+bool salvage_add(struct salvage *salvage, struct node *node, const char *source, struct heap *heap)
+{
+    for (uint32_t place = 0, group; node_group_number(node, place, &group); place++) {
+        struct salvaged_copy copy = {.source = source};
+        copy.revival = revival_salvage(node, group, heap, &copy.tail);
+        if (node_failure(node) != NULL)
+            return false;
+        if (copy.revival == NULL)
+            continue;
+        copy.status = revival_status(copy.revival);
+        if (!array_append(heap, &salvage->list, &salvage->count, &salvage->capacity, copy))
+            return false;
+    }
+    return true;
+}
+
+static bool is_ahead(const struct salvaged_copy *one, const struct salvaged_copy *other)
+{
+    if (one->status.origin->group != other->status.origin->group) /* an heir has a higher number than its ancestors */
+        return one->status.origin->group > other->status.origin->group;
+    return log_tail_is_ahead(&one->tail, &other->tail);
+}
+
+static const struct salvaged_copy *later_of(const struct salvaged_copy *best, const struct salvaged_copy *copy)
+{
+    return best == NULL || is_ahead(copy, best) ? copy : best;
+}
+
+const struct salvaged_copy *salvage_of_group(const struct salvage *salvage, uint32_t group)
+{
+    const struct salvaged_copy *best = NULL;
+    for (uint32_t i = 0; i < salvage->count; i++)
+        if (salvage->list[i].status.origin->group == group && salvage->list[i].status.index > 0)
+            best = later_of(best, &salvage->list[i]);
+    return best;
+}
+
+const struct salvaged_copy *salvage_of_slots(const struct salvage *salvage, const struct directory_shard *slots)
+{
+    const struct salvaged_copy *best = NULL;
+    for (uint32_t i = 0; i < salvage->count; i++) {
+        const struct revival_status *status = &salvage->list[i].status;
+        if ((status->origin->group == 0 || status->origin->is_shard) && status->index > 0 &&
+            status->origin->first_slot <= slots->first_slot && status->kept_end >= slots->end_slot)
+            best = later_of(best, &salvage->list[i]);
+    }
+    return best;
+}
+
+bool salvage_has_split(const struct salvage *salvage, const struct directory_group *heir)
+{
+    const struct salvaged_copy *parent = salvage_of_group(salvage, heir->shard.parent);
+    return salvage_of_group(salvage, heir->number) != NULL ||
+           (parent != NULL && parent->status.kept_end < heir->shard.end_slot);
+}

@@ -1,0 +1,35 @@
+/* The copies of groups in the data directories that are left of a cluster, and which of them a recovery takes.
+ *
+ * A group goes on from the copy that has all of its decided commands that any of the copies has. The copies of shards
+ * may end on different sides of a split, so each range of slots goes to the latest state that has all its keys: the
+ * shard's own, or else one of an ancestor from before the split. */
+#ifndef LOCKSTEP_NODE_BACKUP_SALVAGE_H
+#define LOCKSTEP_NODE_BACKUP_SALVAGE_H
+
+#include "node/backup/revival.h"
+
+struct salvaged_copy {
+    struct revival *revival;
+    struct revival_status status;
+    struct log_tail tail;
+    const char *source;
+};
+
+/* It begins as zeros. */
+struct salvage {
+    struct salvaged_copy *list;
+    uint32_t count, capacity;
+};
+
+/* Executes the logs of all groups of that node (revival_salvage). `source` names the node for people, and is borrowed.
+ * What it takes of `heap` is never freed. Returns false if memory is lacking or the node has failed. */
+bool salvage_add(struct salvage *salvage, struct node *node, const char *source, struct heap *heap);
+
+/* Both return NULL if there is none. A copy that has executed nothing does not count. */
+const struct salvaged_copy *salvage_of_group(const struct salvage *salvage, uint32_t group);
+const struct salvaged_copy *salvage_of_slots(const struct salvage *salvage, const struct directory_shard *slots);
+
+/* Whether the split for which that shard is reserved has gone so far that it must be finished. */
+bool salvage_has_split(const struct salvage *salvage, const struct directory_group *heir);
+
+#endif
