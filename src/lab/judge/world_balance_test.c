@@ -7,6 +7,8 @@
  *     OUTAGE    without one zone, all shards take writes again before any copy is replaced
  *     PATIENCE  and no copy is replaced before `dead-after-ms`
  *
+ * During the outage a move to one of the lost nodes is requested, which the balancer must give up.
+ *
  * `world_balance_test FIRST LAST` runs those seeds. */
 #define SITES_MAX 6
 
@@ -27,6 +29,7 @@ static struct {
     uint32_t admitted;       /* nodes up to this one are to be */
     uint32_t lost_zone;      /* or NO_ZONE */
     bool crashes_balancer;   /* when it next moves a copy */
+    bool has_requested_move; /* to the lost zone */
     const char *command;     /* that the operator sends until it succeeds; NULL: it has */
     int64_t ask_ns;          /* when it does so again */
     uint64_t versions;       /* the sum over all rosters, */
@@ -110,8 +113,19 @@ static bool is_even(const struct node *node)
     return can_lose_any_zone(node);
 }
 
+static bool has_goal(const struct node *node, enum goal_kind kind)
+{
+    struct goal_entry goal;
+    for (uint64_t place = 0; node_goal_at(node, place, &goal); place++)
+        if (goal.kind == kind)
+            return true;
+    return false;
+}
+
 static bool has_replaced_the_zone(const struct node *node)
 {
+    if (has_goal(node, GOAL_MOVE) || !has_goal(node, GOAL_FAILURE))
+        return UNSETTLED("SHAPE the move to a lost node is not given up");
     if (copies_in_zone(node, run.lost_zone) + members_in_zone(node, 0, run.lost_zone) > 0)
         return UNSETTLED("SHAPE a dead node keeps a copy or a vote");
     return has_all_copies(node);
@@ -200,6 +214,23 @@ static bool is_at_rest_in_shape(struct world *world, const struct node *node)
     return has_shape && (world->now_ns >= run.changed_ns + REST_NS || UNSETTLED("SHAPE the balancer does not rest"));
 }
 
+/* As SHARD.MOVE does at a node that has not heard of the outage yet. */
+static void request_move_into_outage(struct process *process)
+{
+    struct node *node = process->node;
+    struct buffer changes = {.heap = process->world->heap};
+    uint8_t value[8 + 4 * COPIES];
+    store_u64(value, node_cluster_number(node));
+    for (uint32_t i = 0; i < COPIES; i++) /* both nodes of the lost zone, and the next one */
+        store_u32(value + 8 + 4 * i, 1 + (run.lost_zone * (NODES / ZONES) + i) % NODES);
+    const struct goal_entry goal = {GOAL_MOVE, node_directory(node)->groups[0].number, span_of(value, sizeof value)};
+    assert_true(goal_append(&changes, goal) &&
+                goals_command(node_request_begin(node, 0, false), buffer_span(&changes)));
+    node_request_commit(node, 0, false, UNHEARD_COOKIE);
+    process_wake(process, process->world->now_ns);
+    run.has_requested_move = true;
+}
+
 /* A node's last report may be a second older than its crash. */
 static void watch_outage(struct world *world, const struct node *node)
 {
@@ -225,6 +256,8 @@ static void attend(struct world *world)
     if (process == NULL)
         return;
     admit(process);
+    if (run.lost_zone != NO_ZONE && !run.has_requested_move && world->now_ns > run.began_ns + DEAD_AFTER_NS / 2)
+        request_move_into_outage(process);
     if (run.crashes_balancer && any_is_planned(process->node)) {
         run.crashes_balancer = false;
         balancers_crashed++;

@@ -34,7 +34,8 @@
     FEATURE(departures) \
     FEATURE(sentinels) \
     FEATURE(stops) \
-    FEATURE(errors)
+    FEATURE(errors) \
+    FEATURE(recoveries)
 /* clang-format on */
 
 #endif

@@ -13,6 +13,7 @@
 #include "storage/identity.h"
 #include "storage/mirror/mirror.h"
 #include "storage/note.h"
+#include "storage/wal_internal.h"
 #include "testing/disk_testing.h"
 
 static struct heap *heap;
@@ -201,6 +202,61 @@ static void a_copy_is_not_overwritten_by_one_that_is_damaged_too(void **state)
     holds(&disks[0].door, "old");
 }
 
+static void a_side_is_not_filled_from_one_that_cannot_be_read(void **state)
+{
+    (void)state;
+    go_on_without(0, "new");
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    assert_int_equal(mirror_begin(mirror), OK);
+    disk_testing_file(&disks[1], "groups")->bad[0] = 1;
+    (void)mirror_attach(mirror, 0, &disks[0].door);
+    states_are(MIRROR_AWAY, MIRROR_CURRENT);
+    assert_non_null(strstr(mirror_status(mirror, 0)->reason, "the other side fails to give groups"));
+}
+
+static void count_record(void *count, const struct wal_found *found)
+{
+    (void)found;
+    ++*(uint32_t *)count;
+}
+
+static struct wal *open_log(uint64_t incarnation, uint32_t *count)
+{
+    const struct wal_options options = {.node = 1,
+                                        .incarnation = incarnation,
+                                        .cluster = 7,
+                                        .segment_bytes = 16 * DISK_ALIGNMENT,
+                                        .writes_inflight_max = 1,
+                                        .groups_max = 1};
+    struct wal *wal;
+    enum wal_condition condition;
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    assert_int_equal(
+        wal_open(&wal, heap, mirror_door(mirror), &options, &condition, count_record, count, why, sizeof why), OK);
+    assert_int_equal(mirror_begin(mirror), OK);
+    return wal;
+}
+
+static void a_record_that_has_decayed_on_both_sides_is_put_together(void **state)
+{
+    (void)state;
+    static const uint8_t body[4 * DISK_ALIGNMENT];
+    char name[DISK_NAME_SIZE_MAX];
+    uint64_t position;
+    uint32_t count = 0;
+    struct wal *wal = open_log(1, &count);
+    assert_int_equal(wal_append(wal, 0, 0, 0, span_of(body, sizeof body), span_of(NULL, 0), &position), OK);
+    assert_int_equal(wal_write(wal), 1);
+    wal_close(wal);
+    mirror_close(mirror, true);
+    wal_name(name, "log", 1);
+    for (unsigned side = 0; side < MIRROR_SIDES; side++)
+        disk_testing_file(&disks[side], name)->seen[(3 + side) * DISK_ALIGNMENT] ^= 1;
+    (void)open_log(2, &count);
+    assert_int_equal(count, 1);
+    assert_int_equal(mirror_door(mirror)->repaired_blocks, 2);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -212,6 +268,8 @@ int main(void)
         TEST(sides_that_have_both_gone_on_are_not_overwritten),
         TEST(a_release_without_mirrors_leaves_the_other_side_stale),
         TEST(a_side_that_is_half_filled_is_never_used),
+        TEST(a_side_is_not_filled_from_one_that_cannot_be_read),
+        TEST(a_record_that_has_decayed_on_both_sides_is_put_together),
         TEST(a_file_that_one_side_has_and_cannot_read_costs_that_side),
         TEST(a_copy_is_not_overwritten_by_one_that_is_damaged_too),
     };
