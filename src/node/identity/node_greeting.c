@@ -173,7 +173,7 @@ static int64_t read_greeting(const struct node *node, struct span bytes, struct 
     if (header.version < level_between(node, header.sender))
         return refuse_level(node, &header, why, why_size);
     const struct peer *peer = node_peer_of(node, header.sender);
-    if (peer == NULL && !node_takes_stranger(node, &out->card))
+    if (peer == NULL && !node_takes_stranger(node, out))
         return refuse(why, why_size, ERROR_WRONG_NODE, "its node id is neither in this node's list of peers nor that of an enrolled client; a gateway is "
                       "enrolled by GROUP.ENROL at a node of the cluster");
     if (!node_founders_agree(node, &out->card, why, why_size))

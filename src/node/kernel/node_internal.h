@@ -206,7 +206,7 @@ void node_peer_seated(struct node *node, struct peer *peer);
 /* Tells all that care that it is connected. */
 void node_peer_greeted(struct node *node, struct peer *peer);
 /* Is who greets so, and is no peer, taken as a stranger? */
-bool node_takes_stranger(const struct node *node, const struct node_card *card);
+bool node_takes_stranger(const struct node *node, const struct greeting *greeting);
 /* Sends a message of HEADER_NODE about a group; one that bears a proof needs the group's member. */
 void node_send_own(struct node *node, uint32_t group, uint32_t to, uint16_t type, const struct message_type *layout,
                    const void *body);

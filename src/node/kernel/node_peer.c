@@ -146,13 +146,27 @@ void node_peer_greeted(struct node *node, struct peer *peer)
     node_tell_members(node, peer->id, PEER_CONNECTED);
 }
 
-bool node_takes_stranger(const struct node *node, const struct node_card *card)
+/* A node that has lost its identity cannot name its cluster, and still has to learn that it was removed. It is known by
+ * the tag of its files and by a number that this cluster has given out. A gateway names no cluster either, but its
+ * birth level is the oldest. */
+static bool has_lost_identity(const struct node *node, const struct greeting *greeting)
 {
+    const struct roster *cluster = node_known_roster(node, node->options->groups[0].group);
+    const struct node_card *card = &greeting->card;
+    return card->standing == STANDING_NEW && card->birth_level > LEVEL_OLDEST && card->tag == node->options->cluster &&
+           cluster != NULL && greeting->node <= cluster->highest;
+}
+
+bool node_takes_stranger(const struct node *node, const struct greeting *greeting)
+{
+    const struct node_card *card = &greeting->card;
     uint32_t strangers = 0;
     for (uint32_t i = 0; i < node->peer_count; i++)
         strangers += node->peers[i].kind == PEER_KIND_STRANGER;
-    return strangers < STRANGERS_MAX && card->level >= LEVEL_OPERATED && card->standing == STANDING_MEMBER &&
-           card->cluster != 0 && card->cluster == node->identity.cluster;
+    if (strangers >= STRANGERS_MAX || card->level < LEVEL_OPERATED || node->identity.cluster == 0)
+        return false;
+    return (card->standing == STANDING_MEMBER && card->cluster == node->identity.cluster) ||
+           has_lost_identity(node, greeting);
 }
 
 /* The connections that were lost with a process that has ended, and its delays, say nothing about the network. */
@@ -165,8 +179,7 @@ static void forget_former_process(struct node_contact *contact)
 void node_peer_connected(struct node *node, const struct greeting *greeting)
 {
     struct peer *peer = node_peer_of(node, greeting->node);
-    if (peer == NULL && node_takes_stranger(node, &greeting->card) &&
-        (peer = node_peer_add(node, greeting->node)) != NULL) {
+    if (peer == NULL && node_takes_stranger(node, greeting) && (peer = node_peer_add(node, greeting->node)) != NULL) {
         peer->kind = PEER_KIND_STRANGER;
         peer->stranger_ns = node->now_ns;
     }

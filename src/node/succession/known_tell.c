@@ -425,7 +425,8 @@ void node_hears_roster(struct node *node, struct peer *from, uint32_t group, con
         *theirs = said->version;
     if (said->bytes.size == 0 || (peer_is_gateway(from)))
         return;
-    if (said->version > known->version)
+    /* The data of a stranger without an identity may be that of an earlier cluster at the same addresses. */
+    if (said->version > known->version && (peer_is_node(from) || from->card.standing == STANDING_MEMBER))
         judge(node, group, from->id, said->bytes);
     struct buffer bytes = {.heap = node->heap};
     if (said->version >= known->version || hears_all(node, from) ||

@@ -104,6 +104,49 @@ static void who_hangs_with_its_connections_open_loses_its_seat(void **state)
     assert_int_equal(node_known_roster(node_at(1), BENCH_GROUP)->seat_count, 3);
 }
 
+static void remove_the_last_while_it_is_down(void)
+{
+    add(1, 3);
+    machine_stop(bench_machine(bench, FOUNDERS));
+    ask(1, 2, &(struct member_plan){.group = BENCH_GROUP, MEMBERS(1, 2, 3)});
+    pass(6000);
+    assert_int_equal(node_known_roster(node_at(1), BENCH_GROUP)->seat_count, 3);
+}
+
+static void who_has_lost_its_identity_learns_that_it_was_removed(void **state)
+{
+    (void)state;
+    remove_the_last_while_it_is_down();
+    for (const char *const *lost = (const char *[]){"identity", "", NULL}; *lost != NULL; lost++) {
+        lose_files(FOUNDERS, *lost);
+        start(FOUNDERS, false);
+        assert_true(node_at(FOUNDERS)->arriving);
+        pass(500);
+        assert_true(node_is_removed(node_at(FOUNDERS)));
+        machine_stop(bench_machine(bench, FOUNDERS));
+        pass(500);
+    }
+    add(1, 1);
+}
+
+static void no_other_stranger_without_an_identity_is_taken(void **state)
+{
+    (void)state;
+    remove_the_last_while_it_is_down();
+    lose_files(FOUNDERS, "identity");
+    start(FOUNDERS, false);
+    struct greeting removed;
+    node_greeting_of(node_at(FOUNDERS), &removed);
+    struct greeting never_admitted = removed, of_another_cluster = removed, gateway = removed;
+    never_admitted.node++;
+    of_another_cluster.card.tag++;
+    gateway.card.birth_level = LEVEL_OLDEST;
+    assert_true(node_takes_stranger(node_at(1), &removed));
+    assert_false(node_takes_stranger(node_at(1), &never_admitted));
+    assert_false(node_takes_stranger(node_at(1), &of_another_cluster));
+    assert_false(node_takes_stranger(node_at(1), &gateway));
+}
+
 static void what_would_weaken_the_group_is_refused(void **state)
 {
     (void)state;
@@ -162,6 +205,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(who_fetches_a_checkpoint_when_its_instance_ends_goes_on_to_the_successor,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_hangs_with_its_connections_open_loses_its_seat, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(who_has_lost_its_identity_learns_that_it_was_removed, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(no_other_stranger_without_an_identity_is_taken, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_would_weaken_the_group_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_member_makes_a_plan_only_where_none_lies, set_up, tear_down),
     };

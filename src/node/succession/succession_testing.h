@@ -67,7 +67,7 @@ static inline void pass(int64_t ms)
                     continue;
                 struct greeting greeting;
                 node_greeting_of(node_at(a), &greeting);
-                if (node_peer_of(node_at(b), a) != NULL || node_takes_stranger(node_at(b), &greeting.card))
+                if (node_peer_of(node_at(b), a) != NULL || node_takes_stranger(node_at(b), &greeting))
                     bench_connect(bench, a, b);
             }
         bench_advance(bench, 100 * NS_PER_MS);
