@@ -21,8 +21,8 @@ static struct heap *make_region(size_t size)
     return host_make_heap(size <= REVIVAL_WORKING_BYTES ? address_space_share(size, 10) : size);
 }
 
-const struct revival_memory backup_memory = {host_make_heap, heap_destroy_system};
-static const struct revival_memory reading_memory = {make_region, heap_destroy_system};
+const struct revival_memory backup_memory = {.region_make = host_make_heap, .region_free = heap_destroy_system};
+static const struct revival_memory reading_memory = {.region_make = make_region, .region_free = heap_destroy_system};
 
 /* ---- one group's way through a chapter ---- */
 

@@ -154,8 +154,9 @@ static void follow(struct node *node, uint32_t group, const struct backup_offer 
 {
     struct stream_delivery delivery;
     if (run.revivals[group] == NULL)
-        run.revivals[group] = revival_create(&(struct archive_base){.origin = offer->origin},
-                                             &(struct revival_memory){small_region, heap_destroy_system});
+        run.revivals[group] =
+            revival_create(&(struct archive_base){.origin = offer->origin},
+                           &(struct revival_memory){small_region, .region_free = heap_destroy_system});
     buffer_clear(&run.bytes);
     if (node_backup_deliveries(node, group, revival_status(run.revivals[group]).index, offer->index, &run.bytes) == OK)
         for (struct span rest = buffer_span(&run.bytes); stream_next(&rest, &delivery);)

@@ -78,6 +78,8 @@ struct revival *revival_create(const struct archive_base *base, const struct rev
     if (revival != NULL) {
         *revival = (struct revival){.base = *base, .heap = heap, .tables.heap = heap};
         revival->spec = origin_spec(&revival->base.origin, NOBODY);
+        if (memory->command_bytes_max != 0)
+            revival->spec.tuning.command_bytes_max = memory->command_bytes_max;
         revival->options = (struct node_options){.id = NOBODY,
                                                  .groups = &revival->spec,
                                                  .group_count = 1,

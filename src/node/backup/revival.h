@@ -18,6 +18,9 @@ struct revival;
 struct revival_memory {
     struct heap *(*region_make)(size_t size);
     void (*region_free)(struct heap *heap);
+    /* As in the members' tuning; 0: the default. It counts only while the group has no grant, which states this limit
+     * in the log (contract/memory.h). */
+    uint64_t command_bytes_max;
 };
 
 /* NULL: no memory. */

@@ -17,8 +17,8 @@ static struct heap *make_region(size_t size)
 
 static struct revival *revive_base(const struct followed *followed)
 {
-    struct revival *revival = revival_create(&followed->base,
-                                             &(struct revival_memory){make_region, heap_destroy_system});
+    const struct revival_memory memory = {make_region, heap_destroy_system, followed->command_bytes_max};
+    struct revival *revival = revival_create(&followed->base, &memory);
     invariant(revival != NULL &&
                   (followed->state.size == 0 || revival_load(revival, buffer_span(&followed->state)) == NULL),
               "the state in a backup can be loaded");
@@ -64,12 +64,14 @@ static void forget(struct followed *followed)
     *followed = (struct followed){0};
 }
 
-static bool begin_group(struct node *node, uint32_t group, const struct backup_offer *offer)
+static bool begin_group(const struct process *process, uint32_t group, const struct backup_offer *offer)
 {
     struct followed *followed = &backup.groups[group];
     followed->base = (struct archive_base){offer->origin, .index = backup.takes_states ? offer->checkpoint_index : 0};
     followed->state.heap = followed->stream.heap = backup.heap;
-    if (followed->base.index > 0 && !read_state(node, group, followed)) {
+    /* A server's grants bring its limit into the log. A simulated node without a limit of memory makes no grants. */
+    followed->command_bytes_max = process->options.memory_bytes == 0 ? process->spec.tuning.command_bytes_max : 0;
+    if (followed->base.index > 0 && !read_state(process->node, group, followed)) {
         forget(followed);
         return false;
     }
@@ -90,13 +92,14 @@ static void apply(struct followed *followed, const struct stream_delivery *deliv
         *cut = (struct backup_cut){.whole = true, .index = status.marker.index, .slots_end = before.slots_end};
 }
 
-static void follow_group(struct node *node, uint32_t group)
+static void follow_group(const struct process *process, uint32_t group)
 {
+    struct node *node = process->node;
     struct followed *followed = &backup.groups[group];
     struct backup_offer offer;
     struct stream_delivery delivery;
     if (node_backup_offer(node, group, &offer) != OK ||
-        (followed->revival == NULL && !begin_group(node, group, &offer)))
+        (followed->revival == NULL && !begin_group(process, group, &offer)))
         return;
     size_t known = followed->stream.size;
     int error = node_backup_deliveries(node, group, revival_status(followed->revival).index, offer.index,
@@ -112,7 +115,7 @@ static void follow_group(struct node *node, uint32_t group)
 void backup_follow(const struct process *process)
 {
     for (uint32_t group = 0; group < BACKUP_GROUPS_MAX && process->up && process_is_believed(process); group++)
-        follow_group(process->node, group);
+        follow_group(process, group);
 }
 
 struct revival *backup_revive(const struct followed *followed, uint64_t index, bool keeps_history)

@@ -21,6 +21,7 @@ struct followed {
     struct revival *revival;     /* at the end of the stream; NULL: the backup has nothing of that group */
     struct buffer state, stream; /* at the base, and behind it */
     uint64_t least_index;        /* the first at which its directory, if it has one, lists backup.least_groups */
+    uint64_t command_bytes_max;  /* as in revival_memory */
     struct backup_cut cuts[ROUNDS_MAX];
 };
 

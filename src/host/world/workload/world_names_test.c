@@ -107,7 +107,8 @@ static void follow(void *context, struct world *world, uint64_t number)
         return;
     if (backup->revival == NULL) {
         backup->base.origin = offer.origin;
-        backup->revival = revival_create(&backup->base, &(struct revival_memory){make_region, heap_destroy_system});
+        backup->revival = revival_create(&backup->base,
+                                         &(struct revival_memory){make_region, .region_free = heap_destroy_system});
     }
     if (node_backup_deliveries(node, WORLD_GROUP, revival_status(backup->revival).index, offer.index, &stream) == OK)
         for (struct span rest = buffer_span(&stream); stream_next(&rest, &delivery);)
