@@ -18,7 +18,7 @@ static bool revive(struct revival **revival, struct archive_record *record)
     struct stream_delivery delivery;
     if (record->kind == ARCHIVE_GROUP && archive_base_decode(record->body, &base)) {
         revival_free(*revival);
-        *revival = revival_create(&base, &(struct revival_memory){small_region, heap_destroy_system});
+        *revival = revival_create(&base, &(struct revival_memory){small_region, .region_free = heap_destroy_system});
     }
     if (record->kind == ARCHIVE_STATE)
         return revival_load(*revival, span_of(record->body.data + 8, record->body.size - 8)) == NULL;
