@@ -173,6 +173,44 @@ static void a_new_life_is_later_than_the_old_ones(void **state)
     assert_true(node_peer_of(bench_machine(bench, 1)->node, 3)->since > former);
 }
 
+/* The host computes the tag from the addresses of the nodes, which may have changed since the cluster began. */
+static void an_empty_directory_takes_over_the_tag_of_its_cluster(void **state)
+{
+    struct bench *bench = *state;
+    uint64_t tag = 0;
+    for (uint32_t id = 1; id <= 3; id++)
+        (void)start(bench, id, true);
+    struct machine *third = bench_machine(bench, 3);
+    lose_disk(third);
+    third->options.cluster++;
+    (void)start(bench, 3, false);
+    assert_true(node_begins_anew(third->node));
+    machine_stop(third);
+    assert_int_equal(node_stored_tag(third->options.disk, third->disk_heap, &tag), OK);
+    assert_true(tag == bench_machine(bench, 1)->options.cluster);
+    third->options.cluster = tag;
+    (void)start(bench, 3, false);
+    assert_int_equal(kind_of(third), START_AMNESIAC);
+}
+
+static void a_node_whose_group_knows_a_later_start_stops_and_counts_on_from_there(void **state)
+{
+    struct bench *bench = *state;
+    for (uint32_t id = 1; id <= 3; id++)
+        (void)start(bench, id, true);
+    struct machine *first = bench_machine(bench, 1);
+    machine_request(first, false, TALLY_ADD, 1, 1);
+    bench_settle(bench);
+    assert_int_equal(first->node->members[0]->sessions.count, 1);
+    uint64_t later = first->node->members[0]->sessions.sessions[0].incarnation += 1000;
+    machine_request(first, false, TALLY_ADD, 1, 2);
+    machine_settle(first);
+    assert_non_null(strstr(node_failure(first->node), "knows a later start"));
+    machine_stop(first);
+    (void)start(bench, 1, false);
+    assert_true(node_incarnation(first->node) > later);
+}
+
 /* What a machine's snapshot or a restored copy brings back. */
 static void a_directory_that_went_back_in_time_has_forgotten(void **state)
 {
@@ -286,6 +324,8 @@ int main(void)
         TEST(init_left_in_a_start_command_forgets_nothing),
         TEST(a_crash_while_the_cluster_begins),
         TEST(a_new_life_is_later_than_the_old_ones),
+        TEST(an_empty_directory_takes_over_the_tag_of_its_cluster),
+        TEST(a_node_whose_group_knows_a_later_start_stops_and_counts_on_from_there),
         TEST(a_directory_that_went_back_in_time_has_forgotten),
         TEST(an_old_disk_does_not_take_over_the_life_of_a_newer_one),
         TEST(nothing_new_is_said_before_all_understand_it),

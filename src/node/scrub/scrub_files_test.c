@@ -144,9 +144,15 @@ static void damage_in_the_padding_of_the_last_write_is_found(void **state)
     has_repaired_and_restarts(1);
 }
 
-static void a_segment_that_is_recycled_during_the_pass_is_read_under_its_new_name(void **state)
+static bool is_being_read(uint32_t segment)
 {
-    (void)state;
+    const struct reading *reading = &scrub_of(machine->node)->reading;
+    const struct scrub_file *file = reading->is_open ? &reading->files[reading->file_count - 1] : NULL;
+    return file != NULL && file->kind == FILE_SEGMENT && file->number == segment;
+}
+
+static void recycle_a_bad_segment(bool while_it_is_read)
+{
     const struct wal *wal = machine->node->wal;
     uint32_t first = wal_current(wal)->number;
     while (wal_current(wal)->number == first)
@@ -154,12 +160,28 @@ static void a_segment_that_is_recycled_during_the_pass_is_read_under_its_new_nam
     segment_file(first)->bad[BLOCKS - 1] = 1;
     node_scrub_ask(machine->node, 64 << 10);
     pass(1);
+    for (int ms = 0; while_it_is_read && !is_being_read(first); ms += 10) {
+        assert_true(ms < 60000);
+        pass(10);
+    }
     member()->mended_from = wal_position_behind(wal, BENCH_GROUP, first); /* so that it keeps nothing for laggards */
     save();
     assert_false(wal_has_segment(wal, first));
     assert_int_equal(node_scrub_status(machine->node).counters.damaged_files, 0);
     pass(60000);
     has_repaired_and_restarts(1);
+}
+
+static void a_segment_that_is_recycled_during_the_pass_is_read_under_its_new_name(void **state)
+{
+    (void)state;
+    recycle_a_bad_segment(false);
+}
+
+static void a_segment_that_is_recycled_while_it_is_read_is_read_to_its_end(void **state)
+{
+    (void)state;
+    recycle_a_bad_segment(true);
 }
 
 /* ---- a slow disk ---- */
@@ -257,6 +279,7 @@ int main(void)
         TEST(a_bad_sector_anywhere_behind_the_last_record_is_found),
         TEST(damage_in_the_padding_of_the_last_write_is_found),
         TEST(a_segment_that_is_recycled_during_the_pass_is_read_under_its_new_name),
+        TEST(a_segment_that_is_recycled_while_it_is_read_is_read_to_its_end),
         TEST(no_piece_is_read_before_the_disk_has_fetched_it),
         TEST(a_repair_on_a_full_disk_keeps_the_sound_checkpoint),
         TEST(a_backup_lets_go_of_a_damaged_checkpoint),

@@ -159,6 +159,19 @@ static void what_would_weaken_the_group_is_refused(void **state)
     assert_non_null(strstr(why, "a quorum is 2"));
 }
 
+static void a_learner_beyond_the_last_seat_is_refused(void **state)
+{
+    (void)state;
+    uint32_t id = BENCH_NODES_MAX + 1;
+    for (; node_admit(node_at(1), &(struct seat){.node = id}, id, why); id++) {
+        assert_true(id < BENCH_NODES_MAX + 2 * ROSTER_SEATS_MAX);
+        assert_true(node_admit(node_at(2), &(struct seat){.node = id}, id, why)); /* one member may lie */
+        pass(100);
+    }
+    assert_non_null(strstr(why, "members and learners together"));
+    assert_int_equal(node_known_roster(node_at(1), BENCH_GROUP)->seat_count, ROSTER_SEATS_MAX);
+}
+
 static void one_member_makes_a_plan_only_where_none_lies(void **state)
 {
     (void)state;
@@ -208,6 +221,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(who_has_lost_its_identity_learns_that_it_was_removed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(no_other_stranger_without_an_identity_is_taken, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_would_weaken_the_group_is_refused, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_learner_beyond_the_last_seat_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_member_makes_a_plan_only_where_none_lies, set_up, tear_down),
     };
     int failed = 0;
