@@ -277,7 +277,7 @@ static void work(struct world *world, struct site *site, uint32_t place)
         } else {
             worker->state = RESTS;
             front_outside_done(site->front, place, &worker->result);
-            (void)front_turn(site->front, world->now_ns, world->now_ns);
+            (void)front_turn(site->front, process_mono_ns(site->process, world->now_ns), world->now_ns);
         }
     }
 }

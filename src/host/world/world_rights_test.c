@@ -100,6 +100,7 @@ static void judge(struct world *world, const struct site *site, const struct use
 
 static bool cluster_was_silent(const struct site *site, int64_t waited_ns)
 {
+    waited_ns += waited_ns / 50; /* by the node's clock, which a fault may have made 2% fast */
     return waited_ns >= site->process->options.request_timeout_ns / 4 || site->front->rights.asking.failed ||
            !rights_cluster_answers(site->front);
 }

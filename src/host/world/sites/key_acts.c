@@ -45,6 +45,16 @@ static int moments_compare(const void *one, const void *other)
     return a->ends != b->ends ? a->ends - b->ends : a->act < b->act ? -1 : 1;
 }
 
+/* When the clock of the read's node showed the bound less than at the read's beginning. If that clock has stopped or
+ * changed its rate in between, that time is not known, but the node has asked for no index before it started. */
+static int64_t earliest_ns(const struct key_act *act, int64_t bound_ns)
+{
+    int64_t slow_ppb = act->clock.drift_ppb < 0 ? -act->clock.drift_ppb : 0;
+    int64_t at_ns = act->begun_ns - bound_ns - bound_ns * slow_ppb / (NS_PER_S - slow_ppb);
+    bool is_known = bound_ns == 0 || (!act->clock.frozen && at_ns >= act->clock.since_ns);
+    return is_known || at_ns < act->started_ns ? at_ns : act->started_ns;
+}
+
 /* The writes, the linearizable reads, and the reads of one more level from that act on. Each is a process. */
 static void record_in_time(struct record *record, struct pretence pretence, enum consistency_kind also,
                            uint32_t first_read)
@@ -58,7 +68,7 @@ static void record_in_time(struct record *record, struct pretence pretence, enum
         bool counts = act->answered && i >= first_read &&
                       (level.kind == CONSISTENCY_LINEARIZABLE || level.kind == also);
         if (act->writes || counts)
-            moments[count++] = (struct moment){act->begun_ns - (act->writes ? 0 : level.bound_ms * NS_PER_MS), false,
+            moments[count++] = (struct moment){earliest_ns(act, act->writes ? 0 : level.bound_ms * NS_PER_MS), false,
                                                i};
         if (act->writes ? act->answered : counts)
             moments[count++] = (struct moment){act->ended_ns, true, i};

@@ -3,7 +3,7 @@
  *     LINEARIZABLE  the writes and the linearizable reads are linearizable
  *     BOUNDED       they still are with the bounded reads, if each of those is taken to have begun its bound earlier.
  *                   This is delta-atomicity (Golab, Li and Shah, "Analyzing consistency properties for fun and profit",
- *                   PODC 2011)
+ *                   PODC 2011). The bound is measured on the clock of the node that reads
  *     SESSION       sessions read their writes, and their reads are monotonic. No read returns what nobody wrote
  *     SEQUENTIAL    for keys that are always in one group, they have the other two session guarantees too, and are
  *                   causally and sequentially consistent
@@ -22,6 +22,8 @@ struct key_act {
     struct consistency level;
     uint32_t session; /* whose token covers it; or NOBODY */
     int64_t begun_ns, ended_ns;
+    struct clock clock; /* of its node, when it began */
+    int64_t started_ns; /* of that node */
 };
 
 extern struct key_acts {

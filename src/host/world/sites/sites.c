@@ -138,17 +138,24 @@ static struct connection *site_accept(void *context, uint64_t name)
     return line->connection = front_accept(line->site->front, "10.2.0.1:1", line->site->process->address, line);
 }
 
+/* A front compares its monotone time with its node's, such as when a peer was last heard, so both need one clock. */
+static int64_t site_now_ns(const struct site *site)
+{
+    return process_mono_ns(site->process, site->process->world->now_ns);
+}
+
 static void site_start(struct site *site, struct process *process)
 {
     static const struct front_users_host users = {.keep = site_keep_users};
     struct front_options options;
+    site->process = process;
     front_options_default(&options);
     options.number = WORLD_FRONTS_MAX;
     options.lab = true;
-    options.now_ns = options.wall_ns = site->started_ns = process->world->now_ns;
+    options.now_ns = site_now_ns(site);
+    options.wall_ns = site->started_ns = process->world->now_ns;
     options.host = (struct front_host){.context = site, .users = &users};
     options.users_patience_ns = sites.plot.flaw == SITE_TRUSTS_ITS_USERS ? 0 : process->options.request_timeout_ns;
-    site->process = process;
     site->stop_by_ns = 0;
     if (sites.plot.equip != NULL)
         sites.plot.equip(site, &options);
@@ -233,7 +240,7 @@ static void sites_ring(void *context, struct world *world, uint64_t number)
         if (sites.plot.successions && node_roster(process->node, WORLD_GROUP, &roster) &&
             roster.instance > sites.instance)
             sites.instance = roster.instance;
-        (void)front_turn(site->front, world->now_ns, world->now_ns);
+        (void)front_turn(site->front, site_now_ns(site), world->now_ns);
         for (struct line *line = site->lines; line < site->lines + line_count(); line++) {
             line_carry(line);
             sites.plot.serve(world, line);

@@ -88,7 +88,9 @@ static void expect_acts(struct line *line, uint32_t key, uint32_t count, uint32_
                                                            .writes = value != 0,
                                                            .level = level,
                                                            .session = NOBODY,
-                                                           .begun_ns = line->site->process->world->now_ns};
+                                                           .begun_ns = line->site->process->world->now_ns,
+                                                           .clock = line->site->process->clock,
+                                                           .started_ns = line->site->started_ns};
 }
 
 static void say_write(struct line *line, uint32_t key)
