@@ -62,13 +62,21 @@ static void tell_in_order(struct front *front, struct span notices, struct conne
     }
 }
 
+/* A command that waits for a transaction is answered by a later delivery, whose invalidations must not stay behind it.
+ * The cache loses nothing if its own come early too, since all of it is invalidated behind that answer (tx/defer.c). */
+static bool may_be_held(struct connection *asker, uint32_t sequence, unsigned kinds)
+{
+    return listener_tracking(asker).flags != 0 && connection_slot(asker, sequence)->awaits &&
+           (kinds & (1u << NOTICE_SUBSCRIBED | 1u << NOTICE_UNSUBSCRIBED)) == 0;
+}
+
 void listen_noticed(void *context, const struct notices *notices, uint32_t origin, uint64_t cookie)
 {
     struct front *front = context;
     unsigned kinds = tell_overdue(front, notices->list);
     uint32_t sequence = 0;
     struct connection *asker = cookie != 0 ? front_asker(front, cookie, &sequence) : front->listening.reader;
-    if (asker != NULL && cookie != 0)
+    if (asker != NULL && cookie != 0 && !may_be_held(asker, sequence, kinds))
         listener_defer(asker, sequence);
     if (notices->missed) {
         listen_invalidate_all(front);

@@ -221,6 +221,25 @@ static void invalidations_precede_the_answer_of_a_write_that_is_deferred_twice(v
     hears(one, "> invalidate j new > invalidate nil");
 }
 
+/* The error for the second read is kept until the first has its answer, and no invalidation can make it stale. */
+static void invalidations_do_not_wait_behind_an_error(void **state)
+{
+    (void)state;
+    one->output_bytes_max = 100 << 10; /* so a request gets 4 KiB of room at first */
+    said(one, "HELLO 3;CLIENT TRACKING on;SETRANGE k 6000 x;SETRANGE huge 200000 x;STRLEN k");
+    send_to(one, "GET k;GET huge");
+    step(one);
+    assert_true(one->deferred == 1 && connection_slot(one, one->tail - 1)->answered);
+    send_to(far, "SETRANGE k 30000 x");
+    step(far);
+    step(one);
+    assert_int_equal(one->deferred, 1);
+    send_to(far, "SET k new");
+    step(far);
+    settle();
+    assert_non_null(strstr(heard(one), "> invalidate k > invalidate k new -"));
+}
+
 static void who_waited_hears_of_its_own_change_behind_the_answer(void **state)
 {
     (void)state;
@@ -321,6 +340,7 @@ int main(void)
         TEST(invalidations_stand_between_old_and_new_answers),
         TEST(invalidations_precede_the_answer_of_a_read_that_is_tried_again),
         TEST(invalidations_precede_the_answer_of_a_write_that_is_deferred_twice),
+        TEST(invalidations_do_not_wait_behind_an_error),
         TEST(who_waited_hears_of_its_own_change_behind_the_answer),
         TEST(what_has_expired_is_invalidated_before_it_is_missed),
         TEST(modes_choose_the_keys),

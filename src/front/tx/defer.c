@@ -102,14 +102,15 @@ static void note_key_slot(struct slot *slot, struct span refusal)
 }
 
 /* Pushes must not stay behind an answer that is thrown away, or the next attempt's answer would show changes whose
- * invalidations have not left. They stay only if an answer of a group is kept, which they may make stale. */
+ * invalidations have not left. They stay only if a value from a group is kept, which they may make stale. */
 static void release_pushes(struct connection *connection)
 {
     if (connection->listener == NULL || !connection->listener->defers)
         return;
     for (uint32_t at = connection->head; at != connection->tail; at++) {
         const struct slot *slot = connection_slot(connection, at);
-        if (slot->answered && (slot->kind == SLOT_READ || slot->kind == SLOT_UPDATE))
+        bool is_value = slot->answered && slot->bytes != NULL && slot->bytes[0] != '-';
+        if (is_value && (slot->kind == SLOT_READ || slot->kind == SLOT_UPDATE))
             return;
     }
     listener_release(connection);

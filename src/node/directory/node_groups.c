@@ -72,6 +72,14 @@ bool node_has_directory(const struct node *node)
     return node->options->groups_max > 0 && !node_learns_directory(node);
 }
 
+static bool has_new_prefix(const struct directory *directory, const struct directory *noted)
+{
+    for (uint32_t i = 0; i < directory->count; i++)
+        if (directory->groups[i].prefix_size > 0 && directory_find_number(noted, directory->groups[i].number) == NULL)
+            return true;
+    return false;
+}
+
 static int write_note(struct node *node, const struct directory *directory, uint64_t first_from)
 {
     struct buffer bytes = {.heap = node->heap};
@@ -90,8 +98,11 @@ static int write_note(struct node *node, const struct directory *directory, uint
     buffer_free(&bytes);
     if (error != OK)
         return error;
+    bool moves_keys = has_new_prefix(directory, &node->directory);
     if (!directory_copy(&node->directory, directory))
         return ERROR_NO_MEMORY;
+    if (moves_keys) /* the new group hides what caches have of its keys, and may be at other nodes */
+        member_notices_dropped(node->members[0]);
     node->first_from = first_from;
     hosting_of(node)->lazy_ns = 0;
     node_known_noted(node);

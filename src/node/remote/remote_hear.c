@@ -86,10 +86,8 @@ static void hear_notices(struct remote *remote, const struct line_record *record
 static void hear_rows(struct remote *remote, const struct line_record *record)
 {
     bool skipped = record->number == 0 && remote->skipped;
-    if (skipped) {
+    if (skipped)
         remote->skipped = false;
-        member_notices_missed(&remote->member);
-    }
     member_mirror_read(&remote->member, record->number, record->bytes, skipped);
 }
 
@@ -163,16 +161,32 @@ static bool is_news(const struct remote *remote, const struct line_record *recor
            (remote->phase != REMOTE_PREPARES && record->index > remote->member.state_index);
 }
 
+/* A line that does not resume begins at the replica's index, and nobody tells what was written before. Caches may have
+ * such keys even if this is the group's first line, since the keys were in another group until then. */
+static void tell_gap(struct remote *remote)
+{
+    if (remote->skipped)
+        member_notices_missed(&remote->member);
+    else if (!remote->resumes && (remote->member.node->notices_wanted & WANTS_KEYS) != 0)
+        member_notices_dropped(&remote->member);
+}
+
 void remote_hear_units(struct remote *remote)
 {
     struct span unit;
     while (hears_more(remote) && line_unit(&remote->line, &unit)) {
         struct line_record record, state = {0};
+        bool has_begun = remote->is_open;
         for (struct span rest = unit; line_record_next(&rest, &record);) {
-            if (record.kind == RECORD_STATE)
+            if (record.kind == RECORD_STATE) {
                 state = record;
-            else if (is_news(remote, &record))
+            } else if (is_news(remote, &record)) {
+                /* The first unit of an open line always has rows, and may have answers before them. */
+                if (!has_begun && record.kind != RECORD_SEATS)
+                    tell_gap(remote);
+                has_begun |= record.kind != RECORD_SEATS;
                 hear_record(remote, &record);
+            }
         }
         member_mirror_flush(&remote->member);
         line_take(&remote->line, unit);

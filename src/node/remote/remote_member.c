@@ -194,12 +194,12 @@ static void replica_to_remote(struct member *replica, struct remote *remote)
     move_requests(&remote->member, replica);
 }
 
+/* The replica is behind only if nobody listens. It tells all that it executes from now on, because a cache may be
+ * filled from it before it has caught up. */
 static void remote_to_replica(struct remote *remote, struct member *replica)
 {
-    uint64_t index = remote->member.state_index;
-    bool skipped = remote_wants(remote) != 0 && member_executed_index(replica) > index;
+    bool skipped = remote_wants(remote) != 0 && member_executed_index(replica) > remote->member.state_index;
     replica->stand_in = NULL;
-    replica->noticed_index = index;
     move_requests(replica, &remote->member);
     remote_drop(remote);
     if (skipped)
@@ -261,6 +261,9 @@ static void prepare_turn(struct remote *remote, struct member *replica)
         remote_drop(remote);
         return;
     }
+    /* The line lacks the notices for listeners who have come since it began. */
+    if (remote->is_open && (replica->node->notices_wanted & ~remote->wants) != 0)
+        remote_redial(remote, remote->server, 0);
     /* A server that knows no leader may be leaving too, and the others may have heard of this guest only later. */
     bool is_served = remote->is_open && (remote->member.orderer != 0 || remote_wants(remote) == 0);
     bool has_reached = is_served && member_executed_index(replica) >= remote->member.state_index;
