@@ -7,6 +7,7 @@
 #include "front/front_text.h"
 #include "front/front_trial.h"
 #include "front/front_wrapper.h"
+#include "front/listen/listen_split.h"
 #include "front/resp_writer.h"
 #include "front/tx/tx.h"
 
@@ -206,6 +207,8 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
     } else {
         if (answer->unnoticed)
             listen_unnoticed(connection, sequence);
+        else if (connection->listener != NULL && answer->kind == ANSWER_VALUE)
+            listen_split_answer(connection, sequence, answer->group);
         bool subscribed_perhaps = answer->kind == ANSWER_INDETERMINATE && front_op_subscribes(slot->op);
         settle(connection, slot, answer);
         connection_answer(connection, sequence, value_of(connection, slot, answer));

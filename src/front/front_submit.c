@@ -1,5 +1,6 @@
 /* What the function of a command uses in order to hand it to the node, to answer it or to refuse it. */
 #include "base/panic.h"
+#include "front/cluster/cluster.h"
 #include "front/front_text.h"
 #include "front/front_trial.h"
 #include "front/front_wrapper.h"
@@ -77,6 +78,8 @@ bool front_may_submit(struct connection *connection, uint32_t group, bool read)
 
 void front_submitted(struct connection *connection, uint32_t group, bool by_log)
 {
+    if (connection->listener != NULL && connection->pending == 0)
+        cluster_note_routing(connection); /* for listen/listen_split.h */
     caller_submitted(&connection->caller, group, by_log);
     connection->pending++;
     connection->front->access.handed_in = true;

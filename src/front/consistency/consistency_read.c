@@ -2,6 +2,7 @@
 #include "front/cluster/cluster.h"
 #include "front/consistency/consistency.h"
 #include "front/consistency/read_session.h"
+#include "front/listen/listen_split.h"
 #include "node/node_shards.h"
 
 static bool watches(const struct connection *connection)
@@ -57,7 +58,7 @@ static bool answer_here(struct front_call *call, uint32_t group, uint64_t index)
         return false;
     call->reply_size = (uint32_t)front->value.size;
     connection_answer_new(connection, buffer_span(&front->value));
-    if (connection->listener != NULL && handover_lags(front))
+    if (connection->listener != NULL && (handover_lags(front) || listen_heir_is_ahead(front, group)))
         listen_outdated(connection);
     return true;
 }

@@ -1,6 +1,7 @@
 /* Client-side caches at three whole nodes, while keys change their group and groups change their nodes. No reply may
  * show a new value before the old one is invalidated. */
 #include "front/front_nodes_test.h"
+#include "node/node_balance.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
 #include "node/remote/remote_internal.h"
@@ -228,6 +229,50 @@ static void tracking_begins_while_a_new_copy_catches_up(void **state)
     ask(cache, "GET a:k", ">2 $10 invalidate ?1 $3 a:k $3 new");
 }
 
+/* Node 3 hears no more of `default` once the heir is reserved, so the other members fill its copy of the heir. */
+static void an_heir_is_ahead_of_its_parent(void **state)
+{
+    (void)state;
+    struct connection *cache = connect_cache();
+    ask(cache, "READONLY", "+OK");
+    split_first();
+    for (int ms = 0; node_directory(node_at(3))->count == 0; ms++) {
+        assert_true(ms < 5000);
+        hop();
+    }
+    bench->word = 0;
+    bench->lose = is_for_copy_at_third;
+    pass(3000);
+    ask(writer, "SET k new", "+OK");
+    pass(500);
+    node_at(3)->directory.sharded = false; /* a copy that is filled by a state transfer leaves the routes as they are */
+    connection_output_sent(cache, connection_output(cache).size);
+    ask(cache, "GET k", "_ " ALL_INVALIDATED);
+    node_at(3)->directory.sharded = true;
+    bench->lose = NULL;
+    pass(3000);
+}
+
+/* The answer is on its way from one node while the other one tells that the key has a new group. */
+static void a_key_changes_its_group_while_it_is_read(void **state)
+{
+    (void)state;
+    uint32_t leader = node_group_leader(node_at(1), 0);
+    assert_int_not_equal(leader, 3);
+    (void)make_group(leader == 1 ? "2" : "1");
+    struct connection *cache = connect_cache();
+    ask(cache, "SET a:b:k old", "+OK");
+    send_to(cache, "GET a:b:k");
+    let_third_speak();
+    write_without_third("GROUP.CREATE b PROTOCOL raft PREFIX a:b:");
+    pass_without_third(100);
+    (void)bench_carry(bench, leader, 3);
+    turn_at(3);
+    hears(cache, ALL_INVALIDATED);
+    pass(500);
+    hears(cache, "$3 old " ALL_INVALIDATED);
+}
+
 /* Because of the monitor, the read causes a notice when it begins to wait. */
 static void a_read_waits_for_a_transaction(void **state)
 {
@@ -252,6 +297,8 @@ int main(void)
         TEST(a_gap_is_told_before_the_answers_of_a_new_line),
         TEST(tracking_begins_while_a_copy_is_leaving),
         TEST(tracking_begins_while_a_new_copy_catches_up),
+        TEST(an_heir_is_ahead_of_its_parent),
+        TEST(a_key_changes_its_group_while_it_is_read),
         TEST(a_read_waits_for_a_transaction),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
