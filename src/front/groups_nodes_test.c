@@ -6,6 +6,7 @@
 #include "node/kernel/node_peer.h"
 #include "node/node_balance.h"
 #include "node/node_members.h"
+#include "node/remote/remote_internal.h"
 #include "service/directory/kv_groups.h"
 
 static const uint64_t UNHEARD = (uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT;
@@ -213,6 +214,43 @@ static void a_command_that_meets_the_first_split_does_not_end_the_transaction_ar
     ask(client, "TX.BEGIN;SCRIPT FLUSH;TX.COMMIT", "+OK +OK +OK");
 }
 
+static bool is_told_to_guest(struct bench *network, const struct header *header)
+{
+    (void)network;
+    return header->kind == HEADER_NODE && header->type == REMOTE_TELL;
+}
+
+/* Node 3 does not host the parent of the second shard. So its copy begins as a twin, to which the others send the log
+ * from the first command of `default` on. The stand-in has heard nothing, and catches up from that copy's journal. */
+static void a_new_copy_of_a_shard_repeats_no_message_from_before_the_split(void **state)
+{
+    enum { SLOT_OF_A = 15495 };
+    (void)state;
+    char why[NODE_WHY_SIZE];
+    found();
+    struct connection *publisher = connect_to(1);
+    ask(publisher, "SHARD.PAUSE;MEMBER.PLAN default 1,2 K 0 STAY", "+OK *");
+    pass(2000);
+    struct connection *subscriber = connect_to(3);
+    ask(subscriber, "SUBSCRIBE c", "*subscribe $1 c :1");
+    ask(publisher, "PUBLISH c old", ":1");
+    hears(subscriber, "?3 $7 message $1 c $3 old");
+    bench->lose = is_told_to_guest;
+    make_shard();
+    assert_true(
+        node_shard_split(node_at(1), directory_slot_owner(node_directory(node_at(1)), 0), SLOT_OF_A, UNHEARD, why));
+    pass(3000);
+    uint32_t shard = directory_slot_owner(node_directory(node_at(3)), SLOT_OF_A);
+    ask(publisher, "EVAL \"return redis.call('PUBLISH','c','new')\" 1 a", ":0");
+    assert_int_equal(remote_find(node_at(3), shard)->member.state_index, 0);
+    const struct member_plan plan = {.group = shard, .members = {1, 2, 3}, .member_count = 3};
+    assert_true(node_plan(node_at(1), &plan, UNHEARD, why));
+    pass(3000);
+    assert_true(node_hosts(node_at(3), shard) && remote_find(node_at(3), shard) == NULL);
+    hears(subscriber, "?3 $7 message $1 c $3 new");
+    assert_false(connection_closing(subscriber));
+}
+
 static void submit_setrange(const char *key, const char *offset)
 {
     struct buffer *out = node_request_begin(node_at(1), 0, false);
@@ -310,6 +348,7 @@ int main(void)
                                   tear_down),
         cmocka_unit_test_teardown(a_command_that_meets_the_first_split_does_not_end_the_transaction_around_it,
                                   tear_down),
+        cmocka_unit_test_teardown(a_new_copy_of_a_shard_repeats_no_message_from_before_the_split, tear_down),
         cmocka_unit_test_teardown(a_group_that_restarts_before_its_first_entry_bounds_its_first_command, tear_down),
         cmocka_unit_test_teardown(a_group_bounds_its_first_command_after_a_long_election, tear_down),
         cmocka_unit_test_teardown(a_follower_gives_its_groups_the_memory_that_default_does_not_use, tear_down),

@@ -18,19 +18,23 @@ static uint64_t asked_cookie(const struct member *member, const struct lane *lan
     return lane_cookie(member, lane, member->asked_number);
 }
 
+/* A silent member has a guest if a remote member stands in for it. That guest must not hear its commands either: they
+ * would stay in the journal, and be told a second time when the member has become a replica. */
 void member_notices_tell(struct member *member, const struct delivery *delivery, const struct notices *notices)
 {
     bool read = delivery != NULL && delivery->read;
+    if (member->role->is_silent && !read)
+        return;
     uint64_t cookie = delivery != NULL && !member->for_guest ? asked_cookie(member, &member->lanes[read]) : 0;
     if (member->has_guests)
         PARTS_CALL(guest_notices, member, delivery, notices, cookie);
-    if (read || !(member->role->is_silent || member->stand_in != NULL || member->state_index < member->noticed_index))
+    if (read || (member->stand_in == NULL && member->state_index >= member->noticed_index))
         node_notices_tell(member->node, notices, delivery != NULL ? delivery->origin : 0, cookie);
 }
 
 void member_tell_guest(struct member *member, enum guest_news news, const struct asker_id *asker, struct span bytes)
 {
-    if (member->has_guests)
+    if (member->has_guests && !member->role->is_silent)
         PARTS_CALL(guest_news, member, news, asker, bytes);
 }
 
