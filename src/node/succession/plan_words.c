@@ -222,17 +222,22 @@ void member_plan_fulfil(struct member *member, int64_t time_ns)
         member_seat_by_state(member);
 }
 
+/* As at a STOP, a member without a session keeps the start that its seat had. Otherwise a node that has been away since
+ * the parent was born would begin as one that forgot. */
 void member_found_heir(struct member *member, uint32_t first, int64_t time_ns)
 {
     const struct group_spec *spec = member->spec;
+    const struct roster *parent = &succession_of(member)->plan.roster;
     struct roster next;
     (void)roster_found(&next, spec->members, spec->member_count, spec->k);
     for (uint32_t i = 0; i < next.seat_count; i++) {
+        int place = roster_place(parent, next.seats[i].node);
+        next.seats[i].start = place >= 0 ? parent->seats[place].start : 0;
         next.seats[i].flags |= SEAT_PLANNED;
         succeed_seat(&member->sessions, &next.seats[i]);
     }
     next.former_count = next.seat_count;
-    next.instance = succession_of(member)->plan.roster.instance + 1;
+    next.instance = parent->instance + 1;
     next.version = next.index = member->state_index;
     next.time_ns = time_ns;
     next.first = spec_member_place(spec, first) >= 0 ? first : 0;

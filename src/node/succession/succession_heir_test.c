@@ -40,8 +40,7 @@ static bool lose(struct bench *lossy, const struct header *header)
     return header->group == HEIR || (lossy->receiver == 3 && split_nodes_have(&split->ready, 3));
 }
 
-/* One shard has all keys, and node 1 leads it. */
-static void found_shard(const char *const *rules)
+static void found_cluster(const char *const *rules)
 {
     prepare(CLUSTER);
     for (struct machine *machine = bench->machines; machine < bench->machines + NODES; machine++) {
@@ -55,6 +54,12 @@ static void found_shard(const char *const *rules)
     const struct member_plan led_by_1 = {.group = DEFAULT, .k = PLAN_K_KEPT, MEMBERS(1, 2, 3), .first = 1};
     assert_true(node_plan(node_at(1), &led_by_1, ++cookie, why));
     pass(1000);
+}
+
+/* One shard has all keys, and node 1 leads it. */
+static void found_shard(const char *const *rules)
+{
+    found_cluster(rules);
     split(DEFAULT, 0);
     pass(2000);
 }
@@ -98,6 +103,32 @@ static void otherwise_the_keys_of_the_heir_are_lost(void **state)
 {
     (void)state;
     assert_false(heir_survives(SHARD_STATE_NOT_KEPT));
+}
+
+/* Node 3 has begun a new life, as every node does that joins. It is away from before the birth of the parent, so it has
+ * no session there. Only the parent's roster shows that this life is older than the heir. */
+static void who_was_away_during_two_splits_has_forgotten_nothing(void **state)
+{
+    (void)state;
+    found_cluster(NULL);
+    machine_stop(bench_machine(bench, 3));
+    lose_files(3, "identity");
+    start(3, false);
+    pass(3000);
+    assert_true(node_at(3)->identity.since > 0);
+    machine_stop(bench_machine(bench, 3));
+    split(DEFAULT, 0);
+    pass(2000);
+    split(PARENT, HEIR_SLOT);
+    pass(2000);
+    assert_string_equal(increment(1, HEIR, "a"), ":1\r\n");
+
+    machine_stop(bench_machine(bench, 1));
+    start(3, false);
+    pass(10000);
+    assert_string_equal(increment(2, PARENT, "b"), ":1\r\n");
+    assert_string_equal(increment(2, HEIR, "a"), ":2\r\n");
+    bench_free(bench);
 }
 
 /* Its node serves clients between the turns. */
@@ -311,6 +342,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_parent_keeps_the_state_at_the_split),
         cmocka_unit_test(otherwise_the_keys_of_the_heir_are_lost),
+        cmocka_unit_test(who_was_away_during_two_splits_has_forgotten_nothing),
         cmocka_unit_test(a_twin_takes_expensive_commands_a_few_at_a_time),
         cmocka_unit_test(a_twin_is_not_filled_where_its_copy_has_no_room),
         cmocka_unit_test(a_shard_that_splits_is_granted_what_fits_twice),
