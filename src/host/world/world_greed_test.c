@@ -5,6 +5,7 @@
  *
  *     WHOLE   a transaction or script that was stopped has left nothing
  *     WAIT    without other faults, no modest request waits for a second
+ *     EARLY   writes that came before their node had found its cluster are bounded, and keep their order
  *     REPLAY  a node that starts again executes for less than a second
  *
  * `world_greed_test FIRST LAST` runs those seeds. */
@@ -169,6 +170,62 @@ static void modest_clients_go_on_beside_greedy_ones(void **state)
     }
 }
 
+/* A client writes to each node as soon as that is up, and sends more than the window takes. */
+enum { EARLY_WINDOW = 8, EARLY_INCREMENTS = 2 * EARLY_WINDOW };
+
+static struct {
+    bool asked, filled_window;
+    unsigned heard;
+} early[SITES_MAX];
+
+static void serve_early(struct world *world, struct line *line)
+{
+    struct process *process = line->site->process;
+    uint32_t place = process->place;
+    struct node_group_status status;
+    if (line->number != GREEDY_LINE)
+        return;
+    for (char text[SITE_ANSWER_SIZE]; line_hear(line, text); early[place].heard++)
+        if (early[place].heard == 0 ? strncmp(text, "-OOM", 4) != 0 : strtoul(text + 1, NULL, 10) != early[place].heard)
+            world_fail(world, "EARLY", "reply %u of node %u is %.60s", early[place].heard + 1, process->id, text);
+    if (!early[place].asked) {
+        early[place].asked = true;
+        process->options.window = EARLY_WINDOW;
+        (void)line_connects(line);
+        line_say(line, "SETBIT huge 40000000 1\n");
+        for (int i = 0; i < EARLY_INCREMENTS; i++)
+            line_say(line, "INCR n%u\n", place);
+        line_carry(line);
+    }
+    early[place].filled_window |= node_group_status(process->node, WORLD_GROUP, &status) &&
+                                  strcmp(status.member.role, "waiting") == 0 &&
+                                  !node_request_room(process->node, WORLD_GROUP, false);
+}
+
+static void writes_that_come_before_the_cluster_are_bounded(void **state)
+{
+    static const char *const protocols[] = {"raft", "paxos", "pbft"};
+    struct plan_item birth = {.kind = PLAN_BIRTH, .duration_ns = 400 * NS_PER_MS, .draw = 7};
+    struct plan plan = {.items = &birth, .count = 1, .capacity = 1};
+    /* A front that asks the cluster for its users first would hold the writes back. */
+    const struct sites_plot plot = {
+        .serve = serve_early, .brisk = true, .flaw = SITE_TRUSTS_ITS_USERS, .whole = true, .is_alone = true};
+    (void)state;
+    for (size_t i = 0; i < sizeof protocols / sizeof protocols[0]; i++) {
+        struct world_options options = sites_calm();
+        options.protocol = protocol_find(protocols[i]);
+        options.time_ns = 3 * NS_PER_S;
+        options.plan = &plan;
+        options.greedy = true;
+        memset(early, 0, sizeof early);
+        sites_expect_sound(protocols[i], 1, sites_run(options, plot));
+        for (uint32_t place = 0; place < sites_fewest(options.protocol); place++) {
+            assert_true(early[place].filled_window);
+            assert_int_equal(early[place].heard, 1 + EARLY_INCREMENTS);
+        }
+    }
+}
+
 static void members_agree_on_what_fails_under_all_faults(void **state)
 {
     unsigned refused = 0, ended = 0;
@@ -200,6 +257,7 @@ int main(int argc, char **argv)
     sites_take_seeds(argc, argv);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(modest_clients_go_on_beside_greedy_ones),
+        cmocka_unit_test(writes_that_come_before_the_cluster_are_bounded),
         cmocka_unit_test(members_agree_on_what_fails_under_all_faults),
         cmocka_unit_test(each_safeguard_is_needed),
     };

@@ -73,7 +73,10 @@ bool node_request_room(const struct node *node, uint32_t group, bool read)
         return true; /* dropped meanwhile: who asks again learns it */
     }
     const struct lane *lane = &member->lanes[read];
-    return lane->next_number - lane->first_incomplete + lane->preface + lane->reserved < node->options->window;
+    uint64_t taken = lane->next_number - lane->first_incomplete + lane->preface + lane->reserved;
+    /* Updates that come before the member has started leave a place for its first grant of memory. */
+    taken += !member->started && !read && member->memory != NULL && node->options->memory_bytes != 0;
+    return taken < node->options->window;
 }
 
 int64_t node_request_timeout_ns(const struct node *node)

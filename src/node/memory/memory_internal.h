@@ -110,6 +110,8 @@ struct member *member_twin_parent(const struct member *member);
 uint64_t member_granted(const struct member *member);
 void member_grant_init(struct member *member);
 void member_grant_free(struct member *member);
+/* Before the node's requests are handed to the member. */
+void member_grant_before_clients(struct member *member);
 /* After the member's turn. */
 void member_grant_turn(struct member *member);
 void member_grant_checkpoint_begun(struct member *member);

@@ -13,6 +13,12 @@ static void made(struct node *node)
     node->answer_bytes_max = (size_t)node_reserve_single_max(node_reserve_bytes(node));
 }
 
+static void proposes(struct member *member)
+{
+    member_grant_before_clients(member);
+    member_upkeep_turn(member);
+}
+
 static void stepped(struct member *member)
 {
     struct node *node = member->node;
@@ -47,7 +53,7 @@ const struct node_part memory_part = {
     .on_node = {[NODE_MADE] = made},
     .on_member = {[MEMBER_MADE] = member_grant_init,
                   [MEMBER_FREED] = member_grant_free,
-                  [MEMBER_PROPOSES] = member_upkeep_turn,
+                  [MEMBER_PROPOSES] = proposes,
                   [MEMBER_STEPPED] = stepped,
                   [MEMBER_LOADED] = member_surplus_loaded,
                   [MEMBER_SAVE_BEGUN] = member_grant_checkpoint_begun,

@@ -19,6 +19,7 @@
 #include <stdio.h>
 
 #include "base/time.h"
+#include "node/kernel/node_overtake.h"
 #include "node/memory/memory_rules.h"
 #include "node/node_members.h"
 #include "service/directory/directory_shards.h"
@@ -497,6 +498,26 @@ void member_grant_turn(struct member *member)
         decide(member);
     else
         state->next_ns = INT64_MAX;
+}
+
+/* Clients can write before the member has started, for example while the node waits for the other founders. Nothing
+ * would bound those commands, so the first grant overtakes them before they are handed in. */
+void member_grant_before_clients(struct member *member)
+{
+    struct member_grant *state = grant_of(member);
+    struct lane *lane = &member->lanes[0];
+    if (state->again_ns != 0 || member->node->options->memory_bytes == 0 || !grants(member) ||
+        member->memory->share != 0 || member->stand_in != NULL || !lane_can_be_overtaken(lane))
+        return;
+    lane_close_bundle(member, lane);
+    uint32_t preface = lane->preface; /* it must not overtake along with the grant */
+    lane->preface = 0;
+    member_grant_turn(member);
+    lane->preface = preface;
+    if (lane->building_count == 0)
+        return;
+    lane_overtake(member, lane);
+    state->next_number = lane->first_incomplete + 1;
 }
 
 void member_grant_init(struct member *member)
