@@ -1,38 +1,6 @@
 /* Client-side caches at three whole nodes, while keys change their group and groups change their nodes. No reply may
  * show a new value before the old one is invalidated. */
-#include "front/front_nodes_test.h"
-#include "node/node_balance.h"
-#include "node/node_members.h"
-#include "node/node_shards.h"
-#include "node/remote/remote_internal.h"
-#include "service/directory/kv_groups.h"
-
-#define ALL_INVALIDATED ">2 $10 invalidate _"
-
-static const uint64_t UNHEARD = (uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT;
-static struct connection *writer; /* at node 1 */
-
-static struct node *node_at(uint32_t id)
-{
-    return bench_machine(bench, id)->node;
-}
-
-static int set_up(void **state)
-{
-    (void)state;
-    bench = bench_create(NODES, protocol_find("raft"), &kv_groups_service);
-    heap = heap_create_system(16 << 20);
-    for (uint32_t id = 1; id <= NODES; id++) {
-        bench_machine(bench, id)->options.groups_max = 4;
-        bench_machine(bench, id)->options.seed = id; /* or two members would always stand for election together */
-        start(id, true);
-    }
-    bench_connect(bench, 1, 2);
-    join_third();
-    writer = connect_to(1);
-    ask(writer, "SHARD.PAUSE", "+OK");
-    return 0;
-}
+#include "front/listen/listen_nodes_test.h"
 
 static struct connection *connect_cache(void)
 {
@@ -41,88 +9,13 @@ static struct connection *connect_cache(void)
     return cache;
 }
 
-static void turn_at(uint32_t id)
-{
-    (void)front_turn(fronts[id], bench->now_ns, bench->now_ns);
-    machine_settle(bench_machine(bench, id));
-}
-
-/* Nodes 1 and 2 go on. What they send to node 3 stays on its way. */
-static void pass_without_third(int64_t ms)
-{
-    for (; ms > 0; ms--) {
-        bench->now_ns += NS_PER_MS;
-        for (uint32_t id = 1; id <= 2; id++) {
-            turn_at(id);
-            (void)bench_carry(bench, id, 3 - id);
-        }
-    }
-}
-
-static void let_third_speak(void)
-{
-    turn_at(3);
-    for (uint32_t id = 1; id <= 2; id++)
-        (void)bench_carry(bench, 3, id);
-}
-
-static void hop(void)
-{
-    let_third_speak();
-    pass_without_third(1);
-    for (uint32_t id = 1; id <= 2; id++)
-        (void)bench_carry(bench, id, 3);
-}
-
-static void write_without_third(const char *command)
-{
-    send_to(writer, command);
-    for (int ms = 0; connection_output(writer).size == 0; ms++) {
-        assert_true(ms < 5000);
-        pass_without_third(1);
-    }
-    hears(writer, "+OK");
-}
-
-static void split_first(void)
-{
-    char why[NODE_WHY_SIZE];
-    assert_true(node_shard_split(node_at(1), 0, 0, UNHEARD, why));
-}
-
-static void plan(uint32_t group, uint32_t member_count)
-{
-    char why[NODE_WHY_SIZE];
-    const struct member_plan members = {.group = group, .members = {1, 2, 3}, .member_count = member_count};
-    assert_true(node_plan(node_at(1), &members, UNHEARD, why));
-}
-
-/* Returns the number of a group with the prefix a: in a sharded cluster. */
-static uint32_t make_group(const char *members)
-{
-    char create[80];
-    split_first();
-    pass(3000);
-    snprintf(create, sizeof create, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS %s PREFIX a:", members);
-    send_to(writer, create);
-    pass(3000);
-    hears(writer, "+OK");
-    return directory_find(node_directory(node_at(3)), span_string("a"))->number;
-}
-
 static void the_first_shard_is_written_before_a_follower_hears_of_it(void **state)
 {
     (void)state;
-    ask(writer, "MEMBER.PLAN default 1,2 K 0 STAY", "*");
-    pass(2000);
-    assert_true(node_follows(node_at(3), 3));
+    make_third_follow();
     struct connection *cache = connect_cache();
     ask(cache, "GET k", "_");
-    split_first();
-    for (int ms = 0; !directory_is_sharded(node_directory(node_at(1))); ms++) {
-        assert_true(ms < 5000);
-        pass_without_third(1);
-    }
+    split_without_third();
     write_without_third("SET k new");
     pass(2000);
     assert_false(node_hosts(node_at(3), directory_slot_owner(node_directory(node_at(3)), 0)));
@@ -171,12 +64,6 @@ static void a_gap_is_told_before_the_answers_of_a_new_line(void **state)
     remote_redial(remote, 1, 0);
     pass(500);
     hears(cache, ALL_INVALIDATED " $3 new*");
-}
-
-static bool is_for_copy_at_third(struct bench *network, const struct header *header)
-{
-    bool of_line = header->kind == HEADER_NODE && header->type >= REMOTE_ASK && header->type <= REMOTE_REFUSE;
-    return network->receiver == 3 && header->group == network->word && !of_line;
 }
 
 /* The line that is to replace the copy at node 3 has begun before the node had a cache. */
@@ -285,8 +172,6 @@ static void a_read_waits_for_a_transaction(void **state)
     ask(writer, "TX.COMMIT", "+OK");
     hears(cache, ">2 $10 invalidate ?1 $1 k $3 new " ALL_INVALIDATED);
 }
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
 {

@@ -68,6 +68,7 @@ static struct guest *guest_of(struct member *member, uint32_t id, uint64_t incar
         return NULL;
     *guest = (struct guest){.member = member, .node = id, .incarnation = incarnation, .heard_ns = node->now_ns};
     guest->since = member_executed_index(member);
+    guest->came_untied = session_find(&member->sessions, id, incarnation) == NULL;
     guests->journal.heap = node->heap;
     guests->list[guests->count++] = remotes->guests[remotes->guest_count++] = guest;
     member->has_guests = true;
@@ -142,7 +143,7 @@ static void introduce(const struct member *member, uint32_t to)
 {
     for (uint32_t i = 0; i < guests_of(member)->count; i++) {
         const struct guest *guest = guests_of(member)->list[i];
-        if (guest->wants != 0 && guest->node != to)
+        if (guest->wants != 0 && guest->node != to && guest->node != GUEST_EXPECTED)
             remote_send(member->node, member->spec->group, to, REMOTE_STANDBY,
                         &(struct remote_standby){guest->node, guest->incarnation, guest->wants});
     }
@@ -211,22 +212,35 @@ void guest_hears_piece(struct node *node, const struct header *header, const str
         member_wake(member);
 }
 
-/* The listeners of a shard's slots stay listeners when it splits, and find the heir's journal complete. */
-void guests_inherit(struct member *heir)
+/* The listeners of a shard's slots stay listeners when it splits. They find the heir's journal complete, unless this
+ * copy has gone past the split before it started. */
+static void inherit(struct member *heir, const struct member *parent)
 {
-    const struct directory_group *listed = directory_find_number(&heir->node->directory, heir->spec->group);
-    if (!heir->role->holds_copy || listed == NULL || listed->shard.standing != SHARD_RESERVED)
-        return;
-    const struct member *parent = node_member_of(heir->node, listed->shard.parent);
     for (uint32_t i = 0; parent != NULL && i < guests_of(parent)->count; i++) {
         const struct guest *former = guests_of(parent)->list[i];
-        bool watches = former->wants != 0 && former->node != heir->spec->self;
+        bool watches = former->wants != 0 && former->node != heir->spec->self && former->node != GUEST_EXPECTED;
         struct guest *guest = watches ? guest_of(heir, former->node, former->incarnation) : NULL;
         if (guest == NULL || guest->wants != 0)
             continue;
         take_wants(guest, former->wants);
-        guest->since = 0;
+        if (replica_is_newborn(heir))
+            guest->since = 0;
     }
+}
+
+void guests_expect(struct member *member)
+{
+    const struct directory *directory = &member->node->directory;
+    const struct directory_group *listed = directory_find_number(directory, member->spec->group);
+    if (!member->role->holds_copy || listed == NULL || !group_is_heard_from_birth(directory, listed))
+        return;
+    if (listed->shard.standing == SHARD_RESERVED)
+        inherit(member, node_member_of(member->node, listed->shard.parent));
+    if (member->start.kind != START_FIRST || !replica_is_newborn(member))
+        return;
+    struct guest *expected = guest_of(member, GUEST_EXPECTED, UINT64_MAX);
+    if (expected != NULL)
+        take_wants(expected, WANTS_MESSAGES);
 }
 
 void guests_free(struct member *member)

@@ -1,7 +1,7 @@
 /* What a replica tells its guests, and its journal.
  *
  * The journal has the notices and the news of ties of the last five to ten seconds, in the order of their indices, as
- * long as any guest watches. Answers are not in it, since the session table keeps them. */
+ * long as any guest watches or is expected. Answers are not in it, since the session table keeps them. */
 #include "base/panic.h"
 #include "node/remote/remote_internal.h"
 
@@ -89,16 +89,34 @@ static void publish(struct member *member, struct line_record record)
     line_record_append(&guests->journal, &record);
 }
 
+/* The journal of a new group has all its messages, but the other notices only since a guest has wanted them. Caches can
+ * be invalidated instead. Monitors can begin late, but must not skip a command once they have begun. */
+static bool has_kept_messages(const struct guest *guest)
+{
+    return guest_find(guest->member, GUEST_EXPECTED) != NULL && guests_of(guest->member)->lost_index <= guest->after &&
+           guest->came_untied && (guest->after == 0 || (guest->wants & WANTS_COMMANDS) == 0);
+}
+
+static void tell_flushed(struct guest *guest)
+{
+    uint8_t flushed[COMMAND_HEADER_SIZE] = {0};
+    store_u16(flushed + 4, NOTICE_FLUSHED);
+    tell(guest, (struct line_record){.kind = RECORD_NOTICES, .bytes = {flushed, sizeof flushed}});
+}
+
 void guest_open(struct guest *guest)
 {
     struct member *member = guest->member;
     const struct guests *guests = guests_of(member);
     if (guest->is_open || guest->line.number == 0 || member_executed_index(member) < guest->after)
         return;
-    if (guest->resumes && !guest_journal_reaches(guest, guest->after)) {
+    bool lacks = guest->resumes && !guest_journal_reaches(guest, guest->after);
+    if (lacks && !has_kept_messages(guest)) {
         guest_refuse(guest, REFUSE_LACKS);
         return;
     }
+    if (lacks && (guest->wants & WANTS_KEYS) != 0)
+        tell_flushed(guest);
     struct line_record record;
     struct span rest = buffer_span(&guests->journal);
     while (guest->resumes && guest_journal_next(guest, guest->after, &rest, &record))

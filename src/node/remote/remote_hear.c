@@ -162,7 +162,7 @@ static bool is_news(const struct remote *remote, const struct line_record *recor
 }
 
 /* A line that does not resume begins at the replica's index, and nobody tells what was written before. Caches may have
- * such keys even if this is the group's first line, since the keys were in another group until then. */
+ * such keys even if this is the group's first line, since they outlast a hand-over to a new process. */
 static void tell_gap(struct remote *remote)
 {
     if (remote->skipped)

@@ -9,6 +9,8 @@
  * A remote member that has ties or wants notices *watches* the group: it also announces itself to the other replicas,
  * and all keep a journal of the last seconds. A new line goes on from that journal, so a failover loses nothing.
  * The members introduce such guests to a new replica before it becomes a member, since a move does not wait for them.
+ * A node may hear of a new group late, so that group keeps its messages from its birth, for guests that are yet to
+ * come.
  *
  *     remote_wire.c    messages
  *     remote_member.c  making and dropping remote members; exchanging one with a replica at the same node
@@ -124,7 +126,7 @@ struct remotes {
     uint64_t lines;
     uint64_t next_number;   /* no dropped member has used this or a higher one for an update */
     uint64_t changes_seen;  /* of groups and rosters */
-    uint8_t wants_followed; /* for these notices each group has a member here */
+    uint8_t wants_followed; /* for these notices each group has a member here; all of them while there are no shards */
     struct guest **guests;
     uint32_t guest_count, guest_capacity, serials;
     int64_t sweep_ns;
@@ -148,6 +150,11 @@ static inline uint8_t remote_wants(const struct remote *remote)
 }
 
 /* remote_member.c */
+/* Must the listeners of all nodes hear all that this group has ever done? That holds for a shard, and for a group with
+ * a prefix that is younger than the first shard. */
+bool group_is_heard_from_birth(const struct directory *directory, const struct directory_group *listed);
+/* Has the replica executed nothing yet as a member of its own group? */
+bool replica_is_newborn(const struct member *replica);
 struct remote *remote_find(const struct node *node, uint32_t group);
 void remotes_follow(struct node *node);
 void remotes_turn(struct node *node);
@@ -172,6 +179,10 @@ void remote_hear_journal(struct remote *remote, const struct member *replica);
 
 /* ---- at a replica ---- */
 
+/* The guest with this id holds the place of those that have yet to hear of a new group. It wants the messages, and is
+ * dropped like any guest that is silent. */
+enum { GUEST_EXPECTED = 0 };
+
 struct guest {
     struct member *member;
     uint32_t node, serial;
@@ -184,6 +195,7 @@ struct guest {
     uint64_t last_line, after, version;
     uint64_t read_number; /* of its last read */
     bool is_open, resumes, insists, state_due, rows_due;
+    bool came_untied; /* none of its updates was executed before it came, so no news of its ties has gone unheard */
     int64_t again_ns; /* the replica had no room for its next request */
 };
 
@@ -212,7 +224,7 @@ void guest_stands_in(struct member *replica, uint8_t wants);
 /* After a bundle, which may have said that a new replica is filled. */
 void guests_introduce(struct member *member);
 void guest_refuse(struct guest *guest, enum refuse_reason reason);
-void guests_inherit(struct member *heir);
+void guests_expect(struct member *member);
 void guests_free(struct member *member);
 void guests_sweep(struct node *node);
 /* Submits their requests. */

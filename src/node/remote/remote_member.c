@@ -45,6 +45,20 @@ bool node_reaches_remotely(const struct node *node, uint32_t group)
            service_find(listed->service) != NULL;
 }
 
+bool group_is_heard_from_birth(const struct directory *directory, const struct directory_group *listed)
+{
+    for (const struct directory_group *older = directory->groups; listed->prefix_size > 0 && older < listed; older++)
+        if (directory_is_shard(older))
+            return true;
+    return directory_is_shard(listed);
+}
+
+bool replica_is_newborn(const struct member *replica)
+{
+    const struct kv_shard *shard = node_shard(replica->node, replica->spec->group);
+    return member_executed_index(replica) == (shard != NULL ? shard->born : 0);
+}
+
 static void number_from(struct lane *lane, uint64_t number)
 {
     if (number > lane->next_number)
@@ -104,8 +118,8 @@ static struct remote *remote_make(struct node *node, uint32_t group)
     }
     number_from(&member->lanes[0], remotes->next_number);
     remote->used_ns = node->now_ns;
-    /* Listeners that are there already must hear what a new shard has done since its split. */
-    remote->resumes = remotes->wants_followed != 0 && directory_is_shard(listed);
+    /* Listeners that are there already must hear what a new group has done since its birth. */
+    remote->resumes = remotes->wants_followed != 0 && group_is_heard_from_birth(&node->directory, listed);
     uint32_t place = place_of(remotes, group);
     memmove(remotes->list + place + 1, remotes->list + place, (remotes->count++ - place) * sizeof(struct remote *));
     return remotes->list[place] = remote;
@@ -312,6 +326,8 @@ static struct remote *stand_in_for(struct member *replica)
     if (remote == NULL)
         return NULL;
     number_from(&remote->member.lanes[0], replica->lanes[0].next_number);
+    if (remote->resumes && !replica->role->is_silent && !replica_is_newborn(replica))
+        remote->member.state_index = member_executed_index(replica); /* the listeners have heard that from it */
     replica->stand_in = &remote->member;
     return remote;
 }
@@ -400,8 +416,10 @@ static void follow_replica(struct member *replica)
 void remotes_follow(struct node *node)
 {
     struct remotes *remotes = remotes_of(node);
-    if (!directory_is_sharded(&node->directory))
+    if (!directory_is_sharded(&node->directory)) {
+        remotes->wants_followed = UINT8_MAX;
         return;
+    }
     uint64_t changes = node_group_changes(node) + node_roster_changes(node) + node->member_count;
     if (changes == remotes->changes_seen && node->notices_wanted == remotes->wants_followed)
         return;
