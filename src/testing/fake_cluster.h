@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "node/backup/node_backup.h"
 #include "node/node_balance.h"
+#include "node/remote/remote_marks.h"
 #include "node/shard/shard_leaders.h"
 #include "testing/fake_service.h"
 
@@ -228,6 +229,18 @@ bool goals_command(struct buffer *out, struct span list)
 {
     (void)out, (void)list;
     return false;
+}
+
+bool node_remote_mark(const struct node *node, uint32_t group, uint64_t *index)
+{
+    (void)node, (void)group;
+    *index = 0;
+    return false;
+}
+
+bool node_listen_again(struct node *node, uint32_t group, uint64_t index, bool was_remote)
+{
+    return was_remote || node_notices_behind(node, group, index);
 }
 
 bool node_notices_flow(const struct node *node)

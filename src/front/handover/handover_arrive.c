@@ -6,7 +6,9 @@
 #include "base/time.h"
 #include "front/front_internal.h"
 #include "front/handover/handover.h"
+#include "front/handover/handover_format.h"
 #include "front/sentinel/sentinel.h"
+#include "node/remote/remote_marks.h"
 
 static const int64_t PATIENCE_NS = 5 * NS_PER_S;
 
@@ -39,8 +41,11 @@ void handover_arrive_begin(struct front *front)
             (void)sentinel_look(front);
     }
     bool gapless = true;
-    for (uint32_t i = 0; i < handover->mark_count; i++)
-        gapless &= node_notices_behind(front->node, handover->marks[i].group, handover->marks[i].index);
+    for (uint32_t i = 0; i < handover->mark_count; i++) {
+        const struct handover_mark *mark = &handover->marks[i];
+        gapless &= node_listen_again(front->node, mark->group, mark->index & ~HANDOVER_REMOTE,
+                                     mark->index >= HANDOVER_REMOTE);
+    }
     if (!gapless)
         listen_noticed(front, &(struct notices){.missed = true}, 0, 0);
     handover->arrives = true;
@@ -55,7 +60,7 @@ static uint64_t commands_behind(const struct front *front)
     for (uint32_t i = 0; i < handover->mark_count; i++) {
         const struct handover_mark *mark = &handover->marks[i];
         if (node_group_status(front->node, mark->group, &status) && status.spec->protocol->traits.one_log &&
-            status.state_index < mark->index)
+            status.state_index < mark->index && mark->index < HANDOVER_REMOTE)
             behind += mark->index - status.state_index;
     }
     return behind;

@@ -10,6 +10,9 @@
 
 enum { HANDOVER_FORMAT_AT = 8, HANDOVER_CRC_AT = 12, HANDOVER_HEAD_SIZE = 16 };
 
+/* A mark with this bit in its index is that of a remote member. Such marks follow those of the node's own copies. */
+#define HANDOVER_REMOTE (UINT64_C(1) << 63)
+
 struct packing {
     struct buffer *out; /* NULL: it reads `in` */
     struct span in;

@@ -5,6 +5,8 @@
 #include "front/cluster/cluster.h"
 #include "front/handover/handover.h"
 #include "front/handover/handover_format.h"
+#include "node/remote/remote_marks.h"
+#include "service/directory/directory_shards.h"
 
 static const char magic[] = "lsclient";
 
@@ -59,7 +61,7 @@ static void packing_front(struct packing *packing, struct front *front)
     front->writes_paused_ns = packing_time(packing, front->writes_paused_ns);
     front->all_paused_ns = packing_time(packing, front->all_paused_ns);
     handover->directory_version = packing_number(packing, node_directory(front->node)->version, UINT64_MAX);
-    uint32_t count = (uint32_t)packing_number(packing, handover->mark_count, FRONT_GROUPS_MAX);
+    uint32_t count = (uint32_t)packing_number(packing, handover->mark_count, 2 * FRONT_GROUPS_MAX);
     packing->failed |= !array_reserve(front->heap, &handover->marks, &handover->mark_capacity, count);
     handover->mark_count = packing->failed ? 0 : count;
     for (uint32_t i = 0; i < handover->mark_count; i++) {
@@ -73,8 +75,9 @@ static void packing_front(struct packing *packing, struct front *front)
 static bool set_marks(struct front *front)
 {
     struct handover *handover = &front->handover;
+    const struct directory *directory = node_directory(front->node);
     uint32_t groups[FRONT_GROUPS_MAX], count = route_is_gateway(&front->access) ? 0 : front_key_groups(front, groups);
-    struct handover_mark *marks = heap_alloc(front->heap, count * sizeof *marks);
+    struct handover_mark *marks = heap_alloc(front->heap, (count + directory->count) * sizeof *marks);
     if (marks == NULL)
         return false;
     for (uint32_t i = 0; i < count; i++) {
@@ -82,8 +85,15 @@ static bool set_marks(struct front *front)
         (void)node_group_status(front->node, groups[i], &status);
         marks[i] = (struct handover_mark){groups[i], status.state_index};
         for (uint32_t j = 0; j < handover->mark_count; j++)
-            if (handover->marks[j].group == groups[i] && handover->marks[j].index > marks[i].index)
+            if (handover->marks[j].group == groups[i] && handover->marks[j].index > marks[i].index &&
+                handover->marks[j].index < HANDOVER_REMOTE)
                 marks[i] = handover->marks[j];
+    }
+    for (uint32_t i = 0; i < directory->count; i++) {
+        uint32_t group = directory->groups[i].number;
+        uint64_t index;
+        if (directory_group_has_keys(&directory->groups[i]) && node_remote_mark(front->node, group, &index))
+            marks[count++] = (struct handover_mark){group, index | HANDOVER_REMOTE};
     }
     heap_free(front->heap, handover->marks);
     handover->marks = marks;

@@ -1,5 +1,8 @@
-/* Subscribers at a node that hears late of a new group. Each gets every message once, or its connection is closed. */
+/* Subscribers at a node that hears late of a new group, or that restarts. Each gets every message once, or its
+ * connection is closed. */
+#include "front/handover/handover.h"
 #include "front/listen/listen_nodes_test.h"
+#include "node/succession/succession_internal.h"
 
 #define MESSAGE(text) "?3 $7 message $4 news $? " text
 #define EVENT(key) "?3 $7 message $18 __keyevent@0__:set $? " key
@@ -145,6 +148,122 @@ static void a_new_shard_stops_keeping_messages_for_nobody(void **state)
     assert_true(guests_of(shard)->journal.size == 0 && shard->notices_wanted == 0);
 }
 
+/* ---- a hand-over to a new process ---- */
+
+static struct buffer parcel;
+
+static uint64_t name_of(void *context, struct connection *connection)
+{
+    (void)context;
+    return connection->caller.id;
+}
+
+static struct connection *accept_again(void *context, uint64_t name)
+{
+    (void)name;
+    return *(struct connection **)context = connect_to(3);
+}
+
+static void third_leaves(void)
+{
+    handover_leave(fronts[3]);
+    pass(20);
+    assert_true(handover_rests(fronts[3]));
+    parcel = (struct buffer){.heap = heap};
+    assert_true(handover_pack(fronts[3], &(struct handover_host){.name = name_of}, &parcel));
+    stop(3);
+}
+
+/* Returns its one connection. */
+static struct connection *third_arrives(void)
+{
+    struct connection *connection = NULL;
+    start(3, false);
+    assert_null(
+        handover_unpack(fronts[3], &(struct handover_host){&connection, .accept = accept_again}, buffer_span(&parcel)));
+    buffer_free(&parcel);
+    join_third();
+    assert_non_null(connection);
+    return connection;
+}
+
+static void restart_around_a_message(struct connection *subscriber)
+{
+    publish_without_third("a:k", "one");
+    pass(100);
+    hears(subscriber, MESSAGE("one"));
+    third_leaves();
+    pass(1000);
+    publish_without_third("a:k", "two");
+    subscriber = third_arrives();
+    publish_without_third("a:k", "three");
+    pass(100);
+    hears(subscriber, MESSAGE("two") " " MESSAGE("three"));
+    assert_false(connection_closing(subscriber));
+}
+
+static void a_group_at_other_nodes_speaks_during_a_restart(void **state)
+{
+    (void)state;
+    (void)make_group("1,2");
+    pass(26000); /* so the group keeps only what its guests want */
+    restart_around_a_message(subscribe());
+}
+
+static void a_subscriber_is_closed_if_the_messages_of_a_restart_are_gone(void **state)
+{
+    (void)state;
+    uint32_t group = make_group("1");
+    (void)subscribe();
+    third_leaves();
+    pass(1000);
+    publish_without_third("a:k", "one");
+    pass(11000);
+    assert_int_equal(guests_of(node_member_of(node_at(1), group))->journal.size, 0);
+    assert_true(connection_closing(third_arrives()));
+}
+
+static bool fills_copy_at_third(struct bench *network, const struct header *header)
+{
+    return is_for_copy_at_third(network, header) && (header->kind != HEADER_NODE || header->type != SAY_ROSTER);
+}
+
+static void a_node_restarts_while_its_new_copy_is_filled(void **state)
+{
+    (void)state;
+    bench->word = make_group("1,2");
+    struct connection *subscriber = subscribe();
+    plan((uint32_t)bench->word, 3);
+    bench->lose = fills_copy_at_third;
+    pass(500);
+    assert_non_null(node_member_of(node_at(3), (uint32_t)bench->word)->stand_in);
+    restart_around_a_message(subscriber);
+    bench->lose = NULL;
+}
+
+static void a_member_catches_up_on_the_messages_of_its_restart(void **state)
+{
+    (void)state;
+    split_first();
+    pass(26000);
+    restart_around_a_message(subscribe());
+}
+
+static void a_read_replica_catches_up_on_the_messages_of_its_restart(void **state)
+{
+    (void)state;
+    char why[NODE_WHY_SIZE];
+    make_third_follow();
+    split_first();
+    pass(3000);
+    uint32_t group = owner_at_first(0);
+    assert_true(
+        node_admit_replica(node_at(1), &(struct seat){.node = 3}, &(struct replica){3, .site = "far"}, UNHEARD, why));
+    pass(26000);
+    assert_true(node_hosts(node_at(3), group) && remote_find(node_at(3), group) == NULL);
+    restart_around_a_message(subscribe());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -156,6 +275,11 @@ int main(void)
         TEST(a_subscriber_is_closed_if_the_first_messages_are_gone),
         TEST(a_later_subscriber_gets_no_older_message),
         TEST(a_new_shard_stops_keeping_messages_for_nobody),
+        TEST(a_group_at_other_nodes_speaks_during_a_restart),
+        TEST(a_subscriber_is_closed_if_the_messages_of_a_restart_are_gone),
+        TEST(a_node_restarts_while_its_new_copy_is_filled),
+        TEST(a_member_catches_up_on_the_messages_of_its_restart),
+        TEST(a_read_replica_catches_up_on_the_messages_of_its_restart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -57,21 +57,24 @@ static struct guest *guest_of(struct member *member, uint32_t id, uint64_t incar
     struct node *node = member->node;
     struct guests *guests = guests_of(member);
     struct remotes *remotes = remotes_of(node);
-    struct guest *guest = guest_find(member, id);
-    if (guest != NULL && guest->incarnation >= incarnation)
-        return guest->incarnation == incarnation ? guest : NULL;
-    if (guest != NULL)
-        guest_free(guest);
+    struct guest *former = guest_find(member, id), *guest;
+    if (former != NULL && former->incarnation >= incarnation)
+        return former->incarnation == incarnation ? former : NULL;
     if (!array_reserve(node->heap, &guests->list, &guests->capacity, guests->count + 1) ||
         !array_reserve(node->heap, &remotes->guests, &remotes->guest_capacity, remotes->guest_count + 1) ||
         (guest = heap_alloc_zero(node->heap, sizeof *guest)) == NULL)
         return NULL;
     *guest = (struct guest){.member = member, .node = id, .incarnation = incarnation, .heard_ns = node->now_ns};
-    guest->since = member_executed_index(member);
+    guest->since = guest->came_index = member_executed_index(member);
     guest->came_untied = session_find(&member->sessions, id, incarnation) == NULL;
     guests->journal.heap = node->heap;
     guests->list[guests->count++] = remotes->guests[remotes->guest_count++] = guest;
     member->has_guests = true;
+    if (former != NULL) { /* its listeners may have been handed over */
+        guest->wants = former->wants;
+        guest->since = former->since;
+        guest_free(former);
+    }
     return guest;
 }
 

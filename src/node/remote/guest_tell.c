@@ -59,12 +59,13 @@ static bool concerns(const struct guest *guest, const struct line_record *record
 {
     if (record->kind == RECORD_NOTICES)
         return (guest->wants & ~WANTS_TIES) != 0;
-    return record->who == guest->node;
+    return record->who == guest->node && record->index > guest->came_index;
 }
 
 bool guest_journal_reaches(const struct guest *guest, uint64_t after)
 {
-    return guest->since <= after && guests_of(guest->member)->lost_index <= after;
+    return guest->since <= after && (guest->came_untied || guest->came_index <= after) &&
+           guests_of(guest->member)->lost_index <= after;
 }
 
 bool guest_journal_next(const struct guest *guest, uint64_t after, struct span *rest, struct line_record *out)

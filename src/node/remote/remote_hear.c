@@ -162,7 +162,7 @@ static bool is_news(const struct remote *remote, const struct line_record *recor
 }
 
 /* A line that does not resume begins at the replica's index, and nobody tells what was written before. Caches may have
- * such keys even if this is the group's first line, since they outlast a hand-over to a new process. */
+ * such keys even if this is the group's first line, since the keys may have been in another group. */
 static void tell_gap(struct remote *remote)
 {
     if (remote->skipped)

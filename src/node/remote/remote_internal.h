@@ -16,6 +16,7 @@
  *     remote_member.c  making and dropping remote members; exchanging one with a replica at the same node
  *     remote_ask.c     finding the leader, and sending requests
  *     remote_hear.c    what comes back
+ *     remote_marks.c   going on after a hand-over to a new process
  *     guest.c          at a replica: guests, and their requests
  *     guest_tell.c     at a replica: what guests are told, and the journal
  *     guest_reply.c    at a replica: replies that are too large for the session table
@@ -156,6 +157,11 @@ bool group_is_heard_from_birth(const struct directory *directory, const struct d
 /* Has the replica executed nothing yet as a member of its own group? */
 bool replica_is_newborn(const struct member *replica);
 struct remote *remote_find(const struct node *node, uint32_t group);
+/* These return NULL when the heap is full. */
+struct remote *remote_make(struct node *node, uint32_t group);
+struct remote *stand_in_for(struct member *replica);
+/* It has told the listeners that were handed over, and is to go on without a stand-in. False: one has requests. */
+bool replica_serves_again(struct member *replica);
 void remotes_follow(struct node *node);
 void remotes_turn(struct node *node);
 /* The replica has executed a bundle; and it is about to be dropped. */
@@ -188,7 +194,8 @@ struct guest {
     uint32_t node, serial;
     uint64_t incarnation;
     uint8_t wants;
-    uint64_t since; /* the journal has all that it wants behind this index */
+    uint64_t since;      /* the journal has all the notices that it wants behind this index */
+    uint64_t came_index; /* the replica's, when it came; earlier news of ties was for a former start of its node */
     int64_t heard_ns;
 
     struct line line; /* none while it stands by */
@@ -204,6 +211,7 @@ struct guests {
     uint32_t count, capacity;
     struct guest *asking; /* whose bundle is being executed */
     bool journals;
+    bool has_served;       /* the listeners of its own node, before they were handed over; so it needs no stand-in */
     struct buffer journal; /* records */
     size_t journal_old;    /* so many bytes were there at the last sweep */
     uint64_t lost_index;   /* of the last record that was removed */

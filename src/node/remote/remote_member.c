@@ -101,7 +101,7 @@ static void describe(struct remote *remote, struct node *node, const struct dire
     member->calls.heap = node->heap;
 }
 
-static struct remote *remote_make(struct node *node, uint32_t group)
+struct remote *remote_make(struct node *node, uint32_t group)
 {
     struct remotes *remotes = remotes_of(node);
     const struct directory_group *listed = directory_find_number(&node->directory, group);
@@ -159,7 +159,8 @@ static bool is_idle(const struct member *member)
 /* It has never caught up, and has taken no request. */
 static bool is_being_filled(const struct member *replica)
 {
-    return member_learns(replica) && replica->led_view_leader == 0 && is_idle(replica);
+    return member_learns(replica) && replica->led_view_leader == 0 && !guests_of(replica)->has_served &&
+           is_idle(replica);
 }
 
 /* ---- exchanging ---- */
@@ -320,7 +321,7 @@ static void stand_in_turn(struct remote *remote, struct member *replica)
 
 /* ---- the node ---- */
 
-static struct remote *stand_in_for(struct member *replica)
+struct remote *stand_in_for(struct member *replica)
 {
     struct remote *remote = remote_make(replica->node, replica->spec->group);
     if (remote == NULL)
@@ -330,6 +331,16 @@ static struct remote *stand_in_for(struct member *replica)
         remote->member.state_index = member_executed_index(replica); /* the listeners have heard that from it */
     replica->stand_in = &remote->member;
     return remote;
+}
+
+bool replica_serves_again(struct member *replica)
+{
+    struct remote *remote = remote_find(replica->node, replica->spec->group); /* from reading the log at the start */
+    if (remote != NULL && !is_idle(&remote->member))
+        return false;
+    if (remote != NULL)
+        remote_drop(remote);
+    return guests_of(replica)->has_served = true;
 }
 
 bool node_reach_group(struct node *node, uint32_t group)
