@@ -94,7 +94,16 @@ bool member_life_is_untold(const struct member *member)
     return member->node->identity.since > 0;
 }
 
-static struct word word_due(const struct member *member)
+/* Where lies are masked, members that have heard of different starts would never say the same. So one whose STOP has
+ * had no effect says it again without them. */
+static struct word stop_word(const struct member *member, uint32_t first, uint8_t starts[STOP_STARTS_BYTES_MAX])
+{
+    struct word bare = {.op = OP_STOP, .who = first, .number = succession_of(member)->plan.index}, full = bare;
+    full.bytes = plan_untold_starts(member, starts);
+    return member_has_said(member, &full) ? bare : full;
+}
+
+static struct word word_due(const struct member *member, uint8_t starts[STOP_STARTS_BYTES_MAX])
 {
     const struct plan *plan = &succession_of(member)->plan;
     const struct roster *roster = &plan->roster;
@@ -103,7 +112,7 @@ static struct word word_due(const struct member *member)
         return (struct word){.op = OP_READY, .number = plan->index};
     uint32_t first = !member_learns(member) && member_is_speaker(member) ? first_of_successor(member) : 0;
     if (first != 0)
-        return (struct word){.op = OP_STOP, .who = first, .number = plan->index};
+        return stop_word(member, first, starts);
     for (const struct seat *seat = roster->seats; seat < roster->seats + roster->seat_count; seat++)
         if (((seat->flags & SEAT_LEAVES) != 0 && may_leave(member, seat->node)) ||
             (seat_is_demoted(seat) && member_is_speaker(member)))
@@ -120,7 +129,8 @@ void member_plan_turn(struct member *member)
         state->let_go = false;
     if (member->instance.stopped || member->orderer == 0 || member->adopting.phase != ADOPT_NONE)
         return;
-    struct word word = word_due(member);
+    uint8_t starts[STOP_STARTS_BYTES_MAX];
+    struct word word = word_due(member, starts);
     if (word.op != 0 && !member_has_said(member, &word) && member_repeats(member, &state->say_ns))
         (void)member_say(member, &word, NODE_COOKIE_OWN);
 }

@@ -2,7 +2,8 @@
  *
  *     OP_PLAN    the seats and the plan of a roster (bytes) replace those of its version; a replica may follow
  *     OP_READY   the speaker is filled for the plan that was made at an index (number)
- *     OP_STOP    that plan (number) is fulfilled, and a node (who) is to order first
+ *     OP_STOP    that plan (number) is fulfilled, and a node (who) is to order first; from LEVEL_SHARDS on with starts
+ *                of members that are away (bytes: u32 node and u64 start each)
  *     OP_LEAVE   a learner (who) gives up the seat that it has in an instance (number) */
 #include "node/kernel/node_parts.h"
 #include "node/succession/succession_internal.h"
@@ -126,15 +127,64 @@ static void execute_ready(struct member *member, const struct word *word, uint64
         succession_of(member)->say_ns = 0;
 }
 
+/* The latest that the state has of that seat's node. */
+static uint64_t latest_start(const struct session_table *table, const struct seat *seat)
+{
+    for (uint32_t i = 0; i < table->count; i++)
+        if (table->sessions[i].node == seat->node && table->sessions[i].incarnation > seat->start)
+            return table->sessions[i].incarnation;
+    return seat->start;
+}
+
+/* A node's life is named by its first start. Where lives are not told, the start in which it last greeted will do. */
+static uint64_t start_heard_of(const struct node *node, uint32_t id)
+{
+    const struct identity *identity = &node->identity;
+    for (uint32_t i = 0; i < identity->life_count; i++)
+        if (identity->lives[i].node == id)
+            return node_doubts(node) ? identity->lives[i].latest : identity->lives[i].since;
+    return 0;
+}
+
+/* A new member has a session, since STOP waits for its READY. */
+struct span plan_untold_starts(const struct member *member, uint8_t out[STOP_STARTS_BYTES_MAX])
+{
+    const struct roster *roster = &succession_of(member)->plan.roster;
+    size_t size = 0;
+    for (const struct seat *seat = roster->seats; seat < roster->seats + roster->seat_count; seat++) {
+        uint64_t start = start_heard_of(member->node, seat->node);
+        bool stays = (seat->flags & SEAT_MEMBER) != 0 && (seat->flags & SEAT_PLANNED) != 0;
+        if (!stays || member_level(member) < LEVEL_SHARDS || start <= latest_start(&member->sessions, seat))
+            continue;
+        store_u32(out + size, seat->node);
+        store_u64(out + size + 4, start);
+        size += STOP_START_SIZE;
+    }
+    return span_of(out, size);
+}
+
+/* They precede the next instance, but perhaps not this one. So only a STOP that takes effect may change them. */
+static void take_starts(struct roster *roster, struct span rest)
+{
+    for (const uint8_t *at; (at = span_take(&rest, STOP_START_SIZE)) != NULL;) {
+        int place = roster_place(roster, load_u32(at));
+        if (place >= 0 && load_u64(at + 4) > roster->seats[place].start)
+            roster->seats[place].start = load_u64(at + 4);
+    }
+}
+
 static void execute_stop(struct member *member, const struct word *word)
 {
-    const struct plan *plan = &succession_of(member)->plan;
+    struct plan *plan = &succession_of(member)->plan;
     uint32_t count = roster_list(&plan->roster, SEAT_PLANNED, NULL), ready = 0;
     for (uint32_t i = 0; i < count; i++)
         ready += plan->ready[i] != 0 || node_lacks(member->node, SUCCESSION_NOT_FILLED);
-    if (word->number == plan->index && planned_place(plan, word->who) >= 0 &&
-        ready >= quorum_among(member->protocol, count) && !parts_forbid_stop(member) && member_believes(member, word))
-        succession_of(member)->stopping = word->who;
+    if (word->number != plan->index || planned_place(plan, word->who) < 0 ||
+        ready < quorum_among(member->protocol, count) || parts_forbid_stop(member) || !member_believes(member, word))
+        return;
+    succession_of(member)->stopping = word->who;
+    if (member_level(member) >= LEVEL_SHARDS)
+        take_starts(&plan->roster, word->bytes);
 }
 
 static void settle_followers(struct member *member, struct roster *roster)
@@ -192,9 +242,7 @@ static void succeed_seat(const struct session_table *table, struct seat *seat)
     bool was = seat->flags & SEAT_MEMBER, will_be = seat->flags & SEAT_PLANNED;
     uint32_t fate = was && (seat->flags & SEAT_FOLLOWS) == 0 ? SEAT_LEAVES : seat->flags & (SEAT_LEAVES | SEAT_FOLLOWS);
     seat->flags = (will_be ? SEAT_MEMBER : fate) | (was ? SEAT_FORMER : 0);
-    for (uint32_t i = 0; i < table->count; i++)
-        if (table->sessions[i].node == seat->node)
-            seat->start = table->sessions[i].incarnation;
+    seat->start = latest_start(table, seat);
 }
 
 void member_plan_fulfil(struct member *member, int64_t time_ns)

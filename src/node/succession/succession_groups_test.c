@@ -41,13 +41,12 @@ static void count_at(uint32_t id)
 }
 
 /* Of the first so many nodes. */
-static void create(uint32_t members)
+static void create_masking(uint32_t members, uint32_t k)
 {
-    uint8_t numbers[1 + CLUSTER][4];
-    struct span words[5 + CLUSTER] = {span_string("a"), span_string(protocol_name), span_string("kv"),
-                                      span_string("a:")};
+    uint8_t numbers[1 + NODES][4];
+    struct span words[5 + NODES] = {span_string("a"), span_string(protocol_name), span_string("kv"), span_string("a:")};
     for (uint32_t i = 0; i <= members; i++) {
-        store_u32(numbers[i], i); /* k, and the members */
+        store_u32(numbers[i], i == 0 ? k : i); /* k, and the members */
         words[4 + i] = span_of(numbers[i], 4);
     }
     submit(1, DEFAULT, OP_GROUP_CREATE, words, 5 + members);
@@ -58,16 +57,20 @@ static void create(uint32_t members)
     count_at(1);
 }
 
+static void create(uint32_t members)
+{
+    create_masking(members, 0);
+}
+
 static void drop(void)
 {
     submit(1, DEFAULT, OP_GROUP_DROP, (struct span[]){span_string("a")}, 1);
     assert_int_not_equal(answer_at(1)[0], '-');
 }
 
-static int set_up_cluster(void **state)
+static void found_cluster(uint32_t size)
 {
-    (void)state;
-    prepare(CLUSTER);
+    prepare(size);
     for (struct machine *machine = bench->machines; machine < bench->machines + NODES; machine++) {
         machine->spec.group = group = DEFAULT;
         machine->spec.service = &kv_groups_service;
@@ -75,6 +78,12 @@ static int set_up_cluster(void **state)
         machine->options.allow_ablations = true;
     }
     found();
+}
+
+static int set_up_cluster(void **state)
+{
+    (void)state;
+    found_cluster(CLUSTER);
     return 0;
 }
 
@@ -193,6 +202,92 @@ static void a_group_is_dropped_while_it_moves(void **state)
         assert_null(node_known_roster(node_at(id), group));
     create(1);
     move(1, "3");
+}
+
+/* ---- a member that has never said anything in its group ---- */
+
+/* The last node of a cluster that masks one fault is refilled, and then misses the creation of a group. Returns it. */
+static uint32_t refill_and_miss_creation(void)
+{
+    uint32_t last = strcmp(protocol_name, "pbft") == 0 ? 4 : 3;
+    found_cluster(last);
+    restart_without(last, "");
+    pass(5000);
+    assert_true(node_at(last)->identity.since > 0);
+    machine_stop(bench_machine(bench, last));
+    create_masking(last, 1);
+    return last;
+}
+
+/* Among the first so many nodes, which stay the members. */
+static void hand_over(uint32_t members)
+{
+    struct member_plan next = {.group = group, .k = PLAN_K_KEPT, .members = {1, 2, 3, 4}, .member_count = members};
+    next.first = node_member_of(node_at(1), group)->orderer == 1 ? 2 : 1;
+    ask(1, 2, &next);
+    pass(10000);
+    assert_int_equal(node_spec(node_at(2), group)->instance, 1);
+    count_at(2);
+}
+
+static enum start_kind begins_as(uint32_t id)
+{
+    const struct member *member = node_member_of(node_at(id), group);
+    assert_int_equal(member->spec->instance, 1);
+    assert_false(member_learns(member));
+    return member->start.kind;
+}
+
+static void who_was_away_until_the_first_stop_has_forgotten_nothing(void **state)
+{
+    (void)state;
+    uint32_t last = refill_and_miss_creation();
+    hand_over(last);
+    restart_without(1, "");
+    start(last, false);
+    pass(20000);
+    count_at(2);
+    assert_int_equal(begins_as(last), START_FIRST);
+    assert_int_equal(begins_as(1), START_AMNESIAC);
+}
+
+static void unless_it_loses_its_disk_again(void **state)
+{
+    (void)state;
+    uint32_t last = refill_and_miss_creation();
+    hand_over(last);
+    start(last, false);
+    pass(5000);
+    count_at(last);
+    restart_without(last, "");
+    pass(5000);
+    assert_int_equal(begins_as(last), START_AMNESIAC);
+}
+
+/* Members of an older release would make another roster. */
+static void below_its_level_a_stop_names_no_start(void **state)
+{
+    (void)state;
+    uint32_t last = refill_and_miss_creation();
+    for (uint32_t id = 1; id < last; id++) {
+        bench_machine(bench, id)->options.holds_level = true;
+        node_member_of(node_at(id), group)->sessions.level = LEVEL_SHARDS - 1;
+    }
+    hand_over(last);
+    assert_int_equal(node_known_roster(node_at(2), group)->seats[last - 1].start, 0);
+}
+
+static void members_that_know_different_starts_stop_all_the_same(void **state)
+{
+    (void)state;
+    uint32_t last = refill_and_miss_creation();
+    for (uint32_t id = 1; id < last; id++) {
+        struct identity_life *life = &node_at(id)->identity.lives[node_at(id)->identity.life_count - 1];
+        assert_int_equal(life->node, last);
+        life->latest += id;
+    }
+    hand_over(last);
+    assert_int_equal(node_known_roster(node_at(2), group)->seats[last - 1].start, 0);
 }
 
 /* ---- replacing a dead member ---- */
@@ -366,6 +461,12 @@ int main(void)
         cmocka_unit_test_setup_teardown(nor_one_that_has_left_and_lost_its_note, set_up_cluster, tear_down),
         cmocka_unit_test_setup_teardown(a_node_leaves_and_joins_again, set_up_cluster, tear_down),
         cmocka_unit_test_setup_teardown(a_group_is_dropped_while_it_moves, set_up_cluster, tear_down),
+        cmocka_unit_test_teardown(who_was_away_until_the_first_stop_has_forgotten_nothing, tear_down),
+        cmocka_unit_test_teardown(unless_it_loses_its_disk_again, tear_down),
+        cmocka_unit_test_teardown(below_its_level_a_stop_names_no_start, tear_down),
+    };
+    const struct CMUnitTest disagreeing[] = {
+        cmocka_unit_test_teardown(members_that_know_different_starts_stop_all_the_same, tear_down),
     };
     const struct CMUnitTest replacing[] = {
         cmocka_unit_test_setup_teardown(a_seat_without_a_vote_is_enough_to_join_a_group, set_up_cluster, tear_down),
@@ -385,5 +486,5 @@ int main(void)
         failed += cmocka_run_group_tests_name(protocol_name = *name, replacing, NULL, NULL);
     for (const char *const *name = (const char *[]){"raft", "paxos", "pbft", NULL}; *name != NULL; name++)
         failed += cmocka_run_group_tests_name(protocol_name = *name, tests, NULL, NULL);
-    return failed;
+    return failed + cmocka_run_group_tests_name(protocol_name = "pbft", disagreeing, NULL, NULL);
 }

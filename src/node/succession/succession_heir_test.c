@@ -107,9 +107,8 @@ static void otherwise_the_keys_of_the_heir_are_lost(void **state)
 
 /* Node 3 has begun a new life, as every node does that joins. It is away from before the birth of the parent, so it has
  * no session there. Only the parent's roster shows that this life is older than the heir. */
-static void who_was_away_during_two_splits_has_forgotten_nothing(void **state)
+static void miss_two_splits(void)
 {
-    (void)state;
     found_cluster(NULL);
     machine_stop(bench_machine(bench, 3));
     lose_files(3, "identity");
@@ -122,12 +121,34 @@ static void who_was_away_during_two_splits_has_forgotten_nothing(void **state)
     split(PARENT, HEIR_SLOT);
     pass(2000);
     assert_string_equal(increment(1, HEIR, "a"), ":1\r\n");
+}
 
+static void who_was_away_during_two_splits_has_forgotten_nothing(void **state)
+{
+    (void)state;
+    miss_two_splits();
     machine_stop(bench_machine(bench, 1));
     start(3, false);
     pass(10000);
     assert_string_equal(increment(2, PARENT, "b"), ":1\r\n");
     assert_string_equal(increment(2, HEIR, "a"), ":2\r\n");
+    bench_free(bench);
+}
+
+static void unless_it_loses_its_disk_after_it_has_voted(void **state)
+{
+    (void)state;
+    miss_two_splits();
+    start(3, false);
+    pass(5000);
+    assert_int_equal(node_member_of(node_at(3), HEIR)->start.kind, START_FIRST);
+    assert_string_equal(increment(3, HEIR, "a"), ":2\r\n");
+    machine_stop(bench_machine(bench, 3));
+    lose_files(3, "");
+    start(3, false);
+    pass(5000);
+    assert_false(member_learns(node_member_of(node_at(3), HEIR)));
+    assert_int_equal(node_member_of(node_at(3), HEIR)->start.kind, START_AMNESIAC);
     bench_free(bench);
 }
 
@@ -343,6 +364,7 @@ int main(void)
         cmocka_unit_test(the_parent_keeps_the_state_at_the_split),
         cmocka_unit_test(otherwise_the_keys_of_the_heir_are_lost),
         cmocka_unit_test(who_was_away_during_two_splits_has_forgotten_nothing),
+        cmocka_unit_test(unless_it_loses_its_disk_after_it_has_voted),
         cmocka_unit_test(a_twin_takes_expensive_commands_a_few_at_a_time),
         cmocka_unit_test(a_twin_is_not_filled_where_its_copy_has_no_room),
         cmocka_unit_test(a_shard_that_splits_is_granted_what_fits_twice),

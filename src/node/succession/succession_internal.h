@@ -16,7 +16,8 @@
  *      has begun durably, and its files may go.
  *
  * A member that has not begun has promised nothing, unless it has forgotten. So STOP names a start of each; who has
- * begun a new life since then starts as one that forgot.
+ * begun a new life since then starts as one that forgot. That start is the one of the member's session. For a member
+ * whose present life has no session in the group, whoever says STOP adds a start that it has heard of.
  *
  *     plan_make.c         what operators ask for, checked
  *     plan_words.c        PLAN, READY, STOP, LEAVE: executed
@@ -140,6 +141,9 @@ bool plan_write(const struct plan *plan, struct buffer *out);
 bool plan_read(struct plan *plan, struct span *rest);
 /* The start in which that node said READY, or 0. */
 uint64_t plan_ready(const struct plan *plan, uint32_t node);
+enum { STOP_START_SIZE = 12, STOP_STARTS_BYTES_MAX = ROSTER_SEATS_MAX * STOP_START_SIZE };
+/* The bytes of a STOP: the starts of members that stay, which this node has heard of, and the state lacks. */
+struct span plan_untold_starts(const struct member *member, uint8_t out[STOP_STARTS_BYTES_MAX]);
 
 /* plan_turn.c */
 void member_plan_turn(struct member *member);
