@@ -40,7 +40,7 @@ static bool lose(struct bench *lossy, const struct header *header)
     return header->group == HEIR || (lossy->receiver == 3 && split_nodes_have(&split->ready, 3));
 }
 
-static void found_cluster(const char *const *rules)
+static void found_without_roster(const char *const *rules)
 {
     prepare(CLUSTER);
     for (struct machine *machine = bench->machines; machine < bench->machines + NODES; machine++) {
@@ -51,6 +51,11 @@ static void found_cluster(const char *const *rules)
         machine->options.allow_ablations = true;
     }
     found();
+}
+
+static void found_cluster(const char *const *rules)
+{
+    found_without_roster(rules);
     const struct member_plan led_by_1 = {.group = DEFAULT, .k = PLAN_K_KEPT, MEMBERS(1, 2, 3), .first = 1};
     assert_true(node_plan(node_at(1), &led_by_1, ++cookie, why));
     pass(1000);
@@ -149,6 +154,29 @@ static void unless_it_loses_its_disk_after_it_has_voted(void **state)
     pass(5000);
     assert_false(member_learns(node_member_of(node_at(3), HEIR)));
     assert_int_equal(node_member_of(node_at(3), HEIR)->start.kind, START_AMNESIAC);
+    bench_free(bench);
+}
+
+/* No client writes through node 3, and the first group has never changed its members. */
+static void who_was_refilled_before_the_first_split_has_forgotten_nothing(void **state)
+{
+    (void)state;
+    found_without_roster(NULL);
+    machine_stop(bench_machine(bench, 3));
+    lose_files(3, "");
+    start(3, false);
+    pass(5000);
+    assert_true(node_at(3)->identity.since > 0);
+    assert_null(node_known_roster(node_at(3), DEFAULT));
+    machine_stop(bench_machine(bench, 3));
+    split(DEFAULT, 0);
+    pass(5000);
+    assert_string_equal(increment(1, PARENT, "a"), ":1\r\n");
+
+    machine_stop(bench_machine(bench, 1));
+    start(3, false);
+    pass(10000);
+    assert_string_equal(increment(2, PARENT, "a"), ":2\r\n");
     bench_free(bench);
 }
 
@@ -365,6 +393,7 @@ int main(void)
         cmocka_unit_test(otherwise_the_keys_of_the_heir_are_lost),
         cmocka_unit_test(who_was_away_during_two_splits_has_forgotten_nothing),
         cmocka_unit_test(unless_it_loses_its_disk_after_it_has_voted),
+        cmocka_unit_test(who_was_refilled_before_the_first_split_has_forgotten_nothing),
         cmocka_unit_test(a_twin_takes_expensive_commands_a_few_at_a_time),
         cmocka_unit_test(a_twin_is_not_filled_where_its_copy_has_no_room),
         cmocka_unit_test(a_shard_that_splits_is_granted_what_fits_twice),
