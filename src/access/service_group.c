@@ -88,9 +88,13 @@ static bool ask_to_create(struct service_group *group, struct access *access, co
         arguments[TEXTS + i] = span_of(numbers[i], sizeof numbers[i]);
     }
     struct buffer command = {.heap = access->heap};
-    bool asked = access_compose(&command, OP_GROUP_CREATE, arguments, TEXTS + 1 + count) &&
-                 ask_begin(access,
-                           &(struct ask){.command = buffer_span(&command), .done = on_answer, .context = group});
+    bool asked = access_compose(&command, OP_GROUP_CREATE, arguments, TEXTS + 1 + count);
+    /* A node that still waits for its cluster only supposes the level at which that began. A gateway sees no other. */
+    const struct ask ask = {.command = buffer_span(&command),
+                            .level = route_is_gateway(access) ? 0 : group->kind->level,
+                            .done = on_answer,
+                            .context = group};
+    asked = asked && ask_begin(access, &ask);
     buffer_free(&command);
     return asked;
 }

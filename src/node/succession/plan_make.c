@@ -21,6 +21,8 @@ static bool open_roster(const struct member *member, struct roster *out, char *w
     const char *name = member->spec->name;
     if (!member->has_stream)
         return refuse(why, "ERR group %s agrees by %s, whose members cannot change", name, member->protocol->name);
+    if (member->node->arriving) /* it knows neither the level nor the roster */
+        return refuse(why, "TRYAGAIN this node is still waiting for its cluster; ask another node, or try again");
     if (member_level(member) < LEVEL_OPERATED)
         return refuse(why, "ERR group %s is at level %u, and members change from level %u on; upgrade all nodes first",
                       name, member_level(member), LEVEL_OPERATED);

@@ -147,6 +147,37 @@ static void no_other_stranger_without_an_identity_is_taken(void **state)
     assert_false(node_takes_stranger(node_at(1), &gateway));
 }
 
+/* A group below LEVEL_REPLICAS would execute the admission of a replica as that of an ordinary node. */
+static void who_has_lost_its_disk_supposes_no_level(void **state)
+{
+    (void)state;
+    prepare(FOUNDERS);
+    for (uint32_t id = 1; id <= FOUNDERS; id++) {
+        bench_machine(bench, id)->options.holds_level = true;
+        start(id, true);
+        member_at(id)->sessions.level = LEVEL_REPLICAS - 1;
+        node_at(id)->identity.birth_level = node_at(id)->identity.level = LEVEL_REPLICAS - 1;
+    }
+    pass(1000);
+    machine_stop(bench_machine(bench, FOUNDERS));
+    lose_files(FOUNDERS, "");
+    start(FOUNDERS, false);
+    struct node *node = node_at(FOUNDERS);
+    const struct seat seat = {.node = FOUNDERS + 1};
+    const struct replica replica = {.node = seat.node};
+    struct node_group_status status;
+    assert_true(node->arriving);
+    assert_false(node_admit_replica(node, &seat, &replica, COOKIE_OF_PLANS, why));
+    assert_non_null(strstr(why, "TRYAGAIN"));
+    assert_true(node_group_status(node, BENCH_GROUP, &status));
+    assert_int_equal(status.level, LEVEL_OLDEST);
+    pass(2000);
+    assert_true(node_group_status(node, BENCH_GROUP, &status));
+    assert_int_equal(status.level, LEVEL_REPLICAS - 1);
+    assert_false(node_admit_replica(node, &seat, &replica, COOKIE_OF_PLANS, why));
+    assert_true(node_admit(node, &seat, COOKIE_OF_PLANS, why));
+}
+
 static void what_would_weaken_the_group_is_refused(void **state)
 {
     (void)state;
@@ -220,6 +251,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(who_hangs_with_its_connections_open_loses_its_seat, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_has_lost_its_identity_learns_that_it_was_removed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(no_other_stranger_without_an_identity_is_taken, set_up, tear_down),
+        cmocka_unit_test_teardown(who_has_lost_its_disk_supposes_no_level, tear_down),
         cmocka_unit_test_setup_teardown(what_would_weaken_the_group_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_learner_beyond_the_last_seat_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_member_makes_a_plan_only_where_none_lies, set_up, tear_down),
