@@ -65,9 +65,12 @@ bool member_marker_say(struct member *member, const struct marker_word *word)
     uint32_t group = member->spec->group;
     uint64_t reserved = member->lanes[0].reserved;
     uint32_t preface = member->lanes[0].preface;
+    bool awaits_order = member->lanes[1].awaits_order; /* such reads may wait for the end of this very round */
+    member->lanes[1].awaits_order = false;
     member->lanes[0].reserved = 0;
     member->lanes[0].preface = 0;
     bool said = node_request_room(member->node, group, false) && hand_in(member->node, group, word);
+    member->lanes[1].awaits_order = awaits_order;
     member->lanes[0].reserved = reserved;
     member->lanes[0].preface = preface;
     return said;

@@ -4,8 +4,7 @@
 #include "node/kernel/node_lane.h"
 #include "node/kernel/node_parts.h"
 
-static const char too_many_reads[] =
-    "BUSY the read needs a place in the order, and too many commands wait for one; it has not been executed";
+static const char no_memory[] = "OOM the node has no memory to put the read into the log; it has not been executed";
 const char lane_dropped_refused[] = "ERR the group was dropped before the command was executed";
 static const char dropped_unknown[] = "INDETERMINATE the group was dropped; the command may have been executed before";
 static const char reply_lost[] =
@@ -33,6 +32,8 @@ static void advance(struct member *member, struct lane *lane)
 {
     while (lane->first_incomplete < lane->next_number && !lane->ring[lane->first_incomplete & lane->mask].waiting)
         lane->first_incomplete++;
+    if (lane->first_incomplete == lane->next_number)
+        lane->awaits_order = false;
     while (lane->bundles_head != lane->bundles_tail) {
         struct outgoing *outgoing = lane_bundle(lane, lane->bundles_head);
         if (outgoing->first + outgoing->count > lane->first_incomplete)
@@ -191,8 +192,6 @@ static bool submit_as_update(struct member *member, struct span command, const s
 {
     struct node *node = member->node;
     uint32_t group = member->spec->group;
-    if (!node_request_room(node, group, false))
-        return false;
     if (!buffer_append(node_request_begin(node, group, false), command.data, command.size)) {
         node_request_abandon(node, group, false);
         return false;
@@ -211,7 +210,7 @@ static void order_read(struct member *member, struct lane *lane, uint64_t number
     struct pending *pending = &lane->ring[number & lane->mask];
     uint64_t cookie = pending->cookie;
     if (!submit_as_update(member, command, pending)) {
-        struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(too_many_reads)};
+        struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(no_memory)};
         lane_answer(member, lane, number, &answer);
         return;
     }
@@ -231,11 +230,10 @@ static bool some_waiting(const struct lane *lane, uint64_t first, uint32_t count
     return false;
 }
 
-void lane_order_reads(struct member *member, uint64_t first, uint32_t count)
+void member_order_reads(struct member *member)
 {
     struct lane *lane = &member->lanes[1];
-    if (!some_waiting(lane, first, count))
-        return;
+    lane->awaits_order = false; /* so that a preface finds its room */
     lane_close_bundle(member, lane);
     for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++) {
         const struct outgoing *outgoing = lane_bundle(lane, place);
@@ -243,8 +241,20 @@ void lane_order_reads(struct member *member, uint64_t first, uint32_t count)
         struct command command;
         /* The last one that is unanswered frees the bundle, though answered ones may lie behind it. */
         uint64_t number = outgoing->first, complete = outgoing->first + outgoing->count;
-        for (; lane->first_incomplete < complete && command_next(&rest, &command); number++)
-            if (lane_waiting(lane, number))
-                order_read(member, lane, number, command.whole);
+        for (; lane->first_incomplete < complete && command_next(&rest, &command); number++) {
+            if (!lane_waiting(lane, number))
+                continue;
+            if (!lane_has_room(member, &member->lanes[0])) {
+                lane->awaits_order = true;
+                return;
+            }
+            order_read(member, lane, number, command.whole);
+        }
     }
+}
+
+void lane_order_reads(struct member *member, uint64_t first, uint32_t count)
+{
+    if (some_waiting(&member->lanes[1], first, count))
+        member_order_reads(member);
 }

@@ -111,7 +111,7 @@ bool node_knows_orderer(const struct node *node, uint32_t group)
 
 bool lane_is_held(const struct member *member, const struct lane *lane)
 {
-    return !lane->read && member_holds_client(member, member->cutting.admitted);
+    return lane->read ? lane->awaits_order : member_holds_client(member, member->cutting.admitted);
 }
 
 static bool hands_in(const struct member *member, const struct lane *lane)
@@ -119,9 +119,16 @@ static bool hands_in(const struct member *member, const struct lane *lane)
     return lane->hand_in && may_hand_in(member) && !lane_is_held(member, lane);
 }
 
-/* A bundle is to be closed; or one waits to be handed in, and can be. */
+static bool may_order_reads(const struct member *member)
+{
+    return member->lanes[1].awaits_order && lane_has_room(member, &member->lanes[0]);
+}
+
+/* Reads can become updates; a bundle is to be closed; or one waits to be handed in, and can be. */
 bool member_hand_in_due(const struct member *member)
 {
+    if (may_order_reads(member))
+        return true;
     if (bundle_complete(member, &member->lanes[0]) || bundle_complete(member, &member->lanes[1]))
         return true;
     return hands_in(member, &member->lanes[0]) || hands_in(member, &member->lanes[1]);
@@ -147,7 +154,7 @@ void lane_hand_in(struct member *member, struct lane *lane)
             lane->bundles_looked = lane->bundles_head;
         if (lane->bundles_looked == lane->bundles_tail)
             break;
-        if (!may_hand_in(member)) {
+        if (!may_hand_in(member) || lane->awaits_order) {
             lane->hand_in = true;
             break;
         }
@@ -301,6 +308,8 @@ static void hand_in_calls(struct member *member)
 void member_requests_turn(struct member *member)
 {
     hand_in_calls(member);
+    if (may_order_reads(member))
+        member_order_reads(member);
     member_resume_turn(member);
     for (int read = 0; read < 2; read++) {
         if (bundle_complete(member, &member->lanes[read]))

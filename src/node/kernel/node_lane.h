@@ -16,7 +16,12 @@ extern const char lane_dropped_refused[];
 /* How long the requests in a bundle of that size wait for their answers. */
 int64_t node_bundle_timeout_ns(const struct node *node, size_t size);
 
-/* Back-pressure keeps its bundles from the member (node_pressure.c). */
+/* Its window has a free place. Reads that await their order have the first claim to it (node_request_room). */
+bool lane_has_room(const struct member *member, const struct lane *lane);
+/* Turns the unanswered reads into updates, oldest first. Those that find no room set `awaits_order`. */
+void member_order_reads(struct member *member);
+
+/* Its bundles are kept from the member: updates by back-pressure (node_pressure.c), reads while they await order. */
 bool lane_is_held(const struct member *member, const struct lane *lane);
 
 void member_counts_hand_in(struct member *member);

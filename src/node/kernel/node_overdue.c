@@ -198,7 +198,8 @@ static int64_t cut_off_ns(const struct member *member)
 static int64_t deadline_of(const struct member *member, const struct lane *lane, uint64_t number)
 {
     int64_t deadline_ns = pending_of(lane, number)->deadline_ns;
-    int64_t turn_ns = lane->answered_ns + node_request_timeout_ns(member->node);
+    const struct lane *ahead = lane->awaits_order ? &member->lanes[0] : lane;
+    int64_t turn_ns = ahead->answered_ns + node_request_timeout_ns(member->node);
     return deadline_ns > turn_ns ? deadline_ns : turn_ns;
 }
 

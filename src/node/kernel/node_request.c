@@ -65,6 +65,15 @@ static void *ring_doubled(struct heap *heap, void *ring, uint64_t *mask, uint64_
     return doubled;
 }
 
+bool lane_has_room(const struct member *member, const struct lane *lane)
+{
+    const struct node_options *options = member->node->options;
+    uint64_t taken = lane->next_number - lane->first_incomplete + lane->preface + lane->reserved;
+    /* Updates that come before the member has started leave a place for its first grant of memory. */
+    taken += !member->started && !lane->read && member->memory != NULL && options->memory_bytes != 0;
+    return taken < options->window;
+}
+
 bool node_request_room(const struct node *node, uint32_t group, bool read)
 {
     const struct member *member = node_asker_of(node, group);
@@ -72,11 +81,8 @@ bool node_request_room(const struct node *node, uint32_t group, bool read)
         FOR_PARTS_WITH(is_full, if (part->is_full(node, group)) return false);
         return true; /* dropped meanwhile: who asks again learns it */
     }
-    const struct lane *lane = &member->lanes[read];
-    uint64_t taken = lane->next_number - lane->first_incomplete + lane->preface + lane->reserved;
-    /* Updates that come before the member has started leave a place for its first grant of memory. */
-    taken += !member->started && !read && member->memory != NULL && node->options->memory_bytes != 0;
-    return taken < node->options->window;
+    /* A new update would overtake the reads that await their order, and new reads could keep updates out for ever. */
+    return !member->lanes[1].awaits_order && lane_has_room(member, &member->lanes[read]);
 }
 
 int64_t node_request_timeout_ns(const struct node *node)

@@ -576,21 +576,57 @@ static void a_read_keeps_its_deadline(void **state)
     answers_with(machine, 1, ANSWER_INDETERMINATE, "INDETERMINATE");
 }
 
-static void no_room_in_the_order(void **state)
+/* The reads 1 to 3 need their order when the window of updates has one free place. */
+static struct machine *short_of_room_in_the_order(void **state)
 {
     struct machine *machine = started_of_two(state);
     struct puppet *puppet = machine_puppet(machine);
-    puppet->reads = puppet->updates = PUPPET_KEEP;
+    puppet->reads = PUPPET_KEEP;
+    puppet->updates = PUPPET_AGAIN;
     puppet->script = orders_at_peer;
-    machine_request(machine, true, TALLY_GET, 0, 1);
-    machine_request(machine, true, TALLY_GET, 0, 2);
-    for (uint64_t cookie = 11; node_request_room(machine->node, BENCH_GROUP, false) && cookie < 10 + BENCH_WINDOW; cookie++)
+    for (uint64_t cookie = 1; cookie <= 3; cookie++)
+        machine_request(machine, true, TALLY_GET, 0, cookie);
+    for (uint64_t cookie = 11; cookie < 10 + BENCH_WINDOW; cookie++)
         machine_request(machine, false, TALLY_ADD, 1, cookie);
     machine_settle(machine);
     node_peer_connected(machine->node, &(struct greeting){.node = 2, .incarnation = 1});
     machine_settle(machine);
-    assert_null(machine_answer(machine, 1)); /* the last place was its */
-    answers_with(machine, 2, ANSWER_REFUSED, "BUSY");
+    assert_int_equal(machine->answer_count, 0);
+    assert_false(node_request_room(machine->node, BENCH_GROUP, true));
+    return machine;
+}
+
+static void reads_wait_for_room_in_the_order(void **state)
+{
+    struct machine *machine = short_of_room_in_the_order(state);
+    struct puppet *puppet = machine_puppet(machine);
+    uint32_t seen = puppet->seen_count;
+    member_requests_take_back(node_member_of(machine->node, BENCH_GROUP)); /* as for a new instance */
+    wait_ms(machine, 100);
+    puppet->updates = PUPPET_TAKE;
+    wait_ms(machine, 100);
+    for (uint64_t cookie = 1; cookie <= 3; cookie++) {
+        answers_value(machine, cookie, ":15\r\n");
+        assert_int_equal(machine_answer(machine, cookie)->index, BENCH_WINDOW - 1 + cookie);
+    }
+    for (uint32_t i = seen; i < puppet->seen_count; i++)
+        assert_true(puppet->seen[i].kind != EVENT_REQUEST || puppet->seen[i].a == REQUEST_UPDATE);
+    assert_true(node_request_room(machine->node, BENCH_GROUP, false));
+    assert_true(node_request_room(machine->node, BENCH_GROUP, true));
+    puppet->reads = PUPPET_TAKE;
+    machine_request(machine, true, TALLY_GET, 0, 4);
+    machine_settle(machine);
+    assert_int_equal(machine_answer(machine, 4)->index, BENCH_WINDOW + 2); /* a read again, which takes no index */
+}
+
+static void reads_that_wait_for_room_have_a_deadline(void **state)
+{
+    struct machine *machine = short_of_room_in_the_order(state);
+    bench_advance(machine->bench, 10 * NS_PER_S);
+    for (uint64_t cookie = 1; cookie <= 3; cookie++)
+        answers_with(machine, cookie, ANSWER_REFUSED, "CLUSTERDOWN");
+    assert_true(node_request_room(machine->node, BENCH_GROUP, false));
+    assert_true(node_request_room(machine->node, BENCH_GROUP, true));
 }
 
 /* ---- what an answer is for ---- */
@@ -639,7 +675,8 @@ static void all_counts_of_a_turn_are_asked(void **state)
 {
     struct machine *machine = started(state);
     machine_puppet(machine)->count_answer = 3;
-    for (uint64_t cookie = 1; cookie <= 5; cookie++) node_request_count(machine->node, BENCH_GROUP, cookie, cookie);
+    for (uint64_t cookie = 1; cookie <= 5; cookie++)
+        node_request_count(machine->node, BENCH_GROUP, cookie, cookie);
     machine_settle(machine);
     for (uint64_t cookie = 1; cookie <= 5; cookie++) {
         const struct bench_answer *answer = machine_answer(machine, cookie);
@@ -699,7 +736,8 @@ int main(void)
         TEST(reads_become_updates),
         TEST(reads_of_this_turn_follow),
         TEST(a_read_keeps_its_deadline),
-        TEST(no_room_in_the_order),
+        TEST(reads_wait_for_room_in_the_order),
+        TEST(reads_that_wait_for_room_have_a_deadline),
         TEST(an_answer_comes_with_its_command_and_times),
         TEST(all_counts_of_a_turn_are_asked),
         TEST(a_count_has_a_deadline),

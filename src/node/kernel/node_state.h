@@ -75,6 +75,7 @@ struct lane {
     int64_t expected_until_ns; /* until when a very large message or record here is assumed to be that bundle */
     uint64_t transit_number;   /* the first number of that bundle, or 0 */
     bool read;
+    bool awaits_order; /* reads: all that are left become updates as the window of updates gets room for them */
     struct buffer building;
     uint64_t building_first;
     uint32_t building_count;

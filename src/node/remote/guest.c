@@ -330,7 +330,7 @@ static bool submit_reads(struct guest *guest, const struct bundle *bundle)
     const struct lane *lane = &guest->member->lanes[1];
     uint32_t group = guest->member->spec->group;
     uint64_t open = lane->next_number - lane->first_incomplete, number = bundle->first_number;
-    if (open > 0 && open + bundle->count > node->options->window)
+    if (lane->awaits_order || (open > 0 && open + bundle->count > node->options->window))
         return false;
     struct command command;
     for (struct span rest = bundle->commands; command_next(&rest, &command); number++) {

@@ -70,8 +70,9 @@ void member_reads_turn(struct member *member)
 {
     struct learner_reads *reads = &succession_of(member)->reads;
     const struct lane *lane = &member->lanes[1];
-    serve(member, reads);
-    if (lane_has_passed(lane, reads->end)) {
+    if (!lane->awaits_order) /* otherwise they would overtake the reads that have become updates already */
+        serve(member, reads);
+    if (lane->awaits_order || lane_has_passed(lane, reads->end)) {
         reads->count = 0;
         reads->end = 0;
         return;
