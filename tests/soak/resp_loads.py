@@ -164,6 +164,7 @@ class Bulk(Load):
 
     name, model = "bulk", "register"
     BATCH, SAMPLE = 250, 40
+    CHURN_KEYS = 32
 
     def __init__(self, cluster, seed, keys):
         super().__init__(cluster, seed)
@@ -196,7 +197,13 @@ class Bulk(Load):
             assert found == version, f"batch {batch} has version {found}, but {version} was acknowledged"
 
     def steps(self):
-        return [self.rewrite]
+        return [self.rewrite, self.churn]
+
+    def churn(self, connection):
+        """A log grows to about the size of the data before it is truncated. These values grow with the data, so that
+        this takes some minutes with any number of keys, and a run spans several truncations."""
+        size = len(self.versions) * self.BATCH // 40
+        connection(["SET", f"churn:{self.draw.randrange(self.CHURN_KEYS)}", "x" * size])
 
     def prepare(self):
         """Half of the sample that backups and the final reads cover is rewritten first."""
