@@ -192,7 +192,7 @@ static void serve_early(struct world *world, struct line *line)
         early[place].asked = true;
         process->options.window = EARLY_WINDOW;
         (void)line_connects(line);
-        line_say(line, "SETBIT huge 40000000 1\n");
+        line_say(line, "SETRANGE huge 5000000 x\n");
         for (int i = 0; i < EARLY_INCREMENTS; i++)
             line_say(line, "INCR n%u\n", place);
         line_carry(line);
