@@ -3,8 +3,9 @@
  * Nothing says how much of such a tail was decided. A deposed leader may have the longest log, and the one with the
  * latest time too, and yet lack commands that its successor has acknowledged. But a decided entry is the same in every
  * later term. So where two logs first differ, the entry of the earlier term was not decided, and nothing behind it in
- * that log was acknowledged. This holds for Paxos' ballots too, where the term of the last entry would not tell: a new
- * leader proposes the decided entries again, and may have got only part of the way. */
+ * that log was acknowledged. An entry's term here is the latest in which its member has accepted it. Under Raft that is
+ * the term of the log's last entry. Under Paxos it is the entry's own ballot, since a new leader proposes the decided
+ * entries again, and may have got only part of the way. */
 #ifndef LOCKSTEP_NODE_BACKUP_LOG_TAIL_H
 #define LOCKSTEP_NODE_BACKUP_LOG_TAIL_H
 

@@ -289,12 +289,15 @@ void raft_start(struct raft *self, const struct event *event, struct effects *ou
         raft_recover_ask(self, out);
 }
 
+/* An entry keeps its term when a later leader commits it (figure 8 of the paper). But the leader that made the last
+ * entry had all those before it, so they all count as accepted in that term. */
 bool raft_undelivered(const void *member, uint64_t *cursor, struct effect_deliver *next)
 {
     const struct raft *self = member;
+    uint64_t term = raft_log_last_term(&self->log);
     while (self->log.head + *cursor < self->log.tail) {
         const struct raft_slot *slot = raft_log_at(&self->log, self->log.head + (*cursor)++);
-        *next = (struct effect_deliver){.record = slot->position, .time_ns = slot->time_ns, .tag = slot->term};
+        *next = (struct effect_deliver){.record = slot->position, .time_ns = slot->time_ns, .tag = term};
         if (raft_slot_last(slot) > self->applied)
             return true;
     }

@@ -93,6 +93,24 @@ static void superseded_entries_across_the_base_are_no_damage(void **state)
     driver_member_free(&restart);
 }
 
+/* Another survivor may have an entry of term 3 at index 95, which must not win over what term 4 has committed. */
+static void a_recovery_gets_all_entries_with_the_term_of_the_last(void **state)
+{
+    (void)state;
+    struct driver_member restart;
+    struct effect_deliver next;
+    uint64_t cursor = 0, count = 0;
+    begin(&restart);
+    restore_part(&restart, 94, 81, 44);
+    restore_entry(&restart, 2, 82, 13);
+    restore_entry(&restart, 2, 95, 2);
+    restore_entry(&restart, 4, 97, 1);
+    for (; raft_protocol.undelivered(restart.self, &cursor, &next); count++)
+        assert_int_equal(next.tag, 4);
+    assert_int_equal(count, 2);
+    driver_member_free(&restart);
+}
+
 static void an_entry_that_does_not_follow_is_damage(void **state)
 {
     (void)state;
@@ -313,6 +331,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(superseded_entries_across_the_base_are_no_damage),
+        cmocka_unit_test(a_recovery_gets_all_entries_with_the_term_of_the_last),
         cmocka_unit_test(an_entry_that_does_not_follow_is_damage),
         cmocka_unit_test(what_lies_behind_a_part_tells_whose_it_is),
         cmocka_unit_test(a_log_without_its_checkpoint_is_damage),
