@@ -455,7 +455,10 @@ bool task_goes_on(struct line *line)
             return task_waits(task);
         struct span reply = resp_next(&rest);
         heeded = i == task->heeded ? reply : heeded;
-        error = reply.data[0] == '-' ? reply : error;
+        /* The commands behind a refused SELECT are refused because of it, so its own error is the one to judge. */
+        bool follows_select = error.data == line->received.data && strncmp(task->text, "SELECT", 6) == 0 &&
+                              says(reply, "-ERR no database is selected");
+        error = reply.data[0] == '-' && !follows_select ? reply : error;
     }
     size_t size = line->received.size - rest.size;
     task->hear = NULL;
