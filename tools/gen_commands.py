@@ -69,7 +69,14 @@ def keys(entry):
         return ""
     if first == last:
         return str(first)
-    return "%d to %s%s" % (first, "the last" if last < 0 else last, "" if step == 1 else ", every %dnd" % step)
+    end = {-1: "the last", -2: "the last but one"}[last] if last < 0 else last
+    return "%d to %s%s" % (first, end, "" if step == 1 else ", every %dnd" % step)
+
+
+def by_family(listed: list[dict[str, str]]) -> list[dict[str, str]]:
+    """The table has the order of the op numbers. On the page, subcommands follow their command."""
+    families = [entry["name"].split()[0] for entry in listed]
+    return sorted(listed, key=lambda entry: families.index(entry["name"].split()[0]))
 
 
 def table(listed):
@@ -97,7 +104,7 @@ def document():
     if len(listed) != declared or len({entry["op"] for entry in listed}) != declared:
         raise SystemExit("%s: %d entries, of which %d are understood" % (DEFINITION, declared, len(listed)))
     with open(TEMPLATE, encoding="utf-8") as file:
-        return file.read().replace("@TABLE@", table(listed))
+        return file.read().replace("@TABLE@", table(by_family(listed)))
 
 
 def main():

@@ -21,7 +21,7 @@ static const struct {
     {"hotkeys", "lockstep does not track hot keys; with an LFU policy, redis-cli --hotkeys finds them"},
     {"pfdebug pfselftest", "it serves the tests of Redis itself"},
     {"replconf", "no Redis can follow this server; lockstep export writes an RDB file"},
-    {"restore-asking trimslots", "slots never move, since one shard owns them all"},
+    {"restore-asking trimslots", "it serves Redis' migration of slots; lockstep shard splits and moves shards"},
 };
 
 static bool is_listed(const char *names, struct span name)
