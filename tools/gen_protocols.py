@@ -46,9 +46,10 @@ def markdown(head: list[str], rows: list[list[str]]) -> str:
 def table(protocols: list[Protocol]) -> str:
     columns = ["question", "order", "atomic", "durable", "masks", "members", "maturity"]
     spelled = {True: "yes", False: "no"}
+    questions = [protocol["question"] for protocol in protocols]
     return markdown(["protocol", *columns], [
         ["[{name}](#{name})".format(**protocol), *(spelled.get(protocol[name], protocol[name]) for name in columns)]
-        for protocol in protocols])
+        for protocol in sorted(protocols, key=lambda protocol: questions.index(protocol["question"]))])
 
 
 def card(protocol: Protocol) -> str:
