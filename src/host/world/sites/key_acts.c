@@ -45,14 +45,10 @@ static int moments_compare(const void *one, const void *other)
     return a->ends != b->ends ? a->ends - b->ends : a->act < b->act ? -1 : 1;
 }
 
-/* When the clock of the read's node showed the bound less than at the read's beginning. If that clock has stopped or
- * changed its rate in between, that time is not known, but the node has asked for no index before it started. */
+/* When the clock of the read's node showed the bound less than at the read's beginning. */
 static int64_t earliest_ns(const struct key_act *act, int64_t bound_ns)
 {
-    int64_t slow_ppb = act->clock.drift_ppb < 0 ? -act->clock.drift_ppb : 0;
-    int64_t at_ns = act->begun_ns - bound_ns - bound_ns * slow_ppb / (NS_PER_S - slow_ppb);
-    bool is_known = bound_ns == 0 || (!act->clock.frozen && at_ns >= act->clock.since_ns);
-    return is_known || at_ns < act->started_ns ? at_ns : act->started_ns;
+    return bound_ns == 0 ? act->begun_ns : clock_log_before_ns(act->clock, bound_ns);
 }
 
 /* The writes, the linearizable reads, and the reads of one more level from that act on. Each is a process. */

@@ -11,6 +11,7 @@
 #ifndef LOCKSTEP_HOST_WORLD_SITES_KEY_ACTS_H
 #define LOCKSTEP_HOST_WORLD_SITES_KEY_ACTS_H
 
+#include "host/world/sites/clock_log.h"
 #include "host/world/sites/sites.h"
 
 enum { ACTS_MAX = 1 << 14, TAGS = 3, KEYS = 2 * TAGS, ALL_TAGS = TAGS, NOBODY = 1 << 20 };
@@ -22,8 +23,7 @@ struct key_act {
     struct consistency level;
     uint32_t session; /* whose token covers it; or NOBODY */
     int64_t begun_ns, ended_ns;
-    struct clock clock; /* of its node, when it began */
-    int64_t started_ns; /* of that node */
+    struct clock_reading clock; /* of its node, when it began */
 };
 
 extern struct key_acts {

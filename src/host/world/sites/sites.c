@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "front/handover/handover.h"
 #include "front/resp_writer.h"
+#include "host/world/sites/clock_log.h"
 #include "node/node_members.h"
 
 struct sites_state sites;
@@ -211,6 +212,7 @@ static void sites_mark(void *context, int64_t at_ns, uint32_t place, enum world_
 {
     if (host.tracer.mark != NULL)
         host.tracer.mark(context, at_ns, place, mark, text);
+    clock_log_mark(*host.world, place, mark);
     if (place == WORLD_NOWHERE || place % (sites.plot.gap + 1) != 0)
         return;
     struct process *process = &(*host.world)->processes[place];
@@ -280,6 +282,7 @@ void sites_begin(struct world_options *options, struct sites_plot plot, struct w
         host.front_memory = sites_map(host.front_memory, host.front_bytes, front_bytes);
         host.front_bytes = front_bytes;
     }
+    clock_log_clear();
     host.world = made;
     host.tracer = options->tracer;
     options->tracer.mark = sites_mark;

@@ -89,8 +89,7 @@ static void expect_acts(struct line *line, uint32_t key, uint32_t count, uint32_
                                                            .level = level,
                                                            .session = NOBODY,
                                                            .begun_ns = line->site->process->world->now_ns,
-                                                           .clock = line->site->process->clock,
-                                                           .started_ns = line->site->started_ns};
+                                                           .clock = clock_log_read(line->site->process)};
 }
 
 static void say_write(struct line *line, uint32_t key)
