@@ -91,7 +91,7 @@ struct lockstep_calls_options {
     /* For gentle reincarnation, not 0: this process still wants what was called for that owner. */
     int (*owns)(void *context, uint64_t owner);
     uint32_t patience_ms;      /* of looking for a callee, and of its silence (30 of the station's heartbeats) */
-    uint32_t quantum_ms;       /* of this member's calls; at least 4 heartbeats (10) */
+    uint32_t quantum_ms;       /* of this member's calls; at least 4 heartbeats (10 heartbeats) */
     uint64_t checkpoint_bytes; /* of changes until the next checkpoint; or as many as the last had, if more (1 MiB) */
 };
 

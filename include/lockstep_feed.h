@@ -56,7 +56,7 @@ struct lockstep_feed_options {
     /* These two are for what this process sends. Its receivers follow them, whatever they have chosen themselves. */
     enum lockstep_repair repair;
     uint32_t window; /* messages that are kept for repairs: a multiple of 4, up to LOCKSTEP_FEED_WINDOW_MAX (1024) */
-    uint32_t patience_ms; /* with a silent sender; at least 4 of the station's heartbeats (30) */
+    uint32_t patience_ms; /* with a silent sender; at least 4 of the station's heartbeats (30 heartbeats) */
 };
 
 /* Opens the feed until the station is closed. The name is apart from those of groups and calls. LOCKSTEP_OK; or an
