@@ -35,7 +35,8 @@ def options(text: str) -> list[list[str]]:
 
 
 def escaped(text: str) -> str:
-    return re.sub(r"(?<![\w-])-(?=[\w-])|(?<=-)-", r"\\-", text.replace("\\", "\\e"))
+    """A bare - may be printed as a typographic hyphen, which a shell does not take for part of an option."""
+    return text.replace("\\", "\\e").replace("-", "\\-")
 
 
 def entry(label: str, text: str) -> str:
@@ -47,17 +48,40 @@ def entry(label: str, text: str) -> str:
     return f".TP\n{' '.join(words)}\n{text[:1].upper()}{text[1:]}.\n"
 
 
+def names_of(some: list[list[str]]) -> str:
+    """Their long names, one on a line."""
+    names = [re.findall(r"--[\w-]+", label)[0] for label, _ in some]
+    return ",\n".join(f"\\fB{escaped(name)}\\fR" for name in names)
+
+
+def section(title: str, introduction: str, own: list[list[str]]) -> str:
+    return f".SS {title}\n{introduction}" + "".join(entry(*option) for option in own) if introduction or own else ""
+
+
+def subcommand(program: str, name: str, shared: dict[str, list[list[str]]]) -> str:
+    """Its section, which refers to the options that it shares with others instead of repeating them."""
+    own, introduction = options(help_of(program, *name.split())), ""
+    if name == "gateway":
+        of_server = options(help_of(program, "server"))
+        refused = [option for option in of_server if option not in own]
+        introduction = f"It takes the options of a server, except\n{names_of(refused)}.\n"
+        own = [option for option in own if option not in of_server]
+    for title, common in shared.items():
+        if taken := [option for option in common if option in own]:
+            those = f"the options under \\(lq{title}\\(rq"
+            introduction += f"It takes {those}.\n" if taken == common else f"Of {those}, it takes\n{names_of(taken)}.\n"
+            own = [option for option in own if option not in taken]
+    return section(f"lockstep {name}", introduction, own)
+
+
 def made(program: str) -> str:
-    names = re.findall(r"^  (\S+) ", help_of(program), re.M)
-    of_server = options(help_of(program, "server"))
+    shared = {"Reaching a cluster": options(help_of(program, "level")),
+              "Traces and diagrams": [option for option in options(help_of(program, "diagram")) if "--" in option[0]]}
     page = ""
-    for name in names:
-        own = options(help_of(program, name)) if name != "help" else []
-        if name == "gateway":
-            own = [option for option in own if option not in of_server]
-        if own:
-            page += f".SS lockstep {name}\n" + "".join(entry(*option) for option in own)
-    return page
+    for name in re.findall(r"^  (?!help )(\S+) ", help_of(program), re.M):
+        nested = re.findall(rf"`lockstep help ({name} \w+)`", help_of(program, name))  # such as `plan shards`
+        page += "".join(subcommand(program, each, shared) for each in [name, *nested])
+    return page + "".join(section(title, "", common) for title, common in shared.items())
 
 
 def main() -> int:

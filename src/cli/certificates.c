@@ -71,11 +71,12 @@ static int certificates(int argc, char **argv)
 #define AT(field) OPTION_AT(struct wish, field)
 
 static const struct option options[] = {
-    {"dir", 0, OPTION_TEXT, "DIR", AT(directory), 1, .help = "of the set"},
+    {"dir", 0, OPTION_TEXT, "DIR", AT(directory), 1, .help = "the directory of the CA and the certificates"},
     {"hosts", 0, OPTION_LIST, "HOST,...", AT(hosts), 1,
-     .help = "names and addresses at which clients reach these nodes, beside loopback"},
-    {"days", 0, OPTION_NUMBER, "N", AT(days), 1, AUTHORITY_OWN_DAYS, .help = "for which they are valid"},
-    {"renew", 0, OPTION_ON, NULL, AT(renew), .help = "replace certificates; keys stay, and hosts unless --hosts is given"},
+     .help = "the names and addresses at which clients reach these nodes, in addition to loopback"},
+    {"days", 0, OPTION_NUMBER, "N", AT(days), 1, AUTHORITY_OWN_DAYS, .help = "how long the certificates are valid"},
+    {"renew", 0, OPTION_ON, NULL, AT(renew),
+     .help = "replace existing certificates; they keep their keys, and their hosts unless --hosts is given"},
     {0}};
 
 const struct subcommand cli_certificates = {

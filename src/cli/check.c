@@ -178,28 +178,29 @@ static int check(int argc, char **argv)
 #define AT(field) OPTION_AT(struct check_options, field)
 
 static const struct option table[] = {
-    {"model", 0, OPTION_TEXT, "MODEL", AT(model), 1, .help = "what the operations are about"},
+    {"model", 0, OPTION_TEXT, "MODEL", AT(model), 1, .help = "the kind of object that the operations act on"},
     {"consistency", 0, OPTION_TEXT, "LEVEL", AT(level), 1,
-     .help = "what is promised; the first of the model's levels when left out, of a kv with transactions "
-             "strict-serializable"},
+     .help = "the level to check (default: the model's first; strict-serializable for a kv history with transactions)"},
     {"initial", 0, OPTION_TEXT, "VALUE", AT(initial),
-     .help = "what registers and keys hold before anything is written, as JSON or EDN: 0, nil, '\"\"' (nil)"},
+     .help = "what registers and keys hold before anything is written, as JSON or EDN, such as 0 or '\"\"' (default: "
+             "nil)"},
     {"format", 0, OPTION_OWN, "jsonl|json|edn", AT(reading.format), .take = take_format,
-     .help = "guessed when left out"},
+     .help = "the format of the files (default: guessed)"},
     {"independent", 0, OPTION_ON, NULL, AT(independent),
-     .help = "keys are inside of values, [key value], as in Jepsen's independent tests; guessed when left out"},
+     .help = "take each value as [key value], as in Jepsen's independent tests (default: guessed)"},
     {"time", 0, OPTION_SECONDS, "SECONDS", AT(bounds.time_ns_max), NS_PER_S, 1000000000 * NS_PER_S,
-     .help = "of the processor, after which a check gives up (no bound)"},
+     .help = "the processor time after which a check gives up (default: no limit)"},
     {"memory", 0, OPTION_NUMBER, "MIB", AT(memory_mib), 1, HEAP_REGION_SIZE_MAX >> 20,
-     .help = "of memory, likewise (no bound)"},
+     .help = "the memory beyond which a check gives up (default: 65536)"},
     {"work", 0, OPTION_NUMBER, "N", AT(bounds.work_max), 1, UINT64_MAX,
-     .help = "steps of the search in one object, likewise"},
+     .help = "the number of search steps in one object after which a check gives up"},
     {"witness", 0, OPTION_TEXT, "FILE", AT(witness), 1,
-     .help = "write the order that explains an ok history, or the operations that make an illegal one so: one a line, "
-             "with its line in the history"},
-    {"figures", 0, OPTION_ON, NULL, AT(figures), .help = "also print operations, and seconds for reading and checking"},
+     .help = "write the order that explains a legal history, or the operations that make a history illegal; each line "
+             "has one operation and its line number in the history"},
+    {"figures", 0, OPTION_ON, NULL, AT(figures),
+     .help = "also print the number of operations, and the seconds spent reading and checking"},
     {"promise", 0, OPTION_TEXT, "NAME", AT(promise), 1,
-     .help = "the file holds observations of a protocol's members; checks that promise, or all"},
+     .help = "check this property, or `all`, on files that hold observations of a protocol's members"},
     {0}};
 
 const struct subcommand cli_check = {

@@ -34,200 +34,215 @@ static const char *take_participant(void *field, const struct option *option, co
 
 struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"id", 0, OPTION_NUMBER, "N", AT(id), 1, 999999999,
-     .help = "number of this node, from 1 on, different on every node"},
-    {"listen", 0, OPTION_TEXT, "HOST:PORT", AT(listen), .help = "for clients"},
+     .help = "this node's number, from 1 on; it must be different on every node"},
+    {"listen", 0, OPTION_TEXT, "HOST:PORT", AT(listen), .help = "the address for clients"},
     {"advertise", 0, OPTION_TEXT, "HOST:PORT", AT(advertise),
-     .help = "at which clients elsewhere reach this node, if that is not --listen"},
+     .help = "the address at which clients on other machines reach this node, if that is not --listen"},
     {"client-mode", 0, OPTION_WORD, CLIENT_MODE_WORDS, AT(client_mode),
-     .help = "what clients are told that they have reached: a single Redis, a Redis Cluster, or either, depending on "
-             "how they ask. standalone suits most programs"},
+     .help = "how the node presents itself to clients: as a single Redis, as a Redis Cluster, or as either, depending "
+             "on what they ask. `standalone` suits most programs"},
     {"cluster-client-port", 0, OPTION_NUMBER, "PORT", AT(cluster_port), 0, 65535,
      .help = "a second port for clients, in cluster mode, on the host of --listen; it takes TLS and plain connections "
-             "as the other ports do; 0: none"},
+             "as the other ports do (default: none)"},
     {"advertise-cluster-port", 0, OPTION_NUMBER, "PORT", AT(advertised_cluster_port), 0, 65535,
-     .help = "at which clients elsewhere reach --cluster-client-port, if that is another number"},
+     .help = "the port at which clients on other machines reach --cluster-client-port, if that is another number"},
     {"http-port", 0, OPTION_NUMBER, "PORT", AT(http_port), 0, 65535,
-     .help = "for the dashboard, /livez, /readyz and /metrics; 0: none"},
-    {"http-host", 0, OPTION_TEXT, "HOST", AT(http_host), 1, .help = "of that port, if it is not the host of --listen"},
+     .help = "the port for the dashboard, /livez, /readyz and /metrics (default: none)"},
+    {"http-host", 0, OPTION_TEXT, "HOST", AT(http_host), 1,
+     .help = "the host of --http-port, if that is not the host of --listen"},
     {"peer-listen", 0, OPTION_TEXT, "HOST:PORT", AT(peer_listen), .only = "server",
-     .help = "for the other nodes, if that is not the host of --listen with the port that --peers gives this node"},
+     .help = "the address on which to listen for the other nodes (default: the host of --listen, with this node's port "
+             "in --peers)"},
     {"peers", 0, OPTION_LIST, "1=HOST:PORT,2=HOST:PORT,...", AT(peers),
-     .help = "all nodes of the cluster, this one included, the same on every node; without it the node is a cluster of "
-             "one. Of a gateway: the nodes that it asks"},
+     .help = "the addresses at which the nodes reach each other, this one included; give every node the same list. "
+             "Without it the node is a cluster of one. A gateway lists the nodes that it asks"},
     {"join", 0, OPTION_TEXT, "HOST:PORT,...", AT(join), .only = "server",
-     .help = "with an empty directory: joins the cluster that has this port for clients, and gets number, protocol, "
-             "peers and keys from it; with --id, comes back as that node. See `lockstep help member`"},
+     .help = "join the cluster that has these client addresses, if the data directory is empty; the node gets its "
+             "number, protocol, peers and keys from there. With --id it comes back as that node. See `lockstep help "
+             "member`"},
     {"replica", 0, OPTION_YES_NO, "yes|no", AT(replica), .only = "server",
-     .help = "beside --join: the node keeps a copy of the groups and serves clients, but never votes"},
+     .help = "join as a read replica, which keeps a copy of the groups and serves clients, but never votes; needs "
+             "--join"},
     {"replica-groups", 0, OPTION_LIST, "NAME,...", AT(replica_groups), .only = "server",
-     .help = "that a replica follows beside default, if not all; a name may end in *, as in shard-*"},
+     .help = "the groups that a replica follows in addition to `default`; a name may end in *, as in shard-* (default: "
+             "all)"},
     {"site", 0, OPTION_TEXT, "NAME", AT(site), .only = "server",
-     .help = "of a replica; the replicas of one site feed each other, so that the site gets each byte once"},
-    {"data", 0, OPTION_TEXT, "DIR", AT(data), .help = "data directory, used by one process at a time"},
+     .help = "the name of a replica's location; the replicas of one site pass the log on to each other, so that it "
+             "travels to the site only once"},
+    {"data", 0, OPTION_TEXT, "DIR", AT(data), .help = "the data directory, which only one process can use at a time"},
     {"mirror", 0, OPTION_TEXT, "DIR", AT(mirror), .only = "server",
      .help = "an empty directory on another disk, which gets a second copy of the data; either disk may then fail"},
     {"cluster-name", 0, OPTION_TEXT, "NAME", AT(cluster_name),
-     .help = "nodes of clusters with different names refuse one another"},
+     .help = "the cluster's name; nodes with different names refuse one another"},
     {"zone", 0, OPTION_TEXT, "NAME", AT(zone), 1, .only = "server",
-     .help = "the rack or data centre of this node, of which 31 bytes count; shards are placed so that they survive "
-             "the loss of one zone"},
+     .help = "the rack or data centre of this node; shards are placed so that they survive the loss of one zone, if "
+             "the zones allow that. Only the first 31 bytes count"},
     {"machine", 0, OPTION_TEXT, "NAME", AT(machine), 1, .only = "server",
-     .help = "nodes with the same name get no two copies of a shard (default: nodes under the same kernel)"},
+     .help = "the name of this node's machine; a machine gets no two copies of a shard, unless there are fewer "
+             "machines than copies (default: nodes under the same kernel are one machine)"},
     {"sentinel-master-name", 0, OPTION_LIST, "NAME,...", AT(sentinel_names),
-     .help = "under which Sentinel clients ask for the master, if not mymaster or the cluster's name"},
+     .help = "the names under which Sentinel clients ask for the master (default: mymaster and the cluster's name)"},
     {"sentinel-login", 0, OPTION_YES_NO, "yes|no", AT(sentinel_login),
-     .help = "clients must log in before they ask SENTINEL for the nodes' addresses, or subscribe to its events"},
+     .help = "make clients log in before they ask SENTINEL for the nodes' addresses, or subscribe to its events"},
     {"protocol", 0, OPTION_TEXT, "raft|paxos|pbft", AT(protocol),
-     .help = "by which the nodes agree, the same on every node; a directory that was written under another one is "
-             "refused. pbft masks nodes that lie, fewer than a third of them; it needs four nodes at least, and keys"},
+     .help = "the consensus protocol; it must be the same on every node, and a directory that was written under "
+             "another one is refused. `pbft` tolerates Byzantine nodes if they are fewer than a third, and needs keys "
+             "and at least four nodes"},
     {"vote", 0, OPTION_NUMBER, "N", AT(vote), 3, 63, .only = "gateway",
-     .help = "how many nodes' answers are compared, an odd number, where the protocol masks crashes alone"},
+     .help = "how many nodes' replies are compared under Raft or Paxos; an odd number from 3 on"},
     {"keys", 0, OPTION_TEXT, "DIR", AT(keys),
-     .help = "directory of keys (`lockstep help keys`), if not DATA/keys; needed where nodes may lie"},
+     .help = "the directory of the keys that PBFT needs; see `lockstep help keys` (default: DATA/keys)"},
     {"signatures", 0, OPTION_YES_NO, "yes|no", AT(signatures),
-     .help = "prove messages by signatures instead of MACs, where nodes may lie; the same on all"},
+     .help = "authenticate PBFT's messages with signatures instead of MACs; it must be the same on every node"},
     {"gateways", 0, OPTION_LIST, "101,102,...", AT(clients), .also = "clients", .only = "server",
-     .help = "gateways that it knows from the start, each by the file node-N of its keys where nodes may lie; "
-             "GROUP.ENROL enrols others"},
+     .help = "the ids of the gateways that the node knows from the start; under PBFT each needs its file node-N among "
+             "the keys. GROUP.ENROL adds others later"},
     {"adversary", 0, OPTION_TEXT, "FILE", AT(adversary), .only = "server",
-     .help = "script of a node that lies, for tests; only builds for tests take it"},
+     .help = "a script that makes this node Byzantine; only builds for tests accept it"},
     {"init", 0, OPTION_YES_NO, "yes|no", AT(init), .only = "server",
-     .help = "with an empty directory: begins a new cluster once all other nodes have said that they have none either. "
-             "In a cluster that exists it does nothing: an empty directory is then a lost disk, and is filled from the "
-             "other nodes"},
+     .help = "create a new cluster once this node and all others are running with empty directories. In an existing "
+             "cluster it does nothing: an empty directory then counts as a lost disk, and is filled from the other "
+             "nodes"},
     {"init-without", 0, OPTION_LIST, "3,4,...", AT(init_without), .only = "server",
-     .help = "beside --init: nodes that need not have said so; they are filled from the others when they come"},
+     .help = "the nodes that --init need not wait for; they are filled from the others when they start"},
     {"accept-loss", 0, OPTION_TEXT, "WORD", AT(accept_loss), .only = "server",
-     .help =
-         "a cluster of one starts although data is damaged, and goes on without it: the word that its refusal names"},
+     .help = "start a cluster of one although its data is damaged, and give up the damaged part; WORD is in the error "
+             "with which the node refused to start"},
     {"retry-entry", 0, OPTION_LIST, "GROUP:INDEX,...", AT(retry_entry), .only = "server",
-     .help = "execute these entries of the log although the node has crashed twice in each"},
+     .help = "execute these log entries again, although the node has crashed twice in each"},
     {"take-over", 0, OPTION_YES_NO, "yes|no", AT(take_over),
      .help = "replace the process that runs on --data, if there is one, and keep its clients' connections"},
     {"hold-level", 0, OPTION_YES_NO, "yes|no", AT(hold_level), .only = "server",
-     .help = "after an upgrade the cluster keeps its level, and can go back, until `lockstep level raise`"},
+     .help = "keep the cluster's level after an upgrade until `lockstep level raise`, so that the nodes can still be "
+             "downgraded"},
     {"lab", 0, OPTION_YES_NO, "yes|no", AT(lab), .only = "server",
-     .help = "GROUP.CREATE takes protocols of lab maturity too, such as anti-entropy and pbft; they are there to be "
-             "studied"},
+     .help = "let GROUP.CREATE use protocols that are meant for study (maturity `lab`), such as anti-entropy and pbft"},
     {"protected-mode", 0, OPTION_YES_NO, "yes|no", AT(protected_mode),
-     .help = "refuse to listen on addresses that other machines can reach, unless they are guarded: for "
-             "nodes by --tls-cluster yes, for clients by a password or certificates"},
+     .help = "serve other machines only if they are authenticated: nodes by --tls-cluster yes, and clients by a "
+             "password or a certificate"},
     {"requirepass", 0, OPTION_TEXT, "PASSWORD", AT(password),
-     .help = "that clients must give with AUTH; from the environment or --config others do not see it. `lockstep "
-             "status`, `up` and `bench` log in with the one in REDISCLI_AUTH"},
+     .help = "the password that clients must give with AUTH; set it in the environment or in --config, where other "
+             "users do not see it. Subcommands such as `lockstep status` log in with the password in REDISCLI_AUTH"},
     {"tls-port", 0, OPTION_TEXT, "PORT", AT(tls[TLS_PORT]),
-     .help = "for clients with TLS, on the host of --listen; 0: none"},
+     .help = "the port for clients with TLS, on the host of --listen (default: none)"},
     {"port", 0, OPTION_TEXT, "PORT", AT(tls[TLS_PLAIN_PORT]),
-     .help = "0 closes the plain port of --listen; --tls-port may then have its number. Not a variable"},
+     .help = "with 0, close the unencrypted port of --listen; --tls-port may then use its number. This option has no "
+             "environment variable"},
     {"cluster-announce-tls-port", 0, OPTION_TEXT, "PORT", AT(tls[TLS_ANNOUNCED_PORT]),
-     .help = "at which clients elsewhere reach --tls-port"},
+     .help = "the port at which clients on other machines reach --tls-port, if that is another number"},
     {"tls-cert-file", 0, OPTION_TEXT, "FILE", AT(tls[TLS_CERT_FILE]),
-     .help = "this node's certificate (`lockstep help certificates`); all such files are read again when they change"},
-    {"tls-key-file", 0, OPTION_TEXT, "FILE", AT(tls[TLS_KEY_FILE]), .help = "its private key"},
+     .help = "this node's certificate; see `lockstep help certificates`. The node reads its certificates and keys "
+             "again when the files change"},
+    {"tls-key-file", 0, OPTION_TEXT, "FILE", AT(tls[TLS_KEY_FILE]), .help = "the private key of --tls-cert-file"},
     {"tls-key-file-pass", 0, OPTION_TEXT, "PASSPHRASE", AT(tls[TLS_KEY_FILE_PASS]),
-     .help = "of encrypted keys; from the environment or --config only"},
+     .help = "the passphrase of encrypted keys; it is accepted only from the environment or --config"},
     {"tls-client-cert-file", 0, OPTION_TEXT, "FILE", AT(tls[TLS_CLIENT_CERT_FILE]),
-     .help = "another certificate, for connections that this node makes"},
+     .help = "a separate certificate for the connections that this node opens"},
     {"tls-client-key-file", 0, OPTION_TEXT, "FILE", AT(tls[TLS_CLIENT_KEY_FILE]),
-     .help = "the private key of that one"},
+     .help = "the private key of --tls-client-cert-file"},
     {"tls-ca-cert-file", 0, OPTION_TEXT, "FILE", AT(tls[TLS_CA_CERT_FILE]),
-     .help = "the CAs by which clients and other nodes are checked"},
+     .help = "the CA certificates against which clients and other nodes are checked"},
     {"tls-ca-cert-dir", 0, OPTION_TEXT, "DIR", AT(tls[TLS_CA_CERT_DIR]),
-     .help = "more of them, as `openssl rehash` names them"},
+     .help = "a directory with more CA certificates, named as `openssl rehash` names them"},
     {"tls-auth-clients", 0, OPTION_TEXT, "yes|no|optional", AT(tls[TLS_AUTH_CLIENTS]),
-     .help = "clients of --tls-port must show a certificate (default: yes)"},
+     .help = "whether clients of --tls-port must show a certificate; with `optional`, one is checked if it is shown "
+             "(default: yes)"},
     {"tls-cluster", 0, OPTION_TEXT, "yes|no|optional", AT(tls[TLS_CLUSTER]),
-     .help = "mutual TLS with nodes and gateways; optional: with those that can (default: no)"},
+     .help = "use mutual TLS with nodes and gateways; with `optional`, only with those that have TLS too (default: "
+             "no)"},
     {"tls-node-name", 0, OPTION_TEXT, "NAME", AT(tls[TLS_NODE_NAME]),
-     .help = "the DNS name that only certificates of nodes have (default: " TLS_USUAL_NODE_NAME ")"},
-    {"tls-protocols", 0, OPTION_TEXT, "VERSIONS", AT(tls[TLS_PROTOCOLS]), .help = "TLSv1.2 or TLSv1.3 (default: both)"},
-    {"tls-ciphers", 0, OPTION_TEXT, "LIST", AT(tls[TLS_CIPHERS]), .help = "of TLSv1.2, as OpenSSL names them"},
-    {"tls-ciphersuites", 0, OPTION_TEXT, "LIST", AT(tls[TLS_CIPHERSUITES]), .help = "of TLSv1.3"},
+     .help = "the DNS name that marks a certificate as that of a node (default: " TLS_USUAL_NODE_NAME ")"},
+    {"tls-protocols", 0, OPTION_TEXT, "VERSIONS", AT(tls[TLS_PROTOCOLS]),
+     .help = "the allowed versions, TLSv1.2 or TLSv1.3 (default: both)"},
+    {"tls-ciphers", 0, OPTION_TEXT, "LIST", AT(tls[TLS_CIPHERS]),
+     .help = "the ciphers for TLSv1.2, as OpenSSL names them"},
+    {"tls-ciphersuites", 0, OPTION_TEXT, "LIST", AT(tls[TLS_CIPHERSUITES]), .help = "the cipher suites for TLSv1.3"},
     {"tls-prefer-server-ciphers", 0, OPTION_TEXT, "yes|no", AT(tls[TLS_PREFER_SERVER_CIPHERS]),
-     .help = "this node's order of ciphers decides (default: no)"},
+     .help = "choose the cipher by this node's order of preference instead of the client's (default: no)"},
     {"aclfile", 0, OPTION_TEXT, "FILE", AT(acl_file),
-     .help = "lines `user NAME RULE ...`: the users of a cluster that has none yet; ACL LOAD and ACL SAVE use it too"},
+     .help = "a file of lines `user NAME RULE ...`, which become the users of a cluster that has none yet; ACL LOAD "
+             "and ACL SAVE use it too"},
     {"acl-overwrite", 0, OPTION_YES_NO, "yes|no", AT(acl_overwrite),
-     .help = "at this start the users of the aclfile, or of `user` lines, replace those of the cluster: the way back "
-             "in when no password is known"},
+     .help = "replace the cluster's users at this start with those of --aclfile or of the `user` lines in --config; "
+             "this is the way back in if no password is known"},
     {"participant", 0, OPTION_OWN, "'NAME CONNINFO'", AT(participants), .take = take_participant,
-     .help = "a PostgreSQL database that transactions may enlist (TX.ENLIST NAME), or with NAME MODULE.so SETTINGS "
-             "anything else; once for each. With NAME alone, and at a gateway, other nodes talk to it"},
+     .help = "a PostgreSQL database that transactions may enlist with TX.ENLIST NAME; 'NAME MODULE.so SETTINGS' names "
+             "another system. Give the option once for each. With NAME alone, and at a gateway, the process leaves it "
+             "to other nodes to talk to that system"},
     {"core-dumps", 0, OPTION_YES_NO, "yes|no", AT(core_dumps),
-     .help = "a crash may write the memory of the process to a file, with its passwords, keys and data"},
+     .help = "allow core dumps, which contain the passwords, keys and data of the process"},
     {"request-timeout", 0, OPTION_TIME, "TIME", AT(request_timeout_ns), NS_PER_MS, 3600 * NS_PER_S,
-     .help = "without progress after which an unanswered command gets the error INDETERMINATE: it may or may not have "
-             "been executed, or may yet be"},
+     .help = "how long a command may make no progress before it gets the error INDETERMINATE; it may then have been "
+             "executed or not, or may yet be"},
     {"outage", 0, OPTION_WORD, "fail|wait", AT(outage_waits),
      .help = "what commands do while no majority can be reached: fail within the request timeout, or wait until their "
              "client disconnects. Blocking commands and subscriptions always wait"},
     {"consistency", 0, OPTION_TEXT, "LEVEL", AT(consistency),
-     .help = "of reads, unless their connection or user has chosen one: linearizable (the default), session, "
-             "bounded:MS or eventual. With the last three this node may answer from its own copy"},
+     .help = "the consistency level of reads, unless their connection or user has chosen one: linearizable, session, "
+             "bounded:MS or eventual. With the last three this node may answer from its own copy (default: "
+             "linearizable)"},
     {"heartbeat", 0, OPTION_TIME, "TIME", AT(heartbeat_ns), NS_PER_MS, 60 * NS_PER_S,
-     .help = "between two signs of life of the leader"},
+     .help = "the interval between the leader's heartbeats"},
     {"election-timeout", 0, OPTION_TIME, "TIME", AT(election_timeout_ns), 2 * NS_PER_MS, 600 * NS_PER_S,
-     .help =
-         "silence of the leader after which a follower campaigns, drawn from once to twice this; at least twice the "
-         "heartbeat"},
+     .help = "how long the leader may be silent; a follower starts an election after a random time between once and "
+             "twice this. It must be at least twice the heartbeat"},
     {"lease", 0, OPTION_TIME, "TIME", AT(lease_ns), 0, LEASE_MS_MAX * NS_PER_MS, .only = "server",
-     .help = "leaders of default and of shards hold leases of this length, and answer reads without a message; "
-             "failover takes that much longer, and a paused virtual machine can read stale data. At least twice the "
-             "heartbeat; 0: no leases"},
+     .help = "the length of the leases under which the leaders of `default` and of shards answer reads without asking "
+             "other nodes; failover takes that much longer, and a paused virtual machine can read stale data. It must "
+             "be at least twice the heartbeat, or 0 for no leases"},
     {"detector", 0, OPTION_TEXT, "NAME", AT(detector), .only = "server",
-     .help =
-         "the failure detector that this node lives by, such as heartbeat, phi-accrual or swim; it judges the nodes "
-         "that have the same. With silence a leader suspects who does not answer it"},
+     .help = "the failure detector, such as heartbeat, phi-accrual or swim; it monitors only the nodes that run the "
+             "same one. With `silence`, a leader suspects the followers that do not answer it"},
     {"segment-size", 0, OPTION_BYTES, "SIZE", AT(segment_bytes), MIB, 4 * GIB,
-     .help = "of a file of the log, at most; a sixteenth of --log-size where that is less"},
+     .help = "the largest size of a file of the log; files are smaller if a sixteenth of --log-size is less"},
     {"log-size", 0, OPTION_BYTES, "SIZE", AT(log_bytes), 0, 1024 * GIB, .only = "server",
-     .help =
-         "that the log takes on the disk, for data that is not much larger, at least 16mb; 0: 256mb, or a quarter of "
-         "the disk where that is less"},
+     .help = "the disk space for the log, at least 16mb; the log grows beyond it if the data is larger. 0 means 256mb, "
+             "or a quarter of the disk if that is less"},
     {"scrub-interval", 0, OPTION_SECONDS, "TIME", AT(scrub_interval_ns), 0, 366 * 24 * 3600 * NS_PER_S,
      .only = "server",
-     .help =
-         "between two passes in which the node reads its files back, and has the groups that it leads compare their "
-         "data; 0: only when `lockstep scrub` asks"},
+     .help = "the time between two scrubs, in which the node reads its files back and has the groups that it leads "
+             "compare their data; with 0, it scrubs only when `lockstep scrub` asks"},
     {"scrub-rate", 0, OPTION_BYTES, "SIZE", AT(scrub_rate_bytes), SCRUB_RATE_BYTES_MIN, SCRUB_RATE_BYTES_MAX,
-     .only = "server", .help = "that such a pass reads in a second, and compares"},
+     .only = "server", .help = "how much a scrub reads and compares per second"},
     {"max-value-size", 0, OPTION_BYTES, "SIZE", AT(value_bytes_max), 1024, FRONT_VALUE_BYTES_MAX,
-     .help = "of one argument of a command"},
+     .help = "the largest size of one argument of a command"},
     {"maxmemory", 0, OPTION_BYTES, "SIZE", AT(memory_bytes_max), 0, FRONT_MAXMEMORY_MAX, .only = "server",
-     .help = "of data, after which keys are evicted or writes are refused with OOM; 0: no limit"},
+     .help = "the size of the data beyond which keys are evicted, or writes are refused with OOM; with 0, only "
+             "--memory-limit applies"},
     {"memory-limit", 0, OPTION_BYTES, "SIZE", AT(memory_limit), 0, 65536 * GIB,
-     .help = "that the whole process may use, half of it for data, at least 64mb; 0: the limit of its container, or "
-             "the machine's memory"},
+     .help = "the memory that the whole process may use, at least 64mb; half of it is for data. 0 means the limit of "
+             "its container, or else the machine's memory"},
     {"maxmemory-policy", 0, OPTION_TEXT, "NAME", AT(memory_policy), .only = "server",
-     .help = "which keys give way at that limit, such as allkeys-lru; set for the whole cluster at each start"},
+     .help = "which keys are evicted when memory is full, such as allkeys-lru; each start of the node sets it for the "
+             "whole cluster"},
     {"max-connections", 0, OPTION_NUMBER, "N", AT(clients_max), 1, 1000000, .also = "maxclients",
-     .help = "of clients at the same time"},
+     .help = "how many clients may be connected at once"},
     {"threads", 0, OPTION_NUMBER, "N", AT(threads), 1, CREW_THREADS_MAX, .also = "io-threads",
-     .help =
-         "that read, parse and answer clients' requests, TLS included, and execute different groups at the same time; "
-         "1: only the one that orders. Up to one for each core that is free"},
+     .help = "how many threads, including the main one, handle clients' requests and TLS, and execute different groups "
+             "in parallel; use at most one for each free core"},
     {"poll-time", 0, OPTION_TIME, "TIME", AT(poll_ns), 0, NS_PER_MS,
-     .help =
-         "for which a node that serves few clients looks for input before it sleeps, as long as input comes that soon; "
-         "0: it sleeps at once"},
+     .help = "how long a node with few clients polls for input before it sleeps; it polls only while input keeps "
+             "arriving within that time. 0 turns polling off"},
     {"logfile", 0, OPTION_TEXT, "FILE", AT(log_file),
-     .help = "gets the messages that go to standard error too; it may be moved away at any time, and is made again"},
+     .help = "a file that gets the log messages in addition to standard error; if it is moved away, the node creates "
+             "it again"},
     {"loglevel", 0, OPTION_WORD, LOG_LEVEL_WORDS, AT(log_settings.level),
      .help = "the least important messages that are logged; debug logs the same as verbose"},
     {"log-format", 0, OPTION_WORD, LOG_FORMAT_WORDS, AT(log_settings.format),
-     .help = "json writes each message as one JSON object on a line"},
+     .help = "the format of log messages; `json` writes each as one JSON object on a line"},
     {"record", 0, OPTION_TEXT, "DIR", AT(record),
-     .help = "writes what this node's members are told to a file there, one for each start, for `lockstep replay` and "
-             "`lockstep diagram`"},
+     .help = "record the events that this node's protocols receive, for `lockstep replay` and `lockstep diagram`; each "
+             "start writes one file in DIR"},
     {"disk-inline-size", 0, OPTION_BYTES, "SIZE", AT(disk_inline_bytes_max), 0, 64 * MIB,
-     .help = "smaller log writes are done on the loop while the disk is fast and few clients ask; 0: all go to a "
-             "thread"},
+     .help = "the size below which the main thread does a write to the log itself, while the disk is fast and few "
+             "clients are active; with 0, a background thread does all of them"},
     {"disk-slow", 0, OPTION_TIME, "TIME", AT(disk_slow_ns), 0, 60 * NS_PER_S,
-     .help = "average duration of a log write from which all go to a thread"},
-    {"config", 0, OPTION_TEXT, "FILE", AT(config_file), .help = "file with these options, one `name value` a line"},
+     .help = "if writes to the log take this long on average, a background thread does all of them"},
+    {"config", 0, OPTION_TEXT, "FILE", AT(config_file),
+     .help = "a file with these options, one `name value` on each line"},
     {"check-config", 0, OPTION_ON, NULL, AT(check_config),
-     .help = "checks the configuration, names all lines that cannot be taken or have no effect, and ends with status 0 "
-             "or 2; the file may follow in place of --config"},
+     .help = "check the configuration instead of starting; it names all lines that are refused or have no effect, and "
+             "exits with status 0 or 2. The file may follow in place of --config"},
     {0}};
 
 static struct option *add_front_option(const struct front_option *declared, enum option_kind type, size_t offset,

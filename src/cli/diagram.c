@@ -123,7 +123,8 @@ static int run(int argc, char **argv)
 
 static const struct option options[] = {
     {NULL, 'o', OPTION_OWN, "FILE", OPTION_AT(struct arguments, pictures), .take = take_out,
-     .help = "FILE.svg: a diagram; FILE.html: a page; FILE.shiviz: for ShiViz; FILE.jsonl: a copy"},
+     .help = "the file to write, whose ending chooses the format: .svg for a diagram, .html for a web page, .shiviz "
+             "for ShiViz, or .jsonl for a copy of the trace"},
     PICTURE_OPTIONS("diagram", struct arguments, pictures),
     {0}};
 

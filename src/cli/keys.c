@@ -70,8 +70,8 @@ static int keys(int argc, char **argv)
 
 static const struct option options[] = {
     {"dir", 0, OPTION_TEXT, "DIR", OPTION_AT(struct wish, directory), 1,
-     .help = "the directory; a server looks in DATA/keys unless --keys says otherwise"},
-    {"id", 0, OPTION_NUMBER, "N", OPTION_AT(struct wish, id), 1, 999999999, .help = "of the node or gateway"},
+     .help = "the directory of the keys; a server looks in DATA/keys unless --keys says otherwise"},
+    {"id", 0, OPTION_NUMBER, "N", OPTION_AT(struct wish, id), 1, 999999999, .help = "the id of the node or gateway"},
     {0}};
 
 const struct subcommand cli_keys = {

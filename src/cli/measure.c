@@ -77,15 +77,17 @@ static int measure(int argc, char **argv)
 #define AT(field) OPTION_AT(struct arguments, field)
 
 static const struct option options[] = {
-    {"quick", 0, OPTION_ON, NULL, AT(options.quick), .help = "small groups only: seconds instead of minutes"},
+    {"quick", 0, OPTION_ON, NULL, AT(options.quick),
+     .help = "measure only small groups, which takes seconds instead of minutes"},
     {"brief", 0, OPTION_ON, NULL, AT(options.brief),
-     .help = "as --quick, and of detectors, overlays and commit-model only a few rows"},
-    {"seed", 0, OPTION_NUMBER, "S", AT(options.seed), 0, UINT64_MAX, .help = "the same seed gives the same figures"},
-    {"markdown", 0, OPTION_ON, NULL, AT(options.markdown), .help = "tables in Markdown, as in the manual"},
+     .help = "like --quick, and print only a few rows for detectors, overlays and commit-model"},
+    {"seed", 0, OPTION_NUMBER, "S", AT(options.seed), 0, UINT64_MAX,
+     .help = "the seed; the same one gives the same figures"},
+    {"markdown", 0, OPTION_ON, NULL, AT(options.markdown), .help = "print the tables in Markdown, as in the manual"},
     {"plot", 0, OPTION_TEXT, "FILE", AT(plot), 1, .help = "also draw the figures, as SVG"},
-    {"wav", 0, OPTION_TEXT, "FILE", AT(wav), 1, .help = "stream: the sound to send, instead of a tone"},
+    {"wav", 0, OPTION_TEXT, "FILE", AT(wav), 1, .help = "for `stream`, the sound to send instead of a tone"},
     {"output", 0, OPTION_TEXT, "DIR", AT(options.folder), 1,
-     .help = "stream: write what arrives there, and a plot for each remedy"},
+     .help = "for `stream`, a directory that gets the sound that arrives, and a plot for each remedy"},
     {0}};
 
 const struct subcommand cli_measure = {

@@ -144,15 +144,17 @@ static int mutants(int argc, char **argv)
 #define AT(field) OPTION_AT(struct arguments, field)
 
 static const struct option options[] = {
-    {"rule", 0, OPTION_TEXT, "NAME", AT(rule), 1, .help = "only this rule"},
-    {"campaigns", 0, OPTION_NUMBER, "N", AT(options.campaigns), 1, MUTANTS_CAMPAIGNS_MAX, .help = "for each rule"},
-    {"seeds", 0, OPTION_NUMBER, "N", AT(options.seeds_max), 1, 1000000, .help = "of a campaign, at most"},
+    {"rule", 0, OPTION_TEXT, "NAME", AT(rule), 1, .help = "switch off only this rule"},
+    {"campaigns", 0, OPTION_NUMBER, "N", AT(options.campaigns), 1, MUTANTS_CAMPAIGNS_MAX,
+     .help = "how many campaigns to run for each rule"},
+    {"seeds", 0, OPTION_NUMBER, "N", AT(options.seeds_max), 1, 1000000, .help = "the most seeds of one campaign"},
     {"first", 0, OPTION_NUMBER, "S", AT(options.seed_first), 0, UINT64_MAX / 2,
-     .help = "the first campaign's first seed; each next campaign begins a million later"},
+     .help = "the first seed of the first campaign; each further campaign begins a million later"},
     {"nodes", 0, OPTION_NUMBER, "N", AT(options.node_count), 1, 64,
-     .help = "nodes (default: 5, or 4 where 3k+1 are needed; where members agree in rounds, as few as mask a failure)"},
-    {"jobs", 0, OPTION_NUMBER, "N", AT(options.jobs), 1, 256, .help = "processes that share the seeds"},
-    {"markdown", 0, OPTION_ON, NULL, AT(markdown), .help = "the table in Markdown, as in the manual"},
+     .help = "how many nodes there are (default: 5, or 4 where 3k+1 are needed; for protocols with rounds, the fewest "
+             "that tolerate a failure)"},
+    {"jobs", 0, OPTION_NUMBER, "N", AT(options.jobs), 1, 256, .help = "how many processes share the seeds"},
+    {"markdown", 0, OPTION_ON, NULL, AT(markdown), .help = "print the table in Markdown, as in the manual"},
     {0}};
 
 const struct subcommand cli_mutants = {

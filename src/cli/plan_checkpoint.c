@@ -101,15 +101,17 @@ static int run(int argc, char **argv)
 #define AT(field) OPTION_AT(struct wish, field)
 
 static const struct option options[] = {
-    {"cpus", 0, OPTION_NUMBER, "N", AT(cpus), 1, 1000000000, .help = "the failure of any of them ends the job"},
-    {"mttf", 0, OPTION_OWN, "TIME", AT(mttf_s), .take = plan_take_time, .help = "mean time to failure of one CPU"},
-    {"cost", 0, OPTION_OWN, "TIME", AT(cost_s), .take = plan_take_time, .help = "that a checkpoint takes from the job"},
+    {"cpus", 0, OPTION_NUMBER, "N", AT(cpus), 1, 1000000000,
+     .help = "how many CPUs the job uses; the failure of any of them ends it"},
+    {"mttf", 0, OPTION_OWN, "TIME", AT(mttf_s), .take = plan_take_time, .help = "the mean time to failure of one CPU"},
+    {"cost", 0, OPTION_OWN, "TIME", AT(cost_s), .take = plan_take_time,
+     .help = "how long a checkpoint holds up the job"},
     {"restart", 0, OPTION_OWN, "TIME", AT(restart_s), .take = plan_take_time,
-     .help = "from a failure until the job works again (default: no time)"},
+     .help = "the time from a failure until the job works again (default: no time)"},
     {"interval", 0, OPTION_OWN, "TIME", AT(interval_s), .take = plan_take_time, .help = "another interval to compare"},
     {"simulate", 0, OPTION_NUMBER, "N", AT(failures), 1, 100000000, .help = "how many failures to simulate"},
-    {"seed", 0, OPTION_NUMBER, "N", AT(seed), 0, UINT64_MAX, .help = "of the simulation"},
-    {"json", 0, OPTION_ON, NULL, AT(json), .help = "for programs"},
+    {"seed", 0, OPTION_NUMBER, "N", AT(seed), 0, UINT64_MAX, .help = "the seed of the simulation"},
+    {"json", 0, OPTION_ON, NULL, AT(json), .help = "print the result as JSON"},
     {0}};
 
 const struct subcommand cli_plan_checkpoint = {

@@ -98,7 +98,7 @@ static int run(int argc, char **argv)
 }
 
 static const struct option options[] = {
-    {"json", 0, OPTION_ON, NULL, OPTION_AT(struct wish, json), .help = "for programs"}, {0}};
+    {"json", 0, OPTION_ON, NULL, OPTION_AT(struct wish, json), .help = "print the result as JSON"}, {0}};
 
 const struct subcommand cli_plan_depends = {
     "plan depends",

@@ -126,7 +126,7 @@ static int run(int argc, char **argv)
 
 static const struct option options[] = {
     {"k", 'k', OPTION_NUMBER, "K", OPTION_AT(struct wish, k), 1, PLAN_SITES_MAX, .help = "how many sites to choose"},
-    {"json", 0, OPTION_ON, NULL, OPTION_AT(struct wish, json), .help = "for programs"},
+    {"json", 0, OPTION_ON, NULL, OPTION_AT(struct wish, json), .help = "print the result as JSON"},
     {0}};
 
 const struct subcommand cli_plan_placement = {

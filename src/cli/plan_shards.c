@@ -245,11 +245,12 @@ static int run(int argc, char **argv)
 
 static const struct option options[] = {
     {"machines", 0, OPTION_NUMBER, "N", AT(machines), 1, NODES_MAX, .help = "how many machines there are"},
-    {"zones", 0, OPTION_NUMBER, "N", AT(zones), 1, NODES_MAX, .help = "the machines go to so many zones in turn"},
+    {"zones", 0, OPTION_NUMBER, "N", AT(zones), 1, NODES_MAX,
+     .help = "how many zones there are; the machines are assigned to them in turn"},
     {"nodes-per-machine", 0, OPTION_NUMBER, "N", AT(nodes_per_machine), 1, NODES_MAX, .help = "how many nodes each machine runs"},
     {"shards", 0, OPTION_NUMBER, "N", AT(shards), 1, DIRECTORY_GROUPS_MAX, .help = "how many shards there are"},
-    {"copies", 0, OPTION_NUMBER, "N", AT(copies), 1, PLACEMENT_COPIES_MAX, .help = "of each shard"},
-    {"json", 0, OPTION_ON, NULL, AT(json), .help = "for programs"},
+    {"copies", 0, OPTION_NUMBER, "N", AT(copies), 1, PLACEMENT_COPIES_MAX, .help = "how many copies each shard has"},
+    {"json", 0, OPTION_ON, NULL, AT(json), .help = "print the result as JSON"},
     {0}};
 
 const struct subcommand cli_plan_shards = {

@@ -122,7 +122,7 @@ static int protocols(int argc, char **argv)
 }
 
 static const struct option options[] = {
-    {"output", 'o', OPTION_WORD, "table|json", 0, sizeof(bool), .help = "for people or for programs"}, {0}};
+    {"output", 'o', OPTION_WORD, "table|json", 0, sizeof(bool), .help = "the output format"}, {0}};
 
 const struct subcommand cli_protocols = {
     "protocols", "list the protocols of this build and what they guarantee", protocols, .options = options,

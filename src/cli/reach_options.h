@@ -9,18 +9,24 @@
 
 /* clang-format off */
 #define ADDRESS_OPTIONS                                                                                                \
-    {"port", 'p', OPTION_OWN, "PORT", .take = reach_take_port, .help = "of any node on this machine (7001)"},          \
+    {"port", 'p', OPTION_OWN, "PORT", .take = reach_take_port,                                                         \
+     .help = "the client port of any node on this machine (default: 7001)"},                                           \
     {"address", 'a', OPTION_OWN, "HOST:PORT,...", .take = reach_take_addresses,                                        \
-     .help = "of any nodes, of which one must answer; or the variable LOCKSTEP_CLI_ADDRESS"}
+     .help = "the client addresses of any nodes, of which one must answer (default: the variable "                     \
+             "LOCKSTEP_CLI_ADDRESS)"}
 #define REACH_OPTIONS                                                                                                  \
     {"tls", 0, OPTION_OWN, NULL, .take = reach_take,                                                                   \
-     .help = "connect with TLS; the next four imply it. Each is a variable too, such as LOCKSTEP_CLI_CACERT"},         \
-    {"cacert", 0, OPTION_OWN, "FILE", .take = reach_take, .help = "the CA of the servers (those of the system)"},      \
+     .help = "connect with TLS; --cacert, --cert, --key and --sni imply it. Each of the five has a variable, such as " \
+             "LOCKSTEP_CLI_CACERT"},                                                                                   \
+    {"cacert", 0, OPTION_OWN, "FILE", .take = reach_take,                                                              \
+     .help = "the CA certificate against which servers are checked (default: the system's CAs)"},                      \
     {"cert", 0, OPTION_OWN, "FILE", .take = reach_take, .help = "this client's certificate"},                          \
-    {"key", 0, OPTION_OWN, "FILE", .take = reach_take, .help = "the private key of that certificate"},                 \
-    {"sni", 0, OPTION_OWN, "NAME", .take = reach_take, .help = "that a server's certificate must have (its host)"},    \
+    {"key", 0, OPTION_OWN, "FILE", .take = reach_take, .help = "the private key of --cert"},                           \
+    {"sni", 0, OPTION_OWN, "NAME", .take = reach_take,                                                                 \
+     .help = "the name that a server's certificate must have (default: the server's host)"},                           \
     {"user", 0, OPTION_OWN, "NAME", .take = reach_take,                                                                \
-     .help = "to log in as, or LOCKSTEP_CLI_USER; the password is taken from REDISCLI_AUTH"}
+     .help = "the user to log in as; the password is taken from REDISCLI_AUTH (default: the variable "                 \
+             "LOCKSTEP_CLI_USER)"}
 /* clang-format on */
 const char *reach_take(void *field, const struct option *option, const char *value);
 const char *reach_take_port(void *field, const struct option *option, const char *value);

@@ -162,7 +162,7 @@ static int replay_run(int argc, char **argv)
 
 static const struct option options[] = {
     {"print", 0, OPTION_OWN, "A..B", 0, 0, .take = take_steps,
-     .help = "also prints the steps from A to B, counted from 1, with their effects; A.. prints all from A on"},
+     .help = "also print the steps from A to B, counted from 1, with their effects; A.. prints all from A on"},
     {0}};
 
 const struct subcommand cli_replay = {

@@ -162,13 +162,15 @@ static int run(int argc, char **argv)
 #define AT(field) OPTION_AT(struct arguments, field)
 
 static const struct option options[] = {
-    {"all", 0, OPTION_ON, NULL, AT(all), .help = "every scenario that came with the program"},
+    {"all", 0, OPTION_ON, NULL, AT(all), .help = "run every scenario that came with the program"},
     {"break", 0, OPTION_OWN, "LIST", 0, 0, .take = take_breaks,
-     .help = "rules to switch off besides the script's own, to see that it disagrees then"},
-    {"seed", 0, OPTION_OWN, "S", 0, 0, .take = take_seed, .help = "of what is still drawn, in place of the script's"},
-    {"quiet", 0, OPTION_ON, NULL, AT(quiet), .help = "one line a scenario"},
+     .help = "rules to switch off in addition to the script's own, to see that the scenario then fails"},
+    {"seed", 0, OPTION_OWN, "S", 0, 0, .take = take_seed,
+     .help = "the seed for what the script leaves to chance, in place of its own"},
+    {"quiet", 0, OPTION_ON, NULL, AT(quiet), .help = "print one line for each scenario"},
     {"run", 0, OPTION_NUMBER, "N", AT(run), 1, 1000,
-     .help = "which run pictures show, where a script sets up several groups (default: the one that goes wrong; a diagram shows several)"},
+     .help = "which run the pictures show, if a script sets up several groups (default: the one that goes wrong; a "
+             "diagram shows several)"},
     PICTURE_OPTIONS("run", struct arguments, pictures),
     {0}};
 

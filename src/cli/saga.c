@@ -260,7 +260,7 @@ static const struct option options[] = {
     {"overdue", 0, OPTION_SECONDS, "TIME", AT(overdue_ns), 0, 365 * 86400 * NS_PER_S,
      .help = "list a saga that has waited this long for a worker"},
     {"limit", 0, OPTION_NUMBER, "N", AT(limit), 1, 10000, .help = "how many sagas of each name to list"},
-    {"output", 'o', OPTION_WORD, "table|json", AT(json), .help = "of list and show"},
+    {"output", 'o', OPTION_WORD, "table|json", AT(json), .help = "the output format of `list` and `show`"},
     REACH_OPTIONS,
     {0}};
 

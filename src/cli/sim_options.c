@@ -173,57 +173,62 @@ enum {
 }; /* so many of them change what happens in a run, so they belong to the command that replays it */
 
 static const struct option sim_table[] = {
-    {"nodes", 0, OPTION_NUMBER, "N", AT(campaign.world.node_count), 1, NODES_MAX, .help = "nodes"},
+    {"nodes", 0, OPTION_NUMBER, "N", AT(campaign.world.node_count), 1, NODES_MAX, .help = "how many nodes there are"},
     {"founders", 0, OPTION_NUMBER, "N", AT(campaign.world.founders), 0, NODES_MAX,
-     .help = "only so many of the nodes found the group; the others join, and its members and leader are changed again and again (default: all, for good)"},
+     .help = "how many of the nodes found the group; the others join, and members and leader then change again and "
+             "again (default: all, and the members never change)"},
     {"mirror", 0, OPTION_YES_NO, "yes|no", AT(campaign.world.mirrored),
-     .help = "each node has its data on two disks, of which one at a time fails, decays or is replaced; no node loses both"},
+     .help = "give each node two disks, of which one at a time fails, decays or is replaced; no node loses both"},
     {"gateways", 0, OPTION_NUMBER, "N", AT(campaign.world.gateways), 0, NODES_MAX - 1,
-     .help = "processes beside the nodes through which all clients ask: they believe an answer when enough members gave "
-             "the same (default: clients ask the nodes)"},
-    {"vote", 0, OPTION_OWN, "3", AT(campaign.world.vote), .take = take_vote,
-     .help = "gateways of a protocol that masks crashes compare so many answers (default: they believe the first); then "
-             "wrong answers are the faults that `value` draws"},
+     .help = "how many gateways the clients go through; a gateway accepts a reply when enough members agree on it "
+             "(default: none)"},
+    {"vote", 0, OPTION_OWN, "N", AT(campaign.world.vote), .take = take_vote,
+     .help = "how many replies a gateway compares under a protocol that tolerates only crashes; the fault `value` then "
+             "draws wrong replies (default: it accepts the first)"},
     {"service", 0, OPTION_OWN, "NAME", AT(campaign.world), .take = take_service,
-     .help = "desk, in the place of kv: clients wait and listen, and the service calls another group and a connector"},
+     .help = "with `desk`, run an example service in place of kv; its clients wait and listen, and it calls another "
+             "group and an outside system"},
     {"workload", 0, OPTION_OWN, "NAME", AT(campaign.world), .take = take_workload,
-     .help = "what clients ask: strings (the default); all, which draws commands of all families; "
-             "transactions, over three groups; locks, with fenced writes; names, which "
-             "runs the name service in the place of kv, and speaks etcd's API; or mqtt, which runs the broker"},
+     .help = "what clients send; `strings`, `all` for commands of all families, `transactions` over three groups, "
+             "`locks` with fenced writes, `names` for the name service and etcd's API in place of kv, or `mqtt` for "
+             "the broker (default: strings)"},
     {"increments", 0, OPTION_ON, NULL, AT(campaign.world.increments),
-     .help = "nodes write incremental checkpoints of kv, as real ones do only when they have much data"},
+     .help = "write incremental checkpoints of kv, as real nodes do only when they have much data"},
     {"scrub", 0, OPTION_WORD, "no|yes|rot", AT(campaign.world.scrub),
-     .help = "the nodes scrub without pause, and each false alarm is a violation; with rot, bits of their memory and "
-             "files flip too"},
+     .help = "scrub without pause, and count each false alarm as a violation; with `rot`, bits of the nodes' memory "
+             "and files flip too"},
     {"fronts", 0, OPTION_OWN, "LIST", AT(campaign.world.fronts), .take = take_fronts,
-     .help = "fronts that each node runs beside RESP, separated by commas, each followed by any OPTION=VALUE; only "
-             "the workloads names and mqtt send them requests"},
+     .help = "the fronts that each node runs in addition to RESP, separated by commas, each followed by any "
+             "OPTION=VALUE; only the workloads names and mqtt send them requests"},
     {"detector", 0, OPTION_OWN, "NAME", AT(campaign.world.detector), .take = take_detector,
-     .help = "the failure detector that each node lives by, as that of `lockstep server` (default: silence)"},
+     .help = "the nodes' failure detector, as for `lockstep server` (default: silence)"},
     {"with", 0, OPTION_OWN, "NAME=VALUE", AT(campaign.world.settings), .take = take_setting,
      .help = "a setting of the protocol, as after WITH in GROUP.CREATE; give the option once for each setting"},
-    {"clients", 0, OPTION_NUMBER, "N", AT(campaign.world.client_count), 1, CLIENTS_MAX, .help = "simulated clients"},
+    {"clients", 0, OPTION_NUMBER, "N", AT(campaign.world.client_count), 1, CLIENTS_MAX,
+     .help = "how many simulated clients there are"},
     {"time", 0, OPTION_SECONDS, "TIME", AT(campaign.world.time_ns), 100 * NS_PER_MS, 24 * 3600 * NS_PER_S,
-     .help = "virtual time of a run: 500ms, 60s, 5m"},
+     .help = "the virtual time of a run, such as 500ms or 5m"},
     {"faults", 0, OPTION_OWN, "LIST", 0, 0, .take = take_faults,
-     .help = "comma-separated, or all, or none (default: all that the protocol claims to survive)"},
+     .help = "the kinds of faults, separated by commas, or `all` or `none`; `lockstep help sim` lists them (default: "
+             "all that the protocol claims to survive)"},
     {"k", 0, OPTION_NUMBER, "N", AT(campaign.world.k), 1, NODES_MAX,
-     .help = "members that may be faulty at once (default: as many as the protocol masks)"},
+     .help = "how many members may be faulty at once (default: as many as the protocol tolerates)"},
     {"dead", 0, OPTION_NUMBER, "N", AT(campaign.world.dead), 1, NODES_MAX,
-     .help = "members that die for ever when everything else heals"},
+     .help = "how many members stay down when all other faults end"},
     {"break", 0, OPTION_OWN, "LIST", AT(campaign.world), .take = take_breaks,
      .help = "rules to switch off, to see that the violation is found: raft:vote-not-stored or, without the prefix, "
              "vote-not-stored (`--break help` lists them)"},
     {"features", 0, OPTION_OWN, "LIST", AT(campaign.features), .take = take_features,
-     .help = "all: each seed draws its own mix of shards, replicas, queues, etcd, MQTT, backups and more; or a "
-             "comma-separated list of the features that every run has"},
-    {"seed", 0, OPTION_OWN, "S", AT(campaign), .take = take_seeds, .help = "one run (1)"},
-    {"seeds", 0, OPTION_OWN, "A..B", AT(campaign), .take = take_seeds, .help = "a run for each seed, both included"},
-    {"jobs", 0, OPTION_NUMBER, "N", AT(campaign.jobs), 1, JOBS_MAX, .help = "processes that share the seeds"},
+     .help = "the features that every run has, separated by commas; with `all`, each seed draws its own mix of shards, "
+             "replicas, queues, etcd, MQTT, backups and more"},
+    {"seed", 0, OPTION_OWN, "S", AT(campaign), .take = take_seeds, .help = "run this one seed (default: 1)"},
+    {"seeds", 0, OPTION_OWN, "A..B", AT(campaign), .take = take_seeds,
+     .help = "run each seed from A to B, both included"},
+    {"jobs", 0, OPTION_NUMBER, "N", AT(campaign.jobs), 1, JOBS_MAX, .help = "how many processes share the seeds"},
     {"resume", 0, OPTION_TEXT, "FILE", AT(campaign.journal_path), 1,
-     .help = "keeps what was done in FILE; after an interruption the same command goes on"},
+     .help = "record the progress in FILE, so that the same command continues after an interruption"},
     {"shrink", 0, OPTION_TEXT, "FILE", AT(shrink_path), 1,
-     .help = "makes the failing run of --seed small and writes it to FILE as a scenario script"},
+     .help = "shrink the failing run of --seed, and write it to FILE as a scenario script"},
     {"history", 0, OPTION_TEXT, "FILE", AT(history.path), 1,
      .help = "write what the clients of one seed saw, one event a line, for `lockstep check FILE`"},
     {"hash", 0, OPTION_ON, NULL, AT(campaign.print_hashes), .help = "print the hash of all events of each run"},

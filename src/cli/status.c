@@ -542,14 +542,14 @@ static int status(int argc, char **argv)
 
 static const struct option options[] = {
     ADDRESS_OPTIONS,
-    {"group", 'g', OPTION_TEXT, "NAME", OPTION_AT(struct wish, group), 1, .help = "this one only"},
+    {"group", 'g', OPTION_TEXT, "NAME", OPTION_AT(struct wish, group), 1, .help = "show only this group"},
     {"clocks", 0, OPTION_ON, NULL, OPTION_AT(struct wish, clocks),
      .help = "show each node's offset, drift and error bound against the other clocks instead"},
     {"can-stop", 0, OPTION_NUMBER, "NODE", OPTION_AT(struct wish, can_stop), 1, 999999999,
      .help = "say only whether all groups keep a quorum if this node is stopped now, and if not, why"},
     {"wait", 0, OPTION_SECONDS, "TIME", OPTION_AT(struct wish, wait_ns), 0, 86400 * NS_PER_S,
      .help = "keep asking until the exit status would be 0, for at most this long"},
-    {"output", 'o', OPTION_WORD, "table|json", OPTION_AT(struct wish, json), .help = "for people or for programs"},
+    {"output", 'o', OPTION_WORD, "table|json", OPTION_AT(struct wish, json), .help = "the output format"},
     REACH_OPTIONS,
     {0}};
 

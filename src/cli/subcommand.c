@@ -177,8 +177,8 @@ static void help_print(const struct subcommand *command, const void *into)
         if (option == command->options)
             putchar('\n');
         option_print(into, option, value, sizeof value);
-        bool shown = !stands_alone(option) && value[0] != '\0';
-        snprintf(text, sizeof text, "%s%s%s%s%s%s", option->help, shown ? " (" : "", shown ? value : "",
+        bool shown = !stands_alone(option) && value[0] != '\0' && strstr(option->help, "(default: ") == NULL;
+        snprintf(text, sizeof text, "%s%s%s%s%s%s", option->help, shown ? " (default: " : "", shown ? value : "",
                  shown ? ")" : "", option->also != NULL ? "; also --" : "", option->also != NULL ? option->also : "");
         label_print(option, label);
         int at = printf("  %s", label);

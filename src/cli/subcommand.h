@@ -2,7 +2,7 @@
  * all come from the same table.
  *
  *     static const struct option options[] = {
- *         {"port", 'p', OPTION_NUMBER, "PORT", OPTION_AT(struct wish, port), 1, 65535, .help = "of any node"},
+ *         {"port", 'p', OPTION_NUMBER, "PORT", OPTION_AT(struct wish, port), 1, 65535, .help = "a node's port"},
  *         {0}};
  *     const struct subcommand cli_status = {"status", "show a cluster", status, .about = "…", .options = options};
  *

@@ -294,19 +294,20 @@ static void destroy(void *front)
 
 const struct front_kind dns_front_kind = {
     .name = "dns",
-    .port = {"dns-port", "PORT", NULL, "answers DNS queries, over UDP and TCP on the host of --listen"},
+    .port = {"dns-port", "PORT", NULL, "the port for DNS queries over UDP and TCP, on the host of --listen"},
     .options = {[DNS_OPTION_DOMAIN] = {"dns-domain", "NAME,...", "lockstep",
-                                       "the zones for which it answers; the first has the names of nodes and leaders"},
+                                       "the zones for which the node answers; the first has the names of nodes and "
+                                       "leaders"},
                 [DNS_OPTION_USER] = {"dns-user", "USER", NULL,
-                                     "queries see the keys that this user may read, and need no password; without it "
-                                     "they see those of default, as long as that needs none"},
+                                     "the user whose readable keys DNS queries see, without a password; otherwise they "
+                                     "see those of the user `default`, as long as that needs no password"},
                 [DNS_OPTION_MAX_AGE] = {"dns-max-age", "SECONDS", "3600",
-                                        "for how long it answers from its own copy while it reaches no quorum"},
+                                        "how long the node answers from its own copy while it reaches no quorum"},
                 [DNS_OPTION_NEGATIVE_TTL] = {"dns-negative-ttl", "SECONDS", "0",
-                                             "for how long resolvers may remember that a name or record is missing"},
+                                             "how long resolvers may remember that a name or record is missing"},
                 [DNS_OPTION_RATE] = {"dns-rate", "N", "0",
-                                     "queries a second over UDP from one machine; further ones are sent to TCP. 0: no "
-                                     "limit"}},
+                                     "how many queries one machine may send per second over UDP; further ones are told "
+                                     "to use TCP. 0 means no limit"}},
     .connections_max = DNS_CONNECTIONS_MAX,
     .check = check,
     .create = create,

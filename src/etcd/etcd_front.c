@@ -321,22 +321,24 @@ static void figures(const void *state, struct front_figure out[FRONT_FIGURES_MAX
 
 const struct front_kind etcd_front_kind = {
     .name = "etcd",
-    .port = {"etcd-port", "PORT", NULL, "serves etcd's v3 API on the host of --listen"},
+    .port = {"etcd-port", "PORT", NULL, "the port for etcd's v3 API, on the host of --listen"},
     /* Clients of gRPC offer only h2, so one that offers both wants JSON. */
-    .tls = {.port = {"etcd-tls-port", "PORT", NULL, "the same under TLS; a client's certificate names its user"},
+    .tls = {.port = {"etcd-tls-port", "PORT", NULL,
+                     "the port for etcd's v3 API with TLS; a client's certificate names its user"},
             .protocols = "\010http/1.1\002h2",
             .refusal = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\nthis port takes TLS only; use https://\n",
             .secured = secured},
     .options = {[ETCD_OPTION_PROTOCOL] = {"etcd-protocol", "NAME", NULL,
-                                          "the protocol of the group names, if this node creates it: raft, paxos or "
-                                          "pbft; without it, that of the cluster"},
+                                          "the protocol of the group `names`, if this node creates it: raft, paxos or "
+                                          "pbft (default: that of the cluster)"},
                 [ETCD_OPTION_PROGRESS] = {"etcd-progress-ms", "N", "5000",
                                           "milliseconds between progress notifications to an idle watch that asks for "
                                           "them"},
                 [ETCD_OPTION_HISTORY] = {"etcd-history", "N", "1000000",
-                                         "older revisions than the last N are compacted; 0: only clients compact"},
+                                         "how many revisions to keep; older ones are compacted. With 0, only clients "
+                                         "compact"},
                 [ETCD_OPTION_TOKEN_TTL] = {"etcd-token-ttl", "SECONDS", "300",
-                                           "for how long after a login at this node its token begins new calls"}},
+                                           "how long the token from a login at this node is valid for new calls"}},
     .connections_max = ETCD_CONNECTIONS_MAX,
     .check = check,
     .create = create,

@@ -154,18 +154,19 @@ _Static_assert(9 + BROKER_DROP_COUNT <= FRONT_FIGURES_MAX, "there is room for al
 
 const struct front_kind mqtt_front_kind = {
     .name = "mqtt",
-    .port = {"mqtt-port", "PORT", NULL, "serves MQTT 3.1.1 and 5 on the host of --listen"},
-    .tls = {.port = {"mqtt-tls-port", "PORT", NULL, "the same under TLS; a client's certificate names its user"},
+    .port = {"mqtt-port", "PORT", NULL, "the port for MQTT 3.1.1 and 5, on the host of --listen"},
+    .tls = {.port = {"mqtt-tls-port", "PORT", NULL,
+                     "the port for MQTT with TLS; a client's certificate names its user"},
             .protocols = "\004mqtt",
             .secured = secured},
     .options = {[OPTION_PROTOCOL] = {"mqtt-protocol", "NAME", NULL,
-                                     "the protocol of the group mqtt, if this node creates it: raft, paxos or pbft; "
-                                     "without it, that of the cluster"},
+                                     "the protocol of the group `mqtt`, if this node creates it: raft, paxos or pbft "
+                                     "(default: that of the cluster)"},
                 [OPTION_QUEUE] = {"mqtt-queue-max", "N", "100000",
-                                  "messages that may wait for one session; newer ones are dropped and counted"},
+                                  "how many messages may wait for one session; newer ones are dropped and counted"},
                 [OPTION_KEEP_ALIVE] = {"mqtt-keep-alive-max", "SECONDS", "0",
-                                       "clients of MQTT 5 that want a longer keep-alive, or none, get this one; 0: they "
-                                       "choose"}},
+                                       "the keep-alive that MQTT 5 clients get if they ask for a longer one, or for "
+                                       "none; with 0, they choose"}},
     .connections_max = MQTT_CONNECTIONS_MAX,
     .check = check,
     .create = create,

@@ -87,16 +87,16 @@ static const char *pieces_take(void *field, const struct option *option, const c
 static const struct option options[] = {
     {"follow", 0, OPTION_ON, NULL, AT(follow), .help = "go on saving once a second, until Ctrl-C"},
     {"hold", 0, OPTION_TIME, "TIME", AT(hold_ns), NS_PER_MS, MARKER_HOLD_MS_MAX * NS_PER_MS,
-     .help = "that writes may wait for a point over several groups"},
+     .help = "how long writes may be delayed to get a restore point across several groups, at most 1s"},
     {"pieces", 0, OPTION_OWN, "K+M", AT(form), .take = pieces_take,
      .help = "save to K+M files or directories, any K of which restore it"},
     SECRET_OPTIONS(struct backup_wish),
     {"new-file-every", 0, OPTION_OWN, "AGE", AT(new_file_ns), .take = age_take,
-     .help = "in directories: begin a new file when the newest is that old, such as 1d"},
+     .help = "when saving to a directory, begin a new file when the newest is this old, such as 1d"},
     {"keep", 0, OPTION_OWN, "AGE", AT(keep_ns), .take = age_take,
-     .help = "and delete the files that are not needed to go back that far, such as 30d"},
+     .help = "with --new-file-every, delete the files that are not needed to go back this far, such as 30d"},
     REMOTE_OPTIONS(struct backup_wish),
-    {"output", 'o', OPTION_WORD, "table|json", AT(json), .help = "of check"},
+    {"output", 'o', OPTION_WORD, "table|json", AT(json), .help = "the output format of `check`"},
     {0}};
 
 const struct subcommand cli_backup = {

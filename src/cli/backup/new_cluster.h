@@ -20,11 +20,11 @@ struct new_cluster_wish {
 /* clang-format off */
 #define NEW_CLUSTER_OPTIONS(type)                                                                                      \
     {"data", 0, OPTION_TEXT, "DIR", OPTION_AT(type, cluster.data), 1,                                                  \
-     .help = "new or empty; it gets the data directories node-1, node-2, ..."},                                        \
+     .help = "a new or empty directory, which gets the data directories node-1, node-2 and so on"},                    \
     {"nodes", 0, OPTION_NUMBER, "N", OPTION_AT(type, cluster.nodes), 1, ROSTER_NODES_MAX,                              \
-     .help = "of the new cluster; else as many as the former had"},                                                    \
+     .help = "how many nodes the new cluster has (default: as many as the former one)"},                               \
     {"protocol", 0, OPTION_TEXT, "PROTOCOL", OPTION_AT(type, cluster.protocol), 1,                                     \
-     .help = "raft, paxos or pbft; else that of the former"}
+     .help = "the new cluster's protocol: raft, paxos or pbft (default: that of the former one)"}
 /* clang-format on */
 
 /* Refuses what it can before any work is done. All is made in DATA/unfinished, which goes when the process ends. */

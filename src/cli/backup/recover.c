@@ -296,7 +296,7 @@ static const struct option options[] = {
     {"former-nodes", 0, OPTION_OWN, "ID,...", OPTION_AT(struct wish, former), .take = take_nodes,
      .help = "all nodes of the former cluster, the lost ones too"},
     {"former-maxmemory", 0, OPTION_BYTES, "SIZE", OPTION_AT(struct wish, memory_bytes_max), 0, INT64_MAX,
-     .help = "under pbft: its --maxmemory, so that what it refused stays refused"},
+     .help = "the --maxmemory of a former PBFT cluster, so that the writes that it refused stay refused"},
     {"empty", 0, OPTION_LIST, "GROUP,...", OPTION_AT(struct wish, empty), 1,
      .help = "groups and shards that may begin empty, since none of their members is left"},
     {"at-point", 0, OPTION_ON, NULL, OPTION_AT(struct wish, cluster.at_one_point),

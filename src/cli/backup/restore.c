@@ -152,7 +152,7 @@ static int restore(int argc, char **argv)
 static const struct option options[] = {
     NEW_CLUSTER_OPTIONS(struct wish),
     {"at", 0, OPTION_OWN, "TIME", OPTION_AT(struct wish, at_ns), .take = time_take,
-     .help = "leave out what was written later: 2027-01-31T14:05:09Z, or seconds since 1970"},
+     .help = "leave out what was written after this time, given as 2027-01-31T14:05:09Z or in seconds since 1970"},
     SECRET_OPTIONS(struct wish),
     {0}};
 

@@ -165,7 +165,7 @@ static int lessons(int argc, char **argv)
 
 static const struct option options[] = {
     {"html", 0, OPTION_TEXT, "DIR", AT(site), 1,
-     .help = "run the lessons that are found, and write them there as a site with pictures and traces"},
+     .help = "run the lessons that are found, and write them to DIR as a site with pictures and traces"},
     {"folder", 0, OPTION_TEXT, "DIR", AT(folder), 1,
      .help = "take the scenarios of this folder (default: those that came with the program)"},
     {"coverage", 0, OPTION_ON, NULL, AT(coverage),

@@ -18,12 +18,13 @@ enum { LINE_SIZE = 1024, TIMEOUT_S = 600, QUIET_MS = 500, BATCH_GOALS = 32 };
 
 const struct option pursuit_options[] = {
     ADDRESS_OPTIONS,
-    {"group", 'g', OPTION_TEXT, "NAME", AT(group), 1, .help = "in this group only"},
+    {"group", 'g', OPTION_TEXT, "NAME", AT(group), 1, .help = "change only this group"},
     {"k", 0, OPTION_TEXT, "N", AT(k), 1, .only = "member",
-     .help = "failures that the changed groups are to mask; without it, a change that would mask fewer is refused"},
+     .help = "how many failures the changed groups are to tolerate; without it, a change after which they would "
+             "tolerate fewer is refused"},
     {"timeout", 0, OPTION_SECONDS, "TIME", AT(timeout_ns), NS_PER_MS, 86400 * NS_PER_S,
-     .help = "to wait for one group; its plan goes on after that"},
-    {"output", 'o', OPTION_WORD, "table|json", AT(json), .only = "member", .help = "of list"},
+     .help = "how long to wait for each group; the cluster goes on with the change after that"},
+    {"output", 'o', OPTION_WORD, "table|json", AT(json), .only = "member", .help = "the output format of `list`"},
     REACH_OPTIONS,
     {0}};
 

@@ -286,9 +286,10 @@ static int site(int argc, char **argv)
 static const struct option options[] = {
     ADDRESS_OPTIONS,
     {"k", 0, OPTION_TEXT, "N", OPTION_AT(struct pursuit, k), 1,
-     .help = "failures that the groups are to mask at most; without it, a site that would mask fewer is refused"},
+     .help = "lower the number of failures that the groups tolerate to at most N; without it, a site that would "
+             "tolerate fewer than now is refused"},
     {"timeout", 0, OPTION_SECONDS, "TIME", OPTION_AT(struct pursuit, timeout_ns), NS_PER_MS, 86400 * NS_PER_S,
-     .help = "to wait for one group; its plan goes on after that"},
+     .help = "how long to wait for each group; the cluster goes on with the change after that"},
     REACH_OPTIONS,
     {0}};
 

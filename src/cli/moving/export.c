@@ -207,8 +207,8 @@ static int run(int argc, char **argv)
 
 static const struct option options[] = {
     {"for", 0, OPTION_WORD, "redis|valkey|redis8", OPTION_AT(struct exporting, target),
-     .help = "Redis 7.0 and all later ones; Valkey 9, whose files also hold deadlines of fields; or Redis 8.8, whose "
-             "files hold everything but queues"},
+     .help = "who is to load the file; `redis` is Redis 7.0 or later, `valkey` is Valkey 9, whose files also hold the "
+             "deadlines of fields, and `redis8` is Redis 8.8, whose files hold everything but queues"},
     REMOTE_OPTIONS(struct exporting),
     {0}};
 

@@ -86,16 +86,17 @@ static int run(int argc, char **argv)
 
 static const struct option options[] = {
     {"from", 0, OPTION_TEXT, "URL", OPTION_AT(struct wish, from), 1,
-     .help = "redis://[[USER]:PASSWORD@]HOST[:PORT] of a Redis to copy and follow, or of any node of a Redis Cluster; "
-             "rediss:// with TLS; etcd:// or etcds:// for an etcd; the password may be in IMPORT_AUTH"},
+     .help = "a running server to copy and follow; redis://[[USER]:PASSWORD@]HOST[:PORT] is a Redis or any node of a "
+             "Redis Cluster, and etcd:// is an etcd. Use rediss:// or etcds:// for TLS. The password may also be in "
+             "IMPORT_AUTH"},
     {"from-cacert", 0, OPTION_TEXT, "FILE", OPTION_AT(struct wish, from_reach.cacert), 1,
-     .help = "as --cacert, for that source"},
+     .help = "like --cacert, for the server of --from"},
     {"from-cert", 0, OPTION_TEXT, "FILE", OPTION_AT(struct wish, from_reach.cert), 1,
-     .help = "as --cert, for that source"},
+     .help = "like --cert, for the server of --from"},
     {"from-key", 0, OPTION_TEXT, "FILE", OPTION_AT(struct wish, from_reach.key), 1,
-     .help = "as --key, for that source"},
+     .help = "like --key, for the server of --from"},
     {"from-sni", 0, OPTION_TEXT, "NAME", OPTION_AT(struct wish, from_reach.sni), 1,
-     .help = "as --sni, for that source"},
+     .help = "like --sni, for the server of --from"},
     {"replace", 0, OPTION_ON, NULL, OPTION_AT(struct wish, replace), .help = "delete all keys and functions of the cluster first"},
     {"skip-unsupported", 0, OPTION_ON, NULL, OPTION_AT(struct wish, skip_unsupported),
      .help = "leave out and list what lockstep cannot hold: arrays, vector sets, modules' keys, databases above 15, "

@@ -23,7 +23,7 @@ struct remote {
 #define REMOTE_OPTIONS(type)                                                                                           \
     ADDRESS_OPTIONS,                                                                                                   \
     {"patience", 0, OPTION_SECONDS, "TIME", OPTION_AT(type, remote.patience_ns), NS_PER_S, 86400 * NS_PER_S,           \
-     .help = "with a server that is gone or has no leader"},                                                        \
+     .help = "how long to keep trying while a server is unreachable or has no leader"},                                \
     REACH_OPTIONS
 /* clang-format on */
 

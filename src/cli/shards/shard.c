@@ -151,11 +151,11 @@ static int shard(int argc, char **argv)
 
 static const struct option options[] = {
     ADDRESS_OPTIONS,
-    {"into", 0, OPTION_NUMBER, "N", AT(into), 1, DIRECTORY_GROUPS_MAX, .help = "how many shards a split is to give"},
-    {"dry-run", 0, OPTION_ON, NULL, AT(dry_run), .help = "print the steps of rebalance, and take none"},
+    {"into", 0, OPTION_NUMBER, "N", AT(into), 1, DIRECTORY_GROUPS_MAX, .help = "how many shards `split` is to produce"},
+    {"dry-run", 0, OPTION_ON, NULL, AT(dry_run), .help = "print the steps of `rebalance` without taking them"},
     {"timeout", 0, OPTION_SECONDS, "TIME", AT(client.timeout_ns), NS_PER_MS, 86400 * NS_PER_S,
-     .help = "to wait for a change; the cluster goes on with it after that"},
-    {"output", 'o', OPTION_WORD, "table|json", AT(json), .help = "of what it prints at the end"},
+     .help = "how long to wait for a change; the cluster goes on with it after that"},
+    {"output", 'o', OPTION_WORD, "table|json", AT(json), .help = "the format of what is printed at the end"},
     REACH_OPTIONS,
     {0}};
 

@@ -304,9 +304,9 @@ static int scrub(int argc, char **argv)
 static const struct option options[] = {
     TERMINAL_OPTIONS,
     {"rate", 0, OPTION_BYTES, "SIZE", OPTION_AT(struct wish, rate_bytes), SCRUB_RATE_BYTES_MIN, SCRUB_RATE_BYTES_MAX,
-     .help = "that each node reads and compares in a second (default: its --scrub-rate)"},
+     .help = "how much each node reads and compares per second (default: its --scrub-rate)"},
     {"patience", 0, OPTION_SECONDS, "TIME", OPTION_AT(struct wish, patience_ns), NS_PER_S, 86400 * NS_PER_S,
-     .help = "give up after so long without any progress (default: 30s)"},
+     .help = "give up after so long without any progress"},
     {0}};
 
 const struct subcommand cli_scrub = {

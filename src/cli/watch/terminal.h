@@ -15,8 +15,7 @@ struct terminal_wish {
 /* clang-format off */
 #define TERMINAL_OPTIONS                                                                                               \
     ADDRESS_OPTIONS,                                                                                                   \
-    {"output", 'o', OPTION_WORD, "table|json", OPTION_AT(struct terminal_wish, json),                                  \
-     .help = "for people or for programs"},                                                                            \
+    {"output", 'o', OPTION_WORD, "table|json", OPTION_AT(struct terminal_wish, json), .help = "the output format"},    \
     REACH_OPTIONS
 /* clang-format on */
 

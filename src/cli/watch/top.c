@@ -279,9 +279,9 @@ static int top(int argc, char **argv)
 
 static const struct option options[] = {
     {"interval", 0, OPTION_SECONDS, "TIME", OPTION_AT(struct wish, interval_ns), 100 * NS_PER_MS, 3600 * NS_PER_S,
-     .help = "between two looks"},
+     .help = "the time between two updates"},
     {"count", 'n', OPTION_NUMBER, "N", OPTION_AT(struct wish, count), 1, UINT32_MAX,
-     .help = "print so many looks one below the other, and end"},
+     .help = "print so many updates, one below the other, and exit"},
     TERMINAL_OPTIONS,
     {0}};
 
