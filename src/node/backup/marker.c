@@ -141,8 +141,10 @@ static void close_round(struct member *member, enum marker_phase phase)
     marking->news = true;
     member->releasing = true;
     for (struct span rest = buffer_span(&held); stream_next(&rest, &delivery);)
-        member_execute_bundle(member, &(struct effect_deliver){.index = delivery.index, .time_ns = delivery.time_ns},
-                              delivery.bundle);
+        member_execute_bundle(
+            member,
+            &(struct effect_deliver){.index = delivery.index, .time_ns = delivery.time_ns, .bundle = delivery.bundle},
+            delivery.bundle);
     member->releasing = false;
     buffer_free(&held);
 }

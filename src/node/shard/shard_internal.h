@@ -89,7 +89,7 @@ bool heir_is_early(const struct member *heir);
 /* When it needs its next turn. */
 int64_t twin_next_ns(const struct member *twin);
 /* At the end of a batch in which the service has executed SPLIT_NOW. */
-void member_divide(struct member *member, int64_t time_ns);
+void member_divide(struct member *member, const struct effect_deliver *deliver);
 
 /* split_turn.c */
 void member_split_turn(struct member *member);
@@ -99,6 +99,8 @@ void member_count_turn(struct member *member);
 bool member_splits(const struct member *member);
 /* Does this node know that the latest heir of that parent has committed an entry? */
 bool heir_has_committed(const struct member *parent);
+/* The starts that the first SPLIT_NOW in that bundle names (member_untold_starts). */
+struct span split_named_starts(struct span bundle);
 /* Hands in a command of a split. False: there is no room for it now. */
 bool split_say(struct member *in, uint16_t op, const uint32_t *numbers, uint32_t count, uint64_t cookie);
 

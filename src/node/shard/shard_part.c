@@ -184,7 +184,7 @@ static void after_bundle(struct member *member, const struct effect_deliver *del
     if (shard == NULL || (shard->split.heir == 0 && !shard->has_range && splitting_of(member)->heir == 0))
         return;
     if (shard->due.count > 0)
-        member_divide(member, deliver->time_ns);
+        member_divide(member, deliver);
     else if (shard->born != 0 && deliver->index == shard->born + 1)
         wake_parent(member);
     look_again(member);

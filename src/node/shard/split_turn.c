@@ -141,18 +141,58 @@ static uint16_t op_due(struct member *member, const struct directory_group *heir
 
 /* ---- saying it ---- */
 
+/* A member that is down may have begun a new life without a command in the parent. The heir must know that this life is
+ * older than itself, or the member would begin as one that forgot. */
+static bool say_now(struct member *parent, const struct directory_group *heir)
+{
+    uint8_t bytes[UNTOLD_STARTS_BYTES_MAX];
+    struct span starts = member_untold_starts(parent, bytes);
+    uint32_t numbers[2 + DIRECTORY_MEMBERS_MAX + 1 + sizeof bytes / 4] = {heir->number, heir->shard.first_slot};
+    memcpy(numbers + 2, heir->members, heir->member_count * sizeof *numbers);
+    uint32_t count = 2 + heir->member_count;
+    if (starts.size > 0)
+        numbers[count++] = 0;
+    for (const uint8_t *at; (at = span_take(&starts, 4)) != NULL;)
+        numbers[count++] = load_u32(at);
+    return split_say(parent, OP_SPLIT_NOW, numbers, count, NODE_COOKIE_OWN);
+}
+
+static struct span starts_behind_members(struct span arguments)
+{
+    struct span rest;
+    if (!argument_next(&arguments, &rest) || span_take(&rest, 8) == NULL) /* the heir and its first slot */
+        return (struct span){0};
+    for (const uint8_t *at; (at = span_take(&rest, 4)) != NULL;)
+        if (load_u32(at) == 0)
+            return rest;
+    return (struct span){0};
+}
+
+struct span split_named_starts(struct span bundle)
+{
+    struct bundle opened;
+    struct command command;
+    if (!bundle_open(bundle, &opened))
+        return (struct span){0};
+    for (struct span rest = opened.commands; command_next(&rest, &command);)
+        if (command.op == OP_SPLIT_NOW)
+            return starts_behind_members(command.arguments);
+    return (struct span){0};
+}
+
 static bool say(struct member *member, uint16_t op, const struct directory_group *heir)
 {
     const struct kv_split *split = &splitting_of(member)->shard->split;
-    uint32_t numbers[2 + DIRECTORY_MEMBERS_MAX] = {split->heir, split->phase == SPLIT_CONFIRMED};
+    uint32_t numbers[2] = {split->heir, split->phase == SPLIT_CONFIRMED};
+    if (op == OP_SPLIT_NOW)
+        return say_now(member, heir);
     if (op == OP_SPLIT_END)
         return split_say(member->node->members[0], op, numbers, 2, NODE_COOKIE_OWN);
     if (op == OP_SPLIT_CONFIRM || op == OP_SPLIT_SHED)
         return split_say(member, op, numbers, 1, NODE_COOKIE_OWN);
     numbers[0] = heir->number;
     numbers[1] = heir->shard.first_slot;
-    memcpy(numbers + 2, heir->members, heir->member_count * sizeof *numbers);
-    return split_say(member, op, numbers, op == OP_SPLIT_NOW ? 2 + heir->member_count : 2, NODE_COOKIE_OWN);
+    return split_say(member, op, numbers, 2, NODE_COOKIE_OWN);
 }
 
 /* Pieces are dropped one after the other. NOW comes again soon, since the shard is closed while it waits. */

@@ -231,9 +231,9 @@ bool heir_is_early(const struct member *heir)
 }
 
 /* The state has become that of an heir: this member's own, or that of one of its ancestors. */
-static void be_born(struct member *twin, uint32_t leader, int64_t time_ns)
+static void be_born(struct member *twin, uint32_t leader, struct span starts, int64_t time_ns)
 {
-    member_found_heir(twin, leader, time_ns);
+    member_found_heir(twin, leader, starts, time_ns);
     parts_on_member(twin, MEMBER_DIVIDED);
     uint32_t level = twin->sessions.level;
     if (!rule_is_off(twin->spec, SHARD_SESSIONS_INHERITED))
@@ -246,8 +246,15 @@ static void be_born(struct member *twin, uint32_t leader, int64_t time_ns)
     node_follow_heir(twin->node, twin->spec->group);
 }
 
-void member_divide(struct member *member, int64_t time_ns)
+void member_divide(struct member *member, const struct effect_deliver *deliver)
 {
+    struct span bundle = deliver->bundle;
+    int error = deliver->record != 0 ? member_bundle_at(member, deliver->record, &bundle) : OK;
+    if (error < 0) {
+        node_fail(member->node, "a committed record could not be read back: %s (%s)", "log", error);
+        return;
+    }
+    int64_t time_ns = deliver->time_ns;
     const struct kv_shard *shard = splitting_of(member)->shard;
     uint32_t group = shard->group, leader = shard->due_from;
     /* If the batch also held a STOP, the members have changed, although a member with a core does not show that yet. */
@@ -261,5 +268,5 @@ void member_divide(struct member *member, int64_t time_ns)
         member_execute(member, &delivery);
     node_buffer_give(member->node, &bytes);
     if (shard->group != group)
-        be_born(member, leader, time_ns);
+        be_born(member, leader, split_named_starts(bundle), time_ns);
 }

@@ -96,14 +96,14 @@ bool member_life_is_untold(const struct member *member)
 
 /* Where lies are masked, members that have heard of different starts would never say the same. So one whose STOP has
  * had no effect says it again without them. */
-static struct word stop_word(const struct member *member, uint32_t first, uint8_t starts[STOP_STARTS_BYTES_MAX])
+static struct word stop_word(const struct member *member, uint32_t first, uint8_t starts[UNTOLD_STARTS_BYTES_MAX])
 {
     struct word bare = {.op = OP_STOP, .who = first, .number = succession_of(member)->plan.index}, full = bare;
     full.bytes = plan_untold_starts(member, starts);
     return member_has_said(member, &full) ? bare : full;
 }
 
-static struct word word_due(const struct member *member, uint8_t starts[STOP_STARTS_BYTES_MAX])
+static struct word word_due(const struct member *member, uint8_t starts[UNTOLD_STARTS_BYTES_MAX])
 {
     const struct plan *plan = &succession_of(member)->plan;
     const struct roster *roster = &plan->roster;
@@ -129,7 +129,7 @@ void member_plan_turn(struct member *member)
         state->let_go = false;
     if (member->instance.stopped || member->orderer == 0 || member->adopting.phase != ADOPT_NONE)
         return;
-    uint8_t starts[STOP_STARTS_BYTES_MAX];
+    uint8_t starts[UNTOLD_STARTS_BYTES_MAX];
     struct word word = word_due(member, starts);
     if (word.op != 0 && !member_has_said(member, &word) && member_repeats(member, &state->say_ns))
         (void)member_say(member, &word, NODE_COOKIE_OWN);

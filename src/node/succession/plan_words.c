@@ -147,9 +147,9 @@ static uint64_t start_heard_of(const struct node *node, uint32_t id)
 }
 
 /* A new member has a session, since STOP waits for its READY. */
-struct span plan_untold_starts(const struct member *member, uint8_t out[STOP_STARTS_BYTES_MAX])
+static struct span untold_starts(const struct member *member, const struct roster *roster,
+                                 uint8_t out[UNTOLD_STARTS_BYTES_MAX])
 {
-    const struct roster *roster = &succession_of(member)->plan.roster;
     size_t size = 0;
     for (const struct seat *seat = roster->seats; seat < roster->seats + roster->seat_count; seat++) {
         uint64_t start = start_heard_of(member->node, seat->node);
@@ -158,15 +158,20 @@ struct span plan_untold_starts(const struct member *member, uint8_t out[STOP_STA
             continue;
         store_u32(out + size, seat->node);
         store_u64(out + size + 4, start);
-        size += STOP_START_SIZE;
+        size += UNTOLD_START_SIZE;
     }
     return span_of(out, size);
+}
+
+struct span plan_untold_starts(const struct member *member, uint8_t out[UNTOLD_STARTS_BYTES_MAX])
+{
+    return untold_starts(member, &succession_of(member)->plan.roster, out);
 }
 
 /* They precede the next instance, but perhaps not this one. So only a STOP that takes effect may change them. */
 static void take_starts(struct roster *roster, struct span rest)
 {
-    for (const uint8_t *at; (at = span_take(&rest, STOP_START_SIZE)) != NULL;) {
+    for (const uint8_t *at; (at = span_take(&rest, UNTOLD_START_SIZE)) != NULL;) {
         int place = roster_place(roster, load_u32(at));
         if (place >= 0 && load_u64(at + 4) > roster->seats[place].start)
             roster->seats[place].start = load_u64(at + 4);
@@ -272,23 +277,37 @@ void member_plan_fulfil(struct member *member, int64_t time_ns)
 
 /* As at a STOP, a member without a session keeps the start that its seat had. Otherwise a node that has been away since
  * the parent was born would begin as one that forgot. */
-void member_found_heir(struct member *member, uint32_t first, int64_t time_ns)
+static void plan_heir(const struct member *member, struct roster *out)
 {
     const struct group_spec *spec = member->spec;
     const struct roster *parent = &succession_of(member)->plan.roster;
-    struct roster next;
-    (void)roster_found(&next, spec->members, spec->member_count, spec->k);
-    for (uint32_t i = 0; i < next.seat_count; i++) {
-        int place = roster_place(parent, next.seats[i].node);
-        next.seats[i].start = place >= 0 ? parent->seats[place].start : 0;
-        next.seats[i].flags |= SEAT_PLANNED;
-        succeed_seat(&member->sessions, &next.seats[i]);
+    (void)roster_found(out, spec->members, spec->member_count, spec->k);
+    for (uint32_t i = 0; i < out->seat_count; i++) {
+        int place = roster_place(parent, out->seats[i].node);
+        out->seats[i].start = place >= 0 ? parent->seats[place].start : 0;
+        out->seats[i].flags |= SEAT_PLANNED;
     }
+}
+
+struct span member_untold_starts(const struct member *member, uint8_t out[UNTOLD_STARTS_BYTES_MAX])
+{
+    struct roster heir;
+    plan_heir(member, &heir);
+    return untold_starts(member, &heir, out);
+}
+
+void member_found_heir(struct member *member, uint32_t first, struct span starts, int64_t time_ns)
+{
+    struct roster next;
+    plan_heir(member, &next);
+    take_starts(&next, starts);
+    for (uint32_t i = 0; i < next.seat_count; i++)
+        succeed_seat(&member->sessions, &next.seats[i]);
     next.former_count = next.seat_count;
-    next.instance = parent->instance + 1;
+    next.instance = succession_of(member)->plan.roster.instance + 1;
     next.version = next.index = member->state_index;
     next.time_ns = time_ns;
-    next.first = spec_member_place(spec, first) >= 0 ? first : 0;
+    next.first = spec_member_place(member->spec, first) >= 0 ? first : 0;
     succession_of(member)->plan = (struct plan){.roster = next};
     member_set_followers(member, &(struct followers){0});
     member_seat_by_state(member);

@@ -24,9 +24,12 @@ static inline uint64_t member_steps(const struct member *member)
 }
 /* May a learner write or adopt a checkpoint now? */
 bool member_may_replace_state(const struct member *member);
+/* Starts of members' nodes that this node has heard of, and the state lacks: u32 node and u64 start each. */
+enum { UNTOLD_START_SIZE = 12, UNTOLD_STARTS_BYTES_MAX = ROSTER_SEATS_MAX * UNTOLD_START_SIZE };
+struct span member_untold_starts(const struct member *member, uint8_t out[UNTOLD_STARTS_BYTES_MAX]);
 /* Gives the state of a learner the roster of a new group with the same members, which begins at this index. That
- * node is to lead first. */
-void member_found_heir(struct member *member, uint32_t first, int64_t time_ns);
+ * node is to lead first. `starts` are from member_untold_starts, and have come through the log. */
+void member_found_heir(struct member *member, uint32_t first, struct span starts, int64_t time_ns);
 /* Makes the roster in the state known to the node. */
 void member_know_roster(struct member *member);
 /* Is it connected, and heard of lately? */

@@ -180,6 +180,53 @@ static void who_was_refilled_before_the_first_split_has_forgotten_nothing(void *
     bench_free(bench);
 }
 
+static bool lose_what_members_at_3_send(struct bench *lossy, const struct header *header)
+{
+    (void)lossy;
+    return header->sender == 3 && header->kind != HEADER_NODE;
+}
+
+/* Node 3 begins a new life with all its data, and goes down again before any group has heard of that. */
+static void miss_split_in_untold_life(void)
+{
+    found_shard(NULL);
+    machine_stop(bench_machine(bench, 3));
+    lose_files(3, "groups");
+    bench->lose = lose_what_members_at_3_send;
+    start(3, false);
+    pass(1000);
+    assert_true(member_life_is_untold(node_member_of(node_at(3), PARENT)));
+    machine_stop(bench_machine(bench, 3));
+    bench->lose = NULL;
+    split(PARENT, HEIR_SLOT);
+    pass(2000);
+    assert_string_equal(increment(1, HEIR, "a"), ":1\r\n");
+}
+
+static void who_went_down_just_before_a_split_has_forgotten_nothing(void **state)
+{
+    (void)state;
+    miss_split_in_untold_life();
+    restart_all(); /* the roster of the heir is made from the log again */
+    machine_stop(bench_machine(bench, 1));
+    start(3, false);
+    pass(10000);
+    assert_string_equal(increment(2, HEIR, "a"), ":2\r\n");
+    bench_free(bench);
+}
+
+static void unless_it_comes_back_with_an_empty_disk(void **state)
+{
+    (void)state;
+    miss_split_in_untold_life();
+    lose_files(3, "");
+    start(3, false);
+    pass(5000);
+    assert_false(member_learns(node_member_of(node_at(3), HEIR)));
+    assert_int_equal(node_member_of(node_at(3), HEIR)->start.kind, START_AMNESIAC);
+    bench_free(bench);
+}
+
 /* Its node serves clients between the turns. */
 static void a_twin_takes_expensive_commands_a_few_at_a_time(void **state)
 {
@@ -394,6 +441,8 @@ int main(void)
         cmocka_unit_test(who_was_away_during_two_splits_has_forgotten_nothing),
         cmocka_unit_test(unless_it_loses_its_disk_after_it_has_voted),
         cmocka_unit_test(who_was_refilled_before_the_first_split_has_forgotten_nothing),
+        cmocka_unit_test(who_went_down_just_before_a_split_has_forgotten_nothing),
+        cmocka_unit_test(unless_it_comes_back_with_an_empty_disk),
         cmocka_unit_test(a_twin_takes_expensive_commands_a_few_at_a_time),
         cmocka_unit_test(a_twin_is_not_filled_where_its_copy_has_no_room),
         cmocka_unit_test(a_shard_that_splits_is_granted_what_fits_twice),

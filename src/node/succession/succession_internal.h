@@ -141,9 +141,8 @@ bool plan_write(const struct plan *plan, struct buffer *out);
 bool plan_read(struct plan *plan, struct span *rest);
 /* The start in which that node said READY, or 0. */
 uint64_t plan_ready(const struct plan *plan, uint32_t node);
-enum { STOP_START_SIZE = 12, STOP_STARTS_BYTES_MAX = ROSTER_SEATS_MAX * STOP_START_SIZE };
 /* The bytes of a STOP: the starts of members that stay, which this node has heard of, and the state lacks. */
-struct span plan_untold_starts(const struct member *member, uint8_t out[STOP_STARTS_BYTES_MAX]);
+struct span plan_untold_starts(const struct member *member, uint8_t out[UNTOLD_STARTS_BYTES_MAX]);
 
 /* plan_turn.c */
 void member_plan_turn(struct member *member);

@@ -8,18 +8,22 @@
 /* A shard stays closed for so long. If a transaction is still prepared then, it stays open for so long. */
 enum { CLOSED_MS = 1000, REOPENED_MS = 4000 };
 
-enum { HEAD_NUMBERS = 2 };
+enum { HEAD_NUMBERS = 2, NUMBERS_MAX = HEAD_NUMBERS + SPLIT_MEMBERS_MAX + 1 + 3 * SPLIT_MEMBERS_MAX };
 
 struct split_command {
-    uint32_t count;
-    uint32_t numbers[HEAD_NUMBERS + SPLIT_MEMBERS_MAX]; /* the heir, its first slot, and its members */
+    uint32_t count;                /* without those that are for the node */
+    uint32_t numbers[NUMBERS_MAX]; /* the heir, its first slot, and its members */
 };
 
 /* False after an answered error. */
 static bool read_command(struct kv_call *call, uint32_t count_min, struct split_command *out)
 {
-    out->count = split_command_decode(call->command, out->numbers, HEAD_NUMBERS + SPLIT_MEMBERS_MAX);
-    return !kv_call_failed(call, call->nested || out->count < count_min ? "ERR a malformed command of a split" : NULL);
+    out->count = split_command_decode(call->command, out->numbers, NUMBERS_MAX);
+    for (uint32_t i = HEAD_NUMBERS; i < out->count; i++)
+        if (out->numbers[i] == 0)
+            out->count = i;
+    bool malformed = call->nested || out->count < count_min || out->count > HEAD_NUMBERS + SPLIT_MEMBERS_MAX;
+    return !kv_call_failed(call, malformed ? "ERR a malformed command of a split" : NULL);
 }
 
 static bool may_give_from(const struct kv_shard *shard, uint32_t slot)
