@@ -68,13 +68,14 @@ static bool is_proposing(const struct member *member)
     return !lane_has_passed(&member->lanes[0], grant_of(member)->next_number);
 }
 
+static uint64_t own_grant(const struct member *member)
+{
+    return larger(member->memory->own.bytes, is_proposing(member) ? grant_of(member)->proposed.bytes : 0);
+}
+
 uint64_t member_granted(const struct member *member)
 {
-    const struct service_memory *memory = member->memory;
-    if (memory == NULL)
-        return 0;
-    return larger(larger(memory->bound, memory->own.bytes),
-                  is_proposing(member) ? grant_of(member)->proposed.bytes : 0);
+    return member->memory != NULL ? larger(member->memory->bound, own_grant(member)) : 0;
 }
 
 static uint64_t used_by(const struct member *member)
@@ -176,7 +177,8 @@ static uint64_t spare_of(const struct member *member)
 }
 
 /* A copy of a group has that group's grant too, and lent memory is taken back. Both can leave more granted than there
- * is. All groups then give up the same part of what they do not use, before any command has to wait for that. */
+ * is. All groups then give up the same part of what they do not use, before any command has to wait for that. A node
+ * that was outvoted may have granted less already, and repeating that would not lower the bound. */
 static void fit_grants(struct node *node)
 {
     uint64_t all = 0, spare = 0;
@@ -191,7 +193,8 @@ static void fit_grants(struct node *node)
         struct member *member = node->members[i];
         uint64_t unused = spare_of(member), bytes = member_granted(member) - unused + unused / 1000 * kept_of_1000;
         bytes = larger(bytes, needed_by(member));
-        if (grants(member) && bytes + unused / 16 + first_grant(node) < member_granted(member))
+        if (grants(member) && bytes < own_grant(member) &&
+            bytes + unused / 16 + first_grant(node) < member_granted(member))
             lower(member, bytes);
     }
 }

@@ -406,6 +406,55 @@ static void nor_ahead_of_a_parent_that_has_yet_to_grow(void **state)
     expect_heir_within_small_memory();
 }
 
+static bool lose_heir(struct bench *lossy, const struct header *header)
+{
+    (void)lossy;
+    return header->group == HEIR;
+}
+
+/* Node 1 is lost before the heir has committed anything, and node 3 has no room for its twin. Neither shard can drop
+ * keys then, so only more memory helps. */
+static void an_heir_that_needs_a_twin_without_room_waits_for_more_memory(void **state)
+{
+    (void)state;
+    found_shard_with_memory(4 * SMALL_BYTES);
+    assert_int_equal(write_nearly_half_of_small()[0], ':');
+    bench->lose = lose_heir;
+    split(PARENT, HEIR_SLOT);
+    for (int i = 0; i < 50 && node_shard(node_at(2), PARENT)->split.phase != SPLIT_DIVIDED; i++)
+        pass(100);
+    machine_stop(bench_machine(bench, 1));
+    bench->lose = NULL;
+    pass_within_small_memory(10000);
+    /* The parent cannot cut its log, so node 3 must not have filled it with grants. */
+    assert_string_equal(increment(3, PARENT, "{b}other"), ":1\r\n");
+    assert_int_equal(node_shard(node_at(3), PARENT)->split.phase, SPLIT_DIVIDED);
+
+    machine_stop(bench_machine(bench, 3));
+    bench_machine(bench, 3)->options.memory_bytes = 3 * 1900000;
+    start(3, false);
+    pass(10000);
+    assert_string_equal(increment(3, HEIR, "a"), ":2\r\n");
+    assert_false(node_shard(node_at(3), PARENT)->sheds);
+    bench_free(bench);
+}
+
+static void it_does_not_wait_for_a_node_that_is_lost_after_the_keys_are_dropped(void **state)
+{
+    (void)state;
+    found_shard_with_memory(4 * SMALL_BYTES);
+    assert_int_equal(write_nearly_half_of_small()[0], ':');
+    bench->lose = lose_heir_at_3;
+    split(PARENT, HEIR_SLOT);
+    pass(5000);
+    assert_false(node_shard(node_at(2), HEIR)->sheds);
+    machine_stop(bench_machine(bench, 1));
+    bench->lose = NULL;
+    pass_within_small_memory(10000);
+    assert_string_equal(increment(3, HEIR, "a"), ":2\r\n");
+    bench_free(bench);
+}
+
 static bool lose_parent_while_3_sheds(struct bench *lossy, const struct header *header)
 {
     return header->group == PARENT && lossy->receiver == 3 && node_shard(node_at(3), PARENT)->sheds;
@@ -449,6 +498,8 @@ int main(void)
         cmocka_unit_test(the_twin_of_an_outvoted_node_stops_where_it_has_no_room),
         cmocka_unit_test(nor_do_other_nodes_fill_it_beyond_that_room),
         cmocka_unit_test(nor_ahead_of_a_parent_that_has_yet_to_grow),
+        cmocka_unit_test(an_heir_that_needs_a_twin_without_room_waits_for_more_memory),
+        cmocka_unit_test(it_does_not_wait_for_a_node_that_is_lost_after_the_keys_are_dropped),
         cmocka_unit_test(a_member_that_sheds_keys_can_load_a_checkpoint),
     };
     int failed = 0;
