@@ -16,6 +16,11 @@ int node_groups_note(struct node *node, uint64_t first_from);
 struct member *node_host_group(struct node *node, const struct directory_group *group);
 /* Was the group created while promises of this node may have been lost? */
 bool node_group_was_lost(const struct node *node, uint32_t number);
+/* Is that so for this member's group, and is there no quorum to refill the member? Such a member may never store that
+ * it forgot. It starts amnesiac for as long as the identity is not `initialised`. */
+bool member_is_lost_for_good(const struct member *member);
+/* Does the identity say that what the disk has of this member may be older than its promises? */
+bool member_may_be_outdated(const struct member *member, const struct identity *identity);
 /* Writes the note into a new data directory, for node `id` of a cluster that begins with those groups. */
 int node_groups_found(struct disk *disk, struct heap *heap, uint64_t tag, uint32_t id,
                       const struct directory *directory);

@@ -225,6 +225,17 @@ bool node_group_was_lost(const struct node *node, uint32_t number)
     return group != NULL && group->created <= node->first_from;
 }
 
+bool member_is_lost_for_good(const struct member *member)
+{
+    return member->home != NULL && member->protocol->traits.quorum == NULL &&
+           node_group_was_lost(member->node, member->spec->group);
+}
+
+bool member_may_be_outdated(const struct member *member, const struct identity *identity)
+{
+    return identity->forgot || (!identity->initialised && member_is_lost_for_good(member));
+}
+
 /* ---- when the note was lost ---- */
 
 void node_groups_lost(struct node *node, const uint32_t *groups, uint32_t count)
@@ -252,6 +263,12 @@ static bool is_news(const struct node *node, const struct directory *directory)
     return directory != NULL && directory->version > node->directory.version && decides(node, directory);
 }
 
+static enum start_kind restore_undecided(struct member *member)
+{
+    enum start_kind kind = node_restore_late(member->node, member);
+    return member_may_be_outdated(member, &member->node->identity) ? START_AMNESIAC : kind;
+}
+
 /* A new member, which has nothing on the disk, unless its note was lost. */
 static bool add_group(struct node *node, const struct directory_group *group)
 {
@@ -262,7 +279,7 @@ static bool add_group(struct node *node, const struct directory_group *group)
     if (member == NULL) return false;
     enum start_kind kind = group->created <= node->first_from ? START_AMNESIAC : START_FIRST;
     if (node_is_undecided(node, group->number))
-        kind = node_restore_late(node, member);
+        kind = restore_undecided(member);
     else
         member_go_on_from_known(member);
     member->start = (struct event_start){

@@ -72,9 +72,6 @@ static inline struct peer_starts *starts_of(const struct node *node, const struc
 int node_open_directory(struct opening *opening);
 /* By which the members of the first group agree. */
 const char *node_protocol_name(const struct node_options *options);
-/* Has the node lost a disk since this member's group was created, and is there no quorum to refill the member? Such a
- * member may never store that it forgot. It starts amnesiac for as long as the identity is not `initialised`. */
-bool member_is_lost_for_good(const struct member *member);
 /* Nothing has been sent or stored under the former one. */
 void node_set_incarnation(struct node *node, uint64_t incarnation);
 

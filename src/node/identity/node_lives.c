@@ -25,6 +25,7 @@
 #include "base/hash.h"
 #include "base/panic.h"
 #include "base/time.h"
+#include "node/directory/directory.h"
 #include "node/identity/identity_internal.h"
 #include "node/identity/identity_rules.h"
 #include "node/identity/node_founders.h"
@@ -550,9 +551,10 @@ void node_lives_turn(struct node *node)
     if (!node->identity.forgot && node->identity.initialised && node->identity.boot == boot_to_note(node))
         return;
     struct identity identity = node->identity;
-    if (identity.forgot && all_noted_loss(node))
+    bool hosts_all = node->undecided_count == 0; /* members that are yet to be restored go by these two as well */
+    if (identity.forgot && hosts_all && all_noted_loss(node))
         identity.forgot = false;
-    if (!identity.initialised && all_count(node))
+    if (!identity.initialised && hosts_all && all_count(node))
         identity.initialised = true;
     bool noted = identity.boot == boot_to_note(node);
     if (noted && identity.forgot == node->identity.forgot && identity.initialised == node->identity.initialised)

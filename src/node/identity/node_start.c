@@ -147,17 +147,11 @@ static enum start_kind judge(const struct opening *opening)
     return opening->identity.initialised ? START_RESTARTED : START_AMNESIAC;
 }
 
-bool member_is_lost_for_good(const struct member *member)
-{
-    return member->home != NULL && member->protocol->traits.quorum == NULL &&
-           node_group_was_lost(member->node, member->spec->group);
-}
-
 /* A member of the directory. The note was durable before it could store anything, and one that has stored nothing has
  * promised nothing, unless what it stored is lost. */
 static enum start_kind judge_noted(const struct opening *opening, const struct restoring *restoring)
 {
-    if (opening->identity.forgot || (!opening->identity.initialised && member_is_lost_for_good(restoring->member)))
+    if (member_may_be_outdated(restoring->member, &opening->identity))
         return START_AMNESIAC;
     if (restoring->has_state || restoring->damaged) return START_RESTARTED;
     bool log_lost = opening->condition == WAL_NEW && !opening->fresh;
@@ -292,10 +286,13 @@ static void renew_identity(struct opening *opening)
         identity->initialised = true;
         identity->life_count = 0;
     }
-    if (forgot && !opening->alone) {
-        identity->since = node->incarnation;
+    if (!forgot || opening->alone)
+        return;
+    identity->since = node->incarnation;
+    /* A lost note, or a loss in another group, says nothing against the records of the members that cannot be
+     * refilled. */
+    if (opening->restoring[0].damaged || node->members[0]->start.kind == START_AMNESIAC)
         identity->initialised = false;
-    }
 }
 
 /* The start of a node that has yet to become a member, so that one which stops meanwhile is known to have forgotten

@@ -454,6 +454,80 @@ static void nor_after_an_empty_disk(void **state)
     expect_only_the_lesson_lost();
 }
 
+/* ---- the file groups is lost ---- */
+
+static bool loses_default(struct bench *unused, const struct header *header)
+{
+    (void)unused;
+    return header->group == DEFAULT && header->kind != HEADER_NODE;
+}
+
+static void restart_until_noted(const char *files)
+{
+    restart_without(3, files);
+    for (int i = 0; i < 100 && !node_hosts(node_at(3), group); i++)
+        pass(100);
+    assert_true(node_hosts(node_at(3), group));
+}
+
+static bool loses_default_once_split(struct bench *lossy, const struct header *header)
+{
+    return node_hosts(node_at(3), group + 1) && loses_default(lossy, header);
+}
+
+/* The twin of a split that is held up has no vote, so node 3 does not vote in all its groups before it restarts. */
+static void a_lost_note_takes_nothing_from_a_member_that_cannot_be_refilled(void **state)
+{
+    (void)state;
+    create_lesson("two-phase-commit");
+    bench->lose = loses_default_once_split;
+    if (!node_shard_split(node_at(1), DEFAULT, 0, ++cookie, why))
+        fail_msg("%s", why);
+    pass(200);
+    node_checkpoint_ask(node_at(3), DEFAULT);
+    pass(200);
+    restart_until_noted("groups");
+    assert_true(node_hosts(node_at(3), group + 1));
+    assert_int_equal(node_member_of(node_at(3), group)->start.kind, START_RESTARTED);
+    machine_stop(bench_machine(bench, 3));
+    start(3, false);
+    assert_int_equal(node_member_of(node_at(3), group)->start.kind, START_RESTARTED);
+    bench->lose = NULL;
+    pass(3000);
+    submit(3, group, OP_INCRBY, (struct span[]){span_string("a:n"), span_string("1")}, 2);
+    assert_string_equal(answer_at(3), ":2\r\n");
+}
+
+static void nor_does_it_revive_one_that_forgot(void **state)
+{
+    (void)state;
+    create_lesson("two-phase-commit");
+    forgets_only_once();
+    pass(3000);
+    restart_until_noted("groups");
+    expect_only_the_lesson_lost();
+}
+
+/* Node 3 starts on one side of its mirror, which lacks the note. It restarts before it knows its groups again. */
+static void nor_does_it_hide_that_the_disk_may_be_old(void **state)
+{
+    (void)state;
+    struct machine *third = bench_machine(bench, 3);
+    create(CLUSTER);
+    count_at(3);
+    bench->lose = loses_default;
+    third->disk.door.may_be_stale = true;
+    restart_without(3, "groups");
+    third->disk.door.may_be_stale = false;
+    pass(1000);
+    assert_false(node_hosts(node_at(3), group));
+    bench->lose = NULL;
+    restart_until_noted("groups");
+    assert_int_equal(node_member_of(node_at(3), group)->start.kind, START_AMNESIAC);
+    comes_to("123");
+    assert_false(node_at(3)->identity.forgot);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -478,6 +552,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(nor_does_a_protocol_without_records, set_up_cluster, tear_down),
         cmocka_unit_test(nor_does_a_member_that_cannot_be_refilled),
         cmocka_unit_test_setup_teardown(nor_after_an_empty_disk, set_up_cluster, tear_down),
+        cmocka_unit_test_setup_teardown(a_lost_note_takes_nothing_from_a_member_that_cannot_be_refilled, set_up_cluster,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(nor_does_it_revive_one_that_forgot, set_up_cluster, tear_down),
+        cmocka_unit_test_setup_teardown(nor_does_it_hide_that_the_disk_may_be_old, set_up_cluster, tear_down),
     };
     int failed = 0;
     for (const char *const *name = (const char *[]){"raft", "paxos", NULL}; *name != NULL; name++)
