@@ -206,21 +206,28 @@ void pbft_known_forget_before(struct pbft *self, uint64_t position)
     }
 }
 
-bool pbft_request_open(const struct pbft *self, struct span bytes, struct bundle *out)
+static bool open_any_size(const struct pbft *self, struct span bytes, struct bundle *out)
 {
     if (bytes.size < BUNDLE_HEADER_SIZE || !bundle_open(bytes, out) || out->first_number == 0 || out->node == 0)
         return false;
     /* A barrier is a member's: clients' reads are looks, or get a place in the order as updates. */
     bool barrier = bytes.size == BUNDLE_HEADER_SIZE && spec_member_place(self->spec, out->node) >= 0;
+    return out->first_number <= UINT64_MAX - out->count && (out->count > 0 || barrier);
+}
+
+bool pbft_request_open(const struct pbft *self, struct span bytes, struct bundle *out)
+{
     return bytes.size <= self->spec->tuning.command_bytes_max + self->spec->tuning.append_bytes_max &&
-           out->first_number <= UINT64_MAX - out->count && (out->count > 0 || barrier);
+           open_any_size(self, bytes, out);
 }
 
 struct pbft_known *pbft_known_add(struct pbft *self, uint32_t origin, struct span bytes, uint64_t position,
                                   bool vouched, struct effects *out)
 {
     struct bundle bundle;
-    if (!pbft_request_open(self, bytes, &bundle) || (bundle.node != origin && !vouched))
+    /* A request in the own log may have been taken under a higher limit than that of this start. */
+    bool opens = position != 0 ? open_any_size(self, bytes, &bundle) : pbft_request_open(self, bytes, &bundle);
+    if (!opens || (bundle.node != origin && !vouched))
         return NULL;
     uint64_t digest[4];
     pbft_digest(bytes, digest);

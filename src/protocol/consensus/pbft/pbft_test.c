@@ -164,6 +164,24 @@ static void the_log_survives_a_restart_of_all(void **state)
     assert_all_have(2);
 }
 
+/* `lockstep recover` opens a log with the default limit, whatever that of its node was. */
+static void the_own_log_is_read_under_a_lower_limit(void **state)
+{
+    struct effect_deliver next = {0};
+    uint64_t cursor = 0;
+    (void)state;
+    begin(4);
+    driver_request(driver, 1, 1, OP_ADD, span_string("a"));
+    driver_advance(driver, 20 * NS_PER_MS);
+    assert_all_have(1);
+    driver_crash(driver, 2);
+    driver_member(driver, 2)->spec.tuning.command_bytes_max = 0;
+    driver_member(driver, 2)->spec.tuning.append_bytes_max = BUNDLE_HEADER_SIZE;
+    driver_restart(driver, 2, START_RESTARTED);
+    assert_true(pbft_protocol.undelivered(pbft_of(2), &cursor, &next));
+    assert_int_not_equal(next.record, 0);
+}
+
 /* Member 4 sends to all a request that member 3 never made. */
 static void forge_request(void)
 {
@@ -360,6 +378,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_liar_cannot_keep_a_view_from_beginning, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_one_member_executed_is_kept, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_log_survives_a_restart_of_all, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_own_log_is_read_under_a_lower_limit, set_up, tear_down),
         cmocka_unit_test_setup_teardown(nobody_asks_in_anothers_name, set_up, tear_down),
         cmocka_unit_test_setup_teardown(votes_wait_for_their_records, set_up, tear_down),
         cmocka_unit_test_setup_teardown(votes_beyond_the_quorum_are_needless, set_up, tear_down),
