@@ -21,8 +21,9 @@ static bool find_continuation(const struct log_tail *tail, const struct log_tail
     if (*place == 0)
         return tail->decided_index == later->decided_index;
     const struct tail_entry *last = &tail->entries[*place - 1];
-    return last->index == later->decided_index &&
-           (later->decided_time_ns == 0 || last->time_ns == later->decided_time_ns);
+    bool agrees = later->decided_time_ns != 0 ? last->time_ns == later->decided_time_ns
+                                              : last->fingerprint == later->decided_fingerprint;
+    return last->index == later->decided_index && agrees;
 }
 
 /* Above 0 if `later` is ahead, whose checkpoint is not before that of `earlier`. Below 0 if `earlier` is. */

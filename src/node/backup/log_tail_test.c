@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-/* An entry is {index, time, term, checksum}. The checkpoint is at that index, and its time is the same number. */
+/* An entry is {index, time, term, checksum, fingerprint}. The checkpoint's index and time are both `at`. */
 #define TAIL(at, ...)                                                                                                  \
     ((struct log_tail){.decided_index = at,                                                                            \
                        .decided_time_ns = at,                                                                          \
@@ -24,29 +24,30 @@ static void expect_ahead(struct log_tail winner, struct log_tail loser)
 static void a_deposed_leader_loses_though_its_log_is_longer_and_later(void **state)
 {
     (void)state;
-    struct log_tail deposed = TAIL(1, {2, 2, 1, 0xa}, {3, 50, 1, 0xb}, {4, 60, 1, 0xc});
-    expect_ahead(TAIL(1, {2, 2, 1, 0xa}, {3, 3, 2, 0xd}), deposed);
-    expect_ahead(TAIL(2, {3, 3, 2, 0xd}), deposed);
-    expect_ahead(TAIL(1, {2, 2, 1, 0xa}, {3, 50, 2, 0xd}), deposed); /* the clock has stood still */
+    struct log_tail deposed = TAIL(1, {2, 2, 1, 0xa, 0xfa}, {3, 50, 1, 0xb, 0xfb}, {4, 60, 1, 0xc, 0xfc});
+    expect_ahead(TAIL(1, {2, 2, 1, 0xa, 0xfa}, {3, 3, 2, 0xd, 0xfd}), deposed);
+    expect_ahead(TAIL(2, {3, 3, 2, 0xd, 0xfd}), deposed);
+    expect_ahead(TAIL(1, {2, 2, 1, 0xa, 0xfa}, {3, 50, 2, 0xd, 0xfd}), deposed); /* the clock has stood still */
     expect_ahead((struct log_tail){.decided_index = 3, .decided_time_ns = 3}, deposed);
+    expect_ahead((struct log_tail){.decided_index = 3, .decided_fingerprint = 0xfd}, deposed);
     expect_ahead((struct log_tail){.decided_index = 3, .instance = 1}, deposed);
 }
 
 static void a_log_that_goes_on_from_the_other_wins(void **state)
 {
     (void)state;
-    struct log_tail longer = TAIL(1, {2, 2, 1, 0xa}, {4, 4, 1, 0xb}, {5, 5, 1, 0xc});
-    expect_ahead(longer, TAIL(1, {2, 2, 1, 0xa}));
-    expect_ahead(longer, TAIL(2, {4, 4, 1, 0xb}));
+    struct log_tail longer = TAIL(1, {2, 2, 1, 0xa, 0xfa}, {4, 4, 1, 0xb, 0xfb}, {5, 5, 1, 0xc, 0xfc});
+    expect_ahead(longer, TAIL(1, {2, 2, 1, 0xa, 0xfa}));
+    expect_ahead(longer, TAIL(2, {4, 4, 1, 0xb, 0xfb}));
     expect_ahead(longer, (struct log_tail){.decided_index = 4, .decided_time_ns = 4});
-    expect_ahead(longer, (struct log_tail){.decided_index = 4});
+    expect_ahead(longer, (struct log_tail){.decided_index = 4, .decided_fingerprint = 0xfb});
     expect_ahead((struct log_tail){.decided_index = 6}, longer);
 }
 
 static void entries_that_a_new_leader_has_proposed_again_are_the_same(void **state)
 {
     (void)state;
-    expect_ahead(TAIL(1, {2, 2, 1, 0xa}, {3, 3, 1, 0xb}), TAIL(1, {2, 2, 7, 0xa}));
+    expect_ahead(TAIL(1, {2, 2, 1, 0xa, 0xfa}, {3, 3, 1, 0xb, 0xfb}), TAIL(1, {2, 2, 7, 0xa, 0xfa}));
 }
 
 int main(void)

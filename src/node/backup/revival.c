@@ -5,6 +5,7 @@
 
 #include "base/array.h"
 #include "base/crc32c.h"
+#include "base/hash.h"
 #include "node/backup/backup_rules.h"
 #include "node/backup/former.h"
 #include "node/backup/marker_internal.h"
@@ -13,6 +14,7 @@
 #include "node/kernel/node_start.h"
 #include "node/succession/succession.h"
 #include "service/directory/directory_shards.h"
+#include "service/kv/kv_state.h"
 #include "service/kv/shard/kv_shard.h"
 
 enum { NOBODY = DIRECTORY_CLIENT_NODE_MAX + 1, WINDOW = 16, PIECE_BYTES = 64 << 10, SEGMENT_BYTES = 1 << 20 };
@@ -140,6 +142,18 @@ const char *revival_apply(struct revival *revival, const struct stream_delivery 
 
 /* ---- from a data directory ---- */
 
+/* It is taken after every entry, so it leaves out the data and the kept replies. */
+static uint64_t fingerprint_of(const struct member *member)
+{
+    const struct kv *kv = member_keyspace(member);
+    uint64_t hash = kv != NULL ? (uint64_t)kv->now_ns : 0;
+    for (uint32_t i = 0; i < member->sessions.count; i++) {
+        const struct session *session = &member->sessions.sessions[i];
+        hash = hash_mix(hash_mix(hash_mix(hash, session->node), session->incarnation), session->last_executed);
+    }
+    return hash;
+}
+
 static void execute_entry(struct member *member, const struct effect_deliver *deliver, struct heap *heap,
                           struct log_tail *tail)
 {
@@ -149,6 +163,7 @@ static void execute_entry(struct member *member, const struct effect_deliver *de
         entry.checksum = crc32c(0, bytes.data, bytes.size);
     member_deliver(member, deliver);
     entry.index = member->state_index;
+    entry.fingerprint = fingerprint_of(member);
     if (!array_append(heap, &tail->entries, &tail->count, &tail->capacity, entry))
         node_fail(member->node, "the log of group %s cannot be compared with those of the other directories (%s)",
                   member->spec->name, ERROR_NO_MEMORY);
@@ -164,7 +179,8 @@ static void execute_log(struct member *member, struct heap *heap, struct log_tai
     member_status(member, &status);
     *tail = (struct log_tail){.instance = member->instance.roster->instance,
                               .decided_index = member->state_index,
-                              .decided_time_ns = status.time_ns};
+                              .decided_time_ns = status.time_ns,
+                              .decided_fingerprint = fingerprint_of(member)};
     if (member_learns(member) || member->protocol->undelivered == NULL)
         return;
     while (!member->instance.stopped && !member->node->failed &&

@@ -1,0 +1,91 @@
+/* Choosing between a member's log and a follower that has nothing but its checkpoint (salvage.h). */
+#include "node/backup/salvage.h"
+
+#include "base/heap_system.h"
+#include "node/succession/succession_testing.h"
+
+enum { VOTERS = 3, FOLLOWER = 4, STALE_WRITES = 12 };
+
+static void found_with_follower(const char *protocol)
+{
+    protocol_name = protocol;
+    prepare(VOTERS);
+    found();
+    assert_true(node_admit(node_at(1), &(struct seat){.node = FOLLOWER, .flags = SEAT_FOLLOWS}, COOKIE_OF_PLANS, why));
+    start(FOLLOWER, false);
+    pass(2000);
+    add(1, 2);
+}
+
+static void save_follower(void)
+{
+    pass(5000);
+    assert_int_equal(machine_tally(bench_machine(bench, FOLLOWER))->total, total);
+    node_checkpoint_ask(node_at(FOLLOWER), BENCH_GROUP);
+    pass(500);
+    assert_int_equal(member_at(FOLLOWER)->checkpoint_index, member_at(FOLLOWER)->state_index);
+}
+
+static void reopen(uint32_t id)
+{
+    if (node_at(id) != NULL)
+        machine_stop(bench_machine(bench, id));
+    start(id, false);
+}
+
+/* Returns the node whose copy is taken. */
+static uint32_t recover_from_follower_and(uint32_t member)
+{
+    struct heap *heap = heap_create_system(1 << 20);
+    struct salvage salvage = {0};
+    reopen(member);
+    reopen(FOLLOWER);
+    assert_true(salvage_add(&salvage, node_at(member), "member", heap));
+    assert_true(salvage_add(&salvage, node_at(FOLLOWER), "follower", heap));
+    assert_int_equal(salvage.count, 2);
+    const struct log_tail *longer = &salvage.list[0].tail, *saved = &salvage.list[1].tail;
+    assert_int_equal(saved->decided_time_ns, 0);
+    assert_true(longer->decided_index < saved->decided_index && salvage.list[0].status.index > saved->decided_index);
+    uint32_t taken = salvage_of_group(&salvage, BENCH_GROUP) == salvage.list ? member : FOLLOWER;
+    heap_destroy_system(heap);
+    return taken;
+}
+
+static void a_deposed_leader_loses_to_the_checkpoint(void **state)
+{
+    found_with_follower(*state);
+    uint32_t deposed = member_at(1)->orderer;
+    for (uint32_t i = 0; i < STALE_WRITES; i++) { /* it stores them, and its messages never leave */
+        machine_request(bench_machine(bench, deposed), false, TALLY_ADD, 100, COOKIE_OF_PLANS + 1 + i);
+        machine_settle(bench_machine(bench, deposed));
+    }
+    machine_stop(bench_machine(bench, deposed));
+    pass(5000);
+    add(deposed % VOTERS + 1, 2);
+    save_follower();
+    assert_int_equal(recover_from_follower_and(deposed), FOLLOWER);
+}
+
+static void a_log_that_goes_on_from_the_checkpoint_wins(void **state)
+{
+    found_with_follower(*state);
+    save_follower();
+    machine_stop(bench_machine(bench, FOLLOWER));
+    add(1, 2);
+    assert_int_equal(recover_from_follower_and(1), 1);
+    assert_int_equal(machine_tally(bench_machine(bench, 1))->total, total);
+}
+
+#define UNDER(protocol, test) cmocka_unit_test_prestate_setup_teardown(test, NULL, tear_down, protocol)
+
+int main(void)
+{
+    static char raft[] = "raft", paxos[] = "paxos";
+    const struct CMUnitTest tests[] = {
+        UNDER(raft, a_deposed_leader_loses_to_the_checkpoint),
+        UNDER(paxos, a_deposed_leader_loses_to_the_checkpoint),
+        UNDER(raft, a_log_that_goes_on_from_the_checkpoint_wins),
+        UNDER(paxos, a_log_that_goes_on_from_the_checkpoint_wins),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
