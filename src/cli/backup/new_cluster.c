@@ -81,6 +81,7 @@ void new_cluster_begin(const struct new_cluster_wish *wish)
     const struct protocol *protocol = wish->protocol != NULL ? protocol_find(wish->protocol) : NULL;
     if (wish->protocol != NULL && (protocol == NULL || protocol->undelivered == NULL))
         moving_fail("--protocol %s: expected raft, paxos or pbft", wish->protocol);
+    survey_set_command_limit(wish->former_command_bytes_max);
     require_empty(wish->data);
     join_path(unfinished, wish->data, "unfinished");
     if (mkdir(unfinished, 0700) != 0)

@@ -14,6 +14,8 @@ struct new_cluster_wish {
     const char *protocol;    /* NULL: the former's */
     bool at_one_point;       /* the groups' states are those of one instant */
     struct span predecessor; /* the text of that file (predecessor.h); empty: the former cluster is left alone */
+    /* As command_bytes_max in revival_memory. */
+    uint64_t former_command_bytes_max;
 };
 
 /* For a table of options whose structure has the field `cluster`. */
@@ -24,7 +26,10 @@ struct new_cluster_wish {
     {"nodes", 0, OPTION_NUMBER, "N", OPTION_AT(type, cluster.nodes), 1, ROSTER_NODES_MAX,                              \
      .help = "how many nodes the new cluster has (default: as many as the former one)"},                               \
     {"protocol", 0, OPTION_TEXT, "PROTOCOL", OPTION_AT(type, cluster.protocol), 1,                                     \
-     .help = "the new cluster's protocol: raft, paxos or pbft (default: that of the former one)"}
+     .help = "the new cluster's protocol: raft, paxos or pbft (default: that of the former one)"},                     \
+    {"former-command-size", 0, OPTION_BYTES, "SIZE", OPTION_AT(type, cluster.former_command_bytes_max),                \
+     COMMAND_BYTES_DEFAULT, INT64_MAX,                                                                                 \
+     .help = "the largest command of a former cluster below level 7, if that limit was above 65mb"}
 /* clang-format on */
 
 /* Refuses what it can before any work is done. All is made in DATA/unfinished, which goes when the process ends. */

@@ -22,7 +22,12 @@ static struct heap *make_region(size_t size)
 }
 
 const struct revival_memory backup_memory = {.region_make = host_make_heap, .region_free = heap_destroy_system};
-static const struct revival_memory reading_memory = {.region_make = make_region, .region_free = heap_destroy_system};
+static struct revival_memory reading_memory = {.region_make = make_region, .region_free = heap_destroy_system};
+
+void survey_set_command_limit(uint64_t command_bytes_max)
+{
+    reading_memory.command_bytes_max = command_bytes_max;
+}
 
 /* ---- one group's way through a chapter ---- */
 

@@ -38,6 +38,8 @@ struct survey {
     struct revival *first; /* at `last`, if it happens to stand there; else NULL */
 };
 
+/* For all that is executed from now on; see revival_memory. */
+void survey_set_command_limit(uint64_t command_bytes_max);
 /* Executes a chapter up to that time, a group at a time. */
 void survey_chapter(const struct chapter *chapter, int64_t until_ns, struct survey *out);
 /* The state of the place-th group of the survey's last point, which the caller frees. */

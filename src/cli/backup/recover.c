@@ -123,6 +123,8 @@ static void describe(struct survivor *survivor, const struct wish *wish, struct 
     origin->founder_count = roster_list(&wish->former, SEAT_MEMBER, origin->founders);
     origin->k = (origin->founder_count - 1) / (origin->protocol->members_for_k == MEMBERS_3K_PLUS_1 ? 3 : 2);
     survivor->spec = origin_spec(origin, identity->node);
+    if (wish->cluster.former_command_bytes_max != 0)
+        survivor->spec.tuning.command_bytes_max = wish->cluster.former_command_bytes_max;
     node_options_default(options);
     for (uint32_t i = 0; i < origin->founder_count; i++)
         if (origin->founders[i] != identity->node)
