@@ -14,6 +14,7 @@
 #include "node/gateway/gateway_internal.h"
 #include "node/gateway/gateway_rules.h"
 #include "node/kernel/node_pressure.h"
+#include "node/memory/first_grant.h"
 
 enum {
     ANSWERS_FIELDS_SIZE = 8 + 1 + 4 + 4, /* of CLIENT_ANSWERS, before the list */
@@ -177,7 +178,7 @@ void member_client_request(struct member *member, const struct peer *client, con
                            struct span bytes)
 {
     if (answered_from_session(member, client, bundle)) return;
-    if (!member_client_waits(member, bundle))
+    if (!member_client_waits(member, bundle) && !member_lacks_first_grant(member))
         hand_in(member, REQUEST_UPDATE, bundle, bundle->first_number, bundle->count, bytes);
     else
         member->gave_back = true;

@@ -1,4 +1,5 @@
-/* Clients' requests that the protocol gave back (REPLY_AGAIN): a leader that has too much under way, say.
+/* Clients' requests that the protocol gave back (REPLY_AGAIN): a leader that has too much under way, say. Those that
+ * come before the node's first grant of memory wait here too.
  *
  * They are handed in again after a moment, in their order, as those of the own node are; what comes from the same client
  * meanwhile waits behind them. Else each of them would wait for its client's patience to end, and those behind it for

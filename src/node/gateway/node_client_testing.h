@@ -179,9 +179,11 @@ static inline bool signed_by(void *context, uint32_t node, struct span head, str
 static const uint32_t clients[] = {CLIENT};
 static struct protocol proven_puppet;
 
-static inline struct bench *make_bench(const struct protocol *protocol, uint32_t signatures)
+/* All are down. */
+static inline struct bench *prepare_bench(const struct protocol *protocol, const struct service *service,
+                                          uint32_t signatures)
 {
-    struct bench *bench = bench_create(CLIENT, protocol, &tally_service);
+    struct bench *bench = bench_create(CLIENT, protocol, service);
     asker_protocol.messages = client_messages;
     for (uint32_t id = 1; id <= CLIENT; id++) {
         struct machine *machine = bench_machine(bench, id);
@@ -202,11 +204,23 @@ static inline struct bench *make_bench(const struct protocol *protocol, uint32_t
             machine->options.clients = clients;
             machine->options.client_count = 1;
         }
-        assert_int_equal(machine_start(machine, true), 0);
     }
+    return bench;
+}
+
+static inline void start_bench(struct bench *bench)
+{
+    for (uint32_t id = 1; id <= CLIENT; id++)
+        assert_int_equal(machine_start(bench_machine(bench, id), true), 0);
     bench_connect(bench, 1, 2);
     bench_connect(bench, 1, CLIENT);
     bench_connect(bench, 2, CLIENT);
+}
+
+static inline struct bench *make_bench(const struct protocol *protocol, uint32_t signatures)
+{
+    struct bench *bench = prepare_bench(protocol, &tally_service, signatures);
+    start_bench(bench);
     bench_settle(bench);
     return bench;
 }

@@ -1,5 +1,8 @@
 /* The node of a group's client: it holds no state, takes answers alone, and gathers what it asks. */
 #include "node/gateway/node_client_testing.h"
+#include "protocol/registry.h"
+#include "service/commands.h"
+#include "service/kv/kv.h"
 
 static void says_hello(struct puppet *puppet, const struct event *event, struct effects *out)
 {
@@ -85,6 +88,29 @@ static void its_reads_may_ask_for_the_order(void **state)
     assert_null(heard_from(bench, 1, true, 1));
 }
 
+/* The request reaches the primary in that member's first turn. */
+static void its_write_does_not_overtake_the_first_grant_of_memory(void **state)
+{
+    struct bench *bench = *state = prepare_bench(protocol_find("pbft"), &kv_service, 0);
+    for (uint32_t id = 1; id <= MEMBERS; id++) {
+        bench_machine(bench, id)->spec.k = 0;
+        bench_machine(bench, id)->spec.tuning.service_heap_bytes = 32 << 20;
+        bench_machine(bench, id)->options.memory_bytes = 8 << 20;
+    }
+    start_bench(bench);
+    struct buffer *out = node_request_begin(client_of(bench)->node, BENCH_GROUP, false);
+    size_t at = command_begin(out, OP_SETRANGE, 0, 3);
+    assert_true(command_argument(out, span_string("huge")) && command_argument(out, span_string("5000000")) &&
+                command_argument(out, span_string("x")));
+    command_end(out, at);
+    node_request_commit(client_of(bench)->node, BENCH_GROUP, false, 1);
+    machine_settle(client_of(bench));
+    assert_true(bench_carry(bench, CLIENT, 1));
+    bench_advance(bench, 20 * NS_PER_MS); /* too short for the client to ask again */
+    assert_true(asker_of(bench)->heard_count > 0);
+    assert_memory_equal(asker_of(bench)->heard[0].text, "-OOM", 4);
+}
+
 /* ---- gathering ---- */
 
 /* A group that answers all that it has when the test says so. */
@@ -161,6 +187,7 @@ int main(void)
         TEST(a_client_counts_on_from_what_members_know),
         TEST(a_client_does_not_doubt_its_clock_when_a_member_goes),
         TEST(its_reads_may_ask_for_the_order),
+        cmocka_unit_test_teardown(its_write_does_not_overtake_the_first_grant_of_memory, tear_down),
         TEST(a_bundle_waits_for_those_who_were_answered),
     };
     return cmocka_run_group_tests_name("node gateway", tests, NULL, NULL);

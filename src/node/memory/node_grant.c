@@ -20,6 +20,7 @@
 
 #include "base/time.h"
 #include "node/kernel/node_overtake.h"
+#include "node/memory/first_grant.h"
 #include "node/memory/memory_rules.h"
 #include "node/node_members.h"
 #include "service/directory/directory_shards.h"
@@ -521,6 +522,17 @@ void member_grant_before_clients(struct member *member)
         return;
     lane_overtake(member, lane);
     state->next_number = lane->first_incomplete + 1;
+}
+
+bool member_lacks_first_grant(struct member *member)
+{
+    if (member->node->options->memory_bytes == 0 || !grants(member) || member->memory->share != 0 ||
+        rule_is_off(member->spec, SAFEGUARD_MEMORY_BOUND))
+        return false;
+    const struct outgoing *grant = is_proposing(member)
+                                       ? lane_find(&member->lanes[0], grant_of(member)->next_number - 1)
+                                       : NULL;
+    return grant == NULL || !grant->with_member;
 }
 
 void member_grant_init(struct member *member)

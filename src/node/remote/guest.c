@@ -3,6 +3,7 @@
  * A request stays in its line until the replica has room for it, so none is lost or overtaken. A replica that does not
  * lead drops requests, and names the leader instead. */
 #include "base/array.h"
+#include "node/memory/first_grant.h"
 #include "node/node_members.h"
 #include "node/remote/remote_internal.h"
 #include "node/succession/succession.h"
@@ -309,6 +310,8 @@ static bool submit_updates(struct guest *guest, const struct bundle *bundle, str
                 guest_tell_kept(guest, session, &command, number);
         return true;
     }
+    if (member_lacks_first_grant(member))
+        return false;
     struct event event = {.kind = EVENT_REQUEST};
     event.request = (struct event_request){.kind = REQUEST_UPDATE,
                                            .origin = bundle->node,
