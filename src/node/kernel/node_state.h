@@ -225,7 +225,7 @@ struct member_role {
     const struct group_spec *(*log_origin)(const struct member *member);
     /* May it take a message of that kind from that peer? `from` is NULL for its own. */
     bool (*may_receive)(const struct member *member, const struct peer *from, enum header_kind kind);
-    /* Is its core at a point at which the group could rest? */
+    /* Is its core at a point at which the group could rest? NULL if a part keeps the member busy in this role. */
     bool (*is_settled)(const struct member *member);
     /* Until when the lane's open batch waits for more commands; 0: it does not. May be NULL. */
     int64_t (*gathers_until_ns)(const struct member *member, const struct lane *lane);

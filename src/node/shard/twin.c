@@ -28,17 +28,8 @@ static bool may_receive(const struct member *twin, const struct peer *from, enum
     return replica_role.may_receive(twin, from, kind);
 }
 
-static bool never_settles(const struct member *twin)
-{
-    (void)twin;
-    return false;
-}
-
-const struct member_role twin_role = {.sends = HEADER_MESSAGE,
-                                      .is_silent = true,
-                                      .log_origin = first_group,
-                                      .may_receive = may_receive,
-                                      .is_settled = never_settles};
+const struct member_role twin_role = {
+    .sends = HEADER_MESSAGE, .is_silent = true, .log_origin = first_group, .may_receive = may_receive};
 
 bool member_has_foreign_state(const struct member *member)
 {
