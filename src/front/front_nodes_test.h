@@ -12,6 +12,7 @@
 #include "base/heap_system.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
+#include "node/node_copy.h"
 #include "testing/node_testing.h"
 #include "protocol/registry.h"
 
@@ -102,10 +103,21 @@ static inline void start_all(void)
     join_third();
 }
 
+/* The followers learn of a commit a moment after the leader, and the nodes make entries of their own at any time. */
+static bool copies_are_level(void)
+{
+    uint64_t indexes[NODES] = {0};
+    for (uint32_t place = 0; place < NODES; place++)
+        (void)node_copy_index(bench->machines[place].node, 0, &indexes[place]);
+    return indexes[0] == indexes[1] && indexes[0] == indexes[2];
+}
+
 static int tear_down(void **state)
 {
     (void)state;
     pass(500);
+    for (int waits = 0; waits < 20 && !copies_are_level(); waits++)
+        pass(10);
     uint64_t digest = node_digest(bench_machine(bench, 1)->node, 0);
     for (uint32_t id = 1; id <= NODES; id++) {
         assert_int_equal(node_digest(bench_machine(bench, id)->node, 0), digest);

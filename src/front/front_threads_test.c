@@ -244,13 +244,120 @@ static void threads_change_nothing(void **state)
     heap_destroy_system(memory);
 }
 
+/* ---- rare work of a job ---- */
+
+/* Node 1 gives even a single group's commands to a thread. Returns a client of that node. */
+static struct connection *begin_with_eager_crew(void)
+{
+    bench = bench_create(NODES, protocol_find("raft"), &kv_service);
+    heap = heap_create_system(64 << 20);
+    bench_machine(bench, 1)->options.crew = (struct crew_door){.run = run_jobs, .always = true};
+    for (uint32_t id = 1; id <= NODES; id++)
+        start(id, true);
+    bench_connect(bench, 1, 2);
+    join_third();
+    struct connection *client = connect_to(1);
+    ask(client, "SET k v", "+OK");
+    return client;
+}
+
+static uint64_t executed_ahead(void)
+{
+    return node_counters(bench_machine(bench, 1)->node)->executed_ahead;
+}
+
+static void a_large_answer_keeps_its_notices(void **state)
+{
+    static const char head[] = "$3000000\r\n", tail[] = "end\r\n";
+    (void)state;
+    struct connection *client = begin_with_eager_crew(), *listener = connect_to(1);
+    ask(client, "CONFIG SET notify-keyspace-events KEA;SETRANGE large 2999997 end", "+OK :3000000");
+    ask(listener, "SUBSCRIBE __keyspace@0__:large", "*subscribe*:1");
+    ask(client, "SET k w", "+OK");
+    uint64_t before = executed_ahead();
+    send_to(client, "GETDEL large");
+    pass(100);
+    assert_int_equal(executed_ahead(), before + 1);
+    hears(listener, "?3 $7 message $20 __keyspace@0__:large $3 del");
+    struct buffer answer = {.heap = heap};
+    for (struct span output; (output = connection_output(client)).size > 0; connection_output_sent(client, output.size))
+        assert_true(buffer_append(&answer, output.data, output.size));
+    assert_int_equal(answer.size, strlen(head) + 3000000 + 2);
+    assert_memory_equal(answer.data, head, strlen(head));
+    assert_memory_equal(answer.data + answer.size - strlen(tail), tail, strlen(tail));
+    buffer_free(&answer);
+    ask(client, "EXISTS large", ":0");
+}
+
+/* Only the time of the crew's threads passes, so nothing else is slow. */
+static int64_t crew_clock_ns(void *context)
+{
+    static int64_t now_ns = 1;
+    (void)context;
+    for (int place = 0; place < THREADS; place++)
+        if (pthread_equal(pthread_self(), crew.threads[place]))
+            now_ns += NS_PER_MS;
+    return now_ns;
+}
+
+static void the_slow_commands_of_a_script_are_logged(void **state)
+{
+    (void)state;
+    struct connection *client = begin_with_eager_crew();
+    fronts[1]->options.host.clock_ns = crew_clock_ns;
+    ask(client, "CONFIG SET slowlog-log-slower-than 1000", "+OK");
+    ask(client, "EVAL \"return redis.call('DEL', KEYS[1])\" 1 k", ":1");
+    ask(client, "SLOWLOG GET", "* :1000 ?2 $3 del $1 k *");
+}
+
+enum { BARE_DOOR = NODE_DOORS_MAX - 1, BARE_ANSWER_SIZE = 200 };
+
+static void hear_bare(void *text, uint64_t cookie, const struct answer *answer)
+{
+    (void)cookie;
+    snprintf(text, BARE_ANSWER_SIZE, "%.*s", (int)answer->bytes.size, (const char *)answer->bytes.data);
+}
+
+/* Hands in a command as no front does, without the name of a connection. */
+static void expect_bare_refused(uint16_t op, const char *first, const char *second, const char *pattern)
+{
+    static char text[BARE_ANSWER_SIZE];
+    struct node *node = bench_machine(bench, 1)->node;
+    uint64_t before = executed_ahead();
+    node_set_door(node, &(struct node_door){.context = text, .number = BARE_DOOR, .answer = hear_bare});
+    struct buffer *out = node_request_begin(node, 0, false);
+    size_t at = command_begin(out, op, 0, 2);
+    assert_true(command_argument(out, span_string(first)) && command_argument(out, span_string(second)));
+    command_end(out, at);
+    node_request_commit(node, 0, false, (uint64_t)BARE_DOOR << NODE_DOOR_SHIFT);
+    pass(100);
+    assert_int_equal(executed_ahead(), before + 1);
+    assert_true(front_glob(span_string(pattern), span_string(text)));
+}
+
+/* The subscriber gives the service its voice. */
+static void a_command_of_no_connection_can_neither_wait_nor_listen(void **state)
+{
+    (void)state;
+    struct connection *client = begin_with_eager_crew(), *listener = connect_to(1);
+    ask(listener, "SUBSCRIBE news", "*subscribe*:1");
+    expect_bare_refused(OP_BLPOP, "list", "0", "-ERR *cannot wait here*");
+    expect_bare_refused(OP_SUBSCRIBE, "news", "more", "-ERR this connection cannot listen*");
+    ask(client, "RPUSH list a;LLEN list;PUBLISH news hello", ":1 :1 :1");
+}
+
 int main(void)
 {
     pthread_barrier_init(&crew.barrier, NULL, THREADS + 1);
     for (uintptr_t place = 0; place < THREADS; place++)
         if (pthread_create(&crew.threads[place], NULL, work, (void *)place) != 0)
             return 1;
-    const struct CMUnitTest tests[] = {cmocka_unit_test(threads_change_nothing)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(threads_change_nothing),
+        cmocka_unit_test_teardown(a_large_answer_keeps_its_notices, tear_down),
+        cmocka_unit_test_teardown(the_slow_commands_of_a_script_are_logged, tear_down),
+        cmocka_unit_test_teardown(a_command_of_no_connection_can_neither_wait_nor_listen, tear_down),
+    };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     run_jobs(NULL, NULL, NULL, 0);
     for (int place = 0; place < THREADS; place++)

@@ -1,5 +1,5 @@
-/* Groups with a prefix at the fronts of three whole nodes: their creation, their routes, their level and their memory.
- */
+/* Groups with a prefix at the fronts of three whole nodes: their creation, their routes, their level, their memory
+ * and their guests. */
 #include "contract/level.h"
 #include "front/front_nodes_test.h"
 #include "node/kernel/node_internal.h"
@@ -336,6 +336,81 @@ static void a_follower_keeps_room_for_default_to_grow(void **state)
     assert_in_range(node_data_bytes(node_at(3)), 2800000, 3 << 20);
 }
 
+/* ---- guests ---- */
+
+/* Node 1 alone has the group `a`, so the clients of the others are its guests. Returns that group's member. */
+static struct member *found_with_remote_group(void)
+{
+    found();
+    make_shard();
+    struct connection *admin = connect_to(1);
+    ask(admin, "SHARD.PAUSE;GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 1 PREFIX a:", "+OK +OK");
+    pass(2000);
+    ask(admin, "SET a:k v", "+OK");
+    return node_member_of(node_at(1), directory_find(node_directory(node_at(1)), span_string("a"))->number);
+}
+
+static int64_t ticking_ns(void *context)
+{
+    static int64_t now_ns;
+    (void)context;
+    return now_ns += NS_PER_US;
+}
+
+static void the_commands_of_a_guests_script_count_where_they_are_executed(void **state)
+{
+    (void)state;
+    (void)found_with_remote_group();
+    struct connection *host = connect_to(1), *guest = connect_to(3);
+    fronts[1]->options.host.clock_ns = ticking_ns;
+    ask(host, "CONFIG SET slowlog-log-slower-than 0", "+OK");
+    ask(guest, "EVAL \"redis.pcall('LPOP', KEYS[1]) return redis.call('DEL', KEYS[1])\" 1 a:k", ":1");
+    ask(host, "SLOWLOG GET", "*$3 del $3 a:k *");
+    ask(host, "INFO errorstats", "*errorstat_WRONGTYPE:count=1*");
+    ask(guest, "SLOWLOG LEN", ":0");
+}
+
+static void a_denial_in_a_guests_script_is_logged_at_the_clients_node(void **state)
+{
+    (void)state;
+    (void)found_with_remote_group();
+    struct connection *host = connect_to(1), *guest = connect_to(3);
+    ask(guest, "ACL SETUSER shop on nopass ~a:k +@all", "+OK");
+    ask(guest, "AUTH shop any;CLIENT SETNAME till", "+OK +OK");
+    ask(guest, "EVAL \"return redis.call('GET', 'a:secret')\" 1 a:k", "-ERR ACL failure*");
+    ask(guest, "ACL LOG", "?1 *reason $3 key *object $8 a:secret $8 username $4 shop *name=till*");
+    ask(host, "ACL LOG", "?0");
+}
+
+static void only_the_memory_of_the_nodes_that_have_a_group_counts(void **state)
+{
+    (void)state;
+    (void)found_with_remote_group();
+    struct connection *first = connect_to(1), *third = connect_to(3);
+    ask(third, "GROUP.CREATE b PROTOCOL raft K 0 MEMBERS 3 PREFIX b:", "+OK");
+    pass(2000);
+    ask(third, "SET a:k v;SET b:k v", "+OK +OK");
+    ask(first, "CONFIG SET maxmemory 1", "+OK");
+    pass(1000);
+    ask(first, "SET a:k w;SET b:k w", "-OOM * +OK");
+    ask(third, "GET a:k", "$1 v"); /* each answer tells how full its node is */
+    ask(third, "SET a:k x;SET b:k x", "-OOM * +OK");
+    ask(first, "CONFIG SET maxmemory 0", "+OK");
+    pass(1000);
+    ask(third, "SET a:k y", "+OK");
+}
+
+static void a_guest_gets_a_session_beyond_the_limit_for_clients(void **state)
+{
+    (void)state;
+    struct member *member = found_with_remote_group();
+    struct connection *guest = connect_to(3);
+    for (uint32_t id = 100; member->sessions.count < SESSION_CLIENTS_MAX; id++)
+        assert_non_null(session_open(&member->sessions, &(struct bundle){.node = id, .incarnation = 1}, false));
+    ask(guest, "SET a:k w;GET a:k", "+OK $1 w");
+    assert_int_equal(member->sessions.count, SESSION_CLIENTS_MAX + 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -353,6 +428,10 @@ int main(void)
         cmocka_unit_test_teardown(a_group_bounds_its_first_command_after_a_long_election, tear_down),
         cmocka_unit_test_teardown(a_follower_gives_its_groups_the_memory_that_default_does_not_use, tear_down),
         cmocka_unit_test_teardown(a_follower_keeps_room_for_default_to_grow, tear_down),
+        cmocka_unit_test_teardown(the_commands_of_a_guests_script_count_where_they_are_executed, tear_down),
+        cmocka_unit_test_teardown(a_denial_in_a_guests_script_is_logged_at_the_clients_node, tear_down),
+        cmocka_unit_test_teardown(only_the_memory_of_the_nodes_that_have_a_group_counts, tear_down),
+        cmocka_unit_test_teardown(a_guest_gets_a_session_beyond_the_limit_for_clients, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

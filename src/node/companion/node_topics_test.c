@@ -247,6 +247,43 @@ static void who_was_left_out_is_closed_only_if_it_has_missed_something(void **st
     bench_free(run.bench);
 }
 
+static bool has_view(uint32_t id)
+{
+    struct view_now view;
+    return node_view_now(node_at(id), NODE_TOPICS, &view) && view.member_count > 0;
+}
+
+static bool follows_the_view(struct bench *bench, const struct header *header)
+{
+    return header->sender == 3 && has_view(bench->receiver);
+}
+
+/* Node 1 joins node 3, which fails before its tally has arrived. Node 2 then joins node 1, and cannot know more. */
+static void a_newcomer_that_hears_no_tally_closes_its_subscribers_and_goes_on(void **state)
+{
+    (void)state;
+    begin(3, 0, NULL);
+    order(OP_TOPIC_CREATE, 3);
+    machine_stop(bench_machine(run.bench, 1));
+    machine_stop(bench_machine(run.bench, 2));
+    run.bench->lose = follows_the_view;
+    start(1, false);
+    for (int steps = 0; !has_view(1); steps++) {
+        assert_true(steps < 1000);
+        advance(5 * NS_PER_MS);
+    }
+    machine_stop(bench_machine(run.bench, 3));
+    assert_int_equal(run.subscribers[1].closed, 0);
+    start(2, false);
+    advance(3 * NS_PER_S);
+    publish(1);
+    advance(NS_PER_S);
+    assert_int_equal(run.messages[1].answer, ANSWER_VALUE);
+    assert_true(run.subscribers[1].closed > 0 && run.subscribers[1].heard == 1);
+    assert_true(run.subscribers[2].closed == 1 && run.subscribers[2].heard == 1);
+    bench_free(run.bench);
+}
+
 /* Node 4 begins with voter 2, and node 5 with voter 3. */
 static void a_follower_changes_its_voter_without_closing_subscribers(void **state)
 {
@@ -351,6 +388,7 @@ int main(void)
         cmocka_unit_test(the_member_is_there_while_there_is_a_topic),
         cmocka_unit_test(ten_thousand_cost_as_much_as_one),
         cmocka_unit_test(who_was_left_out_is_closed_only_if_it_has_missed_something),
+        cmocka_unit_test(a_newcomer_that_hears_no_tally_closes_its_subscribers_and_goes_on),
         cmocka_unit_test(a_follower_changes_its_voter_without_closing_subscribers),
         cmocka_unit_test(those_who_have_published_still_can_when_the_voters_have_changed),
         cmocka_unit_test(nobody_misses_a_message_unawares),

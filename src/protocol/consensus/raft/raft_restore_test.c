@@ -284,10 +284,24 @@ static void no_content(void *context, struct canon *out, uint64_t position)
     (void)position;
 }
 
+static size_t write_canonical(const struct driver_member *member, uint8_t *bytes, size_t capacity)
+{
+    static const uint32_t places[] = {0, 1, 2};
+    struct canon out = {.bytes = bytes,
+                        .capacity = capacity,
+                        .member_count = 3,
+                        .places = places,
+                        .members = member->spec.members,
+                        .record = no_content,
+                        .written = member->last_position};
+    raft_protocol.canonical(member->self, &out);
+    assert_false(out.overflow);
+    return out.size;
+}
+
 /* The canonical state of a member whose disk has an entry and hard states in that order: 'e', 'h'. */
 static size_t canonical_of(const char *records, uint8_t *bytes, size_t capacity)
 {
-    static const uint32_t places[] = {0, 1, 2};
     struct driver_member restart;
     begin(&restart);
     uint64_t left = 0;
@@ -301,17 +315,9 @@ static size_t canonical_of(const char *records, uint8_t *bytes, size_t capacity)
             restore_entry(&restart, 1, 1, 1);
         term += *record == 'h';
     }
-    struct canon out = {.bytes = bytes,
-                        .capacity = capacity,
-                        .member_count = 3,
-                        .places = places,
-                        .members = restart.spec.members,
-                        .record = no_content,
-                        .written = restart.last_position};
-    raft_protocol.canonical(restart.self, &out);
-    assert_false(out.overflow);
+    size_t size = write_canonical(&restart, bytes, capacity);
     driver_member_free(&restart);
-    return out.size;
+    return size;
 }
 
 /* A leader sends entries in one message whose records follow one another: whether the next entry will do so is part of
@@ -327,6 +333,32 @@ static void what_lies_behind_the_last_entry_is_canonical(void **state)
     assert_memory_not_equal(alone, before_another, size);
 }
 
+/* It decides by them when it may vote again. */
+static void the_answers_to_a_member_that_forgot_are_canonical(void **state)
+{
+    (void)state;
+    static const struct refill changes[] = {
+        {.answers = 1},     {.highest.round = 1},       {.highest.node = 1},       {.leader_ballot.round = 1},
+        {.leader_last = 1}, {.target_ballot.round = 1}, {.target_ballot.node = 1}, {.leader_ballot.node = 1},
+        {.target = 1}};
+    uint8_t before[4096], after[4096];
+    struct driver_member restart;
+    begin(&restart);
+    driver_member_step(&restart,
+                       &(struct event){.kind = EVENT_START, .start = {.kind = START_AMNESIAC, .incarnation = 1}});
+    struct raft *raft = restart.self;
+    size_t size = write_canonical(&restart, before, sizeof before);
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
+        raft->refill = changes[i];
+        assert_int_equal(write_canonical(&restart, after, sizeof after), size);
+        assert_memory_not_equal(before, after, size);
+    }
+    raft->refill = (struct refill){0};
+    assert_int_equal(write_canonical(&restart, after, sizeof after), size);
+    assert_memory_equal(before, after, size);
+    driver_member_free(&restart);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -336,6 +368,7 @@ int main(void)
         cmocka_unit_test(what_lies_behind_a_part_tells_whose_it_is),
         cmocka_unit_test(a_log_without_its_checkpoint_is_damage),
         cmocka_unit_test(what_lies_behind_the_last_entry_is_canonical),
+        cmocka_unit_test(the_answers_to_a_member_that_forgot_are_canonical),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
