@@ -9,6 +9,7 @@
 #include "front/consistency/consistency.h"
 #include "front/front_errand.h"
 #include "front/front_memory.h"
+#include "front/front_node_memory.h"
 #include "front/front_text.h"
 #include "front/front_trial.h"
 #include "front/front_wrapper.h"
@@ -306,6 +307,8 @@ static enum front_outcome front_dispatch(struct front_call *call)
         return collect(call);
     if (call->spec->op == OP_CONFIG_GET && route_is_gateway(&front->access))
         return front_config_fetch(call);
+    if (front_takes_node_memory(call))
+        return front_node_memory(call);
     if (call->spec->kind != COMMAND_FRONT)
         return call->connection->gathers ? stretch_join(call) : submit(call);
     if (shard_figures_are_wanted(call))

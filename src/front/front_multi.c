@@ -8,6 +8,7 @@
  *
  * A transaction with keys of several groups is executed by tx/. */
 #include "base/panic.h"
+#include "front/front_node_memory.h"
 #include "front/front_wrapper.h"
 #include "front/resp_writer.h"
 #include "front/shards/sharded.h"
@@ -150,7 +151,8 @@ static void queue_change_of_users(struct front_call *call)
 void front_multi_queue(struct front_call *call)
 {
     struct transaction *transaction = call->connection->transaction;
-    bool of_users = rights_op_changes(call->spec->op), local = call->spec->kind == COMMAND_FRONT && !of_users;
+    bool of_users = rights_op_changes(call->spec->op);
+    bool local = (call->spec->kind == COMMAND_FRONT && !of_users) || front_reports_node_memory(call);
     const char *error = local ? NULL : join(call, transaction);
     if (error != NULL) {
         transaction->failed = true;

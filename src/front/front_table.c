@@ -6,6 +6,7 @@
 #include "front/consistency/consistency.h"
 #include "front/front_clock.h"
 #include "front/front_internal.h"
+#include "front/front_node_memory.h"
 #include "front/members/membership.h"
 #include "front/names/name_commands.h"
 #include "front/sentinel/sentinel.h"
@@ -63,6 +64,8 @@ static const struct {
     {OP_BACKUP_STATE, front_backup},
     {OP_BACKUP_LOG, front_backup},
     {OP_BACKUP_MARK, front_backup},
+    {OP_MEMORY_STATS, front_memory_stats},
+    {OP_MEMORY_DOCTOR, front_memory_doctor},
     {OP_MEMORY_MALLOC_STATS, front_malloc_stats},
     {OP_QUEUE_LIST, front_queue_list},
     {OP_LOLWUT, front_lolwut},

@@ -411,6 +411,32 @@ static void a_guest_gets_a_session_beyond_the_limit_for_clients(void **state)
     assert_int_equal(member->sessions.count, SESSION_CLIENTS_MAX + 1);
 }
 
+static void memory_commands_describe_the_node(void **state)
+{
+    (void)state;
+    found();
+    struct connection *client = connect_to(1);
+    ask(client, "MSET a 1 b 2 c 3 d 4 e 5 f 6;MEMORY DOCTOR", "+OK $* The group default holds *");
+    ask(client, "MEMORY STATS", "?10 $15 total.allocated :* $14 overhead.total :* $10 keys.count :6 *");
+    make_shard();
+    ask(client, "SET g 7;MEMORY STATS", "+OK ?10 $15 total.allocated :* $14 overhead.total :* $10 keys.count :7 *");
+    send_to(client, "GROUP.CREATE p PROTOCOL raft PREFIX p:");
+    pass(3000);
+    hears(client, "[^-]*");
+    ask(client, "MULTI;SET p:1 x;MEMORY STATS;GET p:1;EXEC", "* ?3 +OK ?10 * keys.count :8 * $1 x");
+
+    char pattern[128];
+    snprintf(pattern, sizeof pattern, "$* The groups at this node hold %llu bytes. * noeviction. *",
+             (unsigned long long)node_data_bytes(node_at(1)));
+    ask(client, "MEMORY DOCTOR", pattern);
+
+    uint64_t reads = node_counters(node_at(1))->reads;
+    send_to(client, "MEMORY PURGE");
+    assert_int_equal(node_counters(node_at(1))->reads - reads, 3);
+    pass(100);
+    hears(client, "+OK");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -432,6 +458,7 @@ int main(void)
         cmocka_unit_test_teardown(a_denial_in_a_guests_script_is_logged_at_the_clients_node, tear_down),
         cmocka_unit_test_teardown(only_the_memory_of_the_nodes_that_have_a_group_counts, tear_down),
         cmocka_unit_test_teardown(a_guest_gets_a_session_beyond_the_limit_for_clients, tear_down),
+        cmocka_unit_test_teardown(memory_commands_describe_the_node, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

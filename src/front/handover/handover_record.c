@@ -1,6 +1,7 @@
 /* The fields of one connection (handover_format.h). */
 #include "front/consistency/consistency.h"
 #include "front/consistency/read_session.h"
+#include "front/front_node_memory.h"
 #include "front/handover/handover_format.h"
 
 static bool reads(const struct packing *packing)
@@ -62,7 +63,8 @@ static bool count_queued(struct transaction *transaction, const struct command *
         return (command->op == OP_CONFIGURE || command->op == OP_USERS_SET || command->op == OP_USERS_DELETE) && !local;
     transaction->grows |= (spec->flags & CMD_DENYOOM) != 0;
     transaction->subscribes |= front_op_subscribes(spec->op);
-    return local == (spec->kind == COMMAND_FRONT) && (spec->flags & CMD_NO_MULTI) == 0 &&
+    return (local == (spec->kind == COMMAND_FRONT) || front_op_reports_memory(spec->op)) &&
+           (spec->flags & CMD_NO_MULTI) == 0 &&
            (!local || (command_arity_suits(spec, command->argc) && spec->op != OP_RESET));
 }
 

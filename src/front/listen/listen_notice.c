@@ -1,6 +1,7 @@
 /* From the notices of a delivery to those who listen (listening.h). Called inside node_turn and node_read_local, so it
  * hands nothing in, and leaves the front's shared buffers alone. */
 #include "front/front_internal.h"
+#include "front/front_node_memory.h"
 
 static void cut_all(struct front *front, enum audience_kind kind)
 {
@@ -100,7 +101,8 @@ void listen_executed(const struct front_call *call, bool handed_in)
     if (listener != NULL && call->collected && spec->op == OP_CLIENT_CACHING &&
         (listener->tracking.flags & TRACKING_OPTIN) != 0)
         listener->tracking.flags |= TRACKING_CACHING;
-    if (spec->kind == COMMAND_FRONT && !call->collected && !call->rejected && !(handed_in && spec->op == OP_EXEC))
+    bool own = spec->kind == COMMAND_FRONT || front_reports_node_memory(call);
+    if (own && !call->collected && !call->rejected && !(handed_in && spec->op == OP_EXEC))
         listen_show_own(call);
 }
 

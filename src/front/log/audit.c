@@ -2,6 +2,7 @@
 #include "front/log/audit.h"
 
 #include "front/front_errand.h"
+#include "front/front_node_memory.h"
 #include "front/front_text.h"
 #include "front/log/audit_words.h"
 
@@ -155,7 +156,8 @@ struct audit_attempt audit_attempt_begin(const struct connection *connection)
 /* Does the service get a part of this command that a transaction has just collected? */
 static bool travels(const struct front_call *call)
 {
-    return call->spec->kind != COMMAND_FRONT || rights_op_changes(call->spec->op) || front_config_is_shared(call);
+    return (call->spec->kind != COMMAND_FRONT && !front_reports_node_memory(call)) ||
+           rights_op_changes(call->spec->op) || front_config_is_shared(call);
 }
 
 static void await_reply(const struct connection *connection, struct audit_entry *entry)
