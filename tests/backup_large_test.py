@@ -2,17 +2,23 @@
 # test: extra
 """`restore` and `recover` keep commands that are larger than the default limit, if the cluster had a higher one."""
 import os
+import subprocess
 import tarfile
 
 from backup_test import Site, ask, tried
 from gateway_cluster import connect, run
 from old_data_test import PORT
 from support.cluster import Cluster
-from support.program import SOURCE
+from support.program import PROGRAM, SOURCE
 from support.waiting import make_nodes_patient
 
 SIZE = 67 << 20
 HIGHER = ("--max-value-size", "80mb", "--log-size", "1gb")
+WARNING = "group default: a transaction that moves more than --former-command-size"
+
+
+def execute(*words: str) -> "subprocess.CompletedProcess[str]":
+    return subprocess.run([PROGRAM, *words], capture_output=True, text=True, timeout=120)
 
 
 def below_level_7(site: Site) -> None:
@@ -35,7 +41,13 @@ def below_level_7(site: Site) -> None:
     survivors = [f"{data}/node-{n + 1}" for n in range(3)]
     for command in ("restore", site.file), ("recover", *survivors, "--former-nodes", "1,2,3"):
         new = site.folder()
-        run(*command, "--data", new, "--nodes", "1", "--former-command-size", "81mb")
+        stopped = execute(*command, "--data", new, "--nodes", "1")
+        assert stopped.returncode == 1 and "limit with --former-command-size" in stopped.stderr, stopped
+        assert os.listdir(new) == []
+        low = execute(*command, "--data", site.folder(), "--nodes", "1", "--former-command-size", "65mb")
+        assert low.returncode == 0 and WARNING in low.stdout + low.stderr, low
+        right = execute(*command, "--data", new, "--nodes", "1", "--former-command-size", "81mb")
+        assert right.returncode == 0 and WARNING not in right.stdout + right.stderr, right
         port = site.serve(new)
         assert [ask(port, "STRLEN", key) for key in ("large", "order:large")] == [0, SIZE], command[0]
 

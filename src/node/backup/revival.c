@@ -225,7 +225,8 @@ struct revival_status revival_status(const struct revival *revival)
                                    .level = member->sessions.level,
                                    .slots_end = member_slots_end(member),
                                    .kept_end = kv != NULL ? kv_shard_kept_end(kv_shard_of(kv)) : SLOT_COUNT,
-                                   .of_ancestor = !member->role->holds_copy};
+                                   .of_ancestor = !member->role->holds_copy,
+                                   .refused_by_own_limit = kv != NULL && kv->tx.refused_by_own_limit};
 }
 
 uint64_t revival_items(const struct revival *revival)

@@ -49,6 +49,8 @@ struct revival_status {
     uint32_t slots_end; /* as directory_slots_end, but by this state */
     uint32_t kept_end;  /* it has all keys from its first slot up to this one (kv_shard_kept_end) */
     bool of_ancestor;   /* it is a shard, and this is still the state of one of its ancestors */
+    /* It has refused a transaction for the limit of a command's size, while the log did not state that limit. */
+    bool refused_by_own_limit;
 };
 struct revival_status revival_status(const struct revival *revival);
 uint64_t revival_items(const struct revival *revival);

@@ -55,6 +55,8 @@ struct kv_tx {
 
     struct database *spares[KV_DATABASES]; /* empty, for workspaces; NULL before the first */
     struct tx_history *history;            /* NULL, except in a recovery (tx_history.h) */
+    /* A step was refused for the limit of a command's size, which no grant had stated. This is no part of the state. */
+    bool refused_by_own_limit;
 };
 
 #endif

@@ -493,6 +493,23 @@ static void test_malformed_words_get_errors(void **state)
     expect_error(run_step(&away, (struct step){.id = 1}, "SET b late"), "-ERR malformed");
 }
 
+/* A restore needs to know, because its own limit may differ from the one that the members had. */
+static void test_a_refusal_for_a_limit_that_no_grant_states_is_noted(void **state)
+{
+    struct kv *kv = away.test->kv;
+    struct buffer parcel = {.heap = away.test->other};
+    (void)state;
+    assert_string_equal(kv_test_run(away.test, "SETRANGE k 2000 x"), ":2001|");
+    assert_true(tx_parcel_add(&parcel, (struct tx_parcelled){0, span_string("k"), {0}}));
+    const struct step lend = {.id = 1, .flags = TX_FIRST, .parcel = buffer_span(&parcel)};
+    kv->command_max = 1000;
+    for (int granted = 1; granted >= 0; granted--) {
+        kv->memory.bound = kv->memory.share = kv->memory.scratch = granted ? 1 << 20 : 0;
+        expect_error(run_step(&away, lend, ""), "-ERR the values that must travel");
+        assert_int_equal(kv->tx.refused_by_own_limit, !granted);
+    }
+}
+
 /* The front has not heard of the group, and takes its key for one of `default`. */
 static void test_a_script_with_a_key_of_a_new_group_does_nothing(void **state)
 {
@@ -577,6 +594,7 @@ int main(void)
         TEST(test_a_committed_child_depends_on_its_parent),
         TEST(test_writers_take_their_turns_in_the_releasing_delivery),
         TEST(test_the_younger_yields),
+        TEST(test_a_refusal_for_a_limit_that_no_grant_states_is_noted),
         TEST(test_a_script_with_a_key_of_a_new_group_does_nothing),
         TEST(test_a_step_that_meets_a_lock_half_way_has_done_nothing),
         TEST(test_a_script_that_is_undone_leaves_the_draft_before_it),

@@ -454,6 +454,7 @@ bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_p
     answer(call, buffer_span(&parcel));
     bool kept = !tx_is_hindered(kv) && !kv_call_failed(call, error_of(&space)) && !names_wanted_keys(call) &&
                 kv_answer_fits(call) && has_room_to_keep(call, bytes_before);
+    kv->tx.refused_by_own_limit |= space.error == TOO_MUCH_TRAVELS && kv->memory.share == 0;
     if (kept)
         keep(kv, part, buffer_span(&notices), &telling);
     clear(kv);
