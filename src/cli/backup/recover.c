@@ -190,7 +190,7 @@ static void open_survivor(struct recovery *recovery, const char *path)
     check_former(survivor);
     for (uint32_t i = 0; node_finding(survivor->node, i) != NULL; i++)
         moving_say("%s: %s", path, node_finding(survivor->node, i));
-    copies_add(&recovery->copies, survivor->node, path);
+    moving_require_memory(learner_checkpoints_add(&recovery->copies.salvage.learners, survivor->node, moving_heap()));
 }
 
 /* ---- --at-point ---- */
@@ -269,6 +269,8 @@ static int recover(int argc, char **argv)
     recovery.copies.empty = wish->empty;
     for (int i = 1; i <= count; i++)
         open_survivor(&recovery, argv[i]);
+    for (uint32_t i = 0; i < recovery.count; i++)
+        copies_add(&recovery.copies, recovery.nodes[i], recovery.survivors[i].path);
     if (wish->promote)
         prepare_promotion(&recovery);
     if (wish->cluster.at_one_point)

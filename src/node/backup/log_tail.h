@@ -9,7 +9,8 @@
  *
  * A log that goes on behind another copy's checkpoint must also lead to it. The time of the entry at that index tells
  * whether it does. A learner's checkpoint has no time, so there the states are compared by a fingerprint. It covers how
- * far each session has got, which says what commands were executed, and the clock of the keyspace if there is one. */
+ * far each session has got, which says what commands were executed. Their order shows in the clock of a keyspace, and
+ * in the digest of any other service. */
 #ifndef LOCKSTEP_NODE_BACKUP_LOG_TAIL_H
 #define LOCKSTEP_NODE_BACKUP_LOG_TAIL_H
 

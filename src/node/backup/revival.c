@@ -142,11 +142,29 @@ const char *revival_apply(struct revival *revival, const struct stream_delivery 
 
 /* ---- from a data directory ---- */
 
-/* It is taken after every entry, so it leaves out the data and the kept replies. */
-static uint64_t fingerprint_of(const struct member *member)
+bool learner_checkpoints_add(struct learner_checkpoints *learners, const struct node *node, struct heap *heap)
+{
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        const struct member *member = node->members[i];
+        const struct learner_checkpoint own = {member->spec->group, member->state_index};
+        if (member_learns(member) && !array_append(heap, &learners->list, &learners->count, &learners->capacity, own))
+            return false;
+    }
+    return true;
+}
+
+static uint64_t digest_if_compared(const struct member *member, const struct learner_checkpoints *learners)
+{
+    for (uint32_t i = 0; i < learners->count; i++)
+        if (learners->list[i].group == member->spec->group && learners->list[i].index == member->state_index)
+            return member->service->digest(member->service_self);
+    return 0;
+}
+
+static uint64_t fingerprint_of(const struct member *member, const struct learner_checkpoints *learners)
 {
     const struct kv *kv = member_keyspace(member);
-    uint64_t hash = kv != NULL ? (uint64_t)kv->now_ns : 0;
+    uint64_t hash = kv != NULL ? (uint64_t)kv->now_ns : digest_if_compared(member, learners);
     for (uint32_t i = 0; i < member->sessions.count; i++) {
         const struct session *session = &member->sessions.sessions[i];
         hash = hash_mix(hash_mix(hash_mix(hash, session->node), session->incarnation), session->last_executed);
@@ -154,8 +172,8 @@ static uint64_t fingerprint_of(const struct member *member)
     return hash;
 }
 
-static void execute_entry(struct member *member, const struct effect_deliver *deliver, struct heap *heap,
-                          struct log_tail *tail)
+static void execute_entry(struct member *member, const struct effect_deliver *deliver,
+                          const struct learner_checkpoints *learners, struct heap *heap, struct log_tail *tail)
 {
     struct tail_entry entry = {.time_ns = deliver->time_ns, .term = deliver->tag};
     struct span bytes;
@@ -163,13 +181,14 @@ static void execute_entry(struct member *member, const struct effect_deliver *de
         entry.checksum = crc32c(0, bytes.data, bytes.size);
     member_deliver(member, deliver);
     entry.index = member->state_index;
-    entry.fingerprint = fingerprint_of(member);
+    entry.fingerprint = fingerprint_of(member, learners);
     if (!array_append(heap, &tail->entries, &tail->count, &tail->capacity, entry))
         node_fail(member->node, "the log of group %s cannot be compared with those of the other directories (%s)",
                   member->spec->name, ERROR_NO_MEMORY);
 }
 
-static void execute_log(struct member *member, struct heap *heap, struct log_tail *tail)
+static void execute_log(struct member *member, const struct learner_checkpoints *learners, struct heap *heap,
+                        struct log_tail *tail)
 {
     struct effect_deliver next = {0};
     struct member_status status;
@@ -180,13 +199,13 @@ static void execute_log(struct member *member, struct heap *heap, struct log_tai
     *tail = (struct log_tail){.instance = member->instance.roster->instance,
                               .decided_index = member->state_index,
                               .decided_time_ns = status.time_ns,
-                              .decided_fingerprint = fingerprint_of(member)};
+                              .decided_fingerprint = fingerprint_of(member, learners)};
     if (member_learns(member) || member->protocol->undelivered == NULL)
         return;
     while (!member->instance.stopped && !member->node->failed &&
            member->protocol->undelivered(member->runner.core, &cursor, &next)) {
         next.index = member->state_index + 1;
-        execute_entry(member, &next, heap, tail);
+        execute_entry(member, &next, learners, heap, tail);
     }
 }
 
@@ -197,7 +216,8 @@ void revival_keep_history(struct revival *revival, struct heap *heap)
         tx_history_begin(kv, &revival->history, heap);
 }
 
-struct revival *revival_salvage(struct node *node, uint32_t group, struct heap *heap, struct log_tail *tail)
+struct revival *revival_salvage(struct node *node, uint32_t group, const struct learner_checkpoints *learners,
+                                struct heap *heap, struct log_tail *tail)
 {
     struct backup_offer offer;
     struct revival *revival = heap_alloc_zero(node->heap, sizeof *revival);
@@ -206,7 +226,7 @@ struct revival *revival_salvage(struct node *node, uint32_t group, struct heap *
     revival->member = node_member_of(node, group);
     revival->base.origin = offer.origin;
     revival_keep_history(revival, heap);
-    execute_log(revival->member, heap, tail);
+    execute_log(revival->member, learners, heap, tail);
     member_marker_give_up(revival->member);
     return revival;
 }

@@ -30,10 +30,22 @@ void revival_free(struct revival *revival);
 const char *revival_load(struct revival *revival, struct span bytes);
 const char *revival_apply(struct revival *revival, const struct stream_delivery *delivery);
 
+/* Where the survivors' learners have their checkpoints. Only there is a digest worth its cost (log_tail.h). */
+struct learner_checkpoints {
+    struct learner_checkpoint {
+        uint32_t group;
+        uint64_t index;
+    } * list;
+    uint32_t count, capacity;
+};
+/* Adds those of a node, before it is salvaged. Returns false when memory is lacking. */
+bool learner_checkpoints_add(struct learner_checkpoints *learners, const struct node *node, struct heap *heap);
+
 /* The other way to one: from a node that was created on a copy of a data directory, and has had no turn. Executes what
  * its log has of the group, committed or not, up to the first hole. It lives as long as the node, which is of no other
  * use afterwards. Its history and `tail` are kept in `heap`. NULL: no such group with a stream is there. */
-struct revival *revival_salvage(struct node *node, uint32_t group, struct heap *heap, struct log_tail *tail);
+struct revival *revival_salvage(struct node *node, uint32_t group, const struct learner_checkpoints *learners,
+                                struct heap *heap, struct log_tail *tail);
 /* From now on it notes the transactions over groups that it commits (service/kv/tx/tx_history.h). */
 void revival_keep_history(struct revival *revival, struct heap *heap);
 /* The specification that a server has for that origin, as far as the meaning of commands depends on it. */

@@ -7,7 +7,7 @@ bool salvage_add(struct salvage *salvage, struct node *node, const char *source,
 {
     for (uint32_t place = 0, group; node_group_number(node, place, &group); place++) {
         struct salvaged_copy copy = {.source = source};
-        copy.revival = revival_salvage(node, group, heap, &copy.tail);
+        copy.revival = revival_salvage(node, group, &salvage->learners, heap, &copy.tail);
         if (node_failure(node) != NULL)
             return false;
         if (copy.revival == NULL)

@@ -19,6 +19,7 @@ struct salvaged_copy {
 struct salvage {
     struct salvaged_copy *list;
     uint32_t count, capacity;
+    struct learner_checkpoints learners; /* the caller adds those of all nodes before the first salvage_add */
 };
 
 /* Executes the logs of all groups of that node (revival_salvage). `source` names the node for people, and is borrowed.

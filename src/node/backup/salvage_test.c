@@ -40,6 +40,8 @@ static uint32_t recover_from_follower_and(uint32_t member)
     struct salvage salvage = {0};
     reopen(member);
     reopen(FOLLOWER);
+    assert_true(learner_checkpoints_add(&salvage.learners, node_at(member), heap));
+    assert_true(learner_checkpoints_add(&salvage.learners, node_at(FOLLOWER), heap));
     assert_true(salvage_add(&salvage, node_at(member), "member", heap));
     assert_true(salvage_add(&salvage, node_at(FOLLOWER), "follower", heap));
     assert_int_equal(salvage.count, 2);
@@ -51,19 +53,53 @@ static uint32_t recover_from_follower_and(uint32_t member)
     return taken;
 }
 
-static void a_deposed_leader_loses_to_the_checkpoint(void **state)
+/* The leader stores more writes, and stops before any of its messages leave. */
+static void depose(uint32_t deposed)
 {
-    found_with_follower(*state);
-    uint32_t deposed = member_at(1)->orderer;
-    for (uint32_t i = 0; i < STALE_WRITES; i++) { /* it stores them, and its messages never leave */
+    for (uint32_t i = 0; i < STALE_WRITES; i++) {
         machine_request(bench_machine(bench, deposed), false, TALLY_ADD, 100, COOKIE_OF_PLANS + 1 + i);
         machine_settle(bench_machine(bench, deposed));
     }
     machine_stop(bench_machine(bench, deposed));
     pass(5000);
+}
+
+static void a_deposed_leader_loses_to_the_checkpoint(void **state)
+{
+    found_with_follower(*state);
+    uint32_t deposed = member_at(1)->orderer;
+    depose(deposed);
     add(deposed % VOTERS + 1, 2);
     save_follower();
     assert_int_equal(recover_from_follower_and(deposed), FOLLOWER);
+}
+
+/* Both other voters set the padding to their id, and send that write again to the next leader. Returns whether the two
+ * leaders have chosen the same order. */
+static bool recover_after_two_writes(const char *protocol, bool reversed)
+{
+    found_with_follower(protocol);
+    uint32_t deposed = member_at(1)->orderer, last = 0;
+    for (uint32_t i = 0; i < 2; i++) {
+        last = (deposed + (reversed ? 1 - i : i)) % VOTERS + 1;
+        machine_request(bench_machine(bench, last), false, TALLY_GROW, last, COOKIE_OF_PLANS + 1);
+        machine_settle(bench_machine(bench, last));
+        assert_true(bench_carry(bench, last, deposed));
+        machine_settle(bench_machine(bench, deposed));
+    }
+    depose(deposed);
+    save_follower();
+    bool same = machine_tally(bench_machine(bench, FOLLOWER))->padding == last;
+    assert_int_equal(recover_from_follower_and(deposed), same ? deposed : FOLLOWER);
+    return same;
+}
+
+/* Under Raft the next leader's no-op takes an index, so this would need more changes of leader. */
+static void the_same_writes_in_another_order_lose_to_the_checkpoint(void **state)
+{
+    bool same = recover_after_two_writes(*state, false);
+    bench_free(bench);
+    assert_true(recover_after_two_writes(*state, true) != same);
 }
 
 static void a_log_that_goes_on_from_the_checkpoint_wins(void **state)
@@ -84,6 +120,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         UNDER(raft, a_deposed_leader_loses_to_the_checkpoint),
         UNDER(paxos, a_deposed_leader_loses_to_the_checkpoint),
+        UNDER(paxos, the_same_writes_in_another_order_lose_to_the_checkpoint),
         UNDER(raft, a_log_that_goes_on_from_the_checkpoint_wins),
         UNDER(paxos, a_log_that_goes_on_from_the_checkpoint_wins),
     };

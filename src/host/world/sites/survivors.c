@@ -39,22 +39,35 @@ static struct survivor *copy_of(const struct process *process, struct heap *heap
     return survivor;
 }
 
-static void add(struct survivors *survivors, const struct process *process)
+static void report_unusable(const struct process *process, const char *why)
+{
+    if (!world_disk_is_ill(&process->disk))
+        world_fail(process->world, "SALVAGE", "the directory of node %u cannot be used for a recovery: %s", process->id,
+                   why);
+}
+
+/* NULL: it has nothing to give. */
+static struct node *open_node(struct survivors *survivors, const struct process *process)
 {
     struct survivor *survivor = copy_of(process, survivors->heap);
     struct identity identity;
     struct node *node;
     char why[200] = "";
     if (identity_read(survivor->options.disk, survivors->heap, &identity) != OK || identity.standing != STANDING_MEMBER)
-        return;
+        return NULL;
     void *region = heap_alloc(survivors->heap, process->region_size);
     invariant(region != NULL, "there is room for the survivors");
     int error = node_create(&node, heap_init(region, process->region_size), &survivor->options, why, sizeof why);
-    if (error == OK && salvage_add(&survivors->salvage, node, process->address, survivors->heap))
-        return;
-    if (!world_disk_is_ill(&process->disk))
-        world_fail(process->world, "SALVAGE", "the directory of node %u cannot be used for a recovery: %s", process->id,
-                   error == OK && node_failure(node) != NULL ? node_failure(node) : why);
+    if (error == OK && learner_checkpoints_add(&survivors->salvage.learners, node, survivors->heap))
+        return node;
+    report_unusable(process, why);
+    return NULL;
+}
+
+static void add(struct survivors *survivors, const struct process *process, struct node *node)
+{
+    if (!salvage_add(&survivors->salvage, node, process->address, survivors->heap))
+        report_unusable(process, node_failure(node) != NULL ? node_failure(node) : "memory is lacking");
 }
 
 void survivors_open(struct survivors *survivors, struct world *world, place_set places)
@@ -62,9 +75,13 @@ void survivors_open(struct survivors *survivors, struct world *world, place_set 
     *survivors = (struct survivors){
         .heap = heap_create_system(DISKS_BYTES + world->member_count * world->processes[0].region_size)};
     invariant(survivors->heap != NULL, "there is address space for a recovery (see ulimit -v)");
+    struct node *nodes[8 * sizeof places] = {0};
     for (uint32_t place = 0; place < world->member_count; place++)
         if ((places & place_set_of(place)) != 0)
-            add(survivors, &world->processes[place]);
+            nodes[place] = open_node(survivors, &world->processes[place]);
+    for (uint32_t place = 0; place < world->member_count; place++)
+        if (nodes[place] != NULL)
+            add(survivors, &world->processes[place], nodes[place]);
 }
 
 void survivors_close(struct survivors *survivors)
