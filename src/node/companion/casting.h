@@ -97,6 +97,7 @@ struct casting {
     size_t post_bytes;
     uint32_t message_count;
     int64_t answered_ns;
+    int64_t review_ns; /* when the fronts are next asked whether the clients of overdue posts still wait */
 };
 
 /* Has it a member, or a line to a voter in its place? */

@@ -8,6 +8,7 @@
 #include "service/kv/listen/kv_listen.h"
 
 enum { POST_BYTES_MAX = 16 << 20 }; /* unanswered, before clients wait */
+enum { REVIEW_MS = 100 };
 
 struct post_asker {
     uint64_t cookie, subscribers;
@@ -105,11 +106,32 @@ bool posts_take(struct casting *self, uint32_t follower, const struct line_recor
     return true;
 }
 
-/* `before` is the one before it in the list, or NULL. */
-static void answer(struct casting *self, struct post *before, enum answer_kind kind)
+static struct post_asker asker_at(const struct post *post, size_t at)
+{
+    struct post_asker asker;
+    memcpy(&asker, post->askers.data + at, sizeof asker);
+    return asker;
+}
+
+static void answer_asker(struct casting *self, const struct post *post, struct post_asker asker, enum answer_kind kind)
 {
     struct node *node = self->companion.node;
     const char *error = kind == ANSWER_VALUE ? NULL : kind == ANSWER_REFUSED ? no_view : unknown_fate;
+    char count[24];
+    self->message_count--;
+    node->counters.refused += kind == ANSWER_REFUSED;
+    node->counters.indeterminate += kind == ANSWER_INDETERMINATE;
+    snprintf(count, sizeof count, ":%llu\r\n", (unsigned long long)asker.subscribers);
+    node_answer(node, asker.cookie,
+                &(struct answer){.kind = kind,
+                                 .bytes = span_string(error != NULL ? error : count),
+                                 .taken_ns = post->taken_ns,
+                                 .now_ns = node->now_ns});
+}
+
+/* `before` is the one before it in the list, or NULL. */
+static void answer(struct casting *self, struct post *before, enum answer_kind kind)
+{
     struct post **link = before != NULL ? &before->next : &self->first, *post = *link;
     *link = post->next;
     if (self->waiting == post)
@@ -117,25 +139,12 @@ static void answer(struct casting *self, struct post *before, enum answer_kind k
     if (self->last == post)
         self->last = before;
     self->post_bytes -= post->bundle.size - BUNDLE_HEADER_SIZE;
-    uint32_t own = post->origin.node == 0 ? post->count : 0;
-    self->message_count -= own;
-    node->counters.refused += kind == ANSWER_REFUSED ? own : 0;
-    node->counters.indeterminate += kind == ANSWER_INDETERMINATE ? own : 0;
     if (post->origin.node != 0 && post->origin.number != 0)
         relays_tell(self, post->origin.node,
                     &(struct line_record){.kind = RELAY_ANSWER, .flags = kind, .number = post->origin.number});
-    for (size_t at = 0; at < post->askers.size; at += sizeof(struct post_asker)) {
-        struct post_asker asker;
-        char count[24];
-        memcpy(&asker, post->askers.data + at, sizeof asker);
-        snprintf(count, sizeof count, ":%llu\r\n", (unsigned long long)asker.subscribers);
-        node_answer(node, asker.cookie,
-                    &(struct answer){.kind = kind,
-                                     .bytes = span_string(error != NULL ? error : count),
-                                     .taken_ns = post->taken_ns,
-                                     .now_ns = node->now_ns});
-    }
-    post_free(node, post);
+    for (size_t at = 0; at < post->askers.size; at += sizeof(struct post_asker))
+        answer_asker(self, post, asker_at(post, at), kind);
+    post_free(self->companion.node, post);
 }
 
 void posts_answer(struct casting *self, uint64_t number, enum answer_kind kind)
@@ -171,21 +180,64 @@ void posts_drop_from(struct casting *self, uint32_t follower)
 }
 
 /* Who waits behind messages that are being delivered only has to wait for its turn. */
-static int64_t deadline_of_first(const struct casting *self)
+static int64_t deadline_of(const struct casting *self, const struct post *post)
 {
-    int64_t since_ns = self->first->taken_ns > self->answered_ns ? self->first->taken_ns : self->answered_ns;
+    int64_t since_ns = post->taken_ns > self->answered_ns ? post->taken_ns : self->answered_ns;
     return since_ns + node_request_timeout_ns(self->companion.node);
 }
 
 static bool is_awaited(const struct node *node, const struct post *post)
 {
-    for (size_t at = 0; at < post->askers.size; at += sizeof(struct post_asker)) {
-        struct post_asker asker;
-        memcpy(&asker, post->askers.data + at, sizeof asker);
-        if (node_client_waits(node, asker.cookie))
+    for (size_t at = 0; at < post->askers.size; at += sizeof(struct post_asker))
+        if (node_client_waits(node, asker_at(post, at).cookie))
             return true;
-    }
     return false;
+}
+
+/* Takes the messages that nobody waits for out of an own post that the member has not taken. */
+static void refuse_unawaited(struct casting *self, struct post *post)
+{
+    struct span rest = span_of(post->bundle.data + BUNDLE_HEADER_SIZE, post->bundle.size - BUNDLE_HEADER_SIZE);
+    struct command command;
+    post->bundle.size = BUNDLE_HEADER_SIZE;
+    post->askers.size = post->count = 0;
+    for (size_t at = 0; command_next(&rest, &command); at += sizeof(struct post_asker)) {
+        const struct post_asker asker = asker_at(post, at);
+        if (!node_client_waits(self->companion.node, asker.cookie)) {
+            self->post_bytes -= command.whole.size;
+            answer_asker(self, post, asker, ANSWER_REFUSED);
+            continue;
+        }
+        memmove(post->bundle.data + post->bundle.size, command.whole.data, command.whole.size);
+        memcpy(post->askers.data + post->askers.size, &asker, sizeof asker);
+        post->bundle.size += command.whole.size;
+        post->askers.size += sizeof asker;
+        post->count++;
+    }
+}
+
+/* An overdue message stays only while its client waits through the outage (node_door.waits). */
+static void fail_overdue(struct casting *self)
+{
+    struct node *node = self->companion.node;
+    struct post *before = NULL, *post;
+    while ((post = before != NULL ? before->next : self->first) != NULL && post->taken_ns != 0 &&
+           deadline_of(self, post) <= node->now_ns) {
+        if (!is_awaited(node, post)) {
+            answer(self, before, post->number != 0 ? ANSWER_INDETERMINATE : ANSWER_REFUSED);
+            continue;
+        }
+        if (post->number == 0)
+            refuse_unawaited(self, post);
+        self->review_ns = node->now_ns + REVIEW_MS * NS_PER_MS;
+        before = post;
+    }
+}
+
+static int64_t next_failure_ns(const struct casting *self)
+{
+    int64_t deadline_ns = deadline_of(self, self->first);
+    return deadline_ns > self->review_ns ? deadline_ns : self->review_ns;
 }
 
 /* The member may deliver it, and so free it, in the very step. */
@@ -215,18 +267,13 @@ void posts_turn(struct casting *self)
     while (self->waiting != NULL && !self->doubts && !self->tally_due &&
            casting_has_room(self, self->waiting->bundle.size) && hand_in_next(self))
         ;
-    while (self->first != NULL && deadline_of_first(self) <= now_ns) {
-        bool taken = self->first != self->waiting;
-        if (is_awaited(self->companion.node, self->first))
-            self->first->taken_ns = now_ns;
-        else
-            answer(self, NULL, taken ? ANSWER_INDETERMINATE : ANSWER_REFUSED);
-    }
+    if (self->first != NULL && next_failure_ns(self) <= now_ns)
+        fail_overdue(self);
 }
 
 int64_t posts_next_ns(const struct casting *self)
 {
     if (self->first == NULL)
         return INT64_MAX;
-    return self->last->taken_ns == 0 ? self->companion.node->now_ns : deadline_of_first(self);
+    return self->last->taken_ns == 0 ? self->companion.node->now_ns : next_failure_ns(self);
 }

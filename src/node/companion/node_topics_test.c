@@ -31,7 +31,7 @@ static struct run {
     } subscribers[BENCH_NODES_MAX + 1];
     struct {
         int answer;
-        bool heard;
+        bool heard, is_awaited;
         uint32_t next, node;
     } messages[MESSAGES_MAX + 1];
     uint32_t count;
@@ -82,13 +82,20 @@ static void answered(void *context, uint64_t cookie, const struct answer *answer
     run.messages[cookie].answer = (int)answer->kind;
 }
 
+static bool waits(void *context, uint64_t cookie)
+{
+    (void)context;
+    return run.messages[cookie].is_awaited;
+}
+
 static void start(uint32_t id, bool init)
 {
     static const struct topic_door door = {heard, viewed, missed};
     assert_int_equal(machine_start(bench_machine(run.bench, id), init), 0);
     run.subscribers[id] = (struct subscriber){0};
-    node_set_door(node_at(id),
-                  &(struct node_door){.context = &run.subscribers[id], .answer = answered, .topics = &door});
+    node_set_door(
+        node_at(id),
+        &(struct node_door){.context = &run.subscribers[id], .answer = answered, .waits = waits, .topics = &door});
     for (uint32_t other = 1; id <= run.voters && other <= run.voters; other++)
         if (other != id && node_at(other) != NULL)
             bench_connect(run.bench, id, other);
@@ -284,6 +291,42 @@ static void a_newcomer_that_hears_no_tally_closes_its_subscribers_and_goes_on(vo
     bench_free(run.bench);
 }
 
+static void expect_answers(const int *answers)
+{
+    for (uint32_t number = 1; number <= run.count; number++)
+        assert_int_equal(run.messages[number].answer, answers[number - 1]);
+}
+
+/* Messages 1 to 4 share a bundle, and each of the others has its own. */
+static void only_the_messages_of_clients_that_still_wait_outlast_an_outage(void **state)
+{
+    enum { WAITS = NOT_ANSWERED, DONE = ANSWER_VALUE, FAILED = ANSWER_REFUSED };
+    (void)state;
+    begin(3, 0, NULL);
+    order(OP_TOPIC_CREATE, 3);
+    run.bench->word = 1 << 1 | 1 << 2 | 1 << 3;
+    advance(3 * NS_PER_S);
+    for (uint32_t number = 1; number <= 7; number++) {
+        publish(1);
+        run.messages[number].is_awaited = number != 1 && number != 5;
+        if (number >= 4)
+            advance(NS_PER_MS);
+    }
+    advance(bench_machine(run.bench, 1)->options.request_timeout_ns + 200 * NS_PER_MS);
+    expect_answers((int[]){FAILED, WAITS, WAITS, WAITS, FAILED, WAITS, WAITS});
+    run.messages[3].is_awaited = run.messages[7].is_awaited = false;
+    advance(100 * NS_PER_MS);
+    expect_answers((int[]){FAILED, WAITS, FAILED, WAITS, FAILED, WAITS, FAILED});
+    run.bench->word = 0;
+    advance(5 * NS_PER_S);
+    publish(1);
+    advance(NS_PER_S);
+    expect_answers((int[]){FAILED, DONE, FAILED, DONE, FAILED, DONE, FAILED, DONE});
+    for (uint32_t number = 1; number <= run.count; number++)
+        assert_int_equal(run.messages[number].heard, run.messages[number].answer == DONE);
+    bench_free(run.bench);
+}
+
 /* Node 4 begins with voter 2, and node 5 with voter 3. */
 static void a_follower_changes_its_voter_without_closing_subscribers(void **state)
 {
@@ -389,6 +432,7 @@ int main(void)
         cmocka_unit_test(ten_thousand_cost_as_much_as_one),
         cmocka_unit_test(who_was_left_out_is_closed_only_if_it_has_missed_something),
         cmocka_unit_test(a_newcomer_that_hears_no_tally_closes_its_subscribers_and_goes_on),
+        cmocka_unit_test(only_the_messages_of_clients_that_still_wait_outlast_an_outage),
         cmocka_unit_test(a_follower_changes_its_voter_without_closing_subscribers),
         cmocka_unit_test(those_who_have_published_still_can_when_the_voters_have_changed),
         cmocka_unit_test(nobody_misses_a_message_unawares),
