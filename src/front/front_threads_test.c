@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+#include "base/heap_move.h"
 #include "base/random.h"
 #include "base/test_seed.h"
 #include "front/front_nodes_test.h"
@@ -266,12 +267,35 @@ static uint64_t executed_ahead(void)
     return node_counters(bench_machine(bench, 1)->node)->executed_ahead;
 }
 
+/* Writes a value of that size, which begins with "begin" and ends with "end". */
+static void set_large(struct connection *client, size_t size)
+{
+    char commands[80];
+    snprintf(commands, sizeof commands, "SETRANGE large %zu end;SETRANGE large 0 begin", size - 3);
+    ask(client, commands, ":* :*");
+}
+
+static void hears_large(struct connection *client, size_t size)
+{
+    static const char tail[] = "end\r\n";
+    char head[32];
+    snprintf(head, sizeof head, "$%zu\r\nbegin", size);
+    struct buffer answer = {.heap = heap};
+    for (struct span output; (output = connection_output(client)).size > 0; connection_output_sent(client, output.size))
+        assert_true(buffer_append(&answer, output.data, output.size));
+    assert_int_equal(answer.size, strlen(head) - strlen("begin") + size + 2);
+    assert_memory_equal(answer.data, head, strlen(head));
+    assert_memory_equal(answer.data + answer.size - strlen(tail), tail, strlen(tail));
+    buffer_free(&answer);
+}
+
 static void a_large_answer_keeps_its_notices(void **state)
 {
-    static const char head[] = "$3000000\r\n", tail[] = "end\r\n";
+    enum { SIZE = 3000000 };
     (void)state;
     struct connection *client = begin_with_eager_crew(), *listener = connect_to(1);
-    ask(client, "CONFIG SET notify-keyspace-events KEA;SETRANGE large 2999997 end", "+OK :3000000");
+    ask(client, "CONFIG SET notify-keyspace-events KEA", "+OK");
+    set_large(client, SIZE);
     ask(listener, "SUBSCRIBE __keyspace@0__:large", "*subscribe*:1");
     ask(client, "SET k w", "+OK");
     uint64_t before = executed_ahead();
@@ -279,14 +303,28 @@ static void a_large_answer_keeps_its_notices(void **state)
     pass(100);
     assert_int_equal(executed_ahead(), before + 1);
     hears(listener, "?3 $7 message $20 __keyspace@0__:large $3 del");
-    struct buffer answer = {.heap = heap};
-    for (struct span output; (output = connection_output(client)).size > 0; connection_output_sent(client, output.size))
-        assert_true(buffer_append(&answer, output.data, output.size));
-    assert_int_equal(answer.size, strlen(head) + 3000000 + 2);
-    assert_memory_equal(answer.data, head, strlen(head));
-    assert_memory_equal(answer.data + answer.size - strlen(tail), tail, strlen(tail));
-    buffer_free(&answer);
+    hears_large(client, SIZE);
     ask(client, "EXISTS large", ":0");
+}
+
+/* Such an answer is moved into the output, which destroys its source. Node 2 has no threads. */
+static void an_answer_that_is_moved_in_pieces_arrives_whole(void **state)
+{
+    enum { SIZE = HEAP_MOVE_PIECE_BYTES + 100000 };
+    (void)state;
+    (void)begin_with_eager_crew();
+    for (uint32_t id = 1; id <= 2; id++) {
+        struct connection *first = connect_to(id), *second = connect_to(id);
+        set_large(first, SIZE);
+        for (const char *const *command = (const char *[]){"GET large", "GETEX large EX 100", NULL}; *command != NULL;
+             command++) {
+            send_to(first, *command);
+            send_to(second, *command);
+            pass(100);
+            hears_large(first, SIZE);
+            hears_large(second, SIZE);
+        }
+    }
 }
 
 /* Only the time of the crew's threads passes, so nothing else is slow. */
@@ -355,6 +393,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(threads_change_nothing),
         cmocka_unit_test_teardown(a_large_answer_keeps_its_notices, tear_down),
+        cmocka_unit_test_teardown(an_answer_that_is_moved_in_pieces_arrives_whole, tear_down),
         cmocka_unit_test_teardown(the_slow_commands_of_a_script_are_logged, tear_down),
         cmocka_unit_test_teardown(a_command_of_no_connection_can_neither_wait_nor_listen, tear_down),
     };

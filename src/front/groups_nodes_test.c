@@ -1,5 +1,5 @@
-/* Groups with a prefix at the fronts of three whole nodes: their creation, their routes, their level, their memory
- * and their guests. */
+/* Groups with a prefix at the fronts of three whole nodes: their creation, their routes, their level, their memory,
+ * their guests, their replicas and their calls. */
 #include "contract/level.h"
 #include "front/front_nodes_test.h"
 #include "node/kernel/node_internal.h"
@@ -44,14 +44,18 @@ static void make_shard(void)
     assert_true(directory_is_sharded(node_directory(node_at(1))));
 }
 
+static void settle_node(uint32_t id)
+{
+    (void)front_turn(fronts[id], bench->now_ns, bench->now_ns);
+    machine_settle(bench_machine(bench, id));
+}
+
 /* Messages travel one hop. Those to the node `late` stay on their way; 0: there is no such node. */
 static void hop(uint32_t late)
 {
     bench->now_ns += 5 * NS_PER_MS;
-    for (uint32_t id = 1; id <= NODES; id++) {
-        (void)front_turn(fronts[id], bench->now_ns, bench->now_ns);
-        machine_settle(bench_machine(bench, id));
-    }
+    for (uint32_t id = 1; id <= NODES; id++)
+        settle_node(id);
     for (uint32_t from = 1; from <= NODES; from++)
         for (uint32_t to = 1; to <= NODES; to++)
             if (from != to && to != late)
@@ -437,6 +441,92 @@ static void memory_commands_describe_the_node(void **state)
     hears(client, "+OK");
 }
 
+/* Node 1 first has no limit of memory, so its group has entries but no grant. After a restart with a limit, the guest's
+ * write arrives in each of the first turns, one of which is that of the election. */
+static void a_guests_write_does_not_overtake_the_first_grant_of_memory(void **state)
+{
+    for (int turns = 0; turns < 4; turns++) {
+        if (turns > 0)
+            (void)tear_down(state);
+        assert_int_equal(found_with_remote_group()->memory->share, 0);
+        struct machine *host = bench_machine(bench, 1);
+        stop(1);
+        host->options.memory_bytes = 4 << 20;
+        start(1, false);
+        bench_connect(bench, 1, 2);
+        bench_connect(bench, 1, 3);
+        struct connection *guest = connect_to(3);
+        send_to(guest, "SETRANGE a:large 2500000 x");
+        settle_node(3);
+        for (int turn = 0; turn < turns; turn++) {
+            machine_turn(host);
+            (void)node_write(host->node);
+        }
+        assert_true(bench_carry(bench, 3, 1));
+        pass(3000);
+        hears(guest, "-OOM *");
+    }
+}
+
+/* ---- replicas ---- */
+
+/* The replica has stored the write, and has not yet heard that it is committed. */
+static void a_cluster_client_reads_at_a_replica_what_the_master_has_acknowledged(void **state)
+{
+    (void)state;
+    found();
+    make_shard();
+    uint32_t leader = node_group_leader(node_at(1), directory_slot_owner(node_directory(node_at(1)), 0));
+    uint32_t replica = leader % NODES + 1;
+    fronts[replica]->options.client_mode = CLIENT_MODE_CLUSTER;
+    struct connection *writer = connect_to(leader), *reader = connect_to(replica);
+    ask(writer, "SHARD.PAUSE;SET k old", "+OK +OK");
+    ask(reader, "READONLY;GET k", "+OK $3 old");
+    send_to(writer, "SET k new");
+    settle_node(leader);
+    assert_true(bench_carry(bench, leader, replica));
+    settle_node(replica);
+    assert_true(bench_carry(bench, replica, leader));
+    settle_node(leader);
+    hears(writer, "+OK");
+    ask(reader, "GET k", "$3 new");
+    send_to(reader, "GET k"); /* now it needs no other node */
+    hears(reader, "$3 new");
+}
+
+/* ---- calls ---- */
+
+static void expect_call_answered(struct connection *listener, const char *callee, const char *pattern)
+{
+    char command[64];
+    snprintf(command, sizeof command, "GROUP.ASK desk CALL %s n", callee);
+    struct connection *caller = connect_to(1);
+    ask(caller, command, ":1");
+    pass(10000);
+    hears(listener, pattern);
+}
+
+/* The groups get their numbers in the order of their creation, from 1 on. */
+static void a_call_that_cannot_be_made_is_answered_with_the_reason(void **state)
+{
+    (void)state;
+    found();
+    fronts[1]->options.lab = true;
+    struct connection *client = connect_to(1);
+    ask(client, "GROUP.CREATE dropped PROTOCOL raft", "+OK");
+    ask(client, "GROUP.CREATE unordered PROTOCOL weighted-quorums", "+OK");
+    ask(client, "GROUP.CREATE desk PROTOCOL raft SERVICE desk K 0 MEMBERS 1", "+OK");
+    pass(2000);
+    send_to(client, "GROUP.DROP dropped");
+    pass(2000);
+    hears(client, "+OK");
+    ask(client, "HELLO 3;GROUP.ASK desk LISTEN", "* :0");
+    expect_call_answered(client, "1", "*answer :1 -INDETERMINATE the group that was called has been dropped");
+    expect_call_answered(client, "2", "*answer :1 -ERR the group that was called does not order by quorums; nothing*");
+    expect_call_answered(client, "99", "*answer :1 -INDETERMINATE the group that was called does not exist*");
+    expect_call_answered(client, "OUTSIDE", "*answer :1 -ERR this cluster has no connectors; nothing*");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -459,6 +549,9 @@ int main(void)
         cmocka_unit_test_teardown(only_the_memory_of_the_nodes_that_have_a_group_counts, tear_down),
         cmocka_unit_test_teardown(a_guest_gets_a_session_beyond_the_limit_for_clients, tear_down),
         cmocka_unit_test_teardown(memory_commands_describe_the_node, tear_down),
+        cmocka_unit_test_teardown(a_guests_write_does_not_overtake_the_first_grant_of_memory, tear_down),
+        cmocka_unit_test_teardown(a_cluster_client_reads_at_a_replica_what_the_master_has_acknowledged, tear_down),
+        cmocka_unit_test_teardown(a_call_that_cannot_be_made_is_answered_with_the_reason, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -92,6 +92,62 @@ static void a_client_among_the_members_is_refused(void **state)
     }
 }
 
+static void record_turn(const struct node_observer *observer, uint32_t group)
+{
+    observer->event(observer->context, group, &(struct event){.kind = EVENT_TURN});
+    observer->stepped(observer->context, group);
+}
+
+/* `renewed` is NULL if the step is not the first of a new core. */
+static void expect_step(struct span bytes, size_t *at, uint32_t number, const struct group_spec *renewed)
+{
+    static struct recording_group group;
+    struct recording_step step;
+    char why[200];
+    assert_int_equal(recording_next(bytes, at, &step), RECORDING_STEP);
+    assert_int_equal(step.group, number);
+    assert_int_equal(step.renewed.size > 0, renewed != NULL);
+    if (renewed == NULL)
+        return;
+    assert_int_equal(recording_group(step.renewed, &group, why, sizeof why), OK);
+    assert_int_equal(group.spec.group, number);
+    assert_int_equal(group.spec.instance, renewed->instance);
+    assert_int_equal(group.spec.member_count, renewed->member_count);
+}
+
+/* The first group changes its members, and then the node gets more groups than a recording holds. */
+static void each_new_core_is_described_before_its_first_step(void **state)
+{
+    (void)state;
+    static struct group_spec specs[RECORDING_GROUPS_MAX + 1];
+    static struct recording_group groups[RECORDING_GROUPS_MAX];
+    const struct group_spec first = spec_of(1);
+    const struct node_options options = options_of(&first);
+    struct recorder recorder;
+    recorder_begin(&recorder, heap_init(region, sizeof region), &options, "this build");
+    const struct node_observer observer = recorder_observer(&recorder);
+    for (uint32_t i = 0; i <= RECORDING_GROUPS_MAX; i++) {
+        specs[i] = first;
+        specs[i].group = GROUP + i;
+        specs[i].instance = i + 1;
+        specs[i].member_count = 2;
+        observer.succeeded(observer.context, GROUP + i, &specs[i]);
+        record_turn(&observer, GROUP + i);
+        record_turn(&observer, GROUP + i);
+    }
+    struct recording_head head;
+    char why[200];
+    struct span bytes = buffer_span(&recorder.out);
+    int64_t begin = recording_open(bytes, &head, groups, why, sizeof why);
+    assert_true(begin > 0);
+    size_t at = (size_t)begin;
+    for (uint32_t i = 0; i < RECORDING_GROUPS_MAX; i++) {
+        expect_step(bytes, &at, GROUP + i, &specs[i]);
+        expect_step(bytes, &at, GROUP + i, NULL);
+    }
+    assert_int_equal(at, bytes.size);
+}
+
 static void another_form_names_its_build(void **state)
 {
     (void)state;
@@ -116,6 +172,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(clients_and_their_requests_come_back),
         cmocka_unit_test(a_client_among_the_members_is_refused),
+        cmocka_unit_test(each_new_core_is_described_before_its_first_step),
         cmocka_unit_test(another_form_names_its_build),
     };
     return cmocka_run_group_tests_name("recording", tests, NULL, NULL);

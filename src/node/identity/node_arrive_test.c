@@ -10,6 +10,7 @@
 #include "base/error.h"
 #include "base/time.h"
 #include "node/kernel/node_internal.h"
+#include "protocol/registry.h"
 #include "testing/node_testing.h"
 
 static int set_up(void **state)
@@ -173,6 +174,30 @@ static void a_new_life_is_later_than_the_old_ones(void **state)
     assert_true(node_peer_of(bench_machine(bench, 1)->node, 3)->since > former);
 }
 
+static bool is_from_member_2(struct bench *bench, const struct header *header)
+{
+    return header->kind == HEADER_MESSAGE && header->sender == 2 && bench->receiver == 3;
+}
+
+static void a_member_that_forgot_says_whose_answer_it_lacks(void **state)
+{
+    char sentence[512];
+    struct bench *bench = *state = bench_create(3, protocol_find("raft"), &tally_service);
+    for (uint32_t id = 1; id <= 3; id++)
+        (void)start(bench, id, true);
+    bench_advance(bench, 3 * NS_PER_S);
+    lose_disk(bench_machine(bench, 3));
+    bench->lose = is_from_member_2;
+    struct node *third = start(bench, 3, false)->node;
+    bench_advance(bench, 3 * NS_PER_S);
+    assert_true(node_waits(third, sentence, sizeof sentence));
+    assert_non_null(strstr(sentence, "the disk was lost or damaged"));
+    assert_string_equal(strrchr(sentence, ';'), "; missing answers of nodes: 2");
+    bench->lose = NULL;
+    bench_advance(bench, 5 * NS_PER_S);
+    assert_false(node_waits(third, sentence, sizeof sentence));
+}
+
 /* The host computes the tag from the addresses of the nodes, which may have changed since the cluster began. */
 static void an_empty_directory_takes_over_the_tag_of_its_cluster(void **state)
 {
@@ -191,6 +216,25 @@ static void an_empty_directory_takes_over_the_tag_of_its_cluster(void **state)
     third->options.cluster = tag;
     (void)start(bench, 3, false);
     assert_int_equal(kind_of(third), START_AMNESIAC);
+}
+
+static void the_data_of_another_cluster_does_not_take_over_the_tag(void **state)
+{
+    struct bench *bench = *state;
+    struct machine *third = bench_machine(bench, 3);
+    struct disk *disk = &third->disk.door;
+    third->options.cluster++;
+    assert_int_equal(machine_start(third, true), 0);
+    machine_request(third, false, TALLY_ADD, 1, 1);
+    machine_settle(third);
+    machine_stop(third);
+    assert_int_equal(disk->now(disk, &(struct disk_request){.op = DISK_REMOVE, .name = "identity"}), OK);
+    for (uint32_t id = 1; id <= 2; id++)
+        assert_int_equal(machine_start(bench_machine(bench, id), true), 0);
+    (void)start(bench, 3, false);
+    assert_non_null(node_failure(third->node));
+    assert_non_null(strstr(node_failure(third->node), "its data is another cluster's"));
+    assert_false(node_begins_anew(third->node));
 }
 
 static void a_node_whose_group_knows_a_later_start_stops_and_counts_on_from_there(void **state)
@@ -324,7 +368,9 @@ int main(void)
         TEST(init_left_in_a_start_command_forgets_nothing),
         TEST(a_crash_while_the_cluster_begins),
         TEST(a_new_life_is_later_than_the_old_ones),
+        cmocka_unit_test_teardown(a_member_that_forgot_says_whose_answer_it_lacks, tear_down),
         TEST(an_empty_directory_takes_over_the_tag_of_its_cluster),
+        TEST(the_data_of_another_cluster_does_not_take_over_the_tag),
         TEST(a_node_whose_group_knows_a_later_start_stops_and_counts_on_from_there),
         TEST(a_directory_that_went_back_in_time_has_forgotten),
         TEST(an_old_disk_does_not_take_over_the_life_of_a_newer_one),

@@ -8,6 +8,7 @@
 #include "node/backup/node_backup.h"
 #include "node/scrub/scrub_internal.h"
 #include "protocol/registry.h"
+#include "storage/note.h"
 #include "storage/wal_internal.h"
 #include "testing/node_testing.h"
 
@@ -184,6 +185,41 @@ static void a_segment_that_is_recycled_while_it_is_read_is_read_to_its_end(void 
     recycle_a_bad_segment(true);
 }
 
+/* ---- small files ---- */
+
+enum damage { FLIPPED_BIT, BAD_SECTOR, REMOVED };
+
+static void damage_file(const char *name, enum damage damage)
+{
+    struct disk *disk = &machine->disk.door;
+    struct disk_testing_file *file = disk_testing_file(&machine->disk, name);
+    if (damage == FLIPPED_BIT)
+        for (size_t at = 20; at < file->size; at += DISK_ALIGNMENT)
+            file->stable[at] = file->seen[at] ^= 1;
+    else if (damage == BAD_SECTOR)
+        file->bad[0] = 1;
+    else
+        assert_int_equal(disk->now(disk, &(struct disk_request){.op = DISK_REMOVE, .name = name}), OK);
+}
+
+static void small_files_are_written_again(void **state)
+{
+    (void)state;
+    const struct span joined = span_string("how it joined");
+    assert_int_equal(note_write(&machine->disk.door, machine->disk_heap, "joined", 0, 0, joined), OK);
+    has_repaired_and_restarts(0);
+    for (enum damage damage = FLIPPED_BIT; damage <= REMOVED; damage++) {
+        damage_file("identity", damage);
+        damage_file("inventory", damage);
+        damage_file("joined", damage);
+        scrub();
+        scrub(); /* it finds nothing more */
+        has_repaired_and_restarts(3);
+        assert_int_equal(machine->node->identity.since, 0);
+        assert_true(span_equal(buffer_span(&scrub_of(machine->node)->joined), joined));
+    }
+}
+
 /* ---- a slow disk ---- */
 
 static void no_piece_is_read_before_the_disk_has_fetched_it(void **state)
@@ -280,6 +316,7 @@ int main(void)
         TEST(damage_in_the_padding_of_the_last_write_is_found),
         TEST(a_segment_that_is_recycled_during_the_pass_is_read_under_its_new_name),
         TEST(a_segment_that_is_recycled_while_it_is_read_is_read_to_its_end),
+        TEST(small_files_are_written_again),
         TEST(no_piece_is_read_before_the_disk_has_fetched_it),
         TEST(a_repair_on_a_full_disk_keeps_the_sound_checkpoint),
         TEST(a_backup_lets_go_of_a_damaged_checkpoint),
