@@ -135,22 +135,6 @@ void member_plan_turn(struct member *member)
         (void)member_say(member, &word, NODE_COOKIE_OWN);
 }
 
-bool member_owes_life_to_split(const struct member *member)
-{
-    const struct node *node = member->node;
-    return member == node->members[0] && node->options->groups_max > 0 && member->spec->served_by == NULL &&
-           !spec_proven(member->spec) && member_life_is_untold(member);
-}
-
-void member_tell_life(struct member *member)
-{
-    struct succession *state = succession_of(member);
-    state->next_ns = member->node->now_ns + member->spec->tuning.heartbeat_ns;
-    if (member->started && member->orderer != 0 && member->adopting.phase == ADOPT_NONE &&
-        member_level(member) >= LEVEL_SHARDS && member_repeats(member, &state->say_ns))
-        (void)member_say(member, &(struct word){.op = OP_READY}, NODE_COOKIE_OWN);
-}
-
 void node_let_go(struct node *node, uint32_t group)
 {
     struct member *member = node_member_of(node, group);

@@ -168,8 +168,6 @@ void member_succession_turn(struct member *member)
     const struct roster *known = node_known_roster(node, member->spec->group);
     state->next_ns = INT64_MAX;
     if (known == NULL) {
-        if (member_owes_life_to_split(member))
-            member_tell_life(member);
         member_want_roster(member);
         return;
     }

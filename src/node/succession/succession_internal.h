@@ -148,10 +148,6 @@ struct span plan_untold_starts(const struct member *member, uint8_t out[UNTOLD_S
 void member_plan_turn(struct member *member);
 /* It has begun a new one since its last command. */
 bool member_life_is_untold(const struct member *member);
-/* The first shard takes its starts from the sessions of the first group. So a node tells that group of a new life even
- * while the group has no roster, and member_plan_turn does not run. */
-bool member_owes_life_to_split(const struct member *member);
-void member_tell_life(struct member *member);
 
 /* instance.c */
 /* The specification becomes that of the roster. */

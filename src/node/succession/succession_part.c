@@ -38,8 +38,6 @@ static bool wants_turn(const struct node *node)
 static void starts(struct member *member)
 {
     member->start.kind = member_start_kind(member);
-    if (member_owes_life_to_split(member)) /* the life may have begun since the last turn, when the node arrived */
-        succession_of(member)->next_ns = 0;
 }
 
 static void loaded(struct member *member)
