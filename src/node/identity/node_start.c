@@ -268,12 +268,13 @@ static void renew_identity(struct opening *opening)
     struct node *node = opening->node;
     const struct node_options *options = node->options;
     struct identity *identity = &opening->identity;
-    bool forgot = opening->note_lost, forgot_all = true;
+    /* A new loss shows as damage, or in the first group. A member of another group also starts amnesiac because of an
+     * earlier loss, for example if it has stored nothing since. The present life began with that loss. */
+    bool first_forgot = opening->restoring[0].damaged || node->members[0]->start.kind == START_AMNESIAC;
+    bool forgot = opening->note_lost || first_forgot, forgot_all = true;
     for (uint32_t i = 0; i < node->member_count; i++) {
-        bool amnesiac = node->members[i]->start.kind == START_AMNESIAC;
-        /* A new loss also shows in the first group, which is never lost for good. */
-        forgot = forgot || opening->restoring[i].damaged || (amnesiac && !member_is_lost_for_good(node->members[i]));
-        forgot_all = forgot_all && amnesiac;
+        forgot = forgot || opening->restoring[i].damaged;
+        forgot_all = forgot_all && node->members[i]->start.kind == START_AMNESIAC;
     }
     identity->incarnation = node->incarnation;
     if (forgot_all)
@@ -291,7 +292,7 @@ static void renew_identity(struct opening *opening)
     identity->since = node->incarnation;
     /* A lost note, or a loss in another group, says nothing against the records of the members that cannot be
      * refilled. */
-    if (opening->restoring[0].damaged || node->members[0]->start.kind == START_AMNESIAC)
+    if (first_forgot)
         identity->initialised = false;
 }
 

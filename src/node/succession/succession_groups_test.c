@@ -454,6 +454,54 @@ static void nor_after_an_empty_disk(void **state)
     expect_only_the_lesson_lost();
 }
 
+/* ---- a learner that has stored nothing yet ---- */
+
+/* Node 3 stops as soon as it has noted its seat, before it has written to its log. */
+static void seat_and_stop_third(void)
+{
+    struct member_plan next = {.group = group, .members = {1, 2, 3}, .member_count = CLUSTER};
+    if (!node_plan(node_at(1), &next, ++cookie, why))
+        fail_msg("%s", why);
+    for (int i = 0; i < 1000 && !node_hosts(node_at(3), group); i++) {
+        bench->now_ns += NS_PER_MS;
+        machine_settle(bench_machine(bench, 1));
+        machine_settle(bench_machine(bench, 2));
+        machine_turn(bench_machine(bench, 3));
+        for (uint32_t from = 1; from <= CLUSTER; from++)
+            for (uint32_t to = 1; to <= CLUSTER; to++)
+                if (from != to)
+                    (void)bench_carry(bench, from, to);
+    }
+    assert_true(node_hosts(node_at(3), group));
+    machine_stop(bench_machine(bench, 3));
+}
+
+/* The group is older than the disk of node 3, so the learner starts amnesiac. While node 3 is down, `default` gets a
+ * new instance, and then needs the vote of node 3. */
+static void an_empty_learner_does_not_cost_its_node_the_vote_in_other_groups(void **state)
+{
+    (void)state;
+    create(2);
+    restart_without(3, "");
+    pass(5000);
+    uint64_t life = node_at(3)->identity.since;
+    seat_and_stop_third();
+    pass(5000);
+
+    struct member_plan next = {.group = DEFAULT, .k = PLAN_K_KEPT, .members = {1, 2, 3}, .member_count = CLUSTER};
+    next.first = node_member_of(node_at(1), DEFAULT)->orderer == 1 ? 2 : 1;
+    ask(1, 2, &next);
+    pass(10000);
+    assert_int_equal(node_spec(node_at(2), DEFAULT)->instance, 1);
+    machine_stop(bench_machine(bench, 1));
+    start(3, false);
+    assert_int_equal(node_member_of(node_at(3), group)->start.kind, START_AMNESIAC);
+    pass(10000);
+    submit(2, DEFAULT, OP_INCR, (struct span[]){span_string("n")}, 1);
+    assert_string_equal(answer_at(2), ":1\r\n");
+    assert_int_equal(node_at(3)->identity.since, life);
+}
+
 /* ---- the file groups is lost ---- */
 
 static bool loses_default(struct bench *unused, const struct header *header)
@@ -552,6 +600,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(nor_does_a_protocol_without_records, set_up_cluster, tear_down),
         cmocka_unit_test(nor_does_a_member_that_cannot_be_refilled),
         cmocka_unit_test_setup_teardown(nor_after_an_empty_disk, set_up_cluster, tear_down),
+        cmocka_unit_test_setup_teardown(an_empty_learner_does_not_cost_its_node_the_vote_in_other_groups,
+                                        set_up_cluster, tear_down),
         cmocka_unit_test_setup_teardown(a_lost_note_takes_nothing_from_a_member_that_cannot_be_refilled, set_up_cluster,
                                         tear_down),
         cmocka_unit_test_setup_teardown(nor_does_it_revive_one_that_forgot, set_up_cluster, tear_down),
