@@ -42,6 +42,12 @@ grep -vxFf "$folder/broken" "$folder/replayed" && fail "$replay is another run"
     without_speed >"$folder/resumed"
 without_speed <"$folder/broken" | diff - "$folder/resumed" || fail "the journal gives another report"
 
+# A trace does not change the run.
+"$program" sim raft --features backups --seed 1 --hash | without_speed >"$folder/untraced"
+"$program" sim raft --features backups --seed 1 --hash --trace "$folder/trace" | without_speed |
+    diff - "$folder/untraced" || fail "a traced run is another run"
+[ "$(grep -c 'n1 START' "$folder/trace")" -gt 0 ] || fail "the trace shows no start"
+
 refuses() {
     words=$1
     shift

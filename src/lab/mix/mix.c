@@ -153,7 +153,7 @@ struct world_options mix_largest(const struct protocol *protocol)
                                   .time_ns = 2 * PATIENCE_NS};
 }
 
-static void configure(const struct world_options *base, uint32_t features, bool is_sequel)
+static void configure(const struct world_options *base, uint32_t features, bool is_sequel, bool is_traced)
 {
     struct mix *mix = &run.mix;
     struct world_options *options = &mix->options;
@@ -162,7 +162,7 @@ static void configure(const struct world_options *base, uint32_t features, bool 
     options->seed = base->seed ^ (uint64_t)is_sequel << 63;
     options->ablations = base->ablations;
     memcpy(options->rules_off, base->rules_off, sizeof options->rules_off);
-    options->tracer = is_sequel ? (struct world_tracer){0} : base->tracer;
+    options->tracer = is_traced ? base->tracer : (struct world_tracer){0};
     for (uint32_t place = 0; place < FEATURE_COUNT; place++)
         if (mix_has(mix, place))
             run.features[count++] = mix_features[place];
@@ -202,21 +202,26 @@ static uint32_t run_world(void *region, size_t region_size, struct world_result 
     return has_sequel ? lasting : 0;
 }
 
-void mix_run(void *region, size_t region_size, const struct world_options *base, struct mix_outcome *outcome,
-             struct world_result *result, struct world **made)
+void mix_run(void *region, size_t region_size, const struct world_options *base, bool traces_sequel,
+             struct mix_outcome *outcome, struct world_result *result, struct world **made)
 {
     run.outcome = outcome;
     run.faults = base->faults;
-    configure(base, outcome->drawn, false);
+    configure(base, outcome->drawn, false, !traces_sequel);
     uint32_t lasting = run_world(region, region_size, result, made);
     if (lasting == 0)
         return;
     const struct world_result first = *result;
-    configure(base, lasting, true);
+    configure(base, lasting, true, traces_sequel);
     (void)run_world(region, region_size, result, made);
     result->steps += first.steps;
     result->hash = hash_mix(first.hash, result->hash);
     size_t length = strlen(result->sentence);
     if (result->violated)
         snprintf(result->sentence + length, sizeof result->sentence - length, " in the restored cluster");
+}
+
+bool mix_reached_sequel(void)
+{
+    return run.mix.is_sequel;
 }

@@ -43,8 +43,11 @@ uint32_t mix_draw(struct mix_choice choice, uint64_t seed);
 /* Options whose region (world_region_size_min) is large enough for any run. */
 struct world_options mix_largest(const struct protocol *protocol);
 /* As world_run, with the features outcome->drawn. Of `base` it takes the seed, the protocol, the faults, the rules that
- * are off and the tracer. It keeps outcome->occurred current, so that holds after a broken invariant too. */
-void mix_run(void *region, size_t region_size, const struct world_options *base, struct mix_outcome *outcome,
-             struct world_result *result, struct world **made);
+ * are off and the tracer. It keeps outcome->occurred current, so that holds after a broken invariant too.
+ * The tracer sees one cluster: the restored one if `traces_sequel` is set, and otherwise the first. */
+void mix_run(void *region, size_t region_size, const struct world_options *base, bool traces_sequel,
+             struct mix_outcome *outcome, struct world_result *result, struct world **made);
+/* Did the last run go on in a restored cluster? */
+bool mix_reached_sequel(void);
 
 #endif

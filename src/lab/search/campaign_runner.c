@@ -162,7 +162,7 @@ static const char *history_tag(const struct campaign_runner *runner, const struc
     return runner->exhibit != NULL && runner->exhibit->history != NULL ? runner->exhibit->history : "LINEARIZABLE";
 }
 
-static void run_guarded(struct campaign_runner *runner, const struct world_options *options,
+static void run_guarded(struct campaign_runner *runner, const struct world_options *options, bool traces_sequel,
                         struct campaign_result *result)
 {
     runner->made = NULL;
@@ -173,7 +173,8 @@ static void run_guarded(struct campaign_runner *runner, const struct world_optio
     }
     if (mix_is_chosen(runner->features)) {
         result->features.drawn = mix_draw(runner->features, options->seed);
-        mix_run(runner->region, runner->region_size, options, &result->features, &result->world, &runner->made);
+        mix_run(runner->region, runner->region_size, options, traces_sequel, &result->features, &result->world,
+                &runner->made);
         return;
     }
     world_run(runner->region, runner->region_size, options, &result->world, &runner->made);
@@ -218,15 +219,29 @@ const struct world *campaign_runner_world(const struct campaign_runner *runner)
     return runner->made;
 }
 
-void campaign_runner_run(struct campaign_runner *runner, const struct world_options *options,
-                         struct campaign_result *result)
+static void run_judged(struct campaign_runner *runner, const struct world_options *options, bool traces_sequel,
+                       struct campaign_result *result)
 {
     struct world_options judged = *options;
     judged.attacks = options->founders > 0 ? NULL : exhibit_find(options->protocol->name)->attacks;
     *result = (struct campaign_result){.seed = options->seed};
     judged.watch = watch_all(runner, options);
     limit_time(RUN_CPU_SECONDS_MAX);
-    run_guarded(runner, &judged, result);
+    run_guarded(runner, &judged, traces_sequel, result);
     limit_time(0);
     result->liveness_steps = options->protocol->traits.one_log ? runner->liveness.steps : 0;
+}
+
+void campaign_runner_run(struct campaign_runner *runner, const struct world_options *options,
+                         struct campaign_result *result)
+{
+    bool traces_sequel = false;
+    if (mix_is_chosen(runner->features) && options->tracer.mark != NULL) {
+        /* A trace has one cluster. A run without it shows which of the two fails. */
+        struct world_options untraced = *options;
+        untraced.tracer = (struct world_tracer){0};
+        run_judged(runner, &untraced, false, result);
+        traces_sequel = result->world.violated && mix_reached_sequel();
+    }
+    run_judged(runner, options, traces_sequel, result);
 }
