@@ -41,10 +41,7 @@ def below_level_7(site: Site) -> None:
     survivors = [f"{data}/node-{n + 1}" for n in range(3)]
     for command in ("restore", site.file), ("recover", *survivors, "--former-nodes", "1,2,3"):
         new = site.folder()
-        stopped = execute(*command, "--data", new, "--nodes", "1")
-        assert stopped.returncode == 1 and "limit with --former-command-size" in stopped.stderr, stopped
-        assert os.listdir(new) == []
-        low = execute(*command, "--data", site.folder(), "--nodes", "1", "--former-command-size", "65mb")
+        low = execute(*command, "--data", site.folder(), "--nodes", "1")
         assert low.returncode == 0 and WARNING in low.stdout + low.stderr, low
         right = execute(*command, "--data", new, "--nodes", "1", "--former-command-size", "81mb")
         assert right.returncode == 0 and WARNING not in right.stdout + right.stderr, right

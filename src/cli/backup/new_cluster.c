@@ -28,7 +28,6 @@ struct new_cluster {
     uint32_t voters; /* the first nodes; the others are followers of the first group */
     uint32_t shards_seated;
     struct revival *first;
-    uint64_t former_command_bytes_max;         /* 0: the operator has not stated it */
     bool is_empty_shard[DIRECTORY_GROUPS_MAX]; /* by its place in the directory */
     struct disk *disks[ROSTER_NODES_MAX];
 };
@@ -202,19 +201,15 @@ static void refound(struct new_cluster *cluster, const struct directory_group *g
     write_copies(cluster, group, revival);
 }
 
-/* The log has no answers, so it does not show whether the group has refused that transaction too. */
-static void check_command_limit(const struct new_cluster *cluster, const char *name, const struct revival *revival)
+/* The log has no answers, so it does not show whether the group has refused that transaction too. It has if the limit
+ * was never raised, and the backup of such a cluster must open without an option. So this is only a warning. */
+static void warn_of_command_limit(const char *name, const struct revival *revival)
 {
-    if (!revival_status(revival).refused_by_own_limit)
-        return;
-    if (cluster->former_command_bytes_max == 0)
-        moving_fail("group %s has a transaction that moves more than %" PRIu64 " MiB between groups, and its log does "
-                    "not say whether that was allowed; give the former cluster's limit with --former-command-size, "
-                    "which is %" PRIu64 "mb unless it was raised",
-                    name, (uint64_t)COMMAND_BYTES_DEFAULT >> 20, (uint64_t)COMMAND_BYTES_DEFAULT >> 20);
-    moving_say("group %s: a transaction that moves more than --former-command-size between groups is refused; if the "
-               "former limit was higher, repeat this command with that limit",
-               name);
+    if (revival_status(revival).refused_by_own_limit)
+        moving_say("warning: group %s: a transaction that moves more than --former-command-size (%" PRIu64 "mb unless "
+                   "given) between groups is refused; if the former cluster's limit was higher, this group lacks its "
+                   "part, so repeat the command with that limit and an empty directory",
+                   name, (uint64_t)COMMAND_BYTES_DEFAULT >> 20);
 }
 
 static void write_group(struct new_cluster *cluster, struct directory_group *group, struct revival *revival)
@@ -226,7 +221,7 @@ static void write_group(struct new_cluster *cluster, struct directory_group *gro
                    group->member_count);
         return;
     }
-    check_command_limit(cluster, group->name, revival);
+    warn_of_command_limit(group->name, revival);
     revival_roster(revival, &roster);
     group->member_count = roster_list(&roster, SEAT_MEMBER, group->members);
     group->k = roster.k;
@@ -367,7 +362,7 @@ static void finish(const struct new_cluster *cluster, const char *data)
 
 void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, const struct group_source *source)
 {
-    struct new_cluster cluster = {.first = first, .former_command_bytes_max = wish->former_command_bytes_max};
+    struct new_cluster cluster = {.first = first};
     struct directory_group own = {.name = "default", .service = "kv"};
     lay_out(&cluster, wish, first);
     moving_require_memory(revival_note_commits(first, &cluster.refounding));
