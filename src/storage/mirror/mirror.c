@@ -346,6 +346,10 @@ static int open_sides(struct mirror *mirror, struct mirror_file *file, bool crea
     if (lacks && mirror_is_changing(mirror, file->name))
         return ERROR_NOT_FOUND; /* one side is ahead of the other */
     int result = judge(mirror, sent, results, false, "open", file->name);
+    /* One current side is enough to say that there is no such file. The other stays: it may have the only copy. */
+    for (unsigned side = 0; side < MIRROR_SIDES && result != OK && !create; side++)
+        if (mirror_is_current(mirror, side) && results[side] == ERROR_NOT_FOUND)
+            return ERROR_NOT_FOUND;
     return result == OK && create ? mirror_pay_note(mirror) : result;
 }
 

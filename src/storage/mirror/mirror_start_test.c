@@ -214,6 +214,34 @@ static void a_side_is_not_filled_from_one_that_cannot_be_read(void **state)
     assert_non_null(strstr(mirror_status(mirror, 0)->reason, "the other side fails to give groups"));
 }
 
+static int open_fails(struct disk *disk, const char *name, bool create, uint32_t *handle)
+{
+    (void)disk;
+    (void)name;
+    (void)create;
+    *handle = 0;
+    return ERROR_IO;
+}
+
+static void a_removed_file_is_not_found_whichever_side_fails(void **state)
+{
+    (void)state;
+    uint32_t handle;
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    assert_int_equal(mirror_begin(mirror), OK);
+    struct disk *door = mirror_door(mirror);
+    assert_int_equal(door->now(door, &(struct disk_request){.op = DISK_REMOVE, .name = "groups"}), OK);
+    for (unsigned side = 0; side < MIRROR_SIDES; side++) {
+        const struct disk sound = disks[side].door;
+        disks[side].door.open = open_fails;
+        assert_int_equal(door->open(door, "groups", false, &handle), ERROR_NOT_FOUND);
+        states_are(MIRROR_CURRENT, MIRROR_CURRENT);
+        disks[side].door = sound;
+    }
+    disks[0].door.open = disks[1].door.open = open_fails;
+    assert_int_equal(door->open(door, "groups", false, &handle), ERROR_IO);
+}
+
 static void count_record(void *count, const struct wal_found *found)
 {
     (void)found;
@@ -272,6 +300,7 @@ int main(void)
         TEST(a_record_that_has_decayed_on_both_sides_is_put_together),
         TEST(a_file_that_one_side_has_and_cannot_read_costs_that_side),
         TEST(a_copy_is_not_overwritten_by_one_that_is_damaged_too),
+        TEST(a_removed_file_is_not_found_whichever_side_fails),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
