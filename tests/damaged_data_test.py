@@ -161,6 +161,8 @@ class Cluster:
     def __init__(self, root: str, protocol: str) -> None:
         self.root, self.count, self.number = root, 4 if protocol == "pbft" else 3, 0
         self.servers = Servers(root, self.count, protocol, *OPTIONS)
+
+    def set_up(self, protocol: str) -> None:
         for node in range(1, self.count + 1):
             self.servers.start(node)
         for node in range(1, self.count + 1):
@@ -200,6 +202,7 @@ class Cluster:
 def among_others(root: str, protocol: str, wanted: list[Case]) -> None:
     cluster = Cluster(root, protocol)
     try:
+        cluster.set_up(protocol)
         for place, case in enumerate(wanted):
             began, node = time.monotonic(), place % cluster.count + 1
             cluster.is_damaged(node, case)
