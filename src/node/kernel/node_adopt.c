@@ -260,12 +260,16 @@ void member_adopt_begin(struct member *member, const struct effect_adopt *effect
     begin_fetch(member);
 }
 
+/* A twin stores nothing before it adopts, and its own checkpoint may have released its last record. So the copy keeps
+ * only the records that are yet to come. */
 void member_adopt_from(struct member *member, const struct member *holder)
 {
+    uint64_t next = wal_next_position(member->node->wal, member->spec->group);
     prepare(member, &(struct effect_adopt){.holders = &member->spec->self,
                                            .holder_count = 1,
                                            .index = holder->checkpoint_index,
-                                           .digest = holder->checkpoint_digest});
+                                           .digest = holder->checkpoint_digest,
+                                           .keep_from = next});
     member->adopting.is_local = true;
     member->adopting.group = holder->spec->group;
     begin_fetch(member);

@@ -326,6 +326,63 @@ static bool lose_default_at_2(struct bench *lossy, const struct header *header)
     return header->group == DEFAULT && header->kind == HEADER_MESSAGE && lossy->receiver == 2;
 }
 
+static bool lose_default_at_2_and_parent_at_3(struct bench *lossy, const struct header *header)
+{
+    return lose_default_at_2(lossy, header) || (header->kind == HEADER_FRAGMENT && lossy->receiver == 2) ||
+           (header->group == PARENT && (lossy->receiver == 3 || header->sender == 3));
+}
+
+/* Released records stay on the disk until their whole segment is free. The first group refuses this command, but only
+ * after it has stored it. */
+static void begin_new_segment_at_3(void)
+{
+    static const uint8_t value[300000];
+    assert_true(sizeof value > bench_machine(bench, 3)->options.wal_segment_bytes);
+    struct buffer *out = node_request_begin(node_at(1), DEFAULT, false);
+    size_t at = command_begin(out, OP_APPEND, 0, 2);
+    assert_true(command_argument(out, span_string("b")) && command_argument(out, span_of(value, sizeof value)));
+    command_end(out, at);
+    node_request_commit(node_at(1), DEFAULT, false, ++cookie);
+    pass(100);
+    node_checkpoint_ask(node_at(3), DEFAULT);
+}
+
+/* The twin at node 3 writes a checkpoint, which releases all its records. Then its parent gets a state transfer, so the
+ * twin copies that checkpoint. The copy must not ask for a released record, which a start would report as lost. */
+static void a_twin_that_copies_a_checkpoint_after_its_own_has_lost_nothing(void **state)
+{
+    (void)state;
+    found_shard(NULL);
+    assert_string_equal(increment(1, PARENT, "a"), ":1\r\n");
+    bench->lose = lose_default_at_2_and_parent_at_3;
+    split(PARENT, HEIR_SLOT);
+    pass(500);
+    node_checkpoint_ask(node_at(3), HEIR);
+    for (int i = 0; i < 2; i++) {
+        begin_new_segment_at_3();
+        for (int j = 0; j <= PADDING; j++)
+            assert_int_equal(increment(1, PARENT, "{b}padding")[0], ':');
+        node_checkpoint_ask(node_at(1), PARENT);
+        pass(1000);
+    }
+    const struct member *twin = node_member_of(node_at(3), HEIR);
+    uint64_t own_index = twin->checkpoint_index;
+    assert_true(own_index > 0);
+    assert_int_equal(wal_first_position(node_at(3)->wal, HEIR), wal_next_position(node_at(3)->wal, HEIR));
+
+    bench->lose = lose_default_at_2;
+    for (int i = 0; i < 5000 && twin->checkpoint_index == own_index; i++)
+        bench_advance(bench, NS_PER_MS);
+    assert_true(twin->adopting.is_local && twin->checkpoint_index > own_index);
+    assert_int_equal(increment(1, PARENT, "{b}padding")[0], ':');
+    bench->lose = NULL;
+    restart_all();
+    assert_int_equal(node_at(3)->identity.since, 0);
+    pass(5000);
+    assert_string_equal(increment(3, HEIR, "a"), ":2\r\n");
+    bench_free(bench);
+}
+
 /* Node 2 does not hear of the split, so the leader waits for its twin. Returns the answer to the write. */
 static const char *write_during_split(void)
 {
@@ -494,6 +551,7 @@ int main(void)
         cmocka_unit_test(unless_it_comes_back_with_an_empty_disk),
         cmocka_unit_test(a_twin_takes_expensive_commands_a_few_at_a_time),
         cmocka_unit_test(a_twin_is_not_filled_where_its_copy_has_no_room),
+        cmocka_unit_test(a_twin_that_copies_a_checkpoint_after_its_own_has_lost_nothing),
         cmocka_unit_test(a_shard_that_splits_is_granted_what_fits_twice),
         cmocka_unit_test(the_twin_of_an_outvoted_node_stops_where_it_has_no_room),
         cmocka_unit_test(nor_do_other_nodes_fill_it_beyond_that_room),
