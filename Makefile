@@ -25,7 +25,7 @@ help:
 	@echo 'make test-long  the long tests: lint, real clusters, searches, sanitizers, fuzzing, packages, upgrades'
 	@echo 'make test-extra the variants of long tests for which CI has no time'
 	@echo 'make lint       check the format and the scripts of what has changed (ARGS=--fix formats)'
-	@echo 'make release    build build-release/lockstep, with link-time optimisation'
+	@echo 'make release    build build-release/lockstep, the fastest build (PROFILE=no compiles once instead of twice)'
 	@echo 'make bench      build the release and run the benchmarks (ARGS=...)'
 	@echo 'make install    build the release and install it (PREFIX, DESTDIR; SITE=no leaves out the site of the lessons)'
 	@echo 'make deb        make Debian packages in build-deb (ARGS="--pack build-release" takes that build)'
@@ -57,7 +57,7 @@ build: setup-build
 	@cmake --build --preset plain
 
 release: setup-build
-	@cmake --preset release >/dev/null
+	@cmake --preset release -DLOCKSTEP_PROFILE=$(if $(filter no,$(PROFILE)),OFF,ON) >/dev/null
 	@cmake --build --preset release
 
 # The libraries and the examples are left to `make`, so that a first cluster runs sooner.
