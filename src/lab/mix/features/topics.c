@@ -21,8 +21,10 @@ static bool has_occurred(const struct mix *mix)
     return !mix->world->healed && subscribers.heard[HEARS_SAFE] > 0;
 }
 
+/* The publishers rest so that the copies can become level. A node may join after that, and then they go on. */
 static bool has_settled(struct mix *mix)
 {
+    subscribers.publishers_rest = false;
     for (uint32_t place = 0; place < mix->world->node_count; place++)
         for (uint32_t role = HEARS_SAFE; role < SUBSCRIBER_ROLES; role++)
             if ((subscribers.served[role] & place_set_of(place)) == 0 &&
