@@ -14,6 +14,7 @@
  * then asked for each second (Cristian 1989: half the round trip is its way back). A node of level 1 cannot say: it is
  * taken to agree with this one. */
 #include "base/error.h"
+#include "base/hash.h"
 #include "base/time.h"
 #include "node/time/time_internal.h"
 #include "node/time/time_rules.h"
@@ -26,9 +27,9 @@ enum {
 
 enum { NODE_CLOCK_ASK = 20, NODE_CLOCK };
 
-/* Monotone time of who asks, which comes back, and wall time of who answers. */
-#define NODE_CLOCK_ASK_FIELDS(FIELD, S) FIELD(S, I64, sent_ns)
-#define NODE_CLOCK_FIELDS(FIELD, S) FIELD(S, I64, sent_ns) FIELD(S, TIME, wall_ns)
+/* The stamp of who asks, which comes back unchanged, and the wall time of who answers. */
+#define NODE_CLOCK_ASK_FIELDS(FIELD, S) FIELD(S, U64, stamp)
+#define NODE_CLOCK_FIELDS(FIELD, S) FIELD(S, U64, stamp) FIELD(S, TIME, wall_ns)
 MESSAGE_STRUCT(node_clock_ask, NODE_CLOCK_ASK_FIELDS)
 MESSAGE_STRUCT(node_clock, NODE_CLOCK_FIELDS)
 
@@ -38,6 +39,13 @@ static const struct message_type ask_type = MESSAGE_TYPE("CLOCK-ASK", node_clock
 static const struct message_type clock_type = MESSAGE_TYPE("CLOCK", node_clock, clock_fields);
 
 /* ---- the clocks of others ---- */
+
+/* The monotone time, shifted by an amount that differs with each start of the node. An answer may be meant for an
+ * earlier start, whose clock had another origin. Its stamp then gives an age that no question of this start has. */
+static uint64_t stamp_now(const struct node *node)
+{
+    return (uint64_t)node->now_ns + hash_mix(node->incarnation, 0);
+}
 
 /* A gateway asks too, though only to learn how far away the members are. */
 static bool is_asked(const struct node *node, const struct peer *peer)
@@ -74,7 +82,7 @@ static void node_clock_turn(struct node *node)
             node->clocks_changed++;
         }
         if (peer_clock_of(node, peer)->clock_ask_ns <= node->now_ns) {
-            const struct node_clock_ask ask = {.sent_ns = node->now_ns};
+            const struct node_clock_ask ask = {.stamp = stamp_now(node)};
             node_talk_send(node, peer, NODE_CLOCK_ASK, &ask_type, &ask);
             peer_clock_of(node, peer)->clock_ask_ns = node->now_ns + NODE_CLOCK_ASK_MS * NS_PER_MS;
         }
@@ -85,17 +93,18 @@ static void node_clock_turn(struct node *node)
 
 static void node_clock_asked(struct node *node, struct peer *from, const struct node_clock_ask *ask)
 {
-    const struct node_clock answer = {.sent_ns = ask->sent_ns, .wall_ns = node->wall_ns};
+    const struct node_clock answer = {.stamp = ask->stamp, .wall_ns = node->wall_ns};
     if (peer_is_node(from) || from->out.size - from->out_sent < CLIENT_UNSENT_MAX)
         node_talk_send(node, from, NODE_CLOCK, &clock_type, &answer);
 }
 
 static void node_clock_told(struct node *node, struct peer *from, const struct node_clock *answer)
 {
-    if (answer->sent_ns < 0 || answer->sent_ns > node->now_ns)
+    uint64_t age_ns = stamp_now(node) - answer->stamp;
+    if (age_ns > (uint64_t)(node->now_ns - clocks_of(node)->started_ns))
         return;
-    int64_t took_ns = node->now_ns - answer->sent_ns;
-    node_clock_sample(node, from, answer->sent_ns, answer->wall_ns);
+    int64_t took_ns = (int64_t)age_ns;
+    node_clock_sample(node, from, node->now_ns - took_ns, answer->wall_ns);
     if (node_clock_is_told(node, from))
         durations_note(&from->contact.round_trips, took_ns, node->now_ns);
     if (node_distance_note(node, from, took_ns))
@@ -164,6 +173,7 @@ int64_t node_clock_error_ns(const struct node *node, uint32_t id)
 static void made(struct node *node)
 {
     clocks_of(node)->clock_ahead_ns = node->wall_ns - node->now_ns;
+    clocks_of(node)->started_ns = node->now_ns;
 }
 
 static int64_t next_ns(const struct node *node)

@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -188,6 +189,36 @@ static void a_drift_that_is_not_known_widens_the_error(void **state)
     assert_true(drift_ppb.known && drift_ppb.value + drift_ppb.error > 1900000);
 }
 
+/* Node 1's machine restarts within ten seconds, and its new monotone clock happens to read what the old one did. */
+static void an_answer_to_an_earlier_start_is_ignored(void **state)
+{
+    struct bench *bench = *state;
+    struct machine *asker = bench_machine(bench, 1);
+    start(bench, 3);
+    bench->now_ns += NS_PER_S;
+    machine_turn(asker);
+    assert_true(bench_carry(bench, 1, 2));
+    uint8_t answer[1024];
+    struct span sent = node_output(bench_machine(bench, 2)->node, 1);
+    assert_in_range(sent.size, 1, sizeof answer);
+    memcpy(answer, sent.data, sent.size);
+
+    machine_stop(asker);
+    for (uint32_t id = 1; id <= 3; id++)
+        bench_machine(bench, id)->wall_ahead_ns += 10 * NS_PER_S;
+    machine_turn(bench_machine(bench, 2));
+    assert_int_equal(machine_start(asker, false), 0);
+    bench_connect(bench, 1, 2);
+    bench->now_ns += NS_PER_MS;
+    assert_int_equal(node_receive(asker->node, 2, answer, sent.size), sent.size);
+    machine_turn(asker);
+    assert_false(node_clock_reading(asker->node, 2).offset_ns.known);
+    assert_int_equal(node_clock_error_ns(asker->node, 2), 0);
+
+    bench_settle(bench);
+    assert_covers(node_clock_reading(asker->node, 2).offset_ns, 0, NS_PER_MS);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -202,6 +233,7 @@ int main(void)
         TEST(a_falseticker_moves_neither_offsets_nor_bounds),
         TEST(a_drift_is_measured_and_a_step_is_none),
         TEST(a_drift_that_is_not_known_widens_the_error),
+        TEST(an_answer_to_an_earlier_start_is_ignored),
     };
     return cmocka_run_group_tests_name("node clock", tests, NULL, NULL);
 }

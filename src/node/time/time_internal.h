@@ -26,6 +26,7 @@ struct peer_clock {
 struct clocks {
     int64_t clock_ahead_ns; /* wall time less monotone time */
     int64_t clock_ask_ns;   /* when another's clock is to be asked for */
+    int64_t started_ns;     /* no question of this start of the node is older */
 };
 
 static inline struct clocks *clocks_of(const struct node *node)
