@@ -75,7 +75,7 @@ static bool is_stuck(const struct member *member)
 {
     const struct lane *lane = &member->lanes[0];
     const struct pending *oldest = &lane->ring[lane->first_incomplete & lane->mask];
-    bool overdue = oldest->waiting && oldest->deadline_ns != INT64_MAX &&
+    bool overdue = lane_waiting(lane, lane->first_incomplete) && oldest->deadline_ns != INT64_MAX &&
                    member->node->now_ns - oldest->taken_ns > member_patience_ns(member);
     return overdue || node_log_room(member->node) == 0;
 }

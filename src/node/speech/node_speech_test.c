@@ -100,6 +100,39 @@ static void a_level_that_a_liar_makes_up_stops_nobody(void **state)
     assert_int_equal(member_level(member), LEVEL_NEWEST);
 }
 
+static bool odd_clients_wait(void *context, uint64_t cookie)
+{
+    (void)context;
+    return cookie % 2 == 1;
+}
+
+/* The second of three requests fails in an outage, and the third takes its number. */
+static void a_node_speaks_again_after_its_requests_were_renumbered(void **state)
+{
+    struct bench *bench = *state = bench_create(3, protocol_find("paxos"), &tally_service);
+    struct machine *machine = bench_machine(bench, 1);
+    const struct word word = {.op = OP_READY};
+    for (uint32_t id = 1; id <= 3; id++)
+        assert_int_equal(machine_start(bench_machine(bench, id), true), 0);
+    struct node_door door = machine_door(machine);
+    door.waits = odd_clients_wait;
+    node_set_door(machine->node, &door);
+    struct member *member = member_of(bench, 1);
+    uint64_t first = member->lanes[0].next_number;
+    for (uint64_t cookie = 1; cookie <= 3; cookie++)
+        machine_request(machine, false, TALLY_ADD, 1, cookie);
+    bench_advance(bench, 6 * NS_PER_S);
+    assert_int_equal(member->lanes[0].next_number, first + 2);
+    assert_false(member_say(member, &word, NODE_COOKIE_OWN));
+
+    for (uint32_t id = 1; id <= 3; id++)
+        bench_connect(bench, id, id % 3 + 1);
+    bench_advance(bench, 3 * NS_PER_S);
+    assert_int_equal(machine_tally(machine)->total, 2);
+    assert_int_equal(member->lanes[0].first_incomplete, first + 2);
+    assert_true(member_say(member, &word, NODE_COOKIE_OWN));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -107,6 +140,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(only_members_of_a_group_carry_its_calls, set_up, tear_down),
         cmocka_unit_test_setup_teardown(two_must_say_the_same_at_about_one_time, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_level_that_a_liar_makes_up_stops_nobody, set_up, tear_down),
+        cmocka_unit_test_teardown(a_node_speaks_again_after_its_requests_were_renumbered, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
