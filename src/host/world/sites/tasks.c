@@ -446,7 +446,7 @@ static bool task_waits(struct task *task)
 bool task_goes_on(struct line *line)
 {
     struct task *task = task_of(line);
-    struct span rest = span_of(line->received.data, line->received.size), heeded = {0}, error = {0};
+    struct span rest = span_of(line->received.data, line->received.size), heeded = {0}, error = {0}, select_error = {0};
     void (*hear)(struct task *, struct span) = task->hear;
     if (hear == NULL)
         return false;
@@ -455,13 +455,18 @@ bool task_goes_on(struct line *line)
             return task_waits(task);
         struct span reply = resp_next(&rest);
         heeded = i == task->heeded ? reply : heeded;
-        /* The commands behind a refused SELECT are refused because of it, so its own error is the one to judge. */
-        bool follows_select = error.data == line->received.data && strncmp(task->text, "SELECT", 6) == 0 &&
-                              says(reply, "-ERR no database is selected");
-        error = reply.data[0] == '-' && !follows_select ? reply : error;
+        /* A refused SELECT explains a missing database for the rest of the request, even behind other errors. */
+        if (i == 0 && reply.data[0] == '-' && strncmp(task->text, "SELECT", 6) == 0)
+            select_error = reply;
+        else if (reply.data[0] == '-' && !(select_error.size > 0 && says(reply, "-ERR no database is selected")))
+            error = reply;
     }
     size_t size = line->received.size - rest.size;
     task->hear = NULL;
+    if (error.size == 0)
+        error = select_error;
+    else if (select_error.size > 0)
+        (void)task_hear_error(task, select_error);
     if ((error.size == 0 || task_hear_error(task, error)) && task->doubts != NULL)
         --*task->doubts;
     tasks.answered += error.size == 0;

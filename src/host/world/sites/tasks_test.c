@@ -10,6 +10,7 @@
 
 #define NO_ANSWER "-CLUSTERDOWN no answer in time; it has not been executed\r\n"
 #define NO_DATABASE "-ERR no database is selected, since the last SELECT of this connection was refused\r\n"
+#define NO_USERS "-CLUSTERDOWN too few nodes have answered since this one started\r\n"
 #define DONE "+OK\r\n"
 
 static void hear_no_success(struct task *task, struct span reply)
@@ -18,7 +19,7 @@ static void hear_no_success(struct task *task, struct span reply)
     fail();
 }
 
-static bool accepts(const char *replies)
+static bool accepts_for(const char *request, const char *replies)
 {
     static struct world_result result;
     static struct world world = {.result = &result};
@@ -32,11 +33,16 @@ static bool accepts(const char *replies)
     line->sent.size = 0;
     tasks.list = list;
     task_of(line)->line = line;
-    task_say(task_of(line), hear_no_success, "SELECT 2\nSET a 1\nSELECT 0\n");
+    task_say(task_of(line), hear_no_success, "%s", request);
     site_bytes_add(&line->received, span_string(replies));
     assert_false(task_goes_on(line));
     assert_int_equal(line->received.size, 0);
     return !result.violated;
+}
+
+static bool accepts(const char *replies)
+{
+    return accepts_for("SELECT 2\nSET a 1\nSELECT 0\n", replies);
 }
 
 static void only_a_refused_select_explains_a_missing_database(void **state)
@@ -48,8 +54,22 @@ static void only_a_refused_select_explains_a_missing_database(void **state)
     assert_false(accepts(NO_ANSWER "-ERR syntax error\r\n" DONE));
 }
 
+/* A node checks a command's rights before its database, and cannot do so until it knows the users. */
+static void a_refused_select_explains_it_behind_another_error(void **state)
+{
+    static const char request[] = "SELECT 2\nSET a 1\nGET a\nSELECT 0\n";
+    (void)state;
+    assert_true(accepts_for(request, NO_ANSWER NO_USERS NO_DATABASE DONE));
+    assert_false(accepts_for(request, DONE NO_USERS NO_DATABASE DONE));
+    assert_false(accepts_for(request, "-ERR DB index is out of range\r\n" NO_USERS NO_DATABASE DONE));
+    assert_false(accepts_for(request, NO_ANSWER "-ERR syntax error\r\n" NO_DATABASE DONE));
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(only_a_refused_select_explains_a_missing_database)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_refused_select_explains_a_missing_database),
+        cmocka_unit_test(a_refused_select_explains_it_behind_another_error),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
