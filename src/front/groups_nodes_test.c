@@ -340,6 +340,36 @@ static void a_follower_keeps_room_for_default_to_grow(void **state)
     assert_in_range(node_data_bytes(node_at(3)), 2800000, 3 << 20);
 }
 
+static bool cuts_off_third(struct bench *network, const struct header *header)
+{
+    return network->receiver == 3 || header->sender == 3;
+}
+
+/* `default` still has all memory from the time when it was the only group. */
+static void a_group_is_not_full_while_the_group_with_unused_memory_has_no_leader(void **state)
+{
+    (void)state;
+    prepare(4 << 20);
+    for (uint32_t id = 1; id <= NODES; id++)
+        start(id, true);
+    bench_connect(bench, 1, 2);
+    join_third();
+    struct connection *client = connect_to(3);
+    ask(client, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 3 PREFIX a:", "+OK");
+    pass(2000);
+    assert_int_equal(node_member_of(node_at(3), 0)->memory->bound, 2 << 20);
+    bench->lose = cuts_off_third;
+    send_to(client, "SETRANGE a:k 100000 x");
+    pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS + 200);
+    assert_false(node_knows_orderer(node_at(3), 0));
+    hears(client, "-OOM the nodes have not granted this group more memory within request-timeout*");
+    send_to(client, "SETRANGE a:k 100000 x");
+    pass(100);
+    bench->lose = NULL;
+    pass(1000);
+    hears(client, ":100001");
+}
+
 /* ---- guests ---- */
 
 /* Node 1 alone has the group `a`, so the clients of the others are its guests. Returns that group's member. */
@@ -544,6 +574,7 @@ int main(void)
         cmocka_unit_test_teardown(a_group_bounds_its_first_command_after_a_long_election, tear_down),
         cmocka_unit_test_teardown(a_follower_gives_its_groups_the_memory_that_default_does_not_use, tear_down),
         cmocka_unit_test_teardown(a_follower_keeps_room_for_default_to_grow, tear_down),
+        cmocka_unit_test_teardown(a_group_is_not_full_while_the_group_with_unused_memory_has_no_leader, tear_down),
         cmocka_unit_test_teardown(the_commands_of_a_guests_script_count_where_they_are_executed, tear_down),
         cmocka_unit_test_teardown(a_denial_in_a_guests_script_is_logged_at_the_clients_node, tear_down),
         cmocka_unit_test_teardown(only_the_memory_of_the_nodes_that_have_a_group_counts, tear_down),

@@ -339,15 +339,30 @@ static bool catch_up_with_others(struct member *member)
     return waiting;
 }
 
+/* Lowering a grant takes a command in that group's log. */
+static bool lowering_needs_election(const struct member *member)
+{
+    const struct node *node = member->node;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        const struct member *other = node->members[i];
+        if (other != member && grants(other) && other->orderer == 0 && member_granted(other) > needed_by(other))
+            return true;
+    }
+    return false;
+}
+
 static void answer_want(struct member *member)
 {
     struct member_grant *state = grant_of(member);
     int64_t now_ns = member->node->now_ns;
     uint64_t wanted = member->memory->wanted_bytes, most = available(member);
+    bool lowering_suffices = most < wanted && attainable(member) >= wanted;
+    /* A refusal would tell clients that the memory is full, so the time without a leader does not count. */
+    if (lowering_suffices && lowering_needs_election(member))
+        state->wanted_ns = now_ns;
     /* A checkpoint may be needed first, which takes as long as the disk does. */
-    int64_t patience_ns = most < wanted && attainable(member) >= wanted
-                              ? node_request_timeout_ns(member->node)
-                              : LOWERING_MS * NS_PER_MS + 4 * node_late_ns(member->node);
+    int64_t patience_ns = lowering_suffices ? node_request_timeout_ns(member->node)
+                                            : LOWERING_MS * NS_PER_MS + 4 * node_late_ns(member->node);
     if (most < wanted && (lower_others(member, true) || catch_up_with_others(member)) &&
         now_ns - state->wanted_ns < patience_ns) {
         state->next_ns = now_ns + LOOK_MS * NS_PER_MS;
