@@ -1,8 +1,9 @@
 /* Between nodes: connections, packets on their way in and out, and what waits for a process that is busy.
  *
  * A connection is a pair of beliefs. After a crash the other side hears of the loss within milliseconds, or, now and
- * then, only when the next connection comes up; in a partition nobody is told anything. What was sent on an old
- * connection is lost with it. A pair whose link is cut cannot connect and tries again.
+ * then, only when the next connection comes up; in a partition nobody is told anything. What is on its way to a
+ * process is lost when that ends. But what is sent after the restart, by a node that has not heard of it, may reach the
+ * new process; that is harsher than TCP. A pair whose link is cut cannot connect and tries again.
  *
  * With followers, a pair connects only while one of its nodes wants that (node/node_links.h). */
 #include <string.h>
