@@ -97,6 +97,37 @@ static bool store(struct node *node, const struct identity *identity)
     return false;
 }
 
+/* A member executes the log of its ended instances while the directory is opened (succession/instance_restore.c).
+ * Without a checkpoint it begins at the cluster's first level, which a node without an identity takes for the newest.
+ */
+static bool has_executed_at_wrong_level(const struct node *node, uint32_t birth_level)
+{
+    for (uint32_t i = 0; i < node->member_count && birth_level != LEVEL_NEWEST; i++)
+        if (node->members[i]->checkpoint_index == 0 && node->members[i]->state_index > 0)
+            return true;
+    return false;
+}
+
+/* A state that was computed at the wrong level is only in memory, so another start computes the right one. */
+static void become_member(struct node *node, struct identity *identity, enum start_kind kind)
+{
+    bool again = has_executed_at_wrong_level(node, identity->birth_level);
+    identity->standing = STANDING_MEMBER;
+    identity->life_count = 0;
+    identity->forgot |= again && kind == START_AMNESIAC;
+    if (!store(node, identity))
+        return;
+    if (!again) {
+        start_as(node, kind);
+        return;
+    }
+    node->begins_anew = true;
+    node_fail(node,
+              "it has learnt the level at which its cluster began, and starts again by itself to execute its log at "
+              "that level: %s (%s)",
+              "the identity was written", OK);
+}
+
 /* The cluster that enough of the members name. */
 static const struct peer *find_cluster(const struct node *node)
 {
@@ -176,13 +207,10 @@ static void join(struct node *node)
     identity.cluster = of->card.cluster;
     identity.birth_level = of->card.birth_level;
     identity.level = identity.birth_level;
-    identity.standing = STANDING_MEMBER;
     identity.incarnation = identity.since = node->incarnation;
     node_forget_starts(&identity);
     identity.initialised = false;
-    identity.life_count = 0;
-    if (store(node, &identity))
-        start_as(node, START_AMNESIAC);
+    become_member(node, &identity, START_AMNESIAC);
 }
 
 /* ---- beginning a cluster ---- */
@@ -322,11 +350,8 @@ static void begin(struct node *node)
 {
     struct identity identity = node->identity;
     bool whole = identity.since == 0;
-    identity.standing = STANDING_MEMBER;
     identity.initialised = whole;
-    identity.life_count = 0;
-    if (store(node, &identity))
-        start_as(node, whole ? START_FIRST : START_AMNESIAC);
+    become_member(node, &identity, whole ? START_FIRST : START_AMNESIAC);
 }
 
 /* ---- each turn ---- */

@@ -147,18 +147,49 @@ static void no_other_stranger_without_an_identity_is_taken(void **state)
     assert_false(node_takes_stranger(node_at(1), &gateway));
 }
 
-/* A group below LEVEL_REPLICAS would execute the admission of a replica as that of an ordinary node. */
-static void who_has_lost_its_disk_supposes_no_level(void **state)
+static void found_and_hold_at(uint32_t level)
 {
-    (void)state;
     prepare(FOUNDERS);
     for (uint32_t id = 1; id <= FOUNDERS; id++) {
         bench_machine(bench, id)->options.holds_level = true;
         start(id, true);
-        member_at(id)->sessions.level = LEVEL_REPLICAS - 1;
-        node_at(id)->identity.birth_level = node_at(id)->identity.level = LEVEL_REPLICAS - 1;
+        member_at(id)->sessions.level = level;
+        node_at(id)->identity.birth_level = node_at(id)->identity.level = level;
     }
     pass(1000);
+}
+
+/* It executes the log of the ended instance at its start, before the others can tell it the cluster's first level. */
+static void who_has_lost_its_identity_executes_its_log_at_the_level_of_the_group(void **state)
+{
+    (void)state;
+    found_and_hold_at(LEVEL_NEWEST - 1);
+    add(1, 3);
+    ask(1, 2, PLAN(MEMBERS(1, 2, 3, 4), .first = member_at(1)->orderer % 3 + 1));
+    pass(1000);
+    assert_votes(FOUNDERS, 1);
+    machine_stop(bench_machine(bench, FOUNDERS));
+    lose_files(FOUNDERS, "identity");
+    start(FOUNDERS, false);
+    assert_true(member_at(FOUNDERS)->checkpoint_index == 0 && member_at(FOUNDERS)->state_index > 0);
+    pass(500);
+    if (node_begins_anew(node_at(FOUNDERS))) { /* as its host does */
+        machine_stop(bench_machine(bench, FOUNDERS));
+        start(FOUNDERS, false);
+    }
+    assert_int_equal(member_at(FOUNDERS)->start.kind, START_AMNESIAC);
+    pass(3000);
+    add(FOUNDERS, 1);
+    pass(500);
+    assert_int_equal(member_level(member_at(FOUNDERS)), LEVEL_NEWEST - 1);
+    assert_int_equal(node_digest(node_at(FOUNDERS), BENCH_GROUP), node_digest(node_at(1), BENCH_GROUP));
+}
+
+/* A group below LEVEL_REPLICAS would execute the admission of a replica as that of an ordinary node. */
+static void who_has_lost_its_disk_supposes_no_level(void **state)
+{
+    (void)state;
+    found_and_hold_at(LEVEL_REPLICAS - 1);
     machine_stop(bench_machine(bench, FOUNDERS));
     lose_files(FOUNDERS, "");
     start(FOUNDERS, false);
@@ -251,6 +282,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(who_hangs_with_its_connections_open_loses_its_seat, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_has_lost_its_identity_learns_that_it_was_removed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(no_other_stranger_without_an_identity_is_taken, set_up, tear_down),
+        cmocka_unit_test_teardown(who_has_lost_its_identity_executes_its_log_at_the_level_of_the_group, tear_down),
         cmocka_unit_test_teardown(who_has_lost_its_disk_supposes_no_level, tear_down),
         cmocka_unit_test_setup_teardown(what_would_weaken_the_group_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_learner_beyond_the_last_seat_is_refused, set_up, tear_down),
