@@ -2,6 +2,7 @@
  * their guests, their replicas and their calls. */
 #include "contract/level.h"
 #include "front/front_nodes_test.h"
+#include "front/routes/route_runner.h"
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_peer.h"
 #include "node/node_balance.h"
@@ -112,6 +113,41 @@ static void a_route_runs_although_the_leader_of_default_is_no_member_of_its_grou
     assert_int_equal(node_group_leader(node_at(1), 0), leader);
     for (uint32_t id = 1; id <= NODES; id++) /* the ranks follow the names */
         assert_int_equal(fronts[id]->routes.own, id == member ? 3 : id == leader ? 4 : 0);
+}
+
+/* The route is made to rest between its steps, so that the disk is full for its transaction alone. */
+static void a_full_disk_makes_no_dead_letter_of_a_routes_message(void **state)
+{
+    (void)state;
+    found();
+    struct connection *client = connect_to(2);
+    struct disk_testing *disk = &bench_machine(bench, 2)->disk;
+    ask(client, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 2 PREFIX a:", "+OK");
+    pass(2000);
+    ask(client, "ROUTE.SET r FROM QUEUE a:q TO STREAM a:s", "+OK");
+    struct route_runner *runner = fronts[2]->routes.runners;
+    assert_non_null(runner);
+    runner->rests_until_ns = INT64_MAX;
+    ask(client, "QUEUE.PUT a:q one", ":1");
+    disk->capacity = 0;
+    for (int writes = 0; node_counters(node_at(2))->refused_full == 0; writes++) {
+        assert_true(writes < 2000);
+        send_to(client, "INCR a:n");
+        pass(10);
+    }
+    pass(100);
+    hears(client, "*-MISCONF*");
+    runner->rests_until_ns = 0;
+    (void)front_turn(fronts[2], bench->now_ns, bench->now_ns);
+    assert_int_equal(runner->stage, STAGE_COMMITS);
+    runner->rests_until_ns = INT64_MAX;
+    disk->capacity = SIZE_MAX;
+    uint64_t refused = node_counters(node_at(2))->refused_full;
+    pass(2000);
+    assert_true(node_counters(node_at(2))->refused_full > refused);
+    runner->rests_until_ns = 0;
+    pass(1000);
+    ask(client, "QUEUE.INFO a:q;XLEN a:s", "* ready :0 * delayed :0 * leased :0 * dead :0 * :1");
 }
 
 static void let_peers_speak(uint32_t level)
@@ -562,6 +598,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(rivals_for_a_prefix_do_not_defeat_each_other_for_ever, tear_down),
         cmocka_unit_test_teardown(a_route_runs_although_the_leader_of_default_is_no_member_of_its_group, tear_down),
+        cmocka_unit_test_teardown(a_full_disk_makes_no_dead_letter_of_a_routes_message, tear_down),
         cmocka_unit_test_teardown(a_transaction_may_be_repeated_while_a_group_lags_behind_the_level_of_shards,
                                   tear_down),
         cmocka_unit_test_teardown(a_new_member_sends_its_group_no_command_above_its_level, tear_down),

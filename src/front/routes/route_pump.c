@@ -47,7 +47,8 @@ static bool has_word(struct span error, const char *word)
 static bool is_passing(struct span error)
 {
     static const char *const words[] = {"TRYAGAIN", "CLUSTERDOWN", "INDETERMINATE", "ABORTED", "DEADLOCK",
-                                        "OOM",      "LOADING",     "READONLY",      "MOVED",   "LIMIT"};
+                                        "OOM",      "LOADING",     "READONLY",      "MOVED",   "LIMIT",
+                                        "MISCONF",  "MASTERDOWN",  "BUSY"};
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
         if (has_word(error, words[i]))
             return true;
