@@ -373,6 +373,26 @@ def lost_replies(client):
     assert len(seen) >= 10 and sagas.logged == []
 
 
+def full_disk(_):
+    """The first address refuses every command as a node with a full disk does, so the library goes to the next."""
+    refused = []
+
+    def refuse(listener):
+        with contextlib.suppress(OSError):
+            while True:
+                connection = listener.accept()[0]
+                with connection, connection.makefile("rb") as file:
+                    assert read_reply(file)[0] == b"AUTH"
+                    connection.sendall(b"+OK\r\n")
+                    refused.append(read_reply(file))
+                    connection.sendall(b"-MISCONF disk full on node 1: it takes no writes until there is room\r\n")
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=refuse, args=(listener,), daemon=True).start()
+        sagas = started("full", ["a"], addresses=f"127.0.0.1:{listener.getsockname()[1]},{Sagas.addresses}".encode())
+        assert sagas.settle()[0] == FINISHED and refused
+
+
 # ---- the example ----
 
 REQUESTS = {"Paris": ["reserve", "charge", "ship"], "nowhere": ["reserve", "charge", "ship", "refund", "release"]}
@@ -432,7 +452,7 @@ def main():
         assert client(f"ACL SETUSER default resetpass >{PASSWORD}", f"AUTH {PASSWORD}") == ["OK", "OK"]
         os.environ["REDISCLI_AUTH"] = PASSWORD
         for test in (redirections, split, replays, compensates, sleeps, operators, versions, fences, bad_input, users,
-                     lost_replies):
+                     lost_replies, full_disk):
             test(client)
             print("ok", test.__name__, flush=True)
         # The node that is killed leads a shard, and all programs are connected to it.
