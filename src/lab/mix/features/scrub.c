@@ -7,12 +7,20 @@ static void configure(struct mix *mix)
     mix->options.scrub = SCRUB_SOUND;
 }
 
-/* Scrubbing puts commands into the logs, so distant members would never be level while it goes on. */
+/* A pass that is under way ends soon, since it goes on with slices of the default size. */
+static void switch_off(struct node_options *options)
+{
+    options->scrub_interval_ns = 0;
+    options->scrub_slice_bytes = 0;
+}
+
+/* Scrubbing puts commands into the logs, so distant members would never be level while it goes on. A node that was
+ * started with a wrong list of members runs with a copy of its options (host/world/world_slip.h). */
 static void act(struct mix *mix)
 {
     for (uint32_t place = 0; place < mix->world->node_count && is_over(mix->world); place++) {
-        mix->world->processes[place].options.scrub_interval_ns = 0;
-        mix->world->processes[place].options.scrub_slice_bytes = 0;
+        switch_off(&mix->world->processes[place].options);
+        switch_off(&mix->world->processes[place].slip.options);
     }
 }
 
