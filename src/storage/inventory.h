@@ -7,7 +7,7 @@
  *
  * A disk may be so full that not even this file finds room; until it does, a second file that goes is not missed.
  *
- * It also has what a node that is alone lost and goes on without. */
+ * It also has what a node that is alone lost and goes on without, and the level at which its cluster began. */
 #ifndef LOCKSTEP_STORAGE_INVENTORY_H
 #define LOCKSTEP_STORAGE_INVENTORY_H
 
@@ -41,7 +41,8 @@ struct inventory_loss {
 
 /* Its lists are arrays of base/array.h. */
 struct inventory {
-    uint64_t log_end; /* all records of the log with a lower sequence were durable; 0: not known */
+    uint64_t log_end;     /* all records of the log with a lower sequence were durable; 0: not known */
+    uint32_t birth_level; /* a copy of the identity's; 0: not known */
     uint32_t group_count, group_capacity, loss_count, loss_capacity;
     struct inventory_group *groups;
     struct inventory_loss *losses;

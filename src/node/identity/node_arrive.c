@@ -71,6 +71,7 @@ static bool is_new(const struct peer *peer)
 static void start_as(struct node *node, enum start_kind kind)
 {
     node->arriving = false;
+    node->inventory.birth_level = node->identity.birth_level;
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member *member = node->members[i];
         /* What a member that has no others ever promised is here, if anything is. */
@@ -122,10 +123,10 @@ static void become_member(struct node *node, struct identity *identity, enum sta
         return;
     }
     node->begins_anew = true;
-    node_fail(node,
-              "it has learnt the level at which its cluster began, and starts again by itself to execute its log at "
-              "that level: %s (%s)",
-              "the identity was written", OK);
+    node_fail(node, "%s",
+              "it has learnt the level at which its cluster began, and must start again to execute its log at that "
+              "level. A server does that by itself",
+              OK);
 }
 
 /* The cluster that enough of the members name. */
