@@ -381,10 +381,15 @@ static bool cuts_off_third(struct bench *network, const struct header *header)
     return network->receiver == 3 || header->sender == 3;
 }
 
-/* `default` still has all memory from the time when it was the only group. */
-static void a_group_is_not_full_while_the_group_with_unused_memory_has_no_leader(void **state)
+static bool mutes_third(struct bench *network, const struct header *header)
 {
-    (void)state;
+    (void)network;
+    return header->sender == 3;
+}
+
+/* Node 3 alone has the group `a`. `default` still has all memory from the time when it was the only group. */
+static struct connection *create_group_without_memory(void)
+{
     prepare(4 << 20);
     for (uint32_t id = 1; id <= NODES; id++)
         start(id, true);
@@ -394,16 +399,50 @@ static void a_group_is_not_full_while_the_group_with_unused_memory_has_no_leader
     ask(client, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 3 PREFIX a:", "+OK");
     pass(2000);
     assert_int_equal(node_member_of(node_at(3), 0)->memory->bound, 2 << 20);
-    bench->lose = cuts_off_third;
+    return client;
+}
+
+static void write_waits_until_the_network_heals(struct connection *client, bool knows_leader)
+{
     send_to(client, "SETRANGE a:k 100000 x");
     pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS + 200);
-    assert_false(node_knows_orderer(node_at(3), 0));
+    assert_int_equal(node_knows_orderer(node_at(3), 0), knows_leader);
     hears(client, "-OOM the nodes have not granted this group more memory within request-timeout*");
     send_to(client, "SETRANGE a:k 100000 x");
     pass(100);
     bench->lose = NULL;
     pass(1000);
     hears(client, ":100001");
+}
+
+static void a_group_is_not_full_while_the_group_with_unused_memory_has_no_leader(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    bench->lose = cuts_off_third;
+    write_waits_until_the_network_heals(client, false);
+}
+
+static void a_group_is_not_full_while_a_lower_grant_does_not_reach_the_leader(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    bench->lose = mutes_third;
+    write_waits_until_the_network_heals(client, true);
+}
+
+static void a_group_is_not_full_while_a_twin_has_the_unused_memory(void **state)
+{
+    char why[NODE_WHY_SIZE];
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    assert_true(node_shard_split(node_at(1), 0, 0, UNHEARD, why));
+    for (int hops = 0; node_at(3)->member_count < 3; hops++) {
+        assert_true(hops < 200);
+        hop(0);
+    }
+    bench->lose = cuts_off_third;
+    write_waits_until_the_network_heals(client, false);
 }
 
 /* ---- guests ---- */
@@ -612,6 +651,8 @@ int main(void)
         cmocka_unit_test_teardown(a_follower_gives_its_groups_the_memory_that_default_does_not_use, tear_down),
         cmocka_unit_test_teardown(a_follower_keeps_room_for_default_to_grow, tear_down),
         cmocka_unit_test_teardown(a_group_is_not_full_while_the_group_with_unused_memory_has_no_leader, tear_down),
+        cmocka_unit_test_teardown(a_group_is_not_full_while_a_lower_grant_does_not_reach_the_leader, tear_down),
+        cmocka_unit_test_teardown(a_group_is_not_full_while_a_twin_has_the_unused_memory, tear_down),
         cmocka_unit_test_teardown(the_commands_of_a_guests_script_count_where_they_are_executed, tear_down),
         cmocka_unit_test_teardown(a_denial_in_a_guests_script_is_logged_at_the_clients_node, tear_down),
         cmocka_unit_test_teardown(only_the_memory_of_the_nodes_that_have_a_group_counts, tear_down),

@@ -205,16 +205,27 @@ static bool is_wanting(const struct member *member)
     return member->memory->own.answers < member->memory->wanted_index;
 }
 
-/* The most that this group could be granted once the others are lowered. Those that want more themselves keep what they
- * have, so that no two groups wait for each other. */
+/* A group that waits for memory itself keeps what it has, so that no two groups wait for each other. */
+static bool can_be_lowered(const struct member *member)
+{
+    const struct service_memory *memory = member->memory;
+    return grants(member) &&
+           (!is_wanting(member) || memory->want_answered || available(member) >= memory->wanted_bytes);
+}
+
+/* The most that this group could be granted once the others are lowered. A twin is lowered along with its parent. */
 static uint64_t attainable(const struct member *member)
 {
     const struct node *node = member->node;
     uint64_t others = 0;
     for (uint32_t i = 0; i < node->member_count; i++) {
-        const struct member *other = node->members[i];
-        if (other != member)
-            others += grants(other) && !is_wanting(other) ? smaller(held(other), needed_by(other)) : held(other);
+        const struct member *other = node->members[i], *parent = followed_by(other);
+        if (other == member)
+            continue;
+        if (parent != NULL && parent != member && can_be_lowered(parent))
+            others += smaller(held(other), larger(used_by(other), needed_by(parent)));
+        else
+            others += can_be_lowered(other) ? smaller(held(other), needed_by(other)) : held(other);
     }
     return smaller(beyond(node_data_budget(node), others), share_of(member));
 }
@@ -229,6 +240,9 @@ static bool lower_others(const struct member *member, bool urgent)
     bool lowering = false, too_late = urgent && member->memory->want_answered;
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member *other = node->members[i];
+        const struct member *parent = followed_by(other);
+        /* A twin executes the lower grant later than its parent. */
+        lowering |= parent != NULL && parent != member && member_granted(other) > member_granted(parent);
         if (other == member || !grants(other))
             continue;
         uint64_t data = data_of(other), enough = urgent ? needed_by(other) : 2 * data + first;
@@ -339,13 +353,17 @@ static bool catch_up_with_others(struct member *member)
     return waiting;
 }
 
-/* Lowering a grant takes a command in that group's log. */
-static bool lowering_needs_election(const struct member *member)
+/* Lowering a grant takes a command in that group's log. True while such a group has no leader, or this node's command
+ * has yet to execute. */
+static bool lowering_is_pending(const struct member *member)
 {
     const struct node *node = member->node;
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *other = node->members[i];
-        if (other != member && grants(other) && other->orderer == 0 && member_granted(other) > needed_by(other))
+        if (other == member || !can_be_lowered(other))
+            continue;
+        if (other->orderer == 0 ? member_granted(other) > needed_by(other)
+                                : own_grant(other) > needed_by(other) + data_of(other) / 32)
             return true;
     }
     return false;
@@ -357,8 +375,8 @@ static void answer_want(struct member *member)
     int64_t now_ns = member->node->now_ns;
     uint64_t wanted = member->memory->wanted_bytes, most = available(member);
     bool lowering_suffices = most < wanted && attainable(member) >= wanted;
-    /* A refusal would tell clients that the memory is full, so the time without a leader does not count. */
-    if (lowering_suffices && lowering_needs_election(member))
+    /* A refusal would tell clients that the memory is full, so a delay in another log does not count. */
+    if (lowering_suffices && lowering_is_pending(member))
         state->wanted_ns = now_ns;
     /* A checkpoint may be needed first, which takes as long as the disk does. */
     int64_t patience_ns = lowering_suffices ? node_request_timeout_ns(member->node)
@@ -375,11 +393,22 @@ static void answer_want(struct member *member)
     propose(member, larger(member->memory->own.bytes, smaller(larger(generous, ample(member, most)), most)));
 }
 
+static bool another_is_wanting(const struct member *member)
+{
+    const struct node *node = member->node;
+    for (uint32_t i = 0; i < node->member_count; i++)
+        if (node->members[i] != member && grants(node->members[i]) && is_wanting(node->members[i]))
+            return true;
+    return false;
+}
+
 static void grow_ahead(struct member *member)
 {
     struct member_grant *state = grant_of(member);
     uint64_t data = data_of(member), own = member->memory->own.bytes, bytes = ample(member, available(member));
     state->grows_at = data + larger(data / 16, first_grant(member->node) / 4);
+    if (another_is_wanting(member))
+        return; /* this would take back what was just given up for that group */
     if (bytes > own + own / 4 && bytes <= available(member))
         propose(member, bytes);
     else
