@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 import time
 import urllib.request
+from pathlib import Path
 
 from groups_test import refused
 from support.ports import PEERS_ABOVE, free_ports
@@ -145,8 +146,7 @@ def listeners_pause_while_there_is_no_descriptor(machine):
     members = f"1=127.0.0.1:{peers},2=127.0.0.1:{peers + 1}"
     with machine.server(data, "--http-port", str(http), "--id", "1", "--peers", members) as client:
         assert client("PING") == "PONG"
-        door = until("it can be taken over", lambda: [path for path in glob.glob(f"{data}/*") + glob.glob(f"{data}/.*")
-                                                      if not os.path.isfile(path)])[0]
+        door = until("it can be taken over", lambda: [str(path) for path in Path(data).iterdir() if path.is_socket()])[0]
         limits = resource.prlimit(machine.process.pid, resource.RLIMIT_NOFILE)
         began = time.monotonic()
         resource.prlimit(machine.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
