@@ -17,6 +17,7 @@ ROUND_TRIP_US = SYNC_US = 1000
 CONNECTIONS = (1, 256)
 TURNS = 3  # in each round
 WARM_S = PROBE_S = 0.1
+PROBES = 10
 
 
 class Kinds(NamedTuple):
@@ -40,9 +41,12 @@ def round_trip_us(bench: Bench, delay_us: int, port: int) -> float:
 
 
 def sync_us(bench: Bench, within: list[str]) -> float:
-    """Of a program whose command comes behind those words."""
+    """Of a program whose command comes behind those words. The least of several probes, since a stall of the disk can
+    fill one."""
+    os.sync()
     with tempfile.NamedTemporaryFile(dir=bench.options.data) as file:
-        return bench.figures([*within, bench.compiled("far_load"), "sync", str(PROBE_S), file.name])["p50"]
+        command = [*within, bench.compiled("far_load"), "sync", str(PROBE_S), file.name]
+        return min(bench.figures(command)["p50"] for _ in range(PROBES))
 
 
 def traced(delay_us: float) -> list[str]:
