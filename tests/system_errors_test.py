@@ -146,14 +146,14 @@ def listeners_pause_while_there_is_no_descriptor(machine):
     members = f"1=127.0.0.1:{peers},2=127.0.0.1:{peers + 1}"
     with machine.server(data, "--http-port", str(http), "--id", "1", "--peers", members) as client:
         assert client("PING") == "PONG"
-        door = until("it can be taken over", lambda: [str(path) for path in Path(data).iterdir() if path.is_socket()])[0]
+        door = until("it can be taken over", lambda: [path for path in Path(data).iterdir() if path.is_socket()])[0]
         limits = resource.prlimit(machine.process.pid, resource.RLIMIT_NOFILE)
         began = time.monotonic()
         resource.prlimit(machine.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
         with contextlib.ExitStack() as waiting:
             for port in (machine.port, peers, http):
                 waiting.enter_context(socket.create_connection(("127.0.0.1", port)))
-            waiting.enter_context(socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)).connect(door)
+            waiting.enter_context(socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)).connect(str(door))
 
             def tries():
                 return collections.Counter(line for line in machine.calls() if line.startswith("accept")).values()
