@@ -2,8 +2,8 @@
 # simulator takes, and this build is compiled for those counts. The simulator runs the code of a real node, but needs
 # no ports, and does the same in each run.
 #
-# A node runs through a hundred kilobytes of code for one write, and the processor has forgotten its branches after
-# each wait. So it pays that the usual path is in one piece.
+# A node runs through a hundred kilobytes of code for one write, and no single function dominates. So the layout
+# of that code gains more than tuning any one part of it.
 
 if(NOT CMAKE_C_COMPILER_ID STREQUAL GNU OR CMAKE_C_COMPILER_VERSION VERSION_LESS 11 OR CMAKE_CROSSCOMPILING
     OR LOCKSTEP_LIBRARY_ONLY)
@@ -36,6 +36,6 @@ function(lockstep_use_profile target)
   add_dependencies(${target} lockstep_profile)
   target_compile_options(${target} PRIVATE "SHELL:-include \"${profile_header}\"" -fprofile-use ${tuning}
     -Wno-missing-profile -Wno-error=coverage-mismatch)
-  # The warning comes from copies of paths that cannot be taken. The builds without a profile still give it.
+  # With a profile, gcc gives this warning for paths that cannot be taken. The other builds keep it turned on.
   target_link_options(${target} PRIVATE ${tuning} -Wno-stringop-overread)
 endfunction()
