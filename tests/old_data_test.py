@@ -47,7 +47,7 @@ import redis
 
 from gateway_cluster import Process, Up, connect, run, status, works
 from support.program import PROGRAM, SOURCE
-from support.resp import Client
+from support.resp import Client, ask
 from support.waiting import until
 from transactions_test import until_waiting
 
@@ -647,6 +647,20 @@ def increments_are_restored(root: str, protocol: str, version: int) -> None:
     increments_open(root, protocol, version)
 
 
+def increments_open_without_identity(root: str, protocol: str, version: int) -> None:
+    """The archive's inventory has no copy of the level at which the cluster began, so the operator must state it."""
+    data = os.path.join(root, "data", "node-1")
+    os.remove(os.path.join(data, "identity"))
+    server = Process(os.path.join(root, "server.log"), "server", "--data", data, "--listen", f"127.0.0.1:{PORT}")
+    try:
+        assert server.start().process.wait(60) != 0 and server.said("start once with --original-level N")
+        server.start("--original-level", "10")
+        until("the node serves", lambda: ask(PORT, "GET", "text") == "hello")
+    finally:
+        server.kill()
+    increments_open(root, protocol, version)
+
+
 def increments_wait_for_level_10(root: str, _protocol: str, _version: int) -> None:
     """Until then the release before must be able to read all checkpoints."""
     with unittest.mock.patch.dict(os.environ, LOCKSTEP_HOLD_LEVEL="yes"):
@@ -668,7 +682,8 @@ def check(archive: str, protocol: str, version: int) -> None:
     held = [stays_at_its_level] * (version == 4) + [streams_wait_for_level_9] * (version == 7)
     held += [is_saved_before_the_level_rises] * (version == 1 and protocol == "raft")
     held += [increments_wait_for_level_10] * (version == 8)
-    special = {9: [shards_open, shards_are_restored], 10: [increments_open, increments_are_restored]}
+    special = {9: [shards_open, shards_are_restored],
+               10: [increments_open, increments_are_restored, increments_open_without_identity]}
     for part in special.get(version, [opens_whole, opens_alone, *held]):
         if part is opens_alone and protocol == "pbft":
             continue  # there is no checkpoint in it, and what was ordered behind one others have to confirm

@@ -83,6 +83,7 @@ VERDICTS = {
     "init": Verdict("yes", safe="no"),
     "init-without": Verdict(safe="{others}"),
     "accept-loss": Verdict(safe="12345678"),
+    "original-level": Verdict(safe="1"),
     "retry-entry": Verdict(safe="default:1"),
     "take-over": Verdict(safe="yes"),
     "hold-level": Verdict("yes", safe="no"),

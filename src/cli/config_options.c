@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "cli/cli.h"
 #include "cli/config.h"
+#include "contract/level.h"
 #include "host/real/crew.h"
 #include "node/node_scrub.h"
 #include "protocol/consensus/shared/lease.h"
@@ -108,6 +109,8 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"accept-loss", 0, OPTION_TEXT, "WORD", AT(accept_loss), .only = "server",
      .help = "start a cluster of one although its data is damaged, and give up the damaged part; WORD is in the error "
              "with which the node refused to start"},
+    {"original-level", 0, OPTION_NUMBER, "N", AT(original_level), LEVEL_OLDEST, LEVEL_NEWEST, .only = "server",
+     .help = "the level at which a cluster of one began; it is used only if the node has lost the files that tell it"},
     {"retry-entry", 0, OPTION_LIST, "GROUP:INDEX,...", AT(retry_entry), .only = "server",
      .help = "execute these log entries again, although the node has crashed twice in each"},
     {"take-over", 0, OPTION_YES_NO, "yes|no", AT(take_over),

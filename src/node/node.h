@@ -212,6 +212,8 @@ struct node_options {
     void *describe_context;
     uint32_t accept_loss; /* a cluster of one goes on without what is damaged: the word that node_create's refusal
                              names for this loss; 0: it does not */
+    /* The level at which a cluster of one began, used only if its files no longer tell it; 0: none is stated. */
+    uint32_t original_level;
     /* Told while node_create reads a checkpoint or the log, which may take a while. May be NULL. */
     void (*progress)(void *context, const char *what, uint64_t done_bytes, uint64_t bytes);
     void *progress_context;

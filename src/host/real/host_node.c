@@ -413,6 +413,7 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->missing_count = host->missing_count;
     if (options->accept_loss != NULL)
         node->accept_loss = (uint32_t)strtoul(options->accept_loss, NULL, 16);
+    node->original_level = options->original_level;
     node->describe = host_describe;
     node->describe_context = host;
     node->progress = tell_progress;

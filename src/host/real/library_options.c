@@ -94,6 +94,7 @@ int library_options_apply(struct host_options *out, const struct lockstep_option
     out->init = options->init != 0;
     out->init_without = options->init_without;
     out->accept_loss = options->accept_loss;
+    out->original_level = options->original_level;
     out->password = options->password;
     out->protected_mode = options->open_to_network == 0;
     out->memory_bytes_max = options->memory_bytes_max;
@@ -139,6 +140,7 @@ static const struct {
     {"--listen", "options.listen"},
     {"--max-connections", "options.clients_max"},
     {"--maxmemory", "options.memory_bytes_max"},
+    {"--original-level", "options.original_level"},
     {"--peer-listen", "options.peer_listen"},
     {"--peers", "options.peers"},
     {"--protected-mode no", "options.open_to_network"},

@@ -1,5 +1,6 @@
 /* Which cluster and which node this is, and what nodes tell each other of that. Private to identity/.
  *     node_start.c     opens the data directory
+ *     original_level.c finds the level at which a cluster of one began, if its identity is lost
  *     node_founders.c  refuses options that name other members than the directory has
  *     node_arrive.c    a node with an empty directory finds its cluster, or begins one with others
  *     node_greeting.c  what connections begin with
@@ -74,6 +75,10 @@ int node_open_directory(struct opening *opening);
 const char *node_protocol_name(const struct node_options *options);
 /* Nothing has been sent or stored under the former one. */
 void node_set_incarnation(struct node *node, uint64_t incarnation);
+
+/* original_level.c */
+/* Called after the checkpoints are loaded. If the files do not tell the level, node_restore_log may then refuse. */
+void node_recall_original_level(struct opening *opening);
 
 /* node_lives.c */
 /* So many nodes must say the same of the cluster. */

@@ -9,7 +9,6 @@
 
 #include "base/error.h"
 #include "base/time.h"
-#include "node/identity/identity.h"
 #include "node/kernel/node_internal.h"
 #include "protocol/registry.h"
 #include "testing/node_testing.h"
@@ -359,52 +358,6 @@ static void nothing_new_is_said_before_all_understand_it(void **state)
     assert_int_equal(member_level(first->node->members[0]), LEVEL_NEWEST);
 }
 
-/* A cluster of one that began below the newest level, and has a log but no checkpoint. */
-static struct machine *start_alone_at_older_level(void **state)
-{
-    struct bench *bench = *state = bench_create(1, protocol_find("raft"), &tally_service);
-    bench_machine(bench, 1)->options.holds_level = true;
-    struct machine *machine = start(bench, 1, true);
-    struct identity identity = machine->node->identity;
-    identity.birth_level = identity.level = LEVEL_NEWEST - 1;
-    assert_int_equal(node_identity_write(machine->node, &identity), OK);
-    machine_stop(machine);
-    start(bench, 1, false);
-    bench_advance(bench, 3 * NS_PER_S);
-    return machine;
-}
-
-static void lose_identity(struct machine *machine)
-{
-    machine_stop(machine);
-    for (uint32_t i = 0; i < DISK_TESTING_FILES_MAX; i++)
-        if (strcmp(machine->disk.files[i].name, "identity") == 0)
-            machine->disk.files[i].name[0] = '\0';
-}
-
-static void a_cluster_of_one_keeps_its_level_without_its_identity(void **state)
-{
-    struct machine *machine = start_alone_at_older_level(state);
-    for (int losses = 0; losses < 2; losses++) {
-        lose_identity(machine);
-        start(*state, 1, false);
-        assert_int_equal(node_birth_level(machine->node), LEVEL_NEWEST - 1);
-        assert_int_equal(member_level(machine->node->members[0]), LEVEL_NEWEST - 1);
-        assert_int_equal(node_levels(machine->node).agreed, LEVEL_NEWEST - 1);
-    }
-}
-
-static void a_cluster_of_one_does_not_guess_the_level_of_an_older_log(void **state)
-{
-    struct machine *machine = start_alone_at_older_level(state);
-    machine->node->inventory.birth_level = 0; /* as older builds write it */
-    assert_int_equal(inventory_write(&machine->node->inventory_file, &machine->node->inventory), OK);
-    machine_settle(machine);
-    lose_identity(machine);
-    assert_int_equal(machine_start(machine, false), ERROR_CORRUPT);
-    assert_non_null(strstr(machine->why, "its level is not known"));
-}
-
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -422,8 +375,6 @@ int main(void)
         TEST(a_directory_that_went_back_in_time_has_forgotten),
         TEST(an_old_disk_does_not_take_over_the_life_of_a_newer_one),
         TEST(nothing_new_is_said_before_all_understand_it),
-        cmocka_unit_test_teardown(a_cluster_of_one_keeps_its_level_without_its_identity, tear_down),
-        cmocka_unit_test_teardown(a_cluster_of_one_does_not_guess_the_level_of_an_older_log, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,8 +9,8 @@
  * What the members have is restored by node_restore.c. Beside it there are two files that can be had again:
  *
  *   identity  Without it the node does not know its cluster's number, nor which disks were lost: it asks the others, as one
- *             with an empty directory does, and begins a new life with what it has. (Alone it just begins one, and takes
- *             the level at which its cluster began from the inventory.)
+ *             with an empty directory does, and begins a new life with what it has. (Alone it just begins one, once it
+ *             knows the level at which its cluster began: original_level.c.)
  *   groups    The directory of groups is in the state of the first group. Until that is as young as the youngest group
  *             which has something on this disk, such files and records are kept, and nothing is noted; then members are
  *             restored from them (node_groups.c).
@@ -368,31 +368,6 @@ static void recall_peers(struct opening *opening)
     }
 }
 
-static bool has_lost_identity_alone(const struct opening *opening)
-{
-    return opening->alone && opening->identity.standing == STANDING_NEW && opening->node->inventory.group_count > 0;
-}
-
-/* A group without a checkpoint executes its log from the level at which the cluster began, and might get other results
- * at another. Nobody can tell that level to a node that is alone. */
-static int recall_birth_level(struct opening *opening)
-{
-    struct node *node = opening->node;
-    uint32_t level = node->inventory.birth_level;
-    if (level >= LEVEL_OLDEST && level <= LEVEL_NEWEST) {
-        opening->identity.birth_level = node->identity.birth_level = level;
-        for (uint32_t i = 0; i < node->member_count; i++)
-            node->members[i]->sessions.level = level;
-        return 0;
-    }
-    for (uint32_t i = 0; i < node->inventory.group_count; i++)
-        if (node->inventory.groups[i].checkpoint == 0)
-            return refuse(opening, ERROR_CORRUPT,
-                          "the file identity is missing or damaged, and another build wrote the log, so its level is "
-                          "not known. Put the file back from a copy; or start that build once, which makes it again");
-    return 0;
-}
-
 /* What must be there at the next start. A full disk may keep it from being noted: then less is missed. */
 static int write_inventory(struct opening *opening)
 {
@@ -455,11 +430,14 @@ static int open_directory(struct opening *opening)
     recall_peers(opening);
     opening->alone = node_is_alone(node);
     doubt_lone_side(opening);
-    bool recalls_level = has_lost_identity_alone(opening);
-    if (error == 0 && recalls_level)
-        error = recall_birth_level(opening);
+    bool recalls_level = opening->alone && opening->identity.standing == STANDING_NEW &&
+                         node->options->groups[0].served_by == NULL;
     if (error == 0)
-        error = node_restore(opening);
+        error = node_restore_checkpoints(opening);
+    if (error == 0 && recalls_level)
+        node_recall_original_level(opening);
+    if (error == 0)
+        error = node_restore_log(opening);
     if (error == 0) /* a restored directory has its roster in the checkpoint alone */
         error = node_founders_check(opening);
     if (error == 0)

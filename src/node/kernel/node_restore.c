@@ -438,7 +438,8 @@ static int judge_log(void *context, struct wal *wal, enum wal_condition conditio
             node_find(node, "the log lacks records of group %s from number %llu on", restoring->member->spec->name,
                       (unsigned long long)restoring->lost_from);
     }
-    return opening->alone ? judge_alone(opening, wal) : 0;
+    int error = opening->judge != NULL ? opening->judge(opening) : 0;
+    return error == 0 && opening->alone ? judge_alone(opening, wal) : error;
 }
 
 static void tell_log(void *context, uint64_t done_bytes, uint64_t bytes)
@@ -479,7 +480,7 @@ static int set_aside(struct restoring *restoring)
     return error;
 }
 
-int node_restore(struct opening *opening)
+int node_restore_checkpoints(struct opening *opening)
 {
     struct node *node = opening->node;
     opening->first_finding = node->finding_count;
@@ -492,6 +493,12 @@ int node_restore(struct opening *opening)
         if (error < 0)
             return error;
     }
+    return 0;
+}
+
+int node_restore_log(struct opening *opening)
+{
+    struct node *node = opening->node;
     int error = open_log(opening);
     for (uint32_t i = 0; error == 0 && i < node->member_count; i++)
         error = set_aside(&opening->restoring[i]);

@@ -34,6 +34,9 @@ struct opening {
     struct restoring *restoring; /* at the places of the node's members */
     uint32_t *strangers;         /* groups of records for which there is no member */
     uint32_t stranger_count, stranger_capacity;
+    uint32_t original_level_max; /* the cluster began at this level or below (identity/original_level.c) */
+    /* May refuse the start once the log has been read, before anything is changed. May be NULL. */
+    int (*judge)(struct opening *opening);
     char *why;
     size_t why_size;
 };
@@ -43,8 +46,9 @@ struct wal_options node_wal_options(const struct node_options *options);
 
 /* ---- node_restore.c ---- */
 
-/* Restores all members from checkpoints and log. 0; or a negative error with a sentence in `why`, and nothing on the
- * disk that tells anything was changed. */
-int node_restore(struct opening *opening);
+/* These restore all members, in this order. 0; or a negative error with a sentence in `why`, and nothing on the disk
+ * that tells anything was changed. */
+int node_restore_checkpoints(struct opening *opening);
+int node_restore_log(struct opening *opening);
 
 #endif
