@@ -3,6 +3,9 @@
 
 #include <string.h>
 #include <sys/mman.h>
+#ifdef __x86_64__
+#include <emmintrin.h>
+#endif
 
 #include "base/bytes.h"
 
@@ -89,6 +92,28 @@ bool rank_image_fit(struct rank_image *image, const struct rank_regions *regions
     return rank_image_resize(image, round_up(size, block_bytes), trouble);
 }
 
+/* On AMD processors, glibc's large memcpy takes three times as long if the target begins slightly later within a page
+ * than the source (4K aliasing), and the format fixes where a region lies in the image. So large regions are copied one
+ * cache line at a time, with non-temporal stores, which is equally fast at all addresses. `to` begins a cache line. */
+static void copy_region(uint8_t *to, const uint8_t *from, size_t size)
+{
+    size_t at = 0;
+#ifdef __x86_64__
+    enum { LARGE_BYTES = 4 << 20, PREFETCH_BYTES = 2048 };
+    for (; size >= LARGE_BYTES && at + PREFETCH_BYTES < size; at += ALIGNMENT) {
+        __m128i line[4], *target = (void *)(to + at);
+        __builtin_prefetch(from + at + PREFETCH_BYTES);
+        memcpy(line, from + at, sizeof line);
+        _mm_stream_si128(target, line[0]);
+        _mm_stream_si128(target + 1, line[1]);
+        _mm_stream_si128(target + 2, line[2]);
+        _mm_stream_si128(target + 3, line[3]);
+    }
+    _mm_sfence(); /* Another thread reads the image, and a lock alone does not order such stores. */
+#endif
+    memcpy(to + at, from + at, size - at);
+}
+
 void rank_image_fill(struct rank_image *image, const struct rank_regions *regions)
 {
     size_t end = table_bytes(regions->count);
@@ -100,7 +125,7 @@ void rank_image_fill(struct rank_image *image, const struct rank_regions *region
         store_u64(image->bytes + table_bytes(i) + 8, region->size);
         memset(image->bytes + end, 0, start - end);
         if (region->size > 0)
-            memcpy(image->bytes + start, region->data, region->size);
+            copy_region(image->bytes + start, region->data, region->size);
         end = start + region->size;
     }
     memset(image->bytes + end, 0, image->size - end);
