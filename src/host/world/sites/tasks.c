@@ -443,11 +443,25 @@ static bool task_waits(struct task *task)
     return false;
 }
 
+/* Judges each of these replies that is an error. Returns false if the last such one may have had an effect. */
+static bool task_hear_errors(struct task *task, struct span replies)
+{
+    bool lacks_database = replies.data[0] == '-' && strncmp(task->text, "SELECT", 6) == 0, is_certain = true;
+    while (replies.size > 0) {
+        struct span reply = resp_next(&replies);
+        /* A refused SELECT explains a missing database for the rest of the request, even behind other errors. */
+        if (reply.data[0] == '-' && !(lacks_database && says(reply, "-ERR no database is selected")))
+            is_certain = task_hear_error(task, reply);
+    }
+    return is_certain;
+}
+
 bool task_goes_on(struct line *line)
 {
     struct task *task = task_of(line);
-    struct span rest = span_of(line->received.data, line->received.size), heeded = {0}, error = {0}, select_error = {0};
+    struct span rest = span_of(line->received.data, line->received.size), heeded = {0};
     void (*hear)(struct task *, struct span) = task->hear;
+    bool failed = false;
     if (hear == NULL)
         return false;
     for (uint32_t i = 0; i < task->replies; i++) {
@@ -455,22 +469,14 @@ bool task_goes_on(struct line *line)
             return task_waits(task);
         struct span reply = resp_next(&rest);
         heeded = i == task->heeded ? reply : heeded;
-        /* A refused SELECT explains a missing database for the rest of the request, even behind other errors. */
-        if (i == 0 && reply.data[0] == '-' && strncmp(task->text, "SELECT", 6) == 0)
-            select_error = reply;
-        else if (reply.data[0] == '-' && !(select_error.size > 0 && says(reply, "-ERR no database is selected")))
-            error = reply;
+        failed |= reply.data[0] == '-';
     }
     size_t size = line->received.size - rest.size;
     task->hear = NULL;
-    if (error.size == 0)
-        error = select_error;
-    else if (select_error.size > 0)
-        (void)task_hear_error(task, select_error);
-    if ((error.size == 0 || task_hear_error(task, error)) && task->doubts != NULL)
+    if (task_hear_errors(task, span_of(line->received.data, size)) && task->doubts != NULL)
         --*task->doubts;
-    tasks.answered += error.size == 0;
-    if (error.size == 0)
+    tasks.answered += !failed;
+    if (!failed)
         hear(task, heeded);
     site_bytes_drop(&line->received, size);
     return task->hear != NULL;

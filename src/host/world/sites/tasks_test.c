@@ -65,11 +65,22 @@ static void a_refused_select_explains_it_behind_another_error(void **state)
     assert_false(accepts_for(request, NO_ANSWER "-ERR syntax error\r\n" NO_DATABASE DONE));
 }
 
+static void a_legal_error_does_not_hide_an_earlier_one(void **state)
+{
+    static const char request[] = "SELECT 2\nSET a 1\nGET a\nSELECT 0\n";
+    (void)state;
+    assert_true(accepts_for(request, DONE NO_ANSWER NO_ANSWER DONE));
+    assert_false(accepts_for(request, DONE "-ERR syntax error\r\n" NO_ANSWER DONE));
+    assert_false(accepts_for(request, DONE NO_DATABASE NO_ANSWER DONE));
+    assert_false(accepts_for(request, NO_ANSWER "-ERR syntax error\r\n" NO_DATABASE NO_ANSWER));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_refused_select_explains_a_missing_database),
         cmocka_unit_test(a_refused_select_explains_it_behind_another_error),
+        cmocka_unit_test(a_legal_error_does_not_hide_an_earlier_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
