@@ -42,6 +42,7 @@ struct course {
     bool added;         /* since the last probe began */
     int64_t again_ns;   /* nothing is sent before */
     int64_t waiting_ns; /* since then steps wait without a request being under way; 0: they do not */
+    int64_t starved_ns; /* since then the step at `done` waits for memory; 0: it does not */
     int64_t heard_ns;
     char loss[320]; /* not empty: it is lost, and the front is yet to hear */
 };
@@ -99,6 +100,18 @@ static void on_tie_news(void *context, uint64_t tie, enum tie_news news, struct 
         lose_for(link, "this node has been out of touch with the group " BROKER_GROUP "; connect again");
 }
 
+static void wait_for_memory(struct broker_link *link)
+{
+    struct course *course = &link->course;
+    int64_t now_ns = link->access.now_ns;
+    course->again_ns = now_ns + REST_MS * NS_PER_MS;
+    if (course->starved_ns == 0)
+        course->starved_ns = now_ns;
+    else if (now_ns - course->starved_ns > node_request_timeout_ns(link->access.node))
+        lose_for(link, "the nodes have not granted the group " BROKER_GROUP
+                       " more memory within request-timeout; try again later");
+}
+
 static void take_answer(struct broker_link *link, enum request kind, size_t size, const struct broker_answer *answer)
 {
     struct course *course = &link->course;
@@ -113,11 +126,13 @@ static void take_answer(struct broker_link *link, enum request kind, size_t size
     course->done += answer->done;
     course->position += kind == REQUEST_STEPS ? answer->done : 0;
     course->stalled |= answer->done < size;
-    if (answer->outcome == BROKER_WAITS)
-        course->again_ns = link->access.now_ns + REST_MS * NS_PER_MS;
+    if (answer->done > 0)
+        course->starved_ns = 0;
     if (answer->outcome == BROKER_NEEDS_LOG)
         course->heavy = link->steps.size;
     tell_events(link, answer->added);
+    if (answer->outcome == BROKER_WAITS)
+        wait_for_memory(link);
 }
 
 static void on_answer(void *context, uint64_t cookie, const struct answer *answer)

@@ -4,9 +4,9 @@
  * command. While there are only messages with QoS 0 that are not retained, they go as a read, which needs no log; that
  * serves them if all their subscribers are at this node.
  *
- * A link is *lost* when the group has given this node up, or has not answered within the request timeout. The front
- * then closes all connections for which it has added a step, and adds no DISCONNECT for them. The next step opens a new
- * link. */
+ * A link is *lost* when the group has given this node up, has not answered within the request timeout, or has kept a
+ * step waiting for memory for that long. The front then closes all connections for which it has added a step, and adds
+ * no DISCONNECT for them. The next step opens a new link. */
 #ifndef LOCKSTEP_ACCESS_BROKER_LINK_H
 #define LOCKSTEP_ACCESS_BROKER_LINK_H
 

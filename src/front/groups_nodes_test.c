@@ -5,9 +5,11 @@
 #include "front/routes/route_runner.h"
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_peer.h"
+#include "node/memory/memory_internal.h"
 #include "node/node_balance.h"
 #include "node/node_members.h"
 #include "node/remote/remote_internal.h"
+#include "node/shard/shard_internal.h"
 #include "service/directory/kv_groups.h"
 
 static const uint64_t UNHEARD = (uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT;
@@ -402,17 +404,29 @@ static struct connection *create_group_without_memory(void)
     return client;
 }
 
+/* Returns while a second attempt waits, which a refusal by the nodes would have answered at once. */
+static void write_waits(struct connection *client)
+{
+    send_to(client, "SETRANGE a:k 1400000 x");
+    pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS + 200);
+    hears(client, "-OOM the nodes have not granted this group more memory within request-timeout*");
+    send_to(client, "SETRANGE a:k 1400000 x");
+    pass(100);
+    hears(client, "");
+}
+
+static void write_succeeds(struct connection *client)
+{
+    pass(1000);
+    hears(client, ":1400001");
+}
+
 static void write_waits_until_the_network_heals(struct connection *client, bool knows_leader)
 {
-    send_to(client, "SETRANGE a:k 100000 x");
-    pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS + 200);
+    write_waits(client);
     assert_int_equal(node_knows_orderer(node_at(3), 0), knows_leader);
-    hears(client, "-OOM the nodes have not granted this group more memory within request-timeout*");
-    send_to(client, "SETRANGE a:k 100000 x");
-    pass(100);
     bench->lose = NULL;
-    pass(1000);
-    hears(client, ":100001");
+    write_succeeds(client);
 }
 
 static void a_group_is_not_full_while_the_group_with_unused_memory_has_no_leader(void **state)
@@ -443,6 +457,125 @@ static void a_group_is_not_full_while_a_twin_has_the_unused_memory(void **state)
     }
     bench->lose = cuts_off_third;
     write_waits_until_the_network_heals(client, false);
+}
+
+/* Nodes 1 and 2 do not finish counting their keys, so the split does not end. */
+static void a_group_is_not_full_while_a_twin_has_yet_to_execute_the_lower_grant(void **state)
+{
+    char why[NODE_WHY_SIZE];
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    for (uint32_t id = 1; id <= 2; id++) {
+        splitting_of(node_member_of(node_at(id), 0))->counts = true;
+        splitting_of(node_member_of(node_at(id), 0))->count_ns = bench->now_ns + 60 * NS_PER_S;
+    }
+    assert_true(node_shard_split(node_at(1), 0, 0, UNHEARD, why));
+    pass(500);
+    struct member *twin = node_at(3)->members[2];
+    assert_true(member_is_twin(twin));
+    splitting_of(twin)->rest_ns = splitting_of(twin)->piece_ns = INT64_MAX;
+    write_waits(client);
+    assert_true(twin->memory->bound > node_member_of(node_at(3), 0)->memory->bound);
+    splitting_of(twin)->rest_ns = splitting_of(twin)->piece_ns = 0;
+    write_succeeds(client);
+}
+
+/* Node 3 takes the checkpoint for asked already, so none begins. */
+static void a_group_is_not_full_while_the_checkpoint_that_frees_memory_is_pending(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    ask(client, "SETRANGE large 1500000 x", ":1500001");
+    ask(client, "DEL large", ":1");
+    node_member_of(node_at(3), 0)->saving.asked = true;
+    write_waits(client);
+    node_member_of(node_at(3), 0)->saving.asked = false;
+    write_succeeds(client);
+}
+
+/* Nodes 1 and 2 grant `default` what it wants, and the answer of node 3 does not arrive. */
+static void a_group_whose_want_was_granted_still_gives_up_unused_memory(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_without_memory(), *other = connect_to(1);
+    ask(client, "SETRANGE a:first 100000 x", ":100001");
+    bench->lose = mutes_third;
+    ask(other, "SETRANGE k 100000 x", ":100001");
+    const struct service_memory *memory = node_member_of(node_at(3), 0)->memory;
+    assert_true(memory->want_answered && memory->own.answers < memory->wanted_index);
+    write_waits_until_the_network_heals(client, true);
+}
+
+/* All nodes have the group `a`. Node 2 has that much memory, and the others have 4 MiB. */
+static struct connection *create_group_everywhere(uint64_t memory_bytes)
+{
+    prepare(4 << 20);
+    bench_machine(bench, 2)->options.memory_bytes = memory_bytes;
+    for (uint32_t id = 1; id <= NODES; id++)
+        start(id, true);
+    bench_connect(bench, 1, 2);
+    join_third();
+    struct connection *client = connect_to(3);
+    ask(client, "GROUP.CREATE a PROTOCOL raft PREFIX a:", "+OK");
+    pass(2000);
+    return client;
+}
+
+/* The lowered grant of `default` is nearly used up, which is otherwise the reason to raise it. */
+static void a_group_does_not_grow_ahead_into_memory_that_another_waits_for(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_everywhere(4 << 20);
+    ask(client, "SETRANGE large 800000 x", ":800001");
+    ask(client, "SETRANGE a:k 1000000 x", ":1000001");
+}
+
+static void grant_to_default(uint32_t id, uint64_t bytes)
+{
+    const struct member *member = node_member_of(node_at(id), 0);
+    struct memory_grant grant = member->memory->own;
+    grant.bytes = bytes;
+    assert_true(member->service->grant(&grant, node_request_begin(node_at(id), 0, false)));
+    node_request_commit(node_at(id), 0, false, UNHEARD);
+    pass(100);
+}
+
+static bool cuts_off_first(struct bench *network, const struct header *header)
+{
+    return network->receiver == 1 || header->sender == 1;
+}
+
+/* Node 3 is outvoted, so it cannot lower the bound of `default`, and node 2 has no need to. That leaves node 1. */
+static void a_group_is_not_full_while_another_member_has_yet_to_lower_its_grant(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_everywhere(16 << 20);
+    const struct member *member = node_member_of(node_at(3), 0);
+    ask(client, "SETRANGE a:first 100000 x", ":100001");
+    for (uint32_t id = 1; id <= 2; id++)
+        grant_to_default(id, 1500000);
+    bench->lose = cuts_off_first;
+    pass(3000);
+    assert_true(member->memory->own.bytes < 10000 && member->memory->bound == 1500000);
+    uint64_t last_grant = grant_of(member)->next_number;
+    write_waits(client);
+    assert_int_equal(grant_of(member)->next_number, last_grant); /* repeating it would only fill the log */
+    bench->lose = NULL;
+    write_succeeds(client);
+}
+
+/* Nodes 1 and 2 never hear that `a` wants memory. If that want stayed open, no smaller one would be answered. */
+static void a_group_does_not_wait_for_ever_for_members_that_do_not_have_it(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    ask(client, "SETRANGE a:first 100000 x", ":100001");
+    for (uint32_t id = 1; id <= 2; id++)
+        grant_to_default(id, 1500000);
+    send_to(client, "SETRANGE a:k 1000000 x");
+    pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS + 1200);
+    hears(client, "-OOM *");
+    ask(client, "SETRANGE a:k 300000 x", ":300001");
 }
 
 /* ---- guests ---- */
@@ -653,6 +786,12 @@ int main(void)
         cmocka_unit_test_teardown(a_group_is_not_full_while_the_group_with_unused_memory_has_no_leader, tear_down),
         cmocka_unit_test_teardown(a_group_is_not_full_while_a_lower_grant_does_not_reach_the_leader, tear_down),
         cmocka_unit_test_teardown(a_group_is_not_full_while_a_twin_has_the_unused_memory, tear_down),
+        cmocka_unit_test_teardown(a_group_is_not_full_while_a_twin_has_yet_to_execute_the_lower_grant, tear_down),
+        cmocka_unit_test_teardown(a_group_is_not_full_while_the_checkpoint_that_frees_memory_is_pending, tear_down),
+        cmocka_unit_test_teardown(a_group_whose_want_was_granted_still_gives_up_unused_memory, tear_down),
+        cmocka_unit_test_teardown(a_group_does_not_grow_ahead_into_memory_that_another_waits_for, tear_down),
+        cmocka_unit_test_teardown(a_group_is_not_full_while_another_member_has_yet_to_lower_its_grant, tear_down),
+        cmocka_unit_test_teardown(a_group_does_not_wait_for_ever_for_members_that_do_not_have_it, tear_down),
         cmocka_unit_test_teardown(the_commands_of_a_guests_script_count_where_they_are_executed, tear_down),
         cmocka_unit_test_teardown(a_denial_in_a_guests_script_is_logged_at_the_clients_node, tear_down),
         cmocka_unit_test_teardown(only_the_memory_of_the_nodes_that_have_a_group_counts, tear_down),

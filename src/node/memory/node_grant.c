@@ -230,6 +230,13 @@ static uint64_t attainable(const struct member *member)
     return smaller(beyond(node_data_budget(node), others), share_of(member));
 }
 
+/* A twin executes a lower grant later than its parent. */
+static bool lags_behind_parent(const struct member *twin, const struct member *wanting)
+{
+    const struct member *parent = followed_by(twin);
+    return parent != NULL && parent != wanting && member_granted(twin) > member_granted(parent);
+}
+
 /* Has the other groups give up what they do not use: all of it if `urgent`, else only where that is a lot. True while
  * some are still to do so. */
 static bool lower_others(const struct member *member, bool urgent)
@@ -240,16 +247,16 @@ static bool lower_others(const struct member *member, bool urgent)
     bool lowering = false, too_late = urgent && member->memory->want_answered;
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member *other = node->members[i];
-        const struct member *parent = followed_by(other);
-        /* A twin executes the lower grant later than its parent. */
-        lowering |= parent != NULL && parent != member && member_granted(other) > member_granted(parent);
+        lowering |= lags_behind_parent(other, member);
         if (other == member || !grants(other))
             continue;
         uint64_t data = data_of(other), enough = urgent ? needed_by(other) : 2 * data + first;
         uint64_t tolerated = urgent ? enough + data / 32 : 4 * enough + node_data_share(node) / 16;
         bool has_spare = member_granted(other) > tolerated;
         bool was_larger = urgent && grant_of(other)->peak_bytes > enough + data / 32;
-        if (has_spare && !too_late && grant_of(other)->lower_to == 0 && !is_proposing(other))
+        /* Repeating a grant that is low already would not lower the bound. */
+        if (has_spare && own_grant(other) > enough && !too_late && grant_of(other)->lower_to == 0 &&
+            !is_proposing(other))
             lower(other, enough);
         if (was_larger && other->checkpointing.writer == NULL && !other->saving.asked)
             node_checkpoint_ask(node, other->spec->group);
@@ -353,17 +360,27 @@ static bool catch_up_with_others(struct member *member)
     return waiting;
 }
 
-/* Lowering a grant takes a command in that group's log. True while such a group has no leader, or this node's command
- * has yet to execute. */
+static bool have_same_members(const struct group_spec *a, const struct group_spec *b)
+{
+    return a->member_count == b->member_count &&
+           memcmp(a->members, b->members, a->member_count * sizeof *a->members) == 0;
+}
+
+/* Is unused memory sure to come back? It may wait for a twin, a checkpoint, a leader, or a lower grant. Other nodes can
+ * be relied on for such a grant only if they have this group too, since they do not hear of its want otherwise. */
 static bool lowering_is_pending(const struct member *member)
 {
     const struct node *node = member->node;
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *other = node->members[i];
+        if (lags_behind_parent(other, member))
+            return true;
         if (other == member || !can_be_lowered(other))
             continue;
-        if (other->orderer == 0 ? member_granted(other) > needed_by(other)
-                                : own_grant(other) > needed_by(other) + data_of(other) / 32)
+        uint64_t tolerated = needed_by(other) + data_of(other) / 32;
+        bool bound_will_fall = other->orderer == 0 || have_same_members(other->spec, member->spec);
+        if ((bound_will_fall ? member_granted(other) : own_grant(other)) > tolerated ||
+            (used_by(other) > tolerated && other->state_index > other->checkpoint_index))
             return true;
     }
     return false;
@@ -375,10 +392,11 @@ static void answer_want(struct member *member)
     int64_t now_ns = member->node->now_ns;
     uint64_t wanted = member->memory->wanted_bytes, most = available(member);
     bool lowering_suffices = most < wanted && attainable(member) >= wanted;
-    /* A refusal would tell clients that the memory is full, so a delay in another log does not count. */
+    /* A refusal would tell clients that the memory is full, so a wait that will end does not count. Clients have
+     * deadlines of their own. */
     if (lowering_suffices && lowering_is_pending(member))
         state->wanted_ns = now_ns;
-    /* A checkpoint may be needed first, which takes as long as the disk does. */
+    /* The other waits must end in an answer, since an open want also holds up all smaller ones. */
     int64_t patience_ns = lowering_suffices ? node_request_timeout_ns(member->node)
                                             : LOWERING_MS * NS_PER_MS + 4 * node_late_ns(member->node);
     if (most < wanted && (lower_others(member, true) || catch_up_with_others(member)) &&

@@ -1,0 +1,164 @@
+/* What a publisher is told when the group `mqtt` lacks memory. `default` still has all of it, from the time when it was
+ * the only group. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/heap_system.h"
+#include "mqtt/mqtt_front.h"
+#include "protocol/registry.h"
+#include "service/directory/kv_groups.h"
+#include "testing/node_testing.h"
+
+extern const struct front_kind mqtt_front_kind;
+
+enum { NODES = 3, STEP_MS = 5, PAYLOAD_BYTES = 100000 };
+
+static const struct front_kind *const kind = &mqtt_front_kind;
+static struct known_user anybody;
+static struct {
+    struct bench *bench;
+    struct heap *heap;
+    void *front; /* of node 1 */
+    int64_t timeout_ms;
+} rig;
+
+static void pass(int64_t ms)
+{
+    for (; ms > 0; ms -= STEP_MS) {
+        bench_advance(rig.bench, STEP_MS * NS_PER_MS);
+        (void)kind->turn(rig.front, rig.bench->now_ns, rig.bench->now_ns + BENCH_WALL_AHEAD_NS);
+    }
+}
+
+static void say(void *connection, struct mqtt_packet packet)
+{
+    struct buffer out = {.heap = rig.heap};
+    assert_true(mqtt_write(&out, &packet, MQTT_5));
+    kind->receive(connection, buffer_span(&out));
+    buffer_free(&out);
+}
+
+static void hears(void *connection, enum mqtt_type type, uint8_t reason)
+{
+    struct mqtt_packet packet;
+    struct span output = kind->output(connection);
+    assert_true(output.size > 0);
+    assert_int_equal(mqtt_read(output, MQTT_5, MQTT_SERVER, &packet).reason, MQTT_OK);
+    assert_int_equal(packet.type, type);
+    assert_int_equal(packet.reason, reason);
+    kind->output_sent(connection, output.size);
+}
+
+static void *connected(void)
+{
+    void *connection = kind->accept(rig.front, "127.0.0.1:1", "127.0.0.1:2", NULL);
+    say(connection, (struct mqtt_packet){.type = MQTT_CONNECT, .client = span_string("meter"), .clean = true});
+    pass(200);
+    hears(connection, MQTT_CONNACK, MQTT_OK);
+    return connection;
+}
+
+static void publish(void *connection, const char *topic, size_t size)
+{
+    static const uint8_t payload[3 * PAYLOAD_BYTES];
+    say(connection, (struct mqtt_packet){.type = MQTT_PUBLISH,
+                                         .id = 1,
+                                         .qos = 1,
+                                         .retain = true,
+                                         .topic = span_string(topic),
+                                         .payload = span_of(payload, size)});
+}
+
+static bool take_place(void *context, struct outside_place *place, const char *address, struct known_user *user)
+{
+    (void)context, (void)address;
+    place->user = user;
+    return true;
+}
+
+static int set_up(void **state)
+{
+    static const char *const values[FRONT_OPTIONS_MAX] = {NULL, "10", "0"};
+    static struct users users = {.keeper.take_place = take_place, .list = &anybody, .count = 1, .confirmed = true};
+    (void)state;
+    anybody = (struct known_user){.name = span_string(USER_DEFAULT), .text = span_string(USER_DEFAULT_TEXT)};
+    rig.bench = bench_create(NODES, protocol_find("raft"), &kv_groups_service);
+    rig.heap = heap_create_system(64 << 20);
+    for (uint32_t id = 1; id <= NODES; id++) {
+        struct machine *machine = bench_machine(rig.bench, id);
+        machine->spec.group = 0;
+        machine->spec.tuning.service_heap_bytes = 16 << 20;
+        machine->options.groups_max = 4;
+        machine->options.memory_bytes = 8 << 20;
+        assert_int_equal(machine_start(machine, true), 0);
+        for (uint32_t other = 1; other < id; other++)
+            bench_connect(rig.bench, other, id);
+    }
+    bench_advance(rig.bench, 2 * NS_PER_S);
+    struct node *node = bench_machine(rig.bench, 1)->node;
+    const struct access_setup access = {
+        .heap = rig.heap, .node = node, .door = 2, .users = &users, .now_ns = rig.bench->now_ns};
+    rig.front = kind->create(&(struct front_setup){.access = access, .values = values});
+    rig.timeout_ms = node_request_timeout_ns(node) / NS_PER_MS;
+    pass(3000);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    bench_free(rig.bench);
+    heap_destroy_system(rig.heap);
+    return 0;
+}
+
+static bool stops_default(struct bench *bench, const struct header *header)
+{
+    (void)bench;
+    return header->kind == HEADER_MESSAGE && header->group == 0;
+}
+
+static void a_message_waits_for_memory_no_longer_than_the_request_timeout(void **state)
+{
+    (void)state;
+    void *connection = connected();
+    rig.bench->lose = stops_default;
+    publish(connection, "a", PAYLOAD_BYTES);
+    pass(rig.timeout_ms - 100);
+    assert_int_equal(kind->output(connection).size, 0);
+    pass(200);
+    hears(connection, MQTT_DISCONNECT, MQTT_BUSY);
+    rig.bench->lose = NULL;
+    pass(3000);
+    connection = connected();
+    publish(connection, "a", PAYLOAD_BYTES);
+    pass(200);
+    hears(connection, MQTT_PUBACK, BROKER_NO_SUBSCRIBERS);
+}
+
+/* The two waits are further apart than the request timeout. */
+static void each_wait_for_memory_has_its_own_deadline(void **state)
+{
+    (void)state;
+    void *connection = connected();
+    publish(connection, "a", PAYLOAD_BYTES);
+    pass(rig.timeout_ms + 200);
+    hears(connection, MQTT_PUBACK, BROKER_NO_SUBSCRIBERS);
+    publish(connection, "b", 3 * PAYLOAD_BYTES);
+    pass(200);
+    hears(connection, MQTT_PUBACK, BROKER_NO_SUBSCRIBERS);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+    const struct CMUnitTest tests[] = {
+        TEST(a_message_waits_for_memory_no_longer_than_the_request_timeout),
+        TEST(each_wait_for_memory_has_its_own_deadline),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
