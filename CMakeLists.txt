@@ -24,6 +24,7 @@ option(LOCKSTEP_PROFILE "build twice, and optimise for what the simulator execut
 option(LOCKSTEP_FUZZ "build the fuzz targets of fuzz/ (needs clang's libFuzzer)" OFF)
 option(LOCKSTEP_ADVERSARY "let `lockstep server --adversary FILE` run a node that lies, for tests" OFF)
 set(LOCKSTEP_COMMIT "" CACHE STRING "the commit that the program names, where the source is no git checkout")
+set(LOCKSTEP_OPTIMISATION -O2 CACHE STRING "of optimised builds; -O1 compiles a fifth quicker")
 set(LOCKSTEP_DEBUG_INFO -g CACHE STRING "of optimised builds; -g1 is enough for backtraces, and quicker")
 set(LOCKSTEP_SANITIZE "" CACHE STRING "sanitizers to build with, for example address,undefined")
 set(LOCKSTEP_SANITIZE_OPTIMISATION -O1 CACHE STRING "of builds with sanitizers")
@@ -34,7 +35,7 @@ elseif(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo) # of this directory: what the project around it is built with stays its own matter
 endif()
 # Without NDEBUG: what is checked in a debug build is checked in production too.
-set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 ${LOCKSTEP_DEBUG_INFO}")
+set(CMAKE_C_FLAGS_RELWITHDEBINFO "${LOCKSTEP_OPTIMISATION} ${LOCKSTEP_DEBUG_INFO}")
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
