@@ -123,8 +123,10 @@ int node_groups_read(struct node *node)
     return error;
 }
 
+/* A roster that is noted along the way may give this node a seat or take one, which the next turn must act on. */
 int node_groups_note(struct node *node, uint64_t first_from)
 {
+    hosting_of(node)->groups_undone |= node_has_directory(node) && !node_known_is_noted(node);
     return write_note(node, &node->directory, first_from);
 }
 
@@ -545,9 +547,10 @@ static bool node_groups_wants_turn(const struct node *node)
 
 static int64_t node_groups_next_ns(const struct node *node)
 {
-    int64_t next = hosting_of(node)->groups_undone               ? hosting_of(node)->groups_again_ns
-                   : node->arriving || node_known_is_noted(node) ? INT64_MAX
-                                                                 : node_known_note_ns(node);
+    int64_t next = node->arriving                    ? INT64_MAX
+                   : hosting_of(node)->groups_undone ? hosting_of(node)->groups_again_ns
+                   : node_known_is_noted(node)       ? INT64_MAX
+                                                     : node_known_note_ns(node);
     if (hosting_of(node)->lazy_ns != 0 && hosting_of(node)->lazy_ns < next)
         next = hosting_of(node)->lazy_ns;
     if (!node_learns_directory(node) || node_learn_next_ns(node) > next)

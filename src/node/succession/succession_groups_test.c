@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/directory/directory.h"
 #include "node/node_shards.h"
 #include "node/succession/succession_rules.h"
 #include "node/succession/succession_testing.h"
@@ -202,6 +203,17 @@ static void a_group_is_dropped_while_it_moves(void **state)
         assert_null(node_known_roster(node_at(id), group));
     create(1);
     move(1, "3");
+}
+
+/* Scrubbing writes the file groups at any moment, and so does a node that has put off noting other nodes' shards. */
+static void a_node_joins_although_its_seat_is_noted_for_another_reason(void **state)
+{
+    (void)state;
+    create(2);
+    plan(1, "123");
+    assert_false(node_known_is_noted(node_at(3)));
+    assert_int_equal(node_groups_note(node_at(3), node_at(3)->first_from), 0);
+    comes_to("123");
 }
 
 /* ---- a member that has never said anything in its group ---- */
@@ -591,6 +603,8 @@ int main(void)
         cmocka_unit_test_teardown(members_that_know_different_starts_stop_all_the_same, tear_down),
     };
     const struct CMUnitTest replacing[] = {
+        cmocka_unit_test_setup_teardown(a_node_joins_although_its_seat_is_noted_for_another_reason, set_up_cluster,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(a_seat_without_a_vote_is_enough_to_join_a_group, set_up_cluster, tear_down),
         cmocka_unit_test_setup_teardown(otherwise_two_healthy_members_stop, set_up_cluster, tear_down),
     };
