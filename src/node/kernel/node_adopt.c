@@ -49,6 +49,19 @@ static void send_node_message(struct member *member, uint32_t to, uint16_t type,
 
 /* ---- serving ---- */
 
+/* Whoever fetches the youngest checkpoint may have no other holder to ask, and an idle group would write no new one. */
+static void replace_if_damaged(struct member *member, uint64_t index, int error)
+{
+    bool is_youngest = index > 0 && index == member->checkpoint_index;
+    if (error != ERROR_CORRUPT && error != ERROR_IO && !(error == ERROR_NOT_FOUND && is_youngest))
+        return;
+    member_forget_base(member);
+    if (!is_youngest || member->checkpointing.writer != NULL || member->saving.failed)
+        return;
+    member->cutting.asked = true;
+    member_wake(member);
+}
+
 /* False: the member has no such checkpoint, or cannot read it. The bytes are valid until the next call. */
 static bool read_chunk(struct member *member, const struct chunk_request *request, struct chunk *out)
 {
@@ -61,15 +74,13 @@ static bool read_chunk(struct member *member, const struct chunk_request *reques
         int error = checkpoint_open(&member->serving, node->heap, node->disk, member->spec->group, request->index,
                                     &member->serving_head);
         if (error < 0) member->serving = NULL;
-        if (error == ERROR_CORRUPT || error == ERROR_IO)
-            member_forget_base(member);
+        replace_if_damaged(member, request->index, error);
         member->serving_index = request->index;
     }
     struct span bytes = {0};
     bool exists = member->serving != NULL && request->offset < member->serving_head.size;
-    bool good = exists && checkpoint_read(member->serving, request->offset, CHUNK_BYTES, &bytes) == 0;
-    if (exists && !good)
-        member_forget_base(member);
+    int error = exists ? checkpoint_read(member->serving, request->offset, CHUNK_BYTES, &bytes) : OK;
+    replace_if_damaged(member, request->index, error);
     *out = (struct chunk){.index = request->index,
                           .offset = request->offset,
                           .size = member->serving_head.size,
@@ -77,7 +88,7 @@ static bool read_chunk(struct member *member, const struct chunk_request *reques
                           .part_size = member->serving_head.part_size,
                           .table_size = member->serving_head.table_size,
                           .bytes = bytes};
-    return good;
+    return exists && error == OK;
 }
 
 /* An open file keeps its room on the disk when it is removed, and many groups would use up the descriptors. */
