@@ -18,8 +18,9 @@
  * good as the lost one if the log goes on from there without a gap. If there is a gap, members are told nothing that
  * follows it: what they then have is the state of an earlier moment. The node refuses to go on from it until the
  * operator accepts the loss, by a word that stands for this loss and no other, so that an option that is left in place
- * accepts nothing later. The positions that were given up are noted in the inventory, and passed over from then on. The
- * same word is asked for when one side of a mirror is found without the other. */
+ * accepts nothing later. The positions that were given up are noted in the inventory, and passed over from then on,
+ * even after other nodes have joined. The same word is asked for when one side of a mirror is found without the
+ * other. */
 #include <stdio.h>
 
 #include "base/array.h"
@@ -49,6 +50,16 @@ static uint64_t after_losses(const struct node *node, uint32_t group, uint64_t p
             position = loss->end;
     }
     return position;
+}
+
+/* If the log has lost its end since, new records get positions that were given up before. */
+static void end_losses_at(struct inventory *inventory, uint32_t group, uint64_t next)
+{
+    for (uint32_t i = 0; i < inventory->loss_count; i++) {
+        struct inventory_loss *loss = &inventory->losses[i];
+        if (loss->group == group && loss->end > next)
+            *loss = (struct inventory_loss){group, loss->first < next ? loss->first : next, next};
+    }
 }
 
 /* ---- one member ---- */
@@ -180,6 +191,16 @@ static bool decode_record(struct member *member, const struct wal_found *record)
            message_decode(type, record->body, member->decoded);
 }
 
+/* A learner's checkpoint keeps all records that were not durable when it began. The first of those may be the last
+ * ones of the core that the member had before. */
+static bool is_of_former_core(const struct restoring *restoring, const struct wal_found *record)
+{
+    const struct member *member = restoring->member;
+    bool is_of_learner = restoring->checkpoint > 0 && member->checkpoint_head.part_size == 0 && member_learns(member);
+    return is_of_learner && !restoring->told && !record->gap && record->slot != RECORD_SLOT_OWN &&
+           record->position == restoring->next_position;
+}
+
 static bool restore_own(struct member *member, const struct wal_found *record)
 {
     FOR_PARTS_WITH(restore_record, if (part->restore_record(member, record)) return true);
@@ -194,15 +215,17 @@ static void restore_found(struct restoring *restoring, const struct wal_found *r
     restoring->has_state = true;
     if (record->position < restoring->keep_from)
         return;
-    if (is_alone(member)) {
-        if (restoring->damaged || after_losses(member->node, record->group, record->position) != record->position)
-            return;
-        restoring->next_position = after_losses(member->node, record->group, restoring->next_position);
-    }
+    if (after_losses(member->node, record->group, record->position) != record->position)
+        return;
+    restoring->next_position = after_losses(member->node, record->group, restoring->next_position);
     if (!record->gap && record->position > restoring->next_position)
         restore_gap(restoring, restoring->next_position);
     if (restoring->damaged && is_alone(member))
         return;
+    if (is_of_former_core(restoring, record)) {
+        restoring->next_position++;
+        return;
+    }
     bool own = record->slot == RECORD_SLOT_OWN;
     if (record->gap || !(own ? restore_own(member, record) : decode_record(member, record))) {
         restore_gap(restoring, record->position);
@@ -275,8 +298,7 @@ static void look_for_end(const struct opening *opening, struct restoring *restor
     uint32_t group = member->spec->group;
     const struct inventory_group *kept = node_kept_group(member->node, group);
     uint64_t next = wal_next_position(wal, group);
-    if (is_alone(member) && restoring->next_position != POSITION_ANY)
-        restoring->next_position = after_losses(member->node, group, restoring->next_position);
+    restoring->next_position = after_losses(member->node, group, restoring->next_position);
     bool log_gone = opening->condition == WAL_NEW && (restoring->has_state || (is_alone(member) && !opening->fresh));
     bool short_of_checkpoint = is_short(restoring, next);
     bool end_missing = next > restoring->next_position;
@@ -319,6 +341,9 @@ static void go_on(struct restoring *restoring)
     member->checkpoint_kept = member->checkpoint_index;
     member->checkpoint_awaited = restoring->checkpoint_lost;
     member->mended_from = restoring->damaged && !is_alone(member) ? wal_next_position(wal, group) : 0;
+    /* Once another node has joined, the older checkpoint would no longer do in the place of the lost one. */
+    member->cutting.asked |= restoring->checkpoint_lost && is_alone(member);
+    end_losses_at(&member->node->inventory, group, wal_next_position(wal, group));
     forget_losses(restoring);
 }
 
