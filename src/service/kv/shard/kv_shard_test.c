@@ -123,6 +123,35 @@ static void test_a_waiter_for_a_key_of_the_heir_is_handed_back(void **state)
     }
 }
 
+static void test_any_key_of_a_waiting_command_counts(void **state)
+{
+    static const char *const lines[] = {"BLMOVE {b}list {a}list LEFT RIGHT 0",
+                                        "BRPOPLPUSH {b}list {a}list 0",
+                                        "BLMOVE {a}list {b}list LEFT RIGHT 0",
+                                        "BLMPOP 0 2 {b}list {a}list LEFT",
+                                        "BZPOPMIN {b}zset {a}zset 0",
+                                        "XREAD BLOCK 0 STREAMS {b}stream {a}stream $ $",
+                                        "XREADGROUP GROUP g c BLOCK 0 STREAMS {a}stream >",
+                                        "QUEUE.GET {a}queue WAIT 0",
+                                        "LOCK.OBSERVE {a}lock 0 WAIT 0",
+                                        "LOCK.BARRIER {a}lock 2 WAIT 0"};
+    enum { COUNT = sizeof lines / sizeof lines[0], STAYS = COUNT + 1 };
+    (void)state;
+    struct kv_waiters clients;
+    struct kv_test *parent = start(PARENT);
+    kv_waiters_join(&clients, parent);
+    expect(parent, "XGROUP CREATE {a}stream g $ MKSTREAM", "+OK|");
+    for (uint64_t client = 1; client <= STAYS; client++) {
+        kv_waiters_ask(&clients, client, client == STAYS ? "BLMOVE {b}list {c}list LEFT RIGHT 0" : lines[client - 1]);
+        expect_later(&clients, client, "");
+    }
+    split(parent, 2, MIDDLE);
+    for (uint64_t client = 1; client <= COUNT; client++)
+        assert_int_equal(shard_refusal_heir(span_string(clients.answers[client])), 2);
+    expect_later(&clients, STAYS, "");
+    kv_test_free(parent);
+}
+
 static void test_a_cancelled_split_never_divides(void **state)
 {
     (void)state;
@@ -462,6 +491,7 @@ int main(void)
         cmocka_unit_test(test_a_cancelled_split_never_divides),
         cmocka_unit_test(test_a_refused_command_is_not_overtaken),
         cmocka_unit_test(test_a_waiter_for_a_key_of_the_heir_is_handed_back),
+        cmocka_unit_test(test_any_key_of_a_waiting_command_counts),
         cmocka_unit_test(test_hidden_keys_are_invisible),
         cmocka_unit_test(test_only_the_owner_tells_of_an_expiry),
         cmocka_unit_test(test_keys_are_counted_and_dropped_across_a_swap),

@@ -4,6 +4,7 @@
  * waiter that is served may stir others, as BLMOVE does. What one stirs that goes on waiting is forgotten, so each
  * round of that takes a waiter away, and it ends. */
 #include "base/panic.h"
+#include "service/directory/directory_keys.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_shard.h"
@@ -250,15 +251,19 @@ static void hand_back(struct kv *kv, const struct waiter *waiter, struct span ke
     buffer_free(&longer);
 }
 
+static bool is_of_heir(void *shard, struct span key)
+{
+    return !kv_shard_owns(shard, key);
+}
+
+/* All keys of the command count: BLMOVE waits only for its source, but also writes its destination. */
 void kv_wait_hand_back(struct kv *kv)
 {
     for (uint64_t rank = kv->waiting.count; rank-- > 0;) {
         struct waiter waiter = kv_waiter_at(kv, rank);
-        struct span rest = waiter.keys, key;
-        bool owned = true;
-        while (owned && argument_next(&rest, &key))
-            owned = kv_shard_owns(&kv->shard, key);
-        if (!owned)
+        struct command command;
+        struct span key;
+        if (command_open(waiter.command, &command) && command_find_key(&command, is_of_heir, &kv->shard, &key))
             hand_back(kv, &waiter, key);
     }
 }

@@ -53,7 +53,7 @@ void kv_wait_stir_database(struct kv *kv, uint32_t db);
 /* At the end of an update: answers those whose time is over, and those that can be served. */
 void kv_wait_serve(struct kv *kv);
 void kv_wait_hear(struct kv *kv, const struct news *news);
-/* After a split: answers those who wait for a key of the heir with a refusal, so that their nodes ask there. */
+/* After a split: refuses the waiters whose commands have a key of the heir, so that their nodes ask there. */
 void kv_wait_hand_back(struct kv *kv);
 /* Fills kv.waiting from the state. */
 void kv_wait_load(struct kv *kv);
