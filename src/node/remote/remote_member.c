@@ -406,10 +406,26 @@ static bool may_lose_seat(const struct member *replica)
            (replica->spec->is_shard || member_level(replica) >= LEVEL_SHARDS);
 }
 
+/* A twin takes requests while its shard is reserved, since it is about to begin. If it is late it must give them up.
+ * Otherwise it would get no stand-in for as long as a new request comes before the last one has failed. */
+static void relieve_late_twin(struct member *replica)
+{
+    struct node *node = replica->node;
+    uint32_t group = replica->spec->group;
+    if (replica->role->holds_copy || is_idle(replica) || remote_find(node, group) != NULL ||
+        !node_reaches_remotely(node, group) ||
+        directory_find_number(&node->directory, group)->shard.standing != SHARD_LISTED)
+        return;
+    struct remote *remote = stand_in_for(replica);
+    if (remote != NULL)
+        move_requests(&remote->member, replica);
+}
+
 static void follow_replica(struct member *replica)
 {
     struct node *node = replica->node;
     uint32_t group = replica->spec->group;
+    relieve_late_twin(replica);
     struct remote *remote = remote_find(node, group);
     if (remote != NULL && remote->phase != REMOTE_PREPARES)
         replica->stand_in = &remote->member;

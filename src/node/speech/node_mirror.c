@@ -117,7 +117,7 @@ void member_ties_move(struct member *to, struct member *from)
     speech_of(from)->ties = ties;
     speech_of(to)->ties_due = true;
     speech_of(to)->next_ns = to->node->now_ns;
-    if (!to->has_stream)
+    if (!to->has_stream && from->role->holds_copy) /* the ledger of a twin is that of another group */
         copy_rows(&speech_of(to)->ledger, &speech_of(from)->ledger, &(struct asker_id){to->spec->self, 0});
 }
 

@@ -1,0 +1,88 @@
+/* Clients whose commands wait while their shard is split, at three whole nodes. */
+#include "front/listen/listen_nodes_test.h"
+
+enum { PARENT = 1, HEIR = 2, HEIR_SLOT = 8192 }; /* "a" is above that slot, and "b" below */
+
+static void split_parent(void)
+{
+    char why[NODE_WHY_SIZE];
+    assert_true(node_shard_split(node_at(1), PARENT, HEIR_SLOT, UNHEARD, why));
+}
+
+static bool lists_heir(uint32_t id)
+{
+    const struct directory_group *heir = directory_find_number(node_directory(node_at(id)), HEIR);
+    return heir != NULL && heir->shard.standing == SHARD_LISTED;
+}
+
+static void a_waiting_move_reaches_a_destination_that_goes_to_the_heir(void **state)
+{
+    (void)state;
+    struct connection *moves = connect_to(2), *pushes = connect_to(3);
+    split_first();
+    pass(3000);
+    ask(moves, "BLMOVE b a LEFT RIGHT 0", "");
+    ask(pushes, "BRPOPLPUSH {b}2 {a}2 0", "");
+    split_parent();
+    pass(3000);
+    assert_true(lists_heir(1));
+    ask(writer, "RPUSH b one;RPUSH {b}2 two", ":1 :1");
+    pass(500);
+    hears(moves, "$3 one");
+    hears(pushes, "$3 two");
+    ask(writer, "LRANGE a 0 -1;LRANGE {a}2 0 -1;EXISTS b {b}2", "\\*1 $3 one \\*1 $3 two :0");
+}
+
+/* Node 3 hears that the heir is reserved, and then nothing more of the directory. */
+static bool is_for_copy_or_directory_at_third(struct bench *network, const struct header *header)
+{
+    bool of_directory = header->group == 0 && header->kind == HEADER_MESSAGE && node_hosts(node_at(3), HEIR);
+    return is_for_copy_at_third(network, header) || (network->receiver == 3 && of_directory);
+}
+
+/* Node 3 has no room to fill its twin from the parent, and the other nodes' copies are slow to arrive. Its first
+ * requests come while it still expects the twin to begin. */
+static void requests_do_not_stay_with_a_twin_that_is_late(void **state)
+{
+    (void)state;
+    struct connection *early = connect_to(3), *pops = connect_to(3), *late = connect_to(3);
+    split_first();
+    pass(3000);
+    ask(writer, "SETRANGE b 200000 x", ":200001");
+    bench_machine(bench, 3)->options.memory_bytes = node_data_bytes(node_at(3)) / 10 * 24;
+    bench->word = HEIR;
+    bench->lose = is_for_copy_or_directory_at_third;
+    split_parent();
+    for (int waits = 0; !lists_heir(1); waits++) {
+        assert_true(waits < 100);
+        pass(100);
+    }
+    assert_false(lists_heir(3));
+    ask(early, "INCR a", "");
+    ask(pops, "BLPOP {a}list 0", "");
+
+    bench->lose = is_for_copy_at_third;
+    for (int waits = 0; !lists_heir(3); waits++) {
+        assert_true(waits < 100);
+        pass(10);
+    }
+    ask(late, "INCR a", ":2");
+    hears(early, ":1");
+    ask(writer, "RPUSH {a}list x", ":1");
+    hears(pops, "\\*2 $7 {a}list $1 x");
+    assert_int_equal(node_member_of(node_at(3), HEIR)->state_index, 0);
+
+    bench->lose = NULL;
+    pass(5000);
+    assert_null(node_member_of(node_at(3), HEIR)->stand_in);
+    ask(late, "INCR a", ":3");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_waiting_move_reaches_a_destination_that_goes_to_the_heir),
+        TEST(requests_do_not_stay_with_a_twin_that_is_late),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
