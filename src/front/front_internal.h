@@ -157,6 +157,8 @@ enum group_mark {
     MARK_WISH_DUE = 1 << 1,
     MARK_TELLING = 1 << 2,
     MARK_NEWER_WISH_DUE = 1 << 3, /* the wished settings that need LEVEL_REDIS_8; they are told after the others */
+    MARK_UNBINDING = 1 << 4,      /* front_unbind_in_shards has asked it, */
+    MARK_UNBOUND = 1 << 5,        /* and has had an answer or an error */
 };
 
 /* Transactions that have something to hand in (tx/coordinator.h). */
@@ -487,8 +489,10 @@ struct span front_explain_setting(struct span value);
 
 /* front_upkeep.c */
 void front_upkeep_turn(struct front *front);
-/* Would a lease end with this node? */
+/* Do this node's copies show a lease that would end with it? */
 bool front_binds_leases(struct front *front);
+/* Unbinds its leases in the other shards. Call it when no client can take one any more, and until it returns true. */
+bool front_unbind_in_shards(struct front *front);
 
 /* front_group.c, front_group_create.c */
 front_control front_group_create, front_group_drop, front_group_split, front_group_list, front_group_info;

@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "front/front_config.h"
 #include "front/shards/all_shards.h"
+#include "node/node_copy.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
 
@@ -69,6 +70,46 @@ static bool unbinding_encode(struct front *front, uint32_t group, struct buffer 
     store_u32(bytes, node_id(front->node));
     struct span node = span_of(bytes, sizeof bytes);
     return binds_leases_in(front, group, node) && access_compose(out, OP_LOCK_UNBIND, &node, 1);
+}
+
+static void unbound(const struct ask *ask, const struct answer *answer)
+{
+    (void)answer;
+    known_group_of(ask->context, ask->group)->marks |= MARK_UNBOUND;
+}
+
+/* Once, so that a shard without a quorum holds the handover up for one request-timeout at most. */
+static bool unbind_in(struct front *front, uint32_t group)
+{
+    uint8_t bytes[4];
+    store_u32(bytes, node_id(front->node));
+    uint16_t marks = known_group_of(&front->access, group)->marks;
+    if ((marks & MARK_UNBINDING) != 0)
+        return (marks & MARK_UNBOUND) != 0;
+    buffer_clear(&front->other);
+    bool composed = access_compose(&front->other, OP_LOCK_UNBIND, &(struct span){bytes, sizeof bytes}, 1);
+    const struct ask ask = {
+        .group = group, .command = buffer_span(&front->other), .done = unbound, .context = &front->access};
+    if (composed && ask_begin(&front->access, &ask))
+        known_group_of(&front->access, group)->marks |= MARK_UNBINDING;
+    return false;
+}
+
+/* A shard binds leases to any node, and a script can take one unseen. So each shard is told, unless front_binds_leases
+ * reads a copy of it that serves this node's clients. */
+bool front_unbind_in_shards(struct front *front)
+{
+    const struct directory *directory = node_directory(front->node);
+    bool done = true;
+    for (uint32_t i = 0; directory_is_sharded(directory) && i < directory->count; i++) {
+        const struct directory_group *group = &directory->groups[i];
+        uint64_t index;
+        bool is_read = group->shard.standing == SHARD_LISTED && node_copy_index(front->node, group->number, &index);
+        if (!is_read && directory_slot_owner(directory, group->shard.first_slot) == group->number &&
+            node_reaches_remotely(front->node, group->number))
+            done &= unbind_in(front, group->number);
+    }
+    return done;
 }
 
 static bool is_to_inherit(const struct known_group *known)

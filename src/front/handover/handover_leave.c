@@ -43,7 +43,7 @@ void handover_leave_turn(struct front *front)
         if (connection != NULL && !connection->broken)
             rests &= bring_to_rest(connection);
     }
-    rests = rests && front->coordinators.first == NULL && !front_binds_leases(front);
+    rests = rests && front->coordinators.first == NULL && front_unbind_in_shards(front) && !front_binds_leases(front);
     front->handover.rests = rests;
     if (rests) /* nobody keeps the caches fresh until the next node runs */
         listen_invalidate_all(front);
