@@ -497,6 +497,18 @@ int mirrored_boot(struct process *process, char *why, size_t why_size)
 
 /* ---- faults ---- */
 
+/* Could the node start from this side, and believe its partner? Not if both copies of the side's note have decayed.
+ * Reads do not repair the note, so that lasts until the mirror writes it again. */
+static bool is_intact(struct side *side)
+{
+    enum mirror_word word;
+    char why[MIRROR_REASON_SIZE];
+    if (!side->current || is_broken(side))
+        return false;
+    (void)mirror_check_single(&side->disk.door, side->process->world->heap, "", &word, why, sizeof why);
+    return word != MIRROR_SAYS_UNTOLD;
+}
+
 /* A node that starts with one side counts as a lost disk, which the others must be able to bear. The world knows for
  * its first group alone whether an earlier loss has been made good. */
 static bool others_are_whole(const struct process *process)
@@ -506,8 +518,7 @@ static bool others_are_whole(const struct process *process)
         return false;
     for (const struct process *other = world->processes; other < world->processes + world->member_count; other++)
         if (other != process &&
-            (!other->whole || !other->mirror->sides[0].current || !other->mirror->sides[1].current ||
-             is_broken(&other->mirror->sides[0]) || is_broken(&other->mirror->sides[1])))
+            (!other->whole || !is_intact(&other->mirror->sides[0]) || !is_intact(&other->mirror->sides[1])))
             return false;
     return world->member_count == 1 || (world->member_count > 2 && !world->unborn);
 }
@@ -516,7 +527,7 @@ static bool may_lean_on(struct side *side)
 {
     if (side->decayed)
         scrub(side->process);
-    return side->current && !side->decayed && !is_broken(side) && side->disk.manner.others_bytes == 0;
+    return !side->decayed && is_intact(side) && side->disk.manner.others_bytes == 0;
 }
 
 static bool break_side(struct process *process, struct side *side, struct side *other, const struct plan_item *item)

@@ -189,6 +189,31 @@ static void scrubbing_repairs_a_side_from_the_other(void **state)
     }
 }
 
+/* So many sectors fail that both copies of a side's note are among them. The next start of that node counts as a lost
+ * disk, so the world must strike neither another node's side nor the partner. */
+static void a_side_without_a_readable_note_is_not_relied_on(void **state)
+{
+    enum { MANY = 2000, SECTORS_FAIL = 5 };
+    struct tale other_node = {"another node boots with one side",
+                              {{.kind = PLAN_SIDE_ROT, .at_ns = 1200 * NS_PER_MS, .node = 2, .number = 1},
+                               STRIKE(CRASH, 1201, 0, FOR_MS(10), .draw = 2),
+                               STRIKE(SIDE_FAIL, 1202, 2, FOR_MS(500))}};
+    static const struct tale partner = {"the partner is replaced",
+                                        {STRIKE(SIDE_ROT, 1200, 1, .amount = MANY, .draw = SECTORS_FAIL),
+                                         STRIKE(SIDE_FAIL, 1300, 2, FOR_MS(5), .amount = 1),
+                                         STRIKE(CRASH, 1300, 0, FOR_MS(10), .draw = 2)}};
+    struct world_options options = options_of("raft", 3);
+    struct campaign_result result;
+    (void)state;
+    other_node.strikes[0].draw = SECTORS_FAIL;
+    assert_int_equal(tell(options, &other_node, &result).lone_starts, 1); /* one bad sector spares nobody */
+    other_node.strikes[0].amount = MANY;
+    assert_int_equal(tell(options, &other_node, &result).lone_starts, 0);
+    assert_sound(&clusters[0], &result);
+    assert_int_equal(tell(options, &partner, &result).lone_starts, 1);
+    assert_sound(&clusters[0], &result);
+}
+
 /* ---- drawn faults ---- */
 
 /* Returns the first seed that breaks something, or 0. */
@@ -247,6 +272,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(the_power_fails_at_every_step),
         cmocka_unit_test(a_side_that_says_alone_is_not_believed_after_the_other_has_gone_on),
         cmocka_unit_test(scrubbing_repairs_a_side_from_the_other),
+        cmocka_unit_test(a_side_without_a_readable_note_is_not_relied_on),
         cmocka_unit_test(faults_of_either_disk_are_masked),
         cmocka_unit_test(each_rule_is_needed),
     };
