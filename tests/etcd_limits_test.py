@@ -7,10 +7,11 @@ import struct
 import subprocess
 import tempfile
 
-from support.etcd import Client
+from support.etcd import Client, Refused
 from support.etcd_messages import decode
 from support.ports import free_ports
 from support.program import PROGRAM
+from support.resp import Client as RedisClient
 from support.waiting import make_nodes_patient, until
 
 DATA, HEADERS, RESET, SETTINGS, PING, GOAWAY, WINDOW_UPDATE = 0, 1, 3, 4, 6, 7, 8
@@ -145,6 +146,19 @@ def check_slow_watchers(port, figures):
         assert heard == written[:len(heard)] and written[0] < reply["compact_revision"] <= written[-1] - 100, reply
 
 
+def check_history_is_kept_short(port, redis_port):
+    """It grows by the keys of DNS, while no client of etcd makes a call."""
+    with Client(port) as client:
+        first = client("Put", key=b"k")["header"]["revision"]
+        redis = RedisClient(redis_port)
+        for _ in range(200):
+            assert redis("NAME.PUT /skydns/a 1") == "OK"
+        try:
+            raise AssertionError(client("Range", key=b"k", revision=first))
+        except Refused as refusal:
+            assert "compacted" in str(refusal)
+
+
 def figures_of(port):
     """`lockstep status` gives a node only a second to answer."""
     status = [PROGRAM, "status", "-p", str(port), "-o", "json"]
@@ -164,6 +178,7 @@ def main():
                 check_frames(port + 1)
                 check_messages(port + 1)
                 check_slow_watchers(port + 1, lambda: figures_of(port))
+                check_history_is_kept_short(port + 1, port)
             finally:
                 up.terminate()
 

@@ -8,6 +8,7 @@
 #include "etcd/watch/watch.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
+#include "service/names/names_request.h"
 
 enum {
     KEPT_BYTES = 1 << 20,       /* a larger buffer of the front is freed after use */
@@ -205,6 +206,22 @@ static void look_at_group(struct etcd_front *front)
         front->leaderless_ns = front->access.now_ns + ELECTION_NS;
 }
 
+/* The answers to calls tell how long the history is. But it also grows without calls, as by the keys of DNS. */
+static void look_at_history(struct etcd_front *front)
+{
+    enum { LOOKS_PER_HISTORY = 100 };
+    struct names_answer answer;
+    uint64_t index;
+    if (front->history.kept == 0 || !etcd_copy_index(front, &index) ||
+        index - front->history_index <= (uint64_t)front->history.kept / LOOKS_PER_HISTORY)
+        return;
+    front->history_index = index;
+    buffer_clear(&front->command);
+    if (names_compose_status(&front->command) && etcd_read_here(front, buffer_span(&front->command), &front->reply) &&
+        names_answer_open(buffer_span(&front->reply), &answer))
+        names_compactor_note(&front->history, &answer);
+}
+
 static void trim(struct buffer *buffer)
 {
     if (buffer->capacity > KEPT_BYTES)
@@ -222,6 +239,7 @@ static bool turn(void *state, int64_t now_ns, int64_t wall_ns)
         end_connection(LINK_OWNER(front->silent.next, struct etcd_connection, silent));
     etcd_calls_turn(front);
     watch_feed_turn(front->feed);
+    look_at_history(front);
     if (front->group.exists)
         names_compactor_turn(&front->history, &front->access, front->group.number);
     trim(&front->command);
