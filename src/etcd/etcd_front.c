@@ -18,6 +18,7 @@ enum {
 };
 static const int64_t SILENCE_NS = 10 * NS_PER_S; /* before a connection's first bytes, or within a request */
 static const int64_t ELECTION_NS = 3 * NS_PER_S; /* so long a node waits for a leader before it says that it has none */
+static const int64_t CUT_OFF_NS = 10 * NS_PER_S; /* an idle replica lags by a second for each level of its tree */
 
 /* ---- connections ---- */
 
@@ -193,6 +194,14 @@ static int64_t silence_ends_ns(const struct etcd_front *front)
                : LINK_OWNER(front->silent.next, struct etcd_connection, silent)->silent_since_ns + SILENCE_NS;
 }
 
+/* A read replica remembers the last leader when it is cut off, and only the age of its copy shows that. */
+static bool hears_leader(const struct node *node, uint32_t group)
+{
+    struct node_copy copy;
+    return node_knows_orderer(node, group) && !(node_copy(node, group, &copy) && copy.lag_ns > CUT_OFF_NS);
+}
+
+/* A node without a copy hears of the group's leader only while it asks the group, which its watches do all the time. */
 static void look_at_group(struct etcd_front *front)
 {
     struct node *node = front->access.node;
@@ -200,7 +209,7 @@ static void look_at_group(struct etcd_front *front)
     bool hosted = front->group.exists && node_group_status(node, front->group.number, &status);
     front->cluster_id = node_cluster_number(node);
     front->term = hosted ? status.member.term : 0;
-    if (!hosted || node_knows_orderer(node, front->group.number))
+    if ((!hosted && front->feed->watcher_count == 0) || hears_leader(node, front->group.number))
         front->leaderless_ns = INT64_MAX;
     else if (front->leaderless_ns == INT64_MAX)
         front->leaderless_ns = front->access.now_ns + ELECTION_NS;

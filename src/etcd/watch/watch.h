@@ -53,6 +53,7 @@ struct watch_feed {
     int64_t next;       /* the cursor; 0: not known yet */
     uint64_t index;     /* of the copy, when the feed last caught up with it */
     bool due;           /* it is to read now, whatever the index */
+    bool skips;         /* the piece at its cursor could not be read, so it is to go on from the present */
     bool owes_progress; /* some stream may */
     struct buffer command, reply;
     int64_t progress_interval_ns, progress_ns;

@@ -181,29 +181,34 @@ static void skip_to(struct watch_feed *feed, int64_t next)
     feed->next = next;
 }
 
-/* Without watchers the feed reads from the last revision that there could be, and so learns only the present one. */
+/* A feed that wants no events reads from the last revision that there could be, and so learns only the present one. */
 static int64_t feed_from(const struct watch_feed *feed)
 {
-    return feed->watcher_count > 0 ? feed->next : INT64_MAX;
+    return feed->watcher_count > 0 && !feed->skips ? feed->next : INT64_MAX;
 }
 
-/* Takes the answer to a read from that revision. Returns true if the feed has caught up. */
+/* Takes the answer to a read from that revision. Returns true if the feed has caught up. One revision can be too large
+ * for an answer with all keys and their old values, while most watchers want little or nothing of it. */
 static bool take_piece(struct watch_feed *feed, struct span bytes, int64_t from)
 {
     struct names_answer answer;
-    struct names_events piece;
+    struct names_events piece = {0};
     if (from != feed_from(feed))
         return false;
-    if (!names_answer_open(bytes, &answer) ||
-        (answer.error != NAMES_COMPACTED && !names_take_events(&answer.rest, &piece))) {
+    bool is_read = names_answer_open(bytes, &answer) &&
+                   (answer.error == NAMES_COMPACTED || names_take_events(&answer.rest, &piece));
+    feed->skips = !is_read && from != INT64_MAX;
+    if (feed->skips)
+        return false;
+    if (!is_read) {
         end_streams(feed, "this node could not read the next events, probably for want of memory; watch again");
         return true;
     }
     if (feed->watcher_count == 0)
         feed->next = answer.revision + 1;
-    else if (answer.error == NAMES_COMPACTED)
+    else if (answer.error == NAMES_COMPACTED || (from == INT64_MAX && answer.revision >= feed->next))
         skip_to(feed, answer.revision + 1);
-    else if (piece.next > feed->next)
+    else if (from != INT64_MAX && piece.next > feed->next)
         hand_out(feed, answer.rest, piece.next);
     if (feed->next > answer.revision && feed->owes_progress)
         answer_progress(feed);

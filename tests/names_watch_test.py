@@ -1,0 +1,83 @@
+#!/usr/bin/python3
+# test: extra
+"""Watches and locks beside a deletion whose old values do not fit into one answer, and at nodes that lose the group."""
+import contextlib
+import tempfile
+
+from support.etcd import Client, NamesCluster, Refused, await_serving
+from support.ports import free_ports
+from support.replicas import Replica, groups_of, run
+from support.waiting import make_nodes_patient, until
+
+LARGE = {"key": b"large/", "range_end": b"large0"}
+
+
+def watch(client, **fields):
+    stream = client.stream("Watch", create=fields)
+    assert stream.hear()["created"]
+    return stream
+
+
+def refusal_of(call):
+    try:
+        raise AssertionError(f"it was not refused: {call()}")
+    except Refused as refusal:
+        return refusal.args
+
+
+def check_large_deletion(port):
+    """It ends only the watch that wants the old values."""
+    with Client(port) as client:
+        for number in range(24):
+            client("Put", key=b"large/%d" % number, value=bytes(1 << 20))
+        held = client("Lock", name=b"lock", lease=client("LeaseGrant", ttl=600)["id"])["key"]
+        waiter = client.stream("Lock", name=b"lock", lease=client("LeaseGrant", ttl=600)["id"])
+        until("a second waits", lambda: client("Range", key=b"lock/", range_end=b"lock0")["count"] == 2)
+        other, keys, values = watch(client, key=b"other"), watch(client, **LARGE), watch(client, prev_kv=1, **LARGE)
+        client("DeleteRange", **LARGE)
+        assert len(keys.hear()["events"]) == 24
+        assert refusal_of(values.hear)[0] == "RESOURCE_EXHAUSTED"
+        for _ in range(2):
+            revision = client("Put", key=b"other")["header"]["revision"]
+            assert [event["kv"]["mod_revision"] for event in other.hear()["events"]] == [revision]
+        client("Unlock", key=held)
+        client("Unlock", key=waiter.hear()["key"])
+
+
+def without_copy(cluster):
+    """Makes shards, and takes the copy of the group from node 3. Returns its etcd port."""
+    for words in ("shard split --into 2", "member remove 3 --group names --k 0"):
+        status, text = run(cluster.nodes[0], *words.split())
+        assert status == 0, text
+    until("it has no copy", lambda: "names" not in groups_of(cluster.nodes[2]))
+    await_serving(cluster.etcd_ports[2])
+    return cluster.etcd_ports[2]
+
+
+def check_leader_is_missed(ports, lost):
+    """A watch with the header of WithRequireLeader ends, so that its client can go to another node."""
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(Client(port)) for port in ports]
+        for client in clients:
+            client.metadata = [("hasleader", "true")]
+        streams = [watch(client, key=b"other") for client in clients]
+        for node in lost:
+            node.kill()
+        for stream in streams:
+            assert refusal_of(stream.hear) == ("UNAVAILABLE", "etcdserver: no leader")
+
+
+def main():
+    make_nodes_patient()
+    with tempfile.TemporaryDirectory() as folder, NamesCluster(folder, "raft", "--memory-limit", "128mb") as cluster:
+        check_large_deletion(cluster.etcd_ports[0])
+        remote = without_copy(cluster)
+        check_large_deletion(remote)
+        copy = free_ports(1)
+        Replica(cluster, 4, "--etcd-port", str(copy))
+        await_serving(copy)
+        check_leader_is_missed([remote, copy], cluster.nodes[:2])
+
+
+if __name__ == "__main__":
+    main()
