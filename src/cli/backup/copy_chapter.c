@@ -120,28 +120,26 @@ static void add_group(struct copy_chapter *self, struct node *node, const struct
     }
 }
 
-static void add_furthest(struct copy_chapter *self, struct node *const *nodes, uint32_t count, uint32_t group)
+/* The longest log may be that of a deposed leader, so the indexes cannot choose among several nodes. */
+static void add_chosen(struct copy_chapter *self, struct node *node, const struct salvage *salvage, uint32_t group)
 {
-    struct backup_offer offer, best = {0};
-    struct node *furthest = NULL;
-    for (uint32_t i = 0; i < count; i++) {
-        if (node_backup_offer(nodes[i], group, &offer) == OK && offer.index > best.index) {
-            best = offer;
-            furthest = nodes[i];
-        }
-    }
-    if (furthest != NULL)
-        add_group(self, furthest, &best);
+    const struct salvaged_copy *chosen = salvage != NULL ? salvage_of_group(salvage, group) : NULL;
+    struct backup_offer offer;
+    if (chosen != NULL)
+        node = chosen->node;
+    if (node_backup_offer(node, group, &offer) == OK && offer.index > 0)
+        add_group(self, node, &offer);
 }
 
-static void add_streams(struct copy_chapter *self, struct node *const *nodes, uint32_t count)
+static void add_streams(struct copy_chapter *self, struct node *const *nodes, uint32_t count,
+                        const struct salvage *salvage)
 {
     uint32_t end = 1;
     for (uint32_t i = 0; i < count; i++)
         if (node_directory(nodes[i])->next_number > end)
             end = node_directory(nodes[i])->next_number;
     for (uint32_t group = 0; group < end; group++)
-        add_furthest(self, nodes, count, group);
+        add_chosen(self, nodes[0], salvage, group);
 }
 
 /* A damaged file counts as none, since another directory may have a point. */
@@ -183,7 +181,8 @@ void copied_point_free(struct copied_point *point)
 }
 
 /* Replaces `best` if those nodes have a later point in their streams, or else the one node in its file. */
-static void look_for_point(struct copied_point *best, struct node *const *nodes, uint32_t count, bool in_file)
+static void look_for_point(struct copied_point *best, struct node *const *nodes, uint32_t count,
+                           const struct salvage *salvage, bool in_file)
 {
     struct copy_chapter *copies = heap_alloc(moving_heap(), sizeof *copies);
     moving_require_memory(copies != NULL);
@@ -193,7 +192,7 @@ static void look_for_point(struct copied_point *best, struct node *const *nodes,
     if (in_file)
         add_kept(copies, nodes[0]);
     else
-        add_streams(copies, nodes, count);
+        add_streams(copies, nodes, count, salvage);
     if (copies->count > 0 && copies->records[0].group == 0) {
         if (copies->chapter.saved_ns == 0) /* checkpoints bear no time */
             copies->chapter.saved_ns = clock_wall_ns();
@@ -208,17 +207,18 @@ static void look_for_point(struct copied_point *best, struct node *const *nodes,
     *best = found;
 }
 
-bool copied_point_find(struct copied_point *out, struct node *const *nodes, uint32_t count)
+bool copied_point_find(struct copied_point *out, struct node *const *nodes, uint32_t count,
+                       const struct salvage *salvage)
 {
     *out = (struct copied_point){0};
-    look_for_point(out, nodes, count, false);
+    look_for_point(out, nodes, count, salvage, false);
     if (out->chapter != NULL)
         return true;
-    /* The furthest copy of one group may begin later than that of another ends. */
+    /* The chosen copy of one group may begin later than that of another ends. */
     for (uint32_t i = 0; i < count; i++) {
         if (count > 1)
-            look_for_point(out, nodes + i, 1, false);
-        look_for_point(out, nodes + i, 1, true);
+            look_for_point(out, nodes + i, 1, NULL, false);
+        look_for_point(out, nodes + i, 1, NULL, true);
     }
     return out->chapter != NULL;
 }

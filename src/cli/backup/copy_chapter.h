@@ -4,16 +4,18 @@
 #define LOCKSTEP_CLI_BACKUP_COPY_CHAPTER_H
 
 #include "cli/backup/points.h"
+#include "node/backup/salvage.h"
 
 struct copied_point {
     struct chapter *chapter; /* which borrows the nodes */
     struct survey survey;
 };
 
-/* Takes each group from the node that has come furthest in it. If those copies have no point, it takes the latest that
- * any one node has, also in a standby's file (node/backup/standby.h). False: there is none. Ends the program if a copy
- * cannot be read. */
-bool copied_point_find(struct copied_point *out, struct node *const *nodes, uint32_t count);
+/* Takes each group from the node whose copy `salvage` chooses; with only one node that may be NULL. If those copies
+ * have no point, it takes the latest that any one node has, also in a standby's file (node/backup/standby.h). False:
+ * there is none. Ends the program if a copy cannot be read. */
+bool copied_point_find(struct copied_point *out, struct node *const *nodes, uint32_t count,
+                       const struct salvage *salvage);
 void copied_point_free(struct copied_point *point);
 
 #endif

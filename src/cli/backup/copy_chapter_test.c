@@ -11,7 +11,7 @@
  * losses. No disk is damaged or full. `copy_chapter_test FIRST LAST` runs those seeds. */
 #include "base/key_slot.h"
 #include "base/panic.h"
-#include "host/world/world_sites_testing.h"
+#include "host/world/sites/survivors_testing.h"
 #include "node/node_shards.h"
 #include "service/commands.h"
 #include "service/directory/directory_shards.h"
@@ -181,7 +181,7 @@ static bool is_in_file(const struct copied_point *point)
 static int64_t find_point(struct world *world, struct node *node)
 {
     struct copied_point point;
-    if (!copied_point_find(&point, &node, 1))
+    if (!copied_point_find(&point, &node, 1, NULL))
         return 0;
     struct backup_offer offer;
     for (uint32_t place = 1; run.latest && run.point_ns != 0 && place < point.survey.last.count; place++)
@@ -437,6 +437,23 @@ static void parts_in_doubt_must_be_settled(void **state)
     expect_tear(SAFEGUARD_FORMER_TRANSACTIONS);
 }
 
+static void judge_point_of_voters(const struct survivors *survivors)
+{
+    struct node *const nodes[] = {survivors->salvage.list[0].node, survivors->salvage.list[1].node};
+    struct copied_point point;
+    heap = survivors->heap;
+    assert_true(copied_point_find(&point, nodes, 2, &survivors->salvage));
+    point.survey.first = survey_revive(point.chapter, &point.survey, 0);
+    assert_true(revival_has_key(survivors, point.survey.first, "acknowledged"));
+    copied_point_free(&point);
+}
+
+static void the_point_is_not_taken_from_a_deposed_leader(void **state)
+{
+    (void)state;
+    with_deposed_leader(judge_point_of_voters);
+}
+
 int main(int argc, char **argv)
 {
     sites_take_seeds(argc, argv);
@@ -449,6 +466,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(without_the_file_it_is_lost_when_no_round_comes),
         cmocka_unit_test(the_ends_of_the_copies_are_no_point),
         cmocka_unit_test(parts_in_doubt_must_be_settled),
+        cmocka_unit_test(the_point_is_not_taken_from_a_deposed_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

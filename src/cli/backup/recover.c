@@ -207,7 +207,7 @@ static struct revival *state_at_point(void *context, const struct directory_grou
 static void write_last_point(const struct recovery *recovery)
 {
     struct copied_point point;
-    if (!copied_point_find(&point, recovery->nodes, recovery->count))
+    if (!copied_point_find(&point, recovery->nodes, recovery->count, &recovery->copies.salvage))
         moving_fail(
             "these directories have no point that is common to all groups, since %s; name other directories, or "
             "%s, which may tear transactions",

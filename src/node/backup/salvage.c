@@ -6,7 +6,7 @@
 bool salvage_add(struct salvage *salvage, struct node *node, const char *source, struct heap *heap)
 {
     for (uint32_t place = 0, group; node_group_number(node, place, &group); place++) {
-        struct salvaged_copy copy = {.source = source};
+        struct salvaged_copy copy = {.node = node, .source = source};
         copy.revival = revival_salvage(node, group, &salvage->learners, heap, &copy.tail);
         if (node_failure(node) != NULL)
             return false;

@@ -12,6 +12,7 @@ struct salvaged_copy {
     struct revival *revival;
     struct revival_status status;
     struct log_tail tail;
+    struct node *node; /* that has it */
     const char *source;
 };
 
