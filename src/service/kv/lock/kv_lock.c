@@ -154,8 +154,9 @@ static bool has_permit(const struct lock *lock, uint32_t permits)
  * whether this is a shard, and not the specification, since a twin must execute its parent's log as the parent does. */
 static void bind_to(const struct kv *kv, uint32_t node, struct lease *lease)
 {
+    bool is_shard = kv->shard.has_range && kv->shard.group != 0;
     bool is_watched = kv->voice != NULL && (spec_member_place(kv->spec, node) >= 0 ||
-                                            (kv->shard.born != 0 && kv->voice->watches(kv->voice->context, node)));
+                                            (is_shard && kv->voice->watches(kv->voice->context, node)));
     lease->node = !lease->detached && is_watched ? node : 0;
 }
 

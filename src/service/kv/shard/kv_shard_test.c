@@ -455,6 +455,21 @@ static void test_a_twin_does_not_release_a_lock_that_its_parent_keeps(void **sta
     }
 }
 
+/* `recover` makes a shard of a state of `default` if no copy of the shard is left. */
+static void test_a_shard_that_no_split_has_made_binds_locks(void **state)
+{
+    (void)state;
+    struct kv_test *test = start_default();
+    struct kv_waiters clients;
+    kv_shard_assign(test->kv, 1, 0, SLOT_COUNT);
+    kv_waiters_join(&clients, test);
+    clients.voice.watches = watches_all;
+    test->origin = 4;
+    assert_int_not_equal(acquire(test, "LOCK.ACQUIRE a TTL 60000"), 0);
+    assert_non_null(strstr(kv_test_run(test, "LOCK.INFO a"), "node|:4|"));
+    kv_test_free(test);
+}
+
 static void test_a_script_that_strays_is_undone(void **state)
 {
     (void)state;
@@ -499,6 +514,7 @@ int main(void)
         cmocka_unit_test(test_own_keys_are_counted_ahead_while_they_change),
         cmocka_unit_test(test_an_answer_names_its_slots),
         cmocka_unit_test(test_a_twin_does_not_release_a_lock_that_its_parent_keeps),
+        cmocka_unit_test(test_a_shard_that_no_split_has_made_binds_locks),
         cmocka_unit_test(test_a_bound_lock_outlives_the_split),
         cmocka_unit_test(test_tokens_go_on_rising),
         cmocka_unit_test(test_time_does_not_go_back),
