@@ -20,6 +20,7 @@ import redis
 
 from gateway_cluster import Process, connect, refused, run, works
 from support.cluster import Cluster
+from support.followers import add_followers
 from support.ports import PEERS_ABOVE, free_ports
 from support.program import PROGRAM, SOURCE
 from support.waiting import until
@@ -414,6 +415,17 @@ def members_change(site):
     assert digest(port + 1) == before
 
 
+def a_group_keeps_its_nodes(site):
+    """It has as many members as `default` has voters, but those are not all nodes."""
+    cluster = site.cluster("raft")
+    add_followers(cluster, 1)
+    create_group(cluster.ports[0], "a", "raft", "MEMBERS", "1,2,3")
+    site.save(cluster.ports[0], "--hold", "1s")
+    cluster.end()
+    text = run("restore", site.file, "--data", site.folder())
+    assert "group a: 0 keys, under raft on 3 of the nodes" in text and "--nodes 4" in text, text
+
+
 def rights(site):
     port = site.serve(site.folder())
     needed = re.search(r"`(\+group.*)`", pathlib.Path(SOURCE, "docs", "operating", "backup.md").read_text())[1].split()
@@ -440,7 +452,7 @@ def tried(test):
 
 
 TESTS = [one_point_over_groups, going_back, bad_files, stored_format, a_liar_is_outvoted, a_lost_majority,
-         members_change, rights, a_follower_without_points, wrong_starts]
+         members_change, rights, a_follower_without_points, wrong_starts, a_group_keeps_its_nodes]
 
 if __name__ == "__main__":
     with concurrent.futures.ThreadPoolExecutor(2) as pool:

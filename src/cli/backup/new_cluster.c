@@ -294,8 +294,8 @@ static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *
     struct roster former;
     char why[WHY_SIZE], path[PATH_MAX];
     revival_roster(first, &former);
-    cluster->former_count = former.seat_count;
-    cluster->count = wish->nodes != 0 ? wish->nodes : former.seat_count + revival_follower_count(first);
+    cluster->former_count = former.seat_count + revival_follower_count(first);
+    cluster->count = wish->nodes != 0 ? wish->nodes : cluster->former_count;
     cluster->voters = up_voters_among(cluster->count);
     cluster->refounding = (struct refounding){
         .cluster = host_draw_seed() | 1,
