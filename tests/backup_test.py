@@ -426,6 +426,19 @@ def a_group_keeps_its_nodes(site):
     assert "group a: 0 keys, under raft on 3 of the nodes" in text and "--nodes 4" in text, text
 
 
+def the_time_of_a_checkpoint(site):
+    """Nothing follows the checkpoint in the log. The time after which writes are lost is still not the present."""
+    data = site.folder()
+    port = site.serve(data)
+    before = moment()
+    ask(port, "SET", "key", 1)
+    ask(port, "SAVE")
+    site.servers[0].kill()
+    after = moment()
+    text = run("recover", data + "/node-1", "--former-nodes", "1", "--at-point", "--data", site.folder())
+    assert before < datetime.datetime.fromisoformat(re.search("point, of (.*);", text)[1]).timestamp() < after, text
+
+
 def rights(site):
     port = site.serve(site.folder())
     needed = re.search(r"`(\+group.*)`", pathlib.Path(SOURCE, "docs", "operating", "backup.md").read_text())[1].split()
@@ -452,7 +465,8 @@ def tried(test):
 
 
 TESTS = [one_point_over_groups, going_back, bad_files, stored_format, a_liar_is_outvoted, a_lost_majority,
-         members_change, rights, a_follower_without_points, wrong_starts, a_group_keeps_its_nodes]
+         members_change, rights, a_follower_without_points, wrong_starts, a_group_keeps_its_nodes,
+         the_time_of_a_checkpoint]
 
 if __name__ == "__main__":
     with concurrent.futures.ThreadPoolExecutor(2) as pool:

@@ -193,12 +193,15 @@ static void look_for_point(struct copied_point *best, struct node *const *nodes,
         add_kept(copies, nodes[0]);
     else
         add_streams(copies, nodes, count, salvage);
+    bool has_deliveries = copies->chapter.saved_ns != 0;
     if (copies->count > 0 && copies->records[0].group == 0) {
-        if (copies->chapter.saved_ns == 0) /* checkpoints bear no time */
+        if (!has_deliveries) /* checkpoints bear no time, and the survey needs one */
             copies->chapter.saved_ns = clock_wall_ns();
         (void)add_record(copies, (struct copy_record){.kind = ARCHIVE_SAVED});
         survey_chapter(&copies->chapter, INT64_MAX, &found.survey);
     }
+    if (!has_deliveries && found.survey.first != NULL && revival_status(found.survey.first).keyspace_ns != 0)
+        found.survey.last.time_ns = revival_status(found.survey.first).keyspace_ns;
     if (found.survey.last.count == 0 || found.survey.last.time_ns <= best->survey.last.time_ns) {
         copied_point_free(&found);
         return;

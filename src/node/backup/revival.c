@@ -242,6 +242,7 @@ struct revival_status revival_status(const struct revival *revival)
                                    .marker = marking_of(member)->last,
                                    .index = member->state_index,
                                    .time_ns = member->state_time_ns,
+                                   .keyspace_ns = kv != NULL ? kv->now_ns : 0,
                                    .level = member->sessions.level,
                                    .slots_end = member_slots_end(member),
                                    .kept_end = kv != NULL ? kv_shard_kept_end(kv_shard_of(kv)) : SLOT_COUNT,

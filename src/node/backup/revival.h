@@ -56,7 +56,8 @@ struct revival_status {
     const struct directory *directory; /* of the first group */
     struct marker marker;
     uint64_t index;
-    int64_t time_ns; /* of the last delivery; 0: there was none */
+    int64_t time_ns;     /* of the last delivery; 0: there was none */
+    int64_t keyspace_ns; /* of the last update of its keyspace, which a checkpoint keeps; 0: not known */
     uint32_t level;
     uint32_t slots_end; /* as directory_slots_end, but by this state */
     uint32_t kept_end;  /* it has all keys from its first slot up to this one (kv_shard_kept_end) */
