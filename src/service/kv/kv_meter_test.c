@@ -76,6 +76,21 @@ static void what_would_pass_the_bound_fails_whole(void **state)
     kv_test_free(t);
 }
 
+static void mset_does_not_stop_at_a_large_list_that_it_replaces(void **state)
+{
+    (void)state;
+    enum { VALUE_SIZE = 100000 };
+    static char line[VALUE_SIZE + 64];
+    struct kv_test *t = start(8 * MIB, 8 * MIB);
+    snprintf(line, sizeof line, "RPUSH list %0*d", VALUE_SIZE, 0);
+    while (t->kv->bytes < 6 * MIB)
+        expect_beginning(kv_test_run(t, line), ":");
+    snprintf(line, sizeof line, "MSET first 1 list %0*d", VALUE_SIZE, 0);
+    expect(t, line, "+OK|");
+    expect(t, "STRLEN list", ":100000|");
+    kv_test_free(t);
+}
+
 static void a_member_that_restarts_with_a_lower_limit_replays_by_the_one_in_the_log(void **state)
 {
     (void)state;
@@ -346,6 +361,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_would_pass_the_bound_fails_whole),
+        cmocka_unit_test(mset_does_not_stop_at_a_large_list_that_it_replaces),
         cmocka_unit_test(a_member_that_restarts_with_a_lower_limit_replays_by_the_one_in_the_log),
         cmocka_unit_test(a_command_waits_while_a_quorum_can_grant_more),
         cmocka_unit_test(a_node_withdraws_a_refusal),

@@ -339,14 +339,15 @@ static void note_expired(struct kv *kv, const struct spot *spot)
     kv_notify(kv, spot, NOTIFY_EXPIRED, "expired");
 }
 
-/* The old block is freed only when the new one is filled, so both need room for a moment. */
+/* The old value is freed only when the new one is filled, so both need room for a moment. Growth and scratch together
+ * are never more than the new value, which is all that MSET asks for before it sets its first key. */
 static bool may_grow(struct kv *kv, const struct spot *spot, uint64_t after, uint64_t bytes_max)
 {
     uint64_t old = kv_store_charge(kv, spot->block), growth = after > old ? after - old : 0;
     if (bytes_max == UINT64_MAX)
         return true;
     kv->pool.usage.made += growth;
-    return kv_meter_allows(kv, kv->bytes, growth, after >= LARGE_STRING_BYTES ? old : 0) &&
+    return kv_meter_allows(kv, kv->bytes, growth, after >= LARGE_STRING_BYTES ? after - growth : 0) &&
            kv->bytes + after - old <= bytes_max;
 }
 
