@@ -205,6 +205,34 @@ static void test_a_waiter_without_room_leaves_the_element(void **state)
     kv_test_free(t);
 }
 
+/* News has no origin, and a member's last delivery may have been a read of its own, or none since it was restored. */
+static void test_the_room_of_a_waiter_depends_on_its_own_node(void **state)
+{
+    (void)state;
+    enum { WAITING_NODE = 1, OTHER_NODE = 2, ELEMENT_SIZE = 300 };
+    for (uint32_t only_member = WAITING_NODE; only_member <= OTHER_NODE; only_member++) {
+        struct kv_test *t = kv_test_start();
+        struct kv_waiters clients;
+        char line[2 * ELEMENT_SIZE];
+        kv_waiters_join(&clients, t);
+        t->spec.members = &only_member;
+        t->spec.member_count = 1;
+        t->kv->command_max = ELEMENT_SIZE;
+        t->origin = WAITING_NODE;
+        t->flags = kv_room_flags(KV_ROOM_LARGEST);
+        kv_waiters_ask(&clients, 1, "BLPOP list 0");
+        clients.doubted = 1;
+        snprintf(line, sizeof line, "RPUSH list %0*d", ELEMENT_SIZE, 0);
+        expect(t, line, ":1|");
+        t->origin = OTHER_NODE;
+        expect(t, "LLEN list", ":1|");
+        clients.doubted = 0;
+        kv_waiters_hear(&clients, (struct news){.kind = NEWS_VIEW});
+        expect(t, "LLEN list", only_member == WAITING_NODE ? ":0|" : ":1|");
+        kv_test_free(t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -214,6 +242,7 @@ int main(void)
         cmocka_unit_test(test_nothing_is_taken_that_cannot_be_sent_to_a_gateway),
         cmocka_unit_test(test_below_the_level_a_room_means_nothing),
         cmocka_unit_test(test_a_waiter_without_room_leaves_the_element),
+        cmocka_unit_test(test_the_room_of_a_waiter_depends_on_its_own_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -158,6 +158,7 @@ static bool execute_again(struct kv *kv, const struct waiter *waiter)
     command.flags = waiter->flags;
     call.reply = &reply;
     call.transacts = true; /* what waits has been admitted */
+    kv->audit.origin = waiter->ticket.asker.node;
     kv_answer_begin_held(&call, &waiter->ticket);
     size_t spare_end = call.built_max;
     kv_answer_take_room(&call, command.flags);
