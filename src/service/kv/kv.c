@@ -219,7 +219,8 @@ static void finish_update(struct kv *kv, uint64_t command_size)
     kv->telling.phase = AFTER_COMMAND;
     if (kv->timed != 0)
         kv_reclaim(kv);
-    if (kv->waiting.count > 0 && kv->voice != NULL)
+    /* The last waiter may have left after its key was stirred, and checkpoints do not hold stirred keys. */
+    if ((kv->waiting.count > 0 || kv->waiting.stirred.root != NULL) && kv->voice != NULL)
         kv_wait_serve(kv);
     if (kv->tx.busy)
         tx_after_update(kv);

@@ -1,4 +1,5 @@
 /* Waiters: against a model that looks at all of them for everything, and one by one. */
+#include "service/kv/kv_use.h"
 #include "service/kv/wait/kv_ready.h"
 #include "service/kv/wait/kv_wait_test.h"
 
@@ -188,6 +189,35 @@ static void an_internal_waiter_holds_the_prefix_of_its_key(void **state)
     assert_false(kv_holds_prefix(test->kv, span_string("b:")));
 }
 
+/* A checkpoint has no stirred keys. One that was left would have the next waiter executed twice, but not everywhere. */
+static void no_key_stays_stirred_when_the_last_waiter_leaves(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start(), *restored = kv_test_start();
+    struct buffer bytes = {.heap = t->other};
+    kv_waiters_join(&clients, t);
+    expect(t, "CONFIGURE maxmemory-policy 2 lfu-log-factor 0", "+OK|");
+    assert_true(kv_use_is_counted(t->kv));
+    expect(t, "XGROUP CREATE name group $ MKSTREAM", "+OK|");
+    kv_test_run(t, "LOCK.ACQUIRE name TTL 10");
+    kv_waiters_ask(&clients, 1, "LOCK.ACQUIRE name TTL 10 WAIT 0");
+    expect_later(&clients, 1, "");
+    kv_test_pass(t, 100);
+    kv_waiters_hear(&clients, (struct news){.kind = NEWS_LEFT, .left = {1, 1}});
+
+    kv_test_checkpoint(t, &bytes, 1 << 20);
+    assert_true(kv_test_restore(restored, buffer_span(&bytes), 1 << 20));
+    restored->index = t->index;
+    restored->now_ns = t->now_ns;
+    for (struct kv_test *each = t; each != NULL; each = each == t ? restored : NULL) {
+        kv_waiters_join(&clients, each);
+        kv_waiters_ask(&clients, 2, "XREADGROUP GROUP group one BLOCK 0 STREAMS name >");
+    }
+    assert_int_equal(kv_service.digest(restored->kv), kv_service.digest(t->kv));
+    kv_test_free(t);
+    kv_test_free(restored);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -198,6 +228,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_waiter_in_doubt_keeps_its_place, set_up, tear_down),
         cmocka_unit_test_setup_teardown(timeouts_and_who_cannot_wait, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_internal_waiter_holds_the_prefix_of_its_key, set_up, tear_down),
+        cmocka_unit_test(no_key_stays_stirred_when_the_last_waiter_leaves),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
