@@ -160,7 +160,8 @@ static bool subscribe(struct route_runner *runner, uint16_t packet)
 
 bool route_mqtt_listen(struct route_runner *runner)
 {
-    runner->subscriber.arrived.heap = runner->front->heap;
+    route_mqtt_disconnect(runner->front, &runner->subscriber.connection, false);
+    runner->subscriber = (struct route_subscriber){.arrived.heap = runner->front->heap};
     runner->subscriber.connection = route_mqtt_connect(runner, runner->route.source.name);
     return runner->subscriber.connection != 0 && subscribe(runner, PACKET_SUBSCRIBE);
 }
@@ -266,9 +267,8 @@ bool route_mqtt_feed(struct route_runner *runner)
     return true;
 }
 
-void route_mqtt_stop_listening(struct route_runner *runner, bool for_good)
+void route_mqtt_stop_listening(struct route_runner *runner)
 {
-    route_mqtt_disconnect(runner->front, &runner->subscriber.connection, for_good);
     buffer_free(&runner->subscriber.arrived);
-    runner->subscriber = (struct route_subscriber){0};
+    runner->subscriber.has_failed = true;
 }

@@ -86,6 +86,9 @@ struct route_runner {
     struct route route;
     struct span queue; /* from which the pump takes: the source, or its inbox */
     struct span outbox;
+    /* It does nothing before a linearizable read has shown that its rule is not from the past. */
+    enum { RULE_UNCONFIRMED, RULE_ASKED, RULE_CONFIRMED } rule;
+    int64_t asked_ns;
 
     struct route_line pump;
     enum route_stage stage;
@@ -148,8 +151,8 @@ void route_mqtt_add(const struct front *front, const struct broker_step *step);
 void route_mqtt_disconnect(const struct front *front, uint64_t *connection, bool ends_session);
 bool route_mqtt_listen(struct route_runner *runner);
 bool route_mqtt_feed(struct route_runner *runner);
-/* It does nothing for other routes. `for_good` ends the session too. */
-void route_mqtt_stop_listening(struct route_runner *runner, bool for_good);
+/* The connection stays until the route listens again or ends, since only a connection can end its session. */
+void route_mqtt_stop_listening(struct route_runner *runner);
 /* For a front that has a link. */
 void route_mqtt_turn(struct front *front);
 int64_t route_mqtt_next_ns(const struct front *front);
@@ -162,7 +165,7 @@ struct broker_event;
 bool route_outbox_pass_on(struct route_runner *runner);
 size_t route_outbox_bytes_max(const struct route_runner *runner);
 void route_outbox_hear(struct route_publisher *publisher, const struct broker_event *event);
-/* As route_mqtt_stop_listening. */
+/* It does nothing for other routes. `for_good` ends the session too. */
 void route_outbox_close(struct route_runner *runner, bool for_good);
 
 #endif

@@ -44,9 +44,9 @@ static void close_pump(struct route_runner *runner)
     buffer_free(&runner->cause);
 }
 
-static void close_source(struct route_runner *runner, bool for_good)
+static void close_source(struct route_runner *runner)
 {
-    route_mqtt_stop_listening(runner, for_good);
+    route_mqtt_stop_listening(runner);
     route_line_close(&runner->listener);
     route_line_close(&runner->feeder);
 }
@@ -57,6 +57,36 @@ static bool is_due(const struct front *front, int64_t *time_ns)
     if (*time_ns <= front->now_ns)
         *time_ns = 0;
     return *time_ns == 0;
+}
+
+static void hear_confirmation(const struct ask *ask, const struct answer *answer)
+{
+    struct front *front = ask->context;
+    for (struct route_runner *runner = front->routes.runners; runner != NULL; runner = runner->next) {
+        if (runner->rule != RULE_ASKED || runner->asked_ns != (int64_t)ask->note)
+            continue;
+        runner->rule = answer->kind == ANSWER_VALUE ? RULE_CONFIRMED : RULE_UNCONFIRMED;
+        runner->rests_until_ns = answer->kind == ANSWER_VALUE ? 0 : front->now_ns + REOPEN_NS;
+    }
+}
+
+/* A node that has restarted or was cut off goes through old rules while it catches up, even if it leads. A route of
+ * those must neither move messages nor end a session at the broker. After this read, such a runner is gone. */
+static void ask_confirmation(struct route_runner *runner)
+{
+    struct front *front = runner->front;
+    struct buffer command = {.heap = front->heap};
+    runner->asked_ns = front->now_ns;
+    if (access_compose(&command, OP_PING, NULL, 0) &&
+        ask_begin(&front->access, &(struct ask){.read = true,
+                                                .command = buffer_span(&command),
+                                                .done = hear_confirmation,
+                                                .context = front,
+                                                .note = (uint64_t)runner->asked_ns}))
+        runner->rule = RULE_ASKED;
+    else
+        runner->rests_until_ns = front->now_ns + REOPEN_NS;
+    buffer_free(&command);
 }
 
 static void pump_turn(struct route_runner *runner)
@@ -79,7 +109,7 @@ static void source_turn(struct route_runner *runner)
                    (route_line_open(&runner->feeder, runner->front, runner->route.db) && source->listen(runner));
     if (is_open && source->feed(runner) && !route_line_has_ended(&runner->feeder))
         return;
-    close_source(runner, false);
+    close_source(runner);
     runner->listens_again_ns = runner->front->now_ns + REOPEN_NS;
 }
 
@@ -127,7 +157,9 @@ static void end_runners(struct route_runner *first, const struct kv *rules)
         bool has_heir = stays_here && find_rule(rules, runner->route.name, &heir);
         next = runner->next;
         close_pump(runner);
-        close_source(runner, stays_here && (!has_heir || !has_same_source(&heir, &runner->route)));
+        close_source(runner);
+        route_mqtt_disconnect(runner->front, &runner->subscriber.connection,
+                              stays_here && (!has_heir || !has_same_source(&heir, &runner->route)));
         route_outbox_close(runner, stays_here && (!has_heir || heir.target.kind != runner->route.target.kind));
         heap_free(runner->front->heap, runner);
     }
@@ -190,6 +222,10 @@ void routes_turn(struct front *front)
     if (version != front->routes.version || own != front->routes.own)
         follow_rules(front, rules, version, own);
     for (struct route_runner *runner = front->routes.runners; runner != NULL; runner = runner->next) {
+        if (runner->rule == RULE_UNCONFIRMED && is_due(front, &runner->rests_until_ns))
+            ask_confirmation(runner);
+        if (runner->rule != RULE_CONFIRMED)
+            continue;
         target_turn(runner);
         pump_turn(runner);
         source_turn(runner);

@@ -1,0 +1,141 @@
+/* Routes and their sessions at the MQTT broker, on three whole nodes. */
+#include "front/front_nodes_test.h"
+#include "front/routes/route_broker.h"
+#include "front/routes/route_runner.h"
+#include "node/node_balance.h"
+#include "service/directory/kv_groups.h"
+
+static const struct route_broker broker = {.door = 9,
+                                           .create = broker_link_create,
+                                           .destroy = broker_link_destroy,
+                                           .add = broker_link_add,
+                                           .step_bytes_max = broker_link_step_bytes_max,
+                                           .turn = broker_link_turn,
+                                           .next_ns = broker_link_next_ns,
+                                           .filter_append = broker_filter_append};
+
+static void start_nodes(bool init)
+{
+    for (uint32_t id = 1; id <= NODES; id++) {
+        bench_machine(bench, id)->options.groups_max = 4;
+        start(id, init);
+        fronts[id]->options.broker = &broker;
+    }
+    bench_connect(bench, 1, 2);
+    bench_connect(bench, 1, 3);
+    bench_connect(bench, 2, 3);
+}
+
+static struct connection *found(void)
+{
+    bench = bench_create(NODES, protocol_find("raft"), &kv_groups_service);
+    heap = heap_create_system(16 << 20);
+    start_nodes(true);
+    pass(2000);
+    return connect_to(1);
+}
+
+/* A node executes a long log in several turns. Here its front has a turn after each of them, as on a real host. */
+static void restart(void)
+{
+    for (uint32_t id = 1; id <= NODES; id++)
+        stop(id);
+    start_nodes(false);
+    for (int hops = 0; hops < 400; hops++) {
+        bench->now_ns += 5 * NS_PER_MS;
+        for (uint32_t to = 1; to <= NODES; to++) {
+            for (uint32_t from = 1; from <= NODES; from++)
+                if (from != to)
+                    (void)bench_carry(bench, from, to);
+            for (int turns = 0; turns < 10; turns++) {
+                (void)front_turn(fronts[to], bench->now_ns, bench->now_ns);
+                machine_turn(bench_machine(bench, to));
+            }
+            machine_settle(bench_machine(bench, to));
+        }
+    }
+    pass(3000);
+}
+
+/* More entries than one turn executes. */
+static void fill_log(struct connection *client)
+{
+    for (int entries = 0; entries < 200; entries++) {
+        send_to(client, "INCR n");
+        pass(0);
+    }
+    pass(100);
+    hears(client, ":*");
+}
+
+static struct front *leader_front(void)
+{
+    return fronts[node_group_leader(bench_machine(bench, 1)->node, 0)];
+}
+
+static struct broker_status broker_now(void)
+{
+    struct broker_status status;
+    assert_true(broker_link_status(leader_front()->routes.link, &status));
+    return status;
+}
+
+/* The inbox is no queue at first, so the message waits in the route's session. */
+static void a_restart_does_not_repeat_the_deletion_of_an_earlier_route(void **state)
+{
+    (void)state;
+    struct connection *client = found();
+    ask(client, "SET route:in text;ROUTE.SET in FROM MQTT t TO STREAM s", "+OK +OK");
+    pass(2000);
+    fill_log(client);
+    ask(client, "ROUTE.DEL in", ":1");
+    fill_log(client);
+    ask(client, "ROUTE.SET in FROM MQTT t TO STREAM s;ROUTE.SET out FROM QUEUE q TO MQTT t", "+OK +OK");
+    ask(client, "QUEUE.PUT q one", ":1");
+    pass(1000);
+    assert_int_equal(broker_now().queued, 1);
+    restart();
+    client = connect_to(1);
+    ask(client, "DEL route:in", ":1");
+    pass(3000);
+    ask(client, "XLEN s", ":1");
+}
+
+static void a_restart_does_not_run_a_deleted_route(void **state)
+{
+    (void)state;
+    struct connection *client = found();
+    ask(client, "GROUP.CREATE a PROTOCOL raft PREFIX a:", "+OK");
+    pass(2000);
+    ask(client, "ROUTE.SET r FROM QUEUE a:q TO STREAM a:s", "+OK");
+    fill_log(client);
+    ask(client, "ROUTE.DEL r", ":1");
+    ask(client, "QUEUE.PUT a:q one", ":1");
+    restart();
+    client = connect_to(1);
+    ask(client, "QUEUE.INFO a:q;XLEN a:s", "* ready :1 * leased :0 * :0");
+}
+
+static void deleting_a_route_ends_its_session_although_its_inbox_refuses_messages(void **state)
+{
+    (void)state;
+    struct connection *client = found();
+    ask(client, "SET route:in text;ROUTE.SET in FROM MQTT t TO STREAM s", "+OK +OK");
+    pass(2000);
+    ask(client, "ROUTE.SET out FROM QUEUE q TO MQTT t;QUEUE.PUT q one", "+OK :1");
+    pass(1500);
+    assert_int_equal(broker_now().queued, 1);
+    ask(client, "ROUTE.DEL in;ROUTE.DEL out", ":1 :1");
+    pass(500);
+    assert_int_equal(broker_now().sessions, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_restart_does_not_repeat_the_deletion_of_an_earlier_route, tear_down),
+        cmocka_unit_test_teardown(a_restart_does_not_run_a_deleted_route, tear_down),
+        cmocka_unit_test_teardown(deleting_a_route_ends_its_session_although_its_inbox_refuses_messages, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
