@@ -1,17 +1,48 @@
 /* A shard that this node does not host sends its notices only while the node has listeners. So the first subscription
  * or CLIENT TRACKING waits until all such shards do, and its client misses nothing after the confirmation.
  *
- * A shard that is down must not keep everybody from listening, so the wait ends after the request timeout. */
+ * After a restart, a node executes the logs of its groups again, and so repeats their messages. The log of `default`
+ * puts a subscription behind its own. For those of the other groups, the subscription waits too.
+ *
+ * A group that is down must not keep everybody from listening, so the wait ends after the request timeout. */
+#include "base/time.h"
 #include "front/front_internal.h"
 #include "front/shards/sharded.h"
 #include "node/node_shards.h"
+
+static const int64_t RESTART_NS = 10 * NS_PER_S; /* after which no copy is taken to repeat anything */
+
+/* It has yet to learn how much of its log is committed, or has yet to execute that. */
+static bool repeats_its_log(const struct node_group_status *copy)
+{
+    const struct member_status *member = &copy->member;
+    bool has_begun = copy->state_index > copy->checkpoint_index;
+    return copy->spec->protocol->traits.one_log &&
+           member->applied_index < (has_begun ? member->commit_index : member->last_index);
+}
+
+static bool messages_may_be_old(const struct front *front)
+{
+    const struct directory *directory = node_directory(front->node);
+    struct node_group_status copy;
+    for (uint32_t i = 0; i < directory->count && front->now_ns - front->started_ns < RESTART_NS; i++)
+        if (node_group_status(front->node, directory->groups[i].number, &copy) && repeats_its_log(&copy))
+            return true;
+    return false;
+}
+
+static bool shards_are_heard(const struct front *front)
+{
+    return !shards_move_keys(node_directory(front->node)) || node_notices_flow(front->node);
+}
 
 bool listen_flow_holds(struct connection *connection, enum audience_kind kind)
 {
     struct front *front = connection->front;
     int64_t *until_ns = &front->listening.flow_until_ns;
-    if (!shards_move_keys(node_directory(front->node)) || listen_refusal(connection) != NULL ||
-        !listener_join(connection, kind, span_string("")) || node_notices_flow(front->node))
+    bool is_early = kind == AUDIENCE_SUBSCRIBERS && messages_may_be_old(front);
+    if ((!is_early && !shards_move_keys(node_directory(front->node))) || listen_refusal(connection) != NULL ||
+        !listener_join(connection, kind, span_string("")) || (!is_early && node_notices_flow(front->node)))
         return false;
     if (*until_ns == 0)
         *until_ns = front->now_ns + node_request_timeout_ns(front->node);
@@ -34,7 +65,7 @@ void listen_flow_turn(struct front *front)
 {
     enum { OVER = -1 };
     int64_t *until_ns = &front->listening.flow_until_ns;
-    bool flows = node_notices_flow(front->node);
+    bool flows = shards_are_heard(front) && !messages_may_be_old(front);
     if (!flows && (*until_ns == OVER || *until_ns > front->now_ns))
         return;
     *until_ns = flows ? 0 : OVER;

@@ -264,6 +264,30 @@ static void a_read_replica_catches_up_on_the_messages_of_its_restart(void **stat
     restart_around_a_message(subscribe());
 }
 
+/* The third node executes the log of `default` again at once, and that of the other group only later. */
+static void a_subscriber_gets_no_message_that_a_restarted_node_executes_again(void **state)
+{
+    (void)state;
+    bench->word = make_group("1,2,3");
+    publish_without_third("a:k", "old");
+    pass(1000);
+    stop(3);
+    start(3, false);
+    bench->lose = is_for_copy_at_third;
+    bench_connect(bench, 1, 3);
+    bench_connect(bench, 2, 3);
+    struct connection *subscriber = connect_to(3);
+    send_to(subscriber, "SUBSCRIBE news");
+    pass(200);
+    assert_true(fronts[3]->rights.users.confirmed);
+    bench->lose = NULL;
+    pass(1000);
+    hears(subscriber, "?3 $9 subscribe $4 news :1");
+    publish_without_third("a:k", "new");
+    pass(100);
+    hears(subscriber, MESSAGE("new"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -280,6 +304,7 @@ int main(void)
         TEST(a_node_restarts_while_its_new_copy_is_filled),
         TEST(a_member_catches_up_on_the_messages_of_its_restart),
         TEST(a_read_replica_catches_up_on_the_messages_of_its_restart),
+        TEST(a_subscriber_gets_no_message_that_a_restarted_node_executes_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
