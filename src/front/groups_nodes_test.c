@@ -765,6 +765,73 @@ static void a_call_that_cannot_be_made_is_answered_with_the_reason(void **state)
     expect_call_answered(client, "OUTSIDE", "*answer :1 -ERR this cluster has no connectors; nothing*");
 }
 
+/* ---- transactions and waiting commands with large answers ---- */
+
+enum { LARGE = 100000 }; /* more than SERVICE_ANSWER_KEPT_MAX */
+
+static void hears_large(struct connection *connection)
+{
+    if (connection_output(connection).size < LARGE)
+        hears(connection, "a large answer");
+    connection_output_sent(connection, connection_output(connection).size);
+}
+
+/* Node 3 is a guest of the group a, which is the older one. */
+static void make_two_groups(void)
+{
+    found();
+    make_shard();
+    struct connection *admin = connect_to(1);
+    ask(admin, "SHARD.PAUSE;GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 1 PREFIX a:", "+OK +OK");
+    ask(admin, "GROUP.CREATE b PROTOCOL raft K 0 MEMBERS 2 PREFIX b:", "+OK");
+    pass(3000);
+}
+
+static void a_guest_that_waits_gets_a_large_element(void **state)
+{
+    (void)state;
+    make_two_groups();
+    struct connection *guest = connect_to(3), *pushes = connect_to(1);
+    ask(guest, "BLPOP a:list 0", "");
+    ask(pushes, "EVAL \"return redis.call('RPUSH', KEYS[1], string.rep('x', 100000))\" 1 a:list", ":1");
+    hears_large(guest);
+}
+
+static void a_guests_transaction_that_waits_for_a_large_value_commits_everywhere(void **state)
+{
+    (void)state;
+    make_two_groups();
+    struct connection *guest = connect_to(3), *holder = connect_to(1);
+    ask(holder, "SETRANGE a:large 100000 x;TX.BEGIN;GET a:n", ":100001 +OK $-1");
+    send_to(guest, "MULTI;INCR b:n;INCR a:n;GET a:large;EXEC");
+    pass(300);
+    ask(holder, "TX.ABORT", "+OK");
+    ask(holder, "GET a:n;GET b:n", "$1 1 $1 1");
+    hears_large(guest);
+}
+
+/* Below LEVEL_BOUNDS a step is executed although its node has no memory for the answer. */
+static void a_transaction_whose_answer_is_dropped_takes_effect_whole_or_not_at_all(void **state)
+{
+    (void)state;
+    found();
+    let_peers_speak(LEVEL_TRANSACTIONS);
+    for (uint32_t id = 1; id <= NODES; id++)
+        node_at(id)->identity.birth_level = LEVEL_TRANSACTIONS;
+    struct connection *client = connect_to(1);
+    ask(client, "GROUP.CREATE a PROTOCOL raft PREFIX a:", "+OK");
+    ask(client, "GROUP.CREATE b PROTOCOL raft PREFIX b:", "+OK");
+    pass(3000);
+    ask(client, "SETRANGE a:large 100000 x", ":100001");
+    ask(client, "SETRANGE b:large 100000 x", ":100001");
+    node_at(1)->answer_bytes_max = LARGE / 2;
+    ask(client, "MULTI;INCR b:n;INCR a:n;GET a:large;EXEC", "* -INDETERMINATE the transaction was executed*");
+    pass(1000);
+    ask(client, "GET a:n;GET b:n", "$1 1 $1 1");
+    ask(client, "MULTI;INCR b:n;INCR a:n;GET b:large;EXEC", "* -ERR nothing was executed*");
+    ask(client, "GET a:n;GET b:n", "$1 1 $1 1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -800,6 +867,9 @@ int main(void)
         cmocka_unit_test_teardown(a_guests_write_does_not_overtake_the_first_grant_of_memory, tear_down),
         cmocka_unit_test_teardown(a_cluster_client_reads_at_a_replica_what_the_master_has_acknowledged, tear_down),
         cmocka_unit_test_teardown(a_call_that_cannot_be_made_is_answered_with_the_reason, tear_down),
+        cmocka_unit_test_teardown(a_guest_that_waits_gets_a_large_element, tear_down),
+        cmocka_unit_test_teardown(a_guests_transaction_that_waits_for_a_large_value_commits_everywhere, tear_down),
+        cmocka_unit_test_teardown(a_transaction_whose_answer_is_dropped_takes_effect_whole_or_not_at_all, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

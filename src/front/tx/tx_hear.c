@@ -168,6 +168,18 @@ static void repeat_at(struct coordinator *coordinator, uint32_t keeper)
     coordinator_abort(coordinator);
 }
 
+/* The step was executed, but its answer was dropped. After a decision, the home tells the other groups the outcome. */
+static void lose_values(struct coordinator *coordinator, const struct move *move)
+{
+    static const char executed[] = "INDETERMINATE the transaction was executed, but its answer is larger than the "
+                                   "node's memory for clients allows; ask for less at once";
+    static const char aborted[] = "ERR nothing was executed: the answer is larger than the node's memory for clients "
+                                  "allows; ask for less at once";
+    bool decides = (move->flags & TX_DECIDE) != 0;
+    coordinator_conclude(coordinator, decides ? TX_ASK : TX_ABORT);
+    coordinator_fail(coordinator, span_string(decides ? executed : aborted));
+}
+
 void coordinator_hear(struct coordinator *coordinator, const struct answer *answer)
 {
     const struct move *move = &coordinator->moves[coordinator->move];
@@ -203,6 +215,8 @@ void coordinator_hear(struct coordinator *coordinator, const struct answer *answ
     } else if (answer->kind != ANSWER_VALUE || value.size < 3 || tx_text_begins(value, "-INDETERMINATE")) {
         coordinator->parties[move->party].may_join_late = first;
         coordinator_lose_answer(coordinator, move);
+    } else if (service_left_unbuilt(value)) {
+        lose_values(coordinator, move);
     } else if (value.data[0] == '-') {
         coordinator_fail(coordinator, span_of(value.data + 1, value.size - 3));
     } else if (value.data[0] != '*') {

@@ -166,9 +166,12 @@ void kv_answer_end(struct kv_call *call)
         (void)reply_append(call->reply, span_string(SERVICE_UNBUILT));
 }
 
+/* Any member may have to answer a node that has no copy. In a shard even a member has none while its twin is late. */
 void kv_answer_begin_held(struct kv_call *call, const struct ticket *ticket)
 {
-    kv_answer_begin(call, ticket->asker.node == call->kv->spec->self);
+    const struct group_spec *spec = call->kv->spec;
+    uint32_t node = ticket->asker.node;
+    kv_answer_begin(call, node == spec->self || spec->is_shard || spec_member_place(spec, node) < 0);
 }
 
 /* One write can answer any number of held requests, so they share what this node lets a delivery build. */
