@@ -832,6 +832,19 @@ static void a_transaction_whose_answer_is_dropped_takes_effect_whole_or_not_at_a
     ask(client, "GET a:n;GET b:n", "$1 1 $1 1");
 }
 
+static void a_guests_open_transaction_ends_with_its_node(void **state)
+{
+    (void)state;
+    make_two_groups();
+    struct connection *guest = connect_to(3), *other = connect_to(1);
+    ask(guest, "TX.BEGIN LEASE 3600000;SET a:k 1", "+OK +OK");
+    stop(3);
+    pass(10000);
+    ask(other, "INCR a:k", ":1");
+    start(3, false);
+    join_third();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -870,6 +883,7 @@ int main(void)
         cmocka_unit_test_teardown(a_guest_that_waits_gets_a_large_element, tear_down),
         cmocka_unit_test_teardown(a_guests_transaction_that_waits_for_a_large_value_commits_everywhere, tear_down),
         cmocka_unit_test_teardown(a_transaction_whose_answer_is_dropped_takes_effect_whole_or_not_at_all, tear_down),
+        cmocka_unit_test_teardown(a_guests_open_transaction_ends_with_its_node, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

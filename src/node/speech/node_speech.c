@@ -47,7 +47,7 @@ static bool watches(void *context, uint32_t node)
     if (member_level(member) < LEVEL_BOUNDS || rule_is_off(member->spec, SAFEGUARD_LEARNERS_WATCHED))
         return spec_member_place(member->spec, node) >= 0;
     const struct row *row = ledger_find(&speech_of(member)->ledger, ROW_MEMBER, node, 0);
-    return member_seats(member, node) || (member->spec->is_shard && row != NULL && row->index != 0);
+    return member_seats(member, node) || (row != NULL && row->index != 0);
 }
 
 void member_speech_init(struct member *member)
