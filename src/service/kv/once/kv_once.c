@@ -177,6 +177,7 @@ bool once_reply_asks_again(struct span reply)
  * record, a copy that is still on its way could execute after the client has heard of the failure. */
 static bool is_to_be_tried_again(const struct kv_call *call, uint16_t op)
 {
+    static const char LOCKED[] = "-TRYAGAIN ";
     struct span reply = kv_answer_since(call, call->reply_begin);
     if (kv_meter_turned_away(call->kv))
         return true;
@@ -184,6 +185,8 @@ static bool is_to_be_tried_again(const struct kv_call *call, uint16_t op)
         return call->kv->answer.needed != 0;
     if (op == OP_EXEC && reply.data[0] == '_')
         return true; /* a watched key has changed */
+    if (op == OP_EXEC && reply.size >= strlen(LOCKED) && memcmp(reply.data, LOCKED, strlen(LOCKED)) == 0)
+        return true; /* a script has met a transaction's lock, and everything was undone */
     return !call->kv->change_counted && !call->kv->script_began && once_reply_asks_again(reply);
 }
 

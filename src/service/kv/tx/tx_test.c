@@ -339,6 +339,28 @@ static void test_once_records_nothing_of_waiting(void **state)
     expect_later(&home.clients, 2, ":2|");
 }
 
+static const char *run_once_exec(struct group *group, const char *lines)
+{
+    struct kv_test *test = group->test;
+    encode(test, OP_EXEC, &(struct span){0}, 1, lines);
+    struct buffer exec = test->command;
+    buffer_init(&test->command, test->other);
+    encode(test, OP_ONCE, (struct span[]){span_string("token"), span_string("default"), buffer_span(&exec)}, 3, "");
+    buffer_free(&exec);
+    return deliver(group);
+}
+
+static void test_a_multi_whose_script_meets_a_lock_leaves_its_token_unused(void **state)
+{
+    (void)state;
+    static const char lines[] = "INCR runs;EVAL return(redis.call('INCR','n')) 0";
+    expect_step(&home, "INCR n", ":1|", .id = 1, .flags = TX_FIRST);
+    expect_error(run_once_exec(&home, lines), "-TRYAGAIN");
+    expect_step(&home, "", "", .id = 1, .flags = TX_DECIDE);
+    for (int attempt = 0; attempt < 2; attempt++)
+        assert_string_equal(run_once_exec(&home, lines), "*2|:1|:2|");
+}
+
 static void test_a_guard_is_judged_when_its_command_has_its_turn(void **state)
 {
     (void)state;
@@ -600,6 +622,7 @@ int main(void)
         TEST(test_a_script_that_is_undone_leaves_the_draft_before_it),
         TEST(test_waiters_leave_locked_keys_alone),
         TEST(test_once_records_nothing_of_waiting),
+        TEST(test_a_multi_whose_script_meets_a_lock_leaves_its_token_unused),
         TEST(test_a_guard_is_judged_when_its_command_has_its_turn),
         TEST(test_nobody_sees_the_expiry_that_a_transaction_prevents),
         TEST(test_locked_keys_are_evicted_last_and_with_their_transaction),
