@@ -18,6 +18,7 @@ enum { NODE_CHUNK_REQUEST = 2, NODE_CHUNK = 3, NODE_CHUNK_NONE = 4 };
 enum { RETRY_MS = 100, RETRIES_MAX = 20, FULL_REST_MS = 1000, LOAD_BYTES = 512 * 1024 };
 enum { SHARD_LOAD_BYTES = 128 * 1024 };  /* a node serves its other shards between the pieces */
 enum { KEPT_OPEN_BYTES_MAX = 16 << 20 }; /* of a checkpoint that was served to its end */
+enum { UNSERVED_S = 30 };                /* then a transfer counts as abandoned */
 enum { LOCAL_PIECE_INTERVAL_MS = 2, LOCAL_CHUNKS = 4 };
 enum { WINDOW_ROUND_TRIP_MS = 10 };    /* CHUNKS_INFLIGHT more are asked for ahead for each such part of a round trip */
 enum { SEALED_AWAITS_DESCRIPTOR = 2 }; /* of adopting.sealed: the file is whole, and is opened at retry_at_ns */
@@ -56,9 +57,10 @@ static void replace_if_damaged(struct member *member, uint64_t index, int error)
     if (error != ERROR_CORRUPT && error != ERROR_IO && !(error == ERROR_NOT_FOUND && is_youngest))
         return;
     member_forget_base(member);
-    if (!is_youngest || member->checkpointing.writer != NULL || member->saving.failed)
+    if (!is_youngest || !member_may_save(member))
         return;
-    member->cutting.asked = true;
+    member->cutting.failures = 0; /* else member_make_room would remove the sound ones, and keep this one */
+    member->checkpoint_is_damaged = member->cutting.asked = true;
     member_wake(member);
 }
 
@@ -77,6 +79,7 @@ static bool read_chunk(struct member *member, const struct chunk_request *reques
         replace_if_damaged(member, request->index, error);
         member->serving_index = request->index;
     }
+    member->served_ns = node->now_ns;
     struct span bytes = {0};
     bool exists = member->serving != NULL && request->offset < member->serving_head.size;
     int error = exists ? checkpoint_read(member->serving, request->offset, CHUNK_BYTES, &bytes) : OK;
@@ -99,6 +102,15 @@ static void chunk_served(struct member *member, const struct chunk *chunk)
         checkpoint_reader_free(member->serving);
         member->serving = NULL;
     }
+}
+
+void member_close_unserved(struct member *member)
+{
+    if (member->serving == NULL || member->serving_index == member->checkpoint_index ||
+        member->node->now_ns - member->served_ns < UNSERVED_S * NS_PER_S)
+        return;
+    checkpoint_reader_free(member->serving);
+    member->serving = NULL;
 }
 
 static void serve(struct member *member, struct peer *peer, const struct chunk_request *request)

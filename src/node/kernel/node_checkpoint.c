@@ -34,6 +34,7 @@ enum {
     FULL_RETRY_MS = 500,             /* after one that found no room, when there seems to be enough */
     CHECKPOINT_OVERHEAD = 64 * 1024, /* of a file, beside the service's data */
     LOOK_MS = 1000,
+    AFTER_FAILURE_S = 5,
     SPACING_LOGS_MAX = 4,
     SPACING_SEGMENTS_MAX = 128, /* each is an open file */
     LARGE_COMMAND_BYTES = 1024, /* on average */
@@ -151,6 +152,13 @@ static bool is_worth_hurry(const struct member *member)
     uint64_t each = alone ? CUT_BYTES_A_GROUP
                           : (uint64_t)member->spec->tuning.checkpoint_interval * HURRY_BYTES_A_NUMBER;
     return !spec_proven(member->spec) || wal_cut(node->wal, member->spec->group, node->member_count * each, 0) != 0;
+}
+
+bool member_may_save(const struct member *member)
+{
+    const struct node_saving *last = &member->saving;
+    return member->checkpointing.writer == NULL &&
+           (!last->failed || member->node->now_ns >= last->began_ns + last->took_ns + AFTER_FAILURE_S * NS_PER_S);
 }
 
 void node_checkpoint_ask(struct node *node, uint32_t group)

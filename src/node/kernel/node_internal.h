@@ -247,6 +247,8 @@ bool member_checkpoint_busy(const struct member *member);
 int64_t member_checkpoint_next_ns(const struct member *member);
 /* Position for EVENT_STORED's `cut`; 0: the member need not be told now. */
 uint64_t member_log_cut(struct member *member);
+/* No checkpoint is being written, and none has failed in the last seconds. */
+bool member_may_save(const struct member *member);
 /* For event_stored.spacing. */
 uint64_t member_checkpoint_spacing(const struct member *member);
 /* A checkpoint found no room: the log is to leave it some, and the second time it gets that of the older one of two. */
@@ -262,6 +264,8 @@ void member_adopt_begin(struct member *member, const struct effect_adopt *effect
 /* The same with the last checkpoint of another group's member at this node. */
 void member_adopt_from(struct member *member, const struct member *holder);
 void member_adopt_drive(struct member *member);
+/* Closes an older checkpoint that nobody has fetched for a while. A member that rests need not be woken for it. */
+void member_close_unserved(struct member *member);
 void member_adopt_message(struct member *member, struct peer *peer, uint16_t type, struct span body);
 bool member_adopt_busy(const struct member *member);
 int64_t member_adopt_next_ns(const struct member *member);

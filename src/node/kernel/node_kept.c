@@ -84,7 +84,7 @@ int64_t node_kept_next_ns(const struct node *node)
 
 void member_checkpoint_kept(struct member *member)
 {
-    member->checkpoint_awaited = member->kept = false;
+    member->checkpoint_awaited = member->checkpoint_is_damaged = member->kept = false;
 }
 
 bool member_is_noted(const struct member *member)

@@ -285,6 +285,7 @@ static void patrol(struct node *node)
     uint64_t heard = nodes_heard(node);
     for (uint32_t i = 0; i < piece; i++) {
         struct member *member = node->members[node->patrolled++ % count];
+        member_close_unserved(member);
         if (member->rest.state == REST_RESTS)
             member_step_stored(member);
         if (member->rest.state == REST_RESTS && (member->rest.heard == heard ? has_work(member) : !can_rest(member)))

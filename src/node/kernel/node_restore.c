@@ -14,13 +14,13 @@
  * machine it may as well have been torn, so members start in doubt (protocol/consensus/shared/refill.h). A log at
  * rest is noted in the inventory, so that only what was written in the last moments can be in doubt.
  *
- * ALONE. A cluster of one has nobody to be filled from, and never adopted a checkpoint. So an older checkpoint is as
- * good as the lost one if the log goes on from there without a gap. If there is a gap, members are told nothing that
- * follows it: what they then have is the state of an earlier moment. The node refuses to go on from it until the
- * operator accepts the loss, by a word that stands for this loss and no other, so that an option that is left in place
- * accepts nothing later. The positions that were given up are noted in the inventory, and passed over from then on,
- * even after other nodes have joined. The same word is asked for when one side of a mirror is found without the
- * other. */
+ * ALONE. A cluster of one has nobody to be filled from. An older checkpoint takes the place of the lost one for good if
+ * the log goes on from there without a gap, and leads to the state with which the member's core began. If there is a
+ * gap, members are told nothing that follows it: what they then have is the state of an earlier moment. The node
+ * refuses to go on from it until the operator accepts the loss, by a word that stands for this loss and no other, so
+ * that an option that is left in place accepts nothing later. The positions that were given up are noted in the
+ * inventory, and passed over from then on, even after other nodes have joined. The same word is asked for when one side
+ * of a mirror is found without the other. */
 #include <stdio.h>
 
 #include "base/array.h"
@@ -152,11 +152,21 @@ static void restore_part(struct restoring *restoring, const struct checkpoint_he
     member->tick_at_ns = 0;
 }
 
+/* A node that has left a group and joined it again may not have written the inventory meanwhile. What that says of the
+ * records before `first` and their checkpoints was removed on purpose. */
+static void forget_former_stay(struct inventory *inventory, uint32_t group, uint64_t first)
+{
+    for (uint32_t i = 0; i < inventory->group_count; i++) {
+        const struct inventory_group *kept = &inventory->groups[i];
+        if (kept->group == group && kept->stored < first && kept->missed_from == 0)
+            inventory->groups[i] = inventory->groups[--inventory->group_count];
+    }
+}
+
 static int restore_checkpoint(struct restoring *restoring, char *why, size_t why_size)
 {
     struct member *member = restoring->member;
     struct node *node = member->node;
-    const struct inventory_group *kept = node_kept_group(node, member->spec->group);
     struct checkpoint_head head = {0};
     int error = checkpoint_latest(node->heap, node->disk, node->options->cluster, member->spec->group, &head, why,
                                   why_size);
@@ -173,6 +183,9 @@ static int restore_checkpoint(struct restoring *restoring, char *why, size_t why
     PARTS_CALL(restore_begin, restoring, found);
     if (found)
         restore_part(restoring, &head);
+    else
+        forget_former_stay(&node->inventory, member->spec->group, restoring->keep_from);
+    const struct inventory_group *kept = node_kept_group(node, member->spec->group);
     restoring->next_position = restoring->keep_from > 0 ? restoring->keep_from : 1;
     bool gone = kept != NULL && kept->checkpoint > (found ? head.index : 0) && !(found && is_distrusted(member));
     if (gone && !damaged && !is_distrusted(member))
@@ -334,15 +347,14 @@ static void go_on(struct restoring *restoring)
         wal_set_next_position(wal, group, restoring->keep_from);
     if (restoring->keep_from > 0)
         wal_release(wal, group, restoring->keep_from);
+    if (!restoring->damaged)
+        restoring->lost_from = wal_next_position(wal, group); /* a part may find damage, but no record is missing */
     FOR_PARTS_WITH(restore_end, restoring->damaged |= !part->restore_end(member));
     member->stored_told = wal_stored_position(wal, group);
     member->room_told = wal_room(wal);
     member->kept = restoring->has_state;
     member->checkpoint_kept = member->checkpoint_index;
-    member->checkpoint_awaited = restoring->checkpoint_lost;
     member->mended_from = restoring->damaged && !is_alone(member) ? wal_next_position(wal, group) : 0;
-    /* Once another node has joined, the older checkpoint would no longer do in the place of the lost one. */
-    member->cutting.asked |= restoring->checkpoint_lost && is_alone(member);
     end_losses_at(&member->node->inventory, group, wal_next_position(wal, group));
     forget_losses(restoring);
 }
@@ -383,13 +395,19 @@ static bool accept_loss(const struct opening *opening, const struct wal *wal)
     return true;
 }
 
+static bool is_damaged(const struct opening *opening)
+{
+    for (uint32_t i = 0; i < opening->node->member_count; i++)
+        if (opening->restoring[i].damaged)
+            return true;
+    return false;
+}
+
 /* What is there is a whole state, if an older one: may the node go on from it? */
 static int judge_alone(struct opening *opening, const struct wal *wal)
 {
     struct node *node = opening->node;
-    bool damaged = false;
-    for (uint32_t i = 0; i < node->member_count; i++)
-        damaged = damaged || opening->restoring[i].damaged;
+    bool damaged = is_damaged(opening);
     if (!damaged && !node->disk->may_be_stale)
         return 0;
     uint32_t word = word_of_loss(opening);
@@ -487,8 +505,9 @@ static int open_log(struct opening *opening)
                     opening->why_size);
 }
 
-/* Files that were found damaged get out of the way of later ones. */
-static int set_aside(struct restoring *restoring)
+/* Files that were found damaged get out of the way of later ones. Unless the member has given up the lost checkpoint,
+ * that is missed until there is another one. */
+static int set_aside(struct restoring *restoring, bool is_given_up)
 {
     struct member *member = restoring->member;
     uint32_t group = member->spec->group;
@@ -497,11 +516,13 @@ static int set_aside(struct restoring *restoring)
     if (!restoring->checkpoint_lost)
         return 0;
     int error = checkpoint_set_aside(member->node->disk, group, restoring->checkpoint, &youngest);
-    const struct inventory_group missed = {.group = group, /* until there is another one */
+    const struct inventory_group missed = {.group = group,
                                            .checkpoint = youngest > lost ? youngest : lost,
                                            .found = restoring->checkpoint,
                                            .missed_from = restoring->missed_from};
-    node_keep_group(member->node, &missed);
+    const struct inventory_group instead = {.group = group, .checkpoint = restoring->checkpoint};
+    node_keep_group(member->node, is_given_up ? &instead : &missed);
+    member->checkpoint_awaited = !is_given_up;
     return error;
 }
 
@@ -525,14 +546,18 @@ int node_restore_log(struct opening *opening)
 {
     struct node *node = opening->node;
     int error = open_log(opening);
-    for (uint32_t i = 0; error == 0 && i < node->member_count; i++)
-        error = set_aside(&opening->restoring[i]);
     if (error < 0)
         return error;
     node->incarnation = wal_incarnation(node->wal);
+    bool was_judged = is_damaged(opening) || node->disk->may_be_stale;
     for (uint32_t i = 0; i < node->member_count; i++)
         go_on(&opening->restoring[i]);
-    return 0;
+    /* Only now is it known whether the records of former instances lead from an older checkpoint to the present one. */
+    if (opening->alone && !was_judged && is_damaged(opening))
+        error = judge_alone(opening, node->wal);
+    for (uint32_t i = 0; error == 0 && i < node->member_count; i++)
+        error = set_aside(&opening->restoring[i], opening->alone);
+    return error;
 }
 
 /* ---- later ---- */
@@ -548,8 +573,8 @@ enum start_kind node_restore_late(struct node *node, struct member *member)
     replay(&restoring, wal);
     if (is_short(&restoring, wal_next_position(wal, group)))
         restore_gap(&restoring, restoring.next_position);
-    (void)set_aside(&restoring);
     go_on(&restoring);
+    (void)set_aside(&restoring, is_alone(member) && !restoring.damaged);
     if (!restoring.has_state && !restoring.damaged)
         return START_AMNESIAC;
     return restoring.damaged && is_alone(member) ? START_AMNESIAC : START_RESTARTED;

@@ -332,11 +332,13 @@ struct member {
     struct node_saving saving;
     struct checkpointing checkpointing;
     struct increments increments;
-    bool checkpoint_is_urgent; /* another group waits for the memory that it frees */
+    bool checkpoint_is_urgent;  /* another group waits for the memory that it frees */
+    bool checkpoint_is_damaged; /* the youngest one could not be served */
     struct cutting cutting;
     struct adopting adopting;
     struct checkpoint_reader *serving; /* cached for peers that fetch */
     uint64_t serving_index;
+    int64_t served_ns; /* when it was last read from */
     struct checkpoint_head serving_head;
 
     struct instance instance;

@@ -409,6 +409,7 @@ static void after_turn(struct member *member)
     member_checkpoint_drive(member);
     member->rest.untidy = member->service->tidy != NULL && member->service->tidy(member->service_self);
     member_adopt_drive(member);
+    member_close_unserved(member);
     /* The memory of a large answer is not kept for smaller ones, and is freed before the answer is copied again. */
     if (member->reply.capacity > POOL_BUFFER_BYTES_MAX)
         buffer_free(&member->reply);

@@ -18,7 +18,7 @@
 #include "node/scrub/scrub_internal.h"
 #include "storage/note.h"
 
-enum { AGAIN_MS = 250, AFTER_FAILURE_S = 5 };
+enum { AGAIN_MS = 250 };
 
 static int rewrite(struct node *node, const struct scrub_file *file)
 {
@@ -67,9 +67,7 @@ static bool replace_checkpoint(struct node *node, const struct repair *repair)
     if (state->save != SAVE_NONE) {
         if (member_starts_from(member, repair->file.number))
             member->cutting.failures = 0; /* else member_make_room would remove the sound ones, and keep this one */
-        const struct node_saving *last = &member->saving;
-        bool pauses = last->failed && node->now_ns < last->began_ns + last->took_ns + AFTER_FAILURE_S * NS_PER_S;
-        if (member->checkpointing.writer == NULL && !pauses) {
+        if (member_may_save(member)) {
             state->save = SAVE_WANTED; /* also after one that failed */
             member_forget_base(member);
             member->cutting.asked = true;

@@ -128,7 +128,7 @@ static void start_core(struct member *member, int64_t doubt_ns)
     step_early(member);
 }
 
-static bool may_begin(const struct member *member, const struct roster *known)
+bool member_may_begin(const struct member *member, const struct roster *known)
 {
     const struct roster *roster = &succession_of(member)->plan.roster;
     bool at_checkpoint = member->state_index == member->checkpoint_index && member->checkpoint_head.part_size > 0;
@@ -254,7 +254,14 @@ void member_instance_turn(struct member *member, const struct roster *known)
     }
     if (outdated)
         end(member, known);
-    if (member_learns(member) && may_begin(member, known))
+    if (member_is_stranded(member, known)) {
+        if (!member_learns(member))
+            end(member, known);
+        member_found_alone(member, known);
+    }
+    if (succession_of(member)->is_founding)
+        member_founding_turn(member);
+    if (member_learns(member) && !succession_of(member)->is_founding && member_may_begin(member, known))
         begin(member, known);
 }
 

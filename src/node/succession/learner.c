@@ -288,8 +288,8 @@ static bool offers_fail(struct member *member, const struct roster *known)
 }
 
 /* Not at a STOP whose instance may not have ended: who finds a roster in a checkpoint believes that it has.
- * The last checkpoint is written again if it keeps records before `cut`, since a learner with a full disk executes
- * nothing that would lead to a later one. */
+ * The last checkpoint is written again if it is damaged, or if it keeps records before `cut`, since a learner with a
+ * full disk executes nothing that would lead to a later one. */
 static void write_checkpoint(struct member *member, uint64_t cut)
 {
     bool frees_log = member->state_index > 0 && member->state_index == member->checkpoint_index &&
@@ -299,7 +299,7 @@ static void write_checkpoint(struct member *member, uint64_t cut)
     bool may_have_roster = !member->role->holds_copy || /* then nobody believes its roster */
                            (known != NULL && member->spec->instance <= known->instance && !is_to_begin(member, known));
     if (!may_have_roster || !member_may_replace_state(member) ||
-        (member->state_index <= member->checkpoint_index && !frees_log)) {
+        (member->state_index <= member->checkpoint_index && !frees_log && !member->checkpoint_is_damaged)) {
         /* SAVE waits for it. Its checkpoint is either there by now, or is asked for again. */
         member->saving.asked &= member->state_index > member->checkpoint_index;
         member->cutting.asked |= member->saving.asked;

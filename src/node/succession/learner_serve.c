@@ -39,7 +39,7 @@ static void offer_own_keys(struct member *member, struct fellow *to)
         return;
     if (member->checkpoint_index > member->spec->before && !node_data_has_shrunk(node, group))
         offer_checkpoint(member, to);
-    else if (member->checkpointing.writer == NULL && !member->saving.asked && !member->saving.failed)
+    else if (member_may_save(member) && !member->saving.asked)
         node_checkpoint_ask(node, group);
 }
 

@@ -152,7 +152,8 @@ void succession_receive(struct node *node, struct peer *from, const struct heade
 static bool is_at_rest(const struct member *member, const struct roster *known)
 {
     return !member_learns(member) && !member->instance.stopped && known->instance == member->spec->instance &&
-           roster_list(known, SEAT_PLANNED | SEAT_LEAVES | SEAT_FOLLOWS, NULL) == 0 && !member_life_is_untold(member);
+           roster_list(known, SEAT_PLANNED | SEAT_LEAVES | SEAT_FOLLOWS, NULL) == 0 && !member_life_is_untold(member) &&
+           !(succession_of(member)->began_alone && succession_of(member)->plan.roster.version < known->version);
 }
 
 void member_succession_turn(struct member *member)

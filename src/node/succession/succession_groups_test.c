@@ -216,6 +216,52 @@ static void a_node_joins_although_its_seat_is_noted_for_another_reason(void **st
     comes_to("123");
 }
 
+/* With such a heartbeat it drops its member after its log has come to rest. So its inventory still lists the checkpoint
+ * that it had when it left. */
+static void a_node_that_joins_again_and_stops_at_once_has_lost_nothing(void **state)
+{
+    (void)state;
+    bench_machine(bench, 3)->spec.tuning.heartbeat_ns = 100 * NS_PER_MS;
+    create(3);
+    node_checkpoint_ask(node_at(3), group);
+    pass(500);
+    move(1, "12");
+    plan(1, "123");
+    assert_int_equal(node_groups_note(node_at(3), node_at(3)->first_from), 0);
+    machine_stop(bench_machine(bench, 3));
+    start(3, false);
+    assert_null(node_finding(node_at(3), 0));
+    assert_int_equal(node_at(3)->identity.since, 0);
+    comes_to("123");
+}
+
+/* The loss takes the creation of the group too, which the node has noted. */
+static void all_groups_of_the_last_node_go_on_after_its_log_is_lost(void **state)
+{
+    (void)state;
+    found_cluster(2);
+    struct machine *last = bench_machine(bench, 1);
+    create(2);
+    node_checkpoint_ask(node_at(1), group);
+    pass(500);
+    plan(1, "1");
+    pass(1000);
+    assert_true(node_plan(node_at(1), &(struct member_plan){.group = DEFAULT, MEMBERS(1)}, ++cookie, why));
+    pass(1000);
+    machine_stop(bench_machine(bench, 2));
+    for (int i = 0; i < 300 && !node_is_alone(node_at(1)); i++)
+        pass(100);
+    pass(500);
+    machine_stop(last);
+    lose_files(1, "log");
+    accept_loss(last);
+    count_at(1);
+    restart_all();
+    count_at(1);
+    drop();
+    create(1);
+}
+
 /* ---- a member that has never said anything in its group ---- */
 
 /* The last node of a cluster that masks one fault is refilled, and then misses the creation of a group. Returns it. */
@@ -605,6 +651,9 @@ int main(void)
     const struct CMUnitTest replacing[] = {
         cmocka_unit_test_setup_teardown(a_node_joins_although_its_seat_is_noted_for_another_reason, set_up_cluster,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(a_node_that_joins_again_and_stops_at_once_has_lost_nothing, set_up_cluster,
+                                        tear_down),
+        cmocka_unit_test_teardown(all_groups_of_the_last_node_go_on_after_its_log_is_lost, tear_down),
         cmocka_unit_test_setup_teardown(a_seat_without_a_vote_is_enough_to_join_a_group, set_up_cluster, tear_down),
         cmocka_unit_test_setup_teardown(otherwise_two_healthy_members_stop, set_up_cluster, tear_down),
     };

@@ -24,6 +24,7 @@
  *     plan_turn.c         the same: said
  *     instance.c          stopping, ending, beginning
  *     instance_restore.c  the same after a restart
+ *     instance_alone.c    a new one at the last node, if a loss has taken changes of the roster
  *     trail.c             the stream of what was delivered
  *     learner.c           being filled, and serving clients meanwhile
  *     learner_serve.c     filling others
@@ -157,11 +158,19 @@ void member_renew_core(struct member *member, bool with_core);
 /* Tells a new core of the checkpoint that it begins with, if that is not the state at STOP. */
 void member_give_part(struct member *member);
 void member_store_role(struct member *member, enum own_record type);
+/* Is the state one that a core of the known instance can begin with? */
+bool member_may_begin(const struct member *member, const struct roster *known);
 void member_instance_turn(struct member *member, const struct roster *known);
 void member_hears_stopped(struct member *member, uint32_t from, const struct say_stopped *stopped);
 /* Is the message for the core that there is? One that comes too early is kept. */
 bool member_takes_instance(struct member *member, const struct header *header, const uint8_t *bytes);
 enum start_kind member_start_kind(const struct member *member);
+
+/* instance_alone.c */
+bool member_is_stranded(const struct member *member, const struct roster *known);
+/* Of a stranded member without a core. It is founding from then on, until one of its turns finds the checkpoint. */
+void member_found_alone(struct member *member, const struct roster *known);
+void member_founding_turn(struct member *member);
 
 /* instance_restore.c */
 /* After the checkpoint was loaded, or none. */

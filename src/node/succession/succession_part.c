@@ -140,6 +140,7 @@ static bool load(struct member *member, struct span *rest)
 static void restore_begin(struct restoring *restoring, bool has_checkpoint)
 {
     struct member *member = restoring->member;
+    succession_of(member)->began_alone = member->restoring == restoring && node_is_alone(member->node);
     member_restore_instance(member);
     if (!has_checkpoint && node_known_roster(member->node, member->spec->group) != NULL) /* it may have been there
                                                                                             before */

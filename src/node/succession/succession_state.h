@@ -92,6 +92,8 @@ struct succession {
     int64_t next_ns; /* of its next turn */
     int64_t say_ns, planned_ns;
     bool let_go, steps_down;
+    bool began_alone; /* in a cluster of one, whose start has refused every loss that was not accepted */
+    bool is_founding; /* its state is not yet in a checkpoint (instance_alone.c) */
 
     uint32_t stopping; /* STOP is in the bundle that executes now: who is to order first */
     struct stop_vote {

@@ -5,10 +5,12 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
 #include "base/crc32c.h"
+#include "base/error.h"
 #include "testing/node_testing.h"
 #include "node/succession/succession_internal.h"
 #include "protocol/registry.h"
@@ -175,6 +177,17 @@ static inline void lose_files(uint32_t id, const char *prefix)
     for (struct disk_testing_file *file = files; file < files + DISK_TESTING_FILES_MAX; file++)
         if (strncmp(file->name, prefix, strlen(prefix)) == 0)
             file->name[0] = '\0';
+}
+
+/* Starts a cluster of one that refuses to, with the word that it names. */
+static inline void accept_loss(struct machine *machine)
+{
+    assert_int_equal(machine_start(machine, false), ERROR_CORRUPT);
+    const char *option = strstr(machine->why, "--accept-loss ");
+    assert_non_null(option);
+    machine->options.accept_loss = (uint32_t)strtoul(strchr(option, ' '), NULL, 16);
+    start(machine->id, false);
+    pass(1000);
 }
 
 #endif
