@@ -1,5 +1,6 @@
-/* Clients whose commands wait while their shard is split, at three whole nodes. */
+/* Splits that meet waiting clients, late twins and late messages, at three whole nodes. */
 #include "front/listen/listen_nodes_test.h"
+#include "node/shard/shard_internal.h"
 
 enum { PARENT = 1, HEIR = 2, HEIR_SLOT = 8192 }; /* "a" is above that slot, and "b" below */
 
@@ -78,11 +79,31 @@ static void requests_do_not_stay_with_a_twin_that_is_late(void **state)
     ask(late, "INCR a", ":3");
 }
 
+/* Node 3 has said it as the leader, and its remote member submits it again after the shard has moved away. */
+static void a_late_word_to_divide_leaves_the_view_as_it_is(void **state)
+{
+    (void)state;
+    split_first();
+    pass(3000);
+    plan(PARENT, 2);
+    pass(3000);
+    ask(writer, "LOCK.ACQUIRE job TTL 600000", ":*");
+    assert_true(node_reach_group(node_at(3), PARENT));
+    const uint32_t numbers[] = {HEIR, HEIR_SLOT, 1, 2, 3};
+    assert_true(split_say(node_asker_of(node_at(3), PARENT), OP_SPLIT_NOW, numbers, 5, NODE_COOKIE_OWN));
+    pass(10000);
+    for (uint32_t id = 1; id <= 2; id++) {
+        assert_int_equal(node_shard(node_at(id), PARENT)->split.phase, SPLIT_FILLING);
+        assert_int_equal(node_member_of(node_at(id), PARENT)->rest.state, REST_RESTS);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_waiting_move_reaches_a_destination_that_goes_to_the_heir),
         TEST(requests_do_not_stay_with_a_twin_that_is_late),
+        TEST(a_late_word_to_divide_leaves_the_view_as_it_is),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

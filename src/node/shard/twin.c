@@ -255,6 +255,7 @@ void member_divide(struct member *member, const struct effect_deliver *deliver)
     invariant(split_command_encode(&bytes, OP_SPLIT_DIVIDE, &allowed, 1) &&
                   command_open(buffer_span(&bytes), &delivery.command),
               "a short command has room in the node's heap");
+    member->of_node = false; /* unlike the batch, this command is from no node, so none may enter the view by it */
     if (!parts_take_command(member, &delivery, 0))
         member_execute(member, &delivery);
     node_buffer_give(member->node, &bytes);
