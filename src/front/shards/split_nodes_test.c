@@ -98,12 +98,52 @@ static void a_late_word_to_divide_leaves_the_view_as_it_is(void **state)
     }
 }
 
+static bool is_of_group(struct bench *network, const struct header *header)
+{
+    return header->group == network->word;
+}
+
+/* Node 3 has no room for its twin, and the first shard has no leader yet. Once a refusal has shown node 3 the shard, it
+ * asks the group `a` through a remote member. A copy of that group must go on with the remote member's numbers. */
+static void a_node_that_has_found_the_first_shard_stays_sharded(void **state)
+{
+    (void)state;
+    enum { PREFIXED = 1, FIRST = 2 };
+    struct connection *refused = connect_to(3), *counts = connect_to(3);
+    send_to(writer, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 1,2 PREFIX a:");
+    pass(3000);
+    hears(writer, "+OK");
+    ask(writer, "SETRANGE b 200000 x", ":200001");
+    bench_machine(bench, 3)->options.memory_bytes = node_data_bytes(node_at(3)) / 10 * 24;
+    bench->word = FIRST;
+    bench->lose = is_of_group;
+    split_first();
+    pass(5000);
+    assert_int_equal(node_shard(node_at(3), 0)->split.phase, SPLIT_DIVIDED);
+    assert_true(member_is_twin(node_member_of(node_at(3), FIRST)));
+    ask(refused, "INCR b2", "");
+    for (int i = 0; i < 10; i++)
+        ask(counts, "INCR a:count", ":*");
+
+    send_to(writer, "GROUP.CREATE other PROTOCOL raft K 0 MEMBERS 1");
+    pass(1000);
+    hears(writer, "+OK");
+    pass(13000);
+    assert_null(remote_find(node_at(3), PREFIXED)); /* it was not used for so long */
+    plan(PREFIXED, 3);
+    pass(2000);
+    ask(counts, "INCR a:count", ":11");
+    ask(counts, "GET a:count", "$2 11");
+    bench->lose = NULL;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_waiting_move_reaches_a_destination_that_goes_to_the_heir),
         TEST(requests_do_not_stay_with_a_twin_that_is_late),
         TEST(a_late_word_to_divide_leaves_the_view_as_it_is),
+        TEST(a_node_that_has_found_the_first_shard_stays_sharded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -99,8 +99,11 @@ static int write_note(struct node *node, const struct directory *directory, uint
     if (error != OK)
         return error;
     bool moves_keys = has_new_prefix(directory, &node->directory);
+    uint32_t first_shard = directory_slot_owner(&node->directory, 0);
     if (!directory_copy(&node->directory, directory))
         return ERROR_NO_MEMORY;
+    /* A node that has found the first shard before it is listed stays sharded, since it may have remote members. */
+    directory_follow_heir(&node->directory, first_shard);
     if (moves_keys) /* the new group hides what caches have of its keys, and may be at other nodes */
         member_notices_dropped(node->members[0]);
     node->first_from = first_from;
