@@ -539,6 +539,62 @@ static void a_member_that_sheds_keys_can_load_a_checkpoint(void **state)
     bench_free(bench);
 }
 
+static bool lose_those_of_heir(struct bench *lossy, const struct header *header)
+{
+    (void)lossy;
+    return header->group == HEIR;
+}
+
+static bool majority_is_full(void)
+{
+    return node_log_room(node_at(2)) == 0 && node_log_room(node_at(3)) == 0;
+}
+
+/* The parent cannot cut its log, and fills the disks from that node on. They keep room for checkpoints, but not for
+ * another segment. Neither shard writes a checkpoint before the heir has committed an entry. */
+static void fill_disks_before_heir_commits(uint32_t from)
+{
+    found_shard(NULL);
+    assert_string_equal(increment(1, PARENT, "a"), ":1\r\n");
+    bench->lose = lose_those_of_heir;
+    split(PARENT, HEIR_SLOT);
+    pass(1000);
+    assert_int_equal(node_shard(node_at(1), PARENT)->split.phase, SPLIT_DIVIDED);
+    for (struct machine *machine = bench_machine(bench, from); machine < bench->machines + CLUSTER; machine++)
+        machine->disk.capacity = disk_testing_bytes(&machine->disk) + machine->options.wal_segment_bytes / 2;
+    for (int writes = 0; !majority_is_full(); writes++) {
+        assert_true(writes < 2000);
+        pass(10);
+        if (!node_request_room(node_at(1), PARENT, false))
+            continue;
+        struct buffer *out = node_request_begin(node_at(1), PARENT, false);
+        size_t at = command_begin(out, OP_INCR, 0, 1);
+        assert_true(command_argument(out, span_string("b")));
+        command_end(out, at);
+        node_request_commit(node_at(1), PARENT, false, NODE_COOKIE_OWN);
+    }
+    pass(1000);
+    assert_true(majority_is_full());
+
+    bench->lose = NULL;
+    pass(10000);
+    assert_string_equal(increment(2, HEIR, "a"), ":2\r\n");
+    assert_int_equal(increment(3, PARENT, "b")[0], ':');
+    bench_free(bench);
+}
+
+static void a_split_ends_although_its_parent_has_filled_all_disks(void **state)
+{
+    (void)state;
+    fill_disks_before_heir_commits(1);
+}
+
+static void or_those_of_a_majority(void **state)
+{
+    (void)state;
+    fill_disks_before_heir_commits(2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -559,6 +615,8 @@ int main(void)
         cmocka_unit_test(an_heir_that_needs_a_twin_without_room_waits_for_more_memory),
         cmocka_unit_test(it_does_not_wait_for_a_node_that_is_lost_after_the_keys_are_dropped),
         cmocka_unit_test(a_member_that_sheds_keys_can_load_a_checkpoint),
+        cmocka_unit_test(a_split_ends_although_its_parent_has_filled_all_disks),
+        cmocka_unit_test(or_those_of_a_majority),
     };
     int failed = 0;
     for (const char *const *name = (const char *[]){"raft", "paxos", NULL}; *name != NULL; name++)

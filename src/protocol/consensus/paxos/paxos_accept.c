@@ -66,6 +66,14 @@ void paxos_learn(struct paxos *self, uint64_t commit)
     }
 }
 
+/* A later instance keeps the log of the state that it began with until it writes a checkpoint, and for that a slot must
+ * be chosen. So a full disk stores a small first proposal, as it stores promises. */
+static bool opens_instance(const struct paxos *self, const struct paxos_entry *entry)
+{
+    enum { SMALL_BYTES = 4096 };
+    return self->spec->instance > 0 && entry->slot == 1 && entry->bundle.size <= SMALL_BYTES;
+}
+
 /* Accepts one proposal. False: there is no room for it, nor for those after it. */
 static bool take_proposal(struct paxos *self, const struct event *event, const struct paxos_entry *entry,
                           struct paxos_ballot ballot, struct effects *out)
@@ -82,7 +90,7 @@ static bool take_proposal(struct paxos *self, const struct event *event, const s
     }
     paxos_make_room(self);
     if (!paxos_window_fits(&self->window, entry->slot) ||
-        !own_disk_takes(&self->disk, entry->bundle.size, event->now_ns))
+        !(opens_instance(self, entry) || own_disk_takes(&self->disk, entry->bundle.size, event->now_ns)))
         return false; /* the prefix tells the leader, and it sends the rest again */
     struct paxos_entry accepted = *entry;
     accepted.reported = 0;

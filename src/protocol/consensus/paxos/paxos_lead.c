@@ -77,6 +77,9 @@ void paxos_heartbeat(struct paxos *self, const struct event *event, struct effec
         paxos_become_follower(self, event, self->promised, 0, out);
         return;
     }
+    /* Updates are refused, but the log cannot be cut before a slot is chosen (opens_instance in paxos_accept.c). */
+    if (self->spec->instance > 0 && self->window.top == 0 && peers_room(&self->peers, self->disk.full).full_node != 0)
+        paxos_propose(self, event, (struct span){0}, 1, 0, out);
     peers_heartbeat(&self->peers, event->now_ns, out);
     self->lease.ask_due = true;
     effect_arm(out, PAXOS_SLOT, PAXOS_TIMER_HEARTBEAT, 0, event->now_ns + self->spec->tuning.heartbeat_ns);
@@ -184,7 +187,7 @@ void paxos_lead_turn(struct paxos *self, const struct event *event, struct effec
         choose_counted(self);
     paxos_read_beats(self, event, out);
     const struct pacing_bounds bounds = {self->now_ns, &self->spec->tuning, self->window.head,
-                                         self->checkpoints.send_from};
+                                         self->checkpoints.send_from, self->spec->instance > 0 ? 1 : 0};
     pacing_turn(&self->peers, &source, self, &bounds, out);
     lease_ask(&self->lease, &self->peers, self->promised.round, event, out);
 }

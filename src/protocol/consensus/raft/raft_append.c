@@ -206,8 +206,9 @@ void raft_lead_turn(struct raft *self, const struct event *event, struct effects
     if (self->peers.commit_due)
         commit_counted(self);
     raft_read_rounds(self, event, out);
-    const struct pacing_bounds bounds = {self->now_ns, &self->spec->tuning, self->log.head,
-                                         self->checkpoints.send_from};
+    uint64_t opening = self->commit > 0 ? 1 : self->term_first; /* opens_instance in raft_follow.c */
+    const struct pacing_bounds bounds = {self->now_ns, &self->spec->tuning, self->log.head, self->checkpoints.send_from,
+                                         self->spec->instance > 0 ? opening : 0};
     pacing_turn(&self->peers, &source, self, &bounds, out);
     lease_ask(&self->lease, &self->peers, self->term, event, out);
 }

@@ -30,7 +30,7 @@ void pacing_probe(struct peer *peer, uint64_t next)
 
 static bool wants_records(const struct turn *turn, const struct peer *peer)
 {
-    if (peer->full || peer->next < turn->bounds->send_from)
+    if ((peer->full && peer->match >= turn->bounds->opening) || peer->next < turn->bounds->send_from)
         return false; /* it has no room; or what it needs is about to go: it waits for what becomes of the checkpoint */
     if (peer->pace == PACE_PROBE)
         return turn->source->probe_sends && !peer->paused;

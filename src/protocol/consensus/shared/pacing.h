@@ -44,6 +44,7 @@ struct pacing_bounds {
     const struct tuning *tuning;
     uint64_t head;      /* first entry that is held */
     uint64_t send_from; /* entries before it may go at any moment: a checkpoint is under way */
+    uint64_t opening;   /* even a member with a full disk is sent entries until it has matched this mark */
 };
 
 /* Forgets what is known of what the member has; its pace is PROBE. */
