@@ -44,15 +44,15 @@ void reads_request(struct reads *reads, uint32_t leader, uint64_t first_number, 
         again(first_number, count, out);
 }
 
-/* What was out is gathered again, to be asked anew. */
+/* What was out is gathered again, to be asked anew. It stays before the later reads. */
 static void unfly(struct reads *reads, struct effects *out)
 {
-    for (uint32_t i = 0; i < reads->flying.count; i++) {
-        const struct reads_range *range = &reads->flying.list[i];
-        if (!list_add(&reads->gathered, range->first_number, range->count))
+    for (uint32_t i = 0; i < reads->gathered.count; i++) {
+        const struct reads_range *range = &reads->gathered.list[i];
+        if (!list_add(&reads->flying, range->first_number, range->count))
             again(range->first_number, range->count, out);
     }
-    reads->flying.count = 0;
+    list_move(&reads->gathered, &reads->flying);
 }
 
 void reads_leader_changed(struct reads *reads, uint32_t leader, struct effects *out)

@@ -183,6 +183,23 @@ static void only_the_question_that_is_out_is_answered(void **state)
     assert_true(first.number > second.number);
 }
 
+/* A front that has to repeat a read repeats the later ones too, but only if their answers come after its own. */
+static void reads_keep_their_order_under_another_leader(void **state)
+{
+    (void)state;
+    struct leader_read question;
+    reads_request(&reads, 2, 1, 1, &group.out);
+    reads_follow_turn(&reads, 2, AT(100), &group.out);
+    reads_request(&reads, 2, 2, 1, &group.out);
+    reads_leader_changed(&reads, 4, &group.out);
+    group_clear(&group);
+    reads_follow_turn(&reads, 4, AT(160), &group.out);
+    group_sent(&group, GROUP_READ, 4, &question);
+    reads_on_answer(&reads, &(struct leader_read_ack){.number = question.number, .mark = 1}, &group.out);
+    assert_int_equal(delivered(9), 1);
+    assert_true(group.list[0].deliver.first_number == 1 && group.list[0].deliver.count == 2);
+}
+
 static void without_a_leader_reads_go_back(void **state)
 {
     (void)state;
@@ -220,6 +237,7 @@ int main(void)
         test(a_follower_asks_one_question_at_a_time),
         test(a_late_answer_serves_only_reads_that_came_before_its_question),
         test(only_the_question_that_is_out_is_answered),
+        test(reads_keep_their_order_under_another_leader),
         test(without_a_leader_reads_go_back),
         test(more_runs_than_the_list_holds_go_back),
     };
