@@ -350,8 +350,7 @@ static bool may_go_on(struct span_wait *wait)
     if (connection->broken || (connection->ending && has_tried(wait))) {
         finish(wait, ANSWER_REFUSED, "ERR the connection ended while the command waited; it has had no effect");
     } else if (front->handover.leaves && has_tried(wait)) {
-        if (connection_slot(connection, wait->sequence)->meaning != MEANING_WITHDRAWN)
-            handover_withdraw(connection);
+        handover_withdraw(connection);
         finish(wait, ANSWER_REFUSED, "TRYAGAIN the node is being restarted; nothing was executed");
     } else if (wait->deadline_ns <= front->now_ns && has_tried(wait)) {
         time_out(wait);

@@ -4,8 +4,10 @@
  * then its client gets that answer, and nothing is asked again. */
 #include "base/number.h"
 #include "base/time.h"
+#include "front/block/span_words.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
+#include "node/node_copy.h"
 
 static void put_integer(struct buffer *out, int64_t value)
 {
@@ -59,7 +61,18 @@ static void put_timeout(const struct connection *connection, struct span text, i
     (void)reply_bulk(out, text);
 }
 
-/* For "$" and "+". The reader still waits, so no entry has come since it asked. */
+static bool means_newest(struct span id)
+{
+    return front_same(id, "$") || front_same(id, "+");
+}
+
+/* A copy that is still being filled would give an old id. */
+static bool has_copy(const struct connection *connection)
+{
+    return node_copy_index(connection->front->node, connection->caller.group, &(uint64_t){0});
+}
+
+/* The reader still waits, so no entry has come since it asked. */
 static void put_newest_id(const struct connection *connection, struct span key, struct buffer *out)
 {
     struct front *front = connection->front;
@@ -68,7 +81,7 @@ static void put_newest_id(const struct connection *connection, struct span key, 
     bool whole = command_begin(&front->other, OP_XREVRANGE, connection->caller.db | KV_FLAG_NO_TOUCH, 5) == 0;
     for (size_t i = 0; i < 5; i++)
         whole = whole && command_argument(&front->other, words[i]);
-    if (!whole)
+    if (!whole || !has_copy(connection))
         return;
     command_end(&front->other, 0);
     struct buffer reply = {.heap = front->heap}; /* front.value holds the answer that is being delivered */
@@ -100,7 +113,7 @@ static void put_stream_words(const struct connection *connection, struct span wo
     for (struct span pairs = words; argument_next(&pairs, &key) && argument_next(&pairs, &id);)
         copy_word(&words, out);
     while (argument_next(&keys, &key) && argument_next(&words, &id)) {
-        if (front_same(id, "$") || front_same(id, "+"))
+        if (means_newest(id))
             put_newest_id(connection, key, out);
         else
             (void)reply_bulk(out, id);
@@ -142,10 +155,72 @@ static void put_request(const struct connection *connection, struct command comm
     }
 }
 
+/* ---- a reader of streams at a node without a copy ---- */
+
+/* Puts the id into the reader's command. Returns whether it lacks further ids that may still come. */
+static bool take_newest_id(struct connection *connection, uint32_t place, struct span id)
+{
+    struct span_words words;
+    bool taken = span_words_read(&words, connection->front->heap, buffer_span(&connection->blocking)), lacks = false;
+    if (taken) {
+        words.keys[place].id = id;
+        buffer_clear(&connection->blocking);
+        taken = span_words_encode(&words, true, &connection->blocking);
+    }
+    for (uint32_t i = 0; taken && i < words.key_count; i++)
+        lacks |= means_newest(words.keys[i].id);
+    span_words_free(&words);
+    return lacks;
+}
+
+/* The reader is taken back only after these reads. If it still waits then, no entry has come before them either. */
+static void hear_newest_id(const struct ask *ask, const struct answer *answer)
+{
+    struct connection *connection = front_asker(ask->context, ask->waiter, &(uint32_t){0});
+    struct span id = answer->kind == ANSWER_VALUE ? resp_bulk(answer->bytes) : (struct span){0};
+    if (connection != NULL && connection->blocks && !connection->broken &&
+        (id.size == 0 || !take_newest_id(connection, (uint32_t)ask->note, id)))
+        front_untie(connection);
+}
+
+/* False: there is nothing to wait for. */
+static bool ask_newest_ids(struct connection *connection)
+{
+    struct front *front = connection->front;
+    struct buffer command = {.heap = front->heap};
+    struct span_words words;
+    bool whole = span_words_read(&words, front->heap, buffer_span(&connection->blocking)), asks = false;
+    for (uint32_t place = 0; whole && place < words.key_count; place++) {
+        if (!means_newest(words.keys[place].id))
+            continue;
+        words.keys[place].id = span_string("$");
+        buffer_clear(&command);
+        asks = whole = span_words_ask(&words, &words.keys[place], (struct span){0}, &command) &&
+                       ask_begin(&front->access,
+                                 &(struct ask){.group = connection->caller.group,
+                                               .read = true,
+                                               .command = buffer_span(&command),
+                                               .done = hear_newest_id,
+                                               .context = front,
+                                               .note = place,
+                                               .waiter = connection_cookie(connection, connection->tail - 1)});
+    }
+    span_words_free(&words);
+    buffer_free(&command);
+    return asks;
+}
+
+/* ---- taking a waiter back ---- */
+
 void handover_withdraw(struct connection *connection)
 {
-    connection_slot(connection, connection->tail - 1)->meaning = MEANING_WITHDRAWN;
-    front_untie(connection);
+    struct slot *slot = connection_slot(connection, connection->tail - 1);
+    if (slot->meaning == MEANING_WITHDRAWN)
+        return;
+    slot->meaning = MEANING_WITHDRAWN;
+    bool lacks_ids = slot->op == OP_XREAD && connection->span_wait == NULL && !has_copy(connection);
+    if (!lacks_ids || !ask_newest_ids(connection))
+        front_untie(connection);
     connection->front->access.handed_in = true;
 }
 

@@ -1,4 +1,4 @@
-/* A node hands over while its clients hold locks in a shard, at three whole nodes. */
+/* A node hands over while its clients hold locks or wait in a shard, at three whole nodes. */
 #include "front/handover/handover.h"
 #include "front/listen/listen_nodes_test.h"
 
@@ -71,6 +71,24 @@ static void a_shard_that_does_not_answer_is_given_up(void **state)
     assert_true(handover_rests(fronts[3]));
 }
 
+static void a_reader_keeps_its_positions_at_a_node_without_a_copy(void **state)
+{
+    (void)state;
+    struct connection *reader = connect_to(3);
+    split_first();
+    pass(3000);
+    plan(SHARD, 2);
+    pass(3000);
+    ask(writer, "XADD {s}1 5-5 f v", "$3 5-5");
+    ask(reader, "XREAD BLOCK 0 STREAMS {s}1 {s}2 {s}3 $ 7-7 +", "");
+    handover_leave(fronts[3]);
+    pass(100);
+    assert_true(handover_rests(fronts[3]));
+    assert_false(reader->broken);
+    struct span again = span_from(buffer_span(&reader->parser.rest), reader->parser.rest_at);
+    assert_true(front_glob(span_string("*{s}3\r\n$3\r\n5-5\r\n$3\r\n7-7\r\n$3\r\n0-0\r\n"), again));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -78,6 +96,7 @@ int main(void)
         TEST(and_that_of_a_node_without_a_copy),
         TEST(but_not_its_crash),
         TEST(a_shard_that_does_not_answer_is_given_up),
+        TEST(a_reader_keeps_its_positions_at_a_node_without_a_copy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
