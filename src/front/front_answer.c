@@ -15,7 +15,7 @@
 static void settle(struct connection *connection, const struct slot *slot, const struct answer *answer)
 {
     caller_answered(&connection->caller, slot->kind != SLOT_READ);
-    bool writes = slot->meaning == MEANING_WRITE || slot->meaning == MEANING_EXEC;
+    bool writes = (slot->meaning == MEANING_WRITE || slot->meaning == MEANING_EXEC) && !slot->only_reads;
     uint32_t group = slot->group != 0 ? slot->group : connection->caller.group;
     if (writes && answer->kind == ANSWER_VALUE &&
         (group != connection->last_write_group || answer->index > connection->last_write_index)) {

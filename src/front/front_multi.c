@@ -371,6 +371,8 @@ static enum front_outcome exec_over_shards(struct front_call *call)
     uint32_t pending = connection->pending;
     enum front_outcome outcome = whole ? tx_span_encoded(call, buffer_span(&command)) : no_memory(call);
     buffer_free(&command);
+    if (connection->pending > pending)
+        connection_slot(connection, connection->tail - 1)->only_reads = only_reads(transaction);
     if (connection->pending == pending || transaction->local_count == 0)
         front_multi_reset(connection);
     transaction->open = false;

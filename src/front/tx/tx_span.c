@@ -148,6 +148,7 @@ enum front_outcome tx_span_encoded(struct front_call *call, struct span command)
         return FRONT_DONE;
     }
     reserve_promise(connection, connection_slot(connection, sequence), reserve_share(connection));
+    connection_slot(connection, sequence)->only_reads = call->spec->kind == COMMAND_READ;
     const char *error = tx_span(connection, sequence, command);
     if (error == NULL) {
         front_submitted(connection, connection->caller.group, true);

@@ -1,7 +1,8 @@
 /* Guests at a replica, and their requests.
  *
  * A request stays in its line until the replica has room for it, so none is lost or overtaken. A replica that does not
- * lead drops requests, and names the leader instead. */
+ * lead drops requests, and names the leader instead. If it leads again before the guest has heard that, the session
+ * keeps later updates from overtaking the dropped ones. Reads have no session, so a later read breaks the line. */
 #include "base/array.h"
 #include "node/memory/first_grant.h"
 #include "node/node_members.h"
@@ -175,7 +176,7 @@ static void begin_line(struct guest *guest, const struct remote_ask *ask)
     guest->after = ask->after;
     guest->resumes = ask->resumes != 0;
     guest->insists = ask->insists != 0;
-    guest->is_open = false;
+    guest->is_open = guest->has_dropped = false;
     guest->again_ns = 0;
 }
 
@@ -297,7 +298,7 @@ static bool takes_requests(const struct guest *guest)
     return guest->insists || replica_leader(member) == member->node->options->id;
 }
 
-/* These return false if the replica has no room now. */
+/* These return false if the replica has no room now, or has broken the line. */
 static bool submit_updates(struct guest *guest, const struct bundle *bundle, struct span bytes)
 {
     struct member *member = guest->member;
@@ -333,6 +334,11 @@ static bool submit_reads(struct guest *guest, const struct bundle *bundle)
     const struct lane *lane = &guest->member->lanes[1];
     uint32_t group = guest->member->spec->group;
     uint64_t open = lane->next_number - lane->first_incomplete, number = bundle->first_number;
+    if (guest->has_dropped && bundle->first_number > bundle->first_incomplete) {
+        guest_refuse(guest, REFUSE_BROKEN);
+        return false;
+    }
+    guest->has_dropped = false;
     if (lane->awaits_order || (open > 0 && open + bundle->count > node->options->window))
         return false;
     struct command command;
@@ -390,7 +396,9 @@ void guests_submit(struct member *member)
             struct span rest = unit;
             guest->state_due |= !takes_requests(guest);
             any = true;
-            if (takes_requests(guest) && line_record_next(&rest, &record) && !submit(guest, &record))
+            bool has_record = line_record_next(&rest, &record);
+            guest->has_dropped |= has_record && record.kind == RECORD_READ && !takes_requests(guest);
+            if (has_record && takes_requests(guest) && !submit(guest, &record))
                 guest->again_ns = member->node->now_ns + AGAIN_MS * NS_PER_MS;
             else
                 line_take(&guest->line, unit);

@@ -91,9 +91,19 @@ static void hear_rows(struct remote *remote, const struct line_record *record)
     member_mirror_read(&remote->member, record->number, record->bytes, skipped);
 }
 
+/* The answer to a command that has waited gets the member's index, which WAIT then asks for. So that index must cover
+ * the entry that has served the command before the end of the unit does. */
+static void advance_for_ties(struct member *member, const struct line_record *record)
+{
+    uint64_t executed = record->kind == RECORD_REPLY ? record->index : record->index - 1;
+    if ((record->kind == RECORD_REPLY || record->kind == RECORD_ROWS) && executed > member->state_index)
+        member->state_index = executed;
+}
+
 static void hear_record(struct remote *remote, const struct line_record *record)
 {
     struct member *member = &remote->member;
+    advance_for_ties(member, record);
     switch ((enum record_kind)record->kind) {
     case RECORD_REPLY:
     case RECORD_PUSH:
@@ -126,8 +136,9 @@ static void hear_record(struct remote *remote, const struct line_record *record)
     }
 }
 
-/* A replica that has not reached the remote member's index tells only who leads, and says FLAG_LOST. */
-static void hear_state(struct remote *remote, const struct line_record *state)
+/* A replica that has not reached the remote member's index tells only who leads, and says FLAG_LOST. `after` is
+ * that index before the unit. */
+static void hear_state(struct remote *remote, const struct line_record *state, uint64_t after)
 {
     struct member *member = &remote->member;
     if ((state->flags & FLAG_LOST) == 0) {
@@ -135,7 +146,7 @@ static void hear_state(struct remote *remote, const struct line_record *state)
         remote->memory = (enum node_memory)(state->flags >> MEMORY_SHIFT & MEMORY_MASK);
         remote->wants = (uint8_t)(state->flags >> WANTS_SHIFT);
         remote->resumes = remote->wants != 0 && remote->phase != REMOTE_PREPARES;
-        if (state->who == remote->server || state->value > member->state_index)
+        if (state->who == remote->server || state->value > after)
             remote->lacking = 0;
         if (state->value > member->state_index)
             member->state_index = state->value;
@@ -155,10 +166,9 @@ static bool hears_more(const struct remote *remote)
 }
 
 /* The replica that it takes over from executes the earlier commands itself. */
-static bool is_news(const struct remote *remote, const struct line_record *record)
+static bool is_news(const struct remote *remote, const struct line_record *record, uint64_t after)
 {
-    return record->kind == RECORD_SEATS ||
-           (remote->phase != REMOTE_PREPARES && record->index > remote->member.state_index);
+    return record->kind == RECORD_SEATS || (remote->phase != REMOTE_PREPARES && record->index > after);
 }
 
 /* A line that does not resume begins at the replica's index, and nobody tells what was written before. Caches may have
@@ -177,10 +187,11 @@ void remote_hear_units(struct remote *remote)
     while (hears_more(remote) && line_unit(&remote->line, &unit)) {
         struct line_record record, state = {0};
         bool has_begun = remote->is_open;
+        uint64_t after = remote->member.state_index;
         for (struct span rest = unit; line_record_next(&rest, &record);) {
             if (record.kind == RECORD_STATE) {
                 state = record;
-            } else if (is_news(remote, &record)) {
+            } else if (is_news(remote, &record, after)) {
                 /* The first unit of an open line always has rows, and may have answers before them. */
                 if (!has_begun && record.kind != RECORD_SEATS)
                     tell_gap(remote);
@@ -190,7 +201,7 @@ void remote_hear_units(struct remote *remote)
         }
         member_mirror_flush(&remote->member);
         line_take(&remote->line, unit);
-        hear_state(remote, &state);
+        hear_state(remote, &state, after);
     }
 }
 
@@ -202,7 +213,7 @@ void remote_hear_journal(struct remote *remote, const struct member *replica)
         return;
     struct line_record record;
     struct span rest = buffer_span(&guests_of(replica)->journal);
-    while (guest_journal_next(guest, member->state_index, &rest, &record))
+    for (uint64_t after = member->state_index; guest_journal_next(guest, after, &rest, &record);)
         hear_record(remote, &record);
     member_mirror_flush(member);
     member->state_index = member_executed_index(replica);

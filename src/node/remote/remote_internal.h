@@ -202,6 +202,7 @@ struct guest {
     uint64_t last_line, after, version;
     uint64_t read_number; /* of its last read */
     bool is_open, resumes, insists, state_due, rows_due;
+    bool has_dropped; /* a read of this line, which it has not sent again */
     bool came_untied; /* none of its updates was executed before it came, so no news of its ties has gone unheard */
     int64_t again_ns; /* the replica had no room for its next request */
 };
