@@ -6,18 +6,17 @@
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
 #include "node/node_members.h"
+#include "node/node_stop.h"
 
 static const int64_t STEP_NS = NS_PER_S, ANSWERS_NS_MAX = 30 * NS_PER_S;
 
 static bool owes_answers(const struct real_host *host)
 {
-    struct node_group_status status;
     if (host->hands_over)
         return !handover_rests(host->front);
     /* The node asks for things itself too, which nobody waits for. */
     bool has_clients = front_counters(host->front)->clients > 0 || host->front_count > 1;
-    return has_clients && node_group_status(host->node, host->spec.group, &status) &&
-           status.pending_updates + status.pending_reads > 0;
+    return has_clients && node_awaits_answers(host->node);
 }
 
 static void enter(struct real_host *host, enum stop_step step, int64_t patience_ns)

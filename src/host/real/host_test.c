@@ -17,6 +17,7 @@
 #include "host/real/host.h"
 #include "host/real/port_testing.h"
 #include "host/real/socket.h"
+#include "node/node_leadership.h"
 
 enum { NODES = 3, TIMEOUT_S = 20, ANSWER_SIZE_MAX = 256 };
 
@@ -375,6 +376,63 @@ static void a_long_pipeline_is_answered_in_order(void **state)
     close(fd);
 }
 
+static bool leads_nothing(const struct real_host *host)
+{
+    uint32_t group;
+    for (uint32_t place = 0; node_group_number(real_host_node(host), place, &group); place++)
+        if (!node_is_led(real_host_node(host), group))
+            return false;
+    return true;
+}
+
+static bool has_updates(const struct real_host *host, uint32_t group)
+{
+    struct node_group_status status;
+    return node_group_status(real_host_node(host), group, &status) && status.pending_updates > 0;
+}
+
+/* The others stand still at first, so the answer cannot come before the node has had the chance to stop. */
+static void a_stop_waits_for_the_answers_of_every_group(void **state)
+{
+    struct cluster *cluster = *state;
+    static const char command[] = "SET stock:a 2\r\n";
+    char answer[ANSWER_SIZE_MAX];
+    for (int i = 0; i < NODES; i++)
+        start(cluster, i, true);
+    expect(cluster, 0, "SET a 1\r\n", "+OK\r\n");
+    int64_t end_ns = clock_monotone_ns() + TIMEOUT_S * NS_PER_S;
+    uint32_t stock;
+    while (!node_group_number(real_host_node(cluster->hosts[0]), 1, &stock)) {
+        ask(cluster, 0, "GROUP.CREATE stock PROTOCOL raft PREFIX stock:\r\n", answer);
+        assert_true(clock_monotone_ns() < end_ns);
+    }
+    for (int i = 0; i < NODES; i++) {
+        expect(cluster, i, "GET a\r\n", "$1\r\n1\r\n");
+        expect(cluster, i, "SET stock:a 1\r\n", "+OK\r\n");
+    }
+    int place = 0;
+    while (place < NODES - 1 && !leads_nothing(cluster->hosts[place]))
+        place++;
+    struct real_host *host = cluster->hosts[place];
+    int fd = dial(cluster->ports[place]);
+    run_all(cluster);
+    assert_int_equal(send(fd, "PING\r\n", 6, MSG_NOSIGNAL), 6);
+    assert_true(receive(cluster, fd, answer));
+    uint64_t before = front_counters(real_host_front(host))->bytes_in;
+    assert_int_equal(send(fd, command, sizeof command - 1, MSG_NOSIGNAL), sizeof command - 1);
+    while (front_counters(real_host_front(host))->bytes_in == before ||
+           (!has_updates(host, stock) && recv(fd, answer, 1, MSG_DONTWAIT | MSG_PEEK) < 0))
+        assert_true(real_host_run_once(host, 1));
+    int64_t patience_ends_ns = clock_monotone_ns() + NS_PER_S;
+    real_host_stop(host);
+    for (int pass = 0; real_host_run_once(host, 1); pass++)
+        for (int i = 0; i < NODES && pass > 10; i++)
+            assert_true(i == place || real_host_run_once(cluster->hosts[i], 1));
+    bool was_held_up = clock_monotone_ns() >= patience_ends_ns;
+    assert_true(recv(fd, answer, sizeof answer, MSG_DONTWAIT) > 0 || was_held_up);
+    close(fd);
+}
+
 #define HOST_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -390,6 +448,7 @@ int main(void)
         HOST_TEST(addresses_for_everybody_are_refused),
         HOST_TEST(a_half_closed_client_gets_its_answers),
         HOST_TEST(a_long_pipeline_is_answered_in_order),
+        HOST_TEST(a_stop_waits_for_the_answers_of_every_group),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "node/kernel/node_lane.h"
 #include "node/kernel/node_parts.h"
+#include "node/node_stop.h"
 
 enum { RING_FIRST = 4, MIB_A_SECOND = 32 /* at least */ };
 
@@ -83,6 +84,23 @@ bool node_request_room(const struct node *node, uint32_t group, bool read)
     }
     /* A new update would overtake the reads that await their order, and new reads could keep updates out for ever. */
     return !member->lanes[1].awaits_order && lane_has_room(member, &member->lanes[read]);
+}
+
+static bool awaits_answers(const struct member *member)
+{
+    const struct lane *updates = &member->lanes[0], *reads = &member->lanes[1];
+    return updates->first_incomplete < updates->next_number || reads->first_incomplete < reads->next_number;
+}
+
+bool node_awaits_answers(const struct node *node)
+{
+    bool awaits = false;
+    for (uint32_t i = 0; i < node->member_count; i++)
+        awaits |= awaits_answers(node->members[i]);
+    const struct member *remote;
+    FOR_PARTS_WITH(remote_at, for (uint32_t i = 0; (remote = part->remote_at(node, i)) != NULL; i++)
+                                  awaits |= awaits_answers(remote));
+    return awaits;
 }
 
 int64_t node_request_timeout_ns(const struct node *node)
