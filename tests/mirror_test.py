@@ -157,6 +157,47 @@ def a_side_that_was_away_is_not_taken_for_current(server):
     server.check()
 
 
+def an_old_copy_is_not_overwritten_from_a_side_that_was_emptied(server):
+    server.begin()
+    stale = server.folder / "stale"
+    server.mirror.rename(stale)
+    server.become("current", "away")
+    # Only some files go, because the loss of a segment that is being made would stop the node.
+    for name in (min(server.data.glob("log-*")).name, "identity", "mirror-state"):
+        (server.data / name).unlink()
+    until("it notices", lambda: "only current copy" in server.log.read_text())
+    stale.rename(server.mirror)
+    until("it has looked at the copy",
+          lambda: (side := sides_of(server.port)[1])["failures"] > 1 or "not overwritten" in side["reason"])
+    assert (server.mirror / "identity").exists()
+    server.kill()
+    shutil.rmtree(server.data)
+    server.accept_loss()
+    server.check()
+
+
+def a_full_side_gets_the_files_of_the_host_later(server):
+    small = server.folder / "small"
+    small.mkdir()
+    if not succeeds("mount", "-t", "tmpfs", "-o", "size=64m", "lockstep-test", small):
+        print("skipped: a full side, since no tmpfs can be mounted")
+        return
+    try:
+        server.mirror = small / "mirror"
+        server.begin()
+        with open(small / "ballast", "wb", buffering=0) as ballast, contextlib.suppress(OSError):
+            while True:
+                ballast.write(bytes(1 << 20))
+        assert ask(server.port, "BACKUP.MARK", "SAVED") == "OK"
+        assert [(side["state"], side["failures"]) for side in sides_of(server.port)] == [("current", 0)] * 2
+        (small / "ballast").unlink()
+        until("the mirror has the file", (server.mirror / "last-backup").exists)
+        assert (server.mirror / "last-backup").read_text() == (server.data / "last-backup").read_text()
+    finally:
+        server.kill()
+        succeeds("umount", "--lazy", small)
+
+
 def decay_on_both_sides_is_repaired(server):
     server.begin()
     assert ask(server.port, "SAVE") == "OK"
@@ -349,6 +390,7 @@ def devices_fail_under_load(server):
 
 
 CASES = [either_side_is_replaced_while_it_runs, a_side_that_was_away_is_not_taken_for_current,
+         an_old_copy_is_not_overwritten_from_a_side_that_was_emptied, a_full_side_gets_the_files_of_the_host_later,
          decay_on_both_sides_is_repaired, scrubbing_repairs_from_the_other_side,
          what_is_not_its_mirror_is_refused, a_member_with_one_side_begins_a_new_life,
          a_side_that_went_on_alone_and_was_overtaken_is_not_believed, recover_reads_either_side]

@@ -45,6 +45,7 @@ struct side {
     dev_t device;             /* of the directory that was opened last, or looked at since */
     ino_t inode;
     bool in_memory, gone_told;
+    bool lacks_files; /* it is current, but had no room for a file of the host; that is tried again at `retry_ns` */
     int64_t retry_ns, current_ns, repairs_told_ns;
     uint32_t retry_s;
     uint64_t repairs_told;
@@ -175,6 +176,7 @@ static void on_changed(void *context, unsigned place)
                                                       : RETRY_S_MAX;
         side->retry_ns = now_ns + side->retry_s * NS_PER_S;
         side->current_ns = 0;
+        side->lacks_files = false;
         side->reason_told[0] = '\0';
         tell_away(side);
     } else if (state == MIRROR_FILLING) {
@@ -228,6 +230,8 @@ static bool side_offer(struct side *side, char reason[MIRROR_REASON_SIZE])
     else if (side->place == 1 && side_has_stranger(side->path, stranger, sizeof stranger))
         snprintf(reason, MIRROR_REASON_SIZE, "it holds %s, and nothing is overwritten; empty it, and it is filled",
                  stranger);
+    else if (side_has_note(side->path) && !side_has_note(other_of(side)->path))
+        snprintf(reason, MIRROR_REASON_SIZE, "the other side has lost its files, so this old copy is not overwritten");
     else if (side_open(side, why, sizeof why) != OK)
         snprintf(reason, MIRROR_REASON_SIZE, "%.*s", MIRROR_REASON_SIZE - 1, why);
     if (side->disk == NULL || !mirror_attach(mirror, side->place, real_disk_door(side->disk)))
@@ -256,6 +260,30 @@ static void side_seek(struct side *side, int64_t now_ns)
         tell_away(side);
 }
 
+/* A lack of room or of descriptors passes, so it does not cost a current mirror its state. The data directory cannot
+ * wait like that: it becomes the host's home, and files are copied only from there. */
+static void side_copy_failed(struct side *side, const char *name, int error)
+{
+    char reason[MIRROR_REASON_SIZE];
+    bool passes = error == ENOSPC || error == EDQUOT || error == EMFILE || error == ENFILE;
+    side->lacks_files = passes && side->place == 1 && status_of(side)->state == MIRROR_CURRENT;
+    if (side->lacks_files) {
+        side->retry_ns = clock_monotone_ns() + NS_PER_S;
+        return;
+    }
+    snprintf(reason, sizeof reason, "%s cannot be copied to it: %s", name, strerror(error));
+    (void)mirror_lose(side->host->mirror->mirror, side->place, reason);
+}
+
+static void side_catch_up(struct side *side, int64_t now_ns)
+{
+    if (!side->lacks_files || now_ns < side->retry_ns)
+        return;
+    side->lacks_files = false;
+    if (status_of(other_of(side))->state == MIRROR_CURRENT && !side_copy_all(other_of(side)->path, side->path, true))
+        side_copy_failed(side, "the users or keys", errno);
+}
+
 static void on_tick(uv_timer_t *timer);
 
 static void tend(struct real_host *host)
@@ -268,6 +296,7 @@ static void tend(struct real_host *host)
             side_watch(side);
         else if (side->disk == NULL && side->closed == NULL)
             side_seek(side, now_ns);
+        side_catch_up(side, now_ns);
         tell_repairs(side, now_ns);
         filling |= status_of(side)->state == MIRROR_FILLING;
     }
@@ -298,14 +327,11 @@ static void on_tick(uv_timer_t *timer)
 
 void host_mirror_share(struct real_host *host, const char *name)
 {
-    char reason[MIRROR_REASON_SIZE];
     for (unsigned place = 0; host->mirror != NULL && place < MIRROR_SIDES; place++) {
-        const struct side *side = &host->mirror->sides[place];
-        if (side->path == host->home || status_of(side)->state == MIRROR_AWAY ||
-            side_copy_file(host->home, side->path, name))
-            continue;
-        snprintf(reason, sizeof reason, "the file %s cannot be copied to it: %s", name, strerror(errno));
-        (void)mirror_lose(host->mirror->mirror, place, reason);
+        struct side *side = &host->mirror->sides[place];
+        if (side->path != host->home && status_of(side)->state != MIRROR_AWAY &&
+            !side_copy_file(host->home, side->path, name))
+            side_copy_failed(side, name, errno);
     }
 }
 
