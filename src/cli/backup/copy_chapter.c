@@ -180,6 +180,14 @@ void copied_point_free(struct copied_point *point)
     *point = (struct copied_point){0};
 }
 
+/* A standby's file has only what was committed, so an index tells its age. A time may be a guess. */
+static bool is_later(const struct point *found, const struct point *best, bool in_file)
+{
+    if (found->count == 0 || best->count == 0)
+        return found->count > 0;
+    return in_file ? found->groups[0].index > best->groups[0].index : found->time_ns > best->time_ns;
+}
+
 /* Replaces `best` if those nodes have a later point in their streams, or else the one node in its file. */
 static void look_for_point(struct copied_point *best, struct node *const *nodes, uint32_t count,
                            const struct salvage *salvage, bool in_file)
@@ -202,7 +210,7 @@ static void look_for_point(struct copied_point *best, struct node *const *nodes,
     }
     if (!has_deliveries && found.survey.first != NULL && revival_status(found.survey.first).keyspace_ns != 0)
         found.survey.last.time_ns = revival_status(found.survey.first).keyspace_ns;
-    if (found.survey.last.count == 0 || found.survey.last.time_ns <= best->survey.last.time_ns) {
+    if (!is_later(&found.survey.last, &best->survey.last, in_file)) {
         copied_point_free(&found);
         return;
     }
@@ -215,13 +223,12 @@ bool copied_point_find(struct copied_point *out, struct node *const *nodes, uint
 {
     *out = (struct copied_point){0};
     look_for_point(out, nodes, count, salvage, false);
-    if (out->chapter != NULL)
-        return true;
     /* The chosen copy of one group may begin later than that of another ends. */
-    for (uint32_t i = 0; i < count; i++) {
-        if (count > 1)
-            look_for_point(out, nodes + i, 1, NULL, false);
+    bool tries_each = out->chapter == NULL && count > 1;
+    for (uint32_t i = 0; tries_each && i < count; i++)
+        look_for_point(out, nodes + i, 1, NULL, false);
+    /* Streams that have lost the last point may still have an old one, as from before a dropped group was created. */
+    for (uint32_t i = 0; i < count; i++)
         look_for_point(out, nodes + i, 1, NULL, true);
-    }
     return out->chapter != NULL;
 }

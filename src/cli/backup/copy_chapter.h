@@ -12,8 +12,8 @@ struct copied_point {
 };
 
 /* Takes each group from the node whose copy `salvage` chooses; with only one node that may be NULL. If those copies
- * have no point, it takes the latest that any one node has, also in a standby's file (node/backup/standby.h). False:
- * there is none. Ends the program if a copy cannot be read. */
+ * have no point, it takes the latest that any one node has. A later point in a standby's file (node/backup/standby.h)
+ * comes before both. False: there is none. Ends the program if a copy cannot be read. */
 bool copied_point_find(struct copied_point *out, struct node *const *nodes, uint32_t count,
                        const struct salvage *salvage);
 void copied_point_free(struct copied_point *point);

@@ -437,6 +437,84 @@ static void parts_in_doubt_must_be_settled(void **state)
     expect_tear(SAFEGUARD_FORMER_TRANSACTIONS);
 }
 
+/* ---- a group that is dropped while there are no rounds ---- */
+
+static void carry_only(struct world *world, struct line *line)
+{
+    char reply[SITE_ANSWER_SIZE];
+    (void)world;
+    while (line_hear(line, reply))
+        assert_int_not_equal(reply[0], '-');
+    (void)line_connects(line);
+}
+
+/* The streams still have the points from before that group was created. */
+static void judge_point_after_drop(struct node *standby)
+{
+    struct copied_point point;
+    assert_true(has_file(standby) && node_directory(standby)->count == 1);
+    assert_true(copied_point_find(&point, &standby, 1, NULL));
+    point.survey.first = survey_revive(point.chapter, &point.survey, 0);
+    assert_true(revival_has_key(&(struct survivors){.heap = heap}, point.survey.first, "kept"));
+    copied_point_free(&point);
+}
+
+/* One step in each second. */
+static void drop_without_rounds(struct world *world)
+{
+    struct line *line = sites.list[0].lines;
+    char why[NODE_WHY_SIZE];
+    sites.keeps_lines = true;
+    if (world->now_ns < run.again_ns + NS_PER_S)
+        return;
+    run.again_ns += NS_PER_S;
+    switch (run.again_ns / NS_PER_S) {
+    case 1:
+        assert_true(node_admit_replica(world->processes[0].node, &(struct seat){.node = STANDBY, .flags = SEAT_FOLLOWS},
+                                       &(struct replica){.node = STANDBY}, UNHEARD_COOKIE, why));
+        break;
+    case 3:
+        line_say(line, "GROUP.CREATE down PROTOCOL raft MEMBERS 3\n");
+        break;
+    case 5:
+        line_say(line, "GROUP.CREATE dropped PROTOCOL raft\n");
+        break;
+    case 7:
+        line_say(line, "SET kept 1\n");
+        break;
+    case 10:
+        world_do(world, &(struct plan_item){.kind = PLAN_CRASH, .node = 3, .duration_ns = PLAN_FOREVER});
+        break;
+    case 12:
+        line_say(line, "GROUP.DROP dropped\n");
+        break;
+    case 18:
+        judge_point_after_drop(world->processes[STANDBY - 1].node);
+        run.healed_ns = world->now_ns;
+        world_stop(world);
+    }
+}
+
+static void the_file_counts_although_the_streams_have_an_older_point(void **state)
+{
+    struct world_options options = sites_calm();
+    (void)state;
+    memset(&run, 0, sizeof run);
+    options.time_ns = 20 * NS_PER_S;
+    options.service = &kv_groups_service;
+    options.groups_max = GROUPS_MAX;
+    options.node_count = STANDBY;
+    options.founders = VOTERS;
+    options.followers = true;
+    heap = heap_create_system(64 << 20);
+    const struct sites_plot plot = {.serve = carry_only, .attend = drop_without_rounds, .is_alone = true};
+    sites_expect_sound("copy_chapter_test", options.seed, sites_run(options, plot));
+    heap_destroy_system(heap);
+    assert_true(run.healed_ns != 0);
+}
+
+/* ---- several voters ---- */
+
 static void judge_point_of_voters(const struct survivors *survivors)
 {
     struct node *const nodes[] = {survivors->salvage.list[0].node, survivors->salvage.list[1].node};
@@ -466,6 +544,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(without_the_file_it_is_lost_when_no_round_comes),
         cmocka_unit_test(the_ends_of_the_copies_are_no_point),
         cmocka_unit_test(parts_in_doubt_must_be_settled),
+        cmocka_unit_test(the_file_counts_although_the_streams_have_an_older_point),
         cmocka_unit_test(the_point_is_not_taken_from_a_deposed_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
