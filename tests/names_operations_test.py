@@ -6,7 +6,9 @@ import subprocess
 import tempfile
 
 from gateway_cluster import Up, run
+from support.cluster import Cluster
 from support.etcd import Client, NamesCluster, Refused, await_serving
+from support.ports import free_ports
 from support.program import PROGRAM
 from support.resp import ask
 from support.waiting import make_nodes_patient, until
@@ -15,7 +17,7 @@ from support.waiting import make_nodes_patient, until
 def keys(port, **fields):
     with Client(port) as client:
         found = client("Range", key=b"a", range_end=b"z", **fields)
-    return found["header"]["revision"], {kv["key"]: kv["value"] for kv in found["kvs"]}
+    return found["header"]["revision"], {kv["key"]: kv["value"] for kv in found.get("kvs", [])}
 
 
 def lease_outlasts_failover(cluster):
@@ -65,6 +67,31 @@ def is_raised_and_compacted(root, cluster):
         restored.kill()
 
 
+def revision_outlasts_its_group(folder):
+    """The only member of the group is lost."""
+    with Cluster(folder, "raft") as cluster:
+        first = cluster.nodes[0]
+        create = "GROUP.CREATE names PROTOCOL raft SERVICE names MEMBERS 3".split()
+        until("the group exists", lambda: "already" in str(ask(first.port, *create)))
+        until("the node has stored that", lambda: ask(first.port, "SAVE") == "OK")
+    root, port = os.path.join(folder, "emptied"), free_ports(1)
+    os.mkdir(root)
+    run("recover", first.data, "--former-nodes", "1,2,3", "--empty", "names", "--data", os.path.join(root, "data"),
+        "--nodes", "1")
+    emptied = Up(root, first.port, "--nodes", "1", "--etcd-port", str(port))
+    try:
+        await_serving(port)
+        revision, found = keys(port)
+        assert revision > 10**9 and not found, (revision, found)
+        with Client(port) as client:
+            assert client("Put", key=b"new", value=b"1")["header"]["revision"] == revision + 1
+            watch = client.stream("Watch")
+            watch.send(create={"key": b"kept", "start_revision": 6})
+            assert watch.hear()["created"] and watch.hear()["compact_revision"] == revision
+    finally:
+        emptied.kill()
+
+
 def main():
     make_nodes_patient()
     with tempfile.TemporaryDirectory() as folder, NamesCluster(folder) as cluster:
@@ -80,6 +107,8 @@ def main():
             subprocess.run([PROGRAM, *words, "--data", os.path.join(root, "data"), "--nodes", "1"], check=True)
             revisions.add(is_raised_and_compacted(root, cluster))
         assert len(revisions) == 2, "two new clusters share a revision"
+    with tempfile.TemporaryDirectory() as folder:
+        revision_outlasts_its_group(folder)
 
 
 if __name__ == "__main__":

@@ -18,6 +18,7 @@
 #include "host/real/promotion/promotion.h"
 #include "protocol/registry.h"
 #include "service/directory/directory_shards.h"
+#include "service/names/names.h"
 #include "service/registry.h"
 
 enum { WHY_SIZE = 512, SHARD_COPIES_MIN = 3 };
@@ -212,6 +213,25 @@ static void warn_of_command_limit(const char *name, const struct revival *reviva
                    name, (uint64_t)COMMAND_BYTES_DEFAULT >> 20);
 }
 
+/* Clients remember revisions, so a name service that has lost its keys must not begin at the first one again. */
+static void refound_empty_names(struct new_cluster *cluster, const struct directory_group *group)
+{
+    const struct group_origin *first = revival_status(cluster->first).origin;
+    struct archive_base base = {.origin = {.tag = first->tag,
+                                           .birth_level = first->birth_level,
+                                           .group = group->number,
+                                           .k = group->k,
+                                           .founder_count = group->member_count,
+                                           .protocol = protocol_find(group->protocol),
+                                           .service = service_find(group->service)}};
+    memcpy(base.origin.founders, group->members, sizeof base.origin.founders);
+    memcpy(base.origin.name, group->name, sizeof base.origin.name);
+    struct revival *revival = revival_create(&base, &backup_memory);
+    moving_require_memory(revival != NULL);
+    refound(cluster, group, revival);
+    revival_free(revival);
+}
+
 static void write_group(struct new_cluster *cluster, struct directory_group *group, struct revival *revival)
 {
     struct roster roster;
@@ -219,6 +239,8 @@ static void write_group(struct new_cluster *cluster, struct directory_group *gro
         seat_group(cluster, group);
         moving_say("group %s: begins empty, under %s on %" PRIu32 " of the nodes", group->name, group->protocol,
                    group->member_count);
+        if (group_has_stream(group) && strcmp(group->service, NAMES_SERVICE) == 0)
+            refound_empty_names(cluster, group);
         return;
     }
     warn_of_command_limit(group->name, revival);
