@@ -34,6 +34,10 @@ def check():
     run("shard", "pause")
     assert "no node is removed" in run("member", "remove", 3, 4, status=1)
     assert "draining" not in run("shard", "status"), "a refused removal has left a node drained"
+    until("a group of one", lambda: "already" in str(ask(PORT, *"GROUP.CREATE solo PROTOCOL raft MEMBERS 4".split())))
+    assert "no member left" in run("member", "remove", 4, status=1)
+    assert "draining" not in run("shard", "status"), "a group has refused the removal only after the drain"
+    until("it is dropped", lambda: "no group" in str(ask(PORT, "GROUP.DROP", "solo")))
     run("member", "drain", 4)
     assert all(shard["members"] == [1, 2, 3] for shard in shards())
     assert "no other node" in run("member", "drain", 3, status=1)

@@ -63,6 +63,8 @@ def check_votes(first, followers):
     reads(followers[3], "far:a", "1")
     until("node 6 is not listed", lambda: 6 not in standings(first))
     assert standings(first)[7] == "follower"
+    member(first, "replace", "6", "7")
+    assert standings(first)[7] == "follower", "the repeated command has given it a vote"
 
 
 def main():

@@ -98,6 +98,14 @@ static struct node_set without_followers(const struct census *census, const stru
     return rest;
 }
 
+/* When the command is repeated, the old node may have left, and nothing says any more that it was a follower. Had it
+ * voted, the new one would have its vote by now. */
+static bool passes_on_no_vote(const struct census *census, uint32_t old, uint32_t new)
+{
+    return census_is_follower(census, old) ||
+           (!takes_part(census_group(census, 0), old) && census_is_follower(census, new));
+}
+
 static void set_goal(struct pursuit *pursuit, const struct wish *wish, const struct listed_group *group)
 {
     bool meant = group->number == 0 || pursuit->group != NULL;
@@ -108,8 +116,8 @@ static void set_goal(struct pursuit *pursuit, const struct wish *wish, const str
         if (!meant && !takes_part(group, wish->named[i]))
             continue;
         node_set_add(&goal.go, wish->named[i]);
-        bool stays_voteless = group->number == 0 && census_is_follower(&pursuit->census, wish->named[i]);
-        if (wish->verb == REPLACE && !stays_voteless)
+        if (wish->verb == REPLACE &&
+            (group->number != 0 || !passes_on_no_vote(&pursuit->census, wish->named[i], wish->named[i + 1])))
             node_set_add(&goal.come, wish->named[i + 1]);
     }
     if (!meant && goal.k > group->k) /* one that was made to mask less stays so */
@@ -181,6 +189,18 @@ static bool enough_stay(struct pursuit *pursuit, const struct wish *wish, const 
                         wanted, staying);
 }
 
+/* A drain lets the balancer change the shards and `default`, so only the other groups can be checked before it. */
+static bool other_groups_accept(struct pursuit *pursuit, const struct wish *wish)
+{
+    const struct listed_group *group;
+    for (uint32_t i = 0; (group = pursuit_group(pursuit, i)) != NULL; i++)
+        if (group->number != 0 && !group->shard)
+            set_goal(pursuit, wish, group);
+    bool accepted = pursuit_check(pursuit);
+    pursuit->goal_count = 0;
+    return accepted;
+}
+
 /* Without this their shards would be left with fewer copies. That holds for a replacement too, since the new node may
  * have copies of them already. A node that has no shards is drained as well, so that it gets none before it has gone.
  */
@@ -193,7 +213,7 @@ static bool drain_leavers(struct pursuit *pursuit, const struct wish *wish)
         if (!census_is_up(census, wish->come.nodes[i]))
             return pursuit_fail(pursuit, "node %u is not up; start it with `lockstep server --join` first",
                                 wish->come.nodes[i]);
-    if (nodes->count > 1 && !enough_stay(pursuit, wish, &client))
+    if ((nodes->count > 1 && !enough_stay(pursuit, wish, &client)) || !other_groups_accept(pursuit, wish))
         return false;
     for (uint32_t i = 0; i < nodes->count; i++) {
         char number[16];
