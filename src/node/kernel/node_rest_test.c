@@ -269,6 +269,22 @@ static void a_group_is_dropped_while_it_rests(void **state)
     assert_answered(1, "+OK\r\n");
 }
 
+static void groups_rest_while_the_level_is_held_and_wake_when_it_rises(void **state)
+{
+    (void)state;
+    for (uint32_t id = 1; id <= NODES; id++) {
+        bench_machine(run.bench, id)->options.holds_level = true;
+        for (uint32_t group = 0; group <= GROUPS; group++)
+            node_member_of(node_at(id), group)->sessions.level = LEVEL_NEWEST - 1;
+    }
+    set(1, 1, "x");
+    assert_all_rest();
+    node_level_ask(node_at(1));
+    assert_all_rest();
+    for (uint32_t group = 0; group <= GROUPS; group++)
+        assert_int_equal(member_level(node_member_of(node_at(1), group)), LEVEL_NEWEST);
+}
+
 #define UNDER(test, protocol) {#test " (" protocol ")", test, begin, end, (void *)(uintptr_t)protocol}
 #define UNDER_BOTH(test) UNDER(test, "raft"), UNDER(test, "paxos")
 
@@ -285,6 +301,7 @@ int main(void)
         UNDER_BOTH(a_key_expires_on_time),
         UNDER_BOTH(a_follower_writes_a_checkpoint_and_keeps_its_leader),
         UNDER_BOTH(a_group_is_dropped_while_it_rests),
+        UNDER_BOTH(groups_rest_while_the_level_is_held_and_wake_when_it_rises),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -153,6 +153,12 @@ static int64_t member_level_next_ns(const struct member *member)
     return may_propose(member) ? proposal_of(member)->level_again_ns : INT64_MAX;
 }
 
+/* A group may rest while the cluster's level is held, since it cannot go ahead of the first. */
+static bool is_behind_first(const struct member *member)
+{
+    return may_propose(member) && member_level(member) < member_level(member->node->members[0]);
+}
+
 static void member_level_raise(struct member *member, const struct command *command)
 {
     struct span rest = command->arguments, argument;
@@ -202,7 +208,8 @@ const struct node_part level_part = {
     .node_state_size = sizeof(struct level_note),
     .member_state_size = sizeof(struct level_proposal),
     .on_member = {[MEMBER_PROPOSES] = member_level_turn},
-    .member_next_ns = member_level_next_ns,
+    .member_poll_ns = member_level_next_ns,
+    .busy = {[NEEDS_WAKING] = is_behind_first},
     .op_first = OP_LEVEL,
     .op_last = OP_LEVEL,
     .execute = execute,
