@@ -530,13 +530,13 @@ static void a_group_does_not_grow_ahead_into_memory_that_another_waits_for(void 
     ask(client, "SETRANGE a:k 1000000 x", ":1000001");
 }
 
-static void grant_to_default(uint32_t id, uint64_t bytes)
+static void grant_to(uint32_t group, uint32_t id, uint64_t bytes)
 {
-    const struct member *member = node_member_of(node_at(id), 0);
+    const struct member *member = node_member_of(node_at(id), group);
     struct memory_grant grant = member->memory->own;
     grant.bytes = bytes;
-    assert_true(member->service->grant(&grant, node_request_begin(node_at(id), 0, false)));
-    node_request_commit(node_at(id), 0, false, UNHEARD);
+    assert_true(member->service->grant(&grant, node_request_begin(node_at(id), group, false)));
+    node_request_commit(node_at(id), group, false, UNHEARD);
     pass(100);
 }
 
@@ -553,7 +553,7 @@ static void a_group_is_not_full_while_another_member_has_yet_to_lower_its_grant(
     const struct member *member = node_member_of(node_at(3), 0);
     ask(client, "SETRANGE a:first 100000 x", ":100001");
     for (uint32_t id = 1; id <= 2; id++)
-        grant_to_default(id, 1500000);
+        grant_to(0, id, 1500000);
     bench->lose = cuts_off_first;
     pass(3000);
     assert_true(member->memory->own.bytes < 10000 && member->memory->bound == 1500000);
@@ -571,11 +571,128 @@ static void a_group_does_not_wait_for_ever_for_members_that_do_not_have_it(void 
     struct connection *client = create_group_without_memory();
     ask(client, "SETRANGE a:first 100000 x", ":100001");
     for (uint32_t id = 1; id <= 2; id++)
-        grant_to_default(id, 1500000);
+        grant_to(0, id, 1500000);
     send_to(client, "SETRANGE a:k 1000000 x");
     pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS + 1200);
     hears(client, "-OOM *");
     ask(client, "SETRANGE a:k 300000 x", ":300001");
+}
+
+/* Each of the two groups has half of the memory, and uses none of it. */
+static struct connection *create_group_with_half(void)
+{
+    struct connection *client = create_group_everywhere(4 << 20);
+    for (uint32_t group = 0; group <= 1; group++)
+        for (uint32_t id = 1; id <= NODES; id++)
+            grant_to(group, id, 1000000);
+    return client;
+}
+
+static void of_two_groups_that_wait_for_the_same_memory_one_gets_it(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_with_half(), *other = connect_to(3);
+    send_to(client, "SETRANGE k 1400000 x");
+    send_to(other, "SETRANGE a:k 1400000 x");
+    pass(1900);
+    hears(client, ":1400001");
+    hears(other, "-OOM command not allowed*");
+}
+
+static void a_want_that_cannot_be_met_does_not_keep_memory_from_another_group(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_with_half(), *other = connect_to(3);
+    ask(other, "SETRANGE a:first 600000 x", ":600001");
+    send_to(client, "SETRANGE k 1700000 x");
+    send_to(other, "SETRANGE a:k 700000 x");
+    pass(1900);
+    hears(client, "-OOM command not allowed*");
+    hears(other, ":700001");
+}
+
+/* Node 3 grants `a` more than it wants, and then needs some of that for `default`. The other nodes answer `a` later. */
+static void a_node_does_not_take_back_its_answer_before_a_quorum_has_answered(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_everywhere(4 << 20), *other = connect_to(3);
+    for (uint32_t id = 1; id <= 2; id++) {
+        struct member_grant *grant = grant_of(node_member_of(node_at(id), 1));
+        grant->proposed.bytes = 0; /* as if its last proposal was lost */
+        grant->again_ns = bench->now_ns + id * 400 * NS_PER_MS;
+    }
+    ask(client, "SETRANGE a:k 800000 x", "");
+    send_to(other, "SETRANGE k 800000 x");
+    pass(1500);
+    hears(client, ":800001");
+    hears(other, ":800001");
+}
+
+static bool keeps_heir_from_third(struct bench *network, const struct header *header)
+{
+    return cuts_off_third(network, header) && header->group == 2;
+}
+
+static void a_group_is_not_full_while_a_twin_is_behind_a_finished_split(void **state)
+{
+    char why[NODE_WHY_SIZE];
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    for (uint32_t id = 1; id <= 2; id++) {
+        splitting_of(node_member_of(node_at(id), 0))->counts = true;
+        splitting_of(node_member_of(node_at(id), 0))->count_ns = bench->now_ns + NS_PER_S;
+    }
+    assert_true(node_shard_split(node_at(1), 0, 0, UNHEARD, why));
+    bench->lose = keeps_heir_from_third;
+    pass(500);
+    struct member *twin = node_at(3)->members[2];
+    splitting_of(twin)->rest_ns = splitting_of(twin)->piece_ns = INT64_MAX;
+    pass(5000);
+    assert_true(directory_is_sharded(node_directory(node_at(3))) && member_is_twin(twin));
+    assert_true(twin->memory->bound > 700000);
+    write_waits(client);
+    splitting_of(twin)->rest_ns = splitting_of(twin)->piece_ns = 0;
+    bench->lose = NULL;
+    write_succeeds(client);
+}
+
+static bool cuts_off_third_behind_checkpoint(struct bench *network, const struct header *header)
+{
+    return cuts_off_third(network, header) && node_member_of(node_at(3), 0)->checkpoint_index > 0;
+}
+
+static void a_member_that_adopts_a_smaller_checkpoint_frees_memory(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_without_memory(), *other = connect_to(1);
+    ask(client, "SETRANGE large 1500000 x", ":1500001");
+    bench->lose = cuts_off_third;
+    pass(3000);
+    ask(other, "DEL large", ":1");
+    grant_to(0, 1, 4096);
+    pass(3000);
+    for (uint32_t id = 1; id <= 2; id++) { /* they keep no entries for node 3 */
+        node_member_of(node_at(id), 0)->cutting.told = wal_next_position(node_at(id)->wal, 0);
+        node_checkpoint_ask(node_at(id), 0);
+    }
+    pass(500);
+    bench->lose = cuts_off_third_behind_checkpoint;
+    pass(1000);
+    const struct member *member = node_member_of(node_at(3), 0);
+    assert_true(node_at(3)->counters.adoptions == 1 && member->state_index == member->checkpoint_index);
+    ask(client, "SETRANGE a:k 1400000 x", ":1400001");
+    bench->lose = NULL;
+}
+
+/* For nodes 1 and 2, the grant that node 3 has lowered is nearly used up, and nothing else needs their memory. */
+static void members_that_lack_the_waiting_group_do_not_undo_a_lower_grant(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    ask(client, "SETRANGE large 800000 x", ":800001");
+    ask(client, "SETRANGE a:first 100000 x", ":100001");
+    ask(client, "SETRANGE a:second 700000 x", ":700001");
+    ask(client, "SETRANGE more 200000 x", ":200001");
 }
 
 /* ---- guests ---- */
@@ -872,6 +989,12 @@ int main(void)
         cmocka_unit_test_teardown(a_group_does_not_grow_ahead_into_memory_that_another_waits_for, tear_down),
         cmocka_unit_test_teardown(a_group_is_not_full_while_another_member_has_yet_to_lower_its_grant, tear_down),
         cmocka_unit_test_teardown(a_group_does_not_wait_for_ever_for_members_that_do_not_have_it, tear_down),
+        cmocka_unit_test_teardown(of_two_groups_that_wait_for_the_same_memory_one_gets_it, tear_down),
+        cmocka_unit_test_teardown(a_want_that_cannot_be_met_does_not_keep_memory_from_another_group, tear_down),
+        cmocka_unit_test_teardown(a_node_does_not_take_back_its_answer_before_a_quorum_has_answered, tear_down),
+        cmocka_unit_test_teardown(a_group_is_not_full_while_a_twin_is_behind_a_finished_split, tear_down),
+        cmocka_unit_test_teardown(a_member_that_adopts_a_smaller_checkpoint_frees_memory, tear_down),
+        cmocka_unit_test_teardown(members_that_lack_the_waiting_group_do_not_undo_a_lower_grant, tear_down),
         cmocka_unit_test_teardown(the_commands_of_a_guests_script_count_where_they_are_executed, tear_down),
         cmocka_unit_test_teardown(a_denial_in_a_guests_script_is_logged_at_the_clients_node, tear_down),
         cmocka_unit_test_teardown(only_the_memory_of_the_nodes_that_have_a_group_counts, tear_down),

@@ -17,6 +17,7 @@ struct member_grant {
     int64_t again_ns;             /* and when it may be repeated; 0: there was none in this start */
     uint64_t lower_to;            /* another group needs room, so this one is to get only so much; 0: no */
     uint64_t grows_at;            /* data of this size is worth looking for a larger grant */
+    uint64_t own_bytes;           /* this node's grant when it was last looked at */
     uint64_t frees_below;         /* another group lacks room, and may ask again when the data here is less; 0: no */
     uint64_t wanted_index;        /* of the want that is being answered, */
     int64_t wanted_ns;            /* since then */
@@ -116,6 +117,7 @@ void member_grant_before_clients(struct member *member);
 void member_grant_turn(struct member *member);
 void member_grant_checkpoint_begun(struct member *member);
 void member_grant_checkpoint_durable(struct member *member);
+void member_grant_loaded(struct member *member);
 
 /* What the data of all groups of the node may take; UINT64_MAX: there is no limit. */
 uint64_t node_data_share(const struct node *node);

@@ -22,6 +22,7 @@
 #include "node/kernel/node_overtake.h"
 #include "node/memory/first_grant.h"
 #include "node/memory/memory_rules.h"
+#include "node/node_maxmemory.h"
 #include "node/node_members.h"
 #include "service/directory/directory_shards.h"
 
@@ -158,10 +159,14 @@ static bool grants(const struct member *member)
            member->protocol->traits.one_log && member_level(member) >= LEVEL_BOUNDS;
 }
 
-/* What a group keeps when another one is short of room. */
+/* What a group keeps when another one is short of room. That includes a want which this node has granted, until a
+ * quorum has answered it, since the lower grant would count as a refusal. */
 static uint64_t needed_by(const struct member *member)
 {
-    return data_of(member) + data_of(member) / 32 + first_grant(member->node);
+    const struct service_memory *memory = member->memory;
+    bool is_promised = !memory->want_answered && own_grant(member) >= memory->wanted_bytes;
+    return larger(data_of(member) + data_of(member) / 32 + first_grant(member->node),
+                  is_promised ? memory->wanted_bytes : 0);
 }
 
 static void lower(struct member *member, uint64_t bytes)
@@ -192,10 +197,11 @@ static void fit_grants(struct node *node)
     uint64_t kept_of_1000 = beyond(node_data_budget(node), all - spare) * 875 / spare;
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member *member = node->members[i];
+        if (!grants(member))
+            continue;
         uint64_t unused = spare_of(member), bytes = member_granted(member) - unused + unused / 1000 * kept_of_1000;
         bytes = larger(bytes, needed_by(member));
-        if (grants(member) && bytes < own_grant(member) &&
-            bytes + unused / 16 + first_grant(node) < member_granted(member))
+        if (bytes < own_grant(member) && bytes + unused / 16 + first_grant(node) < member_granted(member))
             lower(member, bytes);
     }
 }
@@ -205,12 +211,29 @@ static bool is_wanting(const struct member *member)
     return member->memory->own.answers < member->memory->wanted_index;
 }
 
-/* A group that waits for memory itself keeps what it has, so that no two groups wait for each other. */
-static bool can_be_lowered(const struct member *member)
+/* Two groups that lack memory must not wait for each other. The one with the lower number keeps what it has, unless its
+ * want would not even fit beside the other groups' data. */
+static bool has_precedence(const struct member *member, const struct member *rival)
 {
     const struct service_memory *memory = member->memory;
-    return grants(member) &&
-           (!is_wanting(member) || memory->want_answered || available(member) >= memory->wanted_bytes);
+    const struct node *node = member->node;
+    return member->spec->group < rival->spec->group && is_wanting(member) && !memory->want_answered &&
+           available(member) < memory->wanted_bytes &&
+           memory->wanted_bytes + beyond(node_data_bytes(node), data_of(member)) <= node_data_budget(node);
+}
+
+/* Is it a member that only has to catch up before it votes, like a twin that is behind a finished split? A twin without
+ * room may have to wait for an operator. */
+static bool will_grant(const struct member *member)
+{
+    const struct group_spec *spec = member->spec;
+    return member->memory != NULL && member_learns(member) && spec_member_place(spec, spec->self) >= 0 &&
+           followed_by(member) == NULL && (!member->role->is_silent || node_twin_has_room(member->node, spec->group));
+}
+
+static bool can_be_lowered(const struct member *member, const struct member *wanting)
+{
+    return grants(member) ? !has_precedence(member, wanting) : will_grant(member);
 }
 
 /* The most that this group could be granted once the others are lowered. A twin is lowered along with its parent. */
@@ -222,10 +245,10 @@ static uint64_t attainable(const struct member *member)
         const struct member *other = node->members[i], *parent = followed_by(other);
         if (other == member)
             continue;
-        if (parent != NULL && parent != member && can_be_lowered(parent))
+        if (parent != NULL && parent != member && can_be_lowered(parent, member))
             others += smaller(held(other), larger(used_by(other), needed_by(parent)));
         else
-            others += can_be_lowered(other) ? smaller(held(other), needed_by(other)) : held(other);
+            others += can_be_lowered(other, member) ? smaller(held(other), needed_by(other)) : held(other);
     }
     return smaller(beyond(node_data_budget(node), others), share_of(member));
 }
@@ -248,9 +271,9 @@ static bool lower_others(const struct member *member, bool urgent)
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member *other = node->members[i];
         lowering |= lags_behind_parent(other, member);
-        if (other == member || !grants(other))
+        if (other == member || !grants(other) || has_precedence(other, member))
             continue;
-        uint64_t data = data_of(other), enough = urgent ? needed_by(other) : 2 * data + first;
+        uint64_t data = data_of(other), enough = larger(needed_by(other), urgent ? 0 : 2 * data + first);
         uint64_t tolerated = urgent ? enough + data / 32 : 4 * enough + node_data_share(node) / 16;
         bool has_spare = member_granted(other) > tolerated;
         bool was_larger = urgent && grant_of(other)->peak_bytes > enough + data / 32;
@@ -375,10 +398,11 @@ static bool lowering_is_pending(const struct member *member)
         const struct member *other = node->members[i];
         if (lags_behind_parent(other, member))
             return true;
-        if (other == member || !can_be_lowered(other))
+        if (other == member || !can_be_lowered(other, member))
             continue;
         uint64_t tolerated = needed_by(other) + data_of(other) / 32;
-        bool bound_will_fall = other->orderer == 0 || have_same_members(other->spec, member->spec);
+        bool bound_will_fall = other->orderer == 0 || member_learns(other) ||
+                               have_same_members(other->spec, member->spec);
         if ((bound_will_fall ? member_granted(other) : own_grant(other)) > tolerated ||
             (used_by(other) > tolerated && other->state_index > other->checkpoint_index))
             return true;
@@ -394,12 +418,13 @@ static void answer_want(struct member *member)
     bool lowering_suffices = most < wanted && attainable(member) >= wanted;
     /* A refusal would tell clients that the memory is full, so a wait that will end does not count. Clients have
      * deadlines of their own. */
-    if (lowering_suffices && lowering_is_pending(member))
+    bool is_pending = lowering_suffices && !member->memory->want_answered && lowering_is_pending(member);
+    if (is_pending)
         state->wanted_ns = now_ns;
     /* The other waits must end in an answer, since an open want also holds up all smaller ones. */
     int64_t patience_ns = lowering_suffices ? node_request_timeout_ns(member->node)
                                             : LOWERING_MS * NS_PER_MS + 4 * node_late_ns(member->node);
-    if (most < wanted && (lower_others(member, true) || catch_up_with_others(member)) &&
+    if (most < wanted && (lower_others(member, true) || is_pending || catch_up_with_others(member)) &&
         now_ns - state->wanted_ns < patience_ns) {
         state->next_ns = now_ns + LOOK_MS * NS_PER_MS;
         return;
@@ -420,11 +445,15 @@ static bool another_is_wanting(const struct member *member)
     return false;
 }
 
+static void put_off_growth(struct member *member)
+{
+    grant_of(member)->grows_at = data_of(member) + larger(data_of(member) / 16, first_grant(member->node) / 4);
+}
+
 static void grow_ahead(struct member *member)
 {
-    struct member_grant *state = grant_of(member);
-    uint64_t data = data_of(member), own = member->memory->own.bytes, bytes = ample(member, available(member));
-    state->grows_at = data + larger(data / 16, first_grant(member->node) / 4);
+    uint64_t own = member->memory->own.bytes, bytes = ample(member, available(member));
+    put_off_growth(member);
     if (another_is_wanting(member))
         return; /* this would take back what was just given up for that group */
     if (bytes > own + own / 4 && bytes <= available(member))
@@ -460,6 +489,9 @@ static void decide(struct member *member)
     const struct service_memory *memory = member->memory;
     bool outdated = is_outdated(member), wanted = is_wanting(member);
     uint64_t data = data_of(member), own = memory->own.bytes;
+    if (own < state->own_bytes)
+        put_off_growth(member); /* the group that needs this memory may be one that only another node has */
+    state->own_bytes = own;
     bool grows = data >= state->grows_at && data > own / 4 * 3 && own + share_of(member) / 64 < share_of(member);
     if (wanted && state->wanted_index != memory->wanted_index)
         note_want(member);
@@ -620,4 +652,11 @@ void member_grant_checkpoint_durable(struct member *member)
     grant_of(member)->peak_bytes = grant_of(member)->next_peak_bytes;
     member_surplus_saved(member);
     member->checkpoint_is_urgent = false;
+}
+
+/* A restart would now begin with this state, however much data there was before. */
+void member_grant_loaded(struct member *member)
+{
+    grant_of(member)->peak_bytes = grant_of(member)->next_peak_bytes = data_of(member);
+    member_surplus_loaded(member);
 }
