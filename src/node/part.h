@@ -186,8 +186,8 @@ struct node_part {
     void (*step_learner)(struct member *member, const struct event *event);
     /* True if there is no room for a request under that number, which names no hosted group. */
     bool (*is_full)(const struct node *node, uint32_t group);
-    /* Does the member's service get a voice for each update? Threads call it. */
-    bool (*has_voice)(const struct member *member);
+    /* The voice that the member's service gets for each update, or NULL. Threads call its `watches`. */
+    const struct voice *(*voice_of)(const struct member *member);
     /* The answer to a request that is tied to a connection; and the cookie under which its front waits for that. */
     void (*tie_answered)(struct member *member, uint64_t connection, const struct answer *answer);
     uint64_t (*tie_cookie)(const struct member *member, uint64_t connection);

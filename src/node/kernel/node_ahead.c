@@ -23,6 +23,7 @@ struct ahead {
     uint64_t index, next_read;
     int64_t tick_at_ns;
     struct random random;
+    struct voice voice; /* all zeros: it has none */
 
     struct buffer reply;
     struct buffer notes;
@@ -152,7 +153,7 @@ void member_ahead_take(struct member *member, bool read, uint64_t number, struct
 
 /* ---- a job, on any thread ---- */
 
-/* As the real voice answers a request that names no connection. A service that keeps quiet asks nothing else. */
+/* As the real voice answers a request that names no connection. */
 static bool hold_nobody(void *context, struct ticket *out)
 {
     (void)context, (void)out;
@@ -165,7 +166,15 @@ static bool listen_nobody(void *context, struct asker_id *out)
     return false;
 }
 
-static const struct voice mute = {.hold = hold_nobody, .listen = listen_nobody};
+/* A service that keeps quiet asks nothing else. The answer of `watches` changes only with commands that end a job. */
+static struct voice mute_voice(const struct member *member)
+{
+    const struct voice *real = parts_voice(member);
+    if (real == NULL)
+        return (struct voice){0};
+    return (struct voice){
+        .context = real->context, .hold = hold_nobody, .listen = listen_nobody, .watches = real->watches};
+}
 
 static bool may_execute(const struct ahead *ahead, const struct command *command)
 {
@@ -185,7 +194,7 @@ static bool execute(struct ahead *ahead, const struct delivery *delivery, uint64
                               .tally = &(struct service_tally){ahead, note_command, note_error, note_denial,
                                                                door_clock_ns, door_slow_ns, note_slow},
                               .notices_wanted = member->notices_wanted,
-                              .voice = !delivery->read && parts_give_voice(member) ? &mute : NULL};
+                              .voice = !delivery->read && ahead->voice.hold != NULL ? &ahead->voice : NULL};
     size_t refused = heap_refused(member->service_heap);
     buffer_clear(&ahead->reply);
     member->service->deliver(member->service_self, delivery, &out);
@@ -394,6 +403,7 @@ static bool prepare(struct node *node, uint32_t place, struct member *member)
     ahead->index = member_executed_index(member);
     ahead->tick_at_ns = member->tick_at_ns;
     ahead->random = member->random;
+    ahead->voice = mute_voice(member);
     ahead->next_read = ahead->taken = ahead->slow_bytes = 0;
     buffer_clear(&ahead->notes);
     copy_bundles(ahead);

@@ -127,10 +127,10 @@ static inline bool parts_block_ahead(const struct member *member, const struct b
     return false;
 }
 
-static inline bool parts_give_voice(const struct member *member)
+static inline const struct voice *parts_voice(const struct member *member)
 {
-    FOR_PARTS_WITH(has_voice, if (part->has_voice(member)) return true);
-    return false;
+    FOR_PARTS_WITH(voice_of, return part->voice_of(member));
+    return NULL;
 }
 
 static inline bool parts_forbid_checkpoint(struct member *member)

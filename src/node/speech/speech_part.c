@@ -45,6 +45,11 @@ static bool blocks_ahead(const struct member *member, const struct bundle *bundl
            !member_view_has(member, bundle->node, bundle->incarnation);
 }
 
+static const struct voice *voice_of(const struct member *member)
+{
+    return member_hears(member) ? &speech_of(member)->voice : NULL;
+}
+
 static bool save(const struct member *member, struct buffer *out)
 {
     return ledger_write(&speech_of(member)->ledger, out);
@@ -107,7 +112,7 @@ const struct node_part speech_part = {
     .save = save,
     .load = load,
     .digest = digest,
-    .has_voice = member_hears,
+    .voice_of = voice_of,
     .tie_answered = member_tie_answered,
     .tie_cookie = tie_cookie,
 };

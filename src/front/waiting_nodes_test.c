@@ -1,0 +1,60 @@
+/* Locks and waiting clients, where they meet threads and crashes, at three whole nodes. */
+#include "front/listen/listen_nodes_test.h"
+
+enum { SHARD = 1 };
+
+static void run_jobs(void *context, node_job *job, void *job_context, uint32_t count)
+{
+    (void)context;
+    for (uint32_t place = 0; place < count; place++)
+        job(job_context, place);
+}
+
+static void restart_all(int64_t down_ms, struct crew_door crew)
+{
+    for (uint32_t id = 1; id <= NODES; id++)
+        stop(id);
+    pass(down_ms);
+    for (uint32_t id = 1; id <= NODES; id++) {
+        bench_machine(bench, id)->options.crew = crew;
+        start(id, false);
+    }
+    bench_connect(bench, 1, 2);
+    join_third();
+    pass(3000);
+}
+
+static uint64_t executed_ahead(void)
+{
+    return node_counters(node_at(1))->executed_ahead + node_counters(node_at(2))->executed_ahead;
+}
+
+/* One of the two members serves node 3, and so executes its commands on the loop. The other one uses a job. */
+static void a_job_binds_a_lease_to_a_node_without_a_copy(void **state)
+{
+    (void)state;
+    restart_all(0, (struct crew_door){.run = run_jobs, .always = true});
+    struct connection *holder = connect_to(3);
+    split_first();
+    pass(3000);
+    plan(SHARD, 2);
+    pass(3000);
+    struct connection *other = connect_to(1);
+    ask(other, "LOCK.ACQUIRE first TTL 600000", ":*");
+    ask(holder, "SET k v", "+OK");
+    uint64_t before = executed_ahead();
+    ask(holder, "ONCE token LOCK.ACQUIRE second TTL 600000", ":*");
+    assert_true(executed_ahead() > before);
+    for (uint32_t id = 1; id <= 2; id++) {
+        struct connection *reader = connect_to(id);
+        ask(reader, "LOCK.INFO second", "* node :3 *");
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_job_binds_a_lease_to_a_node_without_a_copy),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
