@@ -51,10 +51,23 @@ static void a_job_binds_a_lease_to_a_node_without_a_copy(void **state)
     }
 }
 
+static void a_message_goes_to_no_client_from_before_a_crash_of_all_nodes(void **state)
+{
+    (void)state;
+    for (uint32_t id = 1; id <= NODES; id++)
+        send_to(connect_to(id), "QUEUE.GET jobs");
+    pass(100);
+    ask(writer, "QUEUE.PUT jobs only DELAY 2000 ATTEMPTS 1", ":1");
+    restart_all(3000, (struct crew_door){0});
+    struct connection *worker = connect_to(1);
+    ask(worker, "QUEUE.POLL jobs", "* $4 only :1 :1 *");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_job_binds_a_lease_to_a_node_without_a_copy),
+        TEST(a_message_goes_to_no_client_from_before_a_crash_of_all_nodes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -41,9 +41,14 @@ void member_view_enter(struct member *member, uint32_t node, uint64_t incarnatio
         return;
     struct row *row = ledger_open(&speech_of(member)->ledger, ROW_MEMBER, node, 0);
     bool restarted = row->value != 0 && row->value != incarnation;
-    if (row->value != incarnation && !rule_is_off(member->spec, ABLATION_FORMER_START_STAYS))
+    bool is_new = row->value != incarnation;
+    /* With the first news the service learns the time, and hands out what has become due during an outage. */
+    bool doubts_first = member_level(member) >= LEVEL_SHARDS;
+    if (restarted && doubts_first)
+        member_doubt_all(member);
+    if (is_new && !rule_is_off(member->spec, ABLATION_FORMER_START_STAYS))
         member_askers_leave(member, node, true);
-    if (restarted)
+    if (restarted && !doubts_first)
         member_doubt_all(member);
     member_doubt_end(member, node);
     member_warn_again(member);
