@@ -238,6 +238,10 @@ void member_hear(struct member *member, struct news news)
     struct service_out out = {
         .tick_at_ns = member->tick_at_ns, .voice = &speech_of(member)->voice, .notices_wanted = member->notices_wanted};
     out.built_max = member->node->answer_bytes_max;
+    if (!member->role->is_silent) { /* news may release a script that has waited */
+        out.log = &member->node->options->service_log;
+        out.tally = &member->node->doors[0].tally;
+    }
     news.level = speech_of(member)->delivery->level;
     news.index = speech_of(member)->delivery->index;
     news.time_ns = speech_of(member)->delivery->time_ns;

@@ -239,6 +239,8 @@ static void kv_hear(void *self, const struct news *news, struct service_out *out
 {
     struct kv *kv = self;
     kv->asked_here = false;
+    kv->log = out->log;
+    kv->tally = out->tally;
     prepare_answers(kv, news->level, out);
     kv_notices_begin(kv, out);
     kv->voice = out->voice;

@@ -325,6 +325,29 @@ static void test_waiters_leave_locked_keys_alone(void **state)
     expect_later(&home.clients, 3, "*2|$2|to|$1|f|");
 }
 
+static void note_op(void *last, uint16_t op, bool executed, bool failed)
+{
+    if (executed && !failed)
+        *(uint16_t *)last = op;
+}
+
+/* The tally of the delivery before may be gone by then: a job's is (node/kernel/node_ahead.h). */
+static void test_a_script_that_news_releases_is_counted_with_that_news(void **state)
+{
+    uint16_t op = 0;
+    struct service_out out = {.voice = &home.clients.voice,
+                              .tally = &(struct service_tally){.context = &op, .command = note_op}};
+    (void)state;
+    home.test->spec.self = 1;
+    expect_step(&home, "INCR n", ":1|", .id = 1, .flags = TX_FIRST, .lease_ms = PATIENCE_MS / 2);
+    await_line(&home, 1, "EVAL return(redis.call('FLUSHDB')) 0");
+    kv_test_pass(home.test, PATIENCE_MS / 2);
+    const struct news news = {.kind = NEWS_VIEW, .index = ++home.test->index, .time_ns = home.test->now_ns};
+    kv_service.hear(home.test->kv, &news, &out);
+    expect_later(&home.clients, 1, "+OK|");
+    assert_int_equal(op, OP_FLUSHDB);
+}
+
 static void test_once_records_nothing_of_waiting(void **state)
 {
     (void)state;
@@ -621,6 +644,7 @@ int main(void)
         TEST(test_a_step_that_meets_a_lock_half_way_has_done_nothing),
         TEST(test_a_script_that_is_undone_leaves_the_draft_before_it),
         TEST(test_waiters_leave_locked_keys_alone),
+        TEST(test_a_script_that_news_releases_is_counted_with_that_news),
         TEST(test_once_records_nothing_of_waiting),
         TEST(test_a_multi_whose_script_meets_a_lock_leaves_its_token_unused),
         TEST(test_a_guard_is_judged_when_its_command_has_its_turn),
