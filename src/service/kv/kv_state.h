@@ -149,6 +149,7 @@ struct kv_waiting {
     int64_t retry_ns;             /* when that waiter wants to be executed again; 0: at no certain time */
     uint64_t work_before;         /* of the pool, when the serving of waiters began */
     bool quiet;                   /* changes stir nothing */
+    uint64_t stopped_index;       /* of the last command in which a line stood still at a waiter that may be gone */
 };
 
 /* The answer that is being made (kv_answer.h). */

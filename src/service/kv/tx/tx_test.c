@@ -325,6 +325,25 @@ static void test_waiters_leave_locked_keys_alone(void **state)
     expect_later(&home.clients, 3, "*2|$2|to|$1|f|");
 }
 
+/* Two connections end together. The transaction runs out when the service hears of the first, and the second can then
+ * no longer be reached. */
+static void test_a_line_goes_on_behind_clients_that_leave_together(void **state)
+{
+    (void)state;
+    for (uint64_t client = 1; client <= 3; client++)
+        kv_waiters_ask(&home.clients, client, "BLPOP list 0");
+    expect_step(&home, "RPUSH list a", ":1|", .id = 1, .flags = TX_FIRST, .lease_ms = PATIENCE_MS / 2);
+    await_line(&home, 4, "RPUSH list b");
+    kv_test_pass(home.test, PATIENCE_MS / 2);
+    home.clients.doubted = 2;
+    for (uint64_t client = 1, index = home.test->index; client <= 2; client++) {
+        home.test->index = index;
+        kv_waiters_hear(&home.clients, (struct news){.kind = NEWS_LEFT, .left = {1, client}});
+    }
+    expect_later(&home.clients, 4, ":1|");
+    expect_later(&home.clients, 3, "*2|$4|list|$1|b|");
+}
+
 static void note_op(void *last, uint16_t op, bool executed, bool failed)
 {
     if (executed && !failed)
@@ -644,6 +663,7 @@ int main(void)
         TEST(test_a_step_that_meets_a_lock_half_way_has_done_nothing),
         TEST(test_a_script_that_is_undone_leaves_the_draft_before_it),
         TEST(test_waiters_leave_locked_keys_alone),
+        TEST(test_a_line_goes_on_behind_clients_that_leave_together),
         TEST(test_a_script_that_news_releases_is_counted_with_that_news),
         TEST(test_once_records_nothing_of_waiting),
         TEST(test_a_multi_whose_script_meets_a_lock_leaves_its_token_unused),

@@ -186,16 +186,23 @@ static bool meets_transaction(struct kv *kv, const struct waiter *waiter)
     return kv->tx.parts > 0 && command_open(waiter->command, &command) && tx_stops_waiter(kv, &command);
 }
 
-/* The line stands still at a waiter that may be gone, until NEWS_VIEW says whether it is; and at one that needs a key
- * of a transaction, until that ends. */
+static bool may_be_gone(struct kv *kv, const struct waiter *waiter)
+{
+    if (kv->voice->reaches(kv->voice->context, &waiter->ticket))
+        return false;
+    kv->waiting.stopped_index = kv->index;
+    return true;
+}
+
+/* The line stands still at a waiter that may be gone, until news says whether it is; and at one that needs a key of a
+ * transaction, until that ends. */
 static void serve_line(struct kv *kv, struct spot spot, uint8_t line)
 {
     struct waiter waiter = {0};
     while (kv_waiter_behind(kv, &spot, line, waiter.ticket.index, &waiter)) {
         spot = kv_store_find(kv, spot.db, spot.key);
         bool there = spot.entry != NULL && spot.entry->type == (line_is_of_queue(line) ? TYPE_QUEUE : waiter.type);
-        if (there == (line == LINE_NEEDS_KEY) || !kv->voice->reaches(kv->voice->context, &waiter.ticket) ||
-            meets_transaction(kv, &waiter))
+        if (there == (line == LINE_NEEDS_KEY) || may_be_gone(kv, &waiter) || meets_transaction(kv, &waiter))
             return;
         if (!execute_again(kv, &waiter) && line_is_of_queue(line))
             return;
@@ -269,11 +276,19 @@ void kv_wait_hand_back(struct kv *kv)
     }
 }
 
+/* One command can end several connections. A line may have stopped at this one when the service heard of the first. */
+static void leave(struct kv *kv, const struct waiter *waiter)
+{
+    if (kv->waiting.stopped_index == kv->index && (kv->level == 0 || kv->level >= LEVEL_SHARDS))
+        stir_keys(kv, waiter);
+    kv_waiter_remove(kv, waiter);
+}
+
 void kv_wait_hear(struct kv *kv, const struct news *news)
 {
     struct waiter waiter;
     if (news->kind == NEWS_LEFT && kv_waiter_of(kv, news->left, &waiter))
-        kv_waiter_remove(kv, &waiter);
+        leave(kv, &waiter);
     if (news->kind == NEWS_VIEW && kv->waiting.count > 0)
         kv->waiting.stirred_databases = UINT32_MAX;
 }
