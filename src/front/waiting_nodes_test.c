@@ -51,6 +51,21 @@ static void a_job_binds_a_lease_to_a_node_without_a_copy(void **state)
     }
 }
 
+/* No client has waited yet, so the group keeps no view of its nodes. */
+static void the_first_lease_of_a_group_ends_with_its_node(void **state)
+{
+    (void)state;
+    struct connection *holder = connect_to(3);
+    ask(holder, "ONCE token LOCK.ACQUIRE job TTL 600000", ":*");
+    pass(1000);
+    ask(writer, "LOCK.INFO job", "* node :3 *");
+    stop(3);
+    pass(8000);
+    ask(writer, "LOCK.ACQUIRE job TTL 1000", ":*");
+    start(3, false);
+    join_third();
+}
+
 static void a_message_goes_to_no_client_from_before_a_crash_of_all_nodes(void **state)
 {
     (void)state;
@@ -67,6 +82,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_job_binds_a_lease_to_a_node_without_a_copy),
+        TEST(the_first_lease_of_a_group_ends_with_its_node),
         TEST(a_message_goes_to_no_client_from_before_a_crash_of_all_nodes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

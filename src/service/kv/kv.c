@@ -316,7 +316,8 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     out->reports = kv->read_count > 0 || script_audit_is_due(&kv->audit);
     out->departed = kv->audit.departed;
     out->needs_voice = kv->tx.busy;
-    out->needs_voice |= kv->lease_due_ns != SERVICE_NO_TICK && kv->voice != NULL; /* leases end with their nodes */
+    if (kv->lease_due_ns != SERVICE_NO_TICK) /* leases end with their nodes */
+        out->needs_voice |= kv->voice != NULL || kv_leases_need_view(kv);
 }
 
 /* The voice is for waiters, and for the letters of transactions, whose commands are refused inside another. */

@@ -9,7 +9,7 @@ enum { RECORD_HEAD_SIZE = 17, RECORD_HEAD_SIZE_MAX = 33, LISTING_HEAD_SIZE = 5, 
 enum { FLAG_DETACHED = 1, FLAG_GOES_ON = 2 };
 enum { TTL_STEPS = 8, STEP_MS_MIN = 50, TICK_LATE_MS_MAX = 20 }; /* so much counts, since no tick is punctual */
 
-static const char LEASES[] = "leases", TOKEN[] = "token";
+static const char LEASES[] = "leases", TOKEN[] = "token", AWAITED[] = "awaited nodes";
 
 /* ---- names and tokens ---- */
 
@@ -275,6 +275,28 @@ void kv_leases_expire(struct kv *kv)
     }
 }
 
+static struct item_key node_key(uint32_t node)
+{
+    struct item_key key = {0};
+    item_key_add(&key, node, 4);
+    return key;
+}
+
+void kv_leases_await_node(struct kv *kv, uint32_t node)
+{
+    kv_row_put(kv, AWAITED, node_key(node), (struct span){0});
+}
+
+bool kv_leases_need_view(const struct kv *kv)
+{
+    return kv_row_count(kv, AWAITED) > 0;
+}
+
+bool kv_leases_node_is_awaited(const struct kv *kv, uint32_t node)
+{
+    return kv_leases_need_view(kv) && kv_row_get(kv, AWAITED, node_key(node), &(struct span){0});
+}
+
 static bool is_in_view(const struct news *news, uint32_t node)
 {
     for (uint32_t i = 0; i < news->view.count; i++)
@@ -288,10 +310,14 @@ void kv_leases_hear(struct kv *kv, const struct news *news)
 {
     if (news->kind != NEWS_VIEW)
         return;
+    for (uint32_t i = 0; i < news->view.count && kv_leases_need_view(kv); i++)
+        (void)kv_row_remove(kv, AWAITED, node_key(news->view.members[i].node));
     struct kv_row_walk walk = kv_row_walk(kv, LEASES, (struct item_key){0});
-    for (struct item listing; kv_row_next(&walk, &listing);)
-        if (listed_node(listing) != 0 && !is_in_view(news, listed_node(listing)))
+    for (struct item listing; kv_row_next(&walk, &listing);) {
+        uint32_t node = listed_node(listing);
+        if (node != 0 && !is_in_view(news, node) && !kv_leases_node_is_awaited(kv, node))
             end_listed(kv, listing);
+    }
 }
 
 bool kv_leases_have_prefix(const struct kv *kv, struct span prefix)

@@ -4,6 +4,7 @@
  *                                               i64 left and i64 step unless this step is the last, value
  *   leases                        due (8), token (8)  ->  u32 node, u8 database, name
  *   token                         one item, whose key is the last token (8)
+ *   "awaited nodes"               node (4)  ->  nothing
  *
  * A name without leases takes no memory. So one sequence of tokens serves all names; and since a token is at least the
  * agreed time in microseconds, it also rises where that item has gone back or is lost: after a restore from a backup,
@@ -68,5 +69,10 @@ bool kv_lease_find(const struct lock *lock, uint64_t token, struct lease *out);
 /* Adds it, or replaces that of the same token. */
 void kv_lease_store(const struct lock *lock, const struct lease *lease);
 void kv_lease_end(const struct lock *lock, const struct lease *lease);
+
+/* A group keeps no view of its nodes until the service needs one. A node that takes a lease before that is *awaited*:
+ * its leases count as bound only from the first view that it is in. */
+void kv_leases_await_node(struct kv *kv, uint32_t node);
+bool kv_leases_node_is_awaited(const struct kv *kv, uint32_t node);
 
 #endif

@@ -42,6 +42,7 @@ static bool read_wait(struct kv_call *call, const char *usage, int64_t *wait_ms)
 struct claim {
     struct lease lease; /* without token and node */
     int64_t wait_ms;
+    bool has_waited; /* then WAIT is passed over, since its range shrinks with time */
 };
 
 enum claim_option { OPTION_TTL, OPTION_WAIT, OPTION_PERMITS, OPTION_VALUE, OPTION_SHARED, OPTION_DETACHED, OPTIONS };
@@ -51,8 +52,10 @@ static bool read_option(struct kv_call *call, enum claim_option option, struct c
     int64_t permits;
     if (option == OPTION_TTL)
         return read_ttl(call, &claim->lease.time);
-    if (option == OPTION_WAIT)
-        return kv_wait_milliseconds(call, kv_call_next(call), &claim->wait_ms);
+    if (option == OPTION_WAIT) {
+        struct span text = kv_call_next(call);
+        return claim->has_waited || kv_wait_milliseconds(call, text, &claim->wait_ms);
+    }
     if (option == OPTION_VALUE)
         return (claim->lease.value = kv_call_next(call)).size <= LOCK_VALUE_SIZE_MAX ||
                refuse(call, "ERR the VALUE of a lease is over the limit of 4096 bytes");
@@ -62,13 +65,13 @@ static bool read_option(struct kv_call *call, enum claim_option option, struct c
     return true;
 }
 
-static bool read_claim(struct kv_call *call, struct claim *claim)
+static bool read_claim(struct kv_call *call, bool has_waited, struct claim *claim)
 {
     static const char *const words[OPTIONS] = {"TTL", "WAIT", "PERMITS", "VALUE", "SHARED", "DETACHED"};
     static const char usage[] = "ERR syntax error; it is LOCK.ACQUIRE name TTL ms [WAIT ms] [PERMITS n | SHARED] "
                                 "[VALUE text] [DETACHED]";
     bool given[OPTIONS] = {false};
-    *claim = (struct claim){.lease.permits = 1, .wait_ms = DOES_NOT_WAIT};
+    *claim = (struct claim){.lease.permits = 1, .wait_ms = DOES_NOT_WAIT, .has_waited = has_waited};
     while (kv_call_more(call)) {
         enum claim_option option = (enum claim_option)kv_argument_place(kv_call_next(call), words, OPTIONS);
         bool takes_argument = option < OPTION_SHARED;
@@ -152,12 +155,18 @@ static bool has_permit(const struct lock *lock, uint32_t permits)
 
 /* Only members, and the nodes that use a shard, are in views: nobody knows when a gateway is gone. The state says
  * whether this is a shard, and not the specification, since a twin must execute its parent's log as the parent does. */
-static void bind_to(const struct kv *kv, uint32_t node, struct lease *lease)
+static void bind_to(struct kv *kv, uint32_t node, struct lease *lease)
 {
-    bool is_shard = kv->shard.has_range && kv->shard.group != 0;
-    bool is_watched = kv->voice != NULL && (spec_member_place(kv->spec, node) >= 0 ||
-                                            (is_shard && kv->voice->watches(kv->voice->context, node)));
-    lease->node = !lease->detached && is_watched ? node : 0;
+    bool is_member = spec_member_place(kv->spec, node) >= 0, is_shard = kv->shard.has_range && kv->shard.group != 0;
+    lease->node = 0;
+    if (lease->detached || (!is_member && !is_shard))
+        return;
+    if (kv->voice != NULL) {
+        lease->node = is_member || kv->voice->watches(kv->voice->context, node) ? node : 0;
+    } else if (kv->level == 0 || kv->level >= LEVEL_SHARDS) {
+        kv_leases_await_node(kv, node);
+        lease->node = node;
+    }
 }
 
 static void grant(struct kv_call *call, const struct lock *lock, struct lease lease, uint32_t node)
@@ -172,7 +181,7 @@ void kv_lock_acquire(struct kv_call *call)
 {
     struct lock lock;
     struct claim claim;
-    if (!kv_lock_read(call, &lock) || !read_claim(call, &claim))
+    if (!kv_lock_read(call, &lock) || !read_claim(call, false, &claim))
         return;
     if (!next_in(&lock, LINE_CLAIMS, &(struct waiter){0}) && has_permit(&lock, claim.lease.permits))
         grant(call, &lock, claim.lease, call->kv->audit.origin);
@@ -186,7 +195,7 @@ static void serve_claims(struct kv_call *call, const struct lock *lock)
     struct claim claim;
     for (struct waiter waiter = {0}; next_in(lock, LINE_CLAIMS, &waiter) && is_there(call->kv, &waiter);) {
         call->rest = arguments_of(&waiter);
-        if (!read_claim(call, &claim) || !has_permit(lock, claim.lease.permits))
+        if (!read_claim(call, true, &claim) || !has_permit(lock, claim.lease.permits))
             return;
         grant(call, lock, claim.lease, waiter.ticket.asker.node);
         dismiss(call, &waiter);
@@ -238,7 +247,7 @@ static void answer_lease(struct kv_call *call, const struct lease *lease)
     (void)reply_map(call->reply, 4);
     answer_field(call, "token", (int64_t)lease->token);
     answer_field(call, "ttl", left_ns / NS_PER_MS);
-    answer_field(call, "node", lease->node);
+    answer_field(call, "node", kv_leases_node_is_awaited(call->kv, lease->node) ? 0 : lease->node);
     kv_call_bulk(call, span_string("value"));
     kv_call_bulk(call, lease->value);
 }

@@ -27,6 +27,8 @@ void kv_leases_expire(struct kv *kv);
 /* These look at all leases. The first ends those that are bound to a node outside a view. */
 void kv_leases_hear(struct kv *kv, const struct news *news);
 bool kv_leases_have_prefix(const struct kv *kv, struct span prefix);
+/* True while a node that has taken a lease has not been in any view. */
+bool kv_leases_need_view(const struct kv *kv);
 /* Until they are renewed, all leases end by their time alone. */
 void kv_leases_unbind_all(struct kv *kv);
 /* Drops the leases of names that belong to another shard. */

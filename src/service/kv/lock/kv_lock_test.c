@@ -285,6 +285,30 @@ static void test_a_lease_ends_with_the_node_that_took_or_renewed_it(void **state
     expect_part("LOCK.INFO gateway", "node|:0|");
 }
 
+static void test_a_lease_from_before_any_view_waits_for_its_node_to_enter(void **state)
+{
+    (void)state;
+    t->voice = NULL;
+    t->origin = 3;
+    expect(t, "LOCK.ACQUIRE a TTL 500", ":" T(0) "|");
+    view(2, 1);
+    expect_part("LOCK.INFO a", "node|:0|");
+    view(3, 1);
+    expect_part("LOCK.INFO a", "node|:3|");
+    view(2, 1);
+    expect(t, "LOCK.INFO a", FREE);
+}
+
+/* A moment later, that timeout would be out of range. */
+static void test_the_longest_wait_does_not_stop_the_line(void **state)
+{
+    (void)state;
+    expect(t, "LOCK.ACQUIRE a TTL 50", ":" T(0) "|");
+    kv_waiters_ask(&clients, 1, "LOCK.ACQUIRE a TTL 50 WAIT 9223370336854775807");
+    pass(50);
+    expect_later(&clients, 1, ":1700000000050000|");
+}
+
 static void test_bad_arguments_and_a_low_level_change_nothing(void **state)
 {
     static const char *const wrong[][2] = {
@@ -382,6 +406,8 @@ int main(void)
         TEST(test_observers_hear_of_each_leader),
         TEST(test_a_barrier_opens_when_all_are_there),
         TEST(test_a_lease_ends_with_the_node_that_took_or_renewed_it),
+        TEST(test_a_lease_from_before_any_view_waits_for_its_node_to_enter),
+        TEST(test_the_longest_wait_does_not_stop_the_line),
         TEST(test_bad_arguments_and_a_low_level_change_nothing),
         TEST(test_what_is_undone_leaves_no_trace),
         TEST(test_tokens_rise_when_the_state_goes_back),
