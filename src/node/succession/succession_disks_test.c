@@ -42,6 +42,55 @@ static void allow_checkpoints(uint32_t id)
     bench_machine(bench, id)->disk.door.submit = submit_with_room;
 }
 
+/* ---- a restart between a full disk and the checkpoint that would have cut the log ---- */
+
+/* The disks from that node on have room for checkpoints, but not for another segment. */
+static void fill_disks_and_restart(uint32_t from)
+{
+    enum { CLUSTER = 3 };
+    prepare(CLUSTER);
+    for (uint32_t id = 1; id <= CLUSTER; id++) {
+        bench_machine(bench, id)->spec.tuning.log_entries_max = 1024;
+        bench_machine(bench, id)->spec.first = 1;
+    }
+    found();
+    for (uint32_t id = from; id <= CLUSTER; id++) {
+        struct machine *machine = bench_machine(bench, id);
+        machine->disk.capacity = disk_testing_bytes(&machine->disk) + machine->options.wal_segment_bytes / 2;
+        fail_checkpoints(id);
+    }
+    while (node_log_room(node_at(CLUSTER)) > 0)
+        add(1, 1);
+    pass(200);
+    for (uint32_t id = from; id <= CLUSTER; id++) {
+        assert_int_equal(node_log_room(node_at(id)), 0);
+        machine_stop(bench_machine(bench, id));
+        allow_checkpoints(id);
+    }
+    if (from == CLUSTER)
+        add(1, 3);
+    for (uint32_t id = from; id <= CLUSTER; id++)
+        start(id, false);
+    pass(15000);
+    for (uint32_t id = from; id <= CLUSTER; id++) {
+        assert_true(node_log_room(node_at(id)) > 0);
+        assert_votes(id, 0);
+    }
+    add(CLUSTER, 1);
+}
+
+static void a_follower_that_starts_with_a_full_disk_cuts_its_log(void **state)
+{
+    (void)state;
+    fill_disks_and_restart(3);
+}
+
+static void so_does_a_whole_cluster(void **state)
+{
+    (void)state;
+    fill_disks_and_restart(1);
+}
+
 /* ---- a checkpoint that overtakes the log ---- */
 
 static int submit_without_room_for_log(struct disk *disk, const struct disk_request *request)
@@ -421,6 +470,8 @@ static void and_without_the_plan_that_dismissed_a_learner(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_follower_that_starts_with_a_full_disk_cuts_its_log, tear_down),
+        cmocka_unit_test_teardown(so_does_a_whole_cluster, tear_down),
         cmocka_unit_test_setup_teardown(a_learners_checkpoint_does_not_make_its_log_look_damaged, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_member_is_filled_although_the_leaders_checkpoint_is_damaged, set_up,
                                         tear_down),

@@ -70,8 +70,7 @@ void paxos_learn(struct paxos *self, uint64_t commit)
  * be chosen. So a full disk stores a small first proposal, as it stores promises. */
 static bool opens_instance(const struct paxos *self, const struct paxos_entry *entry)
 {
-    enum { SMALL_BYTES = 4096 };
-    return self->spec->instance > 0 && entry->slot == 1 && entry->bundle.size <= SMALL_BYTES;
+    return self->spec->instance > 0 && entry->slot == 1 && entry->bundle.size <= PAXOS_OPENING_BYTES_MAX;
 }
 
 /* Accepts one proposal. False: there is no room for it, nor for those after it. */

@@ -30,6 +30,8 @@ enum {
     PAXOS_ROOM_RESERVED = 8,     /* slots of the window that a leader leaves free */
 };
 
+enum { PAXOS_OPENING_BYTES_MAX = 4096 }; /* of the bundle in a later instance's first slot, which a full disk stores */
+
 #define PAXOS_REPORTED_ALL UINT64_MAX
 
 /* What check() saw last. */

@@ -34,7 +34,11 @@ static enum intake_load load(void *member)
 static void append(void *member, const struct event *event, struct span bundle, uint32_t count, uint32_t origin,
                    struct effects *out)
 {
-    paxos_propose(member, event, bundle, count, origin, out);
+    struct paxos *self = member;
+    /* The first slot must fit on a full disk (opens_instance in paxos_accept.c), so a no-op precedes a large bundle. */
+    if (self->spec->instance > 0 && self->window.top == 0 && bundle.size > PAXOS_OPENING_BYTES_MAX)
+        paxos_propose(self, event, (struct span){0}, 1, 0, out);
+    paxos_propose(self, event, bundle, count, origin, out);
 }
 
 /* The slot whose commands end at or after `index`; what lies before the window is chosen and was stored everywhere. */

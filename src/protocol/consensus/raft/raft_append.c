@@ -5,8 +5,9 @@
  * in the table, in runs of consecutive positions.
  *
  * Invariants. A leader never cuts its log (RAFT-2). Only entries of the own term are committed by counting (3.6.2); a
- * no-op begins each term so that there is one. Deviation: the commit index is pushed at once to the member whose client
- * waits for it, to all when it is the group's own client; the others learn it with the next message. */
+ * no-op begins each term so that there is one. Deviations: the commit index is pushed at once to the member whose
+ * client waits for it, to all when it is the group's own client; the others learn it with the next message. While full
+ * disks keep the no-op from a majority, earlier entries are committed if all members have them. */
 #include "protocol/consensus/raft/raft_internal.h"
 
 enum { RAFT_ENTRY_HEAD_SIZE = 36 }; /* encoded fields before the bundle */
@@ -107,13 +108,26 @@ static uint64_t before_held(const struct raft *self, uint64_t index)
     return index;
 }
 
+/* Full disks may have no room for the no-op, or for what precedes it, until their logs are cut, and only committed
+ * entries can be cut. What every member has confirmed in this term is in the log of every later leader, whatever its
+ * own term is. A member in doubt (refill.h) may have lost it again, but the stored no-op keeps that member from being
+ * elected by all. */
+static uint64_t committed_without_room(const struct raft *self)
+{
+    const struct peers *peers = &self->peers;
+    if (peers_room(peers, self->disk.full).full_node == 0 || peers->list[peers->self_place].match < self->term_first)
+        return 0;
+    return quorum_reached(&peers->match_quorum, peers->count);
+}
+
 /* Thesis 3.6.2 and figure 3.7: counting replicas commits entries of the own term only, earlier ones with them. */
 static void commit_counted(struct raft *self)
 {
     uint64_t matched = peers_matched(&self->peers), index = before_held(self, matched);
     self->peers.commit_due = index < matched;
-    bool own_term = index >= self->term_first || raft_ablated(self, RAFT_ABLATION_COMMIT_OLD_TERM);
-    if (index <= self->commit || !own_term)
+    if (index < self->term_first && !raft_ablated(self, RAFT_ABLATION_COMMIT_OLD_TERM))
+        index = committed_without_room(self);
+    if (index <= self->commit)
         return;
     self->commit = index;
     for (; self->committed < self->log.tail; self->committed++) {
@@ -157,11 +171,10 @@ static struct pacing_run run_from(const struct raft *self, uint64_t first)
     return run;
 }
 
-static struct pacing_run send_records(void *member, uint64_t first, const uint32_t *to, uint32_t count,
-                                      struct effects *out)
+/* An APPEND that fits a log which agrees up to the entry before `first`. It has no records yet. */
+static struct effect_send *send_append(const struct raft *self, uint64_t first, const uint32_t *to, uint32_t count,
+                                       struct effects *out)
 {
-    struct raft *self = member;
-    struct pacing_run run = run_from(self, first);
     const struct raft_append append = {
         .term = self->term,
         .prev_index = raft_log_before_index(&self->log, first),
@@ -171,7 +184,15 @@ static struct pacing_run send_records(void *member, uint64_t first, const uint32
         .last = raft_log_last_index(&self->log),
         .ask = 1,
     };
-    struct effect_send *send = effect_send(out, &raft_messages, RAFT_SLOT, RAFT_APPEND, &append, to, count);
+    return effect_send(out, &raft_messages, RAFT_SLOT, RAFT_APPEND, &append, to, count);
+}
+
+static struct pacing_run send_records(void *member, uint64_t first, const uint32_t *to, uint32_t count,
+                                      struct effects *out)
+{
+    struct raft *self = member;
+    struct pacing_run run = run_from(self, first);
+    struct effect_send *send = send_append(self, first, to, count, out);
     if (run.next > first) {
         send->records_first = raft_log_at(&self->log, first)->position;
         send->records_last = raft_log_at(&self->log, run.next - 1)->position;
@@ -201,14 +222,29 @@ static const struct pacing_source source = {
     .send_install = raft_install_send,
 };
 
+/* A member with a full disk is sent no entries. But it must learn how far its log agrees, for example after a restart.
+ * Otherwise it could not execute that log, and so never cut it. */
+static void probe_full_members(struct raft *self, struct effects *out)
+{
+    for (struct peer *peer = self->peers.list; peer < self->peers.list + self->peers.count; peer++) {
+        if (!peer->full || peer->pace != PACE_PROBE || peer->paused || peer->next < self->log.head ||
+            peer->match >= raft_log_before_index(&self->log, peer->next))
+            continue;
+        (void)send_append(self, peer->next, &peer->node, 1, out);
+        peer->paused = true;
+        peer->probe_records = false;
+    }
+}
+
 void raft_lead_turn(struct raft *self, const struct event *event, struct effects *out)
 {
-    if (self->peers.commit_due)
+    if (self->peers.commit_due || self->commit < self->term_first)
         commit_counted(self);
     raft_read_rounds(self, event, out);
     uint64_t opening = self->commit > 0 ? 1 : self->term_first; /* opens_instance in raft_follow.c */
     const struct pacing_bounds bounds = {self->now_ns, &self->spec->tuning, self->log.head, self->checkpoints.send_from,
                                          self->spec->instance > 0 ? opening : 0};
     pacing_turn(&self->peers, &source, self, &bounds, out);
+    probe_full_members(self, out);
     lease_ask(&self->lease, &self->peers, self->term, event, out);
 }

@@ -196,6 +196,86 @@ static void a_checkpoint_that_failed_is_tried_when_told(void **state)
     assert_true(member->has_checkpoint);
 }
 
+static bool room_lose_entries(struct driver *driver, const struct driver_message *message)
+{
+    const char *name = driver->protocol->messages.types[message->type].name;
+    return strcmp(name, "APPEND") == 0 || strcmp(name, "ACCEPT") == 0;
+}
+
+/* The first leader of a later instance takes a large update, but its followers receive nothing until they are full. */
+static void room_fill_before_first_commit(void)
+{
+    enum { COMMANDS = 8192 / COMMAND_HEADER_SIZE };
+    static uint8_t bytes[BUNDLE_HEADER_SIZE + COMMANDS * COMMAND_HEADER_SIZE];
+    driver_close(&room);
+    replica_create_of(&room, room_subject, 3, 1, 0);
+    for (uint32_t i = 0; i < 3; i++)
+        room.members[i].spec.instance = 1;
+    room.lose = room_lose_entries;
+    replica_begin_with(&room, 0);
+    uint64_t incarnation = room.members[0].incarnation;
+    const struct event_request request = {.kind = REQUEST_UPDATE,
+                                          .incarnation = incarnation,
+                                          .first_number = 1,
+                                          .count = COMMANDS,
+                                          .bytes = {bytes, replica_bundle(bytes, 1, incarnation, 1, COMMANDS)}};
+    replica_step(&room, 0, (struct event){.kind = EVENT_REQUEST, .request = request});
+    driver_pump(&room);
+    replica_room(&room, 1, true, 0);
+    replica_room(&room, 2, true, 0);
+    room.lose = NULL;
+}
+
+/* Each member executes one no-op, which lets it write a checkpoint. The update waits for room. */
+static void room_assert_first_commit(void)
+{
+    driver_run(&room, 2000);
+    for (uint32_t i = 0; i < 3; i++)
+        assert_int_equal(room.members[i].index, 1);
+    replica_room(&room, 1, false, 0);
+    driver_run(&room, 200);
+    assert_true(room.members[1].index > 8192 / COMMAND_HEADER_SIZE);
+}
+
+static void a_later_instance_commits_although_its_first_update_is_large(void **state)
+{
+    (void)state;
+    room_fill_before_first_commit();
+    room_assert_first_commit();
+}
+
+static void and_although_a_new_leader_inherits_that_update(void **state)
+{
+    (void)state;
+    room_fill_before_first_commit();
+    replica_crash(&room, 0);
+    driver_drop_all(&room);
+    replica_start(&room, 0, START_RESTARTED);
+    replica_elect(&room, 0);
+    room_assert_first_commit();
+}
+
+/* Figure 8 of the Raft paper: what only a majority has of an earlier term or ballot may still be replaced. */
+static void full_disks_commit_nothing_that_a_later_leader_could_lack(void **state)
+{
+    (void)state;
+    replica_isolate(&room, 2, true);
+    assert_true(room_serves(0));
+    uint64_t executed = room.members[0].index;
+    for (uint32_t i = 0; i < 3; i++)
+        replica_room(&room, i, true, 0);
+    for (uint32_t i = 0; i < 2; i++) {
+        replica_crash(&room, i);
+        replica_start(&room, i, START_RESTARTED);
+        replica_room(&room, i, true, 0);
+    }
+    replica_isolate(&room, 2, false);
+    driver_run(&room, 2000);
+    assert_true(replica_leader(&room) >= 0);
+    for (uint32_t i = 0; i < 3; i++)
+        assert_int_equal(room.members[i].index, executed - 1);
+}
+
 /* Back-pressure begins for all that this member stores from now on, or ends. */
 static void room_hold(uint32_t place, bool holds)
 {
@@ -248,6 +328,9 @@ static int room_main(const struct replica_subject *subject)
         test(who_has_room_is_elected_first),
         test(a_log_that_is_too_long_is_cut),
         test(a_checkpoint_that_failed_is_tried_when_told),
+        test(a_later_instance_commits_although_its_first_update_is_large),
+        test(and_although_a_new_leader_inherits_that_update),
+        test(full_disks_commit_nothing_that_a_later_leader_could_lack),
         test(back_pressure_holds_no_reads_of_a_new_leader),
     };
 #undef test
