@@ -91,6 +91,48 @@ static void so_does_a_whole_cluster(void **state)
     fill_disks_and_restart(1);
 }
 
+/* ---- restarts while no checkpoint succeeds ---- */
+
+/* Writes fill the table of entries. Under Raft each election then takes one of the few places that were left. */
+static void fill_table_and_restart_often(uint32_t founders)
+{
+    prepare(founders);
+    found();
+    for (uint32_t id = 1; id <= founders; id++)
+        fail_checkpoints(id);
+    struct machine *first = bench_machine(bench, 1);
+    do {
+        machine_request(first, false, TALLY_ADD, 1, ++total);
+        pass(100);
+    } while (machine_answer(first, total) != NULL);
+    total--;
+    assert_in_range(total, first->spec.tuning.log_entries_max / 2, first->spec.tuning.log_entries_max);
+    for (uint32_t round = 1; round <= 12; round++) {
+        for (uint32_t id = 1; id <= founders; id++)
+            machine_stop(bench_machine(bench, id));
+        for (uint32_t id = 1; id <= founders; id++) {
+            if (round == 12)
+                allow_checkpoints(id);
+            start(id, false);
+        }
+        pass(2000);
+    }
+    first->answer_count = 0; /* the last cookie is used again */
+    add(1, 1);
+}
+
+static void a_cluster_goes_on_once_checkpoints_succeed(void **state)
+{
+    (void)state;
+    fill_table_and_restart_often(3);
+}
+
+static void so_does_a_cluster_of_one(void **state)
+{
+    (void)state;
+    fill_table_and_restart_often(1);
+}
+
 /* ---- a checkpoint that overtakes the log ---- */
 
 static int submit_without_room_for_log(struct disk *disk, const struct disk_request *request)
@@ -472,6 +514,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_follower_that_starts_with_a_full_disk_cuts_its_log, tear_down),
         cmocka_unit_test_teardown(so_does_a_whole_cluster, tear_down),
+        cmocka_unit_test_teardown(a_cluster_goes_on_once_checkpoints_succeed, tear_down),
+        cmocka_unit_test_teardown(so_does_a_cluster_of_one, tear_down),
         cmocka_unit_test_setup_teardown(a_learners_checkpoint_does_not_make_its_log_look_damaged, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_member_is_filled_although_the_leaders_checkpoint_is_damaged, set_up,
                                         tear_down),

@@ -95,6 +95,16 @@ void raft_store_loss(struct raft *self, const struct event *event, struct effect
     hard_store(self, event, RAFT_AFTER_LOSS, out);
 }
 
+/* While no checkpoint succeeds, each election takes one of the table's reserved slots. Once they are used up nobody can
+ * campaign, and members that restart would never learn what they may execute and put into a checkpoint. So a member
+ * that commits a no-op in one of those slots stores that it has. */
+static void store_commit_if_tight(struct raft *self, const struct event *event, struct effects *out)
+{
+    if (raft_log_room(&self->log) < RAFT_ROOM_RESERVED && self->commit == raft_log_last_index(&self->log) &&
+        raft_log_at(&self->log, self->log.tail - 1)->origin == 0)
+        hard_store(self, event, RAFT_COMMITTED, out);
+}
+
 uint64_t raft_hard_after(struct raft *self, const struct event *event, struct effects *out)
 {
     if (self->hard_dirty)
@@ -233,6 +243,7 @@ static void step(void *member, const struct event *event, struct effects *out)
     struct raft *self = member;
     if (peers_detect(&self->peers, event, out))
         return;
+    uint64_t commit_before = self->commit;
     self->now_ns = event->now_ns;
     self->timer.late_ns = event->late_ns;
     if (refill_step(&self->refill, event))
@@ -269,6 +280,8 @@ static void step(void *member, const struct event *event, struct effects *out)
         on_turn(self, event, out);
         break;
     }
+    if (self->commit > commit_before && event->kind != EVENT_START)
+        store_commit_if_tight(self, event, out);
     if (self->hard_dirty)
         hard_save(self, event, out);
 }

@@ -91,6 +91,7 @@ struct raft {
     bool restore_damaged, restore_adopted, restore_given, restore_part_seen, restore_begun;
     struct untold_part restore_untold;
     uint64_t restore_index, restore_term, restore_position, part_base_index;
+    uint64_t restore_commit, restore_commit_term; /* of the last hard state with RAFT_COMMITTED */
     int64_t restore_time_ns;
     struct refill refill;
 

@@ -85,6 +85,10 @@ static void restore_untold(struct raft *self, const struct raft_hard_state *reco
 
 static void restore_hard_state(struct raft *self, const struct raft_hard_state *record, uint64_t position)
 {
+    if ((record->flags & RAFT_COMMITTED) != 0) {
+        self->restore_commit = record->last_index;
+        self->restore_commit_term = record->last_term;
+    }
     if (self->restore_untold.either) {
         self->lease.restored |= (record->flags & RAFT_OWES_LEASE) != 0;
         restore_untold(self, record, position);
@@ -278,6 +282,9 @@ void raft_start(struct raft *self, const struct event *event, struct effects *ou
         align_log(self, event, out);
     invariant(raft_log_after(&self->log, self->commit, &self->apply), "the log joins the checkpoint");
     (void)raft_log_stored(&self->log, start->position);
+    uint64_t at;
+    if (self->restore_commit > self->commit && joins(self, self->restore_commit, self->restore_commit_term, &at))
+        self->commit = self->restore_commit;
     self->matched = self->commit;
     effect_note(out, self->recovering ? "START recovering" : "START", self->term);
     election_timer_draw(&self->timer, event->now_ns);
