@@ -10,13 +10,22 @@
 
 static const int64_t STEP_NS = NS_PER_S, ANSWERS_NS_MAX = 30 * NS_PER_S;
 
+/* Who keeps its connection needs an answer to each request, if only that of its deadline. So it is waited for this much
+ * longer than a client whose connection is closed. */
+static int64_t longer_ns(const struct real_host *host)
+{
+    int64_t deadline_ns = host->hands_over ? host->options.request_timeout_ns : 0;
+    return deadline_ns < ANSWERS_NS_MAX ? deadline_ns : ANSWERS_NS_MAX;
+}
+
 static bool owes_answers(const struct real_host *host)
 {
-    if (host->hands_over)
-        return !handover_rests(host->front);
-    /* The node asks for things itself too, which nobody waits for. */
-    bool has_clients = front_counters(host->front)->clients > 0 || host->front_count > 1;
-    return has_clients && node_awaits_answers(host->node);
+    if (host->hands_over && !handover_rests(host->front))
+        return true;
+    /* The node asks for things itself too, which nobody waits for. Only the connections of RESP are handed over. */
+    bool closes_clients = host->front_count > 1 || (!host->hands_over && front_counters(host->front)->clients > 0);
+    return closes_clients && clock_monotone_ns() < host->stop_by_ns - longer_ns(host) &&
+           node_awaits_answers(host->node);
 }
 
 static void enter(struct real_host *host, enum stop_step step, int64_t patience_ns)
@@ -26,16 +35,14 @@ static void enter(struct real_host *host, enum stop_step step, int64_t patience_
     real_host_wake(host);
 }
 
-/* Who keeps its connection needs an answer to each request, if only that of its deadline. */
 static void take_no_requests(struct real_host *host)
 {
-    int64_t deadline_ns = host->hands_over ? host->options.request_timeout_ns : 0;
     if (host->hands_over) {
         client_ports_pack(clients_ports(host->clients));
         handover_leave(host->front);
     }
     host_fronts_stop(host);
-    enter(host, STOP_ANSWERS, STEP_NS + (deadline_ns < ANSWERS_NS_MAX ? deadline_ns : ANSWERS_NS_MAX));
+    enter(host, STOP_ANSWERS, STEP_NS + longer_ns(host));
 }
 
 void real_host_stop(struct real_host *host)

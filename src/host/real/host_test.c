@@ -13,6 +13,7 @@
 
 #include "base/error.h"
 #include "contract/reply_read.h"
+#include "host/fronts/fronts.h"
 #include "host/real/clock.h"
 #include "host/real/host.h"
 #include "host/real/port_testing.h"
@@ -24,6 +25,8 @@ enum { NODES = 3, TIMEOUT_S = 20, ANSWER_SIZE_MAX = 256 };
 struct cluster {
     char root[32];
     int ports[NODES], peer_ports[NODES];
+    int mqtt_ports[NODES]; /* 0: closed */
+    struct parcel parcels[NODES];
     char peers[128];
     struct real_host *hosts[NODES]; /* NULL: down */
     const char *missing;            /* at the beginning */
@@ -53,6 +56,10 @@ static int try_start(struct cluster *cluster, int place, const char *cluster_nam
     options.cluster_name = cluster_name;
     options.init = init;
     options.init_without = init ? cluster->missing : NULL;
+    options.parcel = &cluster->parcels[place];
+    for (uint32_t kind = 0; front_kind_at(kind) != NULL; kind++)
+        if (strcmp(front_kind_at(kind)->name, "mqtt") == 0)
+            options.fronts[kind].port = (uint32_t)cluster->mqtt_ports[place];
     options.segment_bytes = 4 << 20;
     options.log = on_log;
     options.log_context = cluster;
@@ -71,6 +78,7 @@ static void stop(struct cluster *cluster, int place)
     if (cluster->hosts[place] == NULL)
         return;
     real_host_destroy(cluster->hosts[place]);
+    parcel_close(&cluster->parcels[place]);
     cluster->hosts[place] = NULL;
 }
 
@@ -391,7 +399,28 @@ static bool has_updates(const struct real_host *host, uint32_t group)
     return node_group_status(real_host_node(host), group, &status) && status.pending_updates > 0;
 }
 
+static int place_that_leads_nothing(const struct cluster *cluster)
+{
+    int place = 0;
+    while (place < NODES - 1 && !leads_nothing(cluster->hosts[place]))
+        place++;
+    return place;
+}
+
 /* The others stand still at first, so the answer cannot come before the node has had the chance to stop. */
+static void expect_answer_before_stop(struct cluster *cluster, int place, int fd)
+{
+    char byte;
+    int64_t patience_ends_ns = clock_monotone_ns() + NS_PER_S;
+    real_host_stop(cluster->hosts[place]);
+    for (int pass = 0; real_host_run_once(cluster->hosts[place], 1); pass++)
+        for (int i = 0; i < NODES && pass > 10; i++)
+            assert_true(i == place || real_host_run_once(cluster->hosts[i], 1));
+    bool was_held_up = clock_monotone_ns() >= patience_ends_ns;
+    assert_true(recv(fd, &byte, 1, MSG_DONTWAIT) > 0 || was_held_up);
+    close(fd);
+}
+
 static void a_stop_waits_for_the_answers_of_every_group(void **state)
 {
     struct cluster *cluster = *state;
@@ -410,9 +439,7 @@ static void a_stop_waits_for_the_answers_of_every_group(void **state)
         expect(cluster, i, "GET a\r\n", "$1\r\n1\r\n");
         expect(cluster, i, "SET stock:a 1\r\n", "+OK\r\n");
     }
-    int place = 0;
-    while (place < NODES - 1 && !leads_nothing(cluster->hosts[place]))
-        place++;
+    int place = place_that_leads_nothing(cluster);
     struct real_host *host = cluster->hosts[place];
     int fd = dial(cluster->ports[place]);
     run_all(cluster);
@@ -423,14 +450,48 @@ static void a_stop_waits_for_the_answers_of_every_group(void **state)
     while (front_counters(real_host_front(host))->bytes_in == before ||
            (!has_updates(host, stock) && recv(fd, answer, 1, MSG_DONTWAIT | MSG_PEEK) < 0))
         assert_true(real_host_run_once(host, 1));
-    int64_t patience_ends_ns = clock_monotone_ns() + NS_PER_S;
-    real_host_stop(host);
-    for (int pass = 0; real_host_run_once(host, 1); pass++)
-        for (int i = 0; i < NODES && pass > 10; i++)
-            assert_true(i == place || real_host_run_once(cluster->hosts[i], 1));
-    bool was_held_up = clock_monotone_ns() >= patience_ends_ns;
-    assert_true(recv(fd, answer, sizeof answer, MSG_DONTWAIT) > 0 || was_held_up);
-    close(fd);
+    expect_answer_before_stop(cluster, place, fd);
+}
+
+/* Tries until the broker's group is there, and accepts the client. */
+static int connect_to_broker(struct cluster *cluster, int place)
+{
+    static const char packet[] = "\x10\x0c\0\4MQTT\4\2\0\0\0\0";
+    for (int64_t end_ns = clock_monotone_ns() + TIMEOUT_S * NS_PER_S;;) {
+        char answer[4];
+        ssize_t count;
+        int fd = dial(cluster->mqtt_ports[place]);
+        run_all(cluster);
+        (void)send(fd, packet, sizeof packet - 1, MSG_NOSIGNAL);
+        do {
+            assert_true(clock_monotone_ns() < end_ns);
+            run_all(cluster);
+        } while ((count = recv(fd, answer, sizeof answer, MSG_DONTWAIT)) < 0 && errno == EAGAIN);
+        if (count == sizeof answer && answer[3] == 0)
+            return fd;
+        close(fd);
+    }
+}
+
+static void a_handover_waits_for_the_answers_of_other_fronts(void **state)
+{
+    struct cluster *cluster = *state;
+    static const char publish[] = "\x32\6\0\1t\0\1m"; /* with QoS 1 */
+    for (int i = 0; i < NODES; i++) {
+        cluster->mqtt_ports[i] = free_port();
+        start(cluster, i, true);
+    }
+    int fds[NODES];
+    for (int i = 0; i < NODES; i++)
+        fds[i] = connect_to_broker(cluster, i);
+    int place = place_that_leads_nothing(cluster);
+    assert_int_equal(send(fds[place], publish, sizeof publish - 1, MSG_NOSIGNAL), sizeof publish - 1);
+    for (int pass = 0; pass < 10; pass++)
+        assert_true(real_host_run_once(cluster->hosts[place], 1));
+    assert_true(real_host_hand_over(cluster->hosts[place]));
+    expect_answer_before_stop(cluster, place, fds[place]);
+    for (int i = 1; i < NODES; i++)
+        close(fds[(place + i) % NODES]);
 }
 
 #define HOST_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -449,6 +510,7 @@ int main(void)
         HOST_TEST(a_half_closed_client_gets_its_answers),
         HOST_TEST(a_long_pipeline_is_answered_in_order),
         HOST_TEST(a_stop_waits_for_the_answers_of_every_group),
+        HOST_TEST(a_handover_waits_for_the_answers_of_other_fronts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
