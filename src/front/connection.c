@@ -240,7 +240,8 @@ static bool is_provided_for(const struct slot *slot, size_t size)
  * connection's limit. A status, an error, a number and a null hold none. */
 static bool is_owed(const struct slot *slot, struct span value)
 {
-    if (slot == NULL || (slot->meaning != MEANING_WRITE && (slot->meaning != MEANING_EXEC || slot->only_reads)))
+    if (slot == NULL || (slot->meaning != MEANING_WRITE && slot->meaning != MEANING_WITHDRAWN &&
+                         (slot->meaning != MEANING_EXEC || slot->only_reads)))
         return false;
     uint8_t type = value.size > 0 ? value.data[0] : '_';
     if (type == '+' || type == ':' || type == '-' || type == '_')

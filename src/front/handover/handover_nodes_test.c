@@ -89,6 +89,62 @@ static void a_reader_keeps_its_positions_at_a_node_without_a_copy(void **state)
     assert_true(front_glob(span_string("*{s}3\r\n$3\r\n5-5\r\n$3\r\n7-7\r\n$3\r\n0-0\r\n"), again));
 }
 
+/* Returns a client of node 3 that waits for an element which is over its limit. Node 3 has not heard of the push. */
+static struct connection *wait_for_large_element(void)
+{
+    struct connection *reader = connect_to(3);
+    ask(reader, "CONFIG SET client-output-buffer-limit \"normal 1000 0 0\"", "+OK");
+    ask(reader, "BLPOP list 0", "");
+    send_to(writer, "EVAL \"return redis.call('RPUSH', KEYS[1], string.rep('x', 2000))\" 1 list");
+    pass_without_third(50);
+    hears(writer, ":1");
+    return reader;
+}
+
+static void an_element_that_is_popped_while_its_waiter_is_taken_back_is_not_dropped(void **state)
+{
+    (void)state;
+    struct connection *reader = wait_for_large_element();
+    handover_leave(fronts[3]);
+    turn_at(3);
+    pass(500);
+    assert_true(handover_rests(fronts[3]));
+    hears(reader, "\\*2 $4 list $2000 x*");
+}
+
+static uint64_t name_by_id(void *context, struct connection *connection)
+{
+    (void)context;
+    return connection->caller.id;
+}
+
+static struct connection *accept_at_third(void *context, uint64_t name)
+{
+    (void)name;
+    return *(struct connection **)context = connect_to(3);
+}
+
+static void nor_is_it_dropped_by_the_next_process(void **state)
+{
+    (void)state;
+    struct connection *reader = wait_for_large_element();
+    struct buffer packed = {.heap = heap};
+    pass(500);
+    handover_leave(fronts[3]);
+    send_to(reader, "PING");
+    pass(100);
+    const struct handover_host host = {&reader, name_by_id, accept_at_third};
+    assert_true(handover_pack(fronts[3], &host, &packed));
+    stop(3);
+    start(3, false);
+    ask(connect_to(3), "CONFIG SET client-output-buffer-limit \"normal 1000 0 0\"", "*");
+    join_third();
+    assert_null(handover_unpack(fronts[3], &host, buffer_span(&packed)));
+    buffer_free(&packed);
+    pass(2000);
+    hears(reader, "\\*2 $4 list $2000 x* +PONG");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -97,6 +153,8 @@ int main(void)
         TEST(but_not_its_crash),
         TEST(a_shard_that_does_not_answer_is_given_up),
         TEST(a_reader_keeps_its_positions_at_a_node_without_a_copy),
+        TEST(an_element_that_is_popped_while_its_waiter_is_taken_back_is_not_dropped),
+        TEST(nor_is_it_dropped_by_the_next_process),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -175,6 +175,10 @@ void packing_connection(struct packing *packing, struct connection *connection)
         packing_transaction(packing, connection);
     if (packing_flag(packing, connection->listener != NULL))
         packing_listener(packing, connection);
+    /* The record does not say which of the output is data that commands have removed. So all of it is spared, unless
+     * it is that of a subscriber or a monitor under RESP2. */
+    if (reads(packing) && (connection->resp3 || !listener_only_hears(connection)))
+        connection->share.owed = connection->output.size;
     packing_login(packing, connection);
     packing_session(packing, connection);
     consistency_review(connection);
