@@ -11,13 +11,19 @@
 #include "front/resp_writer.h"
 #include "front/tx/tx.h"
 
-/* The slot's request is no longer with the node. */
+static bool may_write(const struct slot *slot)
+{
+    return (slot->meaning == MEANING_WRITE || slot->meaning == MEANING_EXEC || slot->meaning == MEANING_WITHDRAWN) &&
+           !slot->only_reads;
+}
+
+/* The slot's request is no longer with the node. An answer without an index stands for no entry that WAIT could ask
+ * about. */
 static void settle(struct connection *connection, const struct slot *slot, const struct answer *answer)
 {
     caller_answered(&connection->caller, slot->kind != SLOT_READ);
-    bool writes = (slot->meaning == MEANING_WRITE || slot->meaning == MEANING_EXEC) && !slot->only_reads;
     uint32_t group = slot->group != 0 ? slot->group : connection->caller.group;
-    if (writes && answer->kind == ANSWER_VALUE &&
+    if (may_write(slot) && answer->kind == ANSWER_VALUE && answer->index != 0 &&
         (group != connection->last_write_group || answer->index > connection->last_write_index)) {
         connection->last_write_index = answer->index;
         connection->last_write_group = group;

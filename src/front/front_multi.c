@@ -371,11 +371,21 @@ static enum front_outcome exec_over_shards(struct front_call *call)
     uint32_t pending = connection->pending;
     enum front_outcome outcome = whole ? tx_span_encoded(call, buffer_span(&command)) : no_memory(call);
     buffer_free(&command);
-    if (connection->pending > pending)
-        connection_slot(connection, connection->tail - 1)->only_reads = only_reads(transaction);
     if (connection->pending == pending || transaction->local_count == 0)
         front_multi_reset(connection);
     transaction->open = false;
+    return outcome;
+}
+
+static enum front_outcome exec_over_groups(struct front_call *call)
+{
+    struct connection *connection = call->connection;
+    bool reads = only_reads(connection->transaction);
+    bool of_shards = shards_hide_groups(call->front) && !connection->transaction->subscribes;
+    uint32_t pending = connection->pending;
+    enum front_outcome outcome = of_shards ? exec_over_shards(call) : tx_exec(call);
+    if (connection->pending > pending)
+        connection_slot(connection, connection->tail - 1)->only_reads = reads;
     return outcome;
 }
 
@@ -425,7 +435,7 @@ static enum front_outcome exec(struct front_call *call)
     if ((transaction->publishes || notifies) && listen_order_holds(connection, group_of(transaction) == 0))
         return FRONT_STALL;
     if (transaction->group == GROUP_SEVERAL)
-        return shards_hide_groups(call->front) && !transaction->subscribes ? exec_over_shards(call) : tx_exec(call);
+        return exec_over_groups(call);
     const char *error = front_reach(call->connection, group_of(transaction), (struct span){0});
     if (error != NULL) { /* the group was dropped meanwhile */
         front_multi_reset(connection);

@@ -58,6 +58,7 @@ enum front_outcome front_submit_tied(struct front_call *call, uint32_t group)
     uint32_t sequence = connection_slot_add(connection, SLOT_UPDATE, MEANING_WRITE, &ok);
     if (!ok)
         return front_group_error(call, "OOM no memory left to hold the request");
+    connection_slot(connection, sequence)->only_reads = call->spec->kind == COMMAND_READ;
     if (connection->tie == 0)
         connection->tie = access_new_tie(&front->access, connection->place);
     connection->barrier = true;

@@ -81,6 +81,7 @@ enum front_outcome span_wait_call(struct front_call *call)
         buffer_free(&connection->blocking);
         return front_group_error(call, no_memory);
     }
+    connection_slot(connection, sequence)->only_reads = call->spec->kind == COMMAND_READ;
     connection->blocks = connection->barrier = true;
     if (begin(connection, buffer_span(&connection->blocking)))
         front_submitted(connection, connection->caller.group, true);

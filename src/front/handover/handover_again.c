@@ -226,15 +226,12 @@ void handover_withdraw(struct connection *connection)
 
 void handover_withdrawn(struct connection *connection, const struct answer *answer)
 {
-    if (answer->kind == ANSWER_REFUSED) {
-        struct buffer request = {.heap = connection->front->heap};
-        struct command command;
-        if (command_open(buffer_span(&connection->blocking), &command))
-            put_request(connection, command, &request);
-        ask_again(connection, &request);
-        connection->asks_again = true;
-    } else if (answer->kind == ANSWER_VALUE) {
-        connection->last_write_group = connection->caller.group;
-        connection->last_write_index = answer->index;
-    }
+    if (answer->kind != ANSWER_REFUSED)
+        return;
+    struct buffer request = {.heap = connection->front->heap};
+    struct command command;
+    if (command_open(buffer_span(&connection->blocking), &command))
+        put_request(connection, command, &request);
+    ask_again(connection, &request);
+    connection->asks_again = true;
 }

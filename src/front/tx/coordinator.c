@@ -184,6 +184,7 @@ enum front_outcome coordinator_start(struct coordinator *coordinator, enum job j
         return FRONT_DONE;
     }
     reserve_promise(connection, connection_slot(connection, sequence), reserve_share(connection));
+    connection_slot(connection, sequence)->only_reads = job != JOB_EXEC && !coordinator->may_write;
     coordinator_run(coordinator, job, sequence);
     front_submitted(connection, coordinator->parties[coordinator->home].group, true);
     return FRONT_DONE;

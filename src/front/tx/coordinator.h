@@ -106,6 +106,7 @@ struct coordinator {
     struct connection *connection; /* NULL: it only has groups left to tell */
     struct coordinator *next;      /* among those that have something to hand in */
     bool listed;
+    bool may_write; /* one of its commands may, or it has an outside participant; not kept for JOB_EXEC */
 
     struct tx_id id; /* drawn for its first step */
     uint32_t home;   /* the same */
@@ -125,7 +126,7 @@ struct coordinator {
     enum job job;
     uint32_t sequence; /* of the client's request, */
     uint64_t cookie;   /* and its cookie */
-    uint64_t index;    /* of the last step */
+    uint64_t index;    /* of the decision to commit; 0: there is none */
     struct patience patience;
     bool asks; /* a move is with the node */
     uint32_t move, move_count, move_capacity;

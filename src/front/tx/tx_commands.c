@@ -32,6 +32,7 @@ static const char *plan_call(struct coordinator *coordinator, const struct front
 {
     struct buffer *command = &call->front->other;
     buffer_clear(command);
+    coordinator->may_write |= call->spec->kind != COMMAND_READ;
     if (front_encoded_size(&call->words, 1) > call->front->access.command_bytes_max)
         return "ERR command larger than the limit command_bytes_max";
     return front_encode_call(command, call) ? plan_commands(coordinator, buffer_span(command), (struct span){0})
@@ -234,6 +235,7 @@ enum front_outcome front_tx_enlist(struct front_call *call)
         return front_group_error(call, "ERR a nested transaction cannot enlist: its abort could not undo that work");
     if (waits_for_answers(call->connection))
         return FRONT_STALL;
+    coordinator->may_write = true;
     const char *error = refusal(coordinator);
     if (error == NULL)
         error = outside_refusal(call->front, call_argument(call, 1));

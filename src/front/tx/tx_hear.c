@@ -227,7 +227,7 @@ void coordinator_hear(struct coordinator *coordinator, const struct answer *answ
         if (!is_repeated(coordinator, span_string(error))) /* a split has given a lent key another owner */
             coordinator_fail(coordinator, span_string(error));
     } else {
-        coordinator->index = move->party == coordinator->home ? answer->index : coordinator->index;
+        coordinator->index = (move->flags & TX_DECIDE) != 0 ? answer->index : coordinator->index;
         next_move(coordinator);
     }
 }
