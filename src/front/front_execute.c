@@ -198,7 +198,7 @@ static enum front_outcome execute_any(struct front_call *call)
     struct connection *connection = call->connection;
     buffer_clear(&front->value);
     call->spec = front_resolve(front, &call->words, &front->value);
-    if (call->spec == NULL && is_http(call_argument(call, 0)))
+    if (call->spec == NULL && !connection->embedded && is_http(call_argument(call, 0)))
         return close_http(call);
     if (call->spec == NULL) {
         if (front_same(call_argument(call, 0), "select"))

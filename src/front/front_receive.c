@@ -1,10 +1,12 @@
 /* From the bytes of a connection to its commands, until they end or one of them must wait. */
+#include "contract/reply_read.h"
 #include "front/consistency/consistency.h"
 #include "front/front_internal.h"
+#include "front/tx/tx.h"
 
 enum { SCRATCH_KEPT_MAX = 1 << 20 }; /* bytes of a shared buffer that are kept for the next use */
 
-static void protocol_error(struct front *front, struct connection *connection)
+static void answer_error(struct front *front, struct connection *connection)
 {
     front->counters.protocol_errors++;
     front->counters.over_limit[USER_REQUEST] += front->parse.over_limit;
@@ -12,7 +14,25 @@ static void protocol_error(struct front *front, struct connection *connection)
     buffer_clear(&front->value);
     (void)reply_error(&front->value, front->parse.why);
     connection_answer_new(connection, buffer_span(&front->value));
-    connection_end(connection);
+}
+
+/* A program's connection is given whole commands, so it can go on behind one that exceeds a limit. It has to, since no
+ * program could open that of lockstep_execute again. The refusal waits for the earlier commands, which decide to which
+ * transaction this one belongs. */
+static void skip_too_large(struct front *front, struct connection *connection, struct span *input)
+{
+    struct resp_parser *parser = &connection->parser;
+    if (connection_unanswered(connection) > 0) {
+        front->parse.over_limit = false;
+        (void)front_stall(connection, STALL_BARRIER);
+        return;
+    }
+    size_t kept = resp_parser_kept(parser);
+    resp_parser_advance(parser, input,
+                        resp_value_size(kept > 0 ? span_of(parser->rest.data + parser->rest_at, kept) : *input));
+    front_multi_failed(connection);
+    tx_refused(connection);
+    answer_error(front, connection);
 }
 
 /* Executes what is whole, of what is kept and then of `input`, until nothing is or the connection stops. `input` begins
@@ -41,8 +61,13 @@ static uint32_t process(struct front *front, struct connection *connection, stru
         }
         if (status == RESP_MORE)
             break;
+        if (status == RESP_BAD && front->parse.over_limit && connection->embedded && connection->errand == NULL) {
+            skip_too_large(front, connection, &input);
+            continue;
+        }
         if (status == RESP_BAD) {
-            protocol_error(front, connection);
+            answer_error(front, connection);
+            connection_end(connection);
             break;
         }
         if (status == RESP_COMMAND && front_execute(front, connection, preview) == FRONT_STALL)

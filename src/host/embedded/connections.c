@@ -309,16 +309,6 @@ static void destroy(struct lockstep_connection *own)
     free(own);
 }
 
-void connections_finish(struct connections *connections)
-{
-    connections->closing = true;
-    connections_feed(connections);
-    struct lockstep_connection *own;
-    LIST_FOREACH (own, &connections->all, all)
-        if (own->connection != NULL && !own->shared)
-            connection_input_over(own->connection);
-}
-
 void connections_end(struct connections *connections)
 {
     struct lockstep_connection *own;
@@ -369,6 +359,20 @@ void connections_feed(struct connections *connections)
             give(own);
         if (own->waiting_size == 0)
             leave_due(own);
+    }
+}
+
+/* The front gets even the commands that it has no room to execute yet, since there is no later feeding. */
+void connections_finish(struct connections *connections)
+{
+    connections->closing = true;
+    connections_feed(connections);
+    struct lockstep_connection *own;
+    LIST_FOREACH (own, &connections->all, all) {
+        if (own->waiting_size > 0)
+            give(own);
+        if (own->connection != NULL && !own->shared)
+            connection_input_over(own->connection);
     }
 }
 

@@ -170,12 +170,24 @@ int lockstep_open(const struct lockstep_options *given, struct lockstep **out, c
     return LOCKSTEP_OK;
 }
 
+/* A host that stops waits only for what the group `default` owes. */
+static void await_answers(struct lockstep *node)
+{
+    int64_t end_ns = clock_monotone_ns() + NS_PER_S;
+    for (int64_t rest_ms; lockstep_unanswered(node) > 0 && (rest_ms = (end_ns - clock_monotone_ns()) / NS_PER_MS) > 0;)
+        if (!real_host_run_once(node->host, (int)rest_ms))
+            break;
+    if (lockstep_unanswered(node) > 0)
+        connections_end(&node->connections); /* or the host would wait for the same answers once more */
+}
+
 void lockstep_close(struct lockstep *node)
 {
     if (node == NULL)
         return;
     if (node->shared != NULL) {
         connections_finish(&node->connections);
+        await_answers(node);
         real_host_stop(node->host);
         while (real_host_run_once(node->host, 100))
             continue;

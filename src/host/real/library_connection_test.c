@@ -199,6 +199,22 @@ static void client_kill_spares_the_connection_of_lockstep_execute(void **state)
     ask(&shared, "PING", "+PONG ");
 }
 
+static void a_command_beyond_a_limit_leaves_its_connection_open(void **state)
+{
+    (void)state;
+    static char value[(1 << 20) + 2];
+    const char *set[] = {"SET", "a", memset(value, 'x', sizeof value - 1)};
+    ask(&shared, "CONFIG SET proto-max-bulk-len 1mb", "+OK ");
+    say(&shared, "INCR a");
+    shared.awaited += lockstep_execute(node, 3, set, NULL, answered, &shared) == LOCKSTEP_OK;
+    ask(&shared, "INCR a;MULTI;INCR a", ":2 -ERR *proto-max-bulk-len 1048576) :3 +OK +QUEUED ");
+    shared.awaited += lockstep_execute(node, 3, set, NULL, answered, &shared) == LOCKSTEP_OK;
+    ask(&shared, "EXEC;POST;GET a", "-ERR *1048576) -EXECABORT * -ERR unknown command 'POST'* $1 3 ");
+    say(&first, "TX.BEGIN;INCR a");
+    first.awaited += lockstep_connection_execute(first.connection, 3, set, NULL, answered, &first) == LOCKSTEP_OK;
+    ask(&first, "TX.COMMIT;GET a", "+OK :4 -ERR *1048576) -* $1 3 ");
+}
+
 static void the_idle_timeout_spares_the_program(void **state)
 {
     (void)state;
@@ -220,6 +236,18 @@ static void closing_answers_what_it_can_and_ends_the_rest(void **state)
     assert_string_equal(second.heard, "+PONG closed ");
 }
 
+/* WAIT stands for a command that the group `default` does not owe, and keeps the node from reading the last one. */
+static void closing_waits_for_every_command_that_was_handed_in(void **state)
+{
+    (void)state;
+    say(&shared, "WAIT 1 30;ECHO one");
+    assert_true(lockstep_poll(node, 0) >= 0);
+    say(&shared, "ECHO two");
+    lockstep_close(node);
+    node = NULL;
+    assert_string_equal(shared.heard, ":0 $3 one $3 two ");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -232,8 +260,10 @@ int main(void)
         TEST(a_callback_may_disconnect),
         TEST(the_listener_hears_that_the_node_has_ended_a_connection),
         TEST(client_kill_spares_the_connection_of_lockstep_execute),
+        TEST(a_command_beyond_a_limit_leaves_its_connection_open),
         TEST(the_idle_timeout_spares_the_program),
         TEST(closing_answers_what_it_can_and_ends_the_rest),
+        TEST(closing_waits_for_every_command_that_was_handed_in),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
