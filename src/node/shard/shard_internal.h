@@ -19,6 +19,7 @@
  *
  *     twin.c        filling a twin; its birth
  *     split_turn.c  what nodes say
+ *     split_lost.c  a cluster of one that has lost the records of a split
  *     shard_part.c  where the kernel and the fronts call all this */
 #ifndef LOCKSTEP_NODE_SHARD_SHARD_INTERNAL_H
 #define LOCKSTEP_NODE_SHARD_SHARD_INTERNAL_H
@@ -31,7 +32,8 @@ struct splitting {
     const struct kv_shard *shard; /* NULL: the group is neither `default` nor a shard, or this node has no copy of it */
 
     /* Of a parent. */
-    uint32_t heir;           /* that the directory has reserved; 0: none */
+    uint32_t heir;           /* that the directory has reserved, or from lost_heir; 0: none */
+    bool heir_is_born;       /* it is from lost_heir */
     int64_t heir_since_ns;   /* when this node heard of it */
     int64_t quorum_since_ns; /* when it saw that a quorum of the twins is ready; 0: not yet */
     bool checkpoint_refused; /* one is to be made up for */
@@ -46,14 +48,15 @@ struct splitting {
     int64_t count_ns; /* and counts the next piece then */
 
     /* Of a twin. */
-    bool caught_up;          /* it has had all that the parent's member had, at some time in this start */
-    int64_t piece_ns;        /* it catches up by another piece no earlier, */
-    uint64_t piece_position; /* and only when its log is stored up to here */
-    uint64_t wanted_index;   /* it begins from a checkpoint of the parent that is no older; 0: from any */
-    int64_t rest_ns;         /* after expensive commands it executes nothing before this */
-    uint64_t parent_index;   /* of the parent's state when it last kept pace with it, */
-    uint64_t parent_steps;   /* and its work until then */
-    bool is_early;           /* it is born, and the parent's member here may not have come to the split yet */
+    bool caught_up;           /* it has had all that the parent's member had, at some time in this start */
+    int64_t piece_ns;         /* it catches up by another piece no earlier, */
+    uint64_t piece_position;  /* and only when its log is stored up to here */
+    uint64_t wanted_index;    /* it begins from a checkpoint of the parent that is no older; 0: from any */
+    int64_t rest_ns;          /* after expensive commands it executes nothing before this */
+    uint64_t parent_index;    /* of the parent's state when it last kept pace with it, */
+    uint64_t parent_steps;    /* and its work until then */
+    bool parent_has_replayed; /* the parent has executed all of its log, at some time in this start */
+    bool is_early;            /* it is born, and the parent's member here may not have come to the split yet */
 };
 
 struct shards {
@@ -84,14 +87,30 @@ bool member_has_foreign_state(const struct member *member);
 void member_take_role(struct member *member);
 /* Gives the twin the next piece of its parent's state. */
 void twin_turn(struct member *twin);
+/* Has the parent's member nothing more that could bring the twin nearer to its birth? */
+bool twin_has_taken_all(const struct member *twin, struct member *parent);
 /* Has the heir been born while the parent's member at this node still owns its slots? */
 bool heir_is_early(const struct member *heir);
 /* When it needs its next turn. */
 int64_t twin_next_ns(const struct member *twin);
 /* At the end of a batch in which the service has executed SPLIT_NOW. */
 void member_divide(struct member *member, const struct effect_deliver *deliver);
+/* Has the service execute a SPLIT_DIVIDE with those arguments. */
+void member_execute_divide(struct member *member, const uint32_t *numbers, uint32_t count, int64_t time_ns);
+/* After that has made the state an heir's. */
+void twin_forget_parent(struct member *twin);
+
+/* split_lost.c */
+bool twin_has_lost_birth(struct member *twin, struct member *parent);
+void twin_be_born_again(struct member *twin);
+/* May the twin have executed commands that its parent has lost? The parent gives their indexes to other commands. */
+bool twin_may_differ(const struct member *twin);
+/* The oldest heir that was born and whose slots the member's state still has, in a cluster of one. NULL: none. */
+const struct directory_group *lost_heir(const struct member *parent);
 
 /* split_turn.c */
+/* Notes the heir whose split is the next that the member has to make. */
+void member_note_heir(struct member *parent);
 void member_split_turn(struct member *member);
 /* Has the service count a piece of its keys, if a split needs that. */
 void member_count_turn(struct member *member);

@@ -68,17 +68,6 @@ int64_t node_shard_leader_changed_ns(const struct node *node)
 
 /* ---- the node ---- */
 
-static void note_heir(struct member *parent, uint32_t heir)
-{
-    struct splitting *state = splitting_of(parent);
-    if (state->heir == heir)
-        return;
-    state->heir = heir;
-    state->heir_since_ns = parent->node->now_ns;
-    state->quorum_since_ns = state->next_ns = state->again_ns = 0;
-    member_wake(parent);
-}
-
 static void follow_directory(struct node *node)
 {
     struct shards *shards = node->parts[PART_shard];
@@ -90,8 +79,7 @@ static void follow_directory(struct node *node)
         const struct kv_shard *shard = splitting_of(member)->shard;
         if (shard == NULL)
             continue;
-        const struct directory_group *heir = directory_reserved_heir(&node->directory, member->spec->group);
-        note_heir(member, heir != NULL ? heir->number : 0);
+        member_note_heir(member);
         if (member->spec->is_shard && !member_is_twin(member))
             node_follow_heir(node, member->spec->group);
     }

@@ -63,6 +63,22 @@ static bool has_counted(const struct member *member)
 
 /* ---- what is due ---- */
 
+void member_note_heir(struct member *parent)
+{
+    struct splitting *state = splitting_of(parent);
+    const struct directory_group *heir = lost_heir(parent);
+    state->heir_is_born = heir != NULL;
+    if (heir == NULL)
+        heir = directory_reserved_heir(&parent->node->directory, parent->spec->group);
+    uint32_t number = heir != NULL ? heir->number : 0;
+    if (state->heir == number)
+        return;
+    state->heir = number;
+    state->heir_since_ns = parent->node->now_ns;
+    state->quorum_since_ns = state->next_ns = state->again_ns = 0;
+    member_wake(parent);
+}
+
 static bool leads(const struct member *member)
 {
     return member->orderer == member->spec->self && !member_learns(member);
@@ -74,7 +90,9 @@ bool heir_has_committed(const struct member *parent)
     const struct directory_group *listed = directory_find_number(&parent->node->directory, split->heir);
     const struct member *heir = node_member_of(parent->node, split->heir);
     return (listed != NULL && listed->shard.standing == SHARD_LISTED) ||
-           (heir != NULL && !member_is_twin(heir) && heir->state_index > split->index);
+           (heir != NULL && !member_is_twin(heir) &&
+            (heir->state_index > split->index ||
+             (member_is_only_copy(heir) && !member_learns(heir) && splitting_of(heir)->shard->born != split->index)));
 }
 
 static bool has_ready(const struct kv_split *split, const struct directory_group *heir, uint32_t node)
@@ -115,13 +133,20 @@ static bool is_hopeless(const struct member *parent, const struct directory_grou
 static uint16_t op_while_filling(struct member *parent, const struct directory_group *heir)
 {
     const struct member *twin = node_member_of(parent->node, heir->number);
-    if (leads(parent) && is_hopeless(parent, heir))
+    if (leads(parent) && (is_hopeless(parent, heir) || (twin != NULL && twin_may_differ(twin))))
         return OP_SPLIT_CANCEL;
     if (twin != NULL && splitting_of(twin)->caught_up && has_counted(twin) && has_counted(parent) &&
         !has_ready(&splitting_of(parent)->shard->split, heir, parent->spec->self) &&
         node_twin_can_follow(parent->node, heir->number))
         return OP_SPLIT_READY;
     return leads(parent) && twins_are_ready(parent, heir) ? OP_SPLIT_NOW : 0;
+}
+
+/* The parent keeps the heir's keys until the heir has a core, and so has stored what it took from the parent. */
+static uint16_t op_for_lost_split(const struct member *parent, const struct directory_group *heir)
+{
+    const struct member *born = node_member_of(parent->node, heir->number);
+    return leads(parent) && has_counted(parent) && born != NULL && !member_learns(born) ? OP_SPLIT_NOW : 0;
 }
 
 /* `heir` is NULL if the directory here has none reserved. 0: nothing is due. */
@@ -133,7 +158,7 @@ static uint16_t op_due(struct member *member, const struct directory_group *heir
     if (split->phase == SPLIT_DIVIDED)
         return heir_has_committed(member) ? OP_SPLIT_CONFIRM : 0;
     if (heir != NULL && !split_is_settled(shard, heir->number))
-        op = op_while_filling(member, heir);
+        op = splitting_of(member)->heir_is_born ? op_for_lost_split(member, heir) : op_while_filling(member, heir);
     else if (heir != NULL && split->heir == heir->number && leads(member))
         op = OP_SPLIT_END;
     return op == 0 && shard->sheds && leads(member) ? OP_SPLIT_SHED : op;
@@ -148,8 +173,8 @@ static bool say_now(struct member *parent, const struct directory_group *heir)
     uint8_t bytes[UNTOLD_STARTS_BYTES_MAX];
     struct span starts = member_untold_starts(parent, bytes);
     uint32_t numbers[2 + DIRECTORY_MEMBERS_MAX + 1 + sizeof bytes / 4] = {heir->number, heir->shard.first_slot};
-    memcpy(numbers + 2, heir->members, heir->member_count * sizeof *numbers);
-    uint32_t count = 2 + heir->member_count;
+    memcpy(numbers + 2, parent->spec->members, parent->spec->member_count * sizeof *numbers);
+    uint32_t count = 2 + parent->spec->member_count;
     if (starts.size > 0)
         numbers[count++] = 0;
     for (const uint8_t *at; (at = span_take(&starts, 4)) != NULL;)
@@ -221,6 +246,8 @@ void member_split_turn(struct member *member)
     const struct node *node = member->node;
     if (state->next_ns > node->now_ns)
         return;
+    if (state->heir_is_born)
+        member_note_heir(member);
     state->next_ns = node->now_ns + member->spec->tuning.heartbeat_ns;
     if (member->orderer == 0 || member->adopting.phase != ADOPT_NONE || member_follows(member) ||
         lane_waiting(&member->lanes[0], state->said_number))

@@ -86,11 +86,22 @@ static bool checkpoint_precedes_split(const struct member *parent, const struct 
            (shard->split.heir == twin->spec->group && parent->checkpoint_index < shard->split.index);
 }
 
+static bool can_copy_checkpoint(const struct member *twin, const struct member *parent)
+{
+    return parent->checkpoint_index > twin->state_index && checkpoint_precedes_split(parent, twin);
+}
+
+bool twin_has_taken_all(const struct member *twin, struct member *parent)
+{
+    return twin->state_index >= parent->state_index || split_is_settled(splitting_of(twin)->shard, twin->spec->group) ||
+           (member_stream_take(parent, twin->state_index, 0, &(struct buffer){0}) != OK &&
+            !can_copy_checkpoint(twin, parent));
+}
+
 static void copy_checkpoint(struct member *twin, struct member *parent)
 {
     splitting_of(twin)->piece_ns = twin->node->now_ns + twin->spec->tuning.heartbeat_ns;
-    if (parent->checkpoint_index > twin->state_index && checkpoint_precedes_split(parent, twin) &&
-        member_may_replace_state(twin))
+    if (can_copy_checkpoint(twin, parent) && member_may_replace_state(twin))
         member_adopt_from(twin, parent);
 }
 
@@ -181,7 +192,7 @@ static bool awaits_room(struct member *twin, const struct member *parent)
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *other = node->members[i];
         if (other != parent && !member_is_twin(other) && node_data_has_shrunk(node, other->spec->group) &&
-            other->checkpointing.writer == NULL && !other->saving.asked && !other->saving.failed)
+            member_may_save(other) && !other->saving.asked)
             node_checkpoint_ask(node, other->spec->group);
     }
     splitting_of(twin)->piece_ns = node->now_ns + twin->spec->tuning.heartbeat_ns;
@@ -194,6 +205,10 @@ void twin_turn(struct member *twin)
     uint64_t seen = splitting_of(twin)->parent_index, owed = 0;
     if (parent == NULL || splitting_of(twin)->rest_ns > twin->node->now_ns)
         return;
+    if (twin_has_lost_birth(twin, parent)) {
+        twin_be_born_again(twin);
+        return;
+    }
     if (twin->adopting.phase != ADOPT_NONE) /* the parent is to keep what follows the checkpoint */
         (void)node_stream_read(twin->node, parent->spec->group, twin->adopting.index, 0, &(struct buffer){0});
     else if (is_behind(twin, parent) && !awaits_checkpoint(twin, parent) && !awaits_room(twin, parent))
@@ -221,20 +236,38 @@ bool heir_is_early(const struct member *heir)
     return shard != NULL && !member_is_twin(parent) && kv_shard_owns_slot(shard, heir->spec->first_slot);
 }
 
-/* The state has become that of an heir: this member's own, or that of one of its ancestors. */
-static void be_born(struct member *twin, uint32_t leader, struct span starts, int64_t time_ns)
+void twin_forget_parent(struct member *twin)
 {
-    member_found_heir(twin, leader, starts, time_ns);
     parts_on_member(twin, MEMBER_DIVIDED);
     uint32_t level = twin->sessions.level;
     if (!rule_is_off(twin->spec, SHARD_SESSIONS_INHERITED))
         session_table_clear(&twin->sessions);
     twin->sessions.level = level;
+}
+
+/* The state has become that of an heir: this member's own, or that of one of its ancestors. */
+static void be_born(struct member *twin, uint32_t leader, struct span starts, int64_t time_ns)
+{
+    member_found_heir(twin, leader, starts, time_ns);
+    twin_forget_parent(twin);
     if (splitting_of(twin)->shard->group != twin->spec->group)
         return;
     member_take_role(twin);
     member_know_roster(twin);
     node_follow_heir(twin->node, twin->spec->group);
+}
+
+void member_execute_divide(struct member *member, const uint32_t *numbers, uint32_t count, int64_t time_ns)
+{
+    struct buffer bytes = node_buffer_take(member->node);
+    struct delivery delivery = {.index = member->state_index, .time_ns = time_ns, .level = member_level(member)};
+    invariant(split_command_encode(&bytes, OP_SPLIT_DIVIDE, numbers, count) &&
+                  command_open(buffer_span(&bytes), &delivery.command),
+              "a short command has room in the node's heap");
+    member->of_node = false; /* unlike the batch, this command is from no node, so none may enter the view by it */
+    if (!parts_take_command(member, &delivery, 0))
+        member_execute(member, &delivery);
+    node_buffer_give(member->node, &bytes);
 }
 
 void member_divide(struct member *member, const struct effect_deliver *deliver)
@@ -250,15 +283,7 @@ void member_divide(struct member *member, const struct effect_deliver *deliver)
     uint32_t group = shard->group, leader = shard->due_from;
     /* If the batch also held a STOP, the members have changed, although a member with a core does not show that yet. */
     uint32_t allowed = member->instance.roster->index != member->state_index;
-    struct buffer bytes = node_buffer_take(member->node);
-    struct delivery delivery = {.index = member->state_index, .time_ns = time_ns, .level = member_level(member)};
-    invariant(split_command_encode(&bytes, OP_SPLIT_DIVIDE, &allowed, 1) &&
-                  command_open(buffer_span(&bytes), &delivery.command),
-              "a short command has room in the node's heap");
-    member->of_node = false; /* unlike the batch, this command is from no node, so none may enter the view by it */
-    if (!parts_take_command(member, &delivery, 0))
-        member_execute(member, &delivery);
-    node_buffer_give(member->node, &bytes);
+    member_execute_divide(member, &allowed, 1, time_ns);
     if (shard->group != group)
         be_born(member, leader, split_named_starts(bundle), time_ns);
 }

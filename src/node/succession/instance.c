@@ -128,8 +128,11 @@ static void start_core(struct member *member, int64_t doubt_ns)
     step_early(member);
 }
 
+/* A twin has its parent's roster. After a loss that may be of the same instance as its own (instance_alone.c). */
 bool member_may_begin(const struct member *member, const struct roster *known)
 {
+    if (member->role->is_silent)
+        return false;
     const struct roster *roster = &succession_of(member)->plan.roster;
     bool at_checkpoint = member->state_index == member->checkpoint_index && member->checkpoint_head.part_size > 0;
     return roster->instance == known->instance && roster_has(known, member->spec->self, SEAT_MEMBER) &&
@@ -257,7 +260,7 @@ void member_instance_turn(struct member *member, const struct roster *known)
     if (member_is_stranded(member, known)) {
         if (!member_learns(member))
             end(member, known);
-        member_found_alone(member, known);
+        member_found_alone(member);
     }
     if (succession_of(member)->is_founding)
         member_founding_turn(member);

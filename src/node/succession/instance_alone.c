@@ -6,27 +6,38 @@
  * have left. No record leads to that state, so the core begins only when the state is in a checkpoint. */
 #include "node/succession/succession_internal.h"
 
-/* A core that orders alone has executed its whole log sooner or later. A learner has done so when it was restored. */
-static bool has_executed_all(const struct member *member)
+bool member_has_executed_all(const struct member *member)
 {
     struct member_status status;
     member_status(member, &status);
     return member_learns(member) || (member->orderer == member->spec->self && member->state_index >= status.last_index);
 }
 
+bool member_began_alone(const struct member *member)
+{
+    return succession_of(member)->began_alone;
+}
+
+bool member_is_only_copy(const struct member *member)
+{
+    const struct roster *known = member_began_alone(member) ? node_known_roster(member->node, member->spec->group)
+                                                            : NULL;
+    return known != NULL && known->seat_count == 1 && roster_has(known, member->spec->self, SEAT_MEMBER);
+}
+
 bool member_is_stranded(const struct member *member, const struct roster *known)
 {
     const struct succession *state = succession_of(member);
-    if (!state->began_alone || state->is_founding || !member->started || !member->role->holds_copy ||
-        known->seat_count != 1 || !roster_has(known, member->spec->self, SEAT_MEMBER))
+    if (!member_is_only_copy(member) || state->is_founding || !member->started || !member->role->holds_copy)
         return false;
     bool is_behind = member_learns(member) ? !member_may_begin(member, known)
                                            : state->plan.roster.version < known->version;
-    return is_behind && has_executed_all(member);
+    return is_behind && member_has_executed_all(member);
 }
 
-void member_found_alone(struct member *member, const struct roster *known)
+void member_found_alone(struct member *member)
 {
+    const struct roster *known = node_known_roster(member->node, member->spec->group);
     struct succession *state = succession_of(member);
     struct roster next = *known;
     member->state_index = (member->state_index > known->version ? member->state_index : known->version) + 1;

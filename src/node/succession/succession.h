@@ -30,6 +30,16 @@ struct span member_untold_starts(const struct member *member, uint8_t out[UNTOLD
 /* Gives the state of a learner the roster of a new group with the same members, which begins at this index. That
  * node is to lead first. `starts` are from member_untold_starts, and have come through the log. */
 void member_found_heir(struct member *member, uint32_t first, struct span starts, int64_t time_ns);
+/* Was it there when its node started, as a cluster of one? */
+bool member_began_alone(const struct member *member);
+/* Did it begin alone, and has it the only seat in the roster that the node knows? Then nobody can fill
+ * it, and whatever it lacks was accepted as lost. */
+bool member_is_only_copy(const struct member *member);
+/* A core that orders alone has executed its whole log sooner or later. A learner has done so when it was restored. */
+bool member_has_executed_all(const struct member *member);
+/* For a learner that is the only copy: founds a new instance on the state that it has. It is founding from then on,
+ * until one of its turns finds the checkpoint. */
+void member_found_alone(struct member *member);
 /* Makes the roster in the state known to the node. */
 void member_know_roster(struct member *member);
 /* Is it connected, and heard of lately? */

@@ -168,8 +168,6 @@ enum start_kind member_start_kind(const struct member *member);
 
 /* instance_alone.c */
 bool member_is_stranded(const struct member *member, const struct roster *known);
-/* Of a stranded member without a core. It is founding from then on, until one of its turns finds the checkpoint. */
-void member_found_alone(struct member *member, const struct roster *known);
 void member_founding_turn(struct member *member);
 
 /* instance_restore.c */

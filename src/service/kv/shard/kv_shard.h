@@ -10,7 +10,8 @@
  *   SPLIT_NOW      heir, first slot, the heir's members: divides at the end of this batch if no transaction is prepared.
  *                  Otherwise it closes the shard to new parts of transactions for a while. A 0 may follow the members,
  *                  and then three numbers for each of some members, which only the node reads
- *   SPLIT_DIVIDE   is in no log. The node gives it at the end of a batch with a SPLIT_NOW; 0 as its argument gives up
+ *   SPLIT_DIVIDE   is in no log. The node gives it at the end of a batch with a SPLIT_NOW; 0 as its argument gives up.
+ *                  With heir, first slot and end slot instead, it makes a twin that heir, whatever state it has
  *   SPLIT_CANCEL   heir, first slot: that heir is never born, unless it has been
  *   SPLIT_CONFIRM  heir: it has committed an entry
  *   SPLIT_SHED     0: drops some of the keys of other slots

@@ -130,7 +130,7 @@ static void become_heir(struct kv *kv)
     (void)tx_settle(kv, (struct span){0});
     kv_leases_unbind_all(kv); /* its view of the nodes begins empty, which would end the bound ones */
     kv->figures.expired = kv->figures.evicted = 0; /* the parent has counted those */
-    shard->sheds = shard->group != 0;              /* `default` keeps no slot */
+    shard->sheds = shard->split.first_slot > 0 || shard->split.end_slot < SLOT_COUNT;
     shard->group = shard->split.heir;
     shard->first_slot = shard->split.first_slot;
     shard->end_slot = shard->split.end_slot;
@@ -169,8 +169,13 @@ void kv_split_divide(struct kv_call *call)
     struct split_command command;
     if (!read_command(call, 1, &command))
         return;
-    if (command.numbers[0] != 0 && kv->shard.split.phase == SPLIT_FILLING && has_members(kv->spec, &kv->shard.due) &&
-        (kv->tx.prepared == 0 || rule_is_off(kv->spec, SHARD_PREPARED_IGNORED)))
+    if (command.count > HEAD_NUMBERS) {
+        const uint32_t *numbers = command.numbers;
+        kv->shard.split = (struct kv_split){.heir = numbers[0], .first_slot = numbers[1], .end_slot = numbers[2]};
+        divide(kv);
+    } else if (command.numbers[0] != 0 && kv->shard.split.phase == SPLIT_FILLING &&
+               has_members(kv->spec, &kv->shard.due) &&
+               (kv->tx.prepared == 0 || rule_is_off(kv->spec, SHARD_PREPARED_IGNORED)))
         divide(kv);
     kv->shard.due.count = 0;
     kv_call_ok(call);
