@@ -71,7 +71,7 @@ static void part_done(const struct ask *ask, const struct answer *answer)
 static bool part_read_here(struct connection *connection, struct errand_part *part, struct span command)
 {
     buffer_clear(&part->answer);
-    part->reached = command_by_op(connection->last_op)->kind == COMMAND_READ &&
+    part->reached = connection->errand->read && command_by_op(connection->last_op)->kind == COMMAND_READ &&
                     consistency_read_here(connection, part->group, command, &part->answer);
     if (!part->reached)
         buffer_clear(&part->answer);

@@ -160,6 +160,25 @@ static enum front_outcome changed(struct front_call *call)
     return answer(call, value);
 }
 
+/* Does the directory that `default` has answered with have a group from that number on that the command would miss?
+ * Where the node knows of shards, the command finds their heirs by itself. */
+static bool misses_new_group(const struct front_call *call, uint32_t number, bool knows_shards)
+{
+    const struct errand *errand = call->connection->errand;
+    struct span bytes = resp_content(buffer_span(&errand->parts[0].answer));
+    if (directory_next_number(bytes) <= number)
+        return false;
+    if (!knows_shards)
+        return true;
+    struct directory latest;
+    directory_init(&latest, call->front->heap);
+    bool misses = !directory_decode(bytes, &latest);
+    for (uint32_t i = 0; i < latest.count; i++)
+        misses |= latest.groups[i].number >= number && front_group_has_keys(&latest.groups[i]);
+    directory_free(&latest);
+    return misses && covers_prefix_groups(call);
+}
+
 /* All were asked for the directory. `default` has it; of the others any answer shows that they work. */
 static enum front_outcome change(struct front_call *call)
 {
@@ -167,12 +186,13 @@ static enum front_outcome change(struct front_call *call)
     for (uint32_t i = 0; i < errand->count; i++)
         if (!errand->parts[i].reached)
             return front_refuse_with(call, buffer_span(&errand->parts[i].answer));
-    if (tx_is_over_database(call->spec->op) && suits_transaction(call))
-        return tx_span_call(call);
-    /* Once there are shards, the only new groups with keys are heirs, and the errand finds those by itself. */
-    if (!errand->sharded &&
-        directory_next_number(resp_content(buffer_span(&errand->parts[0].answer))) > errand->next_group)
+    bool is_transaction = tx_is_over_database(call->spec->op) && suits_transaction(call);
+    /* A transaction chooses its groups anew, from what the node has learnt meanwhile. */
+    if (misses_new_group(call, is_transaction ? node_directory(call->front->node)->next_number : errand->next_group,
+                         is_transaction || errand->sharded))
         return front_refuse(call, "TRYAGAIN a group has just been created; nothing was executed, send it again");
+    if (is_transaction)
+        return tx_span_call(call);
     return ask_all(call, changed);
 }
 

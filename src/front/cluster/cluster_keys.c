@@ -29,6 +29,7 @@ struct walk {
     uint32_t first, last, limit; /* SLOT-STATS: which slots it tells of, and of how many at most */
     int order;                   /* SLOT-STATS: 1 or -1 for rising or falling counts, 0 by slot */
     char tag[TAG_SIZE_MAX + 1];  /* CLUSTERSCAN: of its cursors, by which clients route it */
+    uint64_t version;            /* CLUSTERSCAN: of the directory by which its last step chose the group, or 0 */
 };
 
 static struct buffer *kept_of(const struct front_call *call)
@@ -369,7 +370,8 @@ enum front_outcome cluster_slot_stats(struct front_call *call)
 /* ---- CLUSTERSCAN ----
  *
  * A cursor is "GROUP-{TAG}-POSITION". Clients send the command to the owner of the cursor's slot, which the tag gives.
- * The position is SCAN's cursor in that group, and means the same at every node. */
+ * The position is SCAN's cursor in that group, and means the same at every node. With shards, GROUP is followed by a
+ * dot and the version of the directory, since a node with an older one would pass over the shards that it lacks. */
 
 static enum front_outcome scanned(struct front_call *call)
 {
@@ -378,9 +380,12 @@ static enum front_outcome scanned(struct front_call *call)
         return FRONT_DONE;
     pick_keys(call, keys);
     const struct walk *walk = walk_of(call);
-    char cursor[2 * NUMBER_INTEGER_SIZE_MAX + TAG_SIZE_MAX] = "0";
+    char cursor[4 * NUMBER_INTEGER_SIZE_MAX + TAG_SIZE_MAX] = "0", version[NUMBER_INTEGER_SIZE_MAX + 1] = "";
+    if (front_has_shards(call->front))
+        snprintf(version, sizeof version, ".%llu", (unsigned long long)node_directory(call->front->node)->version);
     if (walk->group != NO_GROUP)
-        snprintf(cursor, sizeof cursor, "%u-{%s}-%llu", walk->group, walk->tag, (unsigned long long)walk->cursor);
+        snprintf(cursor, sizeof cursor, "%u%s-{%s}-%llu", walk->group, version, walk->tag,
+                 (unsigned long long)walk->cursor);
     struct buffer *reply = &call->front->value;
     buffer_clear(reply);
     (void)reply_array(reply, 2);
@@ -405,9 +410,12 @@ static bool take_until(struct span *rest, const char *end, struct span *taken)
 
 static bool read_cursor(struct span text, struct walk *walk)
 {
-    struct span group, tag;
+    struct span head, tag;
     uint64_t number;
-    if (!take_until(&text, "-{", &group) || !take_until(&text, "}-", &tag) || !front_number(group, &number) ||
+    if (!take_until(&text, "-{", &head) || !take_until(&text, "}-", &tag))
+        return false;
+    struct span group = head;
+    if ((take_until(&head, ".", &group) && !front_number(head, &walk->version)) || !front_number(group, &number) ||
         number >= NO_GROUP || !front_number(text, &walk->cursor) || tag.size == 0 || tag.size > TAG_SIZE_MAX)
         return false;
     walk->group = (uint32_t)number;
@@ -455,6 +463,9 @@ enum front_outcome cluster_scan(struct front_call *call)
     const char *error = read_scan(call, &walk);
     if (error != NULL)
         return front_refuse(call, error);
+    if (walk.version > node_directory(call->front->node)->version)
+        return front_refuse(call,
+                            "TRYAGAIN this node has not learnt of all shards that the cursor needs; send it again");
     uint32_t group = key_group_from(call->front, walk.group, walk.slot);
     if (group == NO_GROUP) { /* the last group has been dropped */
         (void)reply_append(&call->front->value, span_string("*2\r\n$1\r\n0\r\n*0\r\n"));

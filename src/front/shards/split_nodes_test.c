@@ -137,12 +137,97 @@ static void a_node_that_has_found_the_first_shard_stays_sharded(void **state)
     bench->lose = NULL;
 }
 
+/* ---- commands without keys ---- */
+
+static void make_two_shards(void)
+{
+    split_first();
+    pass(3000);
+    split_parent();
+    pass(3000);
+}
+
+static void a_script_is_found_in_another_shard_by_a_connection_with_weak_reads(void **state)
+{
+    (void)state;
+    make_two_shards();
+    ask(writer, "EVAL \"return 1\" 1 b;CLIENT CONSISTENCY eventual", ":1 +OK");
+    ask(writer, "EVALSHA_RO e0e1f9fabfc9d4800c877a703b823ac0578ff8db 1 a", ":1");
+}
+
+/* Node 3 hears of the group only through the question that precedes the change. */
+static void a_change_for_all_does_not_skip_a_new_group(void **state)
+{
+    (void)state;
+    struct connection *flushes = connect_to(3), *loads = connect_to(3);
+    make_two_shards();
+    write_without_third("GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 1 PREFIX a:");
+    pass_without_third(1000);
+    write_without_third("SET a:x 1");
+    send_to(flushes, "FLUSHALL");
+    send_to(loads, "FUNCTION LOAD \"#!lua name=l\\nredis.register_function('f', function() return 1 end)\"");
+    let_third_speak();
+    pass(2000);
+    bool has_flushed = connection_output(flushes).data[0] == '+', has_loaded = connection_output(loads).data[0] == '$';
+    hears(flushes, has_flushed ? "+OK" : "-TRYAGAIN *");
+    hears(loads, has_loaded ? "$1 l" : "-TRYAGAIN *");
+    ask(writer, "EXISTS a:x", has_flushed ? ":0" : ":1");
+    ask(writer, "FCALL f 1 a:x", has_loaded ? ":1" : "-ERR Function not found");
+}
+
+static bool is_of_directory_at_third(struct bench *network, const struct header *header)
+{
+    return network->receiver == 3 && header->group == 0 && header->kind == HEADER_MESSAGE;
+}
+
+/* Sends CLUSTERSCAN, and replaces the cursor. True: it has found the key "a". */
+static bool scan_step(struct connection *connection, char cursor[64])
+{
+    char text[200];
+    snprintf(text, sizeof text, "CLUSTERSCAN %s", cursor);
+    send_to(connection, text);
+    pass(100);
+    struct span output = connection_output(connection);
+    snprintf(text, sizeof text, "%.*s", (int)output.size, (const char *)output.data);
+    hears(connection, text[0] == '-' ? "-TRYAGAIN *" : "\\*2 *");
+    assert_true(text[0] == '-' || sscanf(text, "*2 $%*d %63s", cursor) == 1);
+    return strstr(text, "\na\r") != NULL;
+}
+
+static void a_scan_does_not_end_early_at_a_node_that_lacks_the_newest_shard(void **state)
+{
+    (void)state;
+    char cursor[64] = "0";
+    struct connection *late = connect_to(3);
+    fronts[1]->options.client_mode = fronts[3]->options.client_mode = CLIENT_MODE_BOTH;
+    split_first();
+    pass(3000);
+    ask(writer, "SET a 1", "+OK");
+    bench->lose = is_of_directory_at_third;
+    split_parent();
+    for (int waits = 0; !lists_heir(1); waits++) {
+        assert_true(waits < 100);
+        pass(100);
+    }
+    assert_false(scan_step(writer, cursor) || scan_step(writer, cursor));
+    assert_false(lists_heir(3));
+    assert_false(scan_step(late, cursor));
+    assert_string_not_equal(cursor, "0");
+    bench->lose = NULL;
+    pass(3000);
+    assert_true(scan_step(late, cursor));
+    assert_string_equal(cursor, "0");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_waiting_move_reaches_a_destination_that_goes_to_the_heir),
         TEST(requests_do_not_stay_with_a_twin_that_is_late),
         TEST(a_late_word_to_divide_leaves_the_view_as_it_is),
+        TEST(a_script_is_found_in_another_shard_by_a_connection_with_weak_reads),
+        TEST(a_change_for_all_does_not_skip_a_new_group),
+        TEST(a_scan_does_not_end_early_at_a_node_that_lacks_the_newest_shard),
         TEST(a_node_that_has_found_the_first_shard_stays_sharded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
