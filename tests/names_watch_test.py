@@ -25,17 +25,17 @@ def refusal_of(call):
         return refusal.args
 
 
-def check_large_deletion(port):
+def check_large_deletion(port, mib=24):
     """It ends only the watch that wants the old values."""
     with Client(port) as client:
-        for number in range(24):
+        for number in range(mib):
             client("Put", key=b"large/%d" % number, value=bytes(1 << 20))
         held = client("Lock", name=b"lock", lease=client("LeaseGrant", ttl=600)["id"])["key"]
         waiter = client.stream("Lock", name=b"lock", lease=client("LeaseGrant", ttl=600)["id"])
         until("a second waits", lambda: client("Range", key=b"lock/", range_end=b"lock0")["count"] == 2)
         other, keys, values = watch(client, key=b"other"), watch(client, **LARGE), watch(client, prev_kv=1, **LARGE)
         client("DeleteRange", **LARGE)
-        assert len(keys.hear()["events"]) == 24
+        assert len(keys.hear()["events"]) == mib
         assert refusal_of(values.hear)[0] == "RESOURCE_EXHAUSTED"
         for _ in range(2):
             revision = client("Put", key=b"other")["header"]["revision"]
@@ -77,6 +77,8 @@ def main():
         Replica(cluster, 4, "--etcd-port", str(copy))
         await_serving(copy)
         check_leader_is_missed([remote, copy], cluster.nodes[:2])
+    with tempfile.TemporaryDirectory() as folder, NamesCluster(folder, "pbft", "--memory-limit", "2gb") as cluster:
+        check_large_deletion(cluster.etcd_ports[0], 66)  # the members can build that answer, but no gateway takes it
 
 
 if __name__ == "__main__":

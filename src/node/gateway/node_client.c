@@ -82,8 +82,9 @@ void member_tell_client(struct member *member, const struct peer *client, bool l
         node_buffer_give(member->node, &told->answers);
     }
     struct client_answer fits = *answer;
-    /* The client would take it for damage. */
-    if (fits.bytes.size > member->spec->tuning.command_bytes_max) fits.lost = true;
+    /* The client would take it for damage. It is not called lost, since asking again would not help. */
+    if (fits.bytes.size > member->spec->tuning.command_bytes_max)
+        fits.bytes = span_string(SERVICE_UNBUILT);
     /* A small bundle can ask for more than there is memory: what would not leave for its size is not even kept. */
     bool leaves = told != NULL && (told->answers.size == 0 || told->answers.size + fits.bytes.size <=
                                                                  member->node->options->peer_output_bytes_max);

@@ -229,6 +229,22 @@ static void more_answers_than_may_leave_are_lost(void **state)
     assert_int_equal(dropped, 0); /* they were never laid out */
 }
 
+/* An answer that is called lost would be asked for again and again, by the feed of etcd's watches for example. */
+static void an_answer_that_no_gateway_takes_becomes_an_error(void **state)
+{
+    struct bench *bench = *state;
+    bench_machine(bench, 1)->spec.tuning.command_bytes_max = 100000;
+    machine_request(client_of(bench), false, TALLY_SAY, 200000, 1);
+    bench_settle(bench);
+    machine_request(client_of(bench), true, TALLY_SAY, 200000, 2);
+    bench_settle(bench);
+    for (int looks = 0; looks < 2; looks++) {
+        const struct heard *heard = heard_from(bench, 1, looks, 1);
+        assert_false(heard->lost);
+        assert_memory_equal(heard->text, SERVICE_UNBUILT, sizeof heard->text - 1);
+    }
+}
+
 /* ---- looks ---- */
 
 static void looks_are_executed_here_and_now(void **state)
@@ -538,6 +554,7 @@ int main(void)
         TEST(without_the_rule_a_returned_request_is_lost),
         TEST(many_answers_part_into_frames),
         TEST(more_answers_than_may_leave_are_lost),
+        TEST(an_answer_that_no_gateway_takes_becomes_an_error),
         TEST(looks_are_executed_here_and_now),
         TEST(looks_wait_and_are_bounded),
         TEST(a_look_may_wait_for_its_time),
