@@ -18,7 +18,7 @@ static bool repeats_its_log(const struct node_group_status *copy)
     const struct member_status *member = &copy->member;
     bool has_begun = copy->state_index > copy->checkpoint_index;
     return copy->spec->protocol->traits.one_log &&
-           member->applied_index < (has_begun ? member->commit_index : member->last_index);
+           (member->applied_index < member->commit_index || (!has_begun && member->applied_index < member->last_index));
 }
 
 static bool messages_may_be_old(const struct front *front)

@@ -265,10 +265,8 @@ static void a_read_replica_catches_up_on_the_messages_of_its_restart(void **stat
 }
 
 /* The third node executes the log of `default` again at once, and that of the other group only later. */
-static void a_subscriber_gets_no_message_that_a_restarted_node_executes_again(void **state)
+static void subscribe_after_a_restart(void)
 {
-    (void)state;
-    bench->word = make_group("1,2,3");
     publish_without_third("a:k", "old");
     pass(1000);
     stop(3);
@@ -288,6 +286,63 @@ static void a_subscriber_gets_no_message_that_a_restarted_node_executes_again(vo
     hears(subscriber, MESSAGE("new"));
 }
 
+static void a_subscriber_gets_no_message_that_a_restarted_node_executes_again(void **state)
+{
+    (void)state;
+    bench->word = make_group("1,2,3");
+    subscribe_after_a_restart();
+}
+
+/* Nobody lies here, so all MACs are alike. */
+static void mac(void *context, uint32_t node, struct span head, struct span body, uint8_t *out)
+{
+    (void)context, (void)node, (void)head, (void)body;
+    memset(out, 1, PROOF_MAC_SIZE);
+}
+
+static void sign(void *context, struct span head, struct span body, uint8_t *out)
+{
+    (void)context, (void)head, (void)body;
+    memset(out, 1, PROOF_SIGNATURE_SIZE);
+}
+
+static bool signed_by(void *context, uint32_t node, struct span head, struct span body, const uint8_t *signature)
+{
+    (void)context, (void)node, (void)head, (void)body;
+    return signature[0] == 1;
+}
+
+static int set_up_pbft(void **state)
+{
+    (void)state;
+    bench = bench_create(NODES, protocol_find("pbft"), &kv_groups_service);
+    heap = heap_create_system(16 << 20);
+    for (uint32_t id = 1; id <= NODES; id++) {
+        struct machine *machine = bench_machine(bench, id);
+        machine->spec.k = 0;
+        machine->spec.tuning.checkpoint_interval = 256;
+        machine->options.groups_max = 2;
+        machine->options.proofs = (struct proof_door){.mac = mac, .sign = sign, .signed_by = signed_by};
+        start(id, true);
+    }
+    bench_connect(bench, 1, 2);
+    join_third();
+    fronts[1]->options.lab = true;
+    writer = connect_to(1);
+    return 0;
+}
+
+/* After a restart, a PBFT member hears only from the others what was committed. */
+static void a_subscriber_gets_no_message_that_a_pbft_member_executes_again(void **state)
+{
+    (void)state;
+    send_to(writer, "GROUP.CREATE a PROTOCOL pbft K 0 MEMBERS 1,2,3 PREFIX a:");
+    pass(3000);
+    hears(writer, "+OK");
+    bench->word = directory_find(node_directory(node_at(3)), span_string("a"))->number;
+    subscribe_after_a_restart();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -305,6 +360,8 @@ int main(void)
         TEST(a_member_catches_up_on_the_messages_of_its_restart),
         TEST(a_read_replica_catches_up_on_the_messages_of_its_restart),
         TEST(a_subscriber_gets_no_message_that_a_restarted_node_executes_again),
+        cmocka_unit_test_setup_teardown(a_subscriber_gets_no_message_that_a_pbft_member_executes_again, set_up_pbft,
+                                        tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

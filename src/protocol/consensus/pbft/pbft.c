@@ -398,6 +398,15 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     return self;
 }
 
+/* The numbers that it has yet to execute. No commit is stored, so after a restart all that had prepared here counts,
+ * unless a new view has dropped it. */
+static uint64_t lag(const struct pbft *self)
+{
+    uint64_t top = self->restored_top < self->prepared_top ? self->restored_top : self->prepared_top;
+    uint64_t behind = pbft_behind(self);
+    return top > self->executed + behind ? top - self->executed : behind;
+}
+
 /* What was committed elsewhere is counted as one command for each number, for how many each holds is not known here. */
 static void status(const void *member, struct member_status *out)
 {
@@ -409,7 +418,7 @@ static void status(const void *member, struct member_status *out)
                                    : "backup",
         .term = self->view,
         .orderer = self->peers[pbft_primary_place(self, self->view)].node,
-        .commit_index = self->index + pbft_behind(self),
+        .commit_index = self->index + lag(self),
         .applied_index = self->index,
         .last_index = self->index,
         .time_ns = self->time_ns,

@@ -292,6 +292,7 @@ struct pbft {
     uint8_t barrier_bytes[BUNDLE_HEADER_SIZE];
 
     uint64_t prepared_top; /* the highest number that ever prepared here and may be committed somewhere */
+    uint64_t restored_top; /* the same at the start; only the status depends on it */
     struct pbft_look *looks;
     uint32_t look_count;
 

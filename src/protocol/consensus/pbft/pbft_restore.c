@@ -118,6 +118,7 @@ void pbft_start(struct pbft *self, const struct event *event, struct effects *ou
         slots_clear(self); /* a part of what was promised is of no use */
         pbft_forget(self, hash_mix(self->seed, start->incarnation));
     }
+    self->restored_top = self->prepared_top;
     self->next = self->stable.number + 1;
     for (uint64_t i = 0; i < self->slots_made; i++) {
         struct pbft_slot *slot = &self->slots[i];
