@@ -80,6 +80,14 @@ void member_doubt_all(struct member *member)
 {
     for (uint32_t i = 0; i < member->spec->member_count; i++)
         begin_doubt(member, member->spec->members[i]);
+    if (member_level(member) < LEVEL_SHARDS)
+        return;
+    /* Of the nodes without a vote, only those with a waiting client have a reply to lose. */
+    uint32_t count;
+    const struct row *askers;
+    for (uint32_t i = 0; askers = ledger_kind(&speech_of(member)->ledger, ROW_ASKER, &count), i < count; i++)
+        if ((askers[i].flags & ASKER_WAITS) != 0)
+            begin_doubt(member, askers[i].who);
 }
 
 void member_doubt_end(struct member *member, uint32_t node)
