@@ -89,26 +89,34 @@ bool member_view_is_here(const struct member *member, uint32_t node)
     return row != NULL && row->value == member->node->incarnation;
 }
 
+/* Any other node is in the view, and connected with all members, only while its clients need that. */
+static bool is_always_in_view(const struct member *member, uint32_t node)
+{
+    return member_seats(member, node) && followers_place(member->instance.followers, node) < 0;
+}
+
 bool member_view_is_loose(const struct member *member, uint32_t node)
 {
     uint32_t count;
-    return !member_seats(member, node) && ledger_whose(&speech_of(member)->ledger, ROW_ASKER, node, &count) == NULL;
+    return !is_always_in_view(member, node) &&
+           ledger_whose(&speech_of(member)->ledger, ROW_ASKER, node, &count) == NULL;
 }
 
-/* Its remote member may hold bound locks, though it has needed no connection for a while. */
+/* Its clients may have bound locks or open transactions, though it has needed no connection for a while. */
 static bool is_idle_guest(const struct member *member, uint32_t node)
 {
     const struct peer *peer = node_peer_of(member->node, node);
     return peer != NULL && peer_is_dormant(peer) && member_view_is_loose(member, node);
 }
 
-/* A node without a seat does not enter again after a restart, unless a client needs the group. The waiters of its
- * former start would stay for ever, and take what is pushed for them. */
+/* A follower or a node without a seat does not enter again after a restart, unless a client needs the group. The
+ * waiters of its former start would stay for ever, and take what is pushed for them. */
 static bool is_former_start(const struct member *member, const struct row *row)
 {
     const struct peer *peer = node_peer_of(member->node, row->who);
     return peer != NULL && peer_is_node(peer) && peer->incarnation > row->value &&
-           (directory_is_sharded(&member->node->directory) || peer->copies) && !member_seats(member, row->who);
+           (directory_is_sharded(&member->node->directory) || peer->copies || member_seats(member, row->who)) &&
+           !is_always_in_view(member, row->who);
 }
 
 /* How long this node has listened for it in vain. */
@@ -176,7 +184,7 @@ bool member_view_is_true(const struct member *member)
  * with all members, since whichever of them leads would give it up otherwise. */
 static bool keep_in_sight(struct member *member)
 {
-    if (member_seats(member, member->spec->self) && followers_place(member->instance.followers, member->spec->self) < 0)
+    if (is_always_in_view(member, member->spec->self))
         return true;
     for (uint32_t i = 0; i < member->spec->member_count && speech_of(member)->ties.count > 0; i++)
         node_peer_need(member->node, member->spec->members[i]);

@@ -104,7 +104,7 @@ bool member_view_has(const struct member *member, uint32_t node, uint64_t incarn
 void member_view_gone(struct member *member, const struct word *word);
 /* Is that this node, and does the state speak of its present start? */
 bool member_view_is_here(const struct member *member, uint32_t node);
-/* Has that node neither a seat nor a connection that the service knows? */
+/* Is that node a follower or without a seat, and has it no connection that the service knows? */
 bool member_view_is_loose(const struct member *member, uint32_t node);
 /* Is this node in it, and nobody whom this node would have to give up? */
 bool member_view_is_true(const struct member *member);
