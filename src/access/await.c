@@ -57,7 +57,11 @@ static uint32_t deadlock_allowance_ms(const struct access *access, uint32_t grou
 {
     struct node_group_status status;
     int64_t travel_ns = node_travel_ns(access->node);
-    bool allowed = travel_ns > 0 && node_group_status(access->node, group, &status) && status.level >= LEVEL_DISTANCE;
+    if (travel_ns == 0)
+        return 0;
+    /* Only a group at LEVEL_SHARDS serves a node that does not host it. */
+    bool allowed = node_group_status(access->node, group, &status) ? status.level >= LEVEL_DISTANCE
+                                                                   : node_reaches_remotely(access->node, group);
     return allowed ? whole_ms(DEADLOCK_STEPS * travel_ns) : 0;
 }
 

@@ -4,6 +4,7 @@
  * so the answer that makes a connection listen is in its output before the first push. */
 #include "front/front_group.h"
 #include "front/front_lesson.h"
+#include "service/registry.h"
 
 static struct connection *find(const struct front *front, uint64_t tie)
 {
@@ -73,8 +74,11 @@ enum front_outcome front_submit_tied(struct front_call *call, uint32_t group)
 static bool takes_words(const struct front *front, uint32_t group)
 {
     struct node_group_status status;
-    return node_speaks(front->node, group) && node_group_status(front->node, group, &status) &&
-           !status.spec->service->speaks_on_demand;
+    if (!node_speaks(front->node, group))
+        return false;
+    if (node_group_status(front->node, group, &status))
+        return !status.spec->service->speaks_on_demand;
+    return !service_find(directory_find_number(node_directory(front->node), group)->service)->speaks_on_demand;
 }
 
 enum front_outcome front_group_ask(struct front_call *call)

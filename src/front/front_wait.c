@@ -9,6 +9,7 @@
 #include "base/time.h"
 #include "front/front_internal.h"
 #include "node/node_members.h"
+#include "node/node_shards.h"
 
 static const int64_t POLL_NS = 10 * NS_PER_MS;
 
@@ -57,6 +58,7 @@ static void ask(struct connection *connection)
     wait->asked = true;
     connection->pending++;
     connection->front->access.handed_in = true;
+    (void)node_reach_group(connection->front->node, wait->group); /* an unused remote member has been dropped */
     node_request_count(connection->front->node, wait->group, wait->index, connection_cookie(connection, wait->sequence));
 }
 
@@ -84,16 +86,6 @@ static bool arguments_read(const struct front_call *call, int64_t *target, int64
     return false;
 }
 
-/* It does not wait, and says what is certain: a write that outlives k failures has k more copies. */
-void front_wait_in_transaction(struct front_call *call, struct buffer *reply)
-{
-    struct node_group_status status;
-    int64_t target, timeout_ms;
-    bool known = node_group_status(call->front->node, call->connection->last_write_group, &status);
-    if (arguments_read(call, &target, &timeout_ms, reply))
-        reply_count(reply, call->spec->op == OP_WAITAOF, known ? status.spec->k : 0);
-}
-
 /* How many more copies an acknowledged write has for certain. That holds even if no leader can be asked. */
 static uint32_t copies_promised(const struct front *front, uint32_t group)
 {
@@ -102,6 +94,17 @@ static uint32_t copies_promised(const struct front *front, uint32_t group)
     if (node_group_status(front->node, group, &status))
         return protocol_is_consensus(status.spec->protocol) ? status.spec->k : 0;
     return node_roster(front->node, group, &roster) ? roster.k : 0; /* it is a shard on other nodes */
+}
+
+/* It does not wait, and says what is certain: a write that outlives k failures has k more copies. */
+void front_wait_in_transaction(struct front_call *call, struct buffer *reply)
+{
+    struct node_group_status status;
+    int64_t target, timeout_ms;
+    uint32_t group = call->connection->last_write_group;
+    bool hosted = node_group_status(call->front->node, group, &status);
+    if (arguments_read(call, &target, &timeout_ms, reply))
+        reply_count(reply, call->spec->op == OP_WAITAOF, hosted ? status.spec->k : copies_promised(call->front, group));
 }
 
 enum front_outcome front_wait(struct front_call *call)

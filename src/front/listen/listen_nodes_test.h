@@ -19,7 +19,7 @@ static inline struct node *node_at(uint32_t id)
     return bench_machine(bench, id)->node;
 }
 
-static inline int set_up(void **state)
+static inline int set_up_without_balancer(void **state)
 {
     (void)state;
     bench = bench_create(NODES, protocol_find("raft"), &kv_groups_service);
@@ -32,6 +32,12 @@ static inline int set_up(void **state)
     bench_connect(bench, 1, 2);
     join_third();
     writer = connect_to(1);
+    return 0;
+}
+
+static inline int set_up(void **state)
+{
+    (void)set_up_without_balancer(state);
     ask(writer, "SHARD.PAUSE", "+OK");
     return 0;
 }
