@@ -42,7 +42,7 @@ static bool read_wait(struct kv_call *call, const char *usage, int64_t *wait_ms)
 struct claim {
     struct lease lease; /* without token and node */
     int64_t wait_ms;
-    bool has_waited; /* then WAIT is passed over, since its range shrinks with time */
+    bool skips_wait; /* the range of WAIT shrinks with time, so a claim that has waited may be outside it */
 };
 
 enum claim_option { OPTION_TTL, OPTION_WAIT, OPTION_PERMITS, OPTION_VALUE, OPTION_SHARED, OPTION_DETACHED, OPTIONS };
@@ -54,7 +54,7 @@ static bool read_option(struct kv_call *call, enum claim_option option, struct c
         return read_ttl(call, &claim->lease.time);
     if (option == OPTION_WAIT) {
         struct span text = kv_call_next(call);
-        return claim->has_waited || kv_wait_milliseconds(call, text, &claim->wait_ms);
+        return claim->skips_wait || kv_wait_milliseconds(call, text, &claim->wait_ms);
     }
     if (option == OPTION_VALUE)
         return (claim->lease.value = kv_call_next(call)).size <= LOCK_VALUE_SIZE_MAX ||
@@ -71,7 +71,8 @@ static bool read_claim(struct kv_call *call, bool has_waited, struct claim *clai
     static const char usage[] = "ERR syntax error; it is LOCK.ACQUIRE name TTL ms [WAIT ms] [PERMITS n | SHARED] "
                                 "[VALUE text] [DETACHED]";
     bool given[OPTIONS] = {false};
-    *claim = (struct claim){.lease.permits = 1, .wait_ms = DOES_NOT_WAIT, .has_waited = has_waited};
+    *claim = (struct claim){.lease.permits = 1, .wait_ms = DOES_NOT_WAIT};
+    claim->skips_wait = has_waited && (call->kv->level == 0 || call->kv->level >= LEVEL_SHARDS);
     while (kv_call_more(call)) {
         enum claim_option option = (enum claim_option)kv_argument_place(kv_call_next(call), words, OPTIONS);
         bool takes_argument = option < OPTION_SHARED;

@@ -309,6 +309,18 @@ static void test_the_longest_wait_does_not_stop_the_line(void **state)
     expect_later(&clients, 1, ":1700000000050000|");
 }
 
+/* Members of older builds grant nothing here, so a grant would give the lock a holder that they do not know. */
+static void test_the_longest_wait_stops_the_line_at_a_released_level(void **state)
+{
+    (void)state;
+    t->level = LEVEL_TRANSACTIONS;
+    expect(t, "LOCK.ACQUIRE a TTL 50", ":" T(0) "|");
+    kv_waiters_ask(&clients, 1, "LOCK.ACQUIRE a TTL 50 WAIT 9223370336854775807");
+    pass(50);
+    expect_later(&clients, 1, "");
+    expect_part("LOCK.INFO a", "holders|*0|$7|waiting|:1|");
+}
+
 static void test_bad_arguments_and_a_low_level_change_nothing(void **state)
 {
     static const char *const wrong[][2] = {
@@ -408,6 +420,7 @@ int main(void)
         TEST(test_a_lease_ends_with_the_node_that_took_or_renewed_it),
         TEST(test_a_lease_from_before_any_view_waits_for_its_node_to_enter),
         TEST(test_the_longest_wait_does_not_stop_the_line),
+        TEST(test_the_longest_wait_stops_the_line_at_a_released_level),
         TEST(test_bad_arguments_and_a_low_level_change_nothing),
         TEST(test_what_is_undone_leaves_no_trace),
         TEST(test_tokens_rise_when_the_state_goes_back),
