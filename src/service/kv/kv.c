@@ -219,8 +219,9 @@ static void finish_update(struct kv *kv, uint64_t command_size)
     kv->telling.phase = AFTER_COMMAND;
     if (kv->timed != 0)
         kv_reclaim(kv);
-    /* The last waiter may have left after its key was stirred, and checkpoints do not hold stirred keys. */
-    if ((kv->waiting.count > 0 || kv->waiting.stirred.root != NULL) && kv->voice != NULL)
+    /* The last waiter may have left after its key or database was stirred, which no checkpoint would record. */
+    bool is_stirred = kv->waiting.stirred.root != NULL || kv->waiting.stirred_databases != 0;
+    if ((kv->waiting.count > 0 || is_stirred) && kv->voice != NULL)
         kv_wait_serve(kv);
     if (kv->tx.busy)
         tx_after_update(kv);
@@ -316,7 +317,7 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     out->reports = kv->read_count > 0 || script_audit_is_due(&kv->audit);
     out->departed = kv->audit.departed;
     out->needs_voice = kv->tx.busy;
-    if (kv->lease_due_ns != SERVICE_NO_TICK) /* leases end with their nodes */
+    if (kv->lease_due_ns != SERVICE_NO_TICK && !delivery->read) /* leases end with their nodes */
         out->needs_voice |= kv->voice != NULL || kv_leases_need_view(kv);
 }
 

@@ -7,7 +7,7 @@
 #include "service/kv/kv_exec.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/shard/kv_shard_rules.h"
-#include "service/kv/wait/kv_wait_test.h"
+#include "service/kv/tx/tx_test.h"
 
 enum { MIDDLE = 8192, PARENT = 0, TWIN = 1, SIDES = 2 };
 
@@ -150,6 +150,30 @@ static void test_any_key_of_a_waiting_command_counts(void **state)
         assert_int_equal(shard_refusal_heir(span_string(clients.answers[client])), 2);
     expect_later(&clients, STAYS, "");
     kv_test_free(parent);
+}
+
+/* The split aborts a transaction, which stirs all databases, and then hands the last waiter back. */
+static void test_a_restored_parent_serves_the_next_waiter_alike(void **state)
+{
+    (void)state;
+    struct group parents[2];
+    for (int restored = 0; restored < 2; restored++) {
+        struct group *parent = &parents[restored];
+        group_join(parent, AWAY, start(PARENT));
+        expect(parent->test, "CONFIGURE maxmemory-policy 2 lfu-log-factor 0", "+OK|");
+        expect(parent->test, "XGROUP CREATE {b}stream g $ MKSTREAM", "+OK|");
+        kv_waiters_ask(&parent->clients, 1, "BLMOVE {a}from {a}to LEFT LEFT 0");
+        expect_step(parent, "RPUSH {a}to x", ":1|", .id = 1, .flags = TX_FIRST);
+        expect(parent->test, "RPUSH {a}from y", ":1|");
+        split(parent->test, 2, MIDDLE);
+        assert_int_equal(parent->test->kv->waiting.count, 0);
+        if (restored)
+            group_restart(parent);
+        kv_waiters_ask(&parent->clients, 2, "XREADGROUP GROUP g c BLOCK 0 STREAMS {b}stream >");
+    }
+    assert_int_equal(kv_service.digest(parents[0].test->kv), kv_service.digest(parents[1].test->kv));
+    kv_test_free(parents[0].test);
+    kv_test_free(parents[1].test);
 }
 
 static void test_a_cancelled_split_never_divides(void **state)
@@ -507,6 +531,7 @@ int main(void)
         cmocka_unit_test(test_a_refused_command_is_not_overtaken),
         cmocka_unit_test(test_a_waiter_for_a_key_of_the_heir_is_handed_back),
         cmocka_unit_test(test_any_key_of_a_waiting_command_counts),
+        cmocka_unit_test(test_a_restored_parent_serves_the_next_waiter_alike),
         cmocka_unit_test(test_hidden_keys_are_invisible),
         cmocka_unit_test(test_only_the_owner_tells_of_an_expiry),
         cmocka_unit_test(test_keys_are_counted_and_dropped_across_a_swap),
