@@ -10,8 +10,8 @@
 
 static const int64_t STEP_NS = NS_PER_S, ANSWERS_NS_MAX = 30 * NS_PER_S;
 
-/* Who keeps its connection needs an answer to each request, if only that of its deadline. So it is waited for this much
- * longer than a client whose connection is closed. */
+/* A client whose connection is handed over needs an answer to each request, even if that is a timeout. The node waits
+ * this much longer for it than for a client whose connection is closed. */
 static int64_t longer_ns(const struct real_host *host)
 {
     int64_t deadline_ns = host->hands_over ? host->options.request_timeout_ns : 0;

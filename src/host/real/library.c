@@ -170,7 +170,7 @@ int lockstep_open(const struct lockstep_options *given, struct lockstep **out, c
     return LOCKSTEP_OK;
 }
 
-/* A host that stops waits only for what the group `default` owes. */
+/* A host that stops waits only for the requests that are with a group, and not for a WAIT or what follows it. */
 static void await_answers(struct lockstep *node)
 {
     int64_t end_ns = clock_monotone_ns() + NS_PER_S;

@@ -236,7 +236,7 @@ static void closing_answers_what_it_can_and_ends_the_rest(void **state)
     assert_string_equal(second.heard, "+PONG closed ");
 }
 
-/* WAIT stands for a command that the group `default` does not owe, and keeps the node from reading the last one. */
+/* WAIT stands for a command whose answer no group owes, and keeps the node from reading the last one. */
 static void closing_waits_for_every_command_that_was_handed_in(void **state)
 {
     (void)state;
