@@ -110,8 +110,8 @@ static uint64_t before_held(const struct raft *self, uint64_t index)
 
 /* Full disks may have no room for the no-op, or for what precedes it, until their logs are cut, and only committed
  * entries can be cut. What every member has confirmed in this term is in the log of every later leader, whatever its
- * own term is. A member in doubt (refill.h) may have lost it again, but the stored no-op keeps that member from being
- * elected by all. */
+ * own term is. A member in doubt (refill.h) may have lost it again. But that member needs every vote (raft_election.c),
+ * and this one refuses it because of the stored no-op. */
 static uint64_t committed_without_room(const struct raft *self)
 {
     const struct peers *peers = &self->peers;
