@@ -323,12 +323,13 @@ static void look_for_end(const struct opening *opening, struct restoring *restor
         restore_gap(restoring, restoring->next_position);
 }
 
-/* Losses that the youngest checkpoint stands for are not met again. */
+/* Losses that the youngest checkpoint stands for are not met again. One that was accepted just now stays all the same,
+ * so that the next start knows of it if this one ends early. */
 static void forget_losses(const struct restoring *restoring)
 {
     struct inventory *inventory = &restoring->member->node->inventory;
     uint32_t kept = 0;
-    if (restoring->checkpoint_lost)
+    if (restoring->checkpoint_lost || (restoring->damaged && is_alone(restoring->member)))
         return;
     for (uint32_t i = 0; i < inventory->loss_count; i++)
         if (inventory->losses[i].group != restoring->member->spec->group ||

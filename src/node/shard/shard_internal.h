@@ -56,6 +56,7 @@ struct splitting {
     uint64_t parent_index;    /* of the parent's state when it last kept pace with it, */
     uint64_t parent_steps;    /* and its work until then */
     bool parent_has_replayed; /* the parent has executed all of its log, at some time in this start */
+    bool began_after_loss;    /* at this start the inventory listed an accepted loss */
     bool is_early;            /* it is born, and the parent's member here may not have come to the split yet */
 };
 

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "node/kernel/node_parts.h"
+#include "node/kernel/node_start.h"
 #include "node/shard/shard_internal.h"
 #include "node/shard/shard_leaders.h"
 #include "node/shard/shard_rules.h"
@@ -64,6 +65,12 @@ int64_t node_shard_leader_changed_ns(const struct node *node)
 {
     const struct shards *shards = node->parts[PART_shard];
     return shards->leader_changed_ns;
+}
+
+static void restore_begin(struct restoring *restoring, bool has_checkpoint)
+{
+    (void)has_checkpoint;
+    splitting_of(restoring->member)->began_after_loss = restoring->member->node->inventory.loss_count > 0;
 }
 
 /* ---- the node ---- */
@@ -230,6 +237,7 @@ const struct node_part shard_part = {
     .member_next_ns = member_deadline_ns,
     .busy = {[NEEDS_EVERY_TURN] = member_is_twin},
     .after_bundle = after_bundle,
+    .restore_begin = restore_begin,
     .duplicate_bytes = duplicate_bytes,
     .forbids_checkpoint = forbids_checkpoint,
     .forbids_stop = keeps_state_for_heir,

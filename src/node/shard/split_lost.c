@@ -67,7 +67,8 @@ const struct directory_group *lost_heir(const struct member *parent)
     return NULL;
 }
 
+/* The start that accepted the loss may have ended before the split was cancelled. */
 bool twin_may_differ(const struct member *twin)
 {
-    return twin->node->options->accept_loss != 0 && member_began_alone(twin);
+    return member_began_alone(twin) && (twin->node->options->accept_loss != 0 || splitting_of(twin)->began_after_loss);
 }

@@ -383,9 +383,8 @@ static int submit_no_log_behind_twin(struct disk *disk, const struct disk_reques
 }
 
 /* The twin has saved writes that its parent loses. It would take the parent's next writes for those. */
-static void a_split_under_way_ends_if_the_parent_goes_back(void **state)
+static void fill_twin_beyond_saved_parent(void)
 {
-    (void)state;
     found_alone_with_keys();
     save_group(DEFAULT);
     for (int64_t count = 2; count <= 20; count++)
@@ -400,11 +399,37 @@ static void a_split_under_way_ends_if_the_parent_goes_back(void **state)
     machine->disk.door.submit = submit_to_disk;
     assert_true(node_member_of(node_at(1), 1)->checkpoint_index >= 20);
     assert_null(node_known_roster(node_at(1), 1));
-    lose_log();
+}
+
+static void expect_split_cancelled(void)
+{
     assert_int_equal(node_directory(node_at(1))->count, 0);
     count_in(DEFAULT, 1, 2);
     split(DEFAULT, 0);
     count_in(2, 1, 3);
+}
+
+static void a_split_under_way_ends_if_the_parent_goes_back(void **state)
+{
+    (void)state;
+    fill_twin_beyond_saved_parent();
+    lose_log();
+    expect_split_cancelled();
+}
+
+static void also_if_the_start_that_accepts_the_loss_is_cut_short(void **state)
+{
+    (void)state;
+    fill_twin_beyond_saved_parent();
+    struct machine *machine = bench_machine(bench, 1);
+    machine_stop(machine);
+    lose_files(1, "log");
+    start_with_word_of_loss(machine);
+    machine_stop(machine);
+    machine->options.accept_loss = 0;
+    start(1, false);
+    pass(3000);
+    expect_split_cancelled();
 }
 
 /* ---- a twin that has no room until a group that has shrunk has written a checkpoint ---- */
@@ -833,6 +858,7 @@ int main(void)
         cmocka_unit_test(shards_go_on_whichever_of_them_have_lost_their_splits),
         cmocka_unit_test_teardown(an_heir_takes_the_keys_that_only_its_parent_has_saved, tear_down),
         cmocka_unit_test_teardown(a_split_under_way_ends_if_the_parent_goes_back, tear_down),
+        cmocka_unit_test_teardown(also_if_the_start_that_accepts_the_loss_is_cut_short, tear_down),
         cmocka_unit_test_teardown(a_twin_asks_again_for_the_checkpoint_that_makes_room, tear_down),
         cmocka_unit_test_setup_teardown(a_seat_without_a_vote_is_enough_to_join_a_group, set_up_cluster, tear_down),
         cmocka_unit_test_setup_teardown(otherwise_two_healthy_members_stop, set_up_cluster, tear_down),

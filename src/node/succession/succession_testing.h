@@ -180,13 +180,18 @@ static inline void lose_files(uint32_t id, const char *prefix)
 }
 
 /* Starts a cluster of one that refuses to, with the word that it names. */
-static inline void accept_loss(struct machine *machine)
+static inline void start_with_word_of_loss(struct machine *machine)
 {
     assert_int_equal(machine_start(machine, false), ERROR_CORRUPT);
     const char *option = strstr(machine->why, "--accept-loss ");
     assert_non_null(option);
     machine->options.accept_loss = (uint32_t)strtoul(strchr(option, ' '), NULL, 16);
     start(machine->id, false);
+}
+
+static inline void accept_loss(struct machine *machine)
+{
+    start_with_word_of_loss(machine);
     pass(1000);
 }
 
