@@ -68,6 +68,30 @@ static void a_wait_keeps_what_is_left_of_its_time(void **state)
     assert_in_range(client->wait->deadline_ns - world.now_ns, 390 * NS_PER_MS, 410 * NS_PER_MS);
 }
 
+/* The other client's SUBSCRIBE lies behind a read that is not answered yet. */
+static void a_transaction_that_publishes_still_waits_for_subscribers(void **state)
+{
+    (void)state;
+    client_ask(&world, client, "MULTI\r\nPUBLISH news x\r\n", "+OK\r\n+QUEUED\r\n");
+    testing_pack(&world, &packed);
+    restart();
+    client_ask(&world, client, "", "");
+    world.node->hold[1] = true;
+    client_ask(&world, client_connect(&world), "GET a\r\nSUBSCRIBE news\r\n", "");
+    client_ask(&world, client, "EXEC\r\n", "");
+    assert_int_equal(client->stall, STALL_SUBSCRIBERS);
+}
+
+static void a_capability_is_kept(void **state)
+{
+    (void)state;
+    client_ask(&world, client, "CLIENT CAPA redirect\r\n", "+OK\r\n");
+    testing_pack(&world, &packed);
+    restart();
+    client_ask(&world, client, "INCR a\r\n", ":1\r\n");
+    assert_true(client->takes_redirects);
+}
+
 static void damage_is_refused(void **state)
 {
     (void)state;
@@ -91,6 +115,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(each_request_is_executed_by_one_of_the_two, begin, end),
         cmocka_unit_test_setup_teardown(who_is_owed_an_answer_stays_behind, begin, end),
         cmocka_unit_test_setup_teardown(a_wait_keeps_what_is_left_of_its_time, begin, end),
+        cmocka_unit_test_setup_teardown(a_transaction_that_publishes_still_waits_for_subscribers, begin, end),
+        cmocka_unit_test_setup_teardown(a_capability_is_kept, begin, end),
         cmocka_unit_test_setup_teardown(damage_is_refused, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

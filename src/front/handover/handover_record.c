@@ -52,8 +52,9 @@ static bool watched_is_whole(struct span rest)
 }
 
 /* False: this build cannot execute it. */
-static bool count_queued(struct transaction *transaction, const struct command *command)
+static bool count_queued(struct connection *connection, const struct command *command)
 {
+    struct transaction *transaction = connection->transaction;
     const struct command_spec *spec = command_by_op(command->op);
     bool local = (command->flags & TRANSACTION_LOCAL) != 0;
     transaction->count++;
@@ -63,16 +64,18 @@ static bool count_queued(struct transaction *transaction, const struct command *
         return (command->op == OP_CONFIGURE || command->op == OP_USERS_SET || command->op == OP_USERS_DELETE) && !local;
     transaction->grows |= (spec->flags & CMD_DENYOOM) != 0;
     transaction->subscribes |= front_op_subscribes(spec->op);
+    transaction->publishes |= front_may_publish(&(struct front_call){.front = connection->front, .spec = spec});
     return (local == (spec->kind == COMMAND_FRONT) || front_op_reports_memory(spec->op)) &&
            (spec->flags & CMD_NO_MULTI) == 0 &&
            (!local || (command_arity_suits(spec, command->argc) && spec->op != OP_RESET));
 }
 
-static bool queued_is_known(struct transaction *transaction)
+static bool queued_is_known(struct connection *connection)
 {
+    const struct transaction *transaction = connection->transaction;
     struct span rest = buffer_span(&transaction->queued);
     for (struct command command; command_next(&rest, &command);)
-        if (!transaction->open || !command_open(command.whole, &command) || !count_queued(transaction, &command))
+        if (!transaction->open || !command_open(command.whole, &command) || !count_queued(connection, &command))
             return false;
     return rest.size == 0;
 }
@@ -90,7 +93,7 @@ static void packing_transaction(struct packing *packing, struct connection *conn
     transaction->group = (uint32_t)packing_number(packing, transaction->group, UINT32_MAX);
     packing_buffer(packing, &transaction->watched, 0);
     packing_buffer(packing, &transaction->queued, 0);
-    if (reads(packing) && !(watched_is_whole(buffer_span(&transaction->watched)) && queued_is_known(transaction))) {
+    if (reads(packing) && !(watched_is_whole(buffer_span(&transaction->watched)) && queued_is_known(connection))) {
         front_multi_free(connection);
         packing->failed = true;
     }
@@ -135,8 +138,8 @@ static void packing_login(struct packing *packing, struct connection *connection
         packing->failed = !connection_log_in(connection, user, hash);
 }
 
-/* These fields are left out unless the connection has a use for them, so that a build without them can take over all
- * others. */
+/* These fields are left out unless the connection has a use for them or for a later one, so that a build without them
+ * can take over all others. */
 static void packing_session(struct packing *packing, struct connection *connection)
 {
     struct consistency chosen = connection->session != NULL ? connection->session->chosen : (struct consistency){0};
@@ -144,7 +147,8 @@ static void packing_session(struct packing *packing, struct connection *connecti
         read_session_forget(connection);
         return;
     }
-    if (!reads(packing) && chosen.kind == CONSISTENCY_DEFAULT && connection->consistency != CONSISTENCY_SESSION)
+    if (!reads(packing) && chosen.kind == CONSISTENCY_DEFAULT && connection->consistency != CONSISTENCY_SESSION &&
+        !connection->takes_redirects)
         return;
     struct buffer token = {.heap = connection->front->heap};
     chosen.kind = (enum consistency_kind)packing_number(packing, chosen.kind, CONSISTENCY_EVENTUAL);
@@ -181,5 +185,7 @@ void packing_connection(struct packing *packing, struct connection *connection)
         connection->share.owed = connection->output.size;
     packing_login(packing, connection);
     packing_session(packing, connection);
+    if (reads(packing) ? packing->in.size > 0 : connection->takes_redirects) /* optional too */
+        connection->takes_redirects = packing_flag(packing, true);
     consistency_review(connection);
 }
