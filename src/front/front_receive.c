@@ -16,9 +16,8 @@ static void answer_error(struct front *front, struct connection *connection)
     connection_answer_new(connection, buffer_span(&front->value));
 }
 
-/* A program's connection is given whole commands, so it can go on behind one that exceeds a limit. It has to, since no
- * program could open that of lockstep_execute again. The refusal waits for the earlier commands, which decide to which
- * transaction this one belongs. */
+/* A program's connection is given whole commands, so it can go on behind one that exceeds a limit. The refusal waits
+ * for the earlier commands, which decide to which transaction this one belongs. */
 static void skip_too_large(struct front *front, struct connection *connection, struct span *input)
 {
     struct resp_parser *parser = &connection->parser;

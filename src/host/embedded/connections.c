@@ -4,7 +4,10 @@
  * is closed there too. So a callback may do either while the front is still writing answers.
  *
  * Every command has exactly one answer that is not a push (connection_embed), so answers are matched with callbacks by
- * their order. */
+ * their order.
+ *
+ * The shared connection is opened again by the first command after its end. The program may not have noticed the end,
+ * so commands are refused while they would miss something that it has set on the old connection. */
 #include "host/embedded/connections.h"
 
 #include <stdio.h>
@@ -14,6 +17,7 @@
 
 #include "base/panic.h"
 #include "contract/reply_read.h"
+#include "front/consistency/read_session.h"
 #include "front/front.h"
 #include "host/embedded/client_door.h"
 
@@ -24,9 +28,20 @@ enum {
     NUMBER_SIZE_MAX = 32,
 };
 
+/* What commands leave behind on a connection, and what changes the meaning of later ones. */
+enum setting {
+    SETTING_LOGIN = 1 << 0,
+    SETTING_DATABASE = 1 << 1,
+    SETTING_CONSISTENCY = 1 << 2,
+    SETTING_WATCH = 1 << 3,
+    SETTING_MULTI = 1 << 4,
+    SETTINGS_TRANSACTION = SETTING_WATCH | SETTING_MULTI,
+};
+
 struct call {
     lockstep_callback callback;
     void *context;
+    unsigned restores; /* the lost setting that this command makes again, if it succeeds */
 };
 
 struct lockstep_connection {
@@ -40,6 +55,9 @@ struct lockstep_connection {
     size_t waiting_size, waiting_capacity;
     struct call *calls;                           /* a ring */
     size_t call_first, call_count, call_capacity; /* a power of two */
+    /* Of the shared connection: the settings that the program has asked for, whatever the answer was, and those among
+     * them that ended with an earlier connection. */
+    unsigned settings, lost;
     bool shared, is_due;
     bool released; /* by lockstep_disconnect */
 };
@@ -76,13 +94,16 @@ static void answer(struct lockstep_connection *own, int status, struct span repl
     own->call_first = (own->call_first + 1) & (own->call_capacity - 1);
     own->call_count--;
     own->owner->unanswered--;
+    if (status == LOCKSTEP_OK && reply.data[0] != '-')
+        own->lost &= ~call.restores;
     call_back(own, call, status, reply);
 }
 
+/* Commands that the callbacks hand in belong to the next connection. */
 static void give_up_calls(struct lockstep_connection *own)
 {
     own->waiting_size = 0;
-    while (own->call_count > 0)
+    for (size_t count = own->call_count; count > 0 && own->call_count > 0; count--)
         answer(own, LOCKSTEP_ERROR_CLOSED, (struct span){0});
 }
 
@@ -92,6 +113,7 @@ static void end(struct lockstep_connection *own)
     if (connection == NULL)
         return;
     own->connection = NULL;
+    own->lost = own->settings;
     front_disconnected(own->owner->front, connection);
     own->owner->wake(own->owner->host); /* its group must hear of that */
     give_up_calls(own);
@@ -227,15 +249,81 @@ static int write_command(struct lockstep_connection *own, const struct arguments
     return LOCKSTEP_OK;
 }
 
+/* ---- the shared connection's settings ---- */
+
+static bool is_word(const struct arguments *arguments, int place, const char *word)
+{
+    return is_among(arguments, place, (const char *const[]){word, NULL});
+}
+
+/* Or 0. */
+static unsigned setting_made_by(const struct arguments *arguments)
+{
+    if (is_word(arguments, 0, "AUTH"))
+        return SETTING_LOGIN;
+    if (is_word(arguments, 0, "SELECT"))
+        return SETTING_DATABASE;
+    if (is_word(arguments, 0, "CLIENT") && is_word(arguments, 1, "CONSISTENCY") && arguments->count > 2)
+        return SETTING_CONSISTENCY;
+    if (is_word(arguments, 0, "WATCH"))
+        return SETTING_WATCH;
+    return is_word(arguments, 0, "MULTI") ? SETTING_MULTI : 0;
+}
+
+static bool ends_transaction(const struct lockstep_connection *own, const struct arguments *arguments)
+{
+    if ((own->settings & SETTINGS_TRANSACTION) == 0)
+        return false;
+    if (is_word(arguments, 0, "EXEC") || is_word(arguments, 0, "DISCARD"))
+        return ((own->settings & SETTING_MULTI) | (own->lost & SETTING_WATCH)) != 0;
+    return (own->settings & SETTING_MULTI) == 0 && is_word(arguments, 0, "UNWATCH");
+}
+
+/* False: the command would miss a lost setting. A lost transaction is refused up to and including its last command. */
+static bool admit(struct lockstep_connection *own, const struct arguments *arguments, unsigned made)
+{
+    if ((own->lost & SETTINGS_TRANSACTION) == 0)
+        return own->lost == 0 || (made != 0 && (made & SETTINGS_TRANSACTION) == 0);
+    own->settings |= made & SETTING_MULTI;
+    if (ends_transaction(own, arguments)) {
+        own->settings &= ~(unsigned)SETTINGS_TRANSACTION;
+        own->lost &= ~(unsigned)SETTINGS_TRANSACTION;
+    }
+    return false;
+}
+
+/* False: the front has no room for another connection. */
+static bool attach(struct lockstep_connection *own)
+{
+    own->connection = front_accept(own->owner->front, "library", "library", own);
+    if (own->connection != NULL)
+        connection_embed(own->connection);
+    return own->connection != NULL;
+}
+
+static bool reopen(struct lockstep_connection *own)
+{
+    if (!attach(own))
+        return false;
+    connection_share(own->connection);
+    read_session_forget(own->connection); /* so its reads see what the old one has written */
+    return true;
+}
+
+/* ---- handing in ---- */
+
 int lockstep_connection_execute(struct lockstep_connection *connection, int argc, const char *const *argv,
                                 const size_t *argument_sizes, lockstep_callback callback, void *context)
 {
     const struct arguments arguments = {argc, argv, argument_sizes};
-    if (connection->connection == NULL || connection->released || connection->owner->closing)
+    if ((connection->connection == NULL && !connection->shared) || connection->released || connection->owner->closing)
         return LOCKSTEP_ERROR_CLOSED;
     if (argc < 1 || callback == NULL || is_refused(connection, &arguments))
         return LOCKSTEP_ERROR_INVALID;
-    if (connection->call_count >= UNANSWERED_MAX)
+    unsigned made = connection->shared ? setting_made_by(&arguments) : 0;
+    if (!admit(connection, &arguments, made))
+        return LOCKSTEP_ERROR_CLOSED;
+    if (connection->call_count >= UNANSWERED_MAX || (connection->connection == NULL && !reopen(connection)))
         return LOCKSTEP_ERROR_BUSY;
     if (!calls_reserve(connection))
         return LOCKSTEP_ERROR_MEMORY;
@@ -243,7 +331,10 @@ int lockstep_connection_execute(struct lockstep_connection *connection, int argc
     if (status != LOCKSTEP_OK)
         return status;
     size_t place = (connection->call_first + connection->call_count++) & (connection->call_capacity - 1);
-    connection->calls[place] = (struct call){callback, context};
+    connection->calls[place] = (struct call){callback, context, made & connection->lost};
+    connection->settings |= made;
+    if (ends_transaction(connection, &arguments))
+        connection->settings &= ~(unsigned)SETTINGS_TRANSACTION;
     connection->owner->unanswered++;
     make_due(connection);
     return LOCKSTEP_OK;
@@ -266,15 +357,12 @@ int connections_open(struct connections *connections, lockstep_callback listener
     struct lockstep_connection *own = malloc(sizeof *own);
     if (own == NULL)
         return LOCKSTEP_ERROR_MEMORY;
-    *own = (struct lockstep_connection){.door = {on_ready, on_resumed},
-                                        .owner = connections,
-                                        .connection = front_accept(connections->front, "library", "library", own),
-                                        .listener = {listener, context}};
-    if (own->connection == NULL) {
+    *own = (struct lockstep_connection){
+        .door = {on_ready, on_resumed}, .owner = connections, .listener = {.callback = listener, .context = context}};
+    if (!attach(own)) {
         free(own);
         return LOCKSTEP_ERROR_BUSY;
     }
-    connection_embed(own->connection);
     LIST_INSERT_HEAD(&connections->all, own, all);
     *out = own;
     return LOCKSTEP_OK;

@@ -190,7 +190,6 @@ static void the_listener_hears_that_the_node_has_ended_a_connection(void **state
     assert_int_equal(lockstep_connect(node, NULL, NULL, &third), LOCKSTEP_OK);
 }
 
-/* No program could open that connection again. */
 static void client_kill_spares_the_connection_of_lockstep_execute(void **state)
 {
     (void)state;
@@ -213,6 +212,76 @@ static void a_command_beyond_a_limit_leaves_its_connection_open(void **state)
     say(&first, "TX.BEGIN;INCR a");
     first.awaited += lockstep_connection_execute(first.connection, 3, set, NULL, answered, &first) == LOCKSTEP_OK;
     ask(&first, "TX.COMMIT;GET a", "+OK :4 -ERR *1048576) -* $1 3 ");
+}
+
+static void the_next_command_reopens_the_connection_of_lockstep_execute(void **state)
+{
+    (void)state;
+    const char *limit[] = {"CONFIG", "SET", "client-output-buffer-limit", "normal 20 0 0"};
+    shared.awaited += lockstep_execute(node, 4, limit, NULL, answered, &shared) == LOCKSTEP_OK;
+    hears(&shared, "+OK ");
+    ask(&shared, "ECHO this-reply-is-longer-than-the-limit", "closed ");
+    ask(&shared, "INCR a", ":2 ");
+}
+
+/* The node ends the connection of a user that is deleted. */
+static void end_shared(const char *commands, const char *pattern)
+{
+    ask(&first, "ACL SETUSER ann on nopass ~* +@all", "+OK ");
+    ask(&shared, "AUTH ann x", "+OK ");
+    ask(&shared, commands, pattern);
+    ask(&first, "ACL DELUSER ann;ACL SETUSER bob on >secret ~* +@all", ":1 +OK ");
+    assert_int_equal(say(&shared, "INCR a"), LOCKSTEP_ERROR_CLOSED);
+}
+
+static void a_reopened_connection_needs_its_login_and_database_again(void **state)
+{
+    (void)state;
+    end_shared("SELECT 1;INCR a", "+OK :1 ");
+    ask(&shared, "AUTH bob wrong;SELECT 1", "-WRONGPASS * +OK ");
+    assert_int_equal(say(&shared, "INCR a"), LOCKSTEP_ERROR_CLOSED);
+    ask(&shared, "AUTH bob secret", "+OK ");
+    ask(&shared, "INCR a;ACL WHOAMI", ":2 $3 bob ");
+    end_shared("CLIENT CONSISTENCY linearizable", "+OK ");
+    ask(&shared, "AUTH bob secret;CLIENT CONSISTENCY linearizable", "+OK +OK ");
+    assert_int_equal(say(&shared, "INCR a"), LOCKSTEP_ERROR_CLOSED);
+    ask(&shared, "SELECT 1", "+OK ");
+    ask(&shared, "INCR a", ":3 ");
+}
+
+static void the_rest_of_a_lost_transaction_is_refused(void **state)
+{
+    (void)state;
+    end_shared("MULTI;INCR a", "+OK +QUEUED ");
+    assert_int_equal(say(&shared, "UNWATCH;INCR a"), LOCKSTEP_ERROR_CLOSED);
+    assert_int_equal(say(&shared, "EXEC"), LOCKSTEP_ERROR_CLOSED);
+    ask(&shared, "AUTH bob secret", "+OK ");
+    end_shared("WATCH a", "+OK ");
+    assert_int_equal(say(&shared, "MULTI;UNWATCH;INCR a;AUTH bob secret"), LOCKSTEP_ERROR_CLOSED);
+    assert_int_equal(say(&shared, "DISCARD"), LOCKSTEP_ERROR_CLOSED);
+    ask(&shared, "AUTH bob secret", "+OK ");
+    end_shared("WATCH a;MULTI;INCR a;EXEC", "+OK +OK +QUEUED \\*1 :2 ");
+    ask(&shared, "AUTH bob secret", "+OK ");
+    ask(&shared, "INCR a", ":3 ");
+}
+
+static void log_in_again(void *context, int status, const char *reply, size_t size)
+{
+    note(context, status, reply, size);
+    assert_int_equal(say(context, "AUTH bob secret"), LOCKSTEP_OK);
+}
+
+static void a_callback_that_hears_of_the_end_may_use_the_next_connection(void **state)
+{
+    (void)state;
+    const char *wait[] = {"WAIT", "1", "0"};
+    ask(&first, "ACL SETUSER ann on nopass ~* +@all;ACL SETUSER bob on >secret ~* +@all", "+OK +OK ");
+    ask(&shared, "AUTH ann x", "+OK ");
+    assert_int_equal(lockstep_execute(node, 3, wait, NULL, log_in_again, &shared), LOCKSTEP_OK);
+    say(&shared, "INCR a");
+    ask(&first, "ACL DELUSER ann", ":1 ");
+    hears(&shared, "closed closed +OK ");
+    ask(&shared, "INCR a", ":2 ");
 }
 
 static void the_idle_timeout_spares_the_program(void **state)
@@ -261,6 +330,10 @@ int main(void)
         TEST(the_listener_hears_that_the_node_has_ended_a_connection),
         TEST(client_kill_spares_the_connection_of_lockstep_execute),
         TEST(a_command_beyond_a_limit_leaves_its_connection_open),
+        TEST(the_next_command_reopens_the_connection_of_lockstep_execute),
+        TEST(a_reopened_connection_needs_its_login_and_database_again),
+        TEST(the_rest_of_a_lost_transaction_is_refused),
+        TEST(a_callback_that_hears_of_the_end_may_use_the_next_connection),
         TEST(the_idle_timeout_spares_the_program),
         TEST(closing_answers_what_it_can_and_ends_the_rest),
         TEST(closing_waits_for_every_command_that_was_handed_in),
