@@ -38,6 +38,8 @@ def check():
     assert "no member left" in run("member", "remove", 4, status=1)
     assert "draining" not in run("shard", "status"), "a group has refused the removal only after the drain"
     until("it is dropped", lambda: "no group" in str(ask(PORT, "GROUP.DROP", "solo")))
+    refusal = run("member", "remove", 4, "--k", 3, status=1)
+    assert "group default" in refusal and "stay drained" in refusal and "Nothing was changed" not in refusal, refusal
     run("member", "drain", 4)
     assert all(shard["members"] == [1, 2, 3] for shard in shards())
     assert "no other node" in run("member", "drain", 3, status=1)

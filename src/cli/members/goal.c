@@ -172,8 +172,11 @@ static bool insist(struct pursuit *pursuit, const struct goal *goal, bool check)
     char subject[DIRECTORY_TEXT_SIZE_MAX + 16];
     snprintf(subject, sizeof subject, "group %s", census_group(census, goal->group)->name);
     bool named = strstr(census->why, subject) != NULL;
-    return pursuit_fail(pursuit, "%s%s%s\n%s", named ? "" : subject, named ? "" : ": ", census->why,
-                        check ? "Nothing was changed." : "The same command goes on from here.");
+    const char *outcome = check ? "Nothing was changed." : "The same command goes on from here.";
+    if (check && pursuit->has_drained)
+        outcome = "No node was removed, but those that were to go stay drained; `lockstep member undrain NODE` undoes "
+                  "that.";
+    return pursuit_fail(pursuit, "%s%s%s\n%s", named ? "" : subject, named ? "" : ": ", census->why, outcome);
 }
 
 /* ---- waiting ---- */

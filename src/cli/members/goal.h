@@ -24,6 +24,7 @@ struct pursuit {
     int64_t timeout_ns;
     const char *k;
     bool json;
+    bool has_drained; /* so a refusal cannot say that nothing was changed */
     struct census census;
     uint32_t goal_count;
     struct goal goals[DIRECTORY_GROUPS_MAX + 2];

@@ -223,6 +223,7 @@ static bool drain_leavers(struct pursuit *pursuit, const struct wish *wish)
             continue; /* it has been removed already */
         if (!shard_tell(&client, (const char *const[]){"SHARD.DRAIN", number, NULL}))
             return pursuit_fail(pursuit, "node %s cannot be drained, so no node is removed", number);
+        pursuit->has_drained = true;
         printf("node %s is being drained; `lockstep member undrain %s` undoes that\n", number, number);
     }
     if (!shard_await(&client))
