@@ -28,6 +28,7 @@ struct walk {
     uint64_t found, wanted;      /* keys */
     uint32_t first, last, limit; /* SLOT-STATS: which slots it tells of, and of how many at most */
     int order;                   /* SLOT-STATS: 1 or -1 for rising or falling counts, 0 by slot */
+    uint32_t shards;             /* SLOT-STATS: how many had slots when the walk began */
     char tag[TAG_SIZE_MAX + 1];  /* CLUSTERSCAN: of its cursors, by which clients route it */
     uint64_t version;            /* CLUSTERSCAN: of the directory by which its last step chose the group, or 0 */
 };
@@ -262,17 +263,34 @@ static int compare_counts(const void *left, const void *right)
     return a->rank != b->rank ? (a->rank > b->rank ? 1 : -1) : (a->slot > b->slot) - (a->slot < b->slot);
 }
 
+/* It rises with every split, since shards never merge. */
+static uint32_t listed_shards(const struct front *front)
+{
+    const struct directory *directory = node_directory(front->node);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < directory->count; i++)
+        count += directory->groups[i].shard.standing == SHARD_LISTED;
+    return count;
+}
+
 static enum front_outcome stats_walked(struct front_call *call)
 {
     struct span keys;
     if (!take_step(call, &keys))
         return FRONT_DONE;
-    const struct walk *walk = walk_of(call);
+    struct walk *walk = walk_of(call);
     struct slot_count *counts = (struct slot_count *)(kept_of(call)->data + sizeof *walk);
     for (struct span key; (key = resp_next(&keys)).size > 0;) {
         uint32_t slot = slot_of_key(resp_content(key));
         if (slot >= walk->first && slot <= walk->last)
             counts[slot - walk->first].count++;
+    }
+    uint32_t shards = listed_shards(call->front);
+    if (shards != walk->shards) { /* an heir has keys that were counted in its parent, so the walk begins again */
+        walk->shards = shards;
+        walk->group = 0;
+        walk->cursor = 0;
+        memset(counts, 0, (walk->last - walk->first + 1) * sizeof *counts);
     }
     if (walk->group != NO_GROUP)
         return step(call, stats_walked);
@@ -351,7 +369,8 @@ enum front_outcome cluster_slot_stats(struct front_call *call)
 {
     if (is_refused(call))
         return FRONT_DONE;
-    struct walk walk = {.last = SLOT_COUNT - 1, .limit = SLOT_COUNT};
+    struct walk walk = {
+        .slot = ANY_SLOT, .last = SLOT_COUNT - 1, .limit = SLOT_COUNT, .shards = listed_shards(call->front)};
     bool by_range = front_same(call_argument(call, 2), "slotsrange") && call->words.count == 5;
     if (!by_range && !front_same(call_argument(call, 2), "orderby")) {
         front_wrong_subcommand(call, &call->front->value);

@@ -219,6 +219,36 @@ static void a_scan_does_not_end_early_at_a_node_that_lacks_the_newest_shard(void
     assert_string_equal(cursor, "0");
 }
 
+static void slot_stats_count_the_keys_of_every_shard(void **state)
+{
+    (void)state;
+    fronts[1]->options.client_mode = CLIENT_MODE_BOTH;
+    make_two_shards();
+    ask(writer, "SET a 1;SET b 1", "+OK +OK");
+    ask(writer, "CLUSTER SLOT-STATS ORDERBY key-count LIMIT 2",
+        "\\*2 \\*2 :3300 \\*2 $9 key-count :1 \\*2 :15495 \\*2 $9 key-count :1");
+}
+
+/* The walk waits at a group whose number lies between the parent's and the heir's. */
+static void slot_stats_count_a_key_once_that_goes_to_an_heir(void **state)
+{
+    (void)state;
+    fronts[1]->options.client_mode = CLIENT_MODE_BOTH;
+    bench->word = make_group("1,2,3");
+    ask(writer, "SET a 1", "+OK");
+    bench->lose = is_of_group;
+    ask(writer, "CLUSTER SLOT-STATS SLOTSRANGE 15495 15495", "");
+    split_parent();
+    for (int waits = 0; directory_slot_owner(node_directory(node_at(1)), HEIR_SLOT) == PARENT; waits++) {
+        assert_true(waits < 100);
+        pass(100);
+    }
+    hears(writer, "");
+    bench->lose = NULL;
+    pass(3000);
+    hears(writer, "\\*1 \\*2 :15495 \\*2 $9 key-count :1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -228,6 +258,8 @@ int main(void)
         TEST(a_script_is_found_in_another_shard_by_a_connection_with_weak_reads),
         TEST(a_change_for_all_does_not_skip_a_new_group),
         TEST(a_scan_does_not_end_early_at_a_node_that_lacks_the_newest_shard),
+        TEST(slot_stats_count_the_keys_of_every_shard),
+        TEST(slot_stats_count_a_key_once_that_goes_to_an_heir),
         TEST(a_node_that_has_found_the_first_shard_stays_sharded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
