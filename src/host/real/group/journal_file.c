@@ -14,15 +14,16 @@
 #include "base/error.h"
 #include "host/real/disk_file.h"
 #include "host/real/durable.h"
-#include "host/real/group/station_host.h"
+#include "host/real/group/station_host_internal.h"
 #include "host/real/thread.h"
 
 struct journal_file {
     int directory, file;
+    struct station_host *host;
+    LIST_ENTRY(journal_file) of_host;
     char name[16], next_name[20];
 
     /* Writes in the background. The thread exists from the first one on. */
-    void *host;
     pthread_t thread;
     bool threaded;
     sem_t begun;
@@ -31,6 +32,24 @@ struct journal_file {
     int error;
     atomic_bool ended, closing;
 };
+
+static void release(struct journal_file *self)
+{
+    LIST_REMOVE(self, of_host);
+    if (self->file >= 0)
+        close(self->file);
+    if (self->directory >= 0)
+        close(self->directory);
+    free(self);
+}
+
+void journal_files_abandon(struct station_host *host)
+{
+    for (struct journal_file *self = LIST_FIRST(&host->journals), *next; self != NULL; self = next) {
+        next = LIST_NEXT(self, of_host);
+        release(self);
+    }
+}
 
 static void close_file(void *handle)
 {
@@ -41,11 +60,7 @@ static void close_file(void *handle)
         pthread_join(self->thread, NULL);
     }
     sem_destroy(&self->begun);
-    if (self->file >= 0)
-        close(self->file);
-    if (self->directory >= 0)
-        close(self->directory);
-    free(self);
+    release(self);
 }
 
 /* This and the next two return false with errno. */
@@ -91,6 +106,7 @@ static int open_file(void *context, const char *directory, const char *name, str
         snprintf(self->name, sizeof self->name, "%s", name);
         snprintf(self->next_name, sizeof self->next_name, "%s.tmp", name);
         sem_init(&self->begun, 0, 0);
+        LIST_INSERT_HEAD(&self->host->journals, self, of_host);
     }
     if (self != NULL && take_directory(self, directory) && read_all(self, bytes)) {
         *out = self;
@@ -114,8 +130,10 @@ static int write_file(void *handle, struct span bytes, bool anew)
 {
     struct journal_file *self = handle;
     if (anew) {
-        if (self->file >= 0)
-            close(self->file);
+        int old = self->file;
+        self->file = -1; /* first, or the child of a fork could close a number that has another use by then */
+        if (old >= 0)
+            close(old);
         self->file = openat(self->directory, self->next_name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     }
     bool done = self->file >= 0 && write_all(self->file, bytes) &&

@@ -4,6 +4,11 @@
 
 #include "group/journal.h"
 
+struct station_host;
+
 extern const struct journal_door journal_files;
+
+/* In the child of a fork: closes this process's copies of the host's files, so that only the parent has their locks. */
+void journal_files_abandon(struct station_host *host);
 
 #endif

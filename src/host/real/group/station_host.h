@@ -4,8 +4,8 @@
 
 #include "lockstep_group.h"
 
-/* In the child of a fork: frees this process's copy of the station and closes its sockets, without a word to the other
- * stations and without disturbing the parent, whose station goes on. */
+/* In the child of a fork: frees this process's copy of the station and closes its sockets and files, without a word to
+ * the other stations and without disturbing the parent, whose station goes on. */
 void station_abandon(struct lockstep_station *station);
 
 /* Makes the station of this host work soon. Any thread may call it, without the lock. */

@@ -8,6 +8,7 @@
 #define LOCKSTEP_HOST_REAL_GROUP_STATION_HOST_INTERNAL_H
 
 #include <pthread.h>
+#include <sys/queue.h>
 
 #include "host/real/descriptor.h"
 #include "host/real/group/stand_in.h"
@@ -31,6 +32,7 @@ struct station_host {
     struct wire *wire; /* NULL: it is alone */
     struct wire_door door;
     struct peer peers[LOCKSTEP_STATIONS_MAX];
+    LIST_HEAD(, journal_file) journals; /* that are open */
     uv_loop_t loop;
     uv_timer_t timer;
     uv_async_t roused;

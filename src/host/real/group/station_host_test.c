@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 
 #include <cmocka.h>
@@ -505,6 +506,37 @@ static void a_child_is_told_that_the_thread_stayed_behind(void **state)
     stop(1);
 }
 
+static void a_child_that_has_closed_the_station_does_not_lock_its_directory(void **state)
+{
+    (void)state;
+    char data[] = "station-test-XXXXXX", file[64], byte = 0;
+    int line[2];
+    choose_ports();
+    struct lockstep_station_options options = options_of(0, LOCKSTEP_TCP);
+    options.data = mkdtemp(data);
+    start(options);
+    assert_int_equal(lockstep_station_start(sides[0].station), LOCKSTEP_OK);
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, line), 0);
+    pid_t child = fork();
+    if (child == 0) {
+        close(line[0]);
+        stop(0);
+        _exit(write(line[1], &byte, 1) != 1 || read(line[1], &byte, 1) != 0);
+    }
+    close(line[1]);
+    assert_int_equal(read(line[0], &byte, 1), 1);
+    REFUSED(BUSY, "is in use", .id = 2, .peers = peers, .data = data); /* the parent still has its lock */
+    stop(0);
+    start(options);
+    stop(0);
+    close(line[0]);
+    int status = -1;
+    assert_true(waitpid(child, &status, 0) == child && status == 0);
+    snprintf(file, sizeof file, "%s/stations", data);
+    (void)unlink(file);
+    assert_int_equal(rmdir(data), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -520,6 +552,7 @@ int main(void)
         cmocka_unit_test(the_others_go_on_while_a_station_saves_or_restores),
         cmocka_unit_test(a_group_does_not_wait_for_a_killed_member),
         cmocka_unit_test(a_child_is_told_that_the_thread_stayed_behind),
+        cmocka_unit_test(a_child_that_has_closed_the_station_does_not_lock_its_directory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

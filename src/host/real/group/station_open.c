@@ -106,6 +106,7 @@ static void destroy(struct station_host *host)
 void station_abandon(struct lockstep_station *station)
 {
     struct station_host *host = station_host(station);
+    journal_files_abandon(host);
     descriptor_close(&host->descriptor);
     if (host->wire != NULL)
         host->wire->abandon(host->wire);
