@@ -107,11 +107,14 @@ const char *reserve_error_request(struct front *front, uint64_t size)
 const char *reserve_error_answer(struct connection *connection, uint64_t size)
 {
     struct front *front = connection->front;
-    uint64_t limit = size > reserve_answer_max(connection) ? reserve_answer_max(connection)
-                                                           : front->access.command_bytes_max;
-    const char *name = limit == connection->output_bytes_max ? limits_output_name(connection)
-                       : limit == front->reserve.single_max  ? "an eighth of this node's memory,"
-                                                             : "the limit of one answer here,";
+    static const char without_vote[] =
+        "the limit of one answer to a write at a node that does not vote in the group (see max-value-size),";
+    bool cut_by_group = size <= reserve_answer_max(connection);
+    uint64_t limit = cut_by_group ? front->access.command_bytes_max : reserve_answer_max(connection);
+    const char *name = cut_by_group && !front->reserve.of_gateway ? without_vote
+                       : limit == connection->output_bytes_max    ? limits_output_name(connection)
+                       : limit == front->reserve.single_max       ? "an eighth of this node's memory,"
+                                                                  : "the limit of one answer here,";
     front->counters.over_limit[USER_OUTPUT]++;
     buffer_clear(&front->text);
     front_print(&front->text,

@@ -80,7 +80,8 @@ void kv_answer_take_room(struct kv_call *call, unsigned flags)
     size_t room = answer->rooms_count ? (size_t)kv_room_bytes(kv_room_of(flags)) : 0;
     if (room == 0)
         return;
-    /* A gateway is sent no answer that is larger than a command may be. */
+    /* A gateway or a forwarding node is sent no answer that is larger than a command may be. All members must decide
+     * alike, and they cannot know whether a node without a vote builds the answer from a copy of its own. */
     if (room > call->kv->command_max && !call->read && spec_member_place(call->kv->spec, call->kv->audit.origin) < 0)
         room = (size_t)call->kv->command_max;
     call->room_end = smaller(answer->begin + room, call->reply_max);
