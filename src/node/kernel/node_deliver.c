@@ -79,6 +79,15 @@ static void stop_starved(struct member *member)
     (void)reply_error(&member->reply, out_of_memory);
 }
 
+/* A node without a vote logs the commands of its clients itself. The service would take it for a gateway. */
+static const struct service_log *log_for(const struct member *member, const struct delivery *delivery)
+{
+    static const struct service_log none = {0};
+    if (member->role->is_silent)
+        return NULL;
+    return member->of_node && !delivery->asked_here ? &none : &member->node->options->service_log;
+}
+
 void member_execute(struct member *member, const struct delivery *delivery)
 {
     struct service_call calls[DELIVER_CALLS_MAX];
@@ -86,7 +95,7 @@ void member_execute(struct member *member, const struct delivery *delivery)
         .reply = &member->reply,
         .built_max = member->node->answer_bytes_max,
         .tick_at_ns = member->tick_at_ns,
-        .log = member->role->is_silent ? NULL : &member->node->options->service_log,
+        .log = log_for(member, delivery),
         .tally = member->role->is_silent ? NULL : &member->node->doors[member->for_guest ? GUEST_DOOR : 0].tally,
         .calls = calls,
         .call_capacity = DELIVER_CALLS_MAX,

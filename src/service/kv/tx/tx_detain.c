@@ -220,7 +220,9 @@ static void serve_waiters(struct kv *kv)
 void detained_serve(struct kv *kv)
 {
     bool asked_here = kv->asked_here;
+    const struct service_log *log = kv->log;
     kv->asked_here = false;
+    kv->log = NULL; /* what has waited is a node's request, never a gateway's, and that node logs it */
     serve_waiters(kv);
     while (kv->tx.released) {
         struct kv_row_walk walk = kv_row_walk(kv, TX_DETAINED, (struct item_key){0});
@@ -231,4 +233,5 @@ void detained_serve(struct kv *kv)
         }
     }
     kv->asked_here = asked_here;
+    kv->log = log;
 }
