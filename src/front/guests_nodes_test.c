@@ -174,6 +174,63 @@ static void a_followers_open_transaction_ends_when_it_dies_unconnected(void **st
     join_third();
 }
 
+static void a_followers_open_transaction_ends_when_it_restarts_unconnected(void **state)
+{
+    (void)state;
+    follow_other_than_leader();
+    struct connection *client = connect_to(3);
+    ask(client, "TX.BEGIN LEASE 3600000;SET k 1", "+OK +OK");
+    idle_without_connection_to_leader();
+    stop(3);
+    start(3, false);
+    bench_connect(bench, 1, 3);
+    pass(15000);
+    assert_true(peer_is_dormant(node_peer_of(node_at(2), 3)));
+    ask(writer, "INCR k", ":1");
+}
+
+/* ---- limits and the log ---- */
+
+static void a_reply_too_large_for_a_guest_names_its_limit(void **state)
+{
+    (void)state;
+    for (uint32_t id = 1; id <= NODES; id++)
+        bench_machine(bench, id)->spec.tuning.command_bytes_max = 128 << 10;
+    crash_all();
+    writer = connect_to(1);
+    make_group_of_two();
+    struct connection *guest = connect_to(3);
+    send_to(guest, "EVAL \"return string.rep('x', 140000)\" 1 a:k");
+    pass(1000);
+    hears(guest, "-ERR nothing was executed: * does not vote in the group (see max-value-size), 131072 bytes*");
+}
+
+static char logged[200];
+
+static void note_line(void *context, struct span line)
+{
+    (void)context;
+    snprintf(logged, sizeof logged, "%.*s", (int)line.size, (const char *)line.data);
+}
+
+static void a_followers_scripted_flush_is_not_logged_as_a_gateways(void **state)
+{
+    (void)state;
+    bench_machine(bench, 1)->options.service_log.write = note_line;
+    make_third_follow();
+    struct connection *client = connect_to(3);
+    ask(client, "EVAL \"return redis.call('FLUSHDB')\" 0", "+OK");
+    assert_string_equal(logged, "");
+    ask(writer, "TX.BEGIN;SET k 1", "+OK +OK");
+    ask(client, "EVAL \"return redis.call('FLUSHDB')\" 1 k", "");
+    ask(writer, "TX.COMMIT", "+OK");
+    pass(500);
+    hears(client, "+OK");
+    assert_string_equal(logged, "");
+    ask(writer, "EVAL \"redis.log(redis.LOG_WARNING, 'heard')\" 0", "*");
+    assert_non_null(strstr(logged, "heard"));
+}
+
 /* Once the balancer has a setting, even a pause, each node reports to the leader and so stays connected with it. */
 #define QUIET_TEST(name) cmocka_unit_test_setup_teardown(name, set_up_without_balancer, tear_down)
 
@@ -189,6 +246,9 @@ int main(void)
         QUIET_TEST(an_element_goes_to_no_client_of_a_followers_former_start),
         QUIET_TEST(a_followers_open_transaction_outlasts_its_idle_connection_to_the_leader),
         QUIET_TEST(a_followers_open_transaction_ends_when_it_dies_unconnected),
+        QUIET_TEST(a_followers_open_transaction_ends_when_it_restarts_unconnected),
+        TEST(a_reply_too_large_for_a_guest_names_its_limit),
+        TEST(a_followers_scripted_flush_is_not_logged_as_a_gateways),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,5 +18,7 @@ bool node_peer_is_on_demand(const struct node *node, uint32_t id);
 uint64_t node_link_changes(const struct node *node);
 /* Makes a connection to that peer if there is none, and keeps it for the next few seconds. */
 void node_peer_need(struct node *node, uint32_t id);
+/* The incarnation of that peer's latest start that this node knows of. Without a connection, others tell of it. */
+uint64_t node_peer_latest_start(const struct node *node, uint32_t id);
 
 #endif

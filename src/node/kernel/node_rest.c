@@ -15,6 +15,7 @@
 #include "base/hash.h"
 #include "base/time.h"
 #include "node/kernel/node_parts.h"
+#include "node/node_links.h"
 
 enum {
     PATROL_MS = 250,     /* for all members */
@@ -160,6 +161,8 @@ static uint64_t nodes_heard(const struct node *node)
     for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
         if (peer_is_node(peer) && member_hears_node(node->awake, peer->id))
             digest = hash_mix(digest, peer->id + (node->directory.sharded || peer->copies ? peer->incarnation : 0));
+        else if (peer_is_dormant(peer))
+            digest = hash_mix(digest, peer->id + ~node_peer_latest_start(node, peer->id));
     return digest;
 }
 

@@ -11,6 +11,7 @@
  *   entry = u32 node, u16 age in ticks with RUNNING, u16 digest */
 #include "base/crc32c.h"
 #include "base/time.h"
+#include "node/node_links.h"
 #include "node/presence/presence.h"
 #include "node/succession/succession.h"
 
@@ -27,8 +28,9 @@ enum {
 #define LIST_FIELDS(FIELD, S) FIELD(S, BYTES, entries)
 #define ASK_FIELDS(FIELD, S) FIELD(S, NODE, node)
 #define PROFILE_FIELDS(FIELD, S)                                                                                       \
-    FIELD(S, NODE, node) FIELD(S, U8, level) FIELD(S, U8, holds_level) FIELD(S, U32, command_mib)                      \
-    FIELD(S, U8, plain_closed) FIELD(S, U8, cluster_mode) FIELD(S, U32, cluster_port) FIELD(S, BYTES, addresses)
+    FIELD(S, NODE, node) FIELD(S, U64, start) FIELD(S, U8, level) FIELD(S, U8, holds_level)                            \
+    FIELD(S, U32, command_mib) FIELD(S, U8, plain_closed) FIELD(S, U8, cluster_mode) FIELD(S, U32, cluster_port)       \
+    FIELD(S, BYTES, addresses)
 MESSAGE_STRUCT(presence_list, LIST_FIELDS)
 MESSAGE_STRUCT(presence_ask, ASK_FIELDS)
 MESSAGE_STRUCT(presence_profile, PROFILE_FIELDS)
@@ -41,13 +43,27 @@ static const struct message_type profile_type = MESSAGE_TYPE("PROFILE", presence
 
 /* ---- profiles ---- */
 
+static uint64_t latest_start(const struct node *node, const struct peer *peer)
+{
+    uint64_t told = peer->connected ? 0 : peer_presence_of(node, peer)->start;
+    return told > peer->incarnation ? told : peer->incarnation;
+}
+
+uint64_t node_peer_latest_start(const struct node *node, uint32_t id)
+{
+    const struct peer *peer = node_peer_of(node, id);
+    return peer != NULL ? latest_start(node, peer) : 0;
+}
+
 /* `addresses` gets the plain address, a zero, and the address for TLS. */
-static struct presence_profile profile_of(const struct peer *peer, uint8_t addresses[ADDRESSES_SIZE])
+static struct presence_profile profile_of(const struct node *node, const struct peer *peer,
+                                          uint8_t addresses[ADDRESSES_SIZE])
 {
     size_t plain = strlen(peer->client_address) + 1, tls = strlen(peer->tls_address);
     memcpy(addresses, peer->client_address, plain);
     memcpy(addresses + plain, peer->tls_address, tls);
     return (struct presence_profile){.node = peer->id,
+                                     .start = latest_start(node, peer),
                                      .level = (uint8_t)peer->card.level,
                                      .holds_level = peer->card.holds_level,
                                      .command_mib = peer->card.command_mib,
@@ -57,10 +73,10 @@ static struct presence_profile profile_of(const struct peer *peer, uint8_t addre
                                      .addresses = span_of(addresses, plain + tls)};
 }
 
-static uint16_t profile_digest(const struct peer *peer)
+static uint16_t profile_digest(const struct node *node, const struct peer *peer)
 {
     uint8_t addresses[ADDRESSES_SIZE], head[MESSAGE_HEAD_SIZE_MAX];
-    const struct presence_profile profile = profile_of(peer, addresses);
+    const struct presence_profile profile = profile_of(node, peer, addresses);
     struct span tail;
     size_t size = message_encode(&profile_type, &profile, head, &tail);
     return (uint16_t)crc32c(crc32c(0, head, size), tail.data, tail.size);
@@ -82,6 +98,7 @@ static void take_profile(struct node *node, const struct presence_profile *profi
     if (peer == NULL || !peer_is_node(peer) || peer->connected)
         return;
     struct span addresses = profile->addresses;
+    peer_presence_of(node, peer)->start = profile->start;
     peer->card.level = profile->level;
     peer->card.holds_level = profile->holds_level != 0;
     peer->card.command_mib = profile->command_mib;
@@ -98,7 +115,7 @@ static void tell_profile(struct node *node, struct peer *to, uint32_t id)
     uint8_t addresses[ADDRESSES_SIZE];
     if (peer == NULL || peer->card.level == 0)
         return;
-    const struct presence_profile profile = profile_of(peer, addresses);
+    const struct presence_profile profile = profile_of(node, peer, addresses);
     node_talk_send(node, to, PRESENCE_PROFILE, &profile_type, &profile);
 }
 
@@ -129,6 +146,8 @@ static bool note(struct node *node, struct peer *peer, bool running, int64_t as_
 void presence_hint(struct node *node, uint32_t id, enum peer_state state)
 {
     struct peer *peer = node_peer_of(node, id);
+    if (peer != NULL && state == PEER_CONNECTED)
+        peer_presence_of(node, peer)->start = 0;
     if (peer != NULL && (state == PEER_CONNECTED || (state == PEER_LOST && peer_is_wanted(node, peer))))
         (void)note(node, peer, state == PEER_CONNECTED, node->now_ns);
 }
@@ -159,7 +178,7 @@ void presence_gossip(struct node *node)
             continue;
         store_u32(entries + size, peer->id);
         store_u16(entries + size + 4, (uint16_t)(ticks | (state->running ? RUNNING : 0)));
-        store_u16(entries + size + 6, profile_digest(peer));
+        store_u16(entries + size + 6, profile_digest(node, peer));
         size += ENTRY_SIZE;
     }
     bool tells = !rule_is_off(&node->options->groups[0], SAFEGUARD_PRESENCE_TOLD);
@@ -178,7 +197,7 @@ static void take_list(struct node *node, struct peer *from, struct span entries)
         if (peer == NULL || !peer_is_node(peer) || peer->connected)
             continue;
         bool recent = note(node, peer, (age & RUNNING) != 0, node->now_ns - (age & ~RUNNING) * (TICK_MS * NS_PER_MS));
-        if ((recent || peer->card.level == 0) && load_u16(entry + 6) != profile_digest(peer))
+        if ((recent || peer->card.level == 0) && load_u16(entry + 6) != profile_digest(node, peer))
             node_talk_send(node, from, PRESENCE_ASK, &ask_type, &(struct presence_ask){peer->id});
     }
 }

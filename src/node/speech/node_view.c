@@ -5,6 +5,7 @@
  * for, never its session: if it lives, it sees that it is missing and enters again. */
 #include "base/panic.h"
 #include "base/time.h"
+#include "node/node_links.h"
 #include "node/speech/speech_internal.h"
 #include "node/speech/speech_rules.h"
 #include "service/directory/directory_shards.h"
@@ -114,7 +115,7 @@ static bool is_idle_guest(const struct member *member, uint32_t node)
 static bool is_former_start(const struct member *member, const struct row *row)
 {
     const struct peer *peer = node_peer_of(member->node, row->who);
-    return peer != NULL && peer_is_node(peer) && peer->incarnation > row->value &&
+    return peer != NULL && peer_is_node(peer) && node_peer_latest_start(member->node, row->who) > row->value &&
            (directory_is_sharded(&member->node->directory) || peer->copies || member_seats(member, row->who)) &&
            !is_always_in_view(member, row->who);
 }
