@@ -184,7 +184,9 @@ static const struct sentinel_node *choose_master(const struct front *front, cons
 {
     const struct sentinel_view *view = &front->sentinel->view;
     struct view_now now = {.orderer = status->member.orderer, .works = status->member.orderer != 0};
-    (void)node_view_now(front->node, 0, &now);
+    /* A PBFT member that is alone in a view change is in a view whose primary orders nothing. Its status knows. */
+    if (!spec_proven(status->spec))
+        (void)node_view_now(front->node, 0, &now);
     const struct sentinel_node *leader = sentinel_find(view, now.orderer), *best = NULL;
     /* A dead leader is about to be replaced. Only PBFT keeps it until a request has waited for it in vain. */
     if (!now.works || (leader != NULL && !leader->up && !spec_proven(status->spec)))

@@ -407,6 +407,20 @@ static uint64_t lag(const struct pbft *self)
     return top > self->executed + behind ? top - self->executed : behind;
 }
 
+/* A member that has left a view alone cannot return to it, and that view goes on for as long as it works. */
+static uint64_t working_view(const struct pbft *self)
+{
+    for (uint32_t i = 0; i < self->member_count && !self->active; i++) {
+        uint64_t view = self->peers[i].view;
+        uint32_t staying = 0;
+        for (const struct pbft_peer *peer = self->peers; peer < self->peers + self->member_count; peer++)
+            staying += peer->active && peer->view == view && peer->change.view <= view;
+        if (staying >= self->quorum)
+            return view;
+    }
+    return self->view;
+}
+
 /* What was committed elsewhere is counted as one command for each number, for how many each holds is not known here. */
 static void status(const void *member, struct member_status *out)
 {
@@ -417,7 +431,7 @@ static void status(const void *member, struct member_status *out)
                 : pbft_leads(self) ? "primary"
                                    : "backup",
         .term = self->view,
-        .orderer = self->peers[pbft_primary_place(self, self->view)].node,
+        .orderer = self->peers[pbft_primary_place(self, working_view(self))].node,
         .commit_index = self->index + lag(self),
         .applied_index = self->index,
         .last_index = self->index,

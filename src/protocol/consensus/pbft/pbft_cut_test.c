@@ -198,6 +198,27 @@ static bool lose_commits_to_3(struct driver *of, const struct driver_message *me
     return message->to == 3 && (message->type == PBFT_COMMIT || message->type == PBFT_COMMITTED);
 }
 
+static uint32_t orderer_at(uint32_t node)
+{
+    struct member_status status;
+    pbft_protocol.status(pbft_of(node), &status);
+    return status.orderer;
+}
+
+static void a_member_alone_in_a_view_change_names_the_primary_of_the_others(void **state)
+{
+    (void)state;
+    begin();
+    write_at(2, 5);
+    say(1, 3, PBFT_STATUS, &(struct pbft_status){.view = 2, .executed = 5}); /* the primary sends only 3 away */
+    driver_advance(driver, 5 * NS_PER_S);
+    assert_true(pbft_view(pbft_of(3)) > pbft_view(pbft_of(2)));
+    assert_int_equal(orderer_at(3), orderer_at(2));
+    restart(3);
+    driver_advance(driver, 5 * NS_PER_S);
+    assert_int_equal(orderer_at(3), orderer_at(2));
+}
+
 /* The others have executed number 100, and begin view 2 behind it. Member 3 has only prepared it. */
 static void a_lying_primary_cannot_replace_what_lies_before_its_view(void **state)
 {
@@ -367,6 +388,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(it_gets_them_when_the_primary_dies_too, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_adoption_keeps_the_accepted_requests_of_later_numbers, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_liar_moves_no_mark_and_gives_no_state, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_member_alone_in_a_view_change_names_the_primary_of_the_others, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(a_lying_primary_cannot_replace_what_lies_before_its_view, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_decided_number_is_not_accepted_on_the_word_of_the_primary, set_up, tear_down),
         cmocka_unit_test_setup_teardown(nor_because_the_same_value_once_prepared_here, set_up, tear_down),
