@@ -6,6 +6,7 @@
 #include "front/front_rules.h"
 #include "front/front_text.h"
 #include "front/shards/shards_rules.h"
+#include "service/kv/script/library_trial.h"
 
 static const int64_t LOOK_AGAIN_NS = 5 * NS_PER_MS;
 
@@ -186,7 +187,7 @@ enum front_outcome all_shards_ask(struct front_call *call, bool read, front_cont
     return errand_ask(call, read, answered);
 }
 
-static enum front_outcome default_has_loaded(struct front_call *call)
+static enum front_outcome default_has_tried(struct front_call *call)
 {
     static const char endless[] = "-ERR FUNCTION LOAD timeout";
     struct errand *errand = call->connection->errand;
@@ -195,21 +196,37 @@ static enum front_outcome default_has_loaded(struct front_call *call)
         memcmp(first->answer.data, endless, strlen(endless)) == 0)
         return front_refuse_with(call, buffer_span(&first->answer));
     for (uint32_t i = 0; i < errand->count; i++)
-        errand->parts[i].settled = i == 0;
+        errand->parts[i].settled = false;
     return all_shards_ask(call, false, errand->afterwards);
+}
+
+/* False: memory is lacking, or the trial would be larger than a command may be. */
+static bool wrap_trial(const struct front *front, struct span load, struct buffer *out)
+{
+    struct command command = {0};
+    struct buffer trial = {.heap = front->heap};
+    bool whole = command_open(load, &command) &&
+                 command_begin(&trial, command.op, command.flags, command.argc + 1) != SIZE_MAX &&
+                 command_argument(&trial, span_string(LIBRARY_TRIAL));
+    for (struct span argument; whole && argument_next(&command.arguments, &argument);)
+        whole = command_argument(&trial, argument);
+    if (whole)
+        command_end(&trial, 0);
+    whole = whole && all_shards_wrap(buffer_span(&trial), false, out) && out->size <= front->access.command_bytes_max;
+    buffer_free(&trial);
+    return whole;
 }
 
 enum front_outcome all_shards_load_library(struct front_call *call, front_control *then)
 {
     struct errand *errand = call->connection->errand;
     if (!directory_is_sharded(node_directory(call->front->node)) || !errand->sharded || errand->command.size == 0 ||
-        errand->command.size + COMMAND_HEADER_SIZE + ARGUMENT_HEADER_SIZE > call->front->access.command_bytes_max ||
-        !all_shards_wrap(buffer_span(&errand->command), false, &errand->parts[0].command))
+        !wrap_trial(call->front, buffer_span(&errand->command), &errand->parts[0].command))
         return all_shards_ask(call, false, then);
     for (uint32_t i = 1; i < errand->count; i++)
         errand->parts[i].settled = true;
     errand->afterwards = then;
-    return errand_ask(call, false, default_has_loaded);
+    return errand_ask(call, false, default_has_tried);
 }
 
 /* ---- one group at a time ---- */

@@ -25,8 +25,8 @@ static inline bool front_has_shards(const struct front *front)
 bool all_shards_begin(struct connection *connection, bool with_prefix_groups);
 /* Like errand_ask. When `then` is called, either a part has an error, or the parts cover each slot once. */
 enum front_outcome all_shards_ask(struct front_call *call, bool read, front_control *then);
-/* The same for FUNCTION LOAD. `default` goes first, so that a library that runs out of its budget does that once, and
- * does not stall each node for as many budgets as it has shards. */
+/* The same for FUNCTION LOAD. `default` first tries the library without storing it, so that one that runs out of its
+ * budget does that once, and does not stall each node for as many budgets as it has shards. */
 enum front_outcome all_shards_load_library(struct front_call *call, front_control *then);
 /* Like errand_ask, for a read in an errand of one part. If that group has given slots to an heir, `then` is not called
  * until this node's directory lists the heir. */

@@ -175,6 +175,28 @@ static void a_change_for_all_does_not_skip_a_new_group(void **state)
     ask(writer, "FCALL f 1 a:x", has_loaded ? ":1" : "-ERR Function not found");
 }
 
+/* The client leaves after each step in turn. */
+static void a_library_is_in_all_groups_or_none_when_its_client_leaves(void **state)
+{
+    (void)state;
+    make_two_shards();
+    bool has_loaded = false;
+    for (int hops = 0; !has_loaded; hops++) {
+        assert_true(hops < 50);
+        struct connection *loads = connect_to(3);
+        send_to(loads, "FUNCTION LOAD \"#!lua name=l\\nredis.register_function('f', function() return 1 end)\"");
+        for (int i = 0; i < hops; i++)
+            hop();
+        front_disconnected(fronts[3], loads);
+        pass(200);
+        send_to(writer, "FUNCTION LIST");
+        pass(100);
+        has_loaded = connection_output(writer).data[1] == '1';
+        hears(writer, "*");
+        ask(writer, "FCALL f 1 a;FCALL f 1 b", has_loaded ? ":1 :1" : "-ERR Function not found -ERR *");
+    }
+}
+
 static bool is_of_directory_at_third(struct bench *network, const struct header *header)
 {
     return network->receiver == 3 && header->group == 0 && header->kind == HEADER_MESSAGE;
@@ -257,6 +279,7 @@ int main(void)
         TEST(a_late_word_to_divide_leaves_the_view_as_it_is),
         TEST(a_script_is_found_in_another_shard_by_a_connection_with_weak_reads),
         TEST(a_change_for_all_does_not_skip_a_new_group),
+        TEST(a_library_is_in_all_groups_or_none_when_its_client_leaves),
         TEST(a_scan_does_not_end_early_at_a_node_that_lacks_the_newest_shard),
         TEST(slot_stats_count_the_keys_of_every_shard),
         TEST(slot_stats_count_a_key_once_that_goes_to_an_heir),

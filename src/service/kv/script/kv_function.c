@@ -6,6 +6,7 @@
 #include "service/kv/dump/kv_dump.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_glob.h"
+#include "service/kv/script/library_trial.h"
 #include "service/kv/script/script.h"
 
 static const char LIBRARIES[] = "libraries", FUNCTIONS[] = "functions", LISTED[] = "library functions";
@@ -166,6 +167,10 @@ static bool library_add(struct kv_call *call, struct span name, struct span sour
 void kv_function_load(struct kv_call *call)
 {
     struct span source = kv_call_next(call), name, old;
+    bool is_trial = kv_call_more(call) && span_equal(source, span_string(LIBRARY_TRIAL)) &&
+                    (call->kv->level == 0 || call->kv->level >= LEVEL_SHARDS);
+    if (is_trial)
+        source = kv_call_next(call);
     bool replace = kv_call_more(call);
     for (; kv_call_more(call); source = kv_call_next(call)) {
         if (!kv_argument_is(source, "replace")) {
@@ -182,8 +187,10 @@ void kv_function_load(struct kv_call *call)
     kv_undo_begin(call->kv);
     (void)library_remove(call->kv, name);
     bool added = library_add(call, name, source);
-    kv_undo_end(call->kv, added);
-    if (added)
+    kv_undo_end(call->kv, added && !is_trial);
+    if (added && is_trial)
+        kv_call_error(call, "ERR the library was only tried, and has not been stored");
+    else if (added)
         kv_call_bulk(call, name);
 }
 
