@@ -19,8 +19,7 @@
  * Deviations from the thesis, each explained where it is made: entries are bundles; commitment is pushed to the member
  * whose client waits; reads of followers go through the leader's round (section 6.4) and are served locally; a member
  * that lost its disk is refilled before it may vote (not in the thesis); the candidate sends its requests for votes
- * while its own vote is being written; when disks are full, entries of earlier terms are committed if all members have
- * them. Members and the lead change by succession, in node/. */
+ * while its own vote is being written. Members and the lead change by succession, in node/. */
 #ifndef LOCKSTEP_PROTOCOL_CONSENSUS_RAFT_H
 #define LOCKSTEP_PROTOCOL_CONSENSUS_RAFT_H
 

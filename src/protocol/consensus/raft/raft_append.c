@@ -5,9 +5,8 @@
  * in the table, in runs of consecutive positions.
  *
  * Invariants. A leader never cuts its log (RAFT-2). Only entries of the own term are committed by counting (3.6.2); a
- * no-op begins each term so that there is one. Deviations: the commit index is pushed at once to the member whose
- * client waits for it, to all when it is the group's own client; the others learn it with the next message. While full
- * disks keep the no-op from a majority, earlier entries are committed if all members have them. */
+ * no-op begins each term so that there is one. Deviation: the commit index is pushed at once to the member whose client
+ * waits for it, to all when it is the group's own client; the others learn it with the next message. */
 #include "protocol/consensus/raft/raft_internal.h"
 
 enum { RAFT_ENTRY_HEAD_SIZE = 36 }; /* encoded fields before the bundle */
@@ -108,26 +107,13 @@ static uint64_t before_held(const struct raft *self, uint64_t index)
     return index;
 }
 
-/* Full disks may have no room for the no-op, or for what precedes it, until their logs are cut, and only committed
- * entries can be cut. What every member has confirmed in this term is in the log of every later leader, whatever its
- * own term is. A member in doubt (refill.h) may have lost it again. But that member needs every vote (raft_election.c),
- * and this one refuses it because of the stored no-op. */
-static uint64_t committed_without_room(const struct raft *self)
-{
-    const struct peers *peers = &self->peers;
-    if (peers_room(peers, self->disk.full).full_node == 0 || peers->list[peers->self_place].match < self->term_first)
-        return 0;
-    return quorum_reached(&peers->match_quorum, peers->count);
-}
-
 /* Thesis 3.6.2 and figure 3.7: counting replicas commits entries of the own term only, earlier ones with them. */
 static void commit_counted(struct raft *self)
 {
     uint64_t matched = peers_matched(&self->peers), index = before_held(self, matched);
     self->peers.commit_due = index < matched;
-    if (index < self->term_first && !raft_ablated(self, RAFT_ABLATION_COMMIT_OLD_TERM))
-        index = committed_without_room(self);
-    if (index <= self->commit)
+    bool own_term = index >= self->term_first || raft_ablated(self, RAFT_ABLATION_COMMIT_OLD_TERM);
+    if (index <= self->commit || !own_term)
         return;
     self->commit = index;
     for (; self->committed < self->log.tail; self->committed++) {
@@ -238,12 +224,14 @@ static void probe_full_members(struct raft *self, struct effects *out)
 
 void raft_lead_turn(struct raft *self, const struct event *event, struct effects *out)
 {
-    if (self->peers.commit_due || self->commit < self->term_first)
+    if (self->peers.commit_due)
         commit_counted(self);
     raft_read_rounds(self, event, out);
-    uint64_t opening = self->commit > 0 ? 1 : self->term_first; /* opens_instance in raft_follow.c */
+    /* A member needs a committed entry before it can cut its log, so even a full one is sent no-ops until it has one.
+     */
+    uint64_t opening = self->commit < self->term_first ? self->term_first : self->spec->instance > 0 ? 1 : 0;
     const struct pacing_bounds bounds = {self->now_ns, &self->spec->tuning, self->log.head, self->checkpoints.send_from,
-                                         self->spec->instance > 0 ? opening : 0};
+                                         opening};
     pacing_turn(&self->peers, &source, self, &bounds, out);
     probe_full_members(self, out);
     lease_ask(&self->lease, &self->peers, self->term, event, out);

@@ -245,27 +245,6 @@ static void elect_only(uint32_t place)
     lose(RAFT_APPEND);
 }
 
-/* The leader at place 0 sends its index 2, which is of term 1, without the no-op behind it. */
-static void copy_old_entry(uint32_t to)
-{
-    uint64_t term, first, position;
-    uint32_t count;
-    assert_true(raft_entry_at(replica_raft(&driver, 0), 2, &term, &first, &count, &position));
-    const struct driver_record *held = &driver.members[0].records[position - 1];
-    uint8_t bytes[256];
-    record_prefix_write(bytes, (uint32_t)held->bytes.size, RAFT_ENTRY, RAFT_SLOT);
-    memcpy(bytes + RECORD_PREFIX_SIZE, held->bytes.data, held->bytes.size);
-    const struct raft_append append = {.term = replica_raft(&driver, 0)->term,
-                                       .prev_index = 1,
-                                       .prev_term = 1,
-                                       .last = 3,
-                                       .ask = 1,
-                                       .records = span_of(bytes, RECORD_PREFIX_SIZE + held->bytes.size)};
-    replica_inject(&driver, 0, to, driver.members[0].incarnation, RAFT_APPEND, &append);
-    replica_stored(&driver, to, driver.members[to].last_position);
-    assert_int_equal(term_at(to, 2), 1);
-}
-
 /* Figure 3.7 (figure 8 of the paper), S1 to S5 at places 0 to 4. In (c) S1 leads anew and has copied its entry
  * of an older term to a majority; its own no-op has reached nobody. Counting the old entry would be an error. */
 static void figure_8(bool ablated)
@@ -289,8 +268,24 @@ static void figure_8(bool ablated)
     replica_start(&driver, 0, START_RESTARTED);
     elect_only(0);
     assert_int_equal(last(0), 3);
-    copy_old_entry(1);
-    copy_old_entry(2);
+    uint64_t term, first, position;
+    uint32_t count;
+    assert_true(raft_entry_at(replica_raft(&driver, 0), 2, &term, &first, &count, &position));
+    const struct driver_record *held = &driver.members[0].records[position - 1];
+    uint8_t bytes[256];
+    record_prefix_write(bytes, (uint32_t)held->bytes.size, RAFT_ENTRY, RAFT_SLOT);
+    memcpy(bytes + RECORD_PREFIX_SIZE, held->bytes.data, held->bytes.size);
+    const struct raft_append append = {.term = replica_raft(&driver, 0)->term,
+                                       .prev_index = 1,
+                                       .prev_term = 1,
+                                       .last = 3,
+                                       .ask = 1,
+                                       .records = span_of(bytes, RECORD_PREFIX_SIZE + held->bytes.size)};
+    for (uint32_t i = 1; i < 3; i++) {
+        replica_inject(&driver, 0, i, driver.members[0].incarnation, RAFT_APPEND, &append);
+        replica_stored(&driver, i, driver.members[i].last_position);
+        assert_int_equal(term_at(i, 2), 1);
+    }
     lose(RAFT_APPEND);
     driver_hop(&driver); /* the acknowledgements */
     assert_int_equal(replica_raft(&driver, 0)->peers.list[1].match, 2);
@@ -327,54 +322,6 @@ static void counting_old_terms_loses_a_committed_entry(void **state)
         assert_int_equal(replicas.violated, ablated);
         end();
     }
-}
-
-static bool is_append(struct driver *of, const struct driver_message *message)
-{
-    (void)of;
-    return message->type == RAFT_APPEND;
-}
-
-/* After (c) the old entry reaches all, and is committed because the disks have no room for the no-op. S5 then loses the
- * write that replaced its own index 2, so its log ends in a later term than those of S2 to S4. */
-static void a_member_in_doubt_does_not_replace_what_full_disks_committed(void **state)
-{
-    (void)state;
-    figure_8(false);
-    replica_start(&driver, 4, START_RESTARTED);
-    copy_old_entry(3);
-    copy_old_entry(4);
-    driver.lose = is_append;
-    driver_pump(&driver);
-    for (uint32_t i = 1; i < 5; i++) {
-        replica_room(&driver, i, true, 0);
-        copy_old_entry(i); /* the answer says that the disk is full */
-    }
-    driver_pump(&driver);
-    assert_int_equal(driver.members[0].index, 2);
-
-    driver.members[4].stored--;
-    replica_crash(&driver, 4);
-    replica_start(&driver, 4, START_RESTARTED);
-    assert_true(term_at(4, 2) > 1);
-    struct refill *refill = &replica_raft(&driver, 4)->refill;
-    refill->doubts = true;
-    refill->doubts_until_ns = INT64_MAX;
-    replica_campaign(&driver, 4); /* it only asks for the terms, which all tell */
-    driver_pump(&driver);
-    assert_false(refill_abstains(refill));
-
-    replica_crash(&driver, 0);
-    for (uint32_t i = 1; i < 5; i++)
-        replica_room(&driver, i, false, 0);
-    driver.lose = NULL;
-    replica_forget_leader(&driver);
-    replica_campaign(&driver, 4);
-    driver_run(&driver, 1500);
-    assert_in_range(replica_leader(&driver), 1, 3);
-    assert_int_equal(term_at(4, 2), 1);
-    assert_int_equal(driver.members[4].index, last(4));
-    end();
 }
 
 /* Lost messages are sent again after a heartbeat; doubled and reordered ones do no harm (the random test does all). */
@@ -588,7 +535,6 @@ int main(void)
         cmocka_unit_test(late_short_append_does_not_cut),
         cmocka_unit_test(old_terms_are_not_committed_by_counting),
         cmocka_unit_test(counting_old_terms_loses_a_committed_entry),
-        cmocka_unit_test(a_member_in_doubt_does_not_replace_what_full_disks_committed),
         cmocka_unit_test(lost_records_are_sent_again),
         cmocka_unit_test(large_records_are_given_time),
         cmocka_unit_test(messages_are_bounded),

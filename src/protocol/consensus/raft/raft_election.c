@@ -79,13 +79,6 @@ void raft_become_follower(struct raft *self, const struct event *event, uint64_t
     election_timer_arm(&self->timer, out);
 }
 
-/* A candidate in doubt needs every vote. The write that it has lost may have replaced an entry whose term is later than
- * that of a committed one (committed_without_room in raft_append.c), and only the former leader's log may show that. */
-static bool has_enough_votes(const struct raft *self)
-{
-    return self->refill.doubts ? self->votes == self->peers.count : refill_elects(&self->refill, self->votes);
-}
-
 static void ask_for_votes(struct raft *self, bool pre, struct effects *out)
 {
     const struct raft_vote request = {
@@ -125,7 +118,7 @@ static void pre_campaign(struct raft *self, const struct event *event, struct ef
     set_role(self, RAFT_PRE_CANDIDATE, out);
     self->votes = 1;
     election_timer_try(&self->timer, event->now_ns);
-    if (has_enough_votes(self)) {
+    if (refill_elects(&self->refill, self->votes)) {
         campaign(self, event, out);
         return;
     }
@@ -177,7 +170,7 @@ void raft_election_peer_lost(struct raft *self, const struct event *event, uint3
 
 static void lead_if_elected(struct raft *self, const struct event *event, struct effects *out)
 {
-    if (!has_enough_votes(self) || !self->own_vote_counted)
+    if (!refill_elects(&self->refill, self->votes) || !self->own_vote_counted)
         return;
     set_role(self, RAFT_LEADER, out);
     raft_doubt_no_more(self, "elected: it has all that it may have acknowledged", out);
@@ -305,6 +298,6 @@ void raft_on_vote_ack(struct raft *self, const struct event *event, struct effec
     self->votes++;
     if (real)
         lead_if_elected(self, event, out);
-    else if (has_enough_votes(self))
+    else if (refill_elects(&self->refill, self->votes))
         campaign(self, event, out);
 }

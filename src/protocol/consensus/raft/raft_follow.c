@@ -70,13 +70,6 @@ static const char *entry_fault(const struct raft *self, const struct raft_append
     return NULL;
 }
 
-/* A later instance keeps the log of the state that it began with until it writes a checkpoint, and for that it must
- * have committed an entry. So a full disk stores a leader's no-op until then, as it stores votes. */
-static bool opens_instance(const struct raft *self, const struct raft_entry *entry)
-{
-    return self->spec->instance > 0 && self->commit == 0 && entry->bundle.size == 0;
-}
-
 /* Takes one entry at place *at. False: it cannot be, and nothing after it. */
 static bool take_entry(struct raft *self, const struct event *event, const struct raft_entry *entry, uint32_t size,
                        uint64_t *at, struct effects *out)
@@ -101,8 +94,10 @@ static bool take_entry(struct raft *self, const struct event *event, const struc
         return false;
     }
     raft_log_make_room(self);
-    if (raft_log_room(&self->log) == 0 ||
-        !(opens_instance(self, entry) || own_disk_takes(&self->disk, size, event->now_ns)))
+    /* Only committed entries can be cut from the log, and a new leader commits nothing before its no-op. So a full disk
+     * stores no-ops, as it stores votes. There is at most one for each election. */
+    bool is_no_op = entry->bundle.size == 0;
+    if (raft_log_room(&self->log) == 0 || !(is_no_op || own_disk_takes(&self->disk, size, event->now_ns)))
         return false; /* acknowledged is what had room; the leader sends the rest again */
     struct raft_slot slot = {
         .index = entry->index,

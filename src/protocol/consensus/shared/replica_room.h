@@ -226,12 +226,12 @@ static void room_fill_before_first_commit(void)
     room.lose = NULL;
 }
 
-/* Each member executes one no-op, which lets it write a checkpoint. The update waits for room. */
-static void room_assert_first_commit(void)
+/* Each member executes so many no-ops; one lets it write a checkpoint. The update waits for room. */
+static void room_assert_first_commits(uint64_t no_ops)
 {
     driver_run(&room, 2000);
     for (uint32_t i = 0; i < 3; i++)
-        assert_int_equal(room.members[i].index, 1);
+        assert_int_equal(room.members[i].index, no_ops);
     replica_room(&room, 1, false, 0);
     driver_run(&room, 200);
     assert_true(room.members[1].index > 8192 / COMMAND_HEADER_SIZE);
@@ -241,10 +241,11 @@ static void a_later_instance_commits_although_its_first_update_is_large(void **s
 {
     (void)state;
     room_fill_before_first_commit();
-    room_assert_first_commit();
+    room_assert_first_commits(1);
 }
 
-static void and_although_a_new_leader_inherits_that_update(void **state)
+/* Under Raft the new leader's no-op follows that update, so nothing is committed before a follower has room for it. */
+static void a_new_leader_inherits_that_update(void **state)
 {
     (void)state;
     room_fill_before_first_commit();
@@ -252,28 +253,7 @@ static void and_although_a_new_leader_inherits_that_update(void **state)
     driver_drop_all(&room);
     replica_start(&room, 0, START_RESTARTED);
     replica_elect(&room, 0);
-    room_assert_first_commit();
-}
-
-/* Figure 8 of the Raft paper: what only a majority has of an earlier term or ballot may still be replaced. */
-static void full_disks_commit_nothing_that_a_later_leader_could_lack(void **state)
-{
-    (void)state;
-    replica_isolate(&room, 2, true);
-    assert_true(room_serves(0));
-    uint64_t executed = room.members[0].index;
-    for (uint32_t i = 0; i < 3; i++)
-        replica_room(&room, i, true, 0);
-    for (uint32_t i = 0; i < 2; i++) {
-        replica_crash(&room, i);
-        replica_start(&room, i, START_RESTARTED);
-        replica_room(&room, i, true, 0);
-    }
-    replica_isolate(&room, 2, false);
-    driver_run(&room, 2000);
-    assert_true(replica_leader(&room) >= 0);
-    for (uint32_t i = 0; i < 3; i++)
-        assert_int_equal(room.members[i].index, executed - 1);
+    room_assert_first_commits(strcmp(room.protocol->name, "raft") == 0 ? 0 : 1);
 }
 
 /* Back-pressure begins for all that this member stores from now on, or ends. */
@@ -329,8 +309,7 @@ static int room_main(const struct replica_subject *subject)
         test(a_log_that_is_too_long_is_cut),
         test(a_checkpoint_that_failed_is_tried_when_told),
         test(a_later_instance_commits_although_its_first_update_is_large),
-        test(and_although_a_new_leader_inherits_that_update),
-        test(full_disks_commit_nothing_that_a_later_leader_could_lack),
+        test(a_new_leader_inherits_that_update),
         test(back_pressure_holds_no_reads_of_a_new_leader),
     };
 #undef test
