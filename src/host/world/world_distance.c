@@ -2,8 +2,17 @@
 #include "host/world/world_distance.h"
 
 #include "base/time.h"
+#include "protocol/consensus/shared/pacing.h"
 
 enum { DISTANT_INFLIGHT_BYTES_MIN = 1024, ROUND_TRIP_MS_MAX = 300 };
+
+void distance_widen(struct tuning *tuning, uint64_t bytes_min)
+{
+    uint32_t messages = tuning->append_inflight_max < PACING_FULL_FLIGHTS ? tuning->append_inflight_max
+                                                                          : PACING_FULL_FLIGHTS;
+    while (tuning->append_bytes_max * messages < bytes_min)
+        tuning->append_bytes_max *= 2;
+}
 
 void distance_spread(struct world *world, struct random *random)
 {
@@ -17,8 +26,7 @@ void distance_spread(struct world *world, struct random *random)
     world->tuning.heartbeat_ns = usual.heartbeat_ns;
     /* A link that carries less in a round trip than the clients write in that time could never let a follower catch up.
      */
-    while (world->tuning.append_bytes_max * world->tuning.append_inflight_max < DISTANT_INFLIGHT_BYTES_MIN)
-        world->tuning.append_bytes_max *= 2;
+    distance_widen(&world->tuning, DISTANT_INFLIGHT_BYTES_MIN);
     uint64_t layout = random_below(random, 4), far = random_below(random, world->node_count);
     for (uint32_t place = 0; place < world->node_count; place++)
         network->sites[place] = (uint8_t)(layout == 0 ? place == far : layout == 1 ? place % 2 : place);

@@ -8,4 +8,7 @@
  * tuning gets the default timeouts. Clients are near the node that they ask. */
 void distance_spread(struct world *world, struct random *random);
 
+/* Enlarges the messages until a leader may send a member `bytes_min` in a round trip. */
+void distance_widen(struct tuning *tuning, uint64_t bytes_min);
+
 #endif

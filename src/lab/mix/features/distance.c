@@ -11,8 +11,7 @@ static void start(struct mix *mix)
 {
     struct world *world = mix->world;
     distance_spread(world, &sites.random);
-    while (world->tuning.append_bytes_max * world->tuning.append_inflight_max < INFLIGHT_BYTES_MIN)
-        world->tuning.append_bytes_max *= 2;
+    distance_widen(&world->tuning, INFLIGHT_BYTES_MIN);
     world->client_timeout_ns += CLIENT_ROUND_TRIPS * world_round_trip_ns(world);
     for (uint32_t place = 0; place < world->node_count; place++) {
         struct tuning *tuning = &world->processes[place].spec.tuning;

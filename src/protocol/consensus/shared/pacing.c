@@ -3,10 +3,7 @@
 
 #include "base/time.h"
 
-enum {
-    SLOWEST_BYTES_PER_MS = 16384, /* what is large is given the time that it takes at this speed */
-    FLIGHT_BYTES_TIMES = 8        /* unanswered bytes to one member, in units of append_bytes_max */
-};
+enum { SLOWEST_BYTES_PER_MS = 16384 }; /* what is large is given the time that it takes at this speed */
 
 /* One turn of a leader. */
 struct turn {
@@ -37,7 +34,7 @@ static bool wants_records(const struct turn *turn, const struct peer *peer)
     if (peer->pace == PACE_INSTALL || !turn->source->has(turn->self, peer->next))
         return false;
     return peer->flight_count < turn->peers->flight_max &&
-           peer->flight_bytes < FLIGHT_BYTES_TIMES * turn->bounds->tuning->append_bytes_max;
+           peer->flight_bytes < PACING_FULL_FLIGHTS * turn->bounds->tuning->append_bytes_max;
 }
 
 /* Books a message with entries [next, run.next) that goes to this member. */
