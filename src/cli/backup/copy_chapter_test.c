@@ -2,6 +2,7 @@
  *
  *     POINT   whenever its files have changed, and after each crash, it has a point, and none from before the faults
  *     FRESH   once all has healed, it has a point of that time, and no file with an older one
+ *     FILE    it does not write the file with its point again and again while it executes nothing
  *     WHOLE   a cluster with shards that is made of any of these points has each transaction whole or not at all
  *     PREFIX  with each write, it has all that were answered before that one was sent
  *
@@ -21,7 +22,7 @@
 #include "cli/backup/points.c"
 
 enum { VOTERS = 3, STANDBY = 4, GROUPS_MAX = 4, TAGS = 3 /* {a}, {b} and {c} end in three shards */ };
-enum { WRITES_MAX = 1 << 13, LOSS_MS = 600 };
+enum { WRITES_MAX = 1 << 13, LOSS_MS = 600, REPEATS_MAX = 4 };
 static const int64_t FAULTS_NS = 12 * NS_PER_S, PATIENCE_NS = 60 * NS_PER_S;
 static const uint64_t UNHEARD_COOKIE = (uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT;
 
@@ -36,6 +37,9 @@ static struct {
     int64_t again_ns, point_ns; /* of the point that it had before the faults; 0: they have not begun */
     int64_t candidate_ns, healed_ns;
     uint64_t files; /* changes whenever the standby's do */
+    bool had_file;
+    uint64_t copied_at; /* the standby's start and progress when it last wrote the file */
+    uint32_t repeats;   /* of that, with no progress between */
 
     /* Write n sets the key {a}n, {b}n or {c}n, or several of them. The numbers begin at 1. */
     struct {
@@ -200,8 +204,26 @@ static bool has_file(struct node *node)
     return node_point_read(node, 0, 0, &(struct buffer){0}) == OK;
 }
 
+/* A standby that removes the file before the adoption that it was written for begins may never catch up. */
+static void check_repeats(struct world *world, struct node *node)
+{
+    bool is_new = !run.had_file && has_file(node);
+    run.had_file = has_file(node);
+    if (!is_new)
+        return;
+    uint64_t progress = node_incarnation(node) << 32;
+    struct node_group_status status;
+    for (uint32_t place = 0, group; node_group_number(node, place, &group); place++)
+        progress += node_group_status(node, group, &status) ? status.state_index : 0;
+    run.repeats = progress == run.copied_at ? run.repeats + 1 : 0;
+    run.copied_at = progress;
+    if (run.repeats > REPEATS_MAX)
+        world_fail(world, "FILE", "the standby has written its file %u times without progress", run.repeats);
+}
+
 static void check_point(struct world *world, struct node *node)
 {
+    check_repeats(world, node);
     const struct node_counters *counters = node_counters(node);
     uint64_t files = (node_incarnation(node) << 32) + counters->checkpoints + counters->adoptions +
                      node_group_changes(node) + ((uint64_t)has_file(node) << 24);
@@ -388,12 +410,13 @@ static void a_standby_always_has_a_point(void **state)
     assert_true(first_seed == last_seed || (totals.losses > 0 && totals.lacking > 0 && totals.in_doubt > 0));
 }
 
-/* In this run the standby needs a checkpoint while its streams still have a point. */
+/* In these runs the standby needs a checkpoint while its streams still have a point. */
 static void the_file_stays_until_the_adoption_begins(void **state)
 {
     uint64_t adoptions = totals.adoptions;
     (void)state;
-    sites_expect_sound("copy_chapter_test", 17, run_cluster(17, NULL));
+    for (unsigned long long seed = 8; seed <= 9; seed++)
+        sites_expect_sound("copy_chapter_test", seed, run_cluster(seed, NULL));
     assert_true(totals.adoptions > adoptions);
 }
 
