@@ -1,0 +1,73 @@
+/* Commands for a group that has not reached the newest level, at three whole nodes. */
+#include "contract/level.h"
+#include "front/groups_nodes_test.h"
+#include "node/node_members.h"
+
+static void a_transaction_may_be_repeated_while_a_group_lags_behind_the_level_of_shards(void **state)
+{
+    static const char transaction[] = "MULTI;INCR a:n;SCRIPT FLUSH;EXEC";
+    (void)state;
+    found();
+    struct connection *client = connect_to(2);
+    ask(client, "GROUP.CREATE a PROTOCOL raft PREFIX a:", "+OK");
+    make_shard();
+    uint32_t group = directory_find(node_directory(node_at(1)), span_string("a"))->number;
+    let_peers_speak(LEVEL_SHARDS - 1); /* so the group does not raise its level */
+    for (uint32_t id = 1; id <= NODES; id++)
+        node_member_of(node_at(id), group)->sessions.level = LEVEL_SHARDS - 1;
+    const struct front_options options = fronts[1]->options;
+    front_destroy(fronts[1]); /* it remembers the level */
+    fronts[1] = front_create(heap, node_at(1), &options);
+    client = connect_to(1);
+    ask(client, transaction, "+OK +QUEUED +QUEUED -TRYAGAIN a group of the transaction has not reached level 10*");
+    let_peers_speak(LEVEL_NEWEST);
+    pass(3000);
+    ask(client, transaction, "+OK +QUEUED +QUEUED ?2 :1 +OK");
+}
+
+/* As after an upgrade, the group begins at the former level. Node 3 reaches it remotely, and then becomes a member. */
+static void a_new_member_sends_its_group_no_command_above_its_level(void **state)
+{
+    char why[NODE_WHY_SIZE];
+    (void)state;
+    prepare(0);
+    for (uint32_t id = 1; id <= NODES; id++) {
+        bench_machine(bench, id)->options.seed = id; /* or two members would always stand for election together */
+        start(id, true);
+    }
+    bench_connect(bench, 1, 2);
+    join_third();
+    make_shard();
+    let_peers_speak(LEVEL_SHARDS - 1);
+    for (uint32_t id = 1; id <= NODES; id++)
+        node_at(id)->identity.birth_level = LEVEL_SHARDS - 1;
+    send_to(connect_to(1), "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 1,2 PREFIX a:;"
+                           "GROUP.CREATE b PROTOCOL raft K 0 MEMBERS 1,2 PREFIX b:");
+    pass(3000);
+    uint32_t group = directory_find(node_directory(node_at(3)), span_string("a"))->number;
+    struct connection *client = connect_to(3);
+    send_to(client, "ONCE early QUEUE.PUT a:q one");
+    pass(50);
+    assert_false(node_hosts(node_at(3), group));
+    const struct member_plan plan = {.group = group, .k = 1, .members = {1, 2, 3}, .member_count = 3};
+    assert_true(node_plan(node_at(1), &plan, UNHEARD, why));
+    pass(3000);
+    assert_true(node_hosts(node_at(3), group));
+    hears(client, "-TRYAGAIN this needs level 10*");
+    ask(client, "ONCE late QUEUE.PUT a:q two", "-TRYAGAIN this needs level 10*");
+    let_peers_speak(LEVEL_NEWEST);
+    pass(3000);
+    ask(client, "ONCE early QUEUE.PUT a:q one", ":*");
+    ask(client, "ONCE late QUEUE.PUT a:q two", ":*");
+    ask(client, "ONCE remote QUEUE.PUT b:q three", ":*");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_transaction_may_be_repeated_while_a_group_lags_behind_the_level_of_shards,
+                                  tear_down),
+        cmocka_unit_test_teardown(a_new_member_sends_its_group_no_command_above_its_level, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

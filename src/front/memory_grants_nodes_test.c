@@ -1,0 +1,343 @@
+/* A group waits for memory that was granted to another group, at three whole nodes. */
+#include "front/groups_nodes_test.h"
+#include "node/memory/memory_internal.h"
+#include "node/shard/shard_internal.h"
+
+static bool cuts_off_third(struct bench *network, const struct header *header)
+{
+    return network->receiver == 3 || header->sender == 3;
+}
+
+static bool mutes_third(struct bench *network, const struct header *header)
+{
+    (void)network;
+    return header->sender == 3;
+}
+
+/* Node 3 alone has the group `a`. `default` still has all memory from the time when it was the only group. */
+static struct connection *create_group_without_memory(void)
+{
+    prepare(4 << 20);
+    for (uint32_t id = 1; id <= NODES; id++)
+        start(id, true);
+    bench_connect(bench, 1, 2);
+    join_third();
+    struct connection *client = connect_to(3);
+    ask(client, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 3 PREFIX a:", "+OK");
+    pass(2000);
+    assert_int_equal(node_member_of(node_at(3), 0)->memory->bound, 2 << 20);
+    return client;
+}
+
+/* Returns while a second attempt waits, which a refusal by the nodes would have answered at once. */
+static void write_waits(struct connection *client)
+{
+    send_to(client, "SETRANGE a:k 1400000 x");
+    pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS + 200);
+    hears(client, "-OOM the nodes have not granted this group more memory within request-timeout*");
+    send_to(client, "SETRANGE a:k 1400000 x");
+    pass(100);
+    hears(client, "");
+}
+
+static void write_succeeds(struct connection *client)
+{
+    pass(1000);
+    hears(client, ":1400001");
+}
+
+static void write_waits_until_the_network_heals(struct connection *client, bool knows_leader)
+{
+    write_waits(client);
+    assert_int_equal(node_knows_orderer(node_at(3), 0), knows_leader);
+    bench->lose = NULL;
+    write_succeeds(client);
+}
+
+static void a_group_is_not_full_while_the_group_with_unused_memory_has_no_leader(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    bench->lose = cuts_off_third;
+    write_waits_until_the_network_heals(client, false);
+}
+
+static void a_group_is_not_full_while_a_lower_grant_does_not_reach_the_leader(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    bench->lose = mutes_third;
+    write_waits_until_the_network_heals(client, true);
+}
+
+static void a_group_is_not_full_while_a_twin_has_the_unused_memory(void **state)
+{
+    char why[NODE_WHY_SIZE];
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    assert_true(node_shard_split(node_at(1), 0, 0, UNHEARD, why));
+    for (int hops = 0; node_at(3)->member_count < 3; hops++) {
+        assert_true(hops < 200);
+        hop(0);
+    }
+    bench->lose = cuts_off_third;
+    write_waits_until_the_network_heals(client, false);
+}
+
+/* Nodes 1 and 2 do not finish counting their keys, so the split does not end. */
+static void a_group_is_not_full_while_a_twin_has_yet_to_execute_the_lower_grant(void **state)
+{
+    char why[NODE_WHY_SIZE];
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    for (uint32_t id = 1; id <= 2; id++) {
+        splitting_of(node_member_of(node_at(id), 0))->counts = true;
+        splitting_of(node_member_of(node_at(id), 0))->count_ns = bench->now_ns + 60 * NS_PER_S;
+    }
+    assert_true(node_shard_split(node_at(1), 0, 0, UNHEARD, why));
+    pass(500);
+    struct member *twin = node_at(3)->members[2];
+    assert_true(member_is_twin(twin));
+    splitting_of(twin)->rest_ns = splitting_of(twin)->piece_ns = INT64_MAX;
+    write_waits(client);
+    assert_true(twin->memory->bound > node_member_of(node_at(3), 0)->memory->bound);
+    splitting_of(twin)->rest_ns = splitting_of(twin)->piece_ns = 0;
+    write_succeeds(client);
+}
+
+/* Node 3 takes the checkpoint for asked already, so none begins. */
+static void a_group_is_not_full_while_the_checkpoint_that_frees_memory_is_pending(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    ask(client, "SETRANGE large 1500000 x", ":1500001");
+    ask(client, "DEL large", ":1");
+    node_member_of(node_at(3), 0)->saving.asked = true;
+    write_waits(client);
+    node_member_of(node_at(3), 0)->saving.asked = false;
+    write_succeeds(client);
+}
+
+/* Nodes 1 and 2 grant `default` what it wants, and the answer of node 3 does not arrive. */
+static void a_group_whose_want_was_granted_still_gives_up_unused_memory(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_without_memory(), *other = connect_to(1);
+    ask(client, "SETRANGE a:first 100000 x", ":100001");
+    bench->lose = mutes_third;
+    ask(other, "SETRANGE k 100000 x", ":100001");
+    const struct service_memory *memory = node_member_of(node_at(3), 0)->memory;
+    assert_true(memory->want_answered && memory->own.answers < memory->wanted_index);
+    write_waits_until_the_network_heals(client, true);
+}
+
+/* All nodes have the group `a`. Node 2 has that much memory, and the others have 4 MiB. */
+static struct connection *create_group_everywhere(uint64_t memory_bytes)
+{
+    prepare(4 << 20);
+    bench_machine(bench, 2)->options.memory_bytes = memory_bytes;
+    for (uint32_t id = 1; id <= NODES; id++)
+        start(id, true);
+    bench_connect(bench, 1, 2);
+    join_third();
+    struct connection *client = connect_to(3);
+    ask(client, "GROUP.CREATE a PROTOCOL raft PREFIX a:", "+OK");
+    pass(2000);
+    return client;
+}
+
+/* The lowered grant of `default` is nearly used up, which is otherwise the reason to raise it. */
+static void a_group_does_not_grow_ahead_into_memory_that_another_waits_for(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_everywhere(4 << 20);
+    ask(client, "SETRANGE large 800000 x", ":800001");
+    ask(client, "SETRANGE a:k 1000000 x", ":1000001");
+}
+
+static void grant_to(uint32_t group, uint32_t id, uint64_t bytes)
+{
+    const struct member *member = node_member_of(node_at(id), group);
+    struct memory_grant grant = member->memory->own;
+    grant.bytes = bytes;
+    assert_true(member->service->grant(&grant, node_request_begin(node_at(id), group, false)));
+    node_request_commit(node_at(id), group, false, UNHEARD);
+    pass(100);
+}
+
+static bool cuts_off_first(struct bench *network, const struct header *header)
+{
+    return network->receiver == 1 || header->sender == 1;
+}
+
+/* Node 3 is outvoted, so it cannot lower the bound of `default`, and node 2 has no need to. That leaves node 1. */
+static void a_group_is_not_full_while_another_member_has_yet_to_lower_its_grant(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_everywhere(16 << 20);
+    const struct member *member = node_member_of(node_at(3), 0);
+    ask(client, "SETRANGE a:first 100000 x", ":100001");
+    for (uint32_t id = 1; id <= 2; id++)
+        grant_to(0, id, 1500000);
+    bench->lose = cuts_off_first;
+    pass(3000);
+    assert_true(member->memory->own.bytes < 10000 && member->memory->bound == 1500000);
+    uint64_t last_grant = grant_of(member)->next_number;
+    write_waits(client);
+    assert_int_equal(grant_of(member)->next_number, last_grant); /* repeating it would only fill the log */
+    bench->lose = NULL;
+    write_succeeds(client);
+}
+
+/* Nodes 1 and 2 never hear that `a` wants memory. If that want stayed open, no smaller one would be answered. */
+static void a_group_does_not_wait_for_ever_for_members_that_do_not_have_it(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    ask(client, "SETRANGE a:first 100000 x", ":100001");
+    for (uint32_t id = 1; id <= 2; id++)
+        grant_to(0, id, 1500000);
+    send_to(client, "SETRANGE a:k 1000000 x");
+    pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS + 1200);
+    hears(client, "-OOM *");
+    ask(client, "SETRANGE a:k 300000 x", ":300001");
+}
+
+/* Each of the two groups has half of the memory, and uses none of it. */
+static struct connection *create_group_with_half(void)
+{
+    struct connection *client = create_group_everywhere(4 << 20);
+    for (uint32_t group = 0; group <= 1; group++)
+        for (uint32_t id = 1; id <= NODES; id++)
+            grant_to(group, id, 1000000);
+    return client;
+}
+
+static void of_two_groups_that_wait_for_the_same_memory_one_gets_it(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_with_half(), *other = connect_to(3);
+    send_to(client, "SETRANGE k 1400000 x");
+    send_to(other, "SETRANGE a:k 1400000 x");
+    pass(1900);
+    hears(client, ":1400001");
+    hears(other, "-OOM command not allowed*");
+}
+
+static void a_want_that_cannot_be_met_does_not_keep_memory_from_another_group(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_with_half(), *other = connect_to(3);
+    ask(other, "SETRANGE a:first 600000 x", ":600001");
+    send_to(client, "SETRANGE k 1700000 x");
+    send_to(other, "SETRANGE a:k 700000 x");
+    pass(1900);
+    hears(client, "-OOM command not allowed*");
+    hears(other, ":700001");
+}
+
+/* Node 3 grants `a` more than it wants, and then needs some of that for `default`. The other nodes answer `a` later. */
+static void a_node_does_not_take_back_its_answer_before_a_quorum_has_answered(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_everywhere(4 << 20), *other = connect_to(3);
+    for (uint32_t id = 1; id <= 2; id++) {
+        struct member_grant *grant = grant_of(node_member_of(node_at(id), 1));
+        grant->proposed.bytes = 0; /* as if its last proposal was lost */
+        grant->again_ns = bench->now_ns + id * 400 * NS_PER_MS;
+    }
+    ask(client, "SETRANGE a:k 800000 x", "");
+    send_to(other, "SETRANGE k 800000 x");
+    pass(1500);
+    hears(client, ":800001");
+    hears(other, ":800001");
+}
+
+static bool keeps_heir_from_third(struct bench *network, const struct header *header)
+{
+    return cuts_off_third(network, header) && header->group == 2;
+}
+
+static void a_group_is_not_full_while_a_twin_is_behind_a_finished_split(void **state)
+{
+    char why[NODE_WHY_SIZE];
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    for (uint32_t id = 1; id <= 2; id++) {
+        splitting_of(node_member_of(node_at(id), 0))->counts = true;
+        splitting_of(node_member_of(node_at(id), 0))->count_ns = bench->now_ns + NS_PER_S;
+    }
+    assert_true(node_shard_split(node_at(1), 0, 0, UNHEARD, why));
+    bench->lose = keeps_heir_from_third;
+    pass(500);
+    struct member *twin = node_at(3)->members[2];
+    splitting_of(twin)->rest_ns = splitting_of(twin)->piece_ns = INT64_MAX;
+    pass(5000);
+    assert_true(directory_is_sharded(node_directory(node_at(3))) && member_is_twin(twin));
+    assert_true(twin->memory->bound > 700000);
+    write_waits(client);
+    splitting_of(twin)->rest_ns = splitting_of(twin)->piece_ns = 0;
+    bench->lose = NULL;
+    write_succeeds(client);
+}
+
+static bool cuts_off_third_behind_checkpoint(struct bench *network, const struct header *header)
+{
+    return cuts_off_third(network, header) && node_member_of(node_at(3), 0)->checkpoint_index > 0;
+}
+
+static void a_member_that_adopts_a_smaller_checkpoint_frees_memory(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_without_memory(), *other = connect_to(1);
+    ask(client, "SETRANGE large 1500000 x", ":1500001");
+    bench->lose = cuts_off_third;
+    pass(3000);
+    ask(other, "DEL large", ":1");
+    grant_to(0, 1, 4096);
+    pass(3000);
+    for (uint32_t id = 1; id <= 2; id++) { /* they keep no entries for node 3 */
+        node_member_of(node_at(id), 0)->cutting.told = wal_next_position(node_at(id)->wal, 0);
+        node_checkpoint_ask(node_at(id), 0);
+    }
+    pass(500);
+    bench->lose = cuts_off_third_behind_checkpoint;
+    pass(1000);
+    const struct member *member = node_member_of(node_at(3), 0);
+    assert_true(node_at(3)->counters.adoptions == 1 && member->state_index == member->checkpoint_index);
+    ask(client, "SETRANGE a:k 1400000 x", ":1400001");
+    bench->lose = NULL;
+}
+
+/* For nodes 1 and 2, the grant that node 3 has lowered is nearly used up, and nothing else needs their memory. */
+static void members_that_lack_the_waiting_group_do_not_undo_a_lower_grant(void **state)
+{
+    (void)state;
+    struct connection *client = create_group_without_memory();
+    ask(client, "SETRANGE large 800000 x", ":800001");
+    ask(client, "SETRANGE a:first 100000 x", ":100001");
+    ask(client, "SETRANGE a:second 700000 x", ":700001");
+    ask(client, "SETRANGE more 200000 x", ":200001");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_group_is_not_full_while_the_group_with_unused_memory_has_no_leader, tear_down),
+        cmocka_unit_test_teardown(a_group_is_not_full_while_a_lower_grant_does_not_reach_the_leader, tear_down),
+        cmocka_unit_test_teardown(a_group_is_not_full_while_a_twin_has_the_unused_memory, tear_down),
+        cmocka_unit_test_teardown(a_group_is_not_full_while_a_twin_has_yet_to_execute_the_lower_grant, tear_down),
+        cmocka_unit_test_teardown(a_group_is_not_full_while_the_checkpoint_that_frees_memory_is_pending, tear_down),
+        cmocka_unit_test_teardown(a_group_whose_want_was_granted_still_gives_up_unused_memory, tear_down),
+        cmocka_unit_test_teardown(a_group_does_not_grow_ahead_into_memory_that_another_waits_for, tear_down),
+        cmocka_unit_test_teardown(a_group_is_not_full_while_another_member_has_yet_to_lower_its_grant, tear_down),
+        cmocka_unit_test_teardown(a_group_does_not_wait_for_ever_for_members_that_do_not_have_it, tear_down),
+        cmocka_unit_test_teardown(of_two_groups_that_wait_for_the_same_memory_one_gets_it, tear_down),
+        cmocka_unit_test_teardown(a_want_that_cannot_be_met_does_not_keep_memory_from_another_group, tear_down),
+        cmocka_unit_test_teardown(a_node_does_not_take_back_its_answer_before_a_quorum_has_answered, tear_down),
+        cmocka_unit_test_teardown(a_group_is_not_full_while_a_twin_is_behind_a_finished_split, tear_down),
+        cmocka_unit_test_teardown(a_member_that_adopts_a_smaller_checkpoint_frees_memory, tear_down),
+        cmocka_unit_test_teardown(members_that_lack_the_waiting_group_do_not_undo_a_lower_grant, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
