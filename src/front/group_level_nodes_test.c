@@ -30,13 +30,7 @@ static void a_new_member_sends_its_group_no_command_above_its_level(void **state
 {
     char why[NODE_WHY_SIZE];
     (void)state;
-    prepare(0);
-    for (uint32_t id = 1; id <= NODES; id++) {
-        bench_machine(bench, id)->options.seed = id; /* or two members would always stand for election together */
-        start(id, true);
-    }
-    bench_connect(bench, 1, 2);
-    join_third();
+    found_with_seeds();
     make_shard();
     let_peers_speak(LEVEL_SHARDS - 1);
     for (uint32_t id = 1; id <= NODES; id++)

@@ -2,51 +2,21 @@
 #ifndef LOCKSTEP_FRONT_GROUPS_NODES_TEST_H
 #define LOCKSTEP_FRONT_GROUPS_NODES_TEST_H
 
-#include "front/front_nodes_test.h"
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_peer.h"
-#include "node/node_balance.h"
-#include "service/directory/kv_groups.h"
-
-static const uint64_t UNHEARD = (uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT;
-
-static inline struct node *node_at(uint32_t id)
-{
-    return bench_machine(bench, id)->node;
-}
-
-/* All are down. */
-static inline void prepare(uint64_t memory_bytes)
-{
-    bench = bench_create(NODES, protocol_find("raft"), &kv_groups_service);
-    heap = heap_create_system(16 << 20);
-    for (uint32_t id = 1; id <= NODES; id++) {
-        bench_machine(bench, id)->options.groups_max = 4;
-        bench_machine(bench, id)->options.memory_bytes = memory_bytes;
-    }
-}
+#include "testing/front_nodes_testing.h"
 
 static inline void found(void)
 {
     prepare(0);
-    for (uint32_t id = 1; id <= NODES; id++)
-        start(id, true);
-    bench_connect(bench, 1, 2);
-    join_third();
+    start_and_join(true);
 }
 
 static inline void make_shard(void)
 {
-    char why[NODE_WHY_SIZE];
-    assert_true(node_shard_split(node_at(1), 0, 0, UNHEARD, why));
+    split_first();
     pass(3000);
     assert_true(directory_is_sharded(node_directory(node_at(1))));
-}
-
-static inline void settle_node(uint32_t id)
-{
-    (void)front_turn(fronts[id], bench->now_ns, bench->now_ns);
-    machine_settle(bench_machine(bench, id));
 }
 
 /* Messages travel one hop. Those to the node `late` stay on their way; 0: there is no such node. */
@@ -54,7 +24,7 @@ static inline void hop(uint32_t late)
 {
     bench->now_ns += 5 * NS_PER_MS;
     for (uint32_t id = 1; id <= NODES; id++)
-        settle_node(id);
+        turn_at(id);
     for (uint32_t from = 1; from <= NODES; from++)
         for (uint32_t to = 1; to <= NODES; to++)
             if (from != to && to != late)

@@ -39,10 +39,7 @@ static void crash_all(void)
     for (uint32_t id = 1; id <= NODES; id++)
         stop(id);
     pass(3000);
-    for (uint32_t id = 1; id <= NODES; id++)
-        start(id, false);
-    bench_connect(bench, 1, 2);
-    join_third();
+    start_and_join(false);
     pass(3000);
 }
 

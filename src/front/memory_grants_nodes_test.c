@@ -18,10 +18,7 @@ static bool mutes_third(struct bench *network, const struct header *header)
 static struct connection *create_group_without_memory(void)
 {
     prepare(4 << 20);
-    for (uint32_t id = 1; id <= NODES; id++)
-        start(id, true);
-    bench_connect(bench, 1, 2);
-    join_third();
+    start_and_join(true);
     struct connection *client = connect_to(3);
     ask(client, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 3 PREFIX a:", "+OK");
     pass(2000);
@@ -72,10 +69,9 @@ static void a_group_is_not_full_while_a_lower_grant_does_not_reach_the_leader(vo
 
 static void a_group_is_not_full_while_a_twin_has_the_unused_memory(void **state)
 {
-    char why[NODE_WHY_SIZE];
     (void)state;
     struct connection *client = create_group_without_memory();
-    assert_true(node_shard_split(node_at(1), 0, 0, UNHEARD, why));
+    split_first();
     for (int hops = 0; node_at(3)->member_count < 3; hops++) {
         assert_true(hops < 200);
         hop(0);
@@ -87,14 +83,13 @@ static void a_group_is_not_full_while_a_twin_has_the_unused_memory(void **state)
 /* Nodes 1 and 2 do not finish counting their keys, so the split does not end. */
 static void a_group_is_not_full_while_a_twin_has_yet_to_execute_the_lower_grant(void **state)
 {
-    char why[NODE_WHY_SIZE];
     (void)state;
     struct connection *client = create_group_without_memory();
     for (uint32_t id = 1; id <= 2; id++) {
         splitting_of(node_member_of(node_at(id), 0))->counts = true;
         splitting_of(node_member_of(node_at(id), 0))->count_ns = bench->now_ns + 60 * NS_PER_S;
     }
-    assert_true(node_shard_split(node_at(1), 0, 0, UNHEARD, why));
+    split_first();
     pass(500);
     struct member *twin = node_at(3)->members[2];
     assert_true(member_is_twin(twin));
@@ -136,10 +131,7 @@ static struct connection *create_group_everywhere(uint64_t memory_bytes)
 {
     prepare(4 << 20);
     bench_machine(bench, 2)->options.memory_bytes = memory_bytes;
-    for (uint32_t id = 1; id <= NODES; id++)
-        start(id, true);
-    bench_connect(bench, 1, 2);
-    join_third();
+    start_and_join(true);
     struct connection *client = connect_to(3);
     ask(client, "GROUP.CREATE a PROTOCOL raft PREFIX a:", "+OK");
     pass(2000);
@@ -260,14 +252,13 @@ static bool keeps_heir_from_third(struct bench *network, const struct header *he
 
 static void a_group_is_not_full_while_a_twin_is_behind_a_finished_split(void **state)
 {
-    char why[NODE_WHY_SIZE];
     (void)state;
     struct connection *client = create_group_without_memory();
     for (uint32_t id = 1; id <= 2; id++) {
         splitting_of(node_member_of(node_at(id), 0))->counts = true;
         splitting_of(node_member_of(node_at(id), 0))->count_ns = bench->now_ns + NS_PER_S;
     }
-    assert_true(node_shard_split(node_at(1), 0, 0, UNHEARD, why));
+    split_first();
     bench->lose = keeps_heir_from_third;
     pass(500);
     struct member *twin = node_at(3)->members[2];

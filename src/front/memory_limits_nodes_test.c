@@ -53,10 +53,7 @@ static void a_group_bounds_its_first_command_after_a_long_election(void **state)
 static struct connection *connect_to_follower_with_group(void)
 {
     prepare(4 << 20);
-    for (uint32_t id = 1; id <= NODES; id++)
-        start(id, true);
-    bench_connect(bench, 1, 2);
-    join_third();
+    start_and_join(true);
     struct connection *client = connect_to(1);
     ask(client, "MEMBER.PLAN default 1,2 K 0 STAY", "*");
     pass(2000);
@@ -147,7 +144,7 @@ static void a_guests_write_does_not_overtake_the_first_grant_of_memory(void **st
         bench_connect(bench, 1, 3);
         struct connection *guest = connect_to(3);
         send_to(guest, "SETRANGE a:large 2500000 x");
-        settle_node(3);
+        turn_at(3);
         for (int turn = 0; turn < turns; turn++) {
             machine_turn(host);
             (void)node_write(host->node);

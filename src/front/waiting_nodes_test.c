@@ -15,12 +15,9 @@ static void restart_all(int64_t down_ms, struct crew_door crew)
     for (uint32_t id = 1; id <= NODES; id++)
         stop(id);
     pass(down_ms);
-    for (uint32_t id = 1; id <= NODES; id++) {
+    for (uint32_t id = 1; id <= NODES; id++)
         bench_machine(bench, id)->options.crew = crew;
-        start(id, false);
-    }
-    bench_connect(bench, 1, 2);
-    join_third();
+    start_and_join(false);
     pass(3000);
 }
 

@@ -14,11 +14,11 @@ static void a_cluster_client_reads_at_a_replica_what_the_master_has_acknowledged
     ask(writer, "SHARD.PAUSE;SET k old", "+OK +OK");
     ask(reader, "READONLY;GET k", "+OK $3 old");
     send_to(writer, "SET k new");
-    settle_node(leader);
+    turn_at(leader);
     assert_true(bench_carry(bench, leader, replica));
-    settle_node(replica);
+    turn_at(replica);
     assert_true(bench_carry(bench, replica, leader));
-    settle_node(leader);
+    turn_at(leader);
     hears(writer, "+OK");
     ask(reader, "GET k", "$3 new");
     send_to(reader, "GET k"); /* now it needs no other node */

@@ -2,35 +2,18 @@
 #ifndef LOCKSTEP_FRONT_LISTEN_NODES_TEST_H
 #define LOCKSTEP_FRONT_LISTEN_NODES_TEST_H
 
-#include "front/front_nodes_test.h"
-#include "node/node_balance.h"
 #include "node/node_members.h"
-#include "node/node_shards.h"
 #include "node/remote/remote_internal.h"
-#include "service/directory/kv_groups.h"
+#include "testing/front_nodes_testing.h"
 
 #define ALL_INVALIDATED ">2 $10 invalidate _"
 
-static const uint64_t UNHEARD = (uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT;
 static struct connection *writer; /* at node 1 */
-
-static inline struct node *node_at(uint32_t id)
-{
-    return bench_machine(bench, id)->node;
-}
 
 static inline int set_up_without_balancer(void **state)
 {
     (void)state;
-    bench = bench_create(NODES, protocol_find("raft"), &kv_groups_service);
-    heap = heap_create_system(16 << 20);
-    for (uint32_t id = 1; id <= NODES; id++) {
-        bench_machine(bench, id)->options.groups_max = 4;
-        bench_machine(bench, id)->options.seed = id; /* or two members would always stand for election together */
-        start(id, true);
-    }
-    bench_connect(bench, 1, 2);
-    join_third();
+    found_with_seeds();
     writer = connect_to(1);
     return 0;
 }
@@ -40,12 +23,6 @@ static inline int set_up(void **state)
     (void)set_up_without_balancer(state);
     ask(writer, "SHARD.PAUSE", "+OK");
     return 0;
-}
-
-static inline void turn_at(uint32_t id)
-{
-    (void)front_turn(fronts[id], bench->now_ns, bench->now_ns);
-    machine_settle(bench_machine(bench, id));
 }
 
 /* Nodes 1 and 2 go on. What they send to node 3 stays on its way. */
@@ -83,12 +60,6 @@ static inline void write_without_third(const char *command)
         pass_without_third(1);
     }
     hears(writer, "+OK");
-}
-
-static inline void split_first(void)
-{
-    char why[NODE_WHY_SIZE];
-    assert_true(node_shard_split(node_at(1), 0, 0, UNHEARD, why));
 }
 
 static inline void plan(uint32_t group, uint32_t member_count)

@@ -1,9 +1,7 @@
 /* Routes and their sessions at the MQTT broker, on three whole nodes. */
-#include "front/front_nodes_test.h"
 #include "front/routes/route_broker.h"
 #include "front/routes/route_runner.h"
-#include "node/node_balance.h"
-#include "service/directory/kv_groups.h"
+#include "testing/front_nodes_testing.h"
 
 static const struct route_broker broker = {.door = 9,
                                            .create = broker_link_create,
@@ -17,7 +15,6 @@ static const struct route_broker broker = {.door = 9,
 static void start_nodes(bool init)
 {
     for (uint32_t id = 1; id <= NODES; id++) {
-        bench_machine(bench, id)->options.groups_max = 4;
         start(id, init);
         fronts[id]->options.broker = &broker;
     }
@@ -28,8 +25,7 @@ static void start_nodes(bool init)
 
 static struct connection *found(void)
 {
-    bench = bench_create(NODES, protocol_find("raft"), &kv_groups_service);
-    heap = heap_create_system(16 << 20);
+    prepare(0);
     start_nodes(true);
     pass(2000);
     return connect_to(1);
