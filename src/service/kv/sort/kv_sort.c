@@ -35,7 +35,23 @@ struct sort {
     struct buffer digits; /* of the members of a set of integers */
     struct buffer key;    /* that a pattern has made */
     const char *error;
+    bool stopped; /* by the meter */
 };
+
+/* Every element may lead to the same long value or through the same long pattern, so the data do not bound the work.
+ * Below LEVEL_SHARDS only `steps` are counted, and nothing is stopped. */
+static bool may_work(struct sort *sort, uint64_t steps, uint64_t bytes_parsed)
+{
+    enum { PARSED_BYTES_A_STEP = 8 };
+    struct kv *kv = sort->call->kv;
+    if (kv->level != 0 && kv->level < LEVEL_SHARDS) {
+        kv_work(kv, steps);
+    } else if (!sort->stopped && !kv_meter_allows_work(sort->call, steps + bytes_parsed / PARSED_BYTES_A_STEP)) {
+        sort->stopped = true;
+        sort->error = kv->meter.error;
+    }
+    return !sort->stopped;
+}
 
 /* ---- options and patterns ---- */
 
@@ -81,6 +97,8 @@ static struct span fetch(struct sort *sort, struct span pattern, struct span ele
 {
     if (kv_argument_is(pattern, "#"))
         return element;
+    if (!may_work(sort, 0, pattern.size + element.size))
+        return (struct span){0};
     size_t star = place_of(pattern, 0, "*"), arrow = place_of(pattern, star, "->");
     if (star == pattern.size)
         return (struct span){0};
@@ -169,10 +187,10 @@ static bool score_read(struct span text, double *out)
 
 static void weigh(struct sort *sort)
 {
-    for (size_t i = 0; i < sort->count; i++) {
+    for (size_t i = 0; i < sort->count && !sort->stopped; i++) {
         struct element *element = &sort->elements[i];
         element->text = sort->by.size > 0 ? fetch(sort, sort->by, element->bytes) : element->bytes;
-        if (!sort->alpha && !score_read(element->text, &element->score))
+        if (!sort->alpha && may_work(sort, 0, element->text.size) && !score_read(element->text, &element->score))
             sort->error = "ERR One or more scores can't be converted into double";
     }
 }
@@ -201,11 +219,9 @@ static void order(struct sort *sort)
     uint64_t steps_a_pass = 0;
     for (size_t i = 0; i < sort->count; i++)
         steps_a_pass += 3 + sort->elements[i].text.size / (4 * KV_BYTES_A_STEP);
-    for (size_t width = 1; width < sort->count; width *= 2) {
-        kv_work(sort->call->kv, steps_a_pass);
+    for (size_t width = 1; width < sort->count && may_work(sort, steps_a_pass, 0); width *= 2)
         for (size_t at = 0; at + width < sort->count; at += 2 * width)
             merge(sort, sort->elements + at, width, sort->count - at < 2 * width ? sort->count - at : 2 * width);
-    }
 }
 
 /* ---- the result ---- */
@@ -236,6 +252,8 @@ static void emit_all(struct sort *sort)
             emit(sort, &list, sort->elements[i].bytes);
         for (size_t get = 0; get < sort->get_count && sort->error == NULL; get++) {
             struct span bytes = fetch(sort, sort->gets[get], sort->elements[i].bytes);
+            if (sort->stopped)
+                break;
             if ((fetched += bytes.size) > FETCHED_BYTES_MAX)
                 sort->error = ERROR_FETCHED;
             else
@@ -269,7 +287,8 @@ static void run(struct sort *sort)
     load(sort, &value);
     if (sort->error == NULL && !sort->unsorted) {
         weigh(sort);
-        order(sort);
+        if (!sort->stopped)
+            order(sort);
     }
     if (sort->error == NULL)
         emit_all(sort);

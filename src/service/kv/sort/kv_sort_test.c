@@ -32,11 +32,37 @@ static void a_product_of_elements_and_patterns_is_refused(void **state)
     kv_test_free(test);
 }
 
+/* Each element leads to the same long value, or through the same long pattern. */
+static void work_that_the_data_do_not_explain_is_ended(void **state)
+{
+    (void)state;
+    enum { COUNT = 2000, SIZE = 20000 };
+    static char line[2 * SIZE];
+    static const char *const sorts[] = {"SORT l BY w* LIMIT 0 1", "SORT l BY w* ALPHA LIMIT 0 1", line};
+    struct kv_test *test = kv_test_start();
+    char *end = stpcpy(line, "RPUSH l");
+    for (int i = 0; i < COUNT; i++)
+        end = stpcpy(end, " a");
+    expect(test, line, ":2000|");
+    sprintf(line, "SET wa %0*d", SIZE, 1);
+    expect(test, line, "+OK|");
+    expect(test, "CONFIGURE script-max-steps 100000", "+OK|");
+    sprintf(line, "SORT l BY nothing GET %0*d STORE out", SIZE, 1);
+    for (size_t i = 0; i < sizeof sorts / sizeof sorts[0]; i++)
+        assert_non_null(strstr(kv_test_run(test, sorts[i]), "-ERR the command took far more work"));
+    expect(test, "EXISTS out", ":0|");
+    expect(test, "SORT l BY v* GET u* STORE out", ":2000|");
+    test->level = LEVEL_REDIS_8;
+    expect(test, sorts[1], "*1|$1|a|");
+    kv_test_free(test);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(patterns_do_not_find_what_has_expired),
         cmocka_unit_test(a_product_of_elements_and_patterns_is_refused),
+        cmocka_unit_test(work_that_the_data_do_not_explain_is_ended),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
