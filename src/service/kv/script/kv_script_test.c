@@ -100,6 +100,17 @@ static void all_work_counts_for_the_steps(void **state)
     expect_part(*state, EVAL, "local t = {} for i = 1, 1500 do t[i + 0.5] = 1 end for k in pairs(t) do end", "_\r");
 }
 
+static void an_encoding_that_fails_pays_for_its_strings(void **state)
+{
+    static const char source[] = "local t = {('x'):rep(100):rep(1000), 0 / 0} "
+                                 "for i = 1, 50 do pcall(cjson.encode, t) end";
+    struct kv_test *test = *state;
+    expect(test, "CONFIGURE script-max-steps 300000", "+OK|");
+    expect_ended(test, source, "(script-max-steps 300000)");
+    test->level = LEVEL_REDIS_8;
+    expect_part(test, EVAL, source, "_\r");
+}
+
 static void all_that_is_held_counts_for_the_memory(void **state)
 {
     static const char *const sources[] = {
@@ -235,6 +246,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(twins_with_different_histories_agree),
         cmocka_unit_test_setup_teardown(all_work_counts_for_the_steps, start, end),
+        cmocka_unit_test_setup_teardown(an_encoding_that_fails_pays_for_its_strings, start, end),
         cmocka_unit_test_setup_teardown(all_that_is_held_counts_for_the_memory, start, end),
         cmocka_unit_test_setup_teardown(strings_that_differ_little_are_cheap, start, end),
         cmocka_unit_test_setup_teardown(deleting_needs_no_memory_but_overwriting_does, start, end),

@@ -183,6 +183,23 @@ void script_hook_lua_rawgeti(lua_State *lua, int index, int place)
     lua_rawgeti(lua, index, place);
 }
 
+/* Only the functions of cjson have userdata, their settings, as an upvalue. */
+static bool runs_cjson(lua_State *lua)
+{
+    lua_Debug frame;
+    return lua_getstack(lua, 0, &frame) && lua_type(lua, lua_upvalueindex(1)) == LUA_TUSERDATA;
+}
+
+/* cjson copies strings into a buffer that it keeps. If it then raises an error, no result pays for that. */
+const char *script_hook_lua_tolstring(lua_State *lua, int index, size_t *size)
+{
+    enum { JSON_BYTES_PER_STEP = 8 };
+    const char *bytes = lua_tolstring(lua, index, size);
+    if (size != NULL && *size >= JSON_BYTES_PER_STEP && script_job()->pays_for_json && runs_cjson(lua))
+        script_spend(*size / JSON_BYTES_PER_STEP);
+    return bytes;
+}
+
 /* The price of a block pays for the collector at its usual pace, so that stays. */
 int script_hook_lua_gc(lua_State *lua, int what, int amount)
 {

@@ -45,6 +45,7 @@ void *script_hook_luaS_newlstr(lua_State *lua, const char *bytes, size_t size);
 void script_hook_luaL_addlstring(luaL_Buffer *buffer, const char *bytes, size_t size);
 void script_hook_luaL_checkstack(lua_State *lua, int count, const char *why);
 void script_hook_lua_rawgeti(lua_State *lua, int index, int place);
+const char *script_hook_lua_tolstring(lua_State *lua, int index, size_t *size);
 int script_hook_lua_gc(lua_State *lua, int what, int amount);
 int script_hook_lua_load(lua_State *lua, lua_Reader reader, void *context, const char *name);
 

@@ -30,6 +30,7 @@ struct script_job {
     uint64_t bytes_max;         /* for preparing, and again for acting */
     uint64_t prepare_steps_max; /* the machine forgets its images when this or `bytes_max` changes */
     uint64_t steps_max;         /* for acting */
+    bool pays_for_json;         /* for each string that cjson reads; no preparation can reach cjson */
     struct span source;
     /* What it does to Lua depends on the source alone. False ends the job. */
     bool (*prepare)(lua_State *lua, struct span source);

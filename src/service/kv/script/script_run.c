@@ -76,6 +76,7 @@ bool script_work(struct script *script)
     script->job.steps_max = kv->meter.running ? kv_meter_work_left(kv) : script->job.prepare_steps_max;
     if (kv->meter.running && script->job.steps_max > kv_meter_script_budget(kv))
         script->job.steps_max = kv_meter_script_budget(kv);
+    script->job.pays_for_json = kv->level == 0 || kv->level >= LEVEL_SHARDS;
     script->job.bytes_max = (uint64_t)kv->settings[KV_SCRIPT_MEMORY];
     if (scratch != 0 && scratch < script->job.bytes_max)
         script->job.bytes_max = scratch;
