@@ -11,13 +11,14 @@
 #include "service/kv/zset/kv_zset.h"
 
 /* A short payload can stand for much: what is unpacked and what is built is counted. */
-enum { WORK_BYTES_MAX = 1 << 30, PART_BYTES = 64 };
+enum { WORK_BYTES_MAX = 1 << 30, PART_BYTES = 64, WORK_BYTES_A_STEP = 8 };
 #define ERROR_FORMAT "ERR Bad data format"
 
 struct restoring {
     struct kv_call *call;
     struct span key;
     bool replace, absolute;
+    bool pays; /* in steps, for all that it unpacks and reads, even if that is not stored */
     int64_t deadline_ms, idle_s, frequency; /* the last two: -1 unless they are given */
 
     struct rdb_reader reader;
@@ -70,6 +71,8 @@ static bool afford(void *context, uint64_t bytes)
     struct restoring *restoring = context;
     struct kv_call *call = restoring->call;
     restoring->work_bytes += bytes;
+    if (restoring->pays)
+        kv_work(call->kv, 1 + bytes / WORK_BYTES_A_STEP);
     if (restoring->work_bytes > WORK_BYTES_MAX)
         restoring->error = "ERR payload is too large for RESTORE: the limit is 1 GiB unpacked";
     else if (call->kv->bytes + items_bytes(&restoring->value.items) > call->bytes_max || !kv_call_room(call, 2 * bytes))
@@ -282,6 +285,7 @@ void kv_restore(struct kv_call *call)
 {
     struct restoring restoring = {.call = call, .key = kv_call_next(call), .idle_s = -1, .frequency = -1};
     struct span time = kv_call_next(call), payload = kv_call_next(call);
+    restoring.pays = call->kv->level == 0 || call->kv->level >= LEVEL_SHARDS;
     while (kv_call_more(call))
         if (!take_option(&restoring))
             return;

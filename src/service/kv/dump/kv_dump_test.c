@@ -300,6 +300,26 @@ static void what_unpacks_beyond_the_memory_is_refused(void **state)
     kv_test_free(test);
 }
 
+/* Nothing is stored, since the deadline has passed. A script could repeat this for minutes if it were free. */
+static void unpacking_counts_as_work(void **state)
+{
+    enum { REPEATS = 1000, SIZE = 1 + 264 * REPEATS };
+    struct kv_test *test = *state;
+    struct buffer body = bytes_of(test, "00 c3");
+    struct rdb_writer writer = {.out = &body};
+    rdb_write_length(&writer, 2 + 3 * REPEATS);
+    rdb_write_length(&writer, SIZE);
+    rdb_write_big_endian(&writer, 'a', 2);
+    for (int i = 0; i < REPEATS; i++)
+        rdb_write_big_endian(&writer, 0xe0ff00, 3);
+    body = sealed(body, RDB_VERSION_WRITTEN);
+    assert_string_equal(restore(test, body, "1 ABSTTL"), "+OK");
+    assert_true(test->usage.work > SIZE / KV_BYTES_A_STEP);
+    test->level = LEVEL_REDIS_8;
+    assert_string_equal(restore(test, body, "1 ABSTTL"), "+OK");
+    assert_true(test->usage.work < SIZE / KV_BYTES_A_STEP);
+}
+
 static int start(void **state)
 {
     *state = kv_test_start();
@@ -321,6 +341,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_is_new_needs_its_level, start, end),
         cmocka_unit_test_setup_teardown(damage_changes_nothing_or_gives_a_sound_value, start, end),
         cmocka_unit_test_setup_teardown(options_are_as_in_redis, start, end),
+        cmocka_unit_test_setup_teardown(unpacking_counts_as_work, start, end),
         cmocka_unit_test(what_unpacks_beyond_the_memory_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
