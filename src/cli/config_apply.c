@@ -88,7 +88,7 @@ static const char *option_problem(struct config *config, const struct option *op
                            "%s takes one value, not '%.200s': with spaces it stands in quotes, and a comment has a "
                            "line of its own",
                            name, strstr(name, "pass") != NULL ? "***" : line->value);
-    const char *value = option->kind == OPTION_LIST ? config_line_join(lines, line, ',')
+    const char *value = option->kind == OPTION_LIST ? config_line_list(lines, line)
                                                     : config_redis_option_value(lines, line);
     char sentence[512];
     return option_set(&config->host, option, value, sentence, sizeof sentence)

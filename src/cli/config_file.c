@@ -142,6 +142,18 @@ const char *config_line_join(struct config_lines *lines, const struct config_lin
     return joined != NULL ? joined : "";
 }
 
+const char *config_line_list(struct config_lines *lines, const struct config_line *line)
+{
+    char *list = block_add(lines, strlen(line->value) + 1), *end = list;
+    const char *value = line->values;
+    for (int i = 0; list != NULL && i < line->value_count; i++, value += strlen(value) + 1) {
+        if (end > list && end[-1] != ',' && value[0] != ',')
+            *end++ = ',';
+        end = stpcpy(end, value);
+    }
+    return list != NULL ? list : "";
+}
+
 size_t config_line_size(const char *text, const char **next)
 {
     size_t size = strcspn(text, "\r\n");

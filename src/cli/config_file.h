@@ -48,6 +48,8 @@ void config_lines_free(struct config_lines *lines);
 __attribute__((format(printf, 2, 3))) const char *config_text(struct config_lines *lines, const char *format, ...);
 /* The line's values with that character between them. */
 const char *config_line_join(struct config_lines *lines, const struct config_line *line, char between);
+/* The line's values with a comma wherever none stands between two of them. */
+const char *config_line_list(struct config_lines *lines, const struct config_line *line);
 /* Resolves a relative path against `directory`. */
 const char *config_path(struct config_lines *lines, const char *path);
 /* Appends a problem that belongs to no line. */

@@ -204,6 +204,19 @@ static void forms_of_a_line(void **state)
     expect_refusal("--config", ".", "Is a directory");
 }
 
+static void lists_may_have_commas_and_spaces(void **state)
+{
+    (void)state;
+    char path[] = "config-test-XXXXXX";
+    close(mkstemp(path));
+    write_file(path, "peers 1=a:1, 2=b:2 , 3=c:3 ,4=d:4 5=e:5\n");
+    struct config *config;
+    assert_int_equal(read_flags(&config, "--config", path, NULL, NULL), OK);
+    unlink(path);
+    assert_string_equal(config_host_options(config)->peers, "1=a:1,2=b:2,3=c:3,4=d:4,5=e:5");
+    config_free(config);
+}
+
 /* A file may read others, in the place of that line; what is wrong there is named there. */
 static void files_include_files(void **state)
 {
@@ -378,6 +391,7 @@ int main(void)
         cmocka_unit_test(flags_win_over_environment_and_that_over_the_file),
         cmocka_unit_test(a_line_that_cannot_be_read_is_named),
         cmocka_unit_test(forms_of_a_line),
+        cmocka_unit_test(lists_may_have_commas_and_spaces),
         cmocka_unit_test(files_include_files),
         cmocka_unit_test(other_names_are_understood),
         cmocka_unit_test(odd_values_survive_a_rewrite),
