@@ -185,6 +185,9 @@ static void forms_of_a_line(void **state)
         {"cluster-name \"\\x00\"\n", NULL, "\\x00"},
         {"cluster-name = blue\n", NULL, "not '= blue'"},
         {"cluster-name=blue\n", NULL, "there is no option 'cluster-name=blue'"},
+        {"sentinel-master-name cache # the old name\n", NULL, "a comment has a line of its own"},
+        {"participant shop host=db #ours\n", NULL, "a comment has a line of its own"},
+        {"participant shop \"password='a #b'\"\ncluster-name blue", "blue", NULL},
         {"config other\n", NULL, "`include FILE`"},
     };
     char path[] = "config-test-XXXXXX";
