@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/escape.h"
 #include "cli/config_internal.h"
 #include "cli/config_redis.h"
 #include "cli/config_rewrite.h"
@@ -137,6 +138,15 @@ static void lower_request_limit(struct config *config, struct config_line *line)
     line->value = most;
 }
 
+/* In `requirepass=secret` the value is a part of the first word, and must not reach the log. */
+static const char *name_to_show(struct config_lines *lines, const char *word)
+{
+    size_t size = strspn(word, "abcdefghijklmnopqrstuvwxyz0123456789-_");
+    if (word[size] != '\0')
+        size += utf8_size(span_string(word + size));
+    return config_text(lines, "%.*s%s", (int)size, word, word[size] != '\0' ? "..." : "");
+}
+
 static void line_read(struct config *config, struct config_line *line)
 {
     const char *name = line->name;
@@ -150,7 +160,7 @@ static void line_read(struct config *config, struct config_line *line)
         line->problem = config_text(&config->lines,
                                     "there is no option '%.60s'; a line is `name value`, and "
                                     "`lockstep help %s` lists the names",
-                                    name, config->command->name);
+                                    name_to_show(&config->lines, name), config->command->name);
 }
 
 void config_apply_file(struct config *config, const char *path)
