@@ -30,6 +30,12 @@ static const char *environment_value(const char *name, char variable[64])
     return getenv(variable);
 }
 
+/* For a service named lockstep-mqtt, Kubernetes sets LOCKSTEP_MQTT_PORT=tcp://HOST:PORT in all pods. */
+static bool names_service(const struct option *option, const char *value)
+{
+    return strcmp(option->value, "PORT") == 0 && strstr(value, "://") != NULL;
+}
+
 static bool environment_read(struct config *config, char *why, size_t why_size)
 {
     for (const struct option *option = config_options; option->name != NULL; option++) {
@@ -40,7 +46,7 @@ static bool environment_read(struct config *config, char *why, size_t why_size)
         if (value == NULL && option->also != NULL)
             value = environment_value(option->also, variable);
         /* The environment is for all processes of a machine, so what is not for this one is not looked at. */
-        if (value == NULL || !subcommand_takes(config->command, option))
+        if (value == NULL || !subcommand_takes(config->command, option) || names_service(option, value))
             continue;
         if (!option_set(&config->host, option, value, sentence, sizeof sentence)) {
             snprintf(why, why_size, "environment variable %s %s", variable, sentence);

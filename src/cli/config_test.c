@@ -222,6 +222,26 @@ static void lists_may_have_commas_and_spaces(void **state)
     config_free(config);
 }
 
+/* Kubernetes sets these for services with the names lockstep-http and lockstep-tls. */
+static void addresses_of_services_are_no_ports(void **state)
+{
+    (void)state;
+    struct config *config;
+    setenv("LOCKSTEP_HTTP_PORT", "tcp://10.96.0.7:8081", 1);
+    setenv("LOCKSTEP_TLS_PORT", "tcp://10.96.0.8:7443", 1);
+    setenv("LOCKSTEP_REQUIREPASS", "tcp://hush", 1);
+    int status = read_flags(&config, "--http-port", "8082", NULL, NULL);
+    unsetenv("LOCKSTEP_HTTP_PORT");
+    unsetenv("LOCKSTEP_TLS_PORT");
+    unsetenv("LOCKSTEP_REQUIREPASS");
+    assert_int_equal(status, OK);
+    const struct host_options *host = config_host_options(config);
+    assert_int_equal(host->http_port, 8082);
+    assert_null(host->tls[TLS_PORT]);
+    assert_non_null(host->password);
+    config_free(config);
+}
+
 /* A file may read others, in the place of that line; what is wrong there is named there. */
 static void files_include_files(void **state)
 {
@@ -397,6 +417,7 @@ int main(void)
         cmocka_unit_test(a_line_that_cannot_be_read_is_named),
         cmocka_unit_test(forms_of_a_line),
         cmocka_unit_test(lists_may_have_commas_and_spaces),
+        cmocka_unit_test(addresses_of_services_are_no_ports),
         cmocka_unit_test(files_include_files),
         cmocka_unit_test(other_names_are_understood),
         cmocka_unit_test(odd_values_survive_a_rewrite),
