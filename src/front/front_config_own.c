@@ -195,31 +195,46 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
     front_print(out, "%llu", (unsigned long long)number);
 }
 
-bool config_bytes_read(struct span text, uint64_t *out)
+struct unit {
+    const char *name;
+    uint64_t factor;
+};
+
+/* Digits, and one of those units. The last has no name. */
+static bool amount_read(struct span text, const struct unit *units, uint64_t *out)
 {
     size_t digits = 0;
     while (digits < text.size && text.data[digits] >= '0' && text.data[digits] <= '9')
         digits++;
-    struct span unit = span_of(text.data + digits, text.size - digits);
-    static const struct {
-        const char *name;
-        uint64_t factor;
-    } units[] = {
-        {"", 1},           {"b", 1},
-        {"k", 1000},       {"kb", 1024},
-        {"m", 1000000},    {"mb", 1024 * 1024},
-        {"g", 1000000000}, {"gb", 1024 * 1024 * 1024},
-    };
     uint64_t number;
     if (!front_number(span_of(text.data, digits), &number))
         return false;
-    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-        if (front_same(unit, units[i].name) && number <= UINT64_MAX / units[i].factor) {
-            *out = number * units[i].factor;
+    for (const struct unit *unit = units; unit->name != NULL; unit++) {
+        if (front_same(span_from(text, digits), unit->name) && number <= UINT64_MAX / unit->factor) {
+            *out = number * unit->factor;
             return true;
         }
     }
     return false;
+}
+
+bool config_bytes_read(struct span text, uint64_t *out)
+{
+    static const struct unit units[] = {{"", 1},           {"b", 1},           {"k", 1000},
+                                        {"kb", 1024},      {"m", 1000000},     {"mb", MIB},
+                                        {"g", 1000000000}, {"gb", 1024 * MIB}, {0}};
+    return amount_read(text, units, out);
+}
+
+bool config_time_read(struct span text, int64_t unit_ns, uint64_t *out)
+{
+    static const struct unit units[] = {{"us", NS_PER_US},    {"ms", NS_PER_MS},      {"s", NS_PER_S},
+                                        {"m", 60 * NS_PER_S}, {"h", 3600 * NS_PER_S}, {0}};
+    uint64_t ns;
+    if (!amount_read(text, units, &ns))
+        return config_bytes_read(text, out);
+    *out = ns / (uint64_t)unit_ns;
+    return ns % (uint64_t)unit_ns == 0;
 }
 
 /* `parsed`: what `text` was read as lies in `value`. A negative number is one, and outside. */
@@ -326,6 +341,7 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
             front->rights.log_count_max = number;
         return ok;
     case PARAMETER_TIMEOUT:
+        parsed = config_time_read(value, NS_PER_S, &number);
         ok = in_range(value, parsed, number, 0, INT32_MAX, why);
         if (ok && commit)
             front->client_timeout_ns = (int64_t)number * NS_PER_S;
@@ -376,6 +392,7 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         }
         return ok;
     case PARAMETER_LATENCY:
+        parsed = config_time_read(value, NS_PER_MS, &number);
         ok = in_range(value, parsed, number, 0, INT32_MAX, why);
         if (ok && commit)
             front->latency.threshold_ms = (uint32_t)number;

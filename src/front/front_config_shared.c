@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/number.h"
+#include "base/time.h"
 #include "front/front_config.h"
 #include "front/front_text.h"
 
@@ -61,11 +62,15 @@ static bool policy_read(struct span text, int64_t *out, char *why)
     return false;
 }
 
-static bool number_read(const struct kv_setting_spec *spec, struct span text, int64_t *out, char *why)
+static bool number_read(uint32_t setting, struct span text, int64_t *out, char *why)
 {
-    uint64_t bytes;
-    if (config_bytes_read(text, &bytes) && bytes <= INT64_MAX) {
-        *out = (int64_t)bytes;
+    const struct kv_setting_spec *spec = &kv_setting_specs[setting];
+    uint64_t amount;
+    bool parsed = setting == KV_LFU_DECAY              ? config_time_read(text, 60 * NS_PER_S, &amount)
+                  : setting == KV_STREAM_IDMP_DURATION ? config_time_read(text, NS_PER_S, &amount)
+                                                       : config_bytes_read(text, &amount);
+    if (parsed && amount <= INT64_MAX) {
+        *out = (int64_t)amount;
     } else if (!number_parse_i64(text, out)) {
         snprintf(why, WHY_SIZE_MAX, "argument couldn't be parsed into an integer");
         return false;
@@ -81,7 +86,7 @@ bool front_settings_choose(struct shared_settings *settings, uint32_t place, str
     int64_t *out = &settings->values[setting];
     settings->chosen[setting] = setting == KV_EVENTS   ? events_read(value, out, why)
                                 : setting == KV_POLICY ? policy_read(value, out, why)
-                                                       : number_read(&kv_setting_specs[setting], value, out, why);
+                                                       : number_read(setting, value, out, why);
     return settings->chosen[setting];
 }
 
@@ -116,7 +121,7 @@ void front_settings_heard(struct front *front, struct span answer)
         char why[WHY_SIZE_MAX];
         for (uint32_t i = 0; i < KV_SETTING_COUNT; i++)
             if (front_same(name, kv_setting_specs[i].name))
-                front->heard.chosen[i] = number_read(&kv_setting_specs[i], text, &front->heard.values[i], why);
+                front->heard.chosen[i] = number_read(i, text, &front->heard.values[i], why);
     }
 }
 
