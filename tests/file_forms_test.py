@@ -44,6 +44,9 @@ class FileForms(unittest.TestCase):
     def test_users(self):
         self.try_forms("acl", "# users\nuser a +nonsense\n", "server --check-config --aclfile acl", 2, "+nonsense")
 
+    def test_components(self):
+        self.try_forms("shop", "shop 99% # ours\ndisk 90%\n", "plan depends shop", 0, "disk")
+
     def test_scenarios_and_their_traces(self):
         text = Path(SOURCE, "scenarios/heartbeat-partition.lua").read_text(encoding="utf-8")
         self.try_forms("s.lua", text + 'error("at the end")\n', "run s.lua", 2, "at the end")

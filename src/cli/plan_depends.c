@@ -17,14 +17,25 @@ struct wish {
     bool json;
 };
 
+/* NULL, or why that line of the file cannot be read as one. A comment would hide all that follows a lone CR. */
+static const char *form_fault(const char *line, bool whole)
+{
+    const char *cr = strchr(line, '\r');
+    if (!whole && strlen(line) < LINE_SIZE - 1)
+        return "the file has zero bytes, as UTF-16 does; save it as UTF-8";
+    return cr != NULL && cr[strspn(cr, "\r\n")] != '\0' ? "lines must end in LF or CRLF" : NULL;
+}
+
 static bool read_system(FILE *in, const char *path, struct plan_system *system)
 {
     char line[LINE_SIZE], why[200];
     for (unsigned number = 1; fgets(line, sizeof line, in) != NULL; number++) {
-        bool fits = number <= LINES_MAX && (strchr(line, '\n') != NULL || feof(in));
+        bool whole = strchr(line, '\n') != NULL || feof(in);
+        const char *fault = form_fault(line, whole);
+        char *text = strncmp(line, "\xef\xbb\xbf", 3) == 0 ? line + 3 : line; /* behind a byte-order mark */
         snprintf(why, sizeof why, "the file must be text of at most %d lines of %d bytes", LINES_MAX, LINE_SIZE - 2);
-        if (!fits || !plan_system_read(system, line, why, sizeof why)) {
-            fprintf(stderr, "lockstep plan depends: %s:%u: %s\n", path, number, why);
+        if (fault != NULL || !whole || number > LINES_MAX || !plan_system_read(system, text, why, sizeof why)) {
+            fprintf(stderr, "lockstep plan depends: %s:%u: %s\n", path, number, fault != NULL ? fault : why);
             return false;
         }
     }
