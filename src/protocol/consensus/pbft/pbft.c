@@ -48,6 +48,7 @@ static const struct message_type record_types[] = {
     [PBFT_RECORD_PREPARED] = MESSAGE_TYPE("PREPARED", pbft_vote, pbft_vote_fields),
     [PBFT_RECORD_STATE] = MESSAGE_TYPE("STATE", pbft_record_state, pbft_record_state_fields),
     [PBFT_RECORD_DECIDED_STATE] = MESSAGE_TYPE_SINCE(LEVEL_BOUNDS, "DECIDED_STATE", pbft_record_state, decided_fields),
+    [PBFT_RECORD_LEARNED] = MESSAGE_TYPE_SINCE(LEVEL_SHARDS, "LEARNED", pbft_vote, pbft_vote_fields),
 };
 _Static_assert(sizeof message_types / sizeof message_types[0] == PBFT_MESSAGE_COUNT, "every message is declared");
 _Static_assert(sizeof record_types / sizeof record_types[0] == PBFT_RECORD_COUNT, "every record is declared");
@@ -110,7 +111,7 @@ struct pbft_slot *pbft_slot(struct pbft *self, uint64_t number)
     self->top = number > self->top ? number : self->top;
     struct pbft_saying *says = slot->says;
     memset(says, 0, self->member_count * sizeof *says);
-    *slot = (struct pbft_slot){.number = number, .says = says};
+    *slot = (struct pbft_slot){.number = number, .says = says, .learned = slot->learned};
     return slot;
 }
 

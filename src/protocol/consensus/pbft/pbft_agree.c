@@ -284,6 +284,17 @@ void pbft_on_vote(struct pbft *self, const struct event *event, struct effects *
     pbft_slot_advance(self, slot, out);
 }
 
+/* Only its votes tell a member's log which request has which number. `lockstep recover` has nothing but that log, and
+ * would stop at the first number that the member has learned from others. */
+static void store_learned(struct pbft *self, const struct pbft_slot *slot, struct effects *out)
+{
+    const struct pbft_say *vote = pbft_last_vote(slot);
+    if (vote->view != 0 && pbft_value_equal(&vote->value, &slot->committed_value))
+        return;
+    if ((out->level == 0 || out->level >= LEVEL_SHARDS) && !pbft_disk_full(self))
+        (void)store_vote(self, PBFT_RECORD_LEARNED, slot->number, &(struct pbft_say){0, slot->committed_value}, out);
+}
+
 /* PBFT-3: in the order of numbers, each once. */
 void pbft_deliver(struct pbft *self, struct effects *out)
 {
@@ -298,6 +309,7 @@ void pbft_deliver(struct pbft *self, struct effects *out)
         struct pbft_known *known = null ? NULL : pbft_known_find(self, slot->committed_value.digest);
         if (!null && known == NULL)
             return;
+        store_learned(self, slot, out);
         if (slot->committed_value.time > self->time_ns)
             self->time_ns = slot->committed_value.time;
         if (null)

@@ -93,6 +93,38 @@ static void who_was_cut_off_takes_part_again(void **state)
     assert_true(pbft_of(4)->active && pbft_view(pbft_of(4)) == 1);
 }
 
+static uint64_t number_of_request(uint32_t node, uint64_t position)
+{
+    const struct driver_record *record = driver_record(driver_member(driver, node), position);
+    struct pbft_record_request request;
+    struct bundle bundle;
+    assert_true(message_decode(&pbft_records.types[record->type], record->bytes, &request));
+    assert_true(pbft_request_open(pbft_of(node), request.bundle, &bundle));
+    return bundle.first_number;
+}
+
+/* `lockstep recover` reads the log of a single member, so nobody can tell it again what it had no vote on. */
+static void the_log_has_the_order_of_what_others_told(void **state)
+{
+    struct effect_deliver next = {0};
+    uint64_t cursor = 0, count = 0;
+    (void)state;
+    begin_ablated(3, 0);
+    driver->lose = lose_4;
+    execute(2, 1, NUMBERS);
+    driver->lose = NULL;
+    driver_advance(driver, 2 * NS_PER_S);
+    execute(2, NUMBERS + 1, 1);
+    assert_all_have(NUMBERS + 1);
+    driver->lose = lose_all;
+    restart(4);
+    driver_advance(driver, SOON_NS);
+    restart(4); /* behind the record of the state that the first start wrote */
+    while (pbft_protocol.undelivered(pbft_of(4), &cursor, &next))
+        assert_int_equal(number_of_request(4, next.record), ++count);
+    assert_int_equal(count, NUMBERS + 1);
+}
+
 /* None of them blames the primary, so none is more patient afterwards, or in another view. */
 static void who_hears_nobody_waits(void **state)
 {
@@ -173,6 +205,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(all_that_are_restarted_go_on, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_primary_that_is_restarted_is_followed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_was_cut_off_takes_part_again, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_log_has_the_order_of_what_others_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_hears_nobody_waits, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_liar_is_shown_each_number_once_in_a_while, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_liar_is_given_a_request_once_in_a_while, set_up, tear_down),

@@ -61,6 +61,12 @@ struct pbft_saying {
     struct pbft_value told_value;
 };
 
+/* A LEARNED record that a restart has found. It promises nothing, so only pbft_undelivered reads it. */
+struct pbft_learned {
+    uint64_t number;
+    struct pbft_value value;
+};
+
 /* A sequence number inside the window. */
 struct pbft_slot {
     uint64_t number;
@@ -77,6 +83,7 @@ struct pbft_slot {
     uint32_t accept_count;
     struct pbft_say accepts[PBFT_ACCEPTS_MAX]; /* members of Q, oldest first */
     struct pbft_saying *says;                  /* by place */
+    struct pbft_learned learned;               /* stays when a record of the state empties the slot */
 };
 
 /* A request that somebody sent and that is not forgotten. */
@@ -322,6 +329,11 @@ static inline bool pbft_leads(const struct pbft *self)
 static inline bool pbft_value_null(const struct pbft_value *value)
 {
     return (value->digest[0] | value->digest[1] | value->digest[2] | value->digest[3]) == 0;
+}
+/* The own vote of the latest view. View 0: there is none. */
+static inline const struct pbft_say *pbft_last_vote(const struct pbft_slot *slot)
+{
+    return slot->prepared.view >= slot->accepted.view ? &slot->prepared : &slot->accepted;
 }
 static inline bool pbft_disk_full(const struct pbft *self)
 {

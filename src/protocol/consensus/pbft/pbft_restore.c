@@ -12,7 +12,9 @@ static void restore_vote(struct pbft *self, const struct event_restore *restore)
     struct pbft_slot *slot = pbft_slot(self, vote->number);
     if (slot == NULL)
         return;
-    if (restore->type == PBFT_RECORD_ACCEPTED) {
+    if (restore->type == PBFT_RECORD_LEARNED) {
+        slot->learned = (struct pbft_learned){vote->number, say.value};
+    } else if (restore->type == PBFT_RECORD_ACCEPTED) {
         slot->offer = slot->accepted = say;
         slot->accepted_position = restore->position;
         pbft_slot_accept_note(slot, say.view, &say.value);
@@ -154,18 +156,25 @@ void pbft_start(struct pbft *self, const struct event *event, struct effects *ou
         pbft_status_due(self, out);
 }
 
+/* What the log has at this number. A value that was learned is committed, so it outranks the votes of every view. */
+static struct pbft_say logged_at(const struct pbft *self, uint64_t number)
+{
+    const struct pbft_slot *place = &self->slots[number % self->window], *slot = pbft_slot_known(self, number);
+    if (place < self->slots + self->slots_made && place->learned.number == number)
+        return (struct pbft_say){UINT64_MAX, place->learned.value};
+    return slot != NULL ? *pbft_last_vote(slot) : (struct pbft_say){0};
+}
+
 bool pbft_undelivered(const void *member, uint64_t *cursor, struct effect_deliver *next)
 {
     const struct pbft *self = member;
     int64_t time_ns = *cursor == 0 ? self->time_ns : next->time_ns;
-    const struct pbft_slot *slot = pbft_slot_known(self, self->executed + ++*cursor);
-    if (slot == NULL || (slot->prepared.view == 0 && slot->accepted.view == 0))
+    const struct pbft_say say = logged_at(self, self->executed + ++*cursor);
+    if (say.view == 0)
         return false;
-    const struct pbft_value *value = slot->prepared.view >= slot->accepted.view ? &slot->prepared.value
-                                                                                : &slot->accepted.value;
-    const struct pbft_known *known = pbft_value_null(value) ? NULL : pbft_known_find(self, value->digest);
+    const struct pbft_known *known = pbft_value_null(&say.value) ? NULL : pbft_known_find(self, say.value.digest);
     next->record = known != NULL ? known->position : 0;
-    next->tag = slot->prepared.view >= slot->accepted.view ? slot->prepared.view : slot->accepted.view;
-    next->time_ns = value->time > time_ns ? value->time : time_ns;
-    return known != NULL || pbft_value_null(value);
+    next->tag = say.view;
+    next->time_ns = say.value.time > time_ns ? say.value.time : time_ns;
+    return known != NULL || pbft_value_null(&say.value);
 }
