@@ -1,6 +1,7 @@
 /* Learners and changes of members where a disk is full, or has damaged a file. */
 #include "base/error.h"
 #include "node/succession/succession_testing.h"
+#include "protocol/consensus/raft/raft.h"
 #include "storage/file_check.h"
 
 static void restart(uint32_t id)
@@ -93,8 +94,14 @@ static void so_does_a_whole_cluster(void **state)
 
 /* ---- restarts while no checkpoint succeeds ---- */
 
+static bool is_append_ack(struct bench *network, const struct header *header)
+{
+    (void)network;
+    return strcmp(protocol_name, "raft") == 0 && header->kind == HEADER_MESSAGE && header->type == RAFT_APPEND_ACK;
+}
+
 /* Writes fill the table of entries. Under Raft each election then takes one of the few places that were left. */
-static void fill_table_and_restart_often(uint32_t founders)
+static void fill_table_and_restart_often(uint32_t founders, bool leaders_commit)
 {
     prepare(founders);
     found();
@@ -108,6 +115,7 @@ static void fill_table_and_restart_often(uint32_t founders)
     total--;
     assert_in_range(total, first->spec.tuning.log_entries_max / 2, first->spec.tuning.log_entries_max);
     for (uint32_t round = 1; round <= 12; round++) {
+        bench->lose = leaders_commit || round == 12 ? NULL : is_append_ack;
         for (uint32_t id = 1; id <= founders; id++)
             machine_stop(bench_machine(bench, id));
         for (uint32_t id = 1; id <= founders; id++) {
@@ -124,13 +132,19 @@ static void fill_table_and_restart_often(uint32_t founders)
 static void a_cluster_goes_on_once_checkpoints_succeed(void **state)
 {
     (void)state;
-    fill_table_and_restart_often(3);
+    fill_table_and_restart_often(3, true);
+}
+
+static void even_if_none_of_its_leaders_has_committed_anything(void **state)
+{
+    (void)state;
+    fill_table_and_restart_often(3, false);
 }
 
 static void so_does_a_cluster_of_one(void **state)
 {
     (void)state;
-    fill_table_and_restart_often(1);
+    fill_table_and_restart_often(1, true);
 }
 
 /* ---- a checkpoint that overtakes the log ---- */
@@ -515,6 +529,7 @@ int main(void)
         cmocka_unit_test_teardown(a_follower_that_starts_with_a_full_disk_cuts_its_log, tear_down),
         cmocka_unit_test_teardown(so_does_a_whole_cluster, tear_down),
         cmocka_unit_test_teardown(a_cluster_goes_on_once_checkpoints_succeed, tear_down),
+        cmocka_unit_test_teardown(even_if_none_of_its_leaders_has_committed_anything, tear_down),
         cmocka_unit_test_teardown(so_does_a_cluster_of_one, tear_down),
         cmocka_unit_test_setup_teardown(a_learners_checkpoint_does_not_make_its_log_look_damaged, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_member_is_filled_although_the_leaders_checkpoint_is_damaged, set_up,

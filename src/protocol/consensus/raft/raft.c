@@ -71,13 +71,14 @@ uint8_t raft_flags(const struct raft *self)
 
 static void hard_store(struct raft *self, const struct event *event, uint8_t flags, struct effects *out)
 {
+    uint64_t end = flags == RAFT_COMMITTED ? self->apply : self->log.tail;
     const struct raft_hard_state record = {
         .sequence = ++self->hard_sequence,
         .term = self->term,
         .voted_for = self->voted_for,
         .flags = (uint8_t)(flags | raft_flags(self)),
-        .last_index = raft_log_last_index(&self->log),
-        .last_term = raft_log_last_term(&self->log),
+        .last_index = raft_log_before_index(&self->log, end),
+        .last_term = raft_log_before_term(&self->log, end),
     };
     self->hard_position = raft_store(self, event, RAFT_HARD_STATE, &record, out);
     self->hard_dirty = false;
@@ -95,14 +96,17 @@ void raft_store_loss(struct raft *self, const struct event *event, struct effect
     hard_store(self, event, RAFT_AFTER_LOSS, out);
 }
 
-/* While no checkpoint succeeds, each election takes one of the table's reserved slots. Once they are used up nobody can
- * campaign, and members that restart would never learn what they may execute and put into a checkpoint. So a member
- * that commits a no-op in one of those slots stores that it has. */
+/* While no checkpoint succeeds, the table fills up, and each election takes another slot. Once none is left nobody can
+ * campaign, and members that restart would never learn what they may execute and put into a checkpoint. Those elections
+ * need not commit anything. So a member stores how far it has executed well before that, and again whenever it has
+ * executed enough for a checkpoint (checkpoints_tight). */
 static void store_commit_if_tight(struct raft *self, const struct event *event, struct effects *out)
 {
-    if (raft_log_room(&self->log) < RAFT_ROOM_RESERVED && self->commit == raft_log_last_index(&self->log) &&
-        raft_log_at(&self->log, self->log.tail - 1)->origin == 0)
-        hard_store(self, event, RAFT_COMMITTED, out);
+    uint64_t eighth = (self->log.mask + 1) / 8;
+    if (raft_log_room(&self->log) > eighth + RAFT_ROOM_RESERVED || self->apply < self->commit_stored + eighth)
+        return;
+    self->commit_stored = self->apply;
+    hard_store(self, event, RAFT_COMMITTED, out);
 }
 
 uint64_t raft_hard_after(struct raft *self, const struct event *event, struct effects *out)
@@ -236,6 +240,7 @@ static void on_turn(struct raft *self, const struct event *event, struct effects
     raft_deliver(self, out);
     raft_read_deliver(self, out);
     raft_checkpoint(self, out);
+    store_commit_if_tight(self, event, out);
 }
 
 static void step(void *member, const struct event *event, struct effects *out)
@@ -243,7 +248,6 @@ static void step(void *member, const struct event *event, struct effects *out)
     struct raft *self = member;
     if (peers_detect(&self->peers, event, out))
         return;
-    uint64_t commit_before = self->commit;
     self->now_ns = event->now_ns;
     self->timer.late_ns = event->late_ns;
     if (refill_step(&self->refill, event))
@@ -280,8 +284,6 @@ static void step(void *member, const struct event *event, struct effects *out)
         on_turn(self, event, out);
         break;
     }
-    if (self->commit > commit_before && event->kind != EVENT_START)
-        store_commit_if_tight(self, event, out);
     if (self->hard_dirty)
         hard_save(self, event, out);
 }

@@ -122,7 +122,7 @@ enum raft_hard_flag {
     RAFT_RECOVERING = 1, /* the member forgot promises and is not filled yet: it neither votes nor counts */
     RAFT_AFTER_LOSS = 2, /* it knew of all damage before this record, and went on from where its log ended then */
     RAFT_OWES_LEASE = 4, /* it may have promised a lease (lease.h) */
-    RAFT_COMMITTED = 8,  /* the whole log, up to last_index, is committed */
+    RAFT_COMMITTED = 8,  /* last_index and last_term name a committed entry, and not the end of the log */
 };
 
 #define RAFT_BASE_FIELDS(FIELD, S) FIELD(S, U64, index) FIELD(S, U64, term) FIELD(S, TIME, time)

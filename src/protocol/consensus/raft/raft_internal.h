@@ -66,7 +66,8 @@ struct raft {
 
     /* log and state machine */
     uint64_t commit, applied;
-    uint64_t apply; /* ordinal of the next entry to deliver */
+    uint64_t apply;         /* ordinal of the next entry to deliver */
+    uint64_t commit_stored; /* a restart would know that the entries before this ordinal are committed */
     int64_t applied_time_ns;
     uint64_t applied_term;
 

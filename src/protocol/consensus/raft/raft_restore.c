@@ -285,6 +285,7 @@ void raft_start(struct raft *self, const struct event *event, struct effects *ou
     uint64_t at;
     if (self->restore_commit > self->commit && joins(self, self->restore_commit, self->restore_commit_term, &at))
         self->commit = self->restore_commit;
+    invariant(raft_log_after(&self->log, self->commit, &self->commit_stored), "the commit index is a boundary");
     self->matched = self->commit;
     effect_note(out, self->recovering ? "START recovering" : "START", self->term);
     election_timer_draw(&self->timer, event->now_ns);
