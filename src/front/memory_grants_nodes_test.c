@@ -181,18 +181,16 @@ static void a_group_is_not_full_while_another_member_has_yet_to_lower_its_grant(
     write_succeeds(client);
 }
 
-/* Nodes 1 and 2 never hear that `a` wants memory. If that want stayed open, no smaller one would be answered. */
-static void a_group_does_not_wait_for_ever_for_members_that_do_not_have_it(void **state)
+/* Nodes 1 and 2 never hear that `a` wants memory, and node 3 has granted `default` little already. */
+static void an_outvoted_node_takes_memory_back_from_members_that_lack_the_group(void **state)
 {
     (void)state;
     struct connection *client = create_group_without_memory();
     ask(client, "SETRANGE a:first 100000 x", ":100001");
     for (uint32_t id = 1; id <= 2; id++)
         grant_to(0, id, 1500000);
-    send_to(client, "SETRANGE a:k 1000000 x");
-    pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS + 1200);
-    hears(client, "-OOM *");
-    ask(client, "SETRANGE a:k 300000 x", ":300001");
+    send_to(client, "SETRANGE a:k 1400000 x");
+    write_succeeds(client);
 }
 
 /* Each of the two groups has half of the memory, and uses none of it. */
@@ -322,7 +320,7 @@ int main(void)
         cmocka_unit_test_teardown(a_group_whose_want_was_granted_still_gives_up_unused_memory, tear_down),
         cmocka_unit_test_teardown(a_group_does_not_grow_ahead_into_memory_that_another_waits_for, tear_down),
         cmocka_unit_test_teardown(a_group_is_not_full_while_another_member_has_yet_to_lower_its_grant, tear_down),
-        cmocka_unit_test_teardown(a_group_does_not_wait_for_ever_for_members_that_do_not_have_it, tear_down),
+        cmocka_unit_test_teardown(an_outvoted_node_takes_memory_back_from_members_that_lack_the_group, tear_down),
         cmocka_unit_test_teardown(of_two_groups_that_wait_for_the_same_memory_one_gets_it, tear_down),
         cmocka_unit_test_teardown(a_want_that_cannot_be_met_does_not_keep_memory_from_another_group, tear_down),
         cmocka_unit_test_teardown(a_node_does_not_take_back_its_answer_before_a_quorum_has_answered, tear_down),

@@ -260,6 +260,23 @@ static bool lags_behind_parent(const struct member *twin, const struct member *w
     return parent != NULL && parent != wanting && member_granted(twin) > member_granted(parent);
 }
 
+static bool have_same_members(const struct group_spec *a, const struct group_spec *b)
+{
+    return a->member_count == b->member_count &&
+           memcmp(a->members, b->members, a->member_count * sizeof *a->members) == 0;
+}
+
+/* Nodes that lack the wanting group never hear of its want, so an outvoted node must lower the bound by itself. It can
+ * where no member lies, since a grant that falls then cuts all others (service/bound.h). But that would turn their
+ * answers to an open want into a refusal. */
+static bool lowers_alone(const struct member *member, const struct member *wanting)
+{
+    return !have_same_members(member->spec, wanting->spec) && !spec_proven(member->spec) &&
+           member->memory->want_answered;
+}
+
+static void propose(struct member *member, uint64_t bytes);
+
 /* Has the other groups give up what they do not use: all of it if `urgent`, else only where that is a lot. True while
  * some are still to do so. */
 static bool lower_others(const struct member *member, bool urgent)
@@ -277,10 +294,13 @@ static bool lower_others(const struct member *member, bool urgent)
         uint64_t tolerated = urgent ? enough + data / 32 : 4 * enough + node_data_share(node) / 16;
         bool has_spare = member_granted(other) > tolerated;
         bool was_larger = urgent && grant_of(other)->peak_bytes > enough + data / 32;
-        /* Repeating a grant that is low already would not lower the bound. */
-        if (has_spare && own_grant(other) > enough && !too_late && grant_of(other)->lower_to == 0 &&
-            !is_proposing(other))
+        bool is_due = has_spare && !too_late && grant_of(other)->lower_to == 0 && !is_proposing(other);
+        /* Repeating a grant that is low already would not lower the bound. It must rise first, which takes no memory
+         * while it stays within the bound. */
+        if (is_due && own_grant(other) > enough)
             lower(other, enough);
+        else if (is_due && urgent && lowers_alone(other, member) && grant_of(other)->again_ns <= node->now_ns)
+            propose(other, smaller(other->memory->bound, tolerated + first));
         if (was_larger && other->checkpointing.writer == NULL && !other->saving.asked)
             node_checkpoint_ask(node, other->spec->group);
         other->checkpoint_is_urgent |= was_larger;
@@ -383,12 +403,6 @@ static bool catch_up_with_others(struct member *member)
     return waiting;
 }
 
-static bool have_same_members(const struct group_spec *a, const struct group_spec *b)
-{
-    return a->member_count == b->member_count &&
-           memcmp(a->members, b->members, a->member_count * sizeof *a->members) == 0;
-}
-
 /* Is unused memory sure to come back? It may wait for a twin, a checkpoint, a leader, or a lower grant. Other nodes can
  * be relied on for such a grant only if they have this group too, since they do not hear of its want otherwise. */
 static bool lowering_is_pending(const struct member *member)
@@ -402,7 +416,7 @@ static bool lowering_is_pending(const struct member *member)
             continue;
         uint64_t tolerated = needed_by(other) + data_of(other) / 32;
         bool bound_will_fall = other->orderer == 0 || member_learns(other) ||
-                               have_same_members(other->spec, member->spec);
+                               have_same_members(other->spec, member->spec) || lowers_alone(other, member);
         if ((bound_will_fall ? member_granted(other) : own_grant(other)) > tolerated ||
             (used_by(other) > tolerated && other->state_index > other->checkpoint_index))
             return true;
