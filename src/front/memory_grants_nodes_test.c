@@ -18,6 +18,8 @@ static bool mutes_third(struct bench *network, const struct header *header)
 static struct connection *create_group_without_memory(void)
 {
     prepare(4 << 20);
+    for (uint32_t id = 1; id <= NODES; id++)
+        bench_machine(bench, id)->options.seed = id; /* or two members would always stand for election together */
     start_and_join(true);
     struct connection *client = connect_to(3);
     ask(client, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 3 PREFIX a:", "+OK");
@@ -193,6 +195,63 @@ static void an_outvoted_node_takes_memory_back_from_members_that_lack_the_group(
     write_succeeds(client);
 }
 
+static bool mutes_third_once_it_has_a_bound(struct bench *network, const struct header *header)
+{
+    const struct member *member = node_member_of(node_at(3), 2);
+    return mutes_third(network, header) && header->group == 2 && member != NULL && member->memory->bound > 0;
+}
+
+/* Node 3 is to join `b`, whose members have granted it far more than it uses. It cannot say that it is filled. */
+static struct connection *begin_to_fill_third(void)
+{
+    char why[NODE_WHY_SIZE];
+    struct connection *client = create_group_without_memory(), *other = connect_to(1);
+    ask(other, "GROUP.CREATE b PROTOCOL raft K 0 MEMBERS 1,2 PREFIX b:", "+OK");
+    pass(2000);
+    send_to(other, "SETRANGE b:k 1400000 x");
+    write_succeeds(other);
+    ask(other, "DEL b:k", ":1");
+    for (uint32_t id = 1; id <= 2; id++)
+        node_checkpoint_ask(node_at(id), 2);
+    pass(500);
+    bench->lose = mutes_third_once_it_has_a_bound;
+    const struct member_plan plan = {.group = 2, .k = 1, .members = {1, 2, 3}, .member_count = 3};
+    assert_true(node_plan(node_at(1), &plan, UNHEARD, why));
+    pass(500);
+    const struct member *learner = node_member_of(node_at(3), 2);
+    assert_true(member_learns(learner) && learner->memory->bound > 1400000);
+    return client;
+}
+
+static void a_group_is_not_full_while_a_member_with_unused_memory_is_being_filled(void **state)
+{
+    (void)state;
+    struct connection *client = begin_to_fill_third();
+    write_waits(client);
+    bench->lose = NULL;
+    write_succeeds(client);
+}
+
+static bool stops_b_once_third_is_filled(struct bench *network, const struct header *header)
+{
+    (void)network;
+    return header->group == 2 && node_is_filled(node_at(3), 2, 3);
+}
+
+/* If the want stayed open, no smaller one would be answered. */
+static void a_group_does_not_wait_for_ever_for_a_plan_that_is_stuck(void **state)
+{
+    (void)state;
+    struct connection *client = begin_to_fill_third();
+    bench->lose = stops_b_once_third_is_filled;
+    send_to(client, "SETRANGE a:k 1400000 x");
+    pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS + 1200);
+    hears(client, "-OOM *");
+    assert_true(member_learns(node_member_of(node_at(3), 2)) && node_is_filled(node_at(3), 2, 3));
+    ask(client, "SETRANGE a:k 100000 x", ":100001");
+    bench->lose = NULL;
+}
+
 /* Each of the two groups has half of the memory, and uses none of it. */
 static struct connection *create_group_with_half(void)
 {
@@ -321,6 +380,8 @@ int main(void)
         cmocka_unit_test_teardown(a_group_does_not_grow_ahead_into_memory_that_another_waits_for, tear_down),
         cmocka_unit_test_teardown(a_group_is_not_full_while_another_member_has_yet_to_lower_its_grant, tear_down),
         cmocka_unit_test_teardown(an_outvoted_node_takes_memory_back_from_members_that_lack_the_group, tear_down),
+        cmocka_unit_test_teardown(a_group_is_not_full_while_a_member_with_unused_memory_is_being_filled, tear_down),
+        cmocka_unit_test_teardown(a_group_does_not_wait_for_ever_for_a_plan_that_is_stuck, tear_down),
         cmocka_unit_test_teardown(of_two_groups_that_wait_for_the_same_memory_one_gets_it, tear_down),
         cmocka_unit_test_teardown(a_want_that_cannot_be_met_does_not_keep_memory_from_another_group, tear_down),
         cmocka_unit_test_teardown(a_node_does_not_take_back_its_answer_before_a_quorum_has_answered, tear_down),

@@ -222,13 +222,24 @@ static bool has_precedence(const struct member *member, const struct member *riv
            memory->wanted_bytes + beyond(node_data_bytes(node), data_of(member)) <= node_data_budget(node);
 }
 
+/* Is it a learner that is to become a member? `default` is left out, since its learners yield without that. */
+static bool is_joining(const struct member *member)
+{
+    const struct group_spec *spec = member->spec;
+    struct roster roster;
+    return spec->group != 0 && member_learns(member) && spec_member_place(spec, spec->self) < 0 &&
+           node_roster(member->node, spec->group, &roster) &&
+           (roster_has(&roster, spec->self, SEAT_PLANNED) || roster_has(&roster, spec->self, SEAT_MEMBER));
+}
+
 /* Is it a member that only has to catch up before it votes, like a twin that is behind a finished split? A twin without
  * room may have to wait for an operator. */
 static bool will_grant(const struct member *member)
 {
     const struct group_spec *spec = member->spec;
-    return member->memory != NULL && member_learns(member) && spec_member_place(spec, spec->self) >= 0 &&
-           followed_by(member) == NULL && (!member->role->is_silent || node_twin_has_room(member->node, spec->group));
+    return member->memory != NULL && member_learns(member) &&
+           (spec_member_place(spec, spec->self) >= 0 || is_joining(member)) && followed_by(member) == NULL &&
+           (!member->role->is_silent || node_twin_has_room(member->node, spec->group));
 }
 
 static bool can_be_lowered(const struct member *member, const struct member *wanting)
@@ -287,7 +298,7 @@ static bool lower_others(const struct member *member, bool urgent)
     bool lowering = false, too_late = urgent && member->memory->want_answered;
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member *other = node->members[i];
-        lowering |= lags_behind_parent(other, member);
+        lowering |= lags_behind_parent(other, member) || (is_joining(other) && spare_of(other) > first);
         if (other == member || !grants(other) || has_precedence(other, member))
             continue;
         uint64_t data = data_of(other), enough = larger(needed_by(other), urgent ? 0 : 2 * data + first);
@@ -414,6 +425,8 @@ static bool lowering_is_pending(const struct member *member)
             return true;
         if (other == member || !can_be_lowered(other, member))
             continue;
+        if (is_joining(other) && node_is_filled(node, other->spec->group, node->options->id))
+            continue; /* the plan may wait for a node that never comes */
         uint64_t tolerated = needed_by(other) + data_of(other) / 32;
         bool bound_will_fall = other->orderer == 0 || member_learns(other) ||
                                have_same_members(other->spec, member->spec) || lowers_alone(other, member);
