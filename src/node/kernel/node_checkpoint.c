@@ -197,6 +197,17 @@ static void note_tight_disk(struct member *member)
     node->leaves_room = node->disk->room(node->disk) < files + 2 * node->options->log_bytes;
 }
 
+/* After a failure, a member asks for another checkpoint only when it has executed more. It cannot once its table of
+ * entries is full, however small those entries are. A full disk has retries of its own. */
+static bool is_stuck_after_failure(const struct member *member)
+{
+    const struct wal *wal = member->node->wal;
+    uint32_t group = member->spec->group;
+    return member->saving.failed && member_may_save(member) && !wal_is_short(wal) &&
+           wal_next_position(wal, group) - wal_first_position(wal, group) >=
+               member->spec->tuning.log_entries_max / 4 * 3;
+}
+
 static uint64_t cut_due(struct member *member)
 {
     const struct node *node = member->node;
@@ -209,7 +220,8 @@ static uint64_t cut_due(struct member *member)
         member->cutting.asked = false;
         return member->cutting.told > 0 ? member->cutting.told : 1; /* no more of the log need go for it */
     }
-    if (node->now_ns - member->cutting.told_ns >= LOOK_MS * NS_PER_MS && member_carries_too_much(member))
+    if (node->now_ns - member->cutting.told_ns >= LOOK_MS * NS_PER_MS &&
+        (member_carries_too_much(member) || is_stuck_after_failure(member)))
         return tell_cut(member, member->cutting.told > 0 ? member->cutting.told : 1);
     uint64_t gap = gap_cut(member);
     if (gap > 0 && may_tell(member, gap))

@@ -100,8 +100,8 @@ static bool is_append_ack(struct bench *network, const struct header *header)
     return strcmp(protocol_name, "raft") == 0 && header->kind == HEADER_MESSAGE && header->type == RAFT_APPEND_ACK;
 }
 
-/* Writes fill the table of entries. Under Raft each election then takes one of the few places that were left. */
-static void fill_table_and_restart_often(uint32_t founders, bool leaders_commit)
+/* Writes fill the table of entries. Returns the node that has taken them. */
+static struct machine *fill_table(uint32_t founders)
 {
     prepare(founders);
     found();
@@ -114,6 +114,26 @@ static void fill_table_and_restart_often(uint32_t founders, bool leaders_commit)
     } while (machine_answer(first, total) != NULL);
     total--;
     assert_in_range(total, first->spec.tuning.log_entries_max / 2, first->spec.tuning.log_entries_max);
+    return first;
+}
+
+static void a_failed_checkpoint_is_repeated_although_the_log_cannot_grow(void **state)
+{
+    (void)state;
+    struct machine *first = fill_table(3);
+    for (uint32_t id = 1; id <= 3; id++)
+        allow_checkpoints(id);
+    pass(6000);
+    assert_true(member_at(1)->checkpoint_index > 0);
+    total = (uint64_t)machine_tally(first)->total; /* the write that found no room may have executed by now */
+    first->answer_count = 0;
+    add(1, 1);
+}
+
+/* Under Raft each election takes one of the few places that were left. */
+static void fill_table_and_restart_often(uint32_t founders, bool leaders_commit)
+{
+    struct machine *first = fill_table(founders);
     for (uint32_t round = 1; round <= 12; round++) {
         bench->lose = leaders_commit || round == 12 ? NULL : is_append_ack;
         for (uint32_t id = 1; id <= founders; id++)
@@ -528,6 +548,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_follower_that_starts_with_a_full_disk_cuts_its_log, tear_down),
         cmocka_unit_test_teardown(so_does_a_whole_cluster, tear_down),
+        cmocka_unit_test_teardown(a_failed_checkpoint_is_repeated_although_the_log_cannot_grow, tear_down),
         cmocka_unit_test_teardown(a_cluster_goes_on_once_checkpoints_succeed, tear_down),
         cmocka_unit_test_teardown(even_if_none_of_its_leaders_has_committed_anything, tear_down),
         cmocka_unit_test_teardown(so_does_a_cluster_of_one, tear_down),
