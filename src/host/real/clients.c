@@ -657,26 +657,40 @@ void clients_stop(struct clients *clients)
         client_poll(client);
 }
 
-/* A socket that is closed with unread requests is reset, and what the kernel has not sent by then is lost. */
-static bool would_lose_answers(const struct client *client)
+/* A socket is reset if it is closed with unread requests, or gets one later. What the kernel has not sent by then is
+ * lost. */
+static bool would_lose_answers(const struct client *client, bool hands_over)
 {
     int unsent = 0;
-    return client->tls != NULL && ioctl(client->fd, SIOCOUTQNSD, &unsent) == 0 && unsent > 0;
+    bool is_kept = hands_over && client->clients->resp != NULL && client->tls == NULL;
+    return !is_kept && ioctl(client->fd, SIOCOUTQNSD, &unsent) == 0 && unsent > 0;
 }
 
-uint32_t clients_unsent(const struct clients *clients)
+uint32_t clients_unsent(const struct clients *clients, bool hands_over)
 {
     uint32_t count = 0;
     for (const struct client *client = clients->first; client != NULL; client = client->next)
-        count += client->blocked || would_lose_answers(client);
+        count += client->blocked || would_lose_answers(client, hands_over);
     return count;
+}
+
+/* Then the kernel goes on sending after the close, to a client that asks for nothing more. */
+static void discard_input(struct client *client)
+{
+    int unread = 0;
+    if (client->fd < 0 || ioctl(client->fd, SIOCINQ, &unread) != 0)
+        return;
+    for (ssize_t count = 1; unread > 0 && count > 0; unread -= (int)count)
+        count = recv(client->fd, client->clients->buffer, READ_SIZE, MSG_DONTWAIT);
 }
 
 void clients_dismiss(struct clients *clients)
 {
     clients_stop(clients);
-    while (clients->first != NULL)
+    while (clients->first != NULL) {
+        discard_input(clients->first);
         client_close(clients->first);
+    }
 }
 
 void clients_close(struct clients *clients)

@@ -59,8 +59,8 @@ uint32_t clients_flush(struct clients *clients, struct open_front front);
 void clients_stop(struct clients *clients);
 /* The same, and closes those. */
 void clients_dismiss(struct clients *clients);
-/* Connections whose answers are still on the way out. */
-uint32_t clients_unsent(const struct clients *clients);
+/* Connections whose answers are still on the way out. Those that are handed over take along what the kernel has. */
+uint32_t clients_unsent(const struct clients *clients, bool hands_over);
 /* Closes everything. The loop must run once more before clients_free. */
 void clients_close(struct clients *clients);
 void clients_free(struct clients *clients);

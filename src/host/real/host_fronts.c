@@ -246,7 +246,7 @@ void host_fronts_stop(struct real_host *host)
 bool host_fronts_have_unsent(const struct real_host *host)
 {
     for (uint32_t i = 0; i < host->front_count; i++)
-        if (host->sockets[i].clients != NULL && clients_unsent(host->sockets[i].clients) > 0)
+        if (host->sockets[i].clients != NULL && clients_unsent(host->sockets[i].clients, host->hands_over) > 0)
             return true;
     return false;
 }

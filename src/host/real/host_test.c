@@ -1,5 +1,6 @@
 /* Real nodes on loopback, several in one process: the loop, the transport and the clients together. */
 #include <errno.h>
+#include <netinet/in.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -453,6 +454,37 @@ static void a_stop_waits_for_the_answers_of_every_group(void **state)
     expect_answer_before_stop(cluster, place, fd);
 }
 
+/* The client's window is small, so most of the answer stays in the node's kernel. Its next request is never read. */
+static void a_stop_loses_no_answer_that_the_kernel_has_yet_to_send(void **state)
+{
+    enum { WINDOW = 2048, ANSWER_SIZE = sizeof "$20000\r\n\r\n" - 1 + 20000 };
+    struct cluster *cluster = *state;
+    static char answer[ANSWER_SIZE + 1];
+    snprintf(cluster->peers, sizeof cluster->peers, "1=127.0.0.1:%d", cluster->peer_ports[0]);
+    start(cluster, 0, true);
+    expect(cluster, 0, "SETRANGE a 19999 x\r\n", ":20000\r\n");
+    const struct sockaddr_in address = {.sin_family = AF_INET,
+                                        .sin_port = htons((uint16_t)cluster->ports[0]),
+                                        .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &(int){WINDOW}, sizeof(int)), 0);
+    assert_int_equal(connect(fd, (const struct sockaddr *)&address, sizeof address), 0);
+    assert_int_equal(send(fd, "GET a\r\n", 7, MSG_NOSIGNAL), 7);
+    while (recv(fd, answer, 1, MSG_DONTWAIT | MSG_PEEK) < 0)
+        run_all(cluster);
+
+    int64_t patience_ends_ns = clock_monotone_ns() + NS_PER_S;
+    real_host_stop(cluster->hosts[0]);
+    for (int pass = 0; pass < 10; pass++)
+        (void)real_host_run_once(cluster->hosts[0], 1);
+    bool has_waited = real_host_run_once(cluster->hosts[0], 1) || clock_monotone_ns() >= patience_ends_ns;
+    assert_int_equal(send(fd, "PING\r\n", 6, MSG_NOSIGNAL), 6);
+    stop(cluster, 0);
+    assert_int_equal(recv(fd, answer, sizeof answer, MSG_WAITALL), ANSWER_SIZE);
+    assert_true(has_waited);
+    close(fd);
+}
+
 /* Tries until the broker's group is there, and accepts the client. */
 static int connect_to_broker(struct cluster *cluster, int place)
 {
@@ -510,6 +542,7 @@ int main(void)
         HOST_TEST(a_half_closed_client_gets_its_answers),
         HOST_TEST(a_long_pipeline_is_answered_in_order),
         HOST_TEST(a_stop_waits_for_the_answers_of_every_group),
+        HOST_TEST(a_stop_loses_no_answer_that_the_kernel_has_yet_to_send),
         HOST_TEST(a_handover_waits_for_the_answers_of_other_fronts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
