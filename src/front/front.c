@@ -14,6 +14,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "front/cluster/cluster.h"
+#include "front/front_errand.h"
 #include "front/front_internal.h"
 #include "front/topics/topics.h"
 #include "front/front_trial.h"
@@ -230,7 +231,7 @@ void front_disconnected(struct front *front, struct connection *connection)
         connection_list_remove(connection, (enum connection_list)list);
     front->counters.clients--;
     if (connection->pending == 0)
-        connection_free(connection);
+        errand_release(connection);
 }
 
 /* ---- going on ---- */
@@ -249,8 +250,12 @@ static void resume_all(struct front *front)
         connection_list_remove(connection, LIST_ROOM);
         front_resume(connection);
     }
-    while ((connection = connection_list_take(front, LIST_RUNNABLE)) != NULL)
-        front_resume(connection);
+    while ((connection = connection_list_take(front, LIST_RUNNABLE)) != NULL) {
+        if (connection->gone && connection->errand != NULL && connection->errand->alone != NULL)
+            errand_go_on_alone(connection);
+        else
+            front_resume(connection);
+    }
 }
 
 static void resume_with_memory(struct connection *connection)

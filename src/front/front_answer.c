@@ -198,8 +198,10 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
         count_answer(connection, sequence, slot, answer);
     }
     if (connection->gone) {
+        if (slot != NULL && slot->kind == SLOT_ERRAND && connection->errand->alone != NULL)
+            errand_answer(connection, sequence, answer);
         if (connection->pending == 0)
-            connection_free(connection);
+            errand_release(connection);
         return;
     }
     if (connection->deferred > 0)

@@ -105,6 +105,33 @@ static bool part_send(struct connection *connection, struct errand_part *part)
     return true;
 }
 
+bool errand_send(struct connection *connection)
+{
+    struct errand *errand = connection->errand;
+    for (struct errand_part *part = errand->parts; part < errand->parts + errand->count; part++)
+        if (!part->settled && !part_send(connection, part))
+            return false;
+    errand->sent = true;
+    return true;
+}
+
+void errand_release(struct connection *connection)
+{
+    if (connection->errand != NULL && connection->errand->alone != NULL)
+        connection_list_add(connection, LIST_RUNNABLE); /* nothing may be handed in while the node answers */
+    else
+        connection_free(connection);
+}
+
+void errand_go_on_alone(struct connection *connection)
+{
+    if (connection->errand->alone(connection))
+        return;
+    connection->errand->alone = NULL;
+    if (connection->pending == 0)
+        connection_free(connection);
+}
+
 enum front_outcome errand_go_on(struct front_call *call)
 {
     struct connection *connection = call->connection;
@@ -125,13 +152,10 @@ enum front_outcome errand_go_on(struct front_call *call)
         if (!front_may_submit(connection, part->group, errand->read))
             return FRONT_STALL;
     }
-    for (struct errand_part *part = errand->parts; part < end; part++) {
-        if (!part->settled && !part_send(connection, part)) {
-            connection_break(connection);
-            return FRONT_STALL;
-        }
+    if (!errand_send(connection)) {
+        connection_break(connection);
+        return FRONT_STALL;
     }
-    errand->sent = true;
     return errand_go_on(call);
 }
 
@@ -187,7 +211,7 @@ void errand_answer(struct connection *connection, uint32_t sequence, const struc
         struct span bytes = only_asked ? span_string("CLUSTERDOWN no answer in time; it has not been executed")
                                        : answer->bytes;
         part->reached = answer->kind == ANSWER_VALUE;
-        if (bytes.size > SERVICE_ANSWER_KEPT_MAX)
+        if (bytes.size > SERVICE_ANSWER_KEPT_MAX && !connection->gone)
             bytes = count_in_reserve(connection, bytes);
         if (!(part->reached ? reply_append : resp_error_write)(&part->answer, bytes) || part->answer.size == 0)
             connection_break(connection);
@@ -196,7 +220,8 @@ void errand_answer(struct connection *connection, uint32_t sequence, const struc
             connection->last_write_index = answer->index;
         }
     }
-    connection_answer(connection, sequence, span_string("_\r\n"));
+    if (!connection->gone)
+        connection_answer(connection, sequence, span_string("_\r\n"));
 }
 
 const struct errand_part *errand_failure(const struct errand *errand)

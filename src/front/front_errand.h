@@ -1,7 +1,8 @@
 /* Errands: what the front must ask groups before it can answer a command, or hand it in.
  *
  * The command stays unconsumed in the connection's input while the groups are asked, so each step has its words. The
- * groups of one step are asked in one turn, all or none: a client that leaves cannot leave a change half made. */
+ * groups of one step are asked in one turn, all or none: a client that leaves cannot leave a change half made. A change
+ * that needs further steps sets `alone`. */
 #ifndef LOCKSTEP_FRONT_FRONT_ERRAND_H
 #define LOCKSTEP_FRONT_FRONT_ERRAND_H
 
@@ -25,6 +26,9 @@ struct errand {
     front_control *then;
     front_control *afterwards; /* for `then` to know */
     front_control *at_last;    /* the same, where all_shards_ask takes `afterwards` */
+    /* While it is set and the client is gone, the connection is kept, and this goes on whenever no answer is due. It
+     * has no command's words, and must not answer. False: it is done. */
+    bool (*alone)(struct connection *connection);
     int64_t began_ns;          /* set by those who need it */
     int64_t until_ns;          /* of waiting for the directory; 0: it has not had to */
     int64_t patience_ns;       /* for transactions that hold keys */
@@ -48,5 +52,12 @@ const struct errand_part *errand_failure(const struct errand *errand);
 enum front_outcome errand_go_on(struct front_call *call);
 void errand_answer(struct connection *connection, uint32_t sequence, const struct answer *answer);
 void errand_free(struct connection *connection);
+
+/* For `alone`: hands the command in to the parts that are not settled. False: memory is lacking. */
+bool errand_send(struct connection *connection);
+/* The client is gone, and the node has answered everything. Frees the connection, unless its errand goes on alone. */
+void errand_release(struct connection *connection);
+/* The turn of such a connection. */
+void errand_go_on_alone(struct connection *connection);
 
 #endif

@@ -116,6 +116,7 @@ static enum front_outcome finish(struct front_call *call)
         if (is_covered_by_ancestor(errand, &errand->parts[i]))
             errand_remove_part(errand, i);
     }
+    errand->alone = NULL;
     errand->then = errand->afterwards;
     return errand->then(call);
 }
@@ -133,41 +134,76 @@ static uint32_t shard_from_slot(const struct front *front, const struct errand *
     return group->number;
 }
 
-static enum front_outcome await_directory(struct front_call *call)
+/* False: it has waited long enough. */
+static bool postpone(struct connection *connection)
 {
-    struct errand *errand = call->connection->errand;
-    int64_t now_ns = front_clock_ns(call->front, call->front->now_ns);
+    struct errand *errand = connection->errand;
+    int64_t now_ns = front_clock_ns(connection->front, connection->front->now_ns);
     if (errand->until_ns == 0)
         errand->until_ns = now_ns + errand->patience_ns;
     if (now_ns < errand->until_ns)
-        return front_postpone(call->connection, now_ns + LOOK_AGAIN_NS);
-    return front_refuse(call, errand->read ? "TRYAGAIN this node has not learnt of a new shard in time; send it again"
-                                           : "INDETERMINATE this node has not learnt of a new shard in time, so only "
-                                             "the other shards have executed it");
+        (void)front_postpone(connection, now_ns + LOOK_AGAIN_NS);
+    return now_ns < errand->until_ns;
 }
 
-static enum front_outcome answered(struct front_call *call)
+static enum front_outcome await_directory(struct front_call *call)
 {
-    struct connection *connection = call->connection;
+    if (postpone(call->connection))
+        return FRONT_STALL;
+    return front_refuse(call, call->connection->errand->read
+                                  ? "TRYAGAIN this node has not learnt of a new shard in time; send it again"
+                                  : "INDETERMINATE this node has not learnt of a new shard in time, so only the other "
+                                    "shards have executed it");
+}
+
+enum step { STEP_FINISH, STEP_AWAIT_DIRECTORY, STEP_ASK_HEIR, STEP_NO_MEMORY };
+
+/* Takes in the answers, and adds a part for the heir that is to be asked next. */
+static enum step next_step(struct connection *connection)
+{
     struct errand *errand = connection->errand;
     bool failed = false;
     for (struct errand_part *part = errand->parts; part < errand->parts + errand->count; part++) {
+        if (part->answer.size == 0)
+            return STEP_NO_MEMORY;
         failed |= !part->settled && part->command.size > 0 && !unwrap(part);
         part->settled = true;
     }
     uint32_t heir, slot = first_gap(connection, &heir);
-    if (failed || slot == SLOT_COUNT || front_rule_is_off(call->front, SHARD_SLOTS_UNCHECKED))
-        return finish(call);
-    node_follow_heir(call->front->node, heir);
-    uint32_t group = shard_from_slot(call->front, errand, slot);
+    if (failed || slot == SLOT_COUNT || front_rule_is_off(connection->front, SHARD_SLOTS_UNCHECKED))
+        return STEP_FINISH;
+    node_follow_heir(connection->front->node, heir);
+    uint32_t group = shard_from_slot(connection->front, errand, slot);
     if (group == 0)
-        return await_directory(call);
+        return STEP_AWAIT_DIRECTORY;
     struct errand_part *part = errand_add_part(connection, group);
-    if (part == NULL || !wrap(connection->errand, part)) {
-        connection_break(connection);
-        return FRONT_STALL;
+    return part != NULL && wrap(connection->errand, part) ? STEP_ASK_HEIR : STEP_NO_MEMORY;
+}
+
+static enum front_outcome answered(struct front_call *call)
+{
+    switch (next_step(call->connection)) {
+    case STEP_FINISH:
+        return finish(call);
+    case STEP_AWAIT_DIRECTORY:
+        return await_directory(call);
+    case STEP_ASK_HEIR:
+        return errand_ask(call, call->connection->errand->read, answered);
+    case STEP_NO_MEMORY:
+        break;
     }
-    return errand_ask(call, connection->errand->read, answered);
+    connection_break(call->connection);
+    return FRONT_STALL;
+}
+
+/* A change that has been handed in to some shards goes on to their heirs without its client. */
+static bool reach_heirs_alone(struct connection *connection)
+{
+    const struct errand *errand = connection->errand;
+    if (!errand->sent)
+        return errand->parts[0].settled && errand_send(connection);
+    enum step step = next_step(connection);
+    return step == STEP_ASK_HEIR ? errand_send(connection) : step == STEP_AWAIT_DIRECTORY && postpone(connection);
 }
 
 enum front_outcome all_shards_ask(struct front_call *call, bool read, front_control *then)
@@ -184,6 +220,7 @@ enum front_outcome all_shards_ask(struct front_call *call, bool read, front_cont
         if (may_own_slots(call->front, part->group) && !wrap(errand, part))
             return front_refuse(call, "OOM no memory left to hold the request");
     }
+    errand->alone = read ? NULL : reach_heirs_alone;
     return errand_ask(call, read, answered);
 }
 

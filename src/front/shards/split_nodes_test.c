@@ -1,4 +1,5 @@
 /* Splits that meet waiting clients, late twins and late messages, at three whole nodes. */
+#include "front/front_errand.h"
 #include "front/listen/listen_nodes_test.h"
 #include "node/shard/shard_internal.h"
 
@@ -139,6 +140,8 @@ static void a_node_that_has_found_the_first_shard_stays_sharded(void **state)
 
 /* ---- commands without keys ---- */
 
+#define LOAD "FUNCTION LOAD \"#!lua name=l\\nredis.register_function('f', function() return 1 end)\""
+
 static void make_two_shards(void)
 {
     split_first();
@@ -165,7 +168,7 @@ static void a_change_for_all_does_not_skip_a_new_group(void **state)
     pass_without_third(1000);
     write_without_third("SET a:x 1");
     send_to(flushes, "FLUSHALL");
-    send_to(loads, "FUNCTION LOAD \"#!lua name=l\\nredis.register_function('f', function() return 1 end)\"");
+    send_to(loads, LOAD);
     let_third_speak();
     pass(2000);
     bool has_flushed = connection_output(flushes).data[0] == '+', has_loaded = connection_output(loads).data[0] == '$';
@@ -184,7 +187,7 @@ static void a_library_is_in_all_groups_or_none_when_its_client_leaves(void **sta
     for (int hops = 0; !has_loaded; hops++) {
         assert_true(hops < 50);
         struct connection *loads = connect_to(3);
-        send_to(loads, "FUNCTION LOAD \"#!lua name=l\\nredis.register_function('f', function() return 1 end)\"");
+        send_to(loads, LOAD);
         for (int i = 0; i < hops; i++)
             hop();
         front_disconnected(fronts[3], loads);
@@ -200,6 +203,93 @@ static void a_library_is_in_all_groups_or_none_when_its_client_leaves(void **sta
 static bool is_of_directory_at_third(struct bench *network, const struct header *header)
 {
     return network->receiver == 3 && header->group == 0 && header->kind == HEADER_MESSAGE;
+}
+
+static void hop_until_handed_in(const struct connection *loads)
+{
+    for (int hops = 0; loads->errand->read || loads->errand->parts[1].settled; hops++) {
+        assert_true(hops < 100);
+        hop();
+        turn_at(3);
+    }
+}
+
+/* Node 3 has chosen the groups before the split, and has just handed the library in to them. */
+static struct connection *load_behind_a_split(void)
+{
+    split_first();
+    pass(3000);
+    struct connection *loads = connect_to(3);
+    send_to(loads, LOAD);
+    split_parent();
+    for (int waits = 0; !lists_heir(1); waits++) {
+        assert_true(waits < 500);
+        pass_without_third(10);
+    }
+    hop_until_handed_in(loads);
+    return loads;
+}
+
+static void a_library_reaches_an_heir_when_its_client_leaves(void **state)
+{
+    (void)state;
+    struct connection *loads = load_behind_a_split();
+    uint32_t place = loads->place;
+    front_disconnected(fronts[3], loads);
+    pass(1000);
+    ask(writer, "FCALL f 1 a;FCALL f 1 b", ":1 :1");
+    assert_null(fronts[3]->places[place].connection);
+}
+
+/* The client leaves between the last answer and the front's next turn. */
+static void a_library_reaches_an_heir_when_its_client_leaves_late(void **state)
+{
+    (void)state;
+    struct connection *loads = load_behind_a_split();
+    bench_settle(bench);
+    assert_true(loads->pending == 0 && loads->errand->count == 2);
+    front_disconnected(fronts[3], loads);
+    pass(1000);
+    ask(writer, "FCALL f 1 a;FCALL f 1 b", ":1 :1");
+}
+
+static bool is_of_parent_from_third(struct bench *network, const struct header *header)
+{
+    (void)network;
+    return header->group == PARENT && header->sender == 3;
+}
+
+static bool keeps_split_from_third(struct bench *network, const struct header *header)
+{
+    return is_of_parent_from_third(network, header) || is_of_directory_at_third(network, header);
+}
+
+/* The parent gets the library only after the split, and its answer names an heir that node 3 does not list yet. */
+static void a_library_awaits_the_directory_when_its_client_leaves(void **state)
+{
+    (void)state;
+    split_first();
+    pass(3000);
+    struct connection *loads = connect_to(3);
+    send_to(loads, LOAD);
+    hop_until_handed_in(loads);
+    bench->lose = is_of_parent_from_third;
+    pass(20);
+    front_disconnected(fronts[3], loads);
+    bench->lose = keeps_split_from_third;
+    split_parent();
+    for (int waits = 0; !lists_heir(1); waits++) {
+        assert_true(waits < 500);
+        pass(10);
+    }
+    bench->lose = is_of_directory_at_third;
+    for (int waits = 0; fronts[3]->queues[LIST_POSTPONED].first == NULL; waits++) {
+        assert_true(waits < 500);
+        pass(10);
+    }
+    bench->lose = NULL;
+    pass(2000);
+    ask(writer, "FCALL f 1 a;FCALL f 1 b", ":1 :1");
 }
 
 /* Sends CLUSTERSCAN, and replaces the cursor. True: it has found the key "a". */
@@ -280,6 +370,9 @@ int main(void)
         TEST(a_script_is_found_in_another_shard_by_a_connection_with_weak_reads),
         TEST(a_change_for_all_does_not_skip_a_new_group),
         TEST(a_library_is_in_all_groups_or_none_when_its_client_leaves),
+        TEST(a_library_reaches_an_heir_when_its_client_leaves),
+        TEST(a_library_reaches_an_heir_when_its_client_leaves_late),
+        TEST(a_library_awaits_the_directory_when_its_client_leaves),
         TEST(a_scan_does_not_end_early_at_a_node_that_lacks_the_newest_shard),
         TEST(slot_stats_count_the_keys_of_every_shard),
         TEST(slot_stats_count_a_key_once_that_goes_to_an_heir),
