@@ -66,18 +66,7 @@ static void setting_read(struct config *config, struct config_line *line)
 static bool is_text_with_spaces(const struct option *option, const struct config_line *line)
 {
     return option->kind == OPTION_OWN || /* a participant is several words */
-           (option->kind == OPTION_TEXT && strstr(line->value, " #") == NULL && line->values[0] != '#' &&
-            strcmp(line->values, "=") != 0);
-}
-
-/* Where an option takes several words, those of a comment would pass for more of them. */
-static bool has_comment(const struct config_line *line)
-{
-    const char *value = line->values;
-    for (int i = 0; i < line->value_count; i++, value += strlen(value) + 1)
-        if (value[0] == '#')
-            return true;
-    return false;
+           (option->kind == OPTION_TEXT && !line->has_comment && strcmp(line->values, "=") != 0);
 }
 
 /* NULL, or why the line is not a value of that option. */
@@ -99,7 +88,7 @@ static const char *option_problem(struct config *config, const struct option *op
                            "%s takes one value, not '%.200s': with spaces it stands in quotes, and a comment has a "
                            "line of its own",
                            name, strstr(name, "pass") != NULL ? "***" : line->value);
-    if (line->value_count > 1 && has_comment(line))
+    if (line->value_count > 1 && line->has_comment) /* its words would pass for more values */
         return config_text(lines, "a value of %s begins with #, but a comment has a line of its own", name);
     const char *value = option->kind == OPTION_LIST ? config_line_list(lines, line)
                                                     : config_redis_option_value(lines, line);

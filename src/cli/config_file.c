@@ -102,13 +102,14 @@ static char unescape(const char **from, char quote)
 
 /* Takes a line apart where it lies: words, each with a zero behind it. Their number, or -1 when a quote has no end, a
  * \x00 or something right behind it. */
-static int line_split(char *line)
+static int line_split(char *line, bool *has_comment)
 {
     int count = 0;
     char *to = line;
     const char *from = line + strspn(line, " \t");
     for (; *from != '\0' && (count > 0 || *from != '#'); count++) {
         char quote = '\0';
+        *has_comment |= *from == '#';
         while (quote != '\0' || (*from != '\0' && strchr(" \t", *from) == NULL)) {
             if (*from == '\0')
                 return -1;
@@ -231,14 +232,14 @@ static void line_parse(struct config_lines *lines, char *text, const struct sour
 {
     if (strncmp(text, byte_order_mark, sizeof byte_order_mark - 1) == 0)
         text += sizeof byte_order_mark - 1; /* in the middle too, where files were joined */
-    int words = line_split(text);
+    struct config_line line = source->at;
+    int words = line_split(text, &line.has_comment);
     if (words < 0)
         refuse_at(lines, source, "a quote is not closed, or there is text right behind it, or \\x00 in it");
     if (words <= 0)
         return;
     for (char *at = text; *at != '\0'; at++)
         *at = (char)tolower((unsigned char)*at);
-    struct config_line line = source->at;
     line.name = text[0] != '\0' ? text : "\"\"";
     line.values = text + strlen(text) + 1;
     line.value_count = words - 1;

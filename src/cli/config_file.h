@@ -23,6 +23,7 @@ struct config_line {
     const char *name;   /* in small letters; "": the entry has only a problem or a warning */
     const char *values; /* each ends in a zero, and the next one follows */
     int value_count;
+    bool has_comment;  /* a value begins with a # that is not in quotes */
     const char *value; /* all values, with spaces between them */
     /* What was found about the line. Each may be NULL. */
     const char *problem;   /* a sentence that says why it cannot be taken */

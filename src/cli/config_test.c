@@ -190,6 +190,7 @@ static void forms_of_a_line(void **state)
         {"sentinel-master-name cache # the old name\n", NULL, "a comment has a line of its own"},
         {"participant shop host=db #ours\n", NULL, "a comment has a line of its own"},
         {"participant shop \"password='a #b'\"\ncluster-name blue", "blue", NULL},
+        {"sentinel-master-name cache \"#2\" '#3'\ncluster-name \"#1\" \"a #b\"", "#1 a #b", NULL},
         {"config other\n", NULL, "`include FILE`"},
     };
     char path[] = "config-test-XXXXXX";
