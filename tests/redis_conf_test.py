@@ -130,7 +130,8 @@ class RedisConf(unittest.TestCase):
         for text, named in (("heartbeat 2.5s", "twice the heartbeat"), ("aclfile users.acl", "users.acl:2"),
                             ("tls-port 6380", "tls-cert-file"), ("peers 1=nonsense", "nonsense"),
                             ("logfile none/log", "none/log"), ("dir users.acl", "Not a directory"),
-                            ("tls-replication yes", "tls-cluster needs"), ("protocol none", "no protocol")):
+                            ("tls-replication yes", "tls-cluster needs"), ("protocol none", "no protocol"),
+                            ("http-port 8081\nhttp-host 127.0.0.1:8081", "without a port")):
             status, said = self.check(text)
             self.assertEqual(status, 2, text)
             self.assertIn(named, said)

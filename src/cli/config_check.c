@@ -11,6 +11,7 @@
 
 #include "base/error.h"
 #include "cli/cli.h"
+#include "cli/watch/watch.h"
 
 /* Could this process write the file or directory, or create it? A node creates the parents of a directory too. */
 static bool can_write(const char *path, bool directory)
@@ -56,7 +57,7 @@ int config_check(const char *command, const struct config *config)
         options.data = "DATA";
     }
     char why[1024];
-    if (real_host_check(&options, why, sizeof why) != OK) {
+    if (real_host_check(&options, why, sizeof why) != OK || watch_check(&options, why, sizeof why) != OK) {
         fprintf(stderr, "lockstep %s: %s\n", command, why);
         good = false;
     }

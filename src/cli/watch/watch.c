@@ -169,6 +169,12 @@ static int choose_address(struct watch *watch, char *why, size_t why_size)
     return status;
 }
 
+int watch_check(const struct host_options *options, char *why, size_t why_size)
+{
+    struct watch watch = {.options = options};
+    return options->http_port != 0 && options->http_host != NULL ? choose_address(&watch, why, why_size) : OK;
+}
+
 int watch_open(struct watch *watch, const struct host_options *options, bool at_once, char *why, size_t why_size)
 {
     *watch = (struct watch){.options = options, .listener = -1};

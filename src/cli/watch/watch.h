@@ -21,6 +21,8 @@ struct watch {
     sem_t surveys, diagrams; /* that may begin: the ones take descriptors, the others memory until they are sent */
 };
 
+/* Would watch_open accept --http-host? Opens no port. 0, or a negative error with a sentence. */
+int watch_check(const struct host_options *options, char *why, size_t why_size);
 /* Before the host is made; `at_once`: probes are answered while it reads its data. The options are borrowed. 0,
  * or a negative error with a sentence; watch_close follows either way. */
 int watch_open(struct watch *watch, const struct host_options *options, bool at_once, char *why, size_t why_size);
