@@ -136,6 +136,11 @@ class RedisConf(unittest.TestCase):
             self.assertEqual(status, 2, text)
             self.assertIn(named, said)
 
+    def test_the_check_warns_of_a_pidfile_as_a_start_would(self):
+        for text, warns in (("pidfile none/pid", True), ("pidfile pid", False), ("dir new\npidfile pid", False)):
+            status, said = self.check(text)
+            self.assertEqual((status, "cannot write the pidfile" in said), (0, warns), said)
+
     def test_a_directory_of_redis_is_refused_and_the_advice_works(self):
         node = self.node
         for number, settings in enumerate((["dbfilename", "it's.rdb"], ["appendonly", "yes"])):

@@ -37,6 +37,18 @@ static bool check_writable(const char *command, const char *what, const char *pa
     return false;
 }
 
+/* A node goes on without its pidfile. It writes that after it has created its data directory, where the file may be. */
+static void check_pidfile(const char *path, const char *data, struct report *notes)
+{
+    if (path == NULL)
+        return;
+    size_t size = data != NULL ? strlen(data) : 0;
+    bool in_data = size > 0 && strncmp(path, data, size) == 0 && strrchr(path, '/') == path + size;
+    if (!can_write(path, false) && !(in_data && errno == ENOENT))
+        report(notes, REPORT_WARNING, "cannot write the pidfile %s: %s; the node would go on without it", path,
+               strerror(errno));
+}
+
 static void print_note(void *context, enum report_level level, const char *sentence)
 {
     (void)context;
@@ -52,6 +64,7 @@ int config_check(const char *command, const struct config *config)
     bool good = check_writable(command, "data directory", options.data, true);
     good = check_writable(command, "mirror", options.mirror, true) && good;
     good = check_writable(command, "logfile", options.log_file, false) && good;
+    check_pidfile(config_pidfile(config), options.data, &notes);
     if (options.data == NULL) {
         report(&notes, REPORT_WARNING, "no data directory is named, so the node needs --data when it starts");
         options.data = "DATA";
