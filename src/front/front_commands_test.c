@@ -504,15 +504,17 @@ static bool host_set(void *context, const char *name, struct span value, char *w
 static void test_config(void **state)
 {
     (void)state;
-    char level[10] = "notice";
+    char level[10] = "notice", peers[3001] = "", reply[3100];
+    memset(peers, 'p', sizeof peers - 1);
     struct front_parameter parameters[] = {{"verbosity", level, host_get, host_set},
                                            {"dir", "/data", host_get, NULL},
                                            {"maxclients", "77", host_get, NULL}, /* the front's own is what counts */
+                                           {"peers", peers, host_get, NULL},
                                            {"maxmemory", "1gb", host_get, NULL}};
     struct front_options options;
     front_options_default(&options);
     options.parameters = parameters;
-    options.parameter_count = 4;
+    options.parameter_count = 5;
     struct fixture f = {.w = fake_world_create(&options)};
     f.c = client_connect(&f.w);
     ASK("CONFIG GET save", "*2\r\n$4\r\nsave\r\n$0\r\n\r\n");
@@ -520,6 +522,8 @@ static void test_config(void **state)
     ASK("CONFIG GET MaxClients", "*2\r\n$10\r\nMaxClients\r\n$5\r\n10000\r\n");
     ASK("CONFIG GET proto-max-*", "*2\r\n$18\r\nproto-max-bulk-len\r\n$8\r\n67108864\r\n");
     ASK("CONFIG GET verbosity d?r", "*4\r\n$9\r\nverbosity\r\n$6\r\nnotice\r\n$3\r\ndir\r\n$5\r\n/data\r\n");
+    snprintf(reply, sizeof reply, "*2\r\n$5\r\npeers\r\n$3000\r\n%s\r\n", peers);
+    ASK("CONFIG GET peers", reply);
     ASK("CONFIG GET nothing", "*0\r\n");
     ASK("CONFIG GET maxmemory", "*2\r\n$9\r\nmaxmemory\r\n$1\r\n0\r\n");
     ASK("CONFIG SET maxclients 20 save \"900 1\" verbosity debug", "+OK\r\n");

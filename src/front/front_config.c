@@ -21,9 +21,14 @@ static const char *host_name(const struct front *front, uint32_t place)
 static void host_print(struct front *front, uint32_t place, struct buffer *out)
 {
     const struct front_parameter *parameter = &front->options.parameters[place];
-    char value[VALUE_SIZE_MAX];
-    size_t size = parameter->get(parameter->context, parameter->name, value, sizeof value);
-    (void)buffer_append(out, value, size < sizeof value ? size : sizeof value);
+    /* A value that fills the room may have been cut, as a long list of peers would be. */
+    for (size_t room = VALUE_SIZE_MAX; buffer_reserve(out, room); room *= 2) {
+        size_t size = parameter->get(parameter->context, parameter->name, (char *)out->data + out->size, room);
+        if (size + 1 < room) {
+            out->size += size;
+            return;
+        }
+    }
 }
 
 static bool host_set(struct front *front, uint32_t place, struct span value, bool commit, char *why)
