@@ -176,12 +176,22 @@ static bool print_event(const struct connection *connection, const struct event_
     return true;
 }
 
-/* One message for each name of the master. */
+static bool is_one_word(struct span name)
+{
+    for (size_t i = 0; i < name.size; i++)
+        if (name.data[i] <= ' ')
+            return false;
+    return true;
+}
+
+/* One message for each name of the master. Clients split it at spaces, which the cluster's name may have. */
 static void push_event(struct connection *connection, const struct span *pattern, const struct event_facts *event)
 {
     struct front *front = connection->front;
     struct span name;
     for (uint32_t place = 0; (name = sentinel_name(front, place)).size > 0; place++) {
+        if (!is_one_word(name))
+            continue;
         buffer_clear(&front->text);
         if (!print_event(connection, event, name, &front->text))
             return;

@@ -101,6 +101,20 @@ static void without_the_rule_the_master_keeps_its_client(void **state)
     assert_false(closes_when_alone(leader, "10.0.0.1:6"));
 }
 
+static void a_name_of_several_words_is_in_no_event(void **state)
+{
+    (void)state;
+    fronts[follower]->options.cluster_name = "mymaster of orders";
+    struct connection *asker = connect_to(follower);
+    ask(asker, ADDRESS, "\\*2 *");
+    ask(asker, "SUBSCRIBE +switch-master", "*subscribe*");
+    stop(leader);
+    pass(2000);
+    assert_false(front_glob(span_string("*orders*"), connection_output(asker)));
+    hears(asker, "*+switch-master * mymaster *");
+    restart(leader);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -109,6 +123,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_unknown_name_does_not_count_as_a_question, set_up, tear_down),
         cmocka_unit_test_setup_teardown(repeated_questions_are_passed_on_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(without_the_rule_the_master_keeps_its_client, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_name_of_several_words_is_in_no_event, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
