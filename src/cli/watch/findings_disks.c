@@ -57,7 +57,7 @@ static void look_at_writes(const struct exam *exam, const json_t *node, uint32_t
                               amount_of_us(worst_us).text, directory, advice);
     else
         return;
-    if (disk_is_stalled(node) && others_can_refill(exam, id))
+    if (disk_is_stalled(node) && others_can_refill_all(exam, id))
         remedy_rebuild((struct advice){exam, finding}, node, "If the disk does not recover");
     else
         remedy_move((struct advice){exam, finding}, node, "If the disk stays slow");

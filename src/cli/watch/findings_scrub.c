@@ -31,7 +31,7 @@ static void look_at_data(const struct exam *exam, const json_t *node, uint32_t i
               "DIGEST-VALUE at each node.");
     remedy_begin((struct advice){exam, finding}, "If the wrong keys have been written again");
     step_lockstep((struct advice){exam, finding}, "scrub");
-    if (others_can_refill(exam, id))
+    if (others_can_refill_all(exam, id))
         remedy_rebuild((struct advice){exam, finding}, node, "If the other nodes are right");
 }
 

@@ -1,4 +1,4 @@
-/* What is found and shown in a sharded cluster, in moments that real nodes pass too quickly for a test. */
+/* What is found, advised and shown in states that real nodes pass too quickly for a test, or reach too slowly. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -97,6 +97,69 @@ static void a_short_table_has_the_changing_and_the_busiest_shards(void **state)
     json_decref(rows);
 }
 
+/* ---- remedies that would do harm ---- */
+
+static void add_group(json_t *nodes, int number, const char *members)
+{
+    json_t *ids = json_loads(members, 0, NULL);
+    FOR_EACH (id, ids) {
+        json_t *group = group_of(number, true, 1);
+        json_object_set(group, "member_ids", ids);
+        json_object_set_new(group, "name", json_sprintf("g%d", number));
+        json_array_append_new(figure_at(figure_find(nodes, "node", id_in(id)), "groups"), group);
+    }
+    json_decref(ids);
+}
+
+/* Sound nodes that are all connected. Like those of an older release, they tell neither directory nor process. */
+static json_t *cluster_of(int count, const char *members)
+{
+    json_t *nodes = json_array();
+    for (int id = 1; id <= count; id++) {
+        json_t *peers = json_array();
+        for (int other = 1; other <= count; other++)
+            if (other != id)
+                json_array_append_new(peers, json_pack("{s:i, s:b}", "node", other, "connected", true));
+        json_array_append_new(
+            nodes, json_pack("{s:i, s:s, s:o, s:[]}", "node", id, "address", "host:1", "peers", peers, "groups"));
+    }
+    add_group(nodes, 0, members);
+    FOR_EACH (node, nodes)
+        json_object_set_new(json_array_get(figure_at(node, "groups"), 0), "k", json_integer(1));
+    return nodes;
+}
+
+static void tell(json_t *nodes, uint32_t id, const char *figures)
+{
+    assert_int_equal(json_object_update_new(figure_find(nodes, "node", id), json_loads(figures, 0, NULL)), 0);
+}
+
+static bool advises(const json_t *nodes, const char *words)
+{
+    json_t *findings = findings_of(nodes);
+    char *text = json_dumps(findings, 0);
+    bool found = strstr(text, words) != NULL;
+    free(text);
+    json_decref(findings);
+    return found;
+}
+
+static void a_node_keeps_data_that_the_others_cannot_give_back(void **state)
+{
+    (void)state;
+    static const char *const troubles[] = {"{\"disk\": {\"waiting_us\": 2000000}}",
+                                           "{\"scrub\": {\"groups_disputed\": 1}}"};
+    for (size_t i = 0; i < 2; i++) {
+        json_t *nodes = cluster_of(3, "[1,2,3]");
+        tell(nodes, 3, troubles[i]);
+        add_group(nodes, 1, "[1]");
+        assert_true(advises(nodes, "fetch its data from the others"));
+        add_group(nodes, 2, "[3]");
+        assert_false(advises(nodes, "fetch its data from the others"));
+        json_decref(nodes);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -104,6 +167,7 @@ int main(void)
         cmocka_unit_test(a_node_of_a_sharded_cluster_needs_no_vote),
         cmocka_unit_test(slow_round_trips_of_a_closed_connection_are_forgotten),
         cmocka_unit_test(a_short_table_has_the_changing_and_the_busiest_shards),
+        cmocka_unit_test(a_node_keeps_data_that_the_others_cannot_give_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

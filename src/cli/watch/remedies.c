@@ -247,13 +247,25 @@ void remedy_start_down(struct advice advice, const json_t *ids)
     json_decref(down);
 }
 
+static bool others_form_quorum(const struct exam *exam, const json_t *group, uint32_t node)
+{
+    uint32_t able = 0;
+    FOR_EACH (id, figure_at(group, "member_ids"))
+        able += id_in(id) != node && member_defect(figure_find(exam->nodes, "node", id_in(id)), group) == NULL;
+    return able > 0 && able >= group_quorum(group);
+}
+
 bool others_can_refill(const struct exam *exam, uint32_t node)
 {
-    const json_t *first = figure_find(exam->groups, "group", 0);
-    uint32_t able = 0;
-    FOR_EACH (id, figure_at(first, "member_ids"))
-        able += id_in(id) != node && member_defect(figure_find(exam->nodes, "node", id_in(id)), first) == NULL;
-    return first != NULL && able > 0 && able >= group_quorum(first);
+    return others_form_quorum(exam, figure_find(exam->groups, "group", 0), node);
+}
+
+bool others_can_refill_all(const struct exam *exam, uint32_t node)
+{
+    FOR_EACH (group, exam->groups)
+        if (ids_have(figure_at(group, "member_ids"), node) && !others_form_quorum(exam, group, node))
+            return false;
+    return others_can_refill(exam, node);
 }
 
 /* Ids are never used again, and gateways have theirs too. */

@@ -61,5 +61,7 @@ void remedy_recover(struct advice advice, const char *when);
 
 /* Do the members of `default` other than this node form a quorum, so that it can come back with an empty directory? */
 bool others_can_refill(const struct exam *exam, uint32_t node);
+/* Does that hold in each of its other groups too? Only then may it give up a directory that it still has. */
+bool others_can_refill_all(const struct exam *exam, uint32_t node);
 
 #endif
