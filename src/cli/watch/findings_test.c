@@ -134,6 +134,13 @@ static void tell(json_t *nodes, uint32_t id, const char *figures)
     assert_int_equal(json_object_update_new(figure_find(nodes, "node", id), json_loads(figures, 0, NULL)), 0);
 }
 
+static void take_down(json_t *nodes, uint32_t id)
+{
+    json_array_set_new(nodes, id - 1, json_pack("{s:i, s:s}", "node", (int)id, "silent", "refused"));
+    FOR_EACH (node, nodes)
+        json_object_del(figure_find(figure_at(node, "peers"), "node", id), "connected");
+}
+
 static bool advises(const json_t *nodes, const char *words)
 {
     json_t *findings = findings_of(nodes);
@@ -160,6 +167,20 @@ static void a_node_keeps_data_that_the_others_cannot_give_back(void **state)
     }
 }
 
+static void no_command_has_an_unknown_directory_or_process(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    take_down(nodes, 2);
+    take_down(nodes, 3);
+    assert_true(advises(nodes, "no-quorum"));
+    assert_false(advises(nodes, "''"));
+    tell(nodes, 1, "{\"disk\": {\"path\": \"/data\"}}");
+    assert_true(advises(nodes, "lockstep recover /data"));
+    assert_true(advises(nodes, "kill $PID"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -168,6 +189,7 @@ int main(void)
         cmocka_unit_test(slow_round_trips_of_a_closed_connection_are_forgotten),
         cmocka_unit_test(a_short_table_has_the_changing_and_the_busiest_shards),
         cmocka_unit_test(a_node_keeps_data_that_the_others_cannot_give_back),
+        cmocka_unit_test(no_command_has_an_unknown_directory_or_process),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

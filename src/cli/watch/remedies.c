@@ -183,7 +183,7 @@ static void run_node(struct advice advice, uint32_t id, const char *const *setti
         phrase_add(&options, " --%s %s", settings[0], value_word(settings[1]).text);
     remedy_step(advice, id, "lockstep %s $OPTIONS%s%s &", figure_holds(node, "gateway") ? "gateway" : "server",
                 options.text, running ? " --take-over" : "");
-    if (running && survey_answered(node)) /* the next step must not find the old process */
+    if (running && figure_holds(node, "pid")) /* the next step must not find the old process */
         remedy_step(advice, id, "tail --pid=%.0f -f /dev/null", figure(node, "pid"));
 }
 
@@ -206,7 +206,7 @@ void step_set(struct advice advice, const json_t *node, const char *name, const 
 
 static void end_process(struct advice advice, const json_t *node, const char *signal)
 {
-    struct amount pid = survey_answered(node) ? amount_of_count(figure(node, "pid")) : (struct amount){"$PID"};
+    struct amount pid = figure_holds(node, "pid") ? amount_of_count(figure(node, "pid")) : (struct amount){"$PID"};
     remedy_step(advice, figure_id(node, "node"), "kill%s %s && tail --pid=%s -f /dev/null", signal, pid.text, pid.text);
 }
 
@@ -340,9 +340,12 @@ static bool has_data(const json_t *node)
 void remedy_recover(struct advice advice, const char *when)
 {
     const json_t *nodes = advice.exam->nodes, *first = figure_find(advice.exam->groups, "group", 0), *heir = NULL;
-    FOR_EACH (node, nodes)
+    FOR_EACH (node, nodes) {
+        if (has_data(node) && data_path(node)[0] == '\0') /* an older release does not tell it */
+            return;
         if (heir == NULL && has_data(node))
             heir = node;
+    }
     if (heir == NULL)
         return;
     uint32_t id = figure_id(heir, "node");
