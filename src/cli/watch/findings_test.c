@@ -181,6 +181,19 @@ static void no_command_has_an_unknown_directory_or_process(void **state)
     json_decref(nodes);
 }
 
+static void a_gateway_is_not_ended_by_stopping_the_service(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(4, "[1,2,3]");
+    json_array_set_new(nodes, 3, json_pack("{s:i, s:b, s:s}", "node", 4, "gateway", true, "silent", "no reply"));
+    tell(nodes, 1, "{\"settings\": {\"service_directory\": \"/etc/lockstep\"}}");
+    FOR_EACH (node, nodes)
+        json_object_set_new(figure_find(figure_at(node, "peers"), "node", 4), "flapping", json_true());
+    assert_true(advises(nodes, "lockstep gateway $OPTIONS"));
+    assert_false(advises(nodes, "systemctl stop"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -190,6 +203,7 @@ int main(void)
         cmocka_unit_test(a_short_table_has_the_changing_and_the_busiest_shards),
         cmocka_unit_test(a_node_keeps_data_that_the_others_cannot_give_back),
         cmocka_unit_test(no_command_has_an_unknown_directory_or_process),
+        cmocka_unit_test(a_gateway_is_not_ended_by_stopping_the_service),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

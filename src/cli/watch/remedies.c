@@ -128,10 +128,10 @@ void step_redis(struct advice advice, const json_t *node, const char *words)
 /* ---- processes ---- */
 
 /* The configuration directory of the packaged service; "" if the node runs in another way. A node that does not answer
- * is assumed to run like the others. */
+ * is assumed to run like the others, but a gateway is not: the service on its machine may be a member. */
 static const char *service_directory(const json_t *nodes, const json_t *node)
 {
-    FOR_EACH (other, survey_answered(node) ? NULL : nodes)
+    FOR_EACH (other, survey_answered(node) || figure_holds(node, "gateway") ? NULL : nodes)
         if (figure_text(other, "settings.service_directory")[0] != '\0')
             node = other;
     return figure_text(node, "settings.service_directory");
