@@ -81,6 +81,16 @@ static double safe_maxmemory(const json_t *nodes)
     return SAFE_SHARE * memory;
 }
 
+/* With shards, or with groups on some of the nodes, they hold different amounts. */
+static double most_data(const json_t *nodes)
+{
+    double bytes = 0;
+    FOR_EACH (node, nodes)
+        if (holds_data(node))
+            bytes = fmax(bytes, figure(node, "info.used_memory_dataset"));
+    return bytes;
+}
+
 static void set_maxmemory_everywhere(struct advice advice, double bytes)
 {
     FOR_EACH (node, advice.exam->nodes)
@@ -102,10 +112,10 @@ static void look_at_memory_limit(const struct exam *exam, const json_t *node, ui
     set_maxmemory_everywhere(advice, safe_maxmemory(exam->nodes));
 }
 
-static void advise_on_memory(struct advice advice, const json_t *node, double used)
+static void advise_on_memory(struct advice advice, const json_t *node)
 {
     const json_t *nodes = advice.exam->nodes;
-    double wanted = fmax(2 * used, 0x1p24);
+    double wanted = fmax(2 * most_data(nodes), 0x1p24);
     if (wanted <= safe_maxmemory(nodes)) {
         remedy_begin(advice, "If all data must stay");
         set_maxmemory_everywhere(advice, wanted);
@@ -143,7 +153,7 @@ static void look_at_memory_used(const struct exam *exam, const json_t *node, uin
                                   "get OOM\nRaise maxmemory, delete keys, or choose a maxmemory-policy.",
                                   id, amount_of_bytes(limit).text, by_maxmemory ? "maxmemory" : "half of its memory",
                                   amount_of_bytes(used).text, full ? "its" : "at the limit");
-    advise_on_memory((struct advice){exam, finding}, node, used);
+    advise_on_memory((struct advice){exam, finding}, node);
 }
 
 static void look_at_memory_of_others(const struct exam *exam, const json_t *node, uint32_t id)

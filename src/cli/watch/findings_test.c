@@ -194,6 +194,19 @@ static void a_gateway_is_not_ended_by_stopping_the_service(void **state)
     json_decref(nodes);
 }
 
+static void more_room_for_one_node_takes_none_from_another(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    tell(nodes, 1,
+         "{\"shards\": [], \"info\": {\"maxmemory\": 104857600, \"used_memory_dataset\": 104857600,"
+         "\"maxmemory_policy\": \"noeviction\"}}");
+    tell(nodes, 2, "{\"shards\": [], \"info\": {\"used_memory_dataset\": 1048576000}}");
+    assert_true(advises(nodes, "maxmemory 2000mb"));
+    assert_false(advises(nodes, "maxmemory 200mb"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -204,6 +217,7 @@ int main(void)
         cmocka_unit_test(a_node_keeps_data_that_the_others_cannot_give_back),
         cmocka_unit_test(no_command_has_an_unknown_directory_or_process),
         cmocka_unit_test(a_gateway_is_not_ended_by_stopping_the_service),
+        cmocka_unit_test(more_room_for_one_node_takes_none_from_another),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
