@@ -108,8 +108,13 @@ static void look_at_memory_limit(const struct exam *exam, const json_t *node, ui
                           "maxmemory of node %u is %s, but its machine, container or --memory-limit allows the whole "
                           "process only %s\nLower maxmemory to less than half of that, or give the node more memory.",
                           id, limit > 0 ? amount_of_bytes(limit).text : "not set", amount_of_bytes(memory).text)};
-    remedy_begin(advice, "To lower it on all nodes");
-    set_maxmemory_everywhere(advice, safe_maxmemory(exam->nodes));
+    double safe = safe_maxmemory(exam->nodes), held = most_data(exam->nodes);
+    if (held > safe)
+        remedy_begin(advice, "If keys may be evicted, or writes refused, until %s of data have shrunk to %s",
+                     amount_of_bytes(held).text, amount_of_bytes(safe).text);
+    else
+        remedy_begin(advice, "To lower it on all nodes");
+    set_maxmemory_everywhere(advice, safe);
 }
 
 static void advise_on_memory(struct advice advice, const json_t *node)

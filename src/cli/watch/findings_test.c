@@ -207,6 +207,18 @@ static void more_room_for_one_node_takes_none_from_another(void **state)
     json_decref(nodes);
 }
 
+static void a_maxmemory_below_the_data_is_advised_with_its_price(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    tell(nodes, 1, "{\"info\": {\"maxmemory\": 9e9, \"total_system_memory\": 8e9, \"used_memory_dataset\": 2e9}}");
+    assert_true(advises(nodes, "To lower it on all nodes"));
+    tell(nodes, 2, "{\"info\": {\"used_memory_dataset\": 3.5e9}}");
+    assert_false(advises(nodes, "To lower it on all nodes"));
+    assert_true(advises(nodes, "If keys may be evicted"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -218,6 +230,7 @@ int main(void)
         cmocka_unit_test(no_command_has_an_unknown_directory_or_process),
         cmocka_unit_test(a_gateway_is_not_ended_by_stopping_the_service),
         cmocka_unit_test(more_room_for_one_node_takes_none_from_another),
+        cmocka_unit_test(a_maxmemory_below_the_data_is_advised_with_its_price),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
