@@ -94,26 +94,43 @@ static json_t *possibly_lost(const json_t *nodes, const json_t *group)
     return ids;
 }
 
+static bool may_be_beyond_repair(const json_t *nodes, const json_t *group)
+{
+    json_t *lost = possibly_lost(nodes, group);
+    bool fatal = json_array_size(lost) + group_quorum(group) > json_array_size(figure_at(group, "member_ids"));
+    json_decref(lost);
+    return fatal;
+}
+
+/* Groups that miss the same members may differ in size, so that some of them can still come back. */
+static void remedy_drop(struct advice advice, const json_t *groups, const char *when)
+{
+    const json_t *nodes = advice.exam->nodes;
+    json_t *doomed = json_array();
+    FOR_EACH (group, groups)
+        if (!is_shard(nodes, group) && may_be_beyond_repair(nodes, group))
+            json_array_append(doomed, group);
+    if (json_array_size(doomed) > 0)
+        remedy_begin(advice, "%s, and you can do without the keys of %s", when, tally_groups(doomed).text);
+    for (size_t i = 0; i < json_array_size(doomed) && i < DROPS_MAX; i++) {
+        const json_t *group = json_array_get(doomed, i);
+        step_redis(advice, first_member(nodes, group),
+                   phrase_of("GROUP.DROP %s", shell_word(figure_text(group, "name")).text).text);
+    }
+    json_decref(doomed);
+}
+
 static void advise_on_loss(struct advice advice, const json_t *groups)
 {
     const json_t *nodes = advice.exam->nodes, *group = json_array_get(groups, 0);
     const json_t *first = figure_find(advice.exam->groups, "group", 0);
     json_t *lost = possibly_lost(nodes, group);
     struct phrase when = phrase_of("If the data of %s is lost for good", tally_nodes(lost).text);
-    bool fatal = json_array_size(lost) + group_quorum(group) > json_array_size(figure_at(group, "member_ids"));
     remedy_start_down(advice, lost);
-    if (fatal && json_array_size(lost) < json_array_size(figure_at(group, "member_ids")))
+    if (may_be_beyond_repair(nodes, group) && json_array_size(lost) < json_array_size(figure_at(group, "member_ids")))
         remedy_recover(advice, when.text);
-    bool droppable = true;
-    FOR_EACH (each, groups)
-        droppable &= !is_shard(nodes, each);
-    if (fatal && droppable && first != NULL && group_has_quorum(nodes, first)) {
-        remedy_begin(advice, "%s, and you can do without the keys of %s", when.text, tally_groups(groups).text);
-        for (size_t i = 0; i < json_array_size(groups) && i < DROPS_MAX; i++) {
-            const char *name = figure_text(json_array_get(groups, i), "name");
-            step_redis(advice, first_member(nodes, group), phrase_of("GROUP.DROP %s", shell_word(name).text).text);
-        }
-    }
+    if (first != NULL && group_has_quorum(nodes, first))
+        remedy_drop(advice, groups, when.text);
     json_decref(lost);
 }
 

@@ -219,6 +219,19 @@ static void a_maxmemory_below_the_data_is_advised_with_its_price(void **state)
     json_decref(nodes);
 }
 
+static void a_group_that_can_come_back_is_not_dropped(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(5, "[1,2,3]");
+    add_group(nodes, 1, "[4,5]");
+    add_group(nodes, 2, "[1,4,5]");
+    take_down(nodes, 4);
+    tell(nodes, 5, "{\"disk\": {\"full\": true}}");
+    assert_true(advises(nodes, "GROUP.DROP g1"));
+    assert_false(advises(nodes, "GROUP.DROP g2"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -231,6 +244,7 @@ int main(void)
         cmocka_unit_test(a_gateway_is_not_ended_by_stopping_the_service),
         cmocka_unit_test(more_room_for_one_node_takes_none_from_another),
         cmocka_unit_test(a_maxmemory_below_the_data_is_advised_with_its_price),
+        cmocka_unit_test(a_group_that_can_come_back_is_not_dropped),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
