@@ -38,13 +38,18 @@ struct sort {
     bool stopped; /* by the meter */
 };
 
+static bool is_metered(const struct kv *kv)
+{
+    return kv->level == 0 || kv->level >= LEVEL_SHARDS;
+}
+
 /* Every element may lead to the same long value or through the same long pattern, so the data do not bound the work.
  * Below LEVEL_SHARDS only `steps` are counted, and nothing is stopped. */
 static bool may_work(struct sort *sort, uint64_t steps, uint64_t bytes_parsed)
 {
     enum { PARSED_BYTES_A_STEP = 8 };
     struct kv *kv = sort->call->kv;
-    if (kv->level != 0 && kv->level < LEVEL_SHARDS) {
+    if (!is_metered(kv)) {
         kv_work(kv, steps);
     } else if (!sort->stopped && !kv_meter_allows_work(sort->call, steps + bytes_parsed / PARSED_BYTES_A_STEP)) {
         sort->stopped = true;
@@ -228,6 +233,7 @@ static void order(struct sort *sort)
 
 static void emit(struct sort *sort, struct kv_value *list, struct span bytes)
 {
+    const struct kv *kv = sort->call->kv;
     if (!sort->stores && bytes.data == NULL)
         kv_call_null(sort->call);
     else if (!sort->stores)
@@ -235,7 +241,7 @@ static void emit(struct sort *sort, struct kv_value *list, struct span bytes)
     else if (kv_call_room(sort->call, bytes.size))
         kv_list_append(list, bytes);
     else
-        sort->error = KV_ERROR_MEMORY;
+        sort->error = is_metered(kv) && kv->meter.end != METER_GOES_ON ? kv->meter.error : KV_ERROR_MEMORY;
 }
 
 static void emit_all(struct sort *sort)

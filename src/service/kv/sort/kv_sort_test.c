@@ -57,12 +57,34 @@ static void work_that_the_data_do_not_explain_is_ended(void **state)
     kv_test_free(test);
 }
 
+static void a_store_that_is_stopped_for_its_work_says_so(void **state)
+{
+    (void)state;
+    enum { COUNT = 2000 };
+    static char line[3 * COUNT];
+    struct kv_test *test = kv_test_start();
+    char *end = stpcpy(line, "RPUSH l");
+    for (int i = 0; i < COUNT; i++)
+        end = stpcpy(end, " a");
+    expect(test, line, ":2000|");
+    expect(test, "CONFIGURE script-max-steps 100000", "+OK|");
+    end = stpcpy(line, "SORT l BY nothing STORE out");
+    for (int i = 0; i < 500; i++)
+        end = stpcpy(end, " GET #");
+    assert_non_null(strstr(kv_test_run(test, line), "-ERR the command took far more work"));
+    expect(test, "EXISTS out", ":0|");
+    test->level = LEVEL_REDIS_8;
+    expect(test, line, "-" KV_ERROR_MEMORY "|");
+    kv_test_free(test);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(patterns_do_not_find_what_has_expired),
         cmocka_unit_test(a_product_of_elements_and_patterns_is_refused),
         cmocka_unit_test(work_that_the_data_do_not_explain_is_ended),
+        cmocka_unit_test(a_store_that_is_stopped_for_its_work_says_so),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
