@@ -70,13 +70,16 @@ static bool afford(void *context, uint64_t bytes)
 {
     struct restoring *restoring = context;
     struct kv_call *call = restoring->call;
+    struct kv *kv = call->kv;
+    uint64_t steps = restoring->pays ? 1 + bytes / WORK_BYTES_A_STEP : 0;
     restoring->work_bytes += bytes;
-    if (restoring->pays)
-        kv_work(call->kv, 1 + bytes / WORK_BYTES_A_STEP);
+    kv_work(kv, steps);
     if (restoring->work_bytes > WORK_BYTES_MAX)
         restoring->error = "ERR payload is too large for RESTORE: the limit is 1 GiB unpacked";
-    else if (call->kv->bytes + items_bytes(&restoring->value.items) > call->bytes_max || !kv_call_room(call, 2 * bytes))
-        restoring->error = KV_ERROR_MEMORY;
+    else if (kv->bytes + items_bytes(&restoring->value.items) > call->bytes_max || !kv_call_room(call, 2 * bytes))
+        restoring->error = restoring->pays && kv->meter.end != METER_GOES_ON ? kv->meter.error : KV_ERROR_MEMORY;
+    if (restoring->error != NULL)
+        kv->pool.usage.work -= steps; /* they are not taken, and must not keep the group busy */
     return restoring->error == NULL;
 }
 
@@ -225,7 +228,8 @@ static const char *build(struct restoring *restoring, struct span payload)
     const char *refusal = take_tag(restoring);
     if (refusal != NULL)
         return refusal;
-    bool is_queue = restoring->tag == RDB_QUEUE && (kv->level == 0 || kv->level >= LEVEL_SHARDS);
+    bool older = kv->level != 0 && kv->level < LEVEL_SHARDS, is_queue = restoring->tag == RDB_QUEUE && !older;
+    reader->refuses_overflow = older;
     restoring->value = kv_value_fresh(kv, is_queue ? TYPE_QUEUE : rdb_type_of(restoring->tag, reader->version));
     struct rdb_visitor visitor = {put_part, afford, restoring, kv->heap};
     bool whole = is_queue ? rdb_read_queue(reader, &visitor, kv_value_edit(&restoring->value))

@@ -300,24 +300,40 @@ static void what_unpacks_beyond_the_memory_is_refused(void **state)
     kv_test_free(test);
 }
 
+/* A string of 1 + 264 * `repeats` bytes. */
+static struct buffer packed_string(struct kv_test *test, uint64_t repeats)
+{
+    struct buffer body = bytes_of(test, "00 c3");
+    struct rdb_writer writer = {.out = &body};
+    rdb_write_length(&writer, 2 + 3 * repeats);
+    rdb_write_length(&writer, 1 + 264 * repeats);
+    rdb_write_big_endian(&writer, 'a', 2);
+    for (uint64_t i = 0; i < repeats; i++)
+        rdb_write_big_endian(&writer, 0xe0ff00, 3);
+    return sealed(body, RDB_VERSION_WRITTEN);
+}
+
 /* Nothing is stored, since the deadline has passed. A script could repeat this for minutes if it were free. */
 static void unpacking_counts_as_work(void **state)
 {
     enum { REPEATS = 1000, SIZE = 1 + 264 * REPEATS };
     struct kv_test *test = *state;
-    struct buffer body = bytes_of(test, "00 c3");
-    struct rdb_writer writer = {.out = &body};
-    rdb_write_length(&writer, 2 + 3 * REPEATS);
-    rdb_write_length(&writer, SIZE);
-    rdb_write_big_endian(&writer, 'a', 2);
-    for (int i = 0; i < REPEATS; i++)
-        rdb_write_big_endian(&writer, 0xe0ff00, 3);
-    body = sealed(body, RDB_VERSION_WRITTEN);
+    struct buffer body = packed_string(test, REPEATS);
     assert_string_equal(restore(test, body, "1 ABSTTL"), "+OK");
     assert_true(test->usage.work > SIZE / KV_BYTES_A_STEP);
     test->level = LEVEL_REDIS_8;
     assert_string_equal(restore(test, body, "1 ABSTTL"), "+OK");
     assert_true(test->usage.work < SIZE / KV_BYTES_A_STEP);
+}
+
+/* If it paid for what it has not unpacked, a deferred RESTORE would keep its group busy by its own attempts. */
+static void a_stopped_restore_says_why_and_pays_for_what_it_did(void **state)
+{
+    struct kv_test *test = *state;
+    expect(test, "CONFIGURE script-max-steps 100000", "+OK|");
+    assert_non_null(strstr(restore(test, packed_string(test, 40000), "0"), "-ERR the command took far more work"));
+    assert_in_range(test->usage.work, 0, 1000);
+    expect(test, "EXISTS k", ":0|");
 }
 
 static int start(void **state)
@@ -342,6 +358,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(damage_changes_nothing_or_gives_a_sound_value, start, end),
         cmocka_unit_test_setup_teardown(options_are_as_in_redis, start, end),
         cmocka_unit_test_setup_teardown(unpacking_counts_as_work, start, end),
+        cmocka_unit_test_setup_teardown(a_stopped_restore_says_why_and_pays_for_what_it_did, start, end),
         cmocka_unit_test(what_unpacks_beyond_the_memory_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
