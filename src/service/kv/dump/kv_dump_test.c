@@ -336,6 +336,25 @@ static void a_stopped_restore_says_why_and_pays_for_what_it_did(void **state)
     expect(test, "EXISTS k", ":0|");
 }
 
+static void a_stream_whose_counters_have_overflowed_is_restored(void **state)
+{
+    struct kv_test *test = *state;
+    expect(test, "XGROUP CREATE k g 0 MKSTREAM", "+OK|");
+    expect(test, "XSETID k 1-0 ENTRIESADDED 9223372036854775807", "+OK|");
+    expect(test, "XADD k 2-0 a b", "$3|2-0|");
+    (void)kv_test_run(test, "XREADGROUP GROUP g c STREAMS k >");
+    struct buffer payload = dump(test), checkpoint = {.heap = test->other};
+    kv_test_checkpoint(test, &checkpoint, 1000);
+    assert_true(kv_test_restore(test, buffer_span(&checkpoint), 4096));
+    assert_holds(test, payload);
+    assert_string_equal(restore(test, payload, "0 REPLACE"), "+OK");
+    assert_non_null(strstr(kv_test_run(test, "XINFO STREAM k"), "entries-added|:9223372036854775807|"));
+    assert_non_null(strstr(kv_test_run(test, "XINFO GROUPS k"), "lag|:0|"));
+    expect(test, "XACK k g 2-0", ":1|");
+    test->level = LEVEL_REDIS_8;
+    assert_string_equal(restore(test, payload, "0 REPLACE"), BAD);
+}
+
 static int start(void **state)
 {
     *state = kv_test_start();
@@ -359,6 +378,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(options_are_as_in_redis, start, end),
         cmocka_unit_test_setup_teardown(unpacking_counts_as_work, start, end),
         cmocka_unit_test_setup_teardown(a_stopped_restore_says_why_and_pays_for_what_it_did, start, end),
+        cmocka_unit_test_setup_teardown(a_stream_whose_counters_have_overflowed_is_restored, start, end),
         cmocka_unit_test(what_unpacks_beyond_the_memory_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -95,7 +95,8 @@ struct rdb_reader {
     struct span rest;
     unsigned version;
     bool failed;
-    bool cut; /* it failed for want of bytes */
+    bool cut;              /* it failed for want of bytes */
+    bool refuses_overflow; /* of a stream's counters, as RESTORE does below LEVEL_SHARDS */
 };
 
 /* Stands before the body of a payload. False when its version or its checksum is wrong. */

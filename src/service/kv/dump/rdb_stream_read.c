@@ -31,6 +31,13 @@ static int64_t at_least(struct rdb_reader *reader, int64_t number, int64_t min)
     return rdb_require(reader, number >= min) ? number : min;
 }
 
+/* A counter can be set to INT64_MAX, and then counts on, here as in Redis. It is read as INT64_MAX again. */
+static uint64_t counter_of(struct rdb_reader *reader, uint64_t number)
+{
+    rdb_require(reader, number <= INT64_MAX || !reader->refuses_overflow);
+    return number < INT64_MAX ? number : INT64_MAX;
+}
+
 static uint64_t next_count(struct rdb_pack *pack, int64_t min)
 {
     return (uint64_t)at_least(&pack->reader, rdb_pack_integer(pack), min);
@@ -98,10 +105,9 @@ static void read_head(struct rdb_reading *reading, const struct entries *entries
     if (reading->tag >= RDB_STREAM_2) {
         (void)read_id(reader);
         head.deleted_max = read_id(reader);
-        head.added = rdb_read_length(reader);
+        head.added = counter_of(reader, rdb_read_length(reader));
     }
-    rdb_require(reader,
-                !stream_id_less(head.last, entries->last) && head.added >= entries->count && head.added <= INT64_MAX);
+    rdb_require(reader, !stream_id_less(head.last, entries->last) && head.added >= entries->count);
     rdb_reading_visit(reading, &(struct rdb_part){PART_HEAD, .head = head});
 }
 
@@ -165,8 +171,9 @@ static void read_group(struct rdb_reading *reading)
     struct rdb_reader *reader = reading->reader;
     struct stream_group group = {.name = rdb_reading_string(reading, &reading->first), .read = STREAM_UNKNOWN};
     group.delivered = read_id(reader);
-    if (reading->tag >= RDB_STREAM_2)
-        group.read = at_least(reader, (int64_t)rdb_read_length(reader), STREAM_UNKNOWN);
+    uint64_t read = reading->tag >= RDB_STREAM_2 ? rdb_read_length(reader) : (uint64_t)STREAM_UNKNOWN;
+    if (read != (uint64_t)STREAM_UNKNOWN)
+        group.read = (int64_t)counter_of(reader, read);
     rdb_reading_visit(reading, &(struct rdb_part){PART_GROUP, group.name, .group = group});
     uint64_t unclaimed = read_pending(reading);
     for (uint64_t left = rdb_read_length(reader); left > 0 && !reader->failed; left--)
@@ -198,9 +205,8 @@ static void read_idmp(struct rdb_reading *reading)
     rdb_reading_visit(reading, &(struct rdb_part){PART_IDMP, .idmp = idmp});
     for (uint64_t left = rdb_read_length(reader); left > 0 && !reader->failed; left--)
         read_producer(reading);
-    idmp.added = rdb_read_length(reader);
-    idmp.duplicates = rdb_read_length(reader);
-    rdb_require(reader, idmp.added <= INT64_MAX && idmp.duplicates <= INT64_MAX);
+    idmp.added = counter_of(reader, rdb_read_length(reader));
+    idmp.duplicates = counter_of(reader, rdb_read_length(reader));
     rdb_reading_visit(reading, &(struct rdb_part){PART_IDMP, .idmp = idmp});
 }
 
