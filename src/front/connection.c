@@ -254,6 +254,11 @@ static bool is_owed(const struct slot *slot, struct span value)
 static struct span answer_to_send(struct connection *connection, const struct slot *slot, struct span value,
                                   char text[ANSWER_SMALL])
 {
+    /* Members of all versions must say the same to a gateway, so only the gateway can name its own limit. */
+    if (service_left_unbuilt(value) && route_is_gateway(&connection->front->access))
+        return span_string("-ERR the command was executed, but its answer is larger than a gateway takes (the size of "
+                           "the largest command, see max-value-size) or than the members have memory for, and was "
+                           "dropped; ask for less at once\r\n");
     if (value.size <= ANSWER_SMALL || is_owed(slot, value))
         return value;
     if (!has_room(connection, value.size))

@@ -401,6 +401,16 @@ static void test_a_gateway_says_what_it_cannot_ask(void **state)
     end(&f);
 }
 
+static void test_a_gateway_names_its_limit_on_answers(void **state)
+{
+    (void)state;
+    struct fixture f = begin_gateway();
+    f.w.node->refuse_kind = ANSWER_VALUE;
+    f.w.node->refuse = SERVICE_UNBUILT;
+    assert_has(client_answer(&f.w, f.c, "INCRBY n 5\r\n"), "but its answer is larger than a gateway takes");
+    end(&f);
+}
+
 /* It is no member: of those it knows, one takes the writes. */
 static void test_a_gateway_is_not_counted(void **state)
 {
@@ -432,6 +442,7 @@ int main(void)
         cmocka_unit_test(test_masking_nobody_is_asked_for),
         cmocka_unit_test(test_a_gateway_prints_the_groups_card),
         cmocka_unit_test(test_a_gateway_says_what_it_cannot_ask),
+        cmocka_unit_test(test_a_gateway_names_its_limit_on_answers),
         cmocka_unit_test(test_a_gateway_is_not_counted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
