@@ -183,6 +183,18 @@ class AppendOnly(WithServers):
         self.ends(self.start("import", self.folder, "--replace"), saying="it is newer")
         self.assertEqual(self.ours("GET a"), b"3")
 
+    def write_commands(self, *commands):
+        self.file.write_bytes(b"".join(b"".join(self.ours.connection_pool.make_connection().pack_command(*command))
+                                       for command in commands))
+
+    def test_a_command_that_is_too_large_changes_nothing(self):
+        limit = self.ours("CONFIG GET client-query-buffer-limit")[1]
+        self.addCleanup(self.ours, "CONFIG SET client-query-buffer-limit", limit)
+        self.ours.lines(["CONFIG SET proto-max-bulk-len 1mb client-query-buffer-limit 2mb", "SET old 1"])
+        self.write_commands(("RPUSH", "l", *[bytes(1 << 20)] * 3))
+        self.ends(self.start("import", self.file, "--replace", "--patience", "1s"), 1, "bytes in one command")
+        self.assertEqual(self.ours("KEYS *"), [b"old"])
+
 
 class Unsupported(WithServers):
     FOREIGN = ["ARSET array 0 a 5 1.5 a-longer-string-than-others", "ARINSERT array z", "VADD vectors VALUES 2 1 2 e"]

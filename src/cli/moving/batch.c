@@ -20,15 +20,23 @@ static int64_t watch_mark(struct remote *remote)
     return number;
 }
 
+static int64_t ask_limit(struct remote *remote, const char *name)
+{
+    int64_t limit = INT64_MAX;
+    requests_add(&remote->requests, "CONFIG GET %b", span_string(name));
+    struct resp_value answers = remote_ask(remote);
+    (void)number_parse_i64(answer_text(answer_at(answer_at(&answers, 0), 1)), &limit);
+    resp_value_free(&answers);
+    return limit;
+}
+
 void batch_open(struct batch *batch, struct remote *remote)
 {
     remote_refuse_prefixes(remote, "an import needs all in `default`"); /* no transaction reaches over several */
-    *batch = (struct batch){.remote = remote, .number = watch_mark(remote), .word_size_max = INT64_MAX};
+    *batch = (struct batch){.remote = remote, .number = watch_mark(remote)};
     batch->sharded = remote_has_shards(remote);
-    requests_add(&remote->requests, "CONFIG GET proto-max-bulk-len");
-    struct resp_value answers = remote_ask(remote);
-    (void)number_parse_i64(answer_text(answer_at(answer_at(&answers, 0), 1)), &batch->word_size_max);
-    resp_value_free(&answers);
+    batch->word_size_max = ask_limit(remote, "proto-max-bulk-len");
+    batch->request_size_max = ask_limit(remote, "client-query-buffer-limit");
     batch->piece_size = batch->word_size_max / 2 < BATCH_BYTES ? (size_t)(batch->word_size_max + 1) / 2 : BATCH_BYTES;
 }
 
@@ -82,8 +90,15 @@ void batch_refuse_oversized(const struct batch *batch, const struct request_word
 {
     if (words->count > WORDS_MAX)
         moving_fail("a write to %s has more than %d arguments", moving_quoted(words->at[1]), WORDS_MAX);
-    for (size_t i = 1; i < words->count; i++)
+    size_t size = 0;
+    for (size_t i = 1; i < words->count; i++) {
         batch_refuse_size(batch, words->at[1], words->at[i].size);
+        size += words->at[i].size;
+    }
+    if (size > (size_t)batch->request_size_max)
+        moving_fail("a write to %s has %zu bytes in one command, and the cluster takes %" PRId64
+                    "; raise its --max-value-size",
+                    moving_quoted(words->at[1]), size, batch->request_size_max);
 }
 
 /* The node would close the connection, which looks like a failure that passes. */

@@ -17,7 +17,7 @@ struct batch {
     size_t piece_size;      /* that a command should not exceed by much */
     int64_t number;         /* in the mark; 0: there is none */
 
-    int64_t db, word_size_max;
+    int64_t db, word_size_max, request_size_max;
     struct buffer errors_allowed; /* the places of such commands among the writes, each a size_t */
 };
 
