@@ -187,6 +187,14 @@ class AppendOnly(WithServers):
         self.file.write_bytes(b"".join(b"".join(self.ours.connection_pool.make_connection().pack_command(*command))
                                        for command in commands))
 
+    def test_commands_that_are_too_much_for_one_transaction(self):
+        self.addCleanup(self.ours, "CONFIG SET script-max-steps 50000000")
+        self.ours("CONFIG SET script-max-steps 100000")
+        self.write_commands(("SELECT", 3), ("SADD", "a", *range(2000)), *[("SUNIONSTORE", "b", "a", "a")] * 4,
+                            ("XIDMPRECORD", "gone", "p", "i", "1-1"), ("INCR", "n"), ("SELECT", 0), ("INCR", "n"))
+        self.ends(self.start("import", self.file))
+        self.assertEqual(self.ours.lines(["GET n", "SELECT 3", "GET n", "SCARD b"]), [b"1", b"OK", b"1", 2000])
+
     def test_a_command_that_is_too_large_changes_nothing(self):
         limit = self.ours("CONFIG GET client-query-buffer-limit")[1]
         self.addCleanup(self.ours, "CONFIG SET client-query-buffer-limit", limit)

@@ -7,6 +7,12 @@
 
 enum { BATCH_BYTES = 256 << 10, BATCH_COMMANDS = 2000, WORDS_MAX = 1 << 20 };
 
+/* A place among the writes, and the database that is selected there. */
+struct division {
+    size_t size, count;
+    int64_t db;
+};
+
 static int64_t watch_mark(struct remote *remote)
 {
     requests_add(&remote->requests, "SELECT 0");
@@ -123,8 +129,15 @@ static void pass_over_allowed_errors(const struct batch *batch, struct resp_valu
             results[places[i]].type = '+';
 }
 
-/* True when it is known to have happened. The mark is away meanwhile, so that no SWAPDB takes it along. */
-static bool try_commit(struct batch *batch, int64_t number)
+static bool can_be_divided(const struct batch *batch)
+{
+    const struct division *first = (const void *)batch->divisions.data;
+    return batch->divisions.size > 0 && first->count < batch->writes.count;
+}
+
+/* True when it is known to have happened. The mark is away meanwhile, so that no SWAPDB takes it along. `too_much` is
+ * set if EXEC has failed as a whole, as for the sum of its work or of its answers, and its parts may yet succeed. */
+static bool try_commit(struct batch *batch, int64_t number, bool *too_much)
 {
     struct requests *requests = &batch->remote->requests;
     size_t count = batch->writes.count;
@@ -138,8 +151,10 @@ static bool try_commit(struct batch *batch, int64_t number)
     if (!remote_try(batch->remote, &answers))
         return false;
     remote_refuse_errors(&batch->writes, answer_at(&answers, 2), count);
-    refuse_any_error(&answers);
     const struct resp_value *results = answer_at(&answers, answers.count - 1);
+    *too_much = resp_value_is_error(results) && can_be_divided(batch);
+    if (!*too_much)
+        refuse_any_error(&answers);
     bool happened = results->count > count;
     if (happened) {
         pass_over_allowed_errors(batch, results->items + 1);
@@ -158,31 +173,86 @@ static int64_t draw_number(void)
     return (number & INT64_MAX) | 1;
 }
 
+static void clear(struct batch *batch)
+{
+    requests_clear(&batch->writes);
+    batch->errors_allowed.size = batch->divisions.size = 0;
+}
+
+/* False if nothing has happened, and the writes must be divided. */
+static bool commit_whole(struct batch *batch)
+{
+    int64_t number = draw_number(), found;
+    bool too_much = false;
+    for (uint64_t since_ns = 0; (found = watch_mark(batch->remote)) != number;) {
+        if (found != batch->number)
+            moving_fail("the key " BATCH_MARK " was changed: by another import, a flush, or eviction");
+        if (too_much)
+            return false;
+        if (try_commit(batch, number, &too_much))
+            break;
+        if (!too_much)
+            remote_pause(batch->remote, &since_ns);
+    }
+    if (found == number)
+        moving_say("a transaction was executed once, but its answers are lost and cannot be checked for errors");
+    batch->number = number;
+    return true;
+}
+
+static void note_division(struct batch *batch)
+{
+    struct division here = {batch->writes.bytes.size, batch->writes.count, batch->db};
+    moving_append(&batch->divisions, span_of(&here, sizeof here));
+}
+
+static void commit_parts(struct batch *batch)
+{
+    note_division(batch);
+    const struct division *divisions = (const void *)batch->divisions.data;
+    const size_t *allowed = (const void *)batch->errors_allowed.data;
+    size_t allowed_count = batch->errors_allowed.size / sizeof *allowed, next = 0;
+    struct batch part = {.remote = batch->remote, .number = batch->number};
+    struct division from = {0};
+    for (size_t i = 0; i < batch->divisions.size / sizeof *divisions; from = divisions[i++]) {
+        if (divisions[i].count == from.count)
+            continue;
+        batch_select(&part, from.db);
+        for (; next < allowed_count && allowed[next] < divisions[i].count; next++) {
+            size_t place = part.writes.count + allowed[next] - from.count;
+            moving_append(&part.errors_allowed, span_of(&place, sizeof place));
+        }
+        moving_append(&part.writes.bytes, span_of(batch->writes.bytes.data + from.size, divisions[i].size - from.size));
+        part.writes.count += divisions[i].count - from.count;
+        (void)commit_whole(&part); /* it has no divisions */
+        clear(&part);
+    }
+    batch->number = part.number;
+    buffer_free(&part.writes.bytes);
+    buffer_free(&part.writes.open);
+    buffer_free(&part.errors_allowed);
+}
+
 void batch_commit(struct batch *batch)
 {
     if (batch->writes.count == 0)
         return;
     refuse_oversized(batch);
-    int64_t number = draw_number(), found;
-    for (uint64_t since_ns = 0; (found = watch_mark(batch->remote)) != number; remote_pause(batch->remote, &since_ns)) {
-        if (found != batch->number)
-            moving_fail("the key " BATCH_MARK " was changed: by another import, a flush, or eviction");
-        if (try_commit(batch, number))
-            break;
-    }
-    if (found == number)
-        moving_say("a transaction was executed once, but its answers are lost and cannot be checked for errors");
-    batch->number = number;
-    requests_clear(&batch->writes);
-    batch->errors_allowed.size = 0;
+    if (!commit_whole(batch))
+        commit_parts(batch);
+    clear(batch);
 }
 
 void batch_divide(struct batch *batch)
 {
-    if (batch->indivisible || (batch->writes.bytes.size < BATCH_BYTES && batch->writes.count < BATCH_COMMANDS))
+    if (batch->indivisible)
         return;
-    batch_commit(batch);
-    batch_select(batch, batch->db);
+    if (batch->writes.bytes.size >= BATCH_BYTES || batch->writes.count >= BATCH_COMMANDS) {
+        batch_commit(batch);
+        batch_select(batch, batch->db);
+    } else if (batch->writes.count > 0) {
+        note_division(batch);
+    }
 }
 
 void batch_close(struct batch *batch)

@@ -18,6 +18,7 @@ struct batch {
     int64_t number;         /* in the mark; 0: there is none */
 
     int64_t db, word_size_max, request_size_max;
+    struct buffer divisions;      /* where batch_divide could have committed, each a struct division (batch.c) */
     struct buffer errors_allowed; /* the places of such commands among the writes, each a size_t */
 };
 
@@ -33,6 +34,7 @@ void batch_refuse_oversized(const struct batch *batch, const struct request_word
 void batch_refuse_size(const struct batch *batch, struct span key, size_t size);
 /* Between two commands: commits if enough has gathered. */
 void batch_divide(struct batch *batch);
+/* If the cluster refuses the writes as one transaction, they go one by one, as far as batch_divide has allowed. */
 void batch_commit(struct batch *batch);
 /* Commits, and takes the mark away. */
 void batch_close(struct batch *batch);
