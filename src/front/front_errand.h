@@ -22,7 +22,6 @@ struct errand {
     uint64_t answer_bytes; /* of the large answers that its parts have got; they count in the reserve */
     struct buffer command;
     bool read, sent;
-    bool hurries; /* it does not wait through an outage, even if its command does */
     bool sharded; /* the node knew of shards when it began */
     front_control *then;
     front_control *afterwards; /* for `then` to know */

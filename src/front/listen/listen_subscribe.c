@@ -1,12 +1,10 @@
 /* Subscribers (listening.h). Their commands go through the log of `default` (service/kv/listen), and the audiences
  * follow as these are delivered: so just those get a message whom its PUBLISH has counted. */
-#include "front/front_errand.h"
 #include "front/front_group.h"
 #include "front/front_text.h"
 #include "front/sentinel/sentinel.h"
 #include "front/topics/topics.h"
 #include "node/node_members.h"
-#include "node/node_shards.h"
 #include "service/kv/kv_glob.h"
 
 /* A node that joins or leaves the cluster gets no messages of topics. */
@@ -138,51 +136,12 @@ struct slot *front_submit_subscribing(struct front_call *call)
     return connection_slot(connection, connection->tail - 1);
 }
 
-/* The groups beside `default` whose messages this node hears, and that it can ask now. */
-static uint32_t groups_heard(struct front *front, uint32_t groups[FRONT_GROUPS_MAX])
-{
-    const struct directory *directory = node_directory(front->node);
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < directory->count; i++) {
-        const struct directory_group *group = &directory->groups[i];
-        if ((front_group_has_keys(group) || group->shard.standing == SHARD_LISTED) &&
-            node_reach_group(front->node, group->number) && node_speaks(front->node, group->number) &&
-            node_knows_orderer(front->node, group->number))
-            groups[count++] = group->number;
-    }
-    return count;
-}
-
-/* The log of `default` puts a subscription only behind its own messages. Those of another group have passed this node
- * when it has the answer to a linearizable read. No service executes PING, and an error does not stop the subscription.
- * Subscriptions that follow an unconfirmed one share its reads. False: there is nothing to wait for. */
-static bool passes_old_messages(struct front_call *call, enum front_outcome *outcome)
-{
-    struct connection *connection = call->connection;
-    uint16_t op = call->spec->op;
-    if ((op != OP_SUBSCRIBE && op != OP_PSUBSCRIBE && op != OP_SSUBSCRIBE) || connection->errand != NULL ||
-        connection_unanswered(connection) > 0 || listen_refusal(connection) != NULL)
-        return false;
-    uint32_t groups[FRONT_GROUPS_MAX], count = groups_heard(call->front, groups);
-    if (count == 0)
-        return false;
-    *outcome = FRONT_STALL;
-    if (errand_begin(connection, groups, count)) {
-        connection->errand->hurries = true;
-        *outcome = errand_look(call, OP_PING, front_subscribe);
-    }
-    return true;
-}
-
 enum front_outcome front_subscribe(struct front_call *call)
 {
     if (sentinel_takes(call))
         return sentinel_subscription(call);
     if (!front_may_subscribe(call))
         return FRONT_STALL;
-    enum front_outcome outcome;
-    if (passes_old_messages(call, &outcome))
-        return outcome;
     buffer_clear(&call->front->other);
     /* It follows only other subscriptions, which no transaction can hold back. */
     uint16_t flags = front_flags(call->connection) & (uint16_t)~KV_FLAG_FOLLOWS;

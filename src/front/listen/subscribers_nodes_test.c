@@ -148,59 +148,6 @@ static void a_new_shard_stops_keeping_messages_for_nobody(void **state)
     assert_true(guests_of(shard)->journal.size == 0 && shard->notices_wanted == 0);
 }
 
-/* ---- a node that lags ---- */
-
-static bool is_of_group_at_third(struct bench *network, const struct header *header)
-{
-    return network->receiver == 3 && header->group == network->word;
-}
-
-static void subscribe_behind_a_message(const char *members)
-{
-    bench->word = make_group(members);
-    struct connection *first = connect_to(3), *second = connect_to(3);
-    ask(first, "SUBSCRIBE other", "*:1");
-    bench->lose = is_of_group_at_third;
-    publish_without_third("a:k", "old");
-    send_to(first, "SUBSCRIBE news");
-    send_to(second, "SUBSCRIBE news");
-    pass(50);
-    bench->lose = NULL;
-    pass(1500);
-    hears(first, "?3 $9 subscribe $4 news :2");
-    hears(second, "?3 $9 subscribe $4 news :1");
-    publish_without_third("a:k", "new");
-    pass(100);
-    hears(first, MESSAGE("new"));
-    hears(second, MESSAGE("new"));
-}
-
-static void a_subscriber_gets_no_older_message_from_a_copy_that_lags(void **state)
-{
-    (void)state;
-    subscribe_behind_a_message("1,2,3");
-}
-
-static void a_subscriber_gets_no_older_message_from_a_group_at_other_nodes(void **state)
-{
-    (void)state;
-    subscribe_behind_a_message("1,2");
-}
-
-static void a_group_that_is_cut_off_delays_a_subscription_only_once(void **state)
-{
-    (void)state;
-    bench->word = make_group("1,2,3");
-    struct connection *subscriber = connect_to(3);
-    fronts[3]->options.outage_waits = true;
-    bench->lose = is_of_group_at_third;
-    send_to(subscriber, "SUBSCRIBE other");
-    pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS + 100);
-    hears(subscriber, "*:1");
-    ask(subscriber, "SUBSCRIBE news", "*:2");
-    bench->lose = NULL;
-}
-
 /* ---- a hand-over to a new process ---- */
 
 static struct buffer parcel;
@@ -407,9 +354,6 @@ int main(void)
         TEST(a_subscriber_is_closed_if_the_first_messages_are_gone),
         TEST(a_later_subscriber_gets_no_older_message),
         TEST(a_new_shard_stops_keeping_messages_for_nobody),
-        TEST(a_subscriber_gets_no_older_message_from_a_copy_that_lags),
-        TEST(a_subscriber_gets_no_older_message_from_a_group_at_other_nodes),
-        TEST(a_group_that_is_cut_off_delays_a_subscription_only_once),
         TEST(a_group_at_other_nodes_speaks_during_a_restart),
         TEST(a_subscriber_is_closed_if_the_messages_of_a_restart_are_gone),
         TEST(a_node_restarts_while_its_new_copy_is_filled),
