@@ -1,4 +1,5 @@
 /* A front comes to rest (handover.h). */
+#include "front/front_errand.h"
 #include "front/front_internal.h"
 #include "front/handover/handover.h"
 #include "front/topics/topics.h"
@@ -42,6 +43,8 @@ void handover_leave_turn(struct front *front)
         struct connection *connection = front->places[place].connection;
         if (connection != NULL && !connection->broken)
             rests &= bring_to_rest(connection);
+        else if (connection != NULL && connection->errand != NULL)
+            rests &= connection->errand->alone == NULL;
     }
     rests = rests && front->coordinators.first == NULL && front_unbind_in_shards(front) && !front_binds_leases(front);
     front->handover.rests = rests;

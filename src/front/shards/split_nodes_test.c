@@ -1,5 +1,6 @@
 /* Splits that meet waiting clients, late twins and late messages, at three whole nodes. */
 #include "front/front_errand.h"
+#include "front/handover/handover.h"
 #include "front/listen/listen_nodes_test.h"
 #include "node/shard/shard_internal.h"
 
@@ -253,6 +254,22 @@ static void a_library_reaches_an_heir_when_its_client_leaves_late(void **state)
     ask(writer, "FCALL f 1 a;FCALL f 1 b", ":1 :1");
 }
 
+static void a_hand_over_waits_for_a_library_whose_client_has_left(void **state)
+{
+    (void)state;
+    front_disconnected(fronts[3], load_behind_a_split());
+    handover_leave(fronts[3]);
+    for (int hops = 0; !handover_rests(fronts[3]); hops++) {
+        assert_true(hops < 1000);
+        pass(1);
+    }
+    stop(3);
+    start(3, false);
+    join_third();
+    pass(3000);
+    ask(writer, "FCALL f 1 a;FCALL f 1 b", ":1 :1");
+}
+
 static bool is_of_parent_from_third(struct bench *network, const struct header *header)
 {
     (void)network;
@@ -372,6 +389,7 @@ int main(void)
         TEST(a_library_is_in_all_groups_or_none_when_its_client_leaves),
         TEST(a_library_reaches_an_heir_when_its_client_leaves),
         TEST(a_library_reaches_an_heir_when_its_client_leaves_late),
+        TEST(a_hand_over_waits_for_a_library_whose_client_has_left),
         TEST(a_library_awaits_the_directory_when_its_client_leaves),
         TEST(a_scan_does_not_end_early_at_a_node_that_lacks_the_newest_shard),
         TEST(slot_stats_count_the_keys_of_every_shard),
