@@ -86,8 +86,8 @@ uint64_t wal_segment_first(const struct wal *wal);
 /* Higher than those of all records that were found, and not lower than asked for: what an older life is said to have
  * written would not count at the next opening. */
 uint64_t wal_incarnation(const struct wal *wal);
-/* The last write was found cut within a block, by a crash of the machine if it had one, and nothing is durable behind
- * it yet. The block stays as it is: opened again with same_boot, such a log would count as damaged. */
+/* The last write was found cut within a block or a record, which damage looks like too, and nothing is durable behind
+ * it yet. A block that was cut stays as it is: opened again with same_boot, such a log would count as damaged. */
 bool wal_is_torn(const struct wal *wal);
 /* Where records are missing, for people, as "log-0000000007 is damaged"; empty: nowhere. */
 const char *wal_damage(const struct wal *wal);

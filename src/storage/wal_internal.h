@@ -158,7 +158,7 @@ struct wal {
     size_t request_count;
     uint32_t request_size;
 
-    bool torn;     /* the last write was cut within a block */
+    bool torn;     /* the last write was cut within a block or a record */
     bool may_lack; /* damage was found: a group without records may have lost them */
     bool recycling; /* one at a time: were a younger one gone before an older one, a crash could leave a hole */
     bool allocating;
@@ -307,6 +307,8 @@ struct wal_next {
 /* True when a block at the offset, in which that item should begin, has something else than the log or a write that
  * ends between two blocks would leave there. */
 bool wal_view_spoilt(const struct wal_view *view, uint64_t offset, const struct wal_next *next);
+/* True when the header of that item stands at the offset, whatever has become of its body. */
+bool wal_view_begins(const struct wal_view *view, uint64_t offset, const struct wal_next *next);
 /* Bytes that a record cut at the offset claims, as far as they lie in the view; 0 when nothing looks like one. */
 uint64_t wal_view_torn_size(const struct wal_view *view, uint64_t offset);
 

@@ -314,6 +314,39 @@ static void test_a_header_may_be_cut_between_blocks_too(void **state)
     assert_int_equal(condition, WAL_CLEAN);
 }
 
+static void write_body(const uint8_t *body, size_t size)
+{
+    uint64_t position;
+    assert_int_equal(wal_append(wal, GROUP, 0, 1, span_of(body, size), span_of(NULL, 0), &position), OK);
+    assert_int_equal(wal_write(wal), 1);
+}
+
+static uint8_t *block_of_first(size_t block)
+{
+    return disk_testing_file(&disk, "log-0000000001")->seen + block * DISK_ALIGNMENT;
+}
+
+/* Nothing tells such a record from one that was cut between its blocks, so it may have been acknowledged. */
+static void test_a_last_record_of_several_blocks_is_not_dropped_silently(void **state)
+{
+    (void)state;
+    static uint8_t body[DISK_ALIGNMENT];
+    memset(body, 1, sizeof body);
+    assert_int_equal(log_open(), OK);
+    write_body(body, sizeof body);
+    block_of_first(1)[1000] ^= 1;
+    for (int same_boot = 0; same_boot < 2; same_boot++) {
+        options.same_boot = same_boot;
+        assert_int_equal(log_open(), OK);
+        assert_int_equal(condition, WAL_CLEAN);
+        assert_true(wal_is_torn(wal));
+    }
+    write_records(1);
+    assert_int_equal(log_open(), OK);
+    assert_int_equal(condition, WAL_CLEAN);
+    assert_false(wal_is_torn(wal));
+}
+
 static int refuse(void *context, struct wal *opened, enum wal_condition found_condition)
 {
     (void)context;
@@ -366,6 +399,7 @@ int main(void)
         TEST(test_what_an_older_life_left_is_no_damage),
         TEST(test_a_write_cut_between_blocks_is_no_damage),
         TEST(test_a_header_may_be_cut_between_blocks_too),
+        TEST(test_a_last_record_of_several_blocks_is_not_dropped_silently),
         TEST(test_refusing_changes_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

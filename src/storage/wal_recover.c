@@ -336,7 +336,8 @@ static void look_at_end(struct wal_recovery *r, const struct wal_view *view, uin
     bool spoilt = r->ended && wal_view_spoilt(view, offset, &next);
     if (wal_view_unreadable(view, offset) || (spoilt && r->wal->options.same_boot))
         r->unreadable = true;
-    r->spoilt = r->spoilt || spoilt;
+    /* A record of several blocks that is not whole may have been cut between them, or damaged. */
+    r->spoilt = r->spoilt || spoilt || (r->ended && wal_view_begins(view, offset, &next));
 }
 
 static int file_walk(struct wal_recovery *r)

@@ -32,7 +32,7 @@ struct wal_recovery {
 
     bool stalled;    /* the place behind the last item taken was looked at */
     bool unreadable; /* and a block there cannot be read, or was damaged */
-    bool spoilt;     /* and a block there is not as it was written */
+    bool spoilt;     /* and a block or record there is not as it was written */
     bool cut;        /* the log ends here although valid items follow */
     bool end_lost;   /* its end cannot be read */
 

@@ -97,6 +97,12 @@ bool wal_view_spoilt(const struct wal_view *view, uint64_t offset, const struct 
     return has_next(view, block + HEADER_SIZE, next, &item); /* behind a mark that is none */
 }
 
+bool wal_view_begins(const struct wal_view *view, uint64_t offset, const struct wal_next *next)
+{
+    struct wal_item item;
+    return has_next(view, offset, next, &item);
+}
+
 uint64_t wal_view_torn_size(const struct wal_view *view, uint64_t offset)
 {
     struct wal_item item;
