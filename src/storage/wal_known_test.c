@@ -347,6 +347,32 @@ static void test_a_last_record_of_several_blocks_is_not_dropped_silently(void **
     assert_false(wal_is_torn(wal));
 }
 
+static void assert_only_record_has(size_t size)
+{
+    assert_int_equal(log_open(), OK);
+    assert_int_equal(condition, WAL_CLEAN);
+    assert_int_equal(wal_next_position(wal, GROUP), 2);
+    assert_int_equal(wal_record_size(wal, GROUP, 1), size);
+}
+
+/* A record ends with zeros in a block that was not written, and a later block of the same write was. */
+static void test_clearing_does_not_complete_a_cut_record(void **state)
+{
+    (void)state;
+    static const uint8_t zeros[3 * DISK_ALIGNMENT];
+    uint64_t position;
+    assert_int_equal(log_open(), OK);
+    struct span none = span_of(NULL, 0), cut = span_of(zeros, 2 * DISK_ALIGNMENT - 3 * HEADER_SIZE);
+    assert_int_equal(wal_append(wal, OTHER, 0, 1, none, none, &position), OK);
+    assert_int_equal(wal_append(wal, GROUP, 0, 1, cut, none, &position), OK);
+    write_records(1);
+    memset(block_of_first(2), 0xa5, DISK_ALIGNMENT); /* from the file's former use */
+    assert_int_equal(log_open(), OK);
+    assert_int_equal(told, 1);
+    write_body(zeros, sizeof zeros); /* into the next segment */
+    assert_only_record_has(sizeof zeros);
+}
+
 static int refuse(void *context, struct wal *opened, enum wal_condition found_condition)
 {
     (void)context;
@@ -400,6 +426,7 @@ int main(void)
         TEST(test_a_write_cut_between_blocks_is_no_damage),
         TEST(test_a_header_may_be_cut_between_blocks_too),
         TEST(test_a_last_record_of_several_blocks_is_not_dropped_silently),
+        TEST(test_clearing_does_not_complete_a_cut_record),
         TEST(test_refusing_changes_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

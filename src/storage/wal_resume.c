@@ -34,6 +34,9 @@ static int tail_clear(struct wal_recovery *r, struct wal_segment *segment)
         return OK;
     wal->counters.torn_bytes_cut += end - segment->begun;
     memset(r->end_load.image + segment->begun, 0, (size_t)(end - segment->begun));
+    struct wal_item cut;
+    if (wal_item_at(view, r->end_offset, &cut)) /* zeros are just what the record that was cut has lacked */
+        r->end_load.image[segment->begun] = 1;
     struct disk_request request = {.op = DISK_WRITE_DURABLE,
                                    .handle = segment->handle,
                                    .offset = segment->begun,
