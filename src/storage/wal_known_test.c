@@ -373,6 +373,24 @@ static void test_clearing_does_not_complete_a_cut_record(void **state)
     assert_only_record_has(sizeof zeros);
 }
 
+/* A record has one byte in the block that was not written. The next life's mark begins with the same byte. */
+static void test_a_mark_does_not_complete_a_cut_record(void **state)
+{
+    static uint8_t body[DISK_ALIGNMENT - 2 * HEADER_SIZE + 1] = {[DISK_ALIGNMENT - 2 * HEADER_SIZE] = 1};
+    for (int round = 0; round < 2; round++) { /* the first one learns that byte */
+        assert_int_equal(teardown(state), 0);
+        assert_int_equal(setup(state), 0);
+        assert_int_equal(log_open(), OK);
+        write_body(body, sizeof body);
+        memset(block_of_first(2), 0, DISK_ALIGNMENT);
+        assert_int_equal(log_open(), OK);
+        assert_int_equal(told, 0);
+        write_records(1);
+        body[sizeof body - 1] = *block_of_first(2);
+        assert_only_record_has(100);
+    }
+}
+
 static int refuse(void *context, struct wal *opened, enum wal_condition found_condition)
 {
     (void)context;
@@ -427,6 +445,7 @@ int main(void)
         TEST(test_a_header_may_be_cut_between_blocks_too),
         TEST(test_a_last_record_of_several_blocks_is_not_dropped_silently),
         TEST(test_clearing_does_not_complete_a_cut_record),
+        TEST(test_a_mark_does_not_complete_a_cut_record),
         TEST(test_refusing_changes_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -27,7 +27,7 @@ static bool any_bad(const struct wal_view *view, uint64_t first, uint64_t end)
     return false;
 }
 
-bool wal_item_at(const struct wal_view *view, uint64_t offset, struct wal_item *out)
+static bool is_whole(const struct wal_view *view, uint64_t offset, struct wal_item *out)
 {
     /* What stands for a block that cannot be read are zeros, which may be right by chance. */
     if (!header_plausible(view, offset, out) || any_bad(view, offset, out->end))
@@ -35,6 +35,19 @@ bool wal_item_at(const struct wal_view *view, uint64_t offset, struct wal_item *
     out->body = span_of(view->bytes + offset + HEADER_SIZE, out->header.length);
     uint32_t crc = header_crc(view->seed, view->bytes + offset, out->body, span_of(NULL, 0));
     return crc == out->header.crc;
+}
+
+/* A record that was cut may lack just a byte or two, in the block at which the next life begins to write. That life's
+ * mark may begin with the same bytes by chance. Longer ends are left alone: a client could forge a mark in one. */
+static bool ends_in_a_mark(const struct wal_view *view, const struct wal_item *item)
+{
+    struct wal_item mark;
+    return item->end % WAL_BLOCK_SIZE == 8 && is_whole(view, item->end - 8, &mark) && !mark.record;
+}
+
+bool wal_item_at(const struct wal_view *view, uint64_t offset, struct wal_item *out)
+{
+    return is_whole(view, offset, out) && !ends_in_a_mark(view, out);
 }
 
 bool wal_item_next(const struct wal_view *view, uint64_t *offset, struct wal_item *out)
