@@ -62,10 +62,10 @@
  * allocated ahead, and for a record that needs a segment of its own, one is allocated at once (disk->now), which
  * blocks; when there is no room for it either, it stays in memory until there is.
  *
- * INVARIANTS. A block that was handed to the disk is never written again (but for the clearing at opening, and with the
- * same bytes when the disk had no room for them). At most one segment, the last, takes records. Sequences rise by one,
- * without a hole but for released ranges and damage. An index entry's segment is held. The first failure of the disk is
- * the last thing that the log does.
+ * INVARIANTS. A block that was handed to the disk is never written again (but for the clearing at opening, for a head
+ * that never arrived, and with the same bytes when the disk had no room for them). At most one segment, the last, takes
+ * records. Sequences rise by one, without a hole but for released ranges and damage. An index entry's segment is held.
+ * The first failure of the disk is the last thing that the log does.
  *
  * LIMITS. A record's body has at most 1 GiB. At most 240 separate released ranges. A client who knows cluster, node
  * and segment number could hide a forged record in a value, where the walk would find it if the block before were

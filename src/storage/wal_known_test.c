@@ -391,6 +391,22 @@ static void test_a_mark_does_not_complete_a_cut_record(void **state)
     }
 }
 
+/* On a full disk no further segment would ever be begun. */
+static void test_a_segment_whose_head_was_not_written_lets_older_ones_go(void **state)
+{
+    (void)state;
+    assert_int_equal(log_open(), OK);
+    write_records(5);
+    memset(disk_testing_file(&disk, "log-0000000002")->seen, 0, DISK_ALIGNMENT);
+    assert_int_equal(log_open(), OK);
+    assert_int_equal(told, 5);
+    wal_release(wal, GROUP, 5);
+    assert_null(disk_testing_file(&disk, "log-0000000001"));
+    assert_int_equal(log_open(), OK);
+    assert_int_equal(condition, WAL_CLEAN);
+    assert_int_equal(told, 1);
+}
+
 static int refuse(void *context, struct wal *opened, enum wal_condition found_condition)
 {
     (void)context;
@@ -446,6 +462,7 @@ int main(void)
         TEST(test_a_last_record_of_several_blocks_is_not_dropped_silently),
         TEST(test_clearing_does_not_complete_a_cut_record),
         TEST(test_a_mark_does_not_complete_a_cut_record),
+        TEST(test_a_segment_whose_head_was_not_written_lets_older_ones_go),
         TEST(test_refusing_changes_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -60,6 +60,38 @@ static int taken_sync(struct wal_recovery *r)
     return result;
 }
 
+/* A crash may keep a segment's first records and not its head. Without one the segment would keep all older ones from
+ * being recycled, and a mirror could not judge its two copies. No released range depends on a head that was never
+ * durable. */
+static int head_supply(struct wal *wal, struct wal_segment *segment)
+{
+    void *memory;
+    uint8_t *block = disk_memory(wal->heap, WAL_BLOCK_SIZE, &memory);
+    if (block == NULL)
+        return ERROR_NO_MEMORY;
+    const struct wal_head head = {.node = wal->options.node,
+                                  .number = segment->number,
+                                  .cluster = wal->options.cluster,
+                                  .size = segment->size,
+                                  .first_sequence = segment->first_sequence,
+                                  .synced = segment->first_sequence};
+    wal_head_encode(&head, block);
+    struct disk_request request = {
+        .op = DISK_WRITE_DURABLE, .handle = segment->handle, .data = block, .size = WAL_BLOCK_SIZE};
+    int result = wal->disk->now(wal->disk, &request);
+    segment->head_durable = result == OK;
+    if (segment->image != NULL && segment->head_durable)
+        memcpy(segment->image, block, WAL_BLOCK_SIZE);
+    heap_free(wal->heap, memory);
+    return result == ERROR_NO_SPACE ? OK : result; /* opening needs no room */
+}
+
+/* In a damaged log, a head that is missing may be the evidence. */
+static bool lacks_head(const struct wal *wal, const struct wal_file *file)
+{
+    return file->used && !wal->may_lack && (file->head == WAL_FILE_ZERO || file->head == WAL_FILE_OTHER);
+}
+
 /* True when the file may hold anything that its present number makes valid. */
 static bool has_remnants(const struct wal_file *file)
 {
@@ -110,5 +142,8 @@ int wal_resume(struct wal_recovery *r)
     for (size_t i = 0; result == OK && i < r->files->count; i++)
         if (!r->files->list[i].adopted)
             result = unused_reuse(r, &r->files->list[i]);
+    for (size_t i = 0; result == OK && i < r->files->count; i++)
+        if (lacks_head(wal, &r->files->list[i]))
+            result = head_supply(wal, wal_segment_find(wal, r->files->list[i].number));
     return result;
 }

@@ -285,6 +285,30 @@ static void a_record_that_has_decayed_on_both_sides_is_put_together(void **state
     assert_int_equal(mirror_door(mirror)->repaired_blocks, 2);
 }
 
+/* A power cut keeps the first record of the second segment, but not its head. Later one side decays. */
+static void a_segment_whose_head_was_not_written_is_repaired(void **state)
+{
+    (void)state;
+    static const uint8_t body[8 * DISK_ALIGNMENT];
+    uint64_t position;
+    uint32_t count = 0;
+    struct wal *wal = open_log(1, &count);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(wal_append(wal, 0, 0, 0, span_of(body, sizeof body), span_of(NULL, 0), &position), OK);
+        assert_int_equal(wal_write(wal), 1);
+    }
+    for (unsigned side = 0; side < MIRROR_SIDES; side++)
+        memset(disk_testing_file(&disks[side], "log-0000000002")->seen, 0, DISK_ALIGNMENT);
+    for (uint64_t life = 2; life <= 3; life++) {
+        wal_close(wal);
+        mirror_close(mirror, true);
+        count = 0;
+        wal = open_log(life, &count);
+        assert_int_equal(count, 2);
+        disk_testing_file(&disks[0], "log-0000000002")->seen[3 * DISK_ALIGNMENT] ^= 1;
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -298,6 +322,7 @@ int main(void)
         TEST(a_side_that_is_half_filled_is_never_used),
         TEST(a_side_is_not_filled_from_one_that_cannot_be_read),
         TEST(a_record_that_has_decayed_on_both_sides_is_put_together),
+        TEST(a_segment_whose_head_was_not_written_is_repaired),
         TEST(a_file_that_one_side_has_and_cannot_read_costs_that_side),
         TEST(a_copy_is_not_overwritten_by_one_that_is_damaged_too),
         TEST(a_removed_file_is_not_found_whichever_side_fails),
