@@ -123,7 +123,7 @@ struct machine {
     char address[24];
     int64_t wall_ahead_ns; /* of the bench's time */
     struct node *node; /* NULL: down */
-    char why[256];     /* why it would not start */
+    char why[1024];    /* why it would not start */
     struct bench_answer answers[BENCH_ANSWERS_MAX];
     uint32_t answer_count;
 };

@@ -439,6 +439,24 @@ static void alone_a_loss_is_accepted_once(void **state)
     bench_free(bench);
 }
 
+static void alone_the_word_for_damage_does_not_give_up_a_mirror(void **state)
+{
+    (void)state;
+    struct bench *bench = begin(1);
+    struct machine *machine = start(bench);
+    add(machine, 12);
+    machine_stop(machine);
+    hurt_file(machine, "log-0000000003", DAMAGED);
+    uint32_t word = refused(bench, 0);
+    machine->disk.door.may_be_stale = true;
+    uint32_t both = refused(bench, word);
+    assert_true(both != 0 && both != word);
+    assert_non_null(strstr(machine->why, "log-0000000003 is damaged"));
+    assert_non_null(strstr(machine->why, "--mirror"));
+    assert_int_equal(refused(bench, both), 0);
+    bench_free(bench);
+}
+
 static void alone_an_empty_node_is_no_substitute(void **state)
 {
     (void)state;
@@ -476,6 +494,7 @@ int main(void)
         cmocka_unit_test(the_others_tell_a_lost_identity),
         cmocka_unit_test(alone_the_older_checkpoint_and_the_log_are_enough),
         cmocka_unit_test(alone_a_loss_is_accepted_once),
+        cmocka_unit_test(alone_the_word_for_damage_does_not_give_up_a_mirror),
         cmocka_unit_test(alone_an_empty_node_is_no_substitute),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

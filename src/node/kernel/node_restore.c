@@ -26,6 +26,7 @@
 #include "base/array.h"
 #include "base/hash.h"
 #include "base/panic.h"
+#include "contract/text.h"
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_start.h"
@@ -338,6 +339,15 @@ static void forget_losses(const struct restoring *restoring)
     inventory->loss_count = kept;
 }
 
+/* The parts execute their own records. They may find damage, although no record is missing. */
+static void finish_parts(struct restoring *restoring)
+{
+    struct member *member = restoring->member;
+    if (!restoring->damaged)
+        restoring->lost_from = wal_next_position(member->node->wal, member->spec->group);
+    FOR_PARTS_WITH(restore_end, restoring->damaged |= !part->restore_end(member));
+}
+
 /* Where the member goes on, now that the log is open. */
 static void go_on(struct restoring *restoring)
 {
@@ -348,9 +358,6 @@ static void go_on(struct restoring *restoring)
         wal_set_next_position(wal, group, restoring->keep_from);
     if (restoring->keep_from > 0)
         wal_release(wal, group, restoring->keep_from);
-    if (!restoring->damaged)
-        restoring->lost_from = wal_next_position(wal, group); /* a part may find damage, but no record is missing */
-    FOR_PARTS_WITH(restore_end, restoring->damaged |= !part->restore_end(member));
     member->stored_told = wal_stored_position(wal, group);
     member->room_told = wal_room(wal);
     member->kept = restoring->has_state;
@@ -367,6 +374,7 @@ static uint32_t word_of_loss(const struct opening *opening)
 {
     const struct node *node = opening->node;
     uint64_t word = hash_mix(hash_mix(opening->identity.cluster, opening->identity.incarnation), opening->condition);
+    word = hash_mix(word, node->disk->may_be_stale);
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct restoring *restoring = &opening->restoring[i];
         if (restoring->damaged)
@@ -404,6 +412,37 @@ static bool is_damaged(const struct opening *opening)
     return false;
 }
 
+/* Names all that the word gives up, since the first finding may be the least of it. */
+static void refuse_damage(const struct opening *opening, uint32_t word)
+{
+    enum { NAMED_MAX = 8 };
+    const struct node *node = opening->node;
+    const char *what = node_finding(node, opening->first_finding);
+    struct text text = text_begin(opening->why, opening->why_size);
+    char option[32];
+    uint32_t count = 0;
+    snprintf(option, sizeof option, "--accept-loss %08x", word);
+    text_add(&text, what != NULL ? what : "data is missing");
+    text_add(&text, ", and a cluster of one has nobody to fetch it from. Put the file back from a copy of the "
+                    "directory; or start once with ");
+    text_add(&text, option);
+    text_add(&text, ": the node then goes on as it was before the damage, and what was written later is lost");
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        if (!opening->restoring[i].damaged || count++ >= NAMED_MAX)
+            continue;
+        text_add(&text, count == 1 ? " in group " : ", in group ");
+        text_add(&text, node->members[i]->spec->name);
+    }
+    if (count > NAMED_MAX) {
+        text_add(&text, ", and in ");
+        text_add_u64(&text, count - NAMED_MAX);
+        text_add(&text, " more");
+    }
+    if (node->disk->may_be_stale)
+        text_add(&text, ". Also, one of --data and --mirror is missing, empty or an old copy, and what only that one "
+                        "has is lost too");
+}
+
 /* What is there is a whole state, if an older one: may the node go on from it? */
 static int judge_alone(struct opening *opening, const struct wal *wal)
 {
@@ -426,13 +465,7 @@ static int judge_alone(struct opening *opening, const struct wal *wal)
             word);
         return ERROR_CORRUPT;
     }
-    const char *what = node_finding(node, opening->first_finding);
-    snprintf(
-        opening->why, opening->why_size,
-        "%s, and a cluster of one has nobody to fetch it from. Put the file back from a copy of the directory; or "
-        "start once with --accept-loss %08x: the node then goes on as it was before the damage, and what was written "
-        "later is lost",
-        what != NULL ? what : "data is missing", word);
+    refuse_damage(opening, word);
     return ERROR_CORRUPT;
 }
 
@@ -483,7 +516,15 @@ static int judge_log(void *context, struct wal *wal, enum wal_condition conditio
                       (unsigned long long)restoring->lost_from);
     }
     int error = opening->judge != NULL ? opening->judge(opening) : 0;
-    return error == 0 && opening->alone ? judge_alone(opening, wal) : error;
+    if (error < 0 || !opening->alone)
+        return error;
+    /* One word is to stand for all damage, so the parts look for theirs now. They only read the log. */
+    node->wal = wal;
+    node->incarnation = wal_incarnation(wal);
+    for (uint32_t i = 0; i < node->member_count; i++)
+        finish_parts(&opening->restoring[i]);
+    node->wal = NULL;
+    return judge_alone(opening, wal);
 }
 
 static void tell_log(void *context, uint64_t done_bytes, uint64_t bytes)
@@ -550,12 +591,11 @@ int node_restore_log(struct opening *opening)
     if (error < 0)
         return error;
     node->incarnation = wal_incarnation(node->wal);
-    bool was_judged = is_damaged(opening) || node->disk->may_be_stale;
-    for (uint32_t i = 0; i < node->member_count; i++)
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        if (!opening->alone)
+            finish_parts(&opening->restoring[i]);
         go_on(&opening->restoring[i]);
-    /* Only now is it known whether the records of former instances lead from an older checkpoint to the present one. */
-    if (opening->alone && !was_judged && is_damaged(opening))
-        error = judge_alone(opening, node->wal);
+    }
     for (uint32_t i = 0; error == 0 && i < node->member_count; i++)
         error = set_aside(&opening->restoring[i], opening->alone);
     return error;
@@ -574,6 +614,7 @@ enum start_kind node_restore_late(struct node *node, struct member *member)
     replay(&restoring, wal);
     if (is_short(&restoring, wal_next_position(wal, group)))
         restore_gap(&restoring, restoring.next_position);
+    finish_parts(&restoring);
     go_on(&restoring);
     (void)set_aside(&restoring, is_alone(member) && !restoring.damaged);
     if (!restoring.has_state && !restoring.damaged)

@@ -526,6 +526,25 @@ static void and_without_the_checkpoint_before_the_stop(void **state)
     serves_and_grows();
 }
 
+/* This damage shows only when the records of the former instance are executed. */
+static void the_word_for_a_missing_mirror_covers_no_damage_unawares(void **state)
+{
+    (void)state;
+    found_pair();
+    add(1, 3);
+    save(1);
+    shrink();
+    damage_checkpoint(1);
+    struct machine *machine = bench_machine(bench, 1);
+    machine_stop(machine);
+    machine->disk.door.may_be_stale = true;
+    assert_int_equal(machine_start(machine, false), ERROR_CORRUPT);
+    assert_non_null(strstr(machine->why, "--mirror"));
+    assert_non_null(strstr(machine->why, "is lost in group "));
+    start_and_accept_loss();
+    assert_int_equal(total, 3);
+}
+
 static void and_without_the_plan_that_dismissed_a_learner(void **state)
 {
     (void)state;
@@ -569,6 +588,7 @@ int main(void)
         cmocka_unit_test_teardown(even_if_it_stops_before_it_has_stored_its_roster, tear_down),
         cmocka_unit_test_teardown(and_without_any_of_its_data, tear_down),
         cmocka_unit_test_teardown(and_without_the_checkpoint_before_the_stop, tear_down),
+        cmocka_unit_test_teardown(the_word_for_a_missing_mirror_covers_no_damage_unawares, tear_down),
         cmocka_unit_test_teardown(and_without_the_plan_that_dismissed_a_learner, tear_down),
     };
     int failed = 0;
