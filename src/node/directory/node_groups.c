@@ -19,7 +19,8 @@
  *
  * If the note itself is lost, the groups that have something on the disk are undecided: neither hosted nor forgotten,
  * until the directory has come to the number of the youngest of them. Since numbers only rise, it then lists each of
- * them or it was dropped. Members are restored from the disk then; those of which there is nothing start amnesiac. */
+ * them or it was dropped. Members are restored from the disk then; those of which there is nothing start amnesiac.
+ * A node that is alone may have lost the commands that created some of them. It gives those groups up. */
 #include <stdio.h>
 #include <string.h>
 
@@ -410,7 +411,8 @@ static bool do_as_noted(struct node *node)
         const struct directory_group *group = &node->directory.groups[i];
         if (!concerns(node, group) || node_member_of(node, group->number) != NULL)
             continue;
-        if (!add_group(node, group)) all = false;
+        if (!add_group(node, group) || node->failed)
+            all = false;
     }
     for (uint32_t i = 0; all && i < node->undecided_count; i++)
         if (node_member_of(node, node->undecided[i]) == NULL)
@@ -505,18 +507,49 @@ static void follow_heard(struct node *node)
     hosting_of(node)->groups_again_ns = hosting_of(node)->groups_undone ? node->now_ns + RETRY_S * NS_PER_S : 0;
 }
 
+/* Nothing tells any more what the groups were that the directory has not come to. Their numbers count as used. */
+static bool give_up_undecided(struct node *node, const struct directory *directory)
+{
+    struct member *first = node->members[0];
+    struct directory next;
+    directory_init(&next, node->heap);
+    bool done = directory_copy(&next, directory);
+    for (uint32_t i = 0; done && i < node->undecided_count; i++) {
+        uint32_t group = node->undecided[i];
+        uint64_t youngest = 0;
+        if (group < directory->next_number)
+            continue;
+        done = checkpoint_set_aside(node->disk, group, 0, &youngest) == OK;
+        if (next.next_number <= group)
+            next.next_number = group + 1;
+    }
+    next.version++;
+    done = done && kv_groups_put_directory(first->service, first->service_self, &next);
+    if (done)
+        node_find(node, "groups that were created after the damage are given up; their checkpoints are kept as "
+                        "damaged-...");
+    directory_free(&next);
+    return done;
+}
+
 /* A node that is alone, and went on without data that was lost (node_restore.c): that all is executed again and the
- * directory is still older than the note can have no other reason. The groups are still there, so the note holds. */
+ * directory is still older than the note, or than the undecided groups, can have no other reason. The groups of a note
+ * are still there, so the note holds. What fails here is tried again in the next turn. */
 static const struct directory *directory_kept(struct node *node, const struct directory *directory)
 {
     struct member *first = node->members[0];
-    if (!node_is_alone(node) || directory == NULL || directory->version >= node->directory.version)
+    if (!node_is_alone(node) || directory == NULL)
+        return directory;
+    bool gives_up = node->inventory.loss_count > 0 && !decides(node, directory);
+    if (!gives_up && directory->version >= node->directory.version)
         return directory;
     struct member_status status;
     member_status(first, &status);
     if (first->orderer != node->options->id || first->state_index < status.last_index)
         return directory;
-    (void)kv_groups_put_directory(first->service, first->service_self, &node->directory); /* else in the next turn */
+    if (gives_up ? give_up_undecided(node, directory)
+                 : kv_groups_put_directory(first->service, first->service_self, &node->directory))
+        node_checkpoint_ask(node, first->spec->group); /* no record leads to that directory */
     return directory;
 }
 

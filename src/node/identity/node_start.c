@@ -216,6 +216,8 @@ static int decide_strangers(struct opening *opening)
         opening->note_lost = true;
         node_groups_lost(node, opening->strangers, opening->stranger_count);
         node_groups_lost(node, groups, count);
+        for (uint32_t i = 0; opening->alone && i < node->inventory.group_count; i++) /* all of it may be gone */
+            node_groups_lost(node, &node->inventory.groups[i].group, 1);
         return 0;
     }
     for (uint32_t i = 0; i < opening->stranger_count; i++)

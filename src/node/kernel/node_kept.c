@@ -141,7 +141,8 @@ void node_kept_refresh(struct node *node)
     struct inventory *inventory = &node->inventory;
     inventory->log_end = wal_durable_end(node->wal);
     for (uint32_t i = 0; i < inventory->group_count; i++)
-        inventory->groups[i].stored = wal_stored_position(node->wal, inventory->groups[i].group);
+        if (!node_is_undecided(node, inventory->groups[i].group)) /* what that one lacks is yet to be found */
+            inventory->groups[i].stored = wal_stored_position(node->wal, inventory->groups[i].group);
 }
 
 void node_kept_complete(struct node *node, int status)

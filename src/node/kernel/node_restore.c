@@ -305,23 +305,29 @@ static bool is_short(const struct restoring *restoring, uint64_t next)
     return next <= kept->stored && kept->stored >= restoring->keep_from;
 }
 
-/* After the log was read: did it tell all that it must have? */
-static void look_for_end(const struct opening *opening, struct restoring *restoring, const struct wal *wal)
+/* After the log was read: did it tell all that it must have? `is_suspect`: the state of the whole log says no. */
+static void look_for_end(struct restoring *restoring, const struct wal *wal, bool is_suspect)
 {
     const struct member *member = restoring->member;
     uint32_t group = member->spec->group;
     const struct inventory_group *kept = node_kept_group(member->node, group);
     uint64_t next = wal_next_position(wal, group);
     restoring->next_position = after_losses(member->node, group, restoring->next_position);
-    bool log_gone = opening->condition == WAL_NEW && (restoring->has_state || (is_alone(member) && !opening->fresh));
     bool short_of_checkpoint = is_short(restoring, next);
     bool end_missing = next > restoring->next_position;
-    bool all_missing = opening->condition == WAL_DAMAGED && !restoring->damaged && wal_may_lack(wal, group);
     /* Nothing at all, or nothing since a lost checkpoint; unless just that was accepted. */
     bool nothing = (kept != NULL && !restoring->has_state) || (restoring->checkpoint_lost && !restoring->told);
     nothing = nothing && !has_losses(member->node, group);
-    if (log_gone || short_of_checkpoint || end_missing || all_missing || nothing)
+    if (is_suspect || short_of_checkpoint || end_missing || nothing)
         restore_gap(restoring, restoring->next_position);
+}
+
+static bool is_log_suspect(const struct opening *opening, const struct restoring *restoring, const struct wal *wal)
+{
+    if (opening->condition == WAL_NEW)
+        return restoring->has_state || (is_alone(restoring->member) && !opening->fresh);
+    return opening->condition == WAL_DAMAGED && !restoring->damaged &&
+           wal_may_lack(wal, restoring->member->spec->group);
 }
 
 /* Losses that the youngest checkpoint stands for are not met again. One that was accepted just now stays all the same,
@@ -369,12 +375,17 @@ static void go_on(struct restoring *restoring)
 
 /* ---- alone ---- */
 
+static bool lacks_note(const struct opening *opening)
+{
+    return !opening->noted && opening->node->options->groups_max > 0;
+}
+
 /* Stands for this loss in this start: after any start that went well it is another one. Never 0. */
 static uint32_t word_of_loss(const struct opening *opening)
 {
     const struct node *node = opening->node;
     uint64_t word = hash_mix(hash_mix(opening->identity.cluster, opening->identity.incarnation), opening->condition);
-    word = hash_mix(word, node->disk->may_be_stale);
+    word = hash_mix(hash_mix(word, node->disk->may_be_stale), lacks_note(opening));
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct restoring *restoring = &opening->restoring[i];
         if (restoring->damaged)
@@ -438,6 +449,8 @@ static void refuse_damage(const struct opening *opening, uint32_t word)
         text_add_u64(&text, count - NAMED_MAX);
         text_add(&text, " more");
     }
+    if (lacks_note(opening))
+        text_add(&text, ". The file groups is lost too, so groups and shards that were created later are given up");
     if (node->disk->may_be_stale)
         text_add(&text, ". Also, one of --data and --mirror is missing, empty or an old copy, and what only that one "
                         "has is lost too");
@@ -510,7 +523,7 @@ static int judge_log(void *context, struct wal *wal, enum wal_condition conditio
         struct restoring *restoring = &opening->restoring[i];
         if (restoring->checkpoint_lost)
             replay(restoring, wal);
-        look_for_end(opening, restoring, wal);
+        look_for_end(restoring, wal, is_log_suspect(opening, restoring, wal));
         if (restoring->damaged && !restoring->checkpoint_lost)
             node_find(node, "the log lacks records of group %s from number %llu on", restoring->member->spec->name,
                       (unsigned long long)restoring->lost_from);
@@ -612,12 +625,20 @@ enum start_kind node_restore_late(struct node *node, struct member *member)
     if (restore_checkpoint(&restoring, why, sizeof why) < 0)
         restore_gap(&restoring, 1);
     replay(&restoring, wal);
-    if (is_short(&restoring, wal_next_position(wal, group)))
+    if (is_alone(member))
+        look_for_end(&restoring, wal, false);
+    else if (is_short(&restoring, wal_next_position(wal, group)))
         restore_gap(&restoring, restoring.next_position);
     finish_parts(&restoring);
-    go_on(&restoring);
-    (void)set_aside(&restoring, is_alone(member) && !restoring.damaged);
-    if (!restoring.has_state && !restoring.damaged)
+    if (restoring.damaged && is_alone(member)) { /* the note is there again, so a start judges all groups */
+        node->begins_anew |= !node->failed;
+        node_fail(node,
+                  "it has made the file groups again, and finds that group %s lacks data. It must start again to name "
+                  "that loss. A server does that by itself",
+                  member->spec->name, OK);
         return START_AMNESIAC;
-    return restoring.damaged && is_alone(member) ? START_AMNESIAC : START_RESTARTED;
+    }
+    go_on(&restoring);
+    (void)set_aside(&restoring, is_alone(member));
+    return restoring.has_state || restoring.damaged ? START_RESTARTED : START_AMNESIAC;
 }

@@ -102,6 +102,7 @@ void member_execute_divide(struct member *member, const uint32_t *numbers, uint3
 void twin_forget_parent(struct member *twin);
 
 /* split_lost.c */
+void twin_recall_birth(struct member *twin, struct member *parent);
 bool twin_has_lost_birth(struct member *twin, struct member *parent);
 void twin_be_born_again(struct member *twin);
 /* May the twin have executed commands that its parent has lost? The parent gives their indexes to other commands. */

@@ -11,6 +11,28 @@
 #include "node/shard/shard_internal.h"
 #include "node/succession/succession.h"
 
+static bool is_before_split(const struct member *parent, const struct directory_group *heir)
+{
+    const struct kv_shard *shard = splitting_of(parent)->shard;
+    return member_is_twin(parent) ||
+           (!split_is_settled(shard, heir->number) && kv_shard_owns_slot(shard, heir->shard.first_slot));
+}
+
+/* If the note was lost as well, no roster tells of the birth. A bare one stands in, which is older than any other. */
+void twin_recall_birth(struct member *twin, struct member *parent)
+{
+    struct node *node = twin->node;
+    if (!twin_may_differ(twin) || node_known_roster(node, twin->spec->group) != NULL)
+        return;
+    const struct directory_group *heir = directory_find_number(&node->directory, twin->spec->group);
+    bool has_given_slots = !is_before_split(parent, heir) &&
+                           !kv_shard_owns_slot(splitting_of(parent)->shard, heir->shard.first_slot);
+    if (heir->shard.standing != SHARD_LISTED && !has_given_slots)
+        return;
+    member_know_alone(twin);
+    member_note_heir(parent);
+}
+
 /* After any restart a twin may be behind its birth, which it then finds in the parent's log. */
 bool twin_has_lost_birth(struct member *twin, struct member *parent)
 {
@@ -44,13 +66,6 @@ void twin_be_born_again(struct member *twin)
     member_take_role(twin);
     member_found_alone(twin);
     node_follow_heir(twin->node, heir->number);
-}
-
-static bool is_before_split(const struct member *parent, const struct directory_group *heir)
-{
-    const struct kv_shard *shard = splitting_of(parent)->shard;
-    return member_is_twin(parent) ||
-           (!split_is_settled(shard, heir->number) && kv_shard_owns_slot(shard, heir->shard.first_slot));
 }
 
 const struct directory_group *lost_heir(const struct member *parent)

@@ -205,6 +205,7 @@ void twin_turn(struct member *twin)
     uint64_t seen = splitting_of(twin)->parent_index, owed = 0;
     if (parent == NULL || splitting_of(twin)->rest_ns > twin->node->now_ns)
         return;
+    twin_recall_birth(twin, parent);
     if (twin_has_lost_birth(twin, parent)) {
         twin_be_born_again(twin);
         return;

@@ -25,6 +25,14 @@ bool member_is_only_copy(const struct member *member)
     return known != NULL && known->seat_count == 1 && roster_has(known, member->spec->self, SEAT_MEMBER);
 }
 
+void member_know_alone(struct member *member)
+{
+    struct roster roster;
+    (void)roster_found(&roster, &member->spec->self, 1, 0);
+    roster.version = roster.index = 1;
+    node_know(member->node, member->spec->group, &roster);
+}
+
 bool member_is_stranded(const struct member *member, const struct roster *known)
 {
     const struct succession *state = succession_of(member);

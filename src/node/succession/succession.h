@@ -35,6 +35,8 @@ bool member_began_alone(const struct member *member);
 /* Did it begin alone, and has it the only seat in the roster that the node knows? Then nobody can fill
  * it, and whatever it lacks was accepted as lost. */
 bool member_is_only_copy(const struct member *member);
+/* For one that began alone, and of whose group the node knows no roster: it becomes the only copy. */
+void member_know_alone(struct member *member);
 /* A core that orders alone has executed its whole log sooner or later. A learner has done so when it was restored. */
 bool member_has_executed_all(const struct member *member);
 /* For a learner that is the only copy: founds a new instance on the state that it has. It is founding from then on,

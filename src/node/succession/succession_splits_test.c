@@ -172,6 +172,110 @@ static void also_if_the_start_that_accepts_the_loss_is_cut_short(void **state)
     expect_split_cancelled();
 }
 
+/* ---- and the file `groups` with them ---- */
+
+static struct machine *stopped_without(const char *files)
+{
+    machine_stop(bench_machine(bench, 1));
+    lose_files(1, "groups");
+    lose_files(1, files);
+    return bench_machine(bench, 1);
+}
+
+/* Only when it has made the note again does the node find what the shards lack. */
+static void accept_loss_of_shards(struct machine *machine)
+{
+    pass(1000);
+    assert_true(node_begins_anew(node_at(1)));
+    machine_stop(machine);
+    accept_loss(machine);
+    pass(2000);
+}
+
+static void split_in_four(void)
+{
+    split(DEFAULT, 0);
+    split(1, 8192);
+    split(1, 4096);
+    split(2, 12288);
+    for (uint32_t shard = 1; shard <= SHARDS; shard++)
+        count_in(shard, shard, 2);
+}
+
+/* The shards in the bits of `saved` write a checkpoint after the splits, and so keep their second count. */
+static void lose_births(uint32_t saved)
+{
+    found_alone_with_keys();
+    split_in_four();
+    for (uint32_t number = 0; number <= SHARDS; number++)
+        if (number == DEFAULT || (saved >> number & 1) != 0)
+            save_group(number);
+    struct machine *machine = stopped_without("log");
+    start_with_word_of_loss(machine);
+    accept_loss_of_shards(machine);
+    for (int64_t round = 1; round <= 2; round++) {
+        expect_slots_as_listed();
+        for (uint32_t shard = 1; shard <= SHARDS; shard++)
+            count_in(shard, shard, round + ((saved >> shard & 1) != 0 ? 2 : 0));
+        restart_all();
+    }
+}
+
+static void shards_go_on_without_their_births(void **state)
+{
+    static const uint32_t saved[] = {0x00, 0x02, 0x14};
+    for (size_t i = 0; i < sizeof saved / sizeof *saved; i++) {
+        lose_births(saved[i]);
+        tear_down(state);
+    }
+}
+
+static void the_word_for_default_does_not_cover_a_shard(void **state)
+{
+    (void)state;
+    found_alone_with_keys();
+    split(DEFAULT, 0);
+    save_group(DEFAULT);
+    save_group(1);
+    count_in(1, 1, 2);
+    pass(1000);
+    struct machine *machine = stopped_without("log");
+    start_with_word_of_loss(machine);
+    accept_loss_of_shards(machine);
+    count_in(1, 1, 2);
+}
+
+static void the_note_alone_is_made_again_at_once(void **state)
+{
+    (void)state;
+    found_alone_with_keys();
+    split_in_four();
+    save_group(2);
+    stopped_without("groups");
+    start(1, false);
+    pass(2000);
+    for (uint32_t shard = 1; shard <= SHARDS; shard++)
+        count_in(shard, shard, 3);
+}
+
+static void shards_that_default_has_forgotten_are_given_up(void **state)
+{
+    (void)state;
+    found_alone_with_keys();
+    save_group(DEFAULT);
+    split_in_four();
+    save_group(2);
+    accept_loss(stopped_without("log"));
+    count_in(DEFAULT, 2, 2);
+    split(DEFAULT, 0);
+    count_in(SHARDS + 1, 2, 3);
+    machine_stop(bench_machine(bench, 1));
+    start(1, false);
+    pass(2000);
+    assert_non_null(strstr(node_finding(node_at(1), 0), "damaged files are kept"));
+    count_in(SHARDS + 1, 2, 4);
+}
+
 /* ---- a twin that has no room until a group that has shrunk has written a checkpoint ---- */
 
 static int submit_no_checkpoint(struct disk *disk, const struct disk_request *request)
@@ -210,6 +314,10 @@ int main(void)
         cmocka_unit_test_teardown(an_heir_takes_the_keys_that_only_its_parent_has_saved, tear_down),
         cmocka_unit_test_teardown(a_split_under_way_ends_if_the_parent_goes_back, tear_down),
         cmocka_unit_test_teardown(also_if_the_start_that_accepts_the_loss_is_cut_short, tear_down),
+        cmocka_unit_test(shards_go_on_without_their_births),
+        cmocka_unit_test_teardown(the_word_for_default_does_not_cover_a_shard, tear_down),
+        cmocka_unit_test_teardown(the_note_alone_is_made_again_at_once, tear_down),
+        cmocka_unit_test_teardown(shards_that_default_has_forgotten_are_given_up, tear_down),
         cmocka_unit_test_teardown(a_twin_asks_again_for_the_checkpoint_that_makes_room, tear_down),
     };
     int failed = 0;
