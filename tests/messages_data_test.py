@@ -14,6 +14,7 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+import time
 
 from gateway_cluster import Process
 from support.mqtt import PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, Bare, is_serving
@@ -118,6 +119,30 @@ def restored_sessions_have_their_messages_and_begin_anew(folder):
         connected(mqtt, "reader", True)
 
 
+def a_recovered_route_takes_a_message_that_is_sent_again(folder):
+    """The inbox is an hour ahead of the broker and of the clock. It is no queue at first, so the first put fails."""
+    with served(f"{folder}/former") as (port, mqtt):
+        redis, writer = Client(port), connected(mqtt, "writer", False)
+        assert redis("ROUTE.SET in FROM MQTT t TO STREAM s") == "OK"
+
+        def is_routed():
+            writer.publish("t", b"old", 1)
+            return writer.expect(PUBACK).reason == 0
+        until("the route has subscribed", is_routed)
+        until("the message is moved", lambda: redis("XLEN s") == 1)
+        assert redis(f"QUEUE.PUT route:in ahead SERIAL {int(time.time() + 3600) * 10**6} DEAD") == 2
+        redis("RENAME route:in route:aside", "SET route:in text")
+    subprocess.run([PROGRAM, "recover", f"{folder}/former", "--former-nodes", "1", "--data", f"{folder}/recovered"],
+                   check=True)
+    with served(f"{folder}/recovered/node-1") as (port, mqtt):
+        redis, writer = Client(port), connected(mqtt, "other", False)
+        writer.publish("t", b"new", 1)
+        assert writer.expect(PUBACK).reason == 0
+        until("a put has failed", lambda: "WRONGTYPE" in redis("INFO errorstats"))
+        assert redis("RENAME route:aside route:in") == "OK"
+        until("the message is moved", lambda: redis("XLEN s") == 2)
+
+
 def main():
     with tempfile.TemporaryDirectory() as folder:
         if sys.argv[1:2] == ["--make"]:
@@ -125,6 +150,7 @@ def main():
         else:
             stored_data_opens(folder)
             restored_sessions_have_their_messages_and_begin_anew(folder)
+            a_recovered_route_takes_a_message_that_is_sent_again(folder)
 
 
 if __name__ == "__main__":

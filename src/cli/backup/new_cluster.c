@@ -17,6 +17,7 @@
 #include "host/real/host_internal.h"
 #include "host/real/promotion/promotion.h"
 #include "protocol/registry.h"
+#include "service/broker/broker_wire.h"
 #include "service/directory/directory_shards.h"
 #include "service/names/names.h"
 #include "service/registry.h"
@@ -29,7 +30,7 @@ struct new_cluster {
     uint32_t voters; /* the first nodes; the others are followers of the first group */
     uint32_t shards_seated;
     struct revival *first;
-    bool is_empty_shard[DIRECTORY_GROUPS_MAX]; /* by its place in the directory */
+    bool is_empty[DIRECTORY_GROUPS_MAX]; /* by its place in the directory */
     struct disk *disks[ROSTER_NODES_MAX];
 };
 
@@ -213,8 +214,14 @@ static void warn_of_command_limit(const char *name, const struct revival *reviva
                    name, (uint64_t)COMMAND_BYTES_DEFAULT >> 20);
 }
 
-/* Clients remember revisions, so a name service that has lost its keys must not begin at the first one again. */
-static void refound_empty_names(struct new_cluster *cluster, const struct directory_group *group)
+/* Clients remember revisions, and routes the numbers of messages, so these services must not begin at the first. */
+static bool counts_on(const struct directory_group *group)
+{
+    return group_has_stream(group) &&
+           (strcmp(group->service, NAMES_SERVICE) == 0 || strcmp(group->service, BROKER_SERVICE) == 0);
+}
+
+static void refound_empty(struct new_cluster *cluster, const struct directory_group *group)
 {
     const struct group_origin *first = revival_status(cluster->first).origin;
     struct archive_base base = {.origin = {.tag = first->tag,
@@ -239,8 +246,6 @@ static void write_group(struct new_cluster *cluster, struct directory_group *gro
         seat_group(cluster, group);
         moving_say("group %s: begins empty, under %s on %" PRIu32 " of the nodes", group->name, group->protocol,
                    group->member_count);
-        if (group_has_stream(group) && strcmp(group->service, NAMES_SERVICE) == 0)
-            refound_empty_names(cluster, group);
         return;
     }
     warn_of_command_limit(group->name, revival);
@@ -257,11 +262,13 @@ static void write_group(struct new_cluster *cluster, struct directory_group *gro
 
 /* Even an empty shard needs the cluster's scripts, users and parameters, so it is made of the first group's state,
  * after that has been written. */
-static void write_empty_shards(struct new_cluster *cluster)
+static void write_empty_groups(struct new_cluster *cluster)
 {
     const struct directory *directory = &cluster->refounding.directory;
     for (uint32_t i = 0; i < directory->count; i++) {
-        if (!cluster->is_empty_shard[i])
+        if (cluster->is_empty[i] && counts_on(&directory->groups[i]))
+            refound_empty(cluster, &directory->groups[i]);
+        if (!cluster->is_empty[i] || !directory_is_shard(&directory->groups[i]))
             continue;
         moving_require_memory(revival_drop_keys(cluster->first));
         refound(cluster, &directory->groups[i], cluster->first);
@@ -294,7 +301,7 @@ static void write_listed_groups(struct new_cluster *cluster, const struct group_
     for (uint32_t i = 0; i < directory->count; i++) {
         struct directory_group *group = &directory->groups[i];
         struct revival *revival = group_has_stream(group) ? source->state_of(source->context, group) : NULL;
-        cluster->is_empty_shard[i] = revival == NULL && directory_is_shard(group);
+        cluster->is_empty[i] = revival == NULL;
         moving_require_memory(revival == NULL || revival_note_commits(revival, &cluster->refounding));
         if (revival == NULL || (cluster->refounding.at_one_point && !revival_awaits_younger_group(revival))) {
             write_group(cluster, group, revival);
@@ -392,7 +399,7 @@ void new_cluster_write(const struct new_cluster_wish *wish, struct revival *firs
     write_listed_groups(&cluster, source);
     snprintf(own.protocol, sizeof own.protocol, "%s", cluster.refounding.protocol->name);
     write_group(&cluster, &own, first); /* last, for its state holds the others' members */
-    write_empty_shards(&cluster);
+    write_empty_groups(&cluster);
     revival_free(first);
     partial_report(&cluster.refounding);
     write_predecessor(&cluster, wish->predecessor);

@@ -32,16 +32,19 @@ static bool calls_go_on(const void *context, uint32_t caller)
            strcmp(group->service, kv_service.name) != 0;
 }
 
-/* For services whose clients remember what the former cluster has given out: revisions, and packet identifiers. */
-static void tell_service(struct member *member, uint16_t op, int64_t now_ns)
+/* For services whose clients remember what the former cluster has given out: revisions, packet identifiers, and
+ * the numbers of messages. */
+static void tell_service(struct member *member, uint16_t op, const struct refounding *refounding)
 {
-    uint8_t argument[ARGUMENT_HEADER_SIZE + 8];
-    store_u32(argument, 8);
-    store_u64(argument + ARGUMENT_HEADER_SIZE, (uint64_t)now_ns);
+    uint8_t argument[ARGUMENT_HEADER_SIZE + 16];
+    uint32_t size = op == BROKER_OP_REFOUND ? 16 : 8;
+    store_u32(argument, size);
+    store_u64(argument + ARGUMENT_HEADER_SIZE, (uint64_t)refounding->wall_ns);
+    store_u64(argument + ARGUMENT_HEADER_SIZE + 8, refounding->routed_serial);
     const struct delivery delivery = {
         .index = member->state_index,
         .time_ns = member->state_time_ns,
-        .command = {.op = op, .argc = 1, .arguments = span_of(argument, sizeof argument)}};
+        .command = {.op = op, .argc = 1, .arguments = span_of(argument, ARGUMENT_HEADER_SIZE + size)}};
     buffer_clear(&member->reply);
     member->service->deliver(member->service_self, &delivery, &(struct service_out){.reply = &member->reply});
 }
@@ -56,9 +59,9 @@ struct tx_settled member_forget_former_cluster(struct member *member, const stru
         settled = tx_settle(kv, buffer_span(&refounding->commits));
     if (strcmp(member->service->name, NAMES_SERVICE) == 0 &&
         !rules_include(refounding->rules_off, SAFEGUARD_NAMES_RAISED))
-        tell_service(member, NAMES_OP_REFOUND, refounding->wall_ns);
+        tell_service(member, NAMES_OP_REFOUND, refounding);
     if (strcmp(member->service->name, BROKER_SERVICE) == 0)
-        tell_service(member, BROKER_OP_REFOUND, refounding->wall_ns);
+        tell_service(member, BROKER_OP_REFOUND, refounding);
     if (!calls_go_on(refounding, member->spec->group))
         member_speech_give_up_calls(member);
     if (!rules_include(refounding->rules_off, SAFEGUARD_FORMER_CALLS))

@@ -13,8 +13,10 @@
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_start.h"
 #include "node/succession/succession.h"
+#include "service/broker/broker_wire.h"
 #include "service/directory/directory_shards.h"
 #include "service/kv/kv_state.h"
+#include "service/kv/route/kv_route.h"
 #include "service/kv/shard/kv_shard.h"
 
 enum { NOBODY = DIRECTORY_CLIENT_NODE_MAX + 1, WINDOW = 16, PIECE_BYTES = 64 << 10, SEGMENT_BYTES = 1 << 20 };
@@ -293,6 +295,9 @@ bool revival_note_commits(struct revival *revival, struct refounding *refounding
 {
     struct kv *kv = revival->noted ? NULL : member_keyspace(revival->member);
     revival->noted = true;
+    uint64_t serial = kv != NULL ? kv_routes_last_serial(kv, BROKER_NUMBER_LIMIT) : 0;
+    if (serial > refounding->routed_serial)
+        refounding->routed_serial = serial;
     bool has_history = revival->history.clues.heap != NULL &&
                        !rules_include(refounding->rules_off, SAFEGUARD_RECOVERY_HISTORY);
     return kv == NULL ||

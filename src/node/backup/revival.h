@@ -86,6 +86,7 @@ struct refounding {
     bool at_one_point;            /* the states are those of one instant, as in a backup; those of survivors are not */
     struct buffer commits;        /* of transactions, from revival_note_commits */
     struct histories histories;   /* of the revivals that kept one, from revival_note_commits */
+    uint64_t routed_serial;       /* the last of the broker's numbers that a route has taken, from the same */
     const char *const *rules_off; /* for the laboratory (contract/rules.h) */
 };
 

@@ -166,8 +166,11 @@ static void advance(struct broker *broker, int64_t time_ns)
 /* All links have ended before. */
 static enum broker_outcome refound(struct broker *broker, struct span argument)
 {
-    if (argument.size != 8 || items_count(&broker->rows[ROW_LINKS]) > 0)
+    uint64_t number = argument.size == 16 ? load_u64(argument.data + 8) : BROKER_NUMBER_LIMIT;
+    if (number >= BROKER_NUMBER_LIMIT || items_count(&broker->rows[ROW_LINKS]) > 0)
         return BROKER_MALFORMED;
+    if ((int64_t)number > broker->numbers.last_message)
+        broker->numbers.last_message = (int64_t)number;
     advance(broker, (int64_t)load_u64(argument.data));
     broker_sessions_refound(broker);
     return BROKER_DONE;

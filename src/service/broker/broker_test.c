@@ -117,10 +117,10 @@ static void a_session_keeps_the_bookmark_of_its_last_published_message(void **st
 
 static enum broker_outcome refound(struct rig *rig)
 {
-    uint8_t now_ns[8];
-    store_u64(now_ns, (uint64_t)rig->delivery.time_ns);
+    uint8_t argument[16] = {0};
+    store_u64(argument, (uint64_t)rig->delivery.time_ns);
     size_t at = command_begin(&rig->command, BROKER_OP_REFOUND, 0, 1);
-    assert_true(command_argument(&rig->command, span_of(now_ns, sizeof now_ns)));
+    assert_true(command_argument(&rig->command, span_of(argument, sizeof argument)));
     command_end(&rig->command, at);
     return rig_deliver(rig, 1, false).outcome;
 }

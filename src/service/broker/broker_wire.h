@@ -18,8 +18,11 @@ enum broker_op {
     BROKER_OP_PASS,          /* a batch that changes nothing, so it may be a read. Adds the events */
     BROKER_OP_STATUS,        /* a read without an argument. Adds a struct broker_status */
     BROKER_OP_GRANT,         /* the node's own: a grant of memory */
-    BROKER_OP_REFOUND,       /* the node's own, after a restore or a promotion. Its argument is the wall time in ns */
+    /* The node's own, after a restore or a promotion. Its argument is the wall time in ns, and a number below
+     * BROKER_NUMBER_LIMIT that new messages must be above: a u64 each. */
+    BROKER_OP_REFOUND,
 };
+#define BROKER_NUMBER_LIMIT (UINT64_C(1) << 62)
 
 enum broker_outcome {
     BROKER_DONE,      /* what is left of the batch may come again at once */

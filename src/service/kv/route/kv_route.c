@@ -3,6 +3,7 @@
 
 #include "proto/mqtt/mqtt_packet.h"
 #include "service/kv/kv_row.h"
+#include "service/kv/queue/kv_queue.h"
 #include "service/kv/stream/kv_stream.h"
 
 enum { RECORD_HEAD_SIZE = 3, RECORD_SIZE_MAX = RECORD_HEAD_SIZE + 3 * (ARGUMENT_HEADER_SIZE + ROUTE_WORD_SIZE_MAX) };
@@ -41,12 +42,31 @@ bool kv_route_at(const struct kv *kv, uint64_t rank, struct route *out)
     return true;
 }
 
-/* ---- cycles ---- */
-
 static bool begins_with(struct span text, const char *prefix)
 {
     return text.size >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
 }
+
+uint64_t kv_routes_last_serial(const struct kv *kv, uint64_t limit)
+{
+    uint64_t last = 0;
+    for (uint32_t db = 0; db < KV_DATABASES; db++) {
+        struct items_cursor queues = items_from(&kv->databases[db]->queues, 0);
+        for (struct item item; items_next(&queues, &item);) {
+            struct table_cursor cursor;
+            kv_table_seek(kv->databases[db]->table, item_key_number(item.key, 0, 8), &cursor);
+            const struct entry *entry = kv_table_next(kv->databases[db]->table, &cursor);
+            if (entry == NULL || entry->type != TYPE_QUEUE || !begins_with(entry_key(entry), ROUTE_INBOX_PREFIX))
+                continue;
+            uint64_t serial = kv_queue_head(&(struct items){.root = entry_root(entry)}).last_serial;
+            if (serial > last && serial < limit)
+                last = serial;
+        }
+    }
+    return last;
+}
+
+/* ---- cycles ---- */
 
 static bool is_inbox(struct span key, const struct route *route)
 {

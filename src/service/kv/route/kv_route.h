@@ -51,5 +51,7 @@ const char *kv_route_stream_error(const struct kv *kv, struct span key, const st
 uint64_t kv_routes_version(const struct kv *kv);
 /* In the order of their names; false behind the last. Valid until the service's next step. */
 bool kv_route_at(const struct kv *kv, uint64_t rank, struct route *out);
+/* The highest SERIAL below `limit` that the inbox of any route has taken, also of a deleted one. */
+uint64_t kv_routes_last_serial(const struct kv *kv, uint64_t limit);
 
 #endif
