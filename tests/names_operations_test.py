@@ -4,6 +4,7 @@
 import os
 import subprocess
 import tempfile
+import time
 
 from gateway_cluster import Up, run
 from support.cluster import Cluster
@@ -92,6 +93,29 @@ def revision_outlasts_its_group(folder):
         emptied.kill()
 
 
+def revision_outlasts_a_restore_to_before_its_group(folder):
+    backup, root, port = os.path.join(folder, "backup"), os.path.join(folder, "early"), free_ports(1)
+    with Cluster(folder, "raft") as cluster:
+        first = cluster.nodes[0]
+        run("backup", "save", backup, "-p", str(first.port))
+        then = time.time()
+        until("a later millisecond", lambda: time.time() > then + 0.01)
+        create = "GROUP.CREATE names PROTOCOL raft SERVICE names".split()
+        until("the group exists", lambda: "already" in str(ask(first.port, *create)))
+        run("backup", "save", backup, "-p", str(first.port))
+    os.mkdir(root)
+    run("restore", backup, "--at", f"{then:.3f}", "--data", os.path.join(root, "data"), "--nodes", "1")
+    restored = Up(root, first.port, "--nodes", "1", "--etcd-port", str(port))
+    try:
+        await_serving(port)
+        revision, _ = keys(port)
+        assert revision > 10**9, revision
+        with Client(port) as client:
+            assert client("Put", key=b"new", value=b"1")["header"]["revision"] == revision + 1
+    finally:
+        restored.kill()
+
+
 def main():
     make_nodes_patient()
     with tempfile.TemporaryDirectory() as folder, NamesCluster(folder) as cluster:
@@ -109,6 +133,8 @@ def main():
         assert len(revisions) == 2, "two new clusters share a revision"
     with tempfile.TemporaryDirectory() as folder:
         revision_outlasts_its_group(folder)
+    with tempfile.TemporaryDirectory() as folder:
+        revision_outlasts_a_restore_to_before_its_group(folder)
 
 
 if __name__ == "__main__":

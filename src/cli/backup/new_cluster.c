@@ -352,6 +352,22 @@ static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *
     }
 }
 
+/* A front would create it at the first revision. So it is there from the start, and begins empty. */
+static struct directory_group *add_later_names(struct new_cluster *cluster, const struct group_origin *origin)
+{
+    struct directory *directory = &cluster->refounding.directory;
+    struct directory_group group = {.k = origin->k,
+                                    .created = revival_status(cluster->first).index + 1,
+                                    .service = NAMES_SERVICE,
+                                    .member_count = origin->founder_count};
+    memcpy(group.name, origin->name, sizeof group.name);
+    memcpy(group.members, origin->founders, sizeof group.members);
+    snprintf(group.protocol, sizeof group.protocol, "%s", origin->protocol->name);
+    moving_require_memory(directory_add(directory, &group));
+    cluster->is_empty[directory->count - 1] = true;
+    return &directory->groups[directory->count - 1];
+}
+
 static void write_predecessor(const struct new_cluster *cluster, struct span text)
 {
     char directory[PATH_MAX], path[PATH_MAX];
@@ -397,6 +413,8 @@ void new_cluster_write(const struct new_cluster_wish *wish, struct revival *firs
     moving_require_memory(revival_note_commits(first, &cluster.refounding));
     end_splits(&cluster.refounding.directory, source);
     write_listed_groups(&cluster, source);
+    if (wish->later_names != NULL)
+        write_group(&cluster, add_later_names(&cluster, wish->later_names), NULL);
     snprintf(own.protocol, sizeof own.protocol, "%s", cluster.refounding.protocol->name);
     write_group(&cluster, &own, first); /* last, for its state holds the others' members */
     write_empty_groups(&cluster);

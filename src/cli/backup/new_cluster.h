@@ -14,6 +14,8 @@ struct new_cluster_wish {
     const char *protocol;    /* NULL: the former's */
     bool at_one_point;       /* the groups' states are those of one instant */
     struct span predecessor; /* the text of that file (predecessor.h); empty: the former cluster is left alone */
+    /* Of a name service that the former cluster has created after these states; NULL: none is known. */
+    const struct group_origin *later_names;
     /* As command_bytes_max in revival_memory. */
     uint64_t former_command_bytes_max;
 };

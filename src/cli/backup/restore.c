@@ -1,8 +1,10 @@
 /* lockstep restore: a new cluster from a backup. */
+#include "access/service_group.h"
 #include "cli/backup/backup_time.h"
 #include "cli/backup/new_cluster.h"
 #include "cli/backup/series.h"
 #include "cli/cli.h"
+#include "service/names/names.h"
 
 #define LATEST INT64_MAX
 
@@ -124,6 +126,24 @@ static struct revival *revive(void *context, const struct directory_group *group
     moving_fail("the backup lacks group %s", group->name);
 }
 
+/* Looks for the group of etcd's front among those that were created after the chosen point. */
+static bool find_later_names(const struct backup_reader *reader, const struct chosen *chosen,
+                             const struct directory *directory, struct archive_base *out)
+{
+    if (directory_find(directory, span_string(NAMES_GROUP)) != NULL ||
+        directory->count - directory->shard_count >= DIRECTORY_CREATED_MAX || directory->count >= DIRECTORY_GROUPS_MAX)
+        return false;
+    for (const struct chapter *at = chosen->chapter; at < reader->chapters + reader->chapter_count; at++) {
+        struct archive_record record;
+        for (struct record_cursor cursor = at->begin, next = cursor; chapter_next(at, &next, &record); cursor = next)
+            if (record.kind == ARCHIVE_GROUP && record.group >= directory->next_number &&
+                archive_base_decode(at->source->body(at->source, cursor), out) &&
+                strcmp(out->origin.name, NAMES_GROUP) == 0 && strcmp(out->origin.service->name, NAMES_SERVICE) == 0)
+                return true;
+    }
+    return false;
+}
+
 static int restore(int argc, char **argv)
 {
     struct wish wish = {.cluster.at_one_point = true, .at_ns = LATEST};
@@ -144,8 +164,11 @@ static int restore(int argc, char **argv)
     else if (!find_in_file(&reader, wish.at_ns, &chosen))
         refuse_time(&reader, wish.at_ns, chosen.before_ns);
     moving_say("restoring the state of %s", time_text(chosen.survey.last.time_ns).text);
-    new_cluster_write(&wish.cluster, survey_revive(chosen.chapter, &chosen.survey, 0),
-                      &(struct group_source){.context = &chosen, .state_of = revive});
+    struct revival *first = survey_revive(chosen.chapter, &chosen.survey, 0);
+    struct archive_base names;
+    if (wish.at_ns != LATEST && find_later_names(&reader, &chosen, revival_status(first).directory, &names))
+        wish.cluster.later_names = &names.origin;
+    new_cluster_write(&wish.cluster, first, &(struct group_source){.context = &chosen, .state_of = revive});
     return CLI_OK;
 }
 
