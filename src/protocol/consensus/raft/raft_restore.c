@@ -302,7 +302,9 @@ void raft_start(struct raft *self, const struct event *event, struct effects *ou
 bool raft_undelivered(const void *member, uint64_t *cursor, struct effect_deliver *next)
 {
     const struct raft *self = member;
-    uint64_t term = raft_log_last_term(&self->log);
+    uint64_t term = raft_log_last_term(&self->log), at;
+    if (!joins(self, self->restore_index, self->restore_term, &at))
+        return false; /* a start would drop this log too */
     while (self->log.head + *cursor < self->log.tail) {
         const struct raft_slot *slot = raft_log_at(&self->log, self->log.head + (*cursor)++);
         *next = (struct effect_deliver){.record = slot->position, .time_ns = slot->time_ns, .tag = term};

@@ -111,6 +111,24 @@ static void a_recovery_gets_all_entries_with_the_term_of_the_last(void **state)
     driver_member_free(&restart);
 }
 
+static bool has_undelivered(const struct driver_member *restart)
+{
+    return raft_protocol.undelivered(restart->self, &(uint64_t){0}, &(struct effect_deliver){0});
+}
+
+/* The entries that replaced these were executed and checkpointed before the own disk had them. */
+static void a_recovery_gets_no_entries_that_the_checkpoint_has_superseded(void **state)
+{
+    (void)state;
+    struct driver_member restart;
+    begin(&restart);
+    restore_part(&restart, 94, 81, 44);
+    restore_entry(&restart, 2, 82, 10);
+    restore_entry(&restart, 2, 92, 5); /* reaches across the checkpoint */
+    assert_false(has_undelivered(&restart));
+    driver_member_free(&restart);
+}
+
 static void an_entry_that_does_not_follow_is_damage(void **state)
 {
     (void)state;
@@ -147,6 +165,7 @@ static void a_log_without_its_checkpoint_is_damage(void **state)
                                                .record_size = 24};
         driver_member_step(&restart, &event);
         restore_entry(&restart, 2, 1001, 4);
+        assert_false(has_undelivered(&restart));
         struct event start = {.kind = EVENT_START};
         start.start =
             (struct event_start){.kind = START_RESTARTED, .incarnation = 9, .position = restart.last_position};
@@ -364,6 +383,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(superseded_entries_across_the_base_are_no_damage),
         cmocka_unit_test(a_recovery_gets_all_entries_with_the_term_of_the_last),
+        cmocka_unit_test(a_recovery_gets_no_entries_that_the_checkpoint_has_superseded),
         cmocka_unit_test(an_entry_that_does_not_follow_is_damage),
         cmocka_unit_test(what_lies_behind_a_part_tells_whose_it_is),
         cmocka_unit_test(a_log_without_its_checkpoint_is_damage),
