@@ -111,7 +111,7 @@ struct pbft_slot *pbft_slot(struct pbft *self, uint64_t number)
     self->top = number > self->top ? number : self->top;
     struct pbft_saying *says = slot->says;
     memset(says, 0, self->member_count * sizeof *says);
-    *slot = (struct pbft_slot){.number = number, .says = says, .learned = slot->learned};
+    *slot = (struct pbft_slot){.number = number, .says = says};
     return slot;
 }
 
@@ -299,6 +299,7 @@ static size_t heap_bytes(const struct group_spec *spec)
 {
     size_t members = spec->member_count, window = 2 * (size_t)pbft_interval(spec), change = pbft_change_max(spec);
     size_t bytes = sizeof(struct pbft) + window * (sizeof(struct pbft_slot) + members * sizeof(struct pbft_saying));
+    bytes += PBFT_LOGGED_WINDOWS * window * sizeof(struct pbft_say);
     bytes += rooms(spec) * known_each(spec) * sizeof(struct pbft_known);
     bytes += (members + clients_max(spec)) * sizeof(struct pbft_client) + part_max(spec);
     bytes += (2 * rooms(spec) + bucket_count(spec)) * sizeof(uint32_t) + PBFT_LOOKS_MAX * sizeof(struct pbft_look);
@@ -382,6 +383,7 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     make_peers(self, heap);
     self->slots = reserve(heap, self->window * sizeof *self->slots);
     self->sayings = reserve(heap, self->window * self->member_count * sizeof *self->sayings);
+    self->logged.says = reserve(heap, PBFT_LOGGED_WINDOWS * self->window * sizeof *self->logged.says);
     self->known_each = (uint32_t)known_each(spec);
     self->known = reserve(heap, rooms(spec) * self->known_each * sizeof *self->known);
     self->known_free = take(heap, rooms(spec) * sizeof *self->known_free);

@@ -288,7 +288,7 @@ void pbft_on_vote(struct pbft *self, const struct event *event, struct effects *
  * would stop at the first number that the member has learned from others. */
 static void store_learned(struct pbft *self, const struct pbft_slot *slot, struct effects *out)
 {
-    const struct pbft_say *vote = pbft_last_vote(slot);
+    const struct pbft_say *vote = slot->prepared.view >= slot->accepted.view ? &slot->prepared : &slot->accepted;
     if (vote->view != 0 && pbft_value_equal(&vote->value, &slot->committed_value))
         return;
     if ((out->level == 0 || out->level >= LEVEL_SHARDS) && !pbft_disk_full(self))

@@ -103,11 +103,22 @@ static uint64_t number_of_request(uint32_t node, uint64_t position)
     return bundle.first_number;
 }
 
+/* What `lockstep recover` gets from the checkpoint and the log of member 4. */
+static void assert_4_can_recover(uint64_t requests)
+{
+    struct effect_deliver next = {0};
+    uint64_t cursor = 0;
+    driver->lose = lose_all;
+    restart(4);
+    uint64_t count = chain_of(4).count;
+    while (pbft_protocol.undelivered(pbft_of(4), &cursor, &next))
+        assert_int_equal(number_of_request(4, next.record), ++count);
+    assert_int_equal(count, requests);
+}
+
 /* `lockstep recover` reads the log of a single member, so nobody can tell it again what it had no vote on. */
 static void the_log_has_the_order_of_what_others_told(void **state)
 {
-    struct effect_deliver next = {0};
-    uint64_t cursor = 0, count = 0;
     (void)state;
     begin_ablated(3, 0);
     driver->lose = lose_4;
@@ -119,10 +130,34 @@ static void the_log_has_the_order_of_what_others_told(void **state)
     driver->lose = lose_all;
     restart(4);
     driver_advance(driver, SOON_NS);
-    restart(4); /* behind the record of the state that the first start wrote */
-    while (pbft_protocol.undelivered(pbft_of(4), &cursor, &next))
-        assert_int_equal(number_of_request(4, next.record), ++count);
-    assert_int_equal(count, NUMBERS + 1);
+    assert_4_can_recover(NUMBERS + 1); /* behind the record of the state that the first start wrote */
+}
+
+/* By hand, a checkpoint stays unfinished. */
+static void hold_checkpoint_of_4(struct driver *of, struct driver_member *member, const struct effect *effect)
+{
+    of->by_hand = member->spec.self == 4 && effect->kind == EFFECT_CHECKPOINT;
+}
+
+static void end_hold(struct driver *of, struct driver_member *member, const struct event *event)
+{
+    (void)member, (void)event;
+    of->by_hand = false;
+}
+
+/* The checkpoints of the three others move the mark, while member 4 is still writing its own. */
+static void the_log_has_the_order_below_the_low_water_mark(void **state)
+{
+    (void)state;
+    begin_short(0);
+    execute(2, 1, 10);
+    driver->watch = hold_checkpoint_of_4;
+    driver->stepped = end_hold;
+    execute(2, 11, 13);
+    assert_all_have(23);
+    assert_int_equal(driver_member(driver, 4)->checkpoint_index, 8);
+    assert_int_equal(pbft_stable(pbft_of(4)), 16);
+    assert_4_can_recover(23);
 }
 
 /* None of them blames the primary, so none is more patient afterwards, or in another view. */
@@ -206,6 +241,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_primary_that_is_restarted_is_followed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_was_cut_off_takes_part_again, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_log_has_the_order_of_what_others_told, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_log_has_the_order_below_the_low_water_mark, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_hears_nobody_waits, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_liar_is_shown_each_number_once_in_a_while, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_liar_is_given_a_request_once_in_a_while, set_up, tear_down),

@@ -43,11 +43,13 @@ enum {
     PBFT_HAVE_MAX = 64,      /* digests in one HAVE */
     PBFT_HAS_MAX = 128,      /* the latest of each member that are remembered */
     PBFT_LOOKS_MAX = 256,    /* bundles of looks that wait at once */
+    PBFT_LOGGED_WINDOWS = 2, /* the window may end 3K behind a checkpoint while the next one is being written */
     PBFT_REGULAR_CLAIMS = 4, /* CHECKPOINTs of a member that are remembered: of those at multiples of K, */
     PBFT_CHECKPOINT_CLAIMS = PBFT_REGULAR_CLAIMS + 2, /* and with its last two extra ones, whose files it keeps */
 };
 
 #define PBFT_AWAITS_NUMBER (UINT64_C(1) << 63) /* in `awaited`: a number rather than a request */
+#define PBFT_VIEW_LEARNED UINT64_MAX           /* of a LEARNED record: it is committed, so it outranks every vote */
 
 /* A vote of one member at one number: its latest. View 0: none. */
 struct pbft_say {
@@ -61,10 +63,12 @@ struct pbft_saying {
     struct pbft_value told_value;
 };
 
-/* A LEARNED record that a restart has found. It promises nothing, so only pbft_undelivered reads it. */
-struct pbft_learned {
-    uint64_t number;
-    struct pbft_value value;
+/* The order that a restart has found in the log behind its checkpoint, for `lockstep recover`. It promises nothing.
+ * Unlike the slots it includes numbers below the low water mark, which may have passed that checkpoint. */
+struct pbft_logged {
+    uint64_t before;       /* the number of the checkpoint */
+    uint64_t count;        /* PBFT_LOGGED_WINDOWS windows at most */
+    struct pbft_say *says; /* of the numbers after `before`: the vote of the latest view, or PBFT_VIEW_LEARNED */
 };
 
 /* A sequence number inside the window. */
@@ -83,7 +87,6 @@ struct pbft_slot {
     uint32_t accept_count;
     struct pbft_say accepts[PBFT_ACCEPTS_MAX]; /* members of Q, oldest first */
     struct pbft_saying *says;                  /* by place */
-    struct pbft_learned learned;               /* stays when a record of the state empties the slot */
 };
 
 /* A request that somebody sent and that is not forgotten. */
@@ -303,6 +306,7 @@ struct pbft {
     struct pbft_look *looks;
     uint32_t look_count;
 
+    struct pbft_logged logged;
     struct pbft_shadow shadow;
     const char *broken; /* an invariant that a step saw broken: check() tells it */
 };
@@ -329,11 +333,6 @@ static inline bool pbft_leads(const struct pbft *self)
 static inline bool pbft_value_null(const struct pbft_value *value)
 {
     return (value->digest[0] | value->digest[1] | value->digest[2] | value->digest[3]) == 0;
-}
-/* The own vote of the latest view. View 0: there is none. */
-static inline const struct pbft_say *pbft_last_vote(const struct pbft_slot *slot)
-{
-    return slot->prepared.view >= slot->accepted.view ? &slot->prepared : &slot->accepted;
 }
 static inline bool pbft_disk_full(const struct pbft *self)
 {

@@ -4,17 +4,29 @@
 #include "base/hash.h"
 #include "protocol/consensus/pbft/pbft_internal.h"
 
+static void note_logged(struct pbft *self, uint64_t number, const struct pbft_say *say)
+{
+    struct pbft_logged *logged = &self->logged;
+    if (number <= logged->before || number - logged->before > PBFT_LOGGED_WINDOWS * self->window)
+        return;
+    while (logged->count < number - logged->before)
+        logged->says[logged->count++] = (struct pbft_say){0};
+    struct pbft_say *noted = &logged->says[number - logged->before - 1];
+    if (say->view >= noted->view)
+        *noted = *say;
+}
+
 static void restore_vote(struct pbft *self, const struct event_restore *restore)
 {
     const struct pbft_vote *vote = restore->body;
-    const struct pbft_say say = {vote->view,
+    bool learned = restore->type == PBFT_RECORD_LEARNED;
+    const struct pbft_say say = {learned ? PBFT_VIEW_LEARNED : vote->view,
                                  {{vote->digest0, vote->digest1, vote->digest2, vote->digest3}, vote->time}};
-    struct pbft_slot *slot = pbft_slot(self, vote->number);
+    note_logged(self, vote->number, &say);
+    struct pbft_slot *slot = learned ? NULL : pbft_slot(self, vote->number);
     if (slot == NULL)
         return;
-    if (restore->type == PBFT_RECORD_LEARNED) {
-        slot->learned = (struct pbft_learned){vote->number, say.value};
-    } else if (restore->type == PBFT_RECORD_ACCEPTED) {
+    if (restore->type == PBFT_RECORD_ACCEPTED) {
         slot->offer = slot->accepted = say;
         slot->accepted_position = restore->position;
         pbft_slot_accept_note(slot, say.view, &say.value);
@@ -34,6 +46,7 @@ static void restore_entries(struct pbft *self, const struct pbft_change *change,
         if (entry.view >= slot->accepted.view) {
             slot->offer = slot->accepted = (struct pbft_say){entry.view, entry.value};
             slot->accepted_position = position;
+            note_logged(self, entry.number, &slot->accepted);
         }
     }
     for (uint32_t i = 0; i < change->prepared_count; i++) {
@@ -42,6 +55,7 @@ static void restore_entries(struct pbft *self, const struct pbft_change *change,
         slot->prepared = (struct pbft_say){entry.view, entry.value};
         self->prepared_top = slot->number > self->prepared_top ? slot->number : self->prepared_top;
         slot->prepared_position = position;
+        note_logged(self, entry.number, &slot->prepared);
     }
 }
 
@@ -90,6 +104,7 @@ void pbft_restore(struct pbft *self, const struct event *event)
             self->part_lost = true;
         else
             self->adopt_mark = (struct pbft_mark){self->executed, restore->index, restore->seal};
+        self->logged.before = self->executed;
         return;
     case RESTORE_GAP:
         self->forgot = true; /* promises may be lost, unless a record of the state follows */
@@ -156,22 +171,13 @@ void pbft_start(struct pbft *self, const struct event *event, struct effects *ou
         pbft_status_due(self, out);
 }
 
-/* What the log has at this number. A value that was learned is committed, so it outranks the votes of every view. */
-static struct pbft_say logged_at(const struct pbft *self, uint64_t number)
-{
-    const struct pbft_slot *place = &self->slots[number % self->window], *slot = pbft_slot_known(self, number);
-    if (place < self->slots + self->slots_made && place->learned.number == number)
-        return (struct pbft_say){UINT64_MAX, place->learned.value};
-    return slot != NULL ? *pbft_last_vote(slot) : (struct pbft_say){0};
-}
-
 bool pbft_undelivered(const void *member, uint64_t *cursor, struct effect_deliver *next)
 {
     const struct pbft *self = member;
     int64_t time_ns = *cursor == 0 ? self->time_ns : next->time_ns;
-    const struct pbft_say say = logged_at(self, self->executed + ++*cursor);
-    if (say.view == 0)
+    if (*cursor >= self->logged.count || self->logged.says[*cursor].view == 0)
         return false;
+    const struct pbft_say say = self->logged.says[(*cursor)++];
     const struct pbft_known *known = pbft_value_null(&say.value) ? NULL : pbft_known_find(self, say.value.digest);
     next->record = known != NULL ? known->position : 0;
     next->tag = say.view;
