@@ -6,9 +6,9 @@
  * Left out, and why. Times: the explorer lets at least an election timeout pass between two events of a member, so a
  * STATUS is always answered, and every timer that runs out is due; the agreed time follows from the wall clock, which
  * stands still there. How often views were changed: it lengthens patience, which is time. Wishes to cut the log, which
- * the explorer never has. Scratch. Nonces, which nobody draws without an amnesia. Where an empty place for a request is
- * looked for first. Ordinals of arrival: the requests are written in their order. Incarnations of sessions: digests
- * tell them apart. */
+ * the explorer never has. The order that a restart found, which only keeps requests from being dropped. Scratch.
+ * Nonces, which nobody draws without an amnesia. Where an empty place for a request is looked for first. Ordinals of
+ * arrival: the requests are written in their order. Incarnations of sessions: digests tell them apart. */
 #include "protocol/consensus/pbft/pbft_internal.h"
 
 static void canon_digest(struct canon *out, const uint64_t digest[4])

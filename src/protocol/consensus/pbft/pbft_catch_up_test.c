@@ -160,6 +160,26 @@ static void the_log_has_the_order_below_the_low_water_mark(void **state)
     assert_4_can_recover(23);
 }
 
+/* After its restart nobody tells it again that those requests were committed, so it has not executed them. */
+static void a_cut_after_a_restart_keeps_what_others_had_told(void **state)
+{
+    (void)state;
+    begin_short(0);
+    const struct driver_member *member = driver_member(driver, 4);
+    execute(2, 1, 8);
+    driver->lose = lose_4;
+    execute(2, 9, 5);
+    driver->lose = NULL;
+    driver_advance(driver, 2 * NS_PER_S);
+    assert_all_have(13);
+    assert_4_can_recover(13);
+    driver_advance(driver, NS_PER_S);
+    const struct event_stored stored = {.position = member->stored, .room_bytes = 1 << 20, .cut = member->stored + 1};
+    driver_step(driver, 4, (struct event){.kind = EVENT_STORED, .stored = stored});
+    driver_advance(driver, SOON_NS);
+    assert_4_can_recover(13);
+}
+
 /* None of them blames the primary, so none is more patient afterwards, or in another view. */
 static void who_hears_nobody_waits(void **state)
 {
@@ -242,6 +262,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(who_was_cut_off_takes_part_again, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_log_has_the_order_of_what_others_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_log_has_the_order_below_the_low_water_mark, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_cut_after_a_restart_keeps_what_others_had_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_hears_nobody_waits, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_liar_is_shown_each_number_once_in_a_while, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_liar_is_given_a_request_once_in_a_while, set_up, tear_down),

@@ -144,6 +144,11 @@ static void mark_referenced(const struct pbft *self, uint64_t after)
         for (uint32_t i = 0; i < slot->accept_count; i++)
             refer(self, &slot->accepts[i].value);
     }
+    /* What an earlier start has executed without a vote is in no slot until others tell of it again. */
+    const struct pbft_logged *logged = &self->logged;
+    for (uint64_t i = after > logged->before ? after - logged->before : 0; i < logged->count; i++)
+        if (logged->says[i].view == PBFT_VIEW_LEARNED)
+            refer(self, &logged->says[i].value);
 }
 
 /* The oldest of a room that nothing refers to goes. */
