@@ -42,13 +42,6 @@ void pbft_send_commit(struct pbft *self, const struct pbft_slot *slot, uint32_t 
     pbft_send(self, to, PBFT_COMMIT, &vote, out)->after = pbft_after(self, slot->prepared_position);
 }
 
-/* The request is here, and an adoption that is under way will not take it away. */
-static bool is_kept(const struct pbft *self, const struct pbft_value *value)
-{
-    const struct pbft_known *known = pbft_known_find(self, value->digest);
-    return known != NULL && (!self->adopt_pending || known->position >= self->adopt_keep);
-}
-
 /* The number of backups that have sent a PREPARE for this value in the current view. */
 static uint32_t prepares_for(const struct pbft *self, const struct pbft_slot *slot, const struct pbft_value *value)
 {
@@ -81,7 +74,8 @@ static void accept(struct pbft *self, struct pbft_slot *slot, struct effects *ou
     if (!offer_is_safe(self, slot))
         return;
     bool executed = slot->offer_vouched && slot->number <= self->executed;
-    if (!executed && !pbft_value_null(&slot->offer.value) && !is_kept(self, &slot->offer.value))
+    const struct pbft_value *value = &slot->offer.value;
+    if (!executed && !pbft_value_null(value) && !pbft_is_kept(self, pbft_known_find(self, value->digest)))
         return;
     slot->accepted = slot->offer;
     pbft_slot_accept_note(slot, slot->accepted.view, &slot->accepted.value);

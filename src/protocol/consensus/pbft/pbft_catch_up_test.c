@@ -180,6 +180,21 @@ static void a_cut_after_a_restart_keeps_what_others_had_told(void **state)
     assert_4_can_recover(13);
 }
 
+/* It would not accept the number itself, so after a restart it could give that number to another request. */
+static void a_primary_orders_no_request_that_its_adoption_drops(void **state)
+{
+    (void)state;
+    begin_ablated(5, 0);
+    execute(2, 1, 1);
+    pbft_of(1)->adopt_pending = true;
+    pbft_of(1)->adopt_keep = UINT64_MAX;
+    execute(2, 2, 1);
+    assert_int_equal(pbft_top(pbft_of(2)), 1);
+    pbft_of(1)->adopt_pending = false; /* as if it had failed */
+    driver_advance(driver, SOON_NS);
+    assert_all_have(2);
+}
+
 /* None of them blames the primary, so none is more patient afterwards, or in another view. */
 static void who_hears_nobody_waits(void **state)
 {
@@ -263,6 +278,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_log_has_the_order_of_what_others_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_log_has_the_order_below_the_low_water_mark, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_cut_after_a_restart_keeps_what_others_had_told, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_primary_orders_no_request_that_its_adoption_drops, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_hears_nobody_waits, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_liar_is_shown_each_number_once_in_a_while, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_liar_is_given_a_request_once_in_a_while, set_up, tear_down),

@@ -334,6 +334,11 @@ static inline bool pbft_value_null(const struct pbft_value *value)
 {
     return (value->digest[0] | value->digest[1] | value->digest[2] | value->digest[3]) == 0;
 }
+/* The request is here, and an adoption that is under way will not take it away. */
+static inline bool pbft_is_kept(const struct pbft *self, const struct pbft_known *known)
+{
+    return known != NULL && (!self->adopt_pending || known->position >= self->adopt_keep);
+}
 static inline bool pbft_disk_full(const struct pbft *self)
 {
     return self->room_bytes == 0;

@@ -37,8 +37,8 @@ void pbft_propose(struct pbft *self, const struct event *event, struct effects *
     for (uint32_t i = 0; i < PBFT_PROPOSALS_MAX; i++) {
         bool room = self->next <= self->stable.number + self->window;
         struct pbft_known *known = room ? next_request(self) : NULL;
-        if (known == NULL)
-            return;
+        if (!pbft_is_kept(self, known))
+            return; /* the primary must be able to accept its own offer, or no record would say that it made it */
         known->proposed = self->view;
         struct pbft_value value = {.time = event->wall_ns > self->time_ns ? event->wall_ns : self->time_ns};
         memcpy(value.digest, known->digest, sizeof value.digest);

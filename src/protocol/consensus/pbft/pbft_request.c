@@ -207,7 +207,8 @@ void pbft_on_body(struct pbft *self, const struct event *event, struct effects *
         return;
     }
     bool good = pbft_relay_vouched(self, digest);
-    uint64_t next = self->executed - self->stable.number; /* what is executed next is asked for first */
+    /* What is executed next is asked for first. */
+    uint64_t next = self->executed > self->stable.number ? self->executed - self->stable.number : 0;
     for (uint64_t i = 0; i < self->window && !good; i++) {
         const struct pbft_slot *slot = pbft_slot_known(self, self->stable.number + 1 + (next + i) % self->window);
         good = slot != NULL && wanted(self, slot, digest);
