@@ -32,8 +32,9 @@
  * by an invalid header's length. An item of an older life of the node than one before it is invalid too: a write that a
  * crash tears may leave, behind its own beginning, the end of what an earlier life wrote to that block and lost. (Its
  * beginning was torn then, so that nothing of the block was found and cleared.) So is a record whose last few bytes are
- * the first of a mark: it was cut there. Sequences tell whether anything is missing: each valid item names the one that
- * comes next. At a hole [a, b):
+ * the first of a mark: it was cut there. And so is a record whose sequence a later life has used again, in the next
+ * block or segment: that life could not read it. Sequences tell whether anything is missing: each valid item names the
+ * one that comes next. At a hole [a, b):
  *   - sequences in ranges that heads list as released (wal_segment.c) are not missing;
  *   - it is damage if any valid item from the hole on has synced > a: a later write says that the record was durable;
  *     or if the caller knows that it was (wal_options.durable_end); or if a block at the hole cannot be read: crashes

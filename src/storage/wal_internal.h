@@ -309,6 +309,8 @@ struct wal_next {
 bool wal_view_spoilt(const struct wal_view *view, uint64_t offset, const struct wal_next *next);
 /* True when the header of that item stands at the offset, whatever has become of its body. */
 bool wal_view_begins(const struct wal_view *view, uint64_t offset, const struct wal_next *next);
+/* True when a later life has begun to write in the block behind that record, with its sequence or a lower one. */
+bool wal_view_replaces(const struct wal_view *view, const struct wal_item *record);
 /* Bytes that a record cut at the offset claims, as far as they lie in the view; 0 when nothing looks like one. */
 uint64_t wal_view_torn_size(const struct wal_view *view, uint64_t offset);
 

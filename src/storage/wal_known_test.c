@@ -391,6 +391,49 @@ static void test_a_mark_does_not_complete_a_cut_record(void **state)
     }
 }
 
+/* The second life writes behind the record that it could not read: in the same segment, or in the next one. */
+static void test_a_record_that_was_cut_stays_so_when_it_can_be_read_again(void **state)
+{
+    static const uint8_t body[3 * DISK_ALIGNMENT];
+    static const size_t sizes[] = {200, sizeof body};
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(teardown(state), 0);
+        assert_int_equal(setup(state), 0);
+        assert_int_equal(log_open(), OK);
+        write_records_of(OTHER, 1); /* keeps the first segment */
+        write_records(1);
+        block_of_first(2)[2 * HEADER_SIZE] ^= 1;
+        assert_int_equal(log_open(), OK);
+        assert_true(wal_is_torn(wal));
+        write_body(body, sizes[i]);
+        block_of_first(2)[2 * HEADER_SIZE] ^= 1;
+        options.same_boot = true;
+        assert_only_record_has(sizes[i]);
+        assert_false(wal_is_torn(wal));
+    }
+}
+
+/* A file that comes back from before a cut, as from one side of a mirror, says nothing about what was written since. */
+static void test_a_segment_of_an_older_life_replaces_nothing(void **state)
+{
+    (void)state;
+    static const uint8_t body[3 * DISK_ALIGNMENT];
+    uint64_t position;
+    assert_int_equal(log_open(), OK);
+    write_records(2);
+    write_body(body, sizeof body);
+    memset(block_of_first(2), 0, DISK_ALIGNMENT);
+    struct disk_request request = {.op = DISK_RENAME, .name = "log-0000000002", .name_to = "away"};
+    assert_int_equal(disk.door.now(&disk.door, &request), OK);
+    assert_int_equal(log_open(), OK);
+    assert_int_equal(wal_append(wal, GROUP, 0, 1, span_of(NULL, 0), span_of(NULL, 0), &position), OK);
+    write_records(1);
+    request = (struct disk_request){.op = DISK_RENAME, .name = "away", .name_to = "log-0000000002"};
+    assert_int_equal(disk.door.now(&disk.door, &request), OK);
+    assert_int_equal(log_open(), OK);
+    assert_int_equal(wal_record_size(wal, GROUP, 3), 100);
+}
+
 /* On a full disk no further segment would ever be begun. */
 static void test_a_segment_whose_head_was_not_written_lets_older_ones_go(void **state)
 {
@@ -462,6 +505,8 @@ int main(void)
         TEST(test_a_last_record_of_several_blocks_is_not_dropped_silently),
         TEST(test_clearing_does_not_complete_a_cut_record),
         TEST(test_a_mark_does_not_complete_a_cut_record),
+        TEST(test_a_record_that_was_cut_stays_so_when_it_can_be_read_again),
+        TEST(test_a_segment_of_an_older_life_replaces_nothing),
         TEST(test_a_segment_whose_head_was_not_written_lets_older_ones_go),
         TEST(test_refusing_changes_nothing),
     };

@@ -313,13 +313,39 @@ static int item_take(struct wal_recovery *r, const struct wal_item *item)
 
 /* ---- walking ---- */
 
-/* True when a younger segment begins with what comes next: nothing more is in this one. */
-static bool continues_later(const struct wal_recovery *r)
+/* The next younger segment that has a head; NULL: there is none. */
+static const struct wal_file *file_following(const struct wal_recovery *r)
 {
     for (size_t i = r->place + 1; i < r->files->count; i++)
         if (r->files->list[i].head == WAL_FILE_OWN)
-            return r->files->list[i].first_sequence == r->expected;
-    return false;
+            return &r->files->list[i];
+    return NULL;
+}
+
+/* The life that made the first write to that file; 0: its mark cannot be read. */
+static int life_beginning(struct wal_recovery *r, const struct wal_file *file, uint64_t *out)
+{
+    struct wal_file beginning = *file;
+    struct wal_load load;
+    struct wal_item mark;
+    beginning.size = min_u64(file->size, (uint64_t)2 * WAL_BLOCK_SIZE);
+    int result = wal_load_file(r->wal, &beginning, &load);
+    *out = result == OK && wal_item_at(&load.view, WAL_BLOCK_SIZE, &mark) ? mark.header.incarnation : 0;
+    wal_load_free(r->wal, &load);
+    return result;
+}
+
+/* A record that an opening could not read may be readable now. The life that began then has given its sequence to
+ * another record, in the next block or in the following segment. */
+static int replacement_find(struct wal_recovery *r, const struct wal_file *following, const struct wal_item *record,
+                            bool *replaced)
+{
+    uint64_t life = 0;
+    int result = OK;
+    if (following != NULL && following->first_sequence <= record->header.sequence)
+        result = life_beginning(r, following, &life);
+    *replaced = life > record->header.incarnation || wal_view_replaces(&r->load.view, record);
+    return result;
 }
 
 /* What was written in a life before that of what precedes it: the rest of a block that an older life's write was to
@@ -343,6 +369,7 @@ static void look_at_end(struct wal_recovery *r, const struct wal_view *view, uin
 static int file_walk(struct wal_recovery *r)
 {
     struct wal_file *file = &r->files->list[r->place];
+    const struct wal_file *following = file_following(r);
     const struct wal_view *view = &r->load.view;
     struct wal_item item;
     int result = OK;
@@ -356,15 +383,19 @@ static int file_walk(struct wal_recovery *r)
         r->stalled = false; /* the log may go on at the beginning of the file after its end: look there too */
     uint64_t offset = WAL_BLOCK_SIZE;
     while (result == OK && !r->cut && offset < view->size) {
-        bool valid = wal_item_at(view, offset, &item);
+        bool valid = wal_item_at(view, offset, &item), replaced = false;
         file->remnants = file->remnants || valid;
-        if (valid && !of_an_older_life(r, &item)) {
+        if (valid && item.record)
+            result = replacement_find(r, following, &item, &replaced);
+        if (result != OK)
+            break;
+        if (valid && !replaced && !of_an_older_life(r, &item)) {
             result = item_take(r, &item);
             offset = item.end;
             continue;
         }
-        if (r->expected != 0 && continues_later(r))
-            break;
+        if (following != NULL && following->first_sequence == r->expected)
+            break; /* it begins with what comes next: nothing more is in this one */
         if (!r->stalled)
             look_at_end(r, view, offset);
         r->stalled = true;

@@ -116,6 +116,18 @@ bool wal_view_begins(const struct wal_view *view, uint64_t offset, const struct 
     return has_next(view, offset, next, &item);
 }
 
+bool wal_view_replaces(const struct wal_view *view, const struct wal_item *record)
+{
+    struct wal_item item;
+    uint64_t at = record->end, block = wal_round_up(at, WAL_BLOCK_SIZE);
+    if (!header_plausible(view, block, &item) || item.header.incarnation <= record->header.incarnation ||
+        item.header.sequence > record->header.sequence || item.record || !is_whole(view, block, &item))
+        return false;
+    while (at < block && wal_item_at(view, at, &item))
+        at = item.end;
+    return at <= block; /* else that mark is a part of some client's value */
+}
+
 uint64_t wal_view_torn_size(const struct wal_view *view, uint64_t offset)
 {
     struct wal_item item;
