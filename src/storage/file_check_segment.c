@@ -69,10 +69,26 @@ bool wal_spare_head_misleads(const uint8_t block[DISK_ALIGNMENT])
 
 /* ---- records ---- */
 
+/* A record that an opening has cut may be whole now. The mark behind it then names a sequence that was counted. */
+static bool take_step_back(struct file_check *check, const uint8_t *block)
+{
+    struct header mark;
+    header_decode(block, &mark);
+    if (mark.magic != HEADER_MAGIC || mark.kind != HEADER_NODE || mark.sequence >= check->segment.sequence ||
+        mark.crc != header_crc(check->seed, block, span_of(NULL, 0), span_of(NULL, 0)))
+        return false;
+    check->segment.sequence = mark.sequence;
+    return true;
+}
+
 static void take_header(struct file_check *check, const uint8_t *bytes)
 {
     struct header header;
-    uint64_t at = check->segment.at;
+    uint64_t at = check->segment.at, within = at % WAL_BLOCK_SIZE;
+    if (within <= 8 && take_step_back(check, bytes - within)) { /* the record's last bytes may be the mark's first */
+        check->segment.at = at - within + HEADER_SIZE;
+        return;
+    }
     header_decode(bytes, &header);
     if (header.magic != HEADER_MAGIC || header.sequence != check->segment.sequence ||
         wal_record_span(header.length) > check->end - at) {

@@ -11,6 +11,7 @@
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "testing/disk_testing.h"
+#include "storage/file_check.h"
 #include "storage/wal.h"
 
 enum { GROUP = 3, OTHER = 4, SEGMENT = 5 * DISK_ALIGNMENT };
@@ -413,6 +414,38 @@ static void test_a_record_that_was_cut_stays_so_when_it_can_be_read_again(void *
     }
 }
 
+static int check_first(void)
+{
+    struct file_check check;
+    int result = OK;
+    for (file_check_segment(&check, wal, 1); result == OK && check.size > 0;)
+        result = file_check_take(&check, block_of_first(0) + check.offset);
+    return result;
+}
+
+/* The scrubber has to count the second life's records, not the one that they replace. */
+static void test_a_record_that_was_cut_is_no_damage_to_the_scrubber(void **state)
+{
+    static uint8_t body[DISK_ALIGNMENT - 2 * HEADER_SIZE + 1];
+    static const size_t sizes[] = {100, sizeof body, sizeof body}; /* the last is completed by the mark */
+    uint64_t position;
+    for (size_t i = 0; i < 3; i++) {
+        assert_int_equal(teardown(state), 0);
+        assert_int_equal(setup(state), 0);
+        assert_int_equal(log_open(), OK);
+        write_body(body, sizes[i]);
+        block_of_first(1)[2 * HEADER_SIZE] ^= 1;
+        assert_int_equal(log_open(), OK);
+        assert_int_equal(wal_append(wal, GROUP, 0, 1, span_of(NULL, 0), span_of(NULL, 0), &position), OK);
+        write_records(2);
+        block_of_first(1)[2 * HEADER_SIZE] ^= 1;
+        body[sizeof body - 1] = *block_of_first(2);
+        assert_int_equal(check_first(), OK);
+        block_of_first(2)[3 * HEADER_SIZE] ^= 1;
+        assert_int_equal(check_first(), ERROR_CORRUPT);
+    }
+}
+
 /* A file that comes back from before a cut, as from one side of a mirror, says nothing about what was written since. */
 static void test_a_segment_of_an_older_life_replaces_nothing(void **state)
 {
@@ -506,6 +539,7 @@ int main(void)
         TEST(test_clearing_does_not_complete_a_cut_record),
         TEST(test_a_mark_does_not_complete_a_cut_record),
         TEST(test_a_record_that_was_cut_stays_so_when_it_can_be_read_again),
+        TEST(test_a_record_that_was_cut_is_no_damage_to_the_scrubber),
         TEST(test_a_segment_of_an_older_life_replaces_nothing),
         TEST(test_a_segment_whose_head_was_not_written_lets_older_ones_go),
         TEST(test_refusing_changes_nothing),
