@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "storage/checkpoint_internal.h"
+#include "storage/identity.h"
 #include "storage/mirror/mirror_internal.h"
 #include "storage/note.h"
 #include "storage/wal_internal.h"
@@ -203,6 +204,18 @@ static void merge_items(const struct mirror_extent *extent, const struct wal_vie
     }
 }
 
+/* Records may outlast their segment's head. What their checksums depend on is in the identity too. */
+static bool head_from_identity(const struct mirror *mirror, struct wal_head *out)
+{
+    struct identity identity;
+    for (unsigned side = 0; side < MIRROR_SIDES; side++)
+        if (mirror_is_current(mirror, side) && identity_read(mirror->sides[side].disk, mirror->heap, &identity) == OK) {
+            *out = (struct wal_head){.cluster = identity.tag, .node = identity.node};
+            return true;
+        }
+    return false;
+}
+
 /* Bytes outside valid items mean nothing, so the first side's are as good as any. */
 static bool merge_log(const struct mirror_extent *extent, uint8_t *merged)
 {
@@ -216,11 +229,9 @@ static bool merge_log(const struct mirror_extent *extent, uint8_t *merged)
         worth[side] = result == ERROR_NOT_FOUND ? 1 : result != OK ? 0 : heads[side].number != number ? 2 : 3;
     }
     unsigned best = worth[1] > worth[0];
-    if (worth[best] == 0)
+    if (worth[best] == 0 || (worth[best] == 1 && !head_from_identity(extent->mirror, &heads[best])))
         return false;
     memcpy(merged, extent->copies[best], WAL_BLOCK_SIZE);
-    if (worth[best] == 1)
-        return true; /* no write to this file was ever complete */
     const struct wal_head *head = &heads[best];
     uint32_t seed = wal_seed(&(struct wal_options){.cluster = head->cluster, .node = head->node}, number);
     const struct wal_view views[MIRROR_SIDES] = {{extent->copies[0], extent->size, seed, head->node, NULL},

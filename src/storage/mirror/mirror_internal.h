@@ -127,6 +127,7 @@ bool mirror_is_unfinished(const char *name);
 
 /* A part of a file that its checksums judge as a whole, as both sides have it. */
 struct mirror_extent {
+    const struct mirror *mirror;
     const char *name;
     uint64_t offset, size;
     const uint8_t *copies[MIRROR_SIDES];

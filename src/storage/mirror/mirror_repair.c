@@ -136,7 +136,7 @@ static int range_repair(struct mirror *mirror, const struct mirror_file *file, u
     if (result == OK && (offset > file_size || size > file_size - offset))
         return ERROR_INVALID;
     while (result == OK && size > 0) {
-        struct repair repair = {.mirror = mirror, .file = file, .extent.name = file->name};
+        struct repair repair = {.mirror = mirror, .file = file, .extent = {.mirror = mirror, .name = file->name}};
         mirror_extent_at(&repair.extent, offset, file_size);
         size_t whole = (size_t)repair.extent.size;
         void *block;

@@ -309,6 +309,30 @@ static void a_segment_whose_head_was_not_written_is_repaired(void **state)
     }
 }
 
+/* The first side has lost the whole write, or it has decayed there. The second has only lost the head. */
+static void records_without_a_head_are_taken_from_the_second_side(void **state)
+{
+    static const uint8_t body[8 * DISK_ALIGNMENT];
+    for (uint8_t corrupt = 0; corrupt < 2; corrupt++) {
+        uint64_t position;
+        uint32_t count = 0;
+        assert_int_equal(tear_down(state), 0);
+        assert_int_equal(set_up(state), 0);
+        struct wal *wal = open_log(1, &count);
+        assert_int_equal(identity_write(mirror_door(mirror), heap, &(struct identity){.node = 1, .tag = 7}), OK);
+        for (int i = 0; i < 2; i++) {
+            assert_int_equal(wal_append(wal, 0, 0, 0, span_of(body, sizeof body), span_of(NULL, 0), &position), OK);
+            assert_int_equal(wal_write(wal), 1);
+        }
+        wal_close(wal);
+        mirror_close(mirror, true);
+        memset(disk_testing_file(&disks[0], "log-0000000002")->seen, 0, 2 * DISK_ALIGNMENT);
+        memset(disk_testing_file(&disks[1], "log-0000000002")->seen, corrupt, DISK_ALIGNMENT);
+        (void)open_log(2, &count);
+        assert_int_equal(count, 2);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -323,6 +347,7 @@ int main(void)
         TEST(a_side_is_not_filled_from_one_that_cannot_be_read),
         TEST(a_record_that_has_decayed_on_both_sides_is_put_together),
         TEST(a_segment_whose_head_was_not_written_is_repaired),
+        TEST(records_without_a_head_are_taken_from_the_second_side),
         TEST(a_file_that_one_side_has_and_cannot_read_costs_that_side),
         TEST(a_copy_is_not_overwritten_by_one_that_is_damaged_too),
         TEST(a_removed_file_is_not_found_whichever_side_fails),
