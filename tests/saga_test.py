@@ -18,6 +18,7 @@ import threading
 from pathlib import Path
 
 from support.cluster import Cluster
+from support.ports import free_ports
 from support.program import PROGRAM
 from support.resp import Client, encoded, read_reply, talk
 from support.waiting import until
@@ -393,6 +394,23 @@ def full_disk(_):
         assert sagas.settle()[0] == FINISHED and refused
 
 
+def through_gateway(client, cluster):
+    """A gateway's clients cannot block, so an idle worker has to wait by itself."""
+    assert client("GROUP.ENROL 101") == "OK"
+    address = f"127.0.0.1:{free_ports(1)}"
+    peers = ",".join(f"{number}=127.0.0.1:{port}" for number, port in enumerate(cluster.peer_ports, 1))
+    command = [PROGRAM, "gateway", "--id", "101", "--vote", "3", "--listen", address, "--peers", peers,
+               "--data", os.path.join(cluster.folder, "gateway")]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as gateway:
+        try:
+            sagas = started("gateway", ["a", 1, "b"], addresses=address.encode())
+            assert sagas.settle()[0] == FINISHED and sagas.names() == ["a", "b"]
+            client("DEL saga:{gateway}:bell")
+            assert [sagas.work(100), sagas.work(100)] == [0, 0], sagas.why()
+        finally:
+            gateway.kill()
+
+
 # ---- the example ----
 
 REQUESTS = {"Paris": ["reserve", "charge", "ship"], "nowhere": ["reserve", "charge", "ship", "refund", "release"]}
@@ -451,6 +469,8 @@ def main():
         client = Client(cluster.ports[0])
         assert client(f"ACL SETUSER default resetpass >{PASSWORD}", f"AUTH {PASSWORD}") == ["OK", "OK"]
         os.environ["REDISCLI_AUTH"] = PASSWORD
+        through_gateway(client, cluster)
+        print("ok through_gateway", flush=True)
         for test in (redirections, split, replays, compensates, sleeps, operators, versions, fences, bad_input, users,
                      lost_replies, full_disk):
             test(client)

@@ -84,6 +84,7 @@ static int error_of(const char *text)
         {"ERR The user executing the script", ERROR_PERMISSION},
         {"ERR this port", ERROR_PERMISSION},
         {"NOSCRIPT", ERROR_NOT_FOUND},
+        {"ERR there is nothing to take", ERROR_BUSY},
         {"SAGAFORMAT", ERROR_VERSION},
     };
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)

@@ -30,8 +30,9 @@ int saga_link_check(struct saga_link *link);
 void saga_link_close(struct saga_link *link);
 
 /* OK and an answer that is no error, which the caller frees. ERROR_IO: the patience has run out. ERROR_PERMISSION.
- * ERROR_NOT_FOUND: the node lacks the script. ERROR_VERSION: a script has answered SAGAFORMAT. ERROR_CORRUPT: any other
- * error of the server. A NULL `sizes` means zero-terminated words. */
+ * ERROR_NOT_FOUND: the node lacks the script. ERROR_VERSION: a script has answered SAGAFORMAT. ERROR_BUSY: the command
+ * would have to block, and cannot there. ERROR_CORRUPT: any other error of the server. A NULL `sizes` means
+ * zero-terminated words. */
 int saga_link_ask(struct saga_link *link, int count, const char *const *words, const size_t *sizes,
                   struct resp_value *out);
 

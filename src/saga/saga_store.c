@@ -2,6 +2,7 @@
 #include "saga/saga_store.h"
 
 #include <inttypes.h>
+#include <poll.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -280,7 +281,10 @@ int saga_store_await(struct saga_store store, int64_t wait_ms)
     snprintf(seconds, sizeof seconds, "%" PRId64 ".%03" PRId64, wait_ms / 1000, wait_ms % 1000);
     int status = saga_link_ask(store.link, 3, (const char *const[]){"BLPOP", key, seconds}, NULL, &reply);
     resp_value_free(&reply);
-    return status;
+    if (status != ERROR_BUSY)
+        return status;
+    (void)poll(NULL, 0, (int)wait_ms); /* a gateway holds no commands, so its workers do without the bell */
+    return OK;
 }
 
 int saga_store_take(struct saga_store store, const struct saga_worker *worker, struct saga_record *out)
