@@ -92,7 +92,7 @@ void batch_note_conflict(const struct connection *first);
 void batch_hear(struct connection *first, const struct answer *answer);
 
 /* tx_once.c */
-/* Whether an ONCE.ACK whose key belongs to that group may name a token that an older group has recorded. */
+/* Whether an ONCE.ACK whose key belongs to that group may name a token that another group has recorded. */
 bool tx_ack_may_span(const struct front_call *call, uint32_t group);
 enum front_outcome tx_ack(struct front_call *call, uint32_t group);
 

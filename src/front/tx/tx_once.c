@@ -14,6 +14,7 @@
 #include "front/front_text.h"
 #include "front/shards/sharded.h"
 #include "front/tx/coordinator.h"
+#include "node/node_shards.h"
 #include "service/kv/once/kv_once.h"
 
 static const char PLACEHOLDER[] = ">0\r\n"; /* an empty push, which no command answers with */
@@ -105,7 +106,8 @@ void once_answer_from(const struct coordinator *coordinator, struct span record,
 /* ---- ONCE.ACK key token ... ----
  *
  * The key may be any key of the transaction, but the record is in its oldest group. So if the key's group does not have
- * all the tokens, the older groups are asked to forget those of transactions in which the key's group took part.
+ * all the tokens, the older groups are asked to forget those of transactions in which the key's group took part. If a
+ * shard took part, the record is there, however new that is. So for a key with a prefix the shards are asked too.
  *
  * The records of commands without keys are in `default`, to which no key leads once there are shards. So the key of any
  * shard also stands for `default`. */
@@ -144,22 +146,37 @@ bool tx_ack_may_span(const struct front_call *call, uint32_t group)
     return group != 0 && (count_recorded(call, group) < call->words.count - FIRST_TOKEN || default_has_record(call));
 }
 
-/* The older groups that may hold the missing records: those whose copies show them, or else all. */
-static uint32_t list_older_groups(const struct front_call *call, uint32_t group, uint64_t missing,
-                                  uint32_t groups[FRONT_GROUPS_MAX])
+/* The key of a shard names its own home, so for that no group is asked of which this node has no copy. */
+static bool may_be_home(const struct front_call *call, uint32_t group, const struct directory_group *other)
 {
-    uint32_t hosted = front_key_groups(call->front, groups), older = 0, holders = 0;
+    struct node *node = call->front->node;
+    bool is_shard = other->shard.standing == SHARD_LISTED;
+    if (!is_shard && !front_group_has_keys(other))
+        return false;
+    if (key_is_of_shard(call))
+        return other->number < group && node_hosts(node, other->number);
+    return (other->number < group || is_shard) && node_reach_group(node, other->number);
+}
+
+/* The other groups that may hold the missing records: those whose copies show them, or else all. */
+static uint32_t list_homes(const struct front_call *call, uint32_t group, uint64_t missing,
+                           uint32_t groups[FRONT_GROUPS_MAX])
+{
+    const struct directory *directory = node_directory(call->front->node);
+    uint32_t count = 0, holders = 0;
     uint64_t found = 0;
-    for (uint32_t i = 0; i < hosted && groups[i] < group; i++) {
-        uint32_t candidate = groups[i];
-        if (node_calls_hindered(call->front->node, group, candidate) != NULL)
+    for (uint32_t i = 0; i <= directory->count; i++) {
+        uint32_t candidate = i > 0 ? directory->groups[i - 1].number : 0;
+        if ((i > 0 && !may_be_home(call, group, &directory->groups[i - 1])) ||
+            node_calls_hindered(call->front->node, group, candidate) != NULL)
             continue;
-        uint32_t recorded = count_recorded(call, candidate), place = recorded > 0 ? holders++ : older;
-        groups[older++] = groups[place];
+        uint32_t recorded = count_recorded(call, candidate), place = recorded > 0 ? holders++ : count;
+        groups[count] = candidate;
+        groups[count++] = groups[place];
         groups[place] = candidate;
         found += recorded;
     }
-    return found >= missing ? holders : older;
+    return found >= missing ? holders : count;
 }
 
 /* An error counts as none: a record that is not forgotten now expires later. */
@@ -170,7 +187,7 @@ static uint64_t count_in(const struct buffer *answer)
                                                                                                                  : 0;
 }
 
-static enum front_outcome older_groups_answered(struct front_call *call)
+static enum front_outcome homes_answered(struct front_call *call)
 {
     const struct errand *errand = call->connection->errand;
     struct buffer *value = &call->front->value;
@@ -201,24 +218,24 @@ static enum front_outcome own_group_answered(struct front_call *call)
     struct connection *connection = call->connection;
     const struct errand_part *part = &connection->errand->parts[0];
     uint64_t forgotten = count_in(&part->answer), tokens = call->words.count - FIRST_TOKEN;
-    uint32_t group = part->group, older[FRONT_GROUPS_MAX], count = 0;
+    uint32_t group = part->group, homes[FRONT_GROUPS_MAX], count = 0;
     if (part->answer.data[0] == ':' && (forgotten < tokens || default_has_record(call)))
-        count = list_older_groups(call, group, tokens - forgotten, older);
+        count = list_homes(call, group, tokens - forgotten, homes);
     if (count == 0) {
         connection_answer_new(connection, front_explain_unknown(buffer_span(&part->answer)));
         return FRONT_DONE;
     }
     errand_free(connection);
-    if (!errand_begin(connection, older, count))
+    if (!errand_begin(connection, homes, count))
         return FRONT_STALL;
     (void)reply_integer(&connection->errand->parts[0].kept, (int64_t)forgotten);
     uint8_t number[4];
     store_u32(number, group);
     encode_ack_for(call, span_of(number, sizeof number), &connection->errand->command);
     for (uint32_t i = 0; i < count; i++)
-        if (older[i] == 0 && key_is_of_shard(call))
+        if (homes[i] == 0 && key_is_of_shard(call))
             encode_ack_for(call, span_string(""), &connection->errand->parts[i].command);
-    return errand_ask(call, false, older_groups_answered);
+    return errand_ask(call, false, homes_answered);
 }
 
 enum front_outcome tx_ack(struct front_call *call, uint32_t group)
