@@ -112,11 +112,13 @@ static const char *refusal(struct coordinator *coordinator)
            "longer one";
 }
 
-/* A refusal aborts the parent: else the child's end would be taken for the parent's. */
+/* A refusal aborts the parent. The child counts all the same: else its end would be taken for the parent's, and the
+ * rest of a pipeline would take effect by itself. */
 static enum front_outcome begin_child(struct front_call *call, struct coordinator *parent)
 {
-    if (call->words.count > 1 || parent->depth == TX_DEPTH_MAX || parent->epoch == UINT32_MAX) {
+    if (call->words.count > 1 || parent->depth >= TX_DEPTH_MAX || parent->epoch == UINT32_MAX) {
         coordinator_abort(parent);
+        parent->depth += parent->depth < UINT32_MAX;
         return front_group_error(call, "ABORTED a nested transaction has the lease of its parent, and they nest at "
                                        "most 32 deep; nothing of the transaction has taken effect");
     }
@@ -156,7 +158,7 @@ enum front_outcome front_tx_abort(struct front_call *call)
     struct coordinator *coordinator = call->connection->coordinator;
     if (coordinator == NULL)
         return front_group_error(call, "ERR TX.ABORT without TX.BEGIN");
-    uint32_t from = coordinator->began_in[coordinator->depth];
+    uint32_t from = coordinator->depth <= TX_DEPTH_MAX ? coordinator->began_in[coordinator->depth] : 0;
     for (struct party *party = coordinator->parties; party < coordinator->parties + coordinator->party_count; party++)
         if (party->joined && (party->undo_from == 0 || from < party->undo_from))
             party->undo_from = from;

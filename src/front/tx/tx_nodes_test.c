@@ -83,7 +83,19 @@ static void a_child_that_is_refused_aborts_its_parent(void **state)
 {
     (void)state;
     ask(holder, "SET k 1;TX.BEGIN LEASE 5;TX.COMMIT", "+OK -ABORTED* -ABORTED*");
-    ask(other, "GET k", "$-1");
+    ask(holder, "SET k 2;TX.COMMIT", "-ABORTED* -ABORTED*");
+    ask(holder, "GET k", "$-1");
+}
+
+static void children_that_nest_too_deep_are_ended_one_by_one(void **state)
+{
+    (void)state;
+    enum { CHILDREN = 40 };
+    for (int i = 1; i <= CHILDREN; i++)
+        ask(holder, "TX.BEGIN", i < 32 ? "+OK" : "-ABORTED*");
+    for (int i = 1; i <= CHILDREN; i++)
+        ask(holder, "TX.ABORT;SET k 1", "+OK -ABORTED*");
+    ask(holder, "TX.ABORT;GET k", "+OK $-1");
 }
 
 static void a_pause_holds_the_commit(void **state)
@@ -158,6 +170,7 @@ int main(void)
         TEST(a_command_that_waits_gets_an_answer_without_a_quorum),
         TEST(a_shared_connection_does_not_come_to_block),
         TEST(a_child_that_is_refused_aborts_its_parent),
+        TEST(children_that_nest_too_deep_are_ended_one_by_one),
         TEST(a_pause_holds_the_commit),
         TEST(a_transaction_that_subscribes_does_not_wait),
         TEST(connections_may_end_at_any_moment),
