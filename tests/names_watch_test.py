@@ -25,15 +25,26 @@ def refusal_of(call):
         return refusal.args
 
 
-def check_large_deletion(port, mib=24):
-    """It ends only the watch that wants the old values."""
+def watch_behind_early_ones(client, count, **fields):
+    """So many watches before it in its stream start at a revision that has not come yet."""
+    stream = client.stream("Watch")
+    requests = [{"key": b"early", "start_revision": 1 << 40}] * count + [fields]
+    for request in requests:
+        stream.send(create=request)
+    assert all(stream.hear()["created"] for _ in requests)
+    return stream
+
+
+def check_large_deletion(port, mib=24, early=0):
+    """It ends only the watch that wants the old values. Watches with nothing to catch up on hold up no others."""
     with Client(port) as client:
         for number in range(mib):
             client("Put", key=b"large/%d" % number, value=bytes(1 << 20))
         held = client("Lock", name=b"lock", lease=client("LeaseGrant", ttl=600)["id"])["key"]
         waiter = client.stream("Lock", name=b"lock", lease=client("LeaseGrant", ttl=600)["id"])
         until("a second waits", lambda: client("Range", key=b"lock/", range_end=b"lock0")["count"] == 2)
-        other, keys, values = watch(client, key=b"other"), watch(client, **LARGE), watch(client, prev_kv=1, **LARGE)
+        other = watch_behind_early_ones(client, early, key=b"other")
+        keys, values = watch(client, **LARGE), watch(client, prev_kv=1, **LARGE)
         client("DeleteRange", **LARGE)
         assert len(keys.hear()["events"]) == mib
         assert refusal_of(values.hear)[0] == "RESOURCE_EXHAUSTED"
@@ -70,7 +81,7 @@ def check_leader_is_missed(ports, lost):
 def main():
     make_nodes_patient()
     with tempfile.TemporaryDirectory() as folder, NamesCluster(folder, "raft", "--memory-limit", "128mb") as cluster:
-        check_large_deletion(cluster.etcd_ports[0])
+        check_large_deletion(cluster.etcd_ports[0], early=1200)
         remote = without_copy(cluster)
         check_large_deletion(remote)
         copy = free_ports(1)

@@ -289,7 +289,8 @@ static void take_own_piece(struct watch_feed *feed, struct watcher *watcher, str
         etcd_call_lacks_memory(stream->call);
     } else {
         watcher_send_events(watcher, answer.rest, piece.next - 1);
-        if (piece.next <= watcher->next) /* the feed has heard from the group of more than this copy has yet */
+        /* The feed has heard from the group of more than this copy has yet. */
+        if (piece.next <= watcher->next && watcher->next < feed->next)
             feed->catch_up_ns = feed->front->access.now_ns + REST_NS_MAX;
         watcher->next = piece.next > watcher->next ? piece.next : watcher->next;
         link_remove(&watcher->behind);
