@@ -1,12 +1,14 @@
 #!/usr/bin/python3
 # test: extra
-"""Watches and locks beside a deletion whose old values do not fit into one answer, and at nodes that lose the group."""
+"""Watches and locks beside a deletion whose old values do not fit into one answer, and at nodes that restart or lose
+the group."""
 import contextlib
 import tempfile
 
 from support.etcd import Client, NamesCluster, Refused, await_serving
 from support.ports import free_ports
 from support.replicas import Replica, groups_of, run
+from support.resp import Client as RedisClient
 from support.waiting import make_nodes_patient, until
 
 LARGE = {"key": b"large/", "range_end": b"large0"}
@@ -65,6 +67,31 @@ def without_copy(cluster):
     return cluster.etcd_ports[2]
 
 
+def check_restart(cluster):
+    """A watch without a start revision gets no events of the past from a node whose copy is still its checkpoint. Only
+    nodes 1 and 2 are members of the group, so node 2 serves, but cannot catch up while node 1 is stopped."""
+    other, node = cluster.nodes[:2]
+    assert RedisClient(node.port)("SAVE") == "OK"
+    with Client(cluster.etcd_ports[1]) as client:
+        past = client("Put", key=b"past")["header"]["revision"]
+    node.kill()
+    other.stop()
+    node.start()
+    until("it listens", node.status)
+    with Client(cluster.etcd_ports[1]) as client:
+        client("Range", key=b"past", serializable=1)  # it waits until the node knows its users
+        stream = client.stream("Watch", create={"key": b"past"})
+        until("it has the request", lambda: node.status()["fronts"][0]["requests"] == 2)
+        other.resume()
+        try:
+            assert stream.hear()["header"]["revision"] >= past
+        except Refused as refusal:  # a node that reaches no quorum does not wait for long
+            assert refusal.args[0] == "UNAVAILABLE"
+            stream = until("a watch", lambda: watch(client, key=b"past"), despite=Refused)
+        revision = client("Put", key=b"past")["header"]["revision"]
+        assert [event["kv"]["mod_revision"] for event in stream.hear()["events"]] == [revision]
+
+
 def check_leader_is_missed(ports, lost):
     """A watch with the header of WithRequireLeader ends, so that its client can go to another node."""
     with contextlib.ExitStack() as stack:
@@ -84,6 +111,7 @@ def main():
         check_large_deletion(cluster.etcd_ports[0], early=1200)
         remote = without_copy(cluster)
         check_large_deletion(remote)
+        check_restart(cluster)
         copy = free_ports(1)
         Replica(cluster, 4, "--etcd-port", str(copy))
         await_serving(copy)

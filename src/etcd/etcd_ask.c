@@ -99,6 +99,7 @@ static void on_answer(const struct ask *ask, const struct answer *answer)
     struct etcd_front *front = call->front;
     front->ask_count--;
     front->ask_bytes -= ask->command.size;
+    front->copy_caught_up |= ask->read && answer->kind == ANSWER_VALUE;
     etcd_call_release(call);
     if (etcd_call_is_over(call) && !call->hears_late)
         return;

@@ -209,6 +209,8 @@ static void look_at_group(struct etcd_front *front)
     bool hosted = front->group.exists && node_group_status(node, front->group.number, &status);
     front->cluster_id = node_cluster_number(node);
     front->term = hosted ? status.member.term : 0;
+    uint64_t index;
+    front->copy_caught_up &= etcd_copy_index(front, &index);
     if ((!hosted && front->feed->watcher_count == 0) || hears_leader(node, front->group.number))
         front->leaderless_ns = INT64_MAX;
     else if (front->leaderless_ns == INT64_MAX)

@@ -71,6 +71,7 @@ struct etcd_front {
     uint64_t cluster_id, term;
     int64_t leaderless_ns; /* from then on the node counts as having no leader; INT64_MAX: it has one */
     int64_t wall_ahead_ns; /* of the monotone clock, in the last turn */
+    bool copy_caught_up;   /* a linearizable read has been answered since the node started or got its copy */
     struct token_maker tokens;
     struct watch_feed *feed;
     struct names_compactor history;

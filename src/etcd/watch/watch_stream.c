@@ -224,7 +224,9 @@ static void create(struct watch_stream *stream, const Etcdserverpb__WatchCreateR
     bool composed = array_reserve(call->front->access.heap, &stream->watchers, &stream->capacity, stream->count + 1) &&
                     (stream->creating = make_watcher(stream, request)) != NULL &&
                     names_compose_status(&call->front->command);
-    etcd_call_ask_composed(call, composed, ETCD_READ_HERE, finish_creating);
+    /* A copy that has never caught up may be of any age, so it cannot tell which revision is the present one. */
+    bool knows_start = request->start_revision != 0 || call->front->copy_caught_up;
+    etcd_call_ask_composed(call, composed, knows_start ? ETCD_READ_HERE : ETCD_READ, finish_creating);
 }
 
 /* ---- the method ---- */
