@@ -57,6 +57,15 @@ def check_large_deletion(port, mib=24, early=0):
         client("Unlock", key=waiter.hear()["key"])
 
 
+def check_many_streams(port):
+    """One event makes more responses than a connection may hold, so some of the watches get it later."""
+    with Client(port) as client:
+        streams = [watch(client, key=b"wide") for _ in range(220)]
+        revision = client("Put", key=b"wide", value=bytes(1400000))["header"]["revision"]
+        for stream in streams:
+            assert [event["kv"]["mod_revision"] for event in stream.hear()["events"]] == [revision]
+
+
 def without_copy(cluster):
     """Makes shards, and takes the copy of the group from node 3. Returns its etcd port."""
     for words in ("shard split --into 2", "member remove 3 --group names --k 0"):
@@ -109,6 +118,7 @@ def main():
     make_nodes_patient()
     with tempfile.TemporaryDirectory() as folder, NamesCluster(folder, "raft", "--memory-limit", "128mb") as cluster:
         check_large_deletion(cluster.etcd_ports[0], early=1200)
+        check_many_streams(cluster.etcd_ports[0])
         remote = without_copy(cluster)
         check_large_deletion(remote)
         check_restart(cluster)

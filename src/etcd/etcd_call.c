@@ -96,6 +96,11 @@ bool etcd_call_has_room(const struct etcd_call *call)
     return !etcd_call_is_over(call) && call->transport->has_room(call);
 }
 
+bool etcd_call_is_crowded(const struct etcd_call *call)
+{
+    return !etcd_call_is_over(call) && call->transport->is_crowded != NULL && call->transport->is_crowded(call);
+}
+
 Etcdserverpb__ResponseHeader etcd_header(const struct etcd_front *front, int64_t revision)
 {
     Etcdserverpb__ResponseHeader header = ETCDSERVERPB__RESPONSE_HEADER__INIT;

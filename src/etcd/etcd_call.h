@@ -48,6 +48,8 @@ struct etcd_transport {
     void (*finish)(struct etcd_call *call, enum grpc_code code, const char *text);
     /* False: the client is slow. The transport wakes the call when that has changed. */
     bool (*has_room)(const struct etcd_call *call);
+    /* True: a response of more than ETCD_ROOM_BYTES would end the call now. No wake tells of a change. May be NULL. */
+    bool (*is_crowded)(const struct etcd_call *call);
     /* In the front's turn, after a wake: the call wants a request, if the transport has kept one back. May be NULL. */
     void (*resume)(struct etcd_call *call);
 };
@@ -115,6 +117,8 @@ struct pb_writer etcd_response_begin(struct etcd_front *front, int64_t revision)
 void etcd_response_send(struct etcd_call *call, const struct pb_writer *writer);
 /* A method that streams sends only while this is true, and goes on in `resume`. */
 bool etcd_call_has_room(const struct etcd_call *call);
+/* Other calls fill its connection, so a method that can wait should not send a large response now. */
+bool etcd_call_is_crowded(const struct etcd_call *call);
 /* In the front's next turn, or at that time: a held request is tried again, and method and transport are resumed. */
 void etcd_call_wake(struct etcd_call *call);
 void etcd_call_wake_at(struct etcd_call *call, int64_t at_ns);

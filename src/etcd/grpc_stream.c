@@ -132,11 +132,16 @@ static void finish(struct etcd_call *call, enum grpc_code code, const char *text
     finish_stream(call->owner, code, text);
 }
 
+static bool is_crowded(const struct etcd_call *call)
+{
+    const struct grpc_session *session = ((const struct grpc_stream *)call->owner)->session;
+    return holds_too_much(session, session->connection->unframed, SESSION_OUTPUT_BYTES_MAX);
+}
+
 static bool send_response(struct etcd_call *call, struct span response)
 {
     struct grpc_stream *stream = call->owner;
-    if (response.size > ETCD_ROOM_BYTES &&
-        holds_too_much(stream->session, stream->session->connection->unframed, SESSION_OUTPUT_BYTES_MAX)) {
+    if (response.size > ETCD_ROOM_BYTES && is_crowded(call)) {
         etcd_call_finish(call, GRPC_RESOURCE_EXHAUSTED,
                          "lockstep: this connection is over its limit of unread responses (256 MiB, or 4 MiB while "
                          "memory is short), so this one was dropped; ask for less at once");
@@ -241,7 +246,7 @@ static void resume(struct etcd_call *call)
 }
 
 static const struct etcd_transport transport = {
-    .send = send_response, .finish = finish, .has_room = has_room, .resume = resume};
+    .send = send_response, .finish = finish, .has_room = has_room, .is_crowded = is_crowded, .resume = resume};
 
 /* ---- beginning and end ---- */
 

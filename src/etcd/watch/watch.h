@@ -42,6 +42,7 @@ struct watch_stream {
     struct watcher *creating; /* it waits for the present revision */
     struct link behind;
     bool owes_progress; /* its client has asked for it */
+    bool crowded_out;   /* it reads no piece until its connection can take a large response again */
 };
 
 struct watch_feed {

@@ -23,11 +23,22 @@ static bool is_current(const struct watcher *watcher)
 
 /* ---- watchers and streams ---- */
 
+/* False: they might make a response that its connection cannot take now. Half leaves room for the other encoding. */
+static bool takes_events(struct watch_stream *stream, struct span events)
+{
+    bool takes = events.size <= ETCD_ROOM_BYTES / 2 || !etcd_call_is_crowded(stream->call);
+    stream->crowded_out |= !takes;
+    return takes;
+}
+
 void watch_feed_serve(struct watch_feed *feed, struct watch_stream *stream)
 {
     if (!etcd_call_has_room(stream->call))
         return;
-    if (!list_is_empty(&stream->behind) && stream->queued.next == NULL)
+    stream->crowded_out &= !list_is_empty(&stream->behind) && etcd_call_is_crowded(stream->call);
+    if (stream->crowded_out)
+        etcd_call_wake_at(stream->call, feed->front->access.now_ns + REST_NS_MAX);
+    else if (!list_is_empty(&stream->behind) && stream->queued.next == NULL)
         list_append(&feed->queue, &stream->queued);
     if (list_is_empty(&stream->behind) && stream->owes_progress)
         feed->due = feed->owes_progress = true;
@@ -162,7 +173,7 @@ static void hand_out(struct watch_feed *feed, struct span events, int64_t next)
         watch_tree_find(&feed->tree, event.kv.key, touch, &handing);
     }
     for (struct watcher *watcher = handing.first; watcher != NULL; watcher = watcher->next_touched) {
-        if (etcd_call_has_room(watcher->stream->call))
+        if (etcd_call_has_room(watcher->stream->call) && takes_events(watcher->stream, watcher->events))
             watcher_send_events(watcher, watcher->events, next - 1);
         else
             leave_feed(feed, watcher);
@@ -287,7 +298,7 @@ static void take_own_piece(struct watch_feed *feed, struct watcher *watcher, str
         watcher_end_compacted(watcher, &answer);
     } else if (!opened || !names_take_events(&answer.rest, &piece)) {
         etcd_call_lacks_memory(stream->call);
-    } else {
+    } else if (takes_events(stream, answer.rest)) {
         watcher_send_events(watcher, answer.rest, piece.next - 1);
         /* The feed has heard from the group of more than this copy has yet. */
         if (piece.next <= watcher->next && watcher->next < feed->next)
