@@ -232,6 +232,17 @@ static void a_group_that_can_come_back_is_not_dropped(void **state)
     json_decref(nodes);
 }
 
+static void members_that_cannot_reach_each_other_refill_nobody(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    tell(nodes, 3, "{\"scrub\": {\"groups_disputed\": 1}}");
+    tell(nodes, 2, "{\"peers\": []}");
+    assert_true(advises(nodes, "data-differs"));
+    assert_false(advises(nodes, "fetch its data from the others"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -245,6 +256,7 @@ int main(void)
         cmocka_unit_test(more_room_for_one_node_takes_none_from_another),
         cmocka_unit_test(a_maxmemory_below_the_data_is_advised_with_its_price),
         cmocka_unit_test(a_group_that_can_come_back_is_not_dropped),
+        cmocka_unit_test(members_that_cannot_reach_each_other_refill_nobody),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

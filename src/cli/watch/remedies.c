@@ -249,10 +249,13 @@ void remedy_start_down(struct advice advice, const json_t *ids)
 
 static bool others_form_quorum(const struct exam *exam, const json_t *group, uint32_t node)
 {
-    uint32_t able = 0;
+    json_t *able = json_array();
     FOR_EACH (id, figure_at(group, "member_ids"))
-        able += id_in(id) != node && member_defect(figure_find(exam->nodes, "node", id_in(id)), group) == NULL;
-    return able > 0 && able >= group_quorum(group);
+        if (id_in(id) != node && member_defect(figure_find(exam->nodes, "node", id_in(id)), group) == NULL)
+            json_array_append(able, id);
+    uint32_t linked = quorum_linked(exam->nodes, able, group_quorum(group));
+    json_decref(able);
+    return linked > 0 && linked >= group_quorum(group);
 }
 
 bool others_can_refill(const struct exam *exam, uint32_t node)
