@@ -160,7 +160,7 @@ json_t *findings_of(const json_t *nodes)
 {
     survey_complete(nodes);
     json_t *groups = groups_of(nodes), *sorted = json_array();
-    const struct exam exam = {nodes, groups, json_array()};
+    const struct exam exam = {nodes, groups, json_array(), json_object()};
     FOR_EACH (node, nodes)
         look_at_promotion(&exam, node, figure_id(node, "node"));
     if (json_array_size(exam.found) == 0) /* a superseded cluster is not to be mended */
@@ -169,6 +169,7 @@ json_t *findings_of(const json_t *nodes)
         FOR_EACH (finding, exam.found)
             if (strcmp(figure_text(finding, "name"), declared[i].name) == 0)
                 json_array_append(sorted, finding);
+    json_decref(exam.needing);
     json_decref(exam.found);
     json_decref(groups);
     return sorted;

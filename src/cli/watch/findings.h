@@ -79,6 +79,7 @@ struct exam {
     const json_t *nodes;
     const json_t *groups; /* groups_of(nodes) */
     json_t *found;
+    json_t *needing; /* by node, the groups that cannot spare it; remedies.c fills it when it needs them */
 };
 
 /* The text is what was found, a line break, and what to do. Returns the finding, which `exam` owns. */

@@ -243,6 +243,23 @@ static void members_that_cannot_reach_each_other_refill_nobody(void **state)
     json_decref(nodes);
 }
 
+static void a_stop_is_advised_with_the_groups_that_it_halts(void **state)
+{
+    (void)state;
+    static const char *const troubles[] = {"{\"settings\": {\"record\": true}}",
+                                           "{\"disk\": {\"path\": \"/data\", \"in_memory\": true}}"};
+    for (size_t i = 0; i < 2; i++) {
+        json_t *nodes = cluster_of(3, "[1,2,3]");
+        tell(nodes, 3, troubles[i]);
+        assert_false(advises(nodes, "cannot spare"));
+        add_group(nodes, 1, "[2,3]");
+        assert_true(advises(nodes, "Until node 3 is back, there are no writes in group g1,"));
+        take_down(nodes, 1);
+        assert_true(advises(nodes, "Until node 3 is back, there are no writes in groups g0 and g1,"));
+        json_decref(nodes);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -257,6 +274,7 @@ int main(void)
         cmocka_unit_test(a_maxmemory_below_the_data_is_advised_with_its_price),
         cmocka_unit_test(a_group_that_can_come_back_is_not_dropped),
         cmocka_unit_test(members_that_cannot_reach_each_other_refill_nobody),
+        cmocka_unit_test(a_stop_is_advised_with_the_groups_that_it_halts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

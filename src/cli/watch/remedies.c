@@ -39,6 +39,19 @@ void remedy_begin(struct advice advice, const char *when, ...)
                           json_pack("{s:o, s:[]}", "when", printable(text, strlen(text)), "steps"));
 }
 
+static json_t *last_remedy(struct advice advice)
+{
+    const json_t *remedies = figure_at(advice.finding, "remedies");
+    return json_array_get(remedies, json_array_size(remedies) - 1);
+}
+
+/* Adds a sentence to the condition, which is read before any command is run. */
+static void remedy_note(struct advice advice, struct phrase sentence)
+{
+    json_t *remedy = last_remedy(advice);
+    json_object_set_new(remedy, "when", json_sprintf("%s. %s", figure_text(remedy, "when"), sentence.text));
+}
+
 void remedy_step(struct advice advice, uint32_t node, const char *command, ...)
 {
     char text[COMMAND_SIZE];
@@ -46,8 +59,7 @@ void remedy_step(struct advice advice, uint32_t node, const char *command, ...)
     va_start(arguments, command);
     vsnprintf(text, sizeof text, command, arguments);
     va_end(arguments);
-    const json_t *remedies = figure_at(advice.finding, "remedies");
-    json_array_append_new(figure_at(json_array_get(remedies, json_array_size(remedies) - 1), "steps"),
+    json_array_append_new(figure_at(last_remedy(advice), "steps"),
                           json_pack("{s:I, s:o}", "node", (json_int_t)node, "command", printable(text, strlen(text))));
     for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
         if (strstr(text, phrase_of("$%s", variables[i].name).text) != NULL)
@@ -125,6 +137,41 @@ void step_redis(struct advice advice, const json_t *node, const char *words)
                 shell_word(colon != NULL ? colon + 1 : "").text, login_options().text, words);
 }
 
+/* ---- what a stop costs ---- */
+
+static bool others_form_quorum(const struct exam *exam, const json_t *group, uint32_t node)
+{
+    json_t *able = json_array();
+    FOR_EACH (id, figure_at(group, "member_ids"))
+        if (id_in(id) != node && member_defect(figure_find(exam->nodes, "node", id_in(id)), group) == NULL)
+            json_array_append(able, id);
+    uint32_t linked = quorum_linked(exam->nodes, able, group_quorum(group));
+    json_decref(able);
+    return linked > 0 && linked >= group_quorum(group);
+}
+
+/* The groups that have a quorum now, and have none without this node. */
+static const json_t *groups_needing(const struct exam *exam, uint32_t node)
+{
+    json_t *groups = json_object_get(exam->needing, amount_of_count(node).text);
+    if (groups != NULL)
+        return groups;
+    groups = json_array();
+    FOR_EACH (group, exam->groups)
+        if (ids_have(figure_at(group, "member_ids"), node) && !others_form_quorum(exam, group, node) &&
+            group_has_quorum(exam->nodes, group))
+            json_array_append(groups, group);
+    return json_object_set_new(exam->needing, amount_of_count(node).text, groups) == 0 ? groups : NULL;
+}
+
+static void warn_of_stop(struct advice advice, uint32_t node)
+{
+    const json_t *groups = groups_needing(advice.exam, node);
+    if (json_array_size(groups) > 0)
+        remedy_note(advice, phrase_of("Until node %u is back, there are no writes in %s, which cannot spare it", node,
+                                      tally_groups(groups).text));
+}
+
 /* ---- processes ---- */
 
 /* The configuration directory of the packaged service; "" if the node runs in another way. A node that does not answer
@@ -194,6 +241,7 @@ void step_start(struct advice advice, uint32_t node, const char *const *settings
 
 void step_restart(struct advice advice, const json_t *node, const char *const *settings)
 {
+    warn_of_stop(advice, figure_id(node, "node"));
     run_node(advice, figure_id(node, "node"), settings, true);
 }
 
@@ -220,6 +268,7 @@ void step_stop(struct advice advice, const json_t *node)
 
 void step_kill(struct advice advice, const json_t *node)
 {
+    warn_of_stop(advice, figure_id(node, "node"));
     if (is_service(advice, node))
         remedy_step(advice, figure_id(node, "node"), "systemctl kill -s KILL lockstep; systemctl stop lockstep");
     else
@@ -245,17 +294,6 @@ void remedy_start_down(struct advice advice, const json_t *ids)
     FOR_EACH (id, down)
         step_start(advice, id_in(id), NULL);
     json_decref(down);
-}
-
-static bool others_form_quorum(const struct exam *exam, const json_t *group, uint32_t node)
-{
-    json_t *able = json_array();
-    FOR_EACH (id, figure_at(group, "member_ids"))
-        if (id_in(id) != node && member_defect(figure_find(exam->nodes, "node", id_in(id)), group) == NULL)
-            json_array_append(able, id);
-    uint32_t linked = quorum_linked(exam->nodes, able, group_quorum(group));
-    json_decref(able);
-    return linked > 0 && linked >= group_quorum(group);
 }
 
 bool others_can_refill(const struct exam *exam, uint32_t node)
@@ -317,6 +355,7 @@ void remedy_move(struct advice advice, const json_t *node, const char *when)
 {
     uint32_t id = figure_id(node, "node");
     remedy_begin(advice, "%s, move the data to another disk", when);
+    warn_of_stop(advice, id);
     step_stop(advice, node);
     remedy_step(advice, id, "cp -a %s/. \"$NEW_DIRECTORY\"", shell_word(data_path(node)).text);
     allow_new_directory(advice, node);
