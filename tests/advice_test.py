@@ -500,11 +500,12 @@ def a_disk_is_slow(site):
 
 @case
 def a_disk_stalls(site):
-    one, _, three = site.start(3, disk_inline_size=0)
+    one, _, three = site.start(3, disk_inline_size=0, mirror="second")
     three.suffer(write_ms=10**6)
     one.insist("SET", "more", "1")
     site.await_must_stay(1, "node 3 has a stalled disk")
     site.follow("stalled-disk", "does not recover", "node 3 ")
+    assert "mirror" not in until("node 3 answers", three.status, PATIENCE_S)
 
 
 def mount(site, node, size):

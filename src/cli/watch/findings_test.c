@@ -260,6 +260,21 @@ static void a_stop_is_advised_with_the_groups_that_it_halts(void **state)
     }
 }
 
+static void a_rebuilt_node_leaves_its_mirror_behind(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    tell(nodes, 3, "{\"disk\": {\"path\": \"/data\", \"waiting_us\": 2000000}}");
+    assert_false(advises(nodes, "--mirror"));
+    tell(nodes, 3, "{\"mirror\": [{\"current\": true}, {\"current\": true}]}");
+    assert_true(advises(nodes, "--id 3 --mirror '' &"));
+    add_group(nodes, 1, "[3]");
+    assert_true(advises(nodes, "cp -a /data/."));
+    tell(nodes, 3, "{\"mirror\": [{\"current\": false}, {\"current\": true}]}");
+    assert_false(advises(nodes, "cp -a"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -275,6 +290,7 @@ int main(void)
         cmocka_unit_test(a_group_that_can_come_back_is_not_dropped),
         cmocka_unit_test(members_that_cannot_reach_each_other_refill_nobody),
         cmocka_unit_test(a_stop_is_advised_with_the_groups_that_it_halts),
+        cmocka_unit_test(a_rebuilt_node_leaves_its_mirror_behind),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -354,7 +354,12 @@ static void allow_new_directory(struct advice advice, const json_t *node)
 void remedy_move(struct advice advice, const json_t *node, const char *when)
 {
     uint32_t id = figure_id(node, "node");
+    const json_t *side = json_array_get(figure_at(node, "mirror"), 0);
+    if (side != NULL && !figure_holds(side, "current")) /* the node runs on its mirror alone */
+        return;
     remedy_begin(advice, "%s, move the data to another disk", when);
+    if (side != NULL)
+        remedy_note(advice, phrase_of("This does not help if the fault is in the disk of the mirror"));
     warn_of_stop(advice, id);
     step_stop(advice, node);
     remedy_step(advice, id, "cp -a %s/. \"$NEW_DIRECTORY\"", shell_word(data_path(node)).text);
@@ -366,11 +371,14 @@ void remedy_rebuild(struct advice advice, const json_t *node, const char *when)
 {
     uint32_t id = figure_id(node, "node");
     remedy_begin(advice, "%s, let the node fetch its data from the others, onto another disk", when);
+    bool mirrored = figure_at(node, "mirror") != NULL; /* that side has the same data, and may be the bad disk */
+    if (mirrored)
+        remedy_note(advice, phrase_of("It starts without its mirror, so give it an empty one afterwards"));
     step_kill(advice, node);
     allow_new_directory(advice, node);
     step_start(advice, id,
                SETTINGS("data", "$NEW_DIRECTORY", "join", live_addresses(advice.exam->nodes, id).text, "id",
-                        amount_of_count(id).text));
+                        amount_of_count(id).text, mirrored ? "mirror" : NULL, ""));
 }
 
 static bool has_data(const json_t *node)
