@@ -275,6 +275,21 @@ static void a_rebuilt_node_leaves_its_mirror_behind(void **state)
     json_decref(nodes);
 }
 
+static void only_a_node_that_can_hand_over_is_taken_over(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    tell(nodes, 3, "{\"pid\": 77, \"settings\": {\"record\": true}}");
+    assert_false(advises(nodes, "--take-over"));
+    assert_true(advises(nodes, "kill 77 && "));
+    assert_true(advises(nodes, "First install this release on node 3"));
+    tell(nodes, 3, "{\"disk\": {}, \"settings\": {\"record\": true, \"memory_limit_bytes\": 1e9}}");
+    assert_true(advises(nodes, "--take-over"));
+    assert_false(advises(nodes, "kill 77"));
+    assert_false(advises(nodes, "First install"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -291,6 +306,7 @@ int main(void)
         cmocka_unit_test(members_that_cannot_reach_each_other_refill_nobody),
         cmocka_unit_test(a_stop_is_advised_with_the_groups_that_it_halts),
         cmocka_unit_test(a_rebuilt_node_leaves_its_mirror_behind),
+        cmocka_unit_test(only_a_node_that_can_hand_over_is_taken_over),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -241,8 +241,15 @@ void step_start(struct advice advice, uint32_t node, const char *const *settings
 
 void step_restart(struct advice advice, const json_t *node, const char *const *settings)
 {
-    warn_of_stop(advice, figure_id(node, "node"));
-    run_node(advice, figure_id(node, "node"), settings, true);
+    uint32_t id = figure_id(node, "node");
+    /* The release without --take-over tells nothing of its disk. A node that does not answer may run that release. */
+    bool hands_over = figure_at(node, "disk") != NULL || is_service(advice, node);
+    warn_of_stop(advice, id);
+    if (settings != NULL && survey_answered(node) && figure_at(node, "settings.memory_limit_bytes") == NULL)
+        remedy_note(advice, phrase_of("First install this release on node %u, whose own may lack these options", id));
+    if (!hands_over)
+        step_stop(advice, node);
+    run_node(advice, id, settings, hands_over);
 }
 
 void step_set(struct advice advice, const json_t *node, const char *name, const char *value)
