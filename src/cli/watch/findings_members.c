@@ -186,7 +186,7 @@ static void look_at_plans(const struct exam *exam, const json_t *intent)
             step_lockstep(advice, words.text);
         }
         remedy_begin(advice, "To give it up");
-        step_lockstep(advice, "member cancel");
+        step_cancel(advice, groups);
     }
     json_decref(tally);
 }

@@ -116,6 +116,18 @@ static const char *kind_of(const json_t *node)
     return figure_holds(node, "gateway") ? "gateway" : "node";
 }
 
+static void remedy_dismiss(struct advice advice, uint32_t id)
+{
+    json_t *awaiting = json_array();
+    FOR_EACH (group, advice.exam->groups)
+        if (ids_have(figure_at(group, "planned_ids"), id) && !ids_have(figure_at(group, "member_ids"), id))
+            json_array_append(awaiting, group);
+    remedy_begin(advice, "If it is not needed");
+    step_cancel(advice, awaiting);
+    step_lockstep(advice, phrase_of("member remove %u", id).text);
+    json_decref(awaiting);
+}
+
 static void add_down(const struct exam *exam, const json_t *node, uint32_t id)
 {
     bool gateway = figure_holds(node, "gateway");
@@ -135,9 +147,7 @@ static void add_down(const struct exam *exam, const json_t *node, uint32_t id)
     if (member) {
         remedy_replace(advice, id, "If its machine is gone");
     } else {
-        remedy_begin(advice, "If it is not needed");
-        step_lockstep(advice, "member cancel");
-        step_lockstep(advice, phrase_of("member remove %u", id).text);
+        remedy_dismiss(advice, id);
     }
 }
 

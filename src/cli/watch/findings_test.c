@@ -290,6 +290,24 @@ static void only_a_node_that_can_hand_over_is_taken_over(void **state)
     json_decref(nodes);
 }
 
+static void only_the_change_in_question_is_cancelled(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(4, "[1,2,3]");
+    add_group(nodes, 1, "[1]");
+    add_group(nodes, 2, "[2]");
+    take_down(nodes, 4);
+    assert_true(advises(nodes, "member remove 4"));
+    assert_false(advises(nodes, "member cancel"));
+    json_object_set_new(figure_find(figure_at(json_array_get(nodes, 0), "groups"), "group", 1), "planned_ids",
+                        json_pack("[ii]", 1, 4));
+    json_object_set_new(figure_find(figure_at(json_array_get(nodes, 1), "groups"), "group", 2), "planned_ids",
+                        json_pack("[ii]", 2, 3));
+    assert_true(advises(nodes, "member cancel --group g1"));
+    assert_false(advises(nodes, "member cancel -a"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -307,6 +325,7 @@ int main(void)
         cmocka_unit_test(a_stop_is_advised_with_the_groups_that_it_halts),
         cmocka_unit_test(a_rebuilt_node_leaves_its_mirror_behind),
         cmocka_unit_test(only_a_node_that_can_hand_over_is_taken_over),
+        cmocka_unit_test(only_the_change_in_question_is_cancelled),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

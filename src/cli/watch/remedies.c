@@ -123,6 +123,19 @@ void step_lockstep(struct advice advice, const char *words)
     remedy_step(advice, 0, "%s", lockstep_command(advice.exam->nodes, words).text);
 }
 
+void step_cancel(struct advice advice, const json_t *groups)
+{
+    size_t planned = 0;
+    FOR_EACH (group, advice.exam->groups)
+        planned += json_array_size(figure_at(group, "planned_ids")) > 0;
+    if (planned > 1 && planned == json_array_size(groups)) {
+        step_lockstep(advice, "member cancel");
+        return;
+    }
+    FOR_EACH (group, groups)
+        step_lockstep(advice, phrase_of("member cancel --group %s", shell_word(figure_text(group, "name")).text).text);
+}
+
 static struct phrase host_of(const char *address)
 {
     const char *colon = strrchr(address, ':');

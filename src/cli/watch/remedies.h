@@ -32,6 +32,8 @@ struct phrase shell_word(const char *text);
 
 /* Runs `lockstep WORDS` on the cluster. */
 void step_lockstep(struct advice advice, const char *words);
+/* Gives up the reconfigurations of these groups, and no others. */
+void step_cancel(struct advice advice, const json_t *groups);
 /* Sends a command to one node with redis-cli. */
 void step_redis(struct advice advice, const json_t *node, const char *words);
 /* Changes a setting of a running node. */
