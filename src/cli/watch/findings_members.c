@@ -24,6 +24,8 @@ static void look_at_foreign(const struct exam *exam, const json_t *place)
                                               "can export what was written there.",
                                               figure_text(place, "silent"))};
     if (figure_find(exam->nodes, "node", id) == place && ids_have(default_members(exam), id)) {
+        if (data_path(figure_at(place, "foreign"))[0] == '\0') /* an older release does not tell it */
+            return;
         json_t *process = json_copy(figure_at(place, "foreign"));
         json_object_set(process, "node", figure_at(place, "node"));
         struct phrase data = shell_word(data_path(process));

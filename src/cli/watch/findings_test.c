@@ -308,6 +308,19 @@ static void only_the_change_in_question_is_cancelled(void **state)
     json_decref(nodes);
 }
 
+static void an_unknown_directory_is_not_emptied(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    take_down(nodes, 3);
+    tell(nodes, 3, "{\"foreign\": {\"pid\": 77}}");
+    assert_true(advises(nodes, "two-clusters"));
+    assert_false(advises(nodes, "mv "));
+    tell(nodes, 3, "{\"foreign\": {\"pid\": 77, \"disk\": {\"path\": \"/data\"}}}");
+    assert_true(advises(nodes, "mv /data/* "));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -326,6 +339,7 @@ int main(void)
         cmocka_unit_test(a_rebuilt_node_leaves_its_mirror_behind),
         cmocka_unit_test(only_a_node_that_can_hand_over_is_taken_over),
         cmocka_unit_test(only_the_change_in_question_is_cancelled),
+        cmocka_unit_test(an_unknown_directory_is_not_emptied),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
