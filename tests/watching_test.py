@@ -271,6 +271,16 @@ def encrypted_and_taken_over(folder):
             until("the new process has the port", lambda: node.get("/diagram", login=":word")[0] == 200)
 
 
+def doctor_waits_for_the_first_node(folder):
+    node = Node(folder)
+    assert "is a node running" in lockstep("doctor", "-p", node.port, "--wait", "1ms").stderr
+    with subprocess.Popen([PROGRAM, "doctor", "-p", str(node.port), "--wait", "50s"], text=True,
+                          stderr=subprocess.PIPE) as doctor:
+        assert "waiting: " in doctor.stderr.readline()
+        with node.running("--requirepass", "word"):  # waiting does not mend a missing login
+            assert "REDISCLI_AUTH" in doctor.stderr.read() and doctor.wait() == 1
+
+
 def run(story):
     with tempfile.TemporaryDirectory() as folder:
         story(folder)
@@ -279,6 +289,6 @@ def run(story):
 
 if __name__ == "__main__":
     stories = [a_cluster_falls_apart, the_network_goes_gray, a_directory_fills, the_loop_hangs, who_may_see_what,
-               encrypted_and_taken_over, a_write_is_in_doubt]
+               encrypted_and_taken_over, a_write_is_in_doubt, doctor_waits_for_the_first_node]
     with concurrent.futures.ProcessPoolExecutor(3) as pool:  # they mostly wait
         list(pool.map(run, stories))

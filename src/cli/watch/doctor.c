@@ -8,8 +8,6 @@
 #include "cli/watch/terminal.h"
 #include "host/real/clock.h"
 
-enum { AGAIN_US = 500000 };
-
 struct wish {
     struct terminal_wish target;
     int64_t wait_ns;
@@ -83,8 +81,8 @@ static int doctor(int argc, char **argv)
     struct wish wish = {0};
     subcommand_read(&cli_doctor, &wish, argc, argv);
     int64_t until_ns = clock_monotone_ns() + wish.wait_ns;
-    for (size_t told = 0;; usleep(AGAIN_US)) {
-        json_t *nodes = terminal_survey("doctor");
+    for (size_t told = 0;; usleep(TERMINAL_AGAIN_US)) {
+        json_t *nodes = terminal_survey("doctor", until_ns);
         if (nodes == NULL)
             return CLI_FAILED;
         json_t *findings = findings_of(nodes);

@@ -5,13 +5,21 @@
 #include <string.h>
 #include <unistd.h>
 
-json_t *terminal_survey(const char *command)
+#include "host/real/clock.h"
+
+json_t *terminal_survey(const char *command, int64_t until_ns)
 {
     struct cluster_login login = cluster_login_of_process(SURVEY_TIMEOUT_MS);
     char why[CLUSTER_WHY_SIZE];
     json_t *nodes;
     const char *address = addresses_of_process();
     enum cluster_outcome outcome = cluster_survey(login, address, survey_node, &nodes, why);
+    for (bool first = true; cluster_may_pass(outcome) && clock_monotone_ns() < until_ns; first = false) {
+        if (first)
+            fprintf(stderr, "lockstep %s: waiting: %s\n", command, why);
+        usleep(TERMINAL_AGAIN_US);
+        outcome = cluster_survey(login, address, survey_node, &nodes, why);
+    }
     if (outcome == CLUSTER_DENIED || outcome == CLUSTER_BAD_TLS) /* a node is there, and `why` says what to do */
         fprintf(stderr, "lockstep %s: %s\n", command, why);
     else if (outcome != CLUSTER_OK)

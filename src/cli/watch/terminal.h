@@ -19,8 +19,11 @@ struct terminal_wish {
     REACH_OPTIONS
 /* clang-format on */
 
-/* The survey; NULL, and standard error says why and what to do. */
-json_t *terminal_survey(const char *command);
+enum { TERMINAL_AGAIN_US = 500000 };
+
+/* The survey; NULL, and standard error says why and what to do. A failure that may pass is tried again until the
+ * monotone clock reaches `until_ns`. */
+json_t *terminal_survey(const char *command, int64_t until_ns);
 /* Is standard output a terminal that takes escape sequences? */
 bool terminal_is_screen(void);
 /* True on a screen, unless NO_COLOR is set. */

@@ -260,7 +260,7 @@ static int top(int argc, char **argv)
     struct wish wish = {.interval_ns = NS_PER_S};
     struct screen screen = {.signals = -1};
     subcommand_read(&cli_top, &wish, argc, argv);
-    json_t *nodes = terminal_survey("top");
+    json_t *nodes = terminal_survey("top", 0);
     if (nodes == NULL)
         return CLI_FAILED;
     if (wish.count == 0 && !wish.target.json && terminal_is_screen())
