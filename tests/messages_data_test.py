@@ -14,7 +14,6 @@ import subprocess
 import sys
 import tarfile
 import tempfile
-import time
 
 from gateway_cluster import Process
 from support.mqtt import PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, Bare, is_serving
@@ -120,7 +119,7 @@ def restored_sessions_have_their_messages_and_begin_anew(folder):
 
 
 def a_recovered_route_takes_a_message_that_is_sent_again(folder):
-    """The inbox is an hour ahead of the broker and of the clock. It is no queue at first, so the first put fails."""
+    """The inbox is far ahead of the broker and of the clock. It is no queue at first, so the first put fails."""
     with served(f"{folder}/former") as (port, mqtt):
         redis, writer = Client(port), connected(mqtt, "writer", False)
         assert redis("ROUTE.SET in FROM MQTT t TO STREAM s") == "OK"
@@ -130,7 +129,7 @@ def a_recovered_route_takes_a_message_that_is_sent_again(folder):
             return writer.expect(PUBACK).reason == 0
         until("the route has subscribed", is_routed)
         until("the message is moved", lambda: redis("XLEN s") == 1)
-        assert redis(f"QUEUE.PUT route:in ahead SERIAL {int(time.time() + 3600) * 10**6} DEAD") == 2
+        assert redis(f"QUEUE.PUT route:in ahead SERIAL {2**61} DEAD") == 2
         redis("RENAME route:in route:aside", "SET route:in text")
     subprocess.run([PROGRAM, "recover", f"{folder}/former", "--former-nodes", "1", "--data", f"{folder}/recovered"],
                    check=True)

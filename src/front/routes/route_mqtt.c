@@ -4,9 +4,9 @@
  * after any failure. The broker's numbers rise, and the inbox takes each as a SERIAL, so it arrives there only once.
  * That needs the puts to leave no gap: they go as one transaction at a time, and none follows one that has failed.
  *
- * A recovery raises the broker's numbers above the serials of all inboxes (node/backup/former.c). They also follow the
- * time, so they rise if the broker's group is dropped and created again, unless the clocks were set back. In that case
- * the inbox turns away a message that was sent for the first time. That also happens if another node has taken the
+ * A recovery raises the broker's numbers above the serials of all inboxes (node/backup/former.c), and they also rise if
+ * the broker's group is dropped and created again. But an inbox may have its serial from elsewhere, such as a client.
+ * It then turns away a message that was sent for the first time. That also happens if another node has taken the
  * session over and was quicker. So the route subscribes again: if the broker still answers, no other route has had the
  * message from it, and the serials begin anew with it. */
 #include "front/routes/route_broker.h"

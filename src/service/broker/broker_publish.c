@@ -186,12 +186,15 @@ static uint64_t bytes_for(struct broker *broker, struct matches matches, const s
     return message->qos == 2 ? ITEM_BYTES : 0;
 }
 
-/* It is at least the time in microseconds. So a broker that was taken back to an earlier state, or has begun empty,
- * still counts above the numbers that routes have seen. */
+/* It must be above the numbers that routes have seen. So it is at least the time in microseconds, for a broker that was
+ * taken back to an earlier state, with the group's number in front of that, for one whose group was dropped and created
+ * again. The latter holds whatever the clocks say, as far as there are bits for it. */
 static uint64_t next_message_number(struct broker *broker)
 {
-    int64_t next = broker->numbers.last_message + 1, now_us = broker->numbers.now_ms * 1000;
-    broker->numbers.last_message = next > now_us ? next : now_us;
+    enum { TIME_BITS = 52, ERA_MAX = (BROKER_NUMBER_LIMIT >> TIME_BITS) - 2 };
+    int64_t era = broker->store.spec->group < ERA_MAX ? broker->store.spec->group : ERA_MAX;
+    int64_t next = broker->numbers.last_message + 1, least = (era << TIME_BITS) + broker->numbers.now_ms * 1000;
+    broker->numbers.last_message = next > least ? next : least;
     return (uint64_t)broker->numbers.last_message;
 }
 

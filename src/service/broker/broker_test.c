@@ -196,6 +196,24 @@ static void a_broker_that_has_lost_its_state_counts_above_the_former(void **stat
     rig_close(&later);
 }
 
+static void a_later_group_counts_above_a_dropped_one_although_the_clocks_were_set_back(void **state)
+{
+    struct rig *dropped = *state, later;
+    dropped->spec.group = 1;
+    dropped->delivery.time_ns += 3600 * NS_PER_S;
+    join(dropped, 2, connecting(2, "route"), "t", 1);
+    rig_step(dropped, 2, publishing(2, "t", "old", 1));
+    rig_open(&later);
+    later.spec.group = 2;
+    join(&later, 2, connecting(2, "route"), "t", 1);
+    rig_step(&later, 2, publishing(2, "t", "new", 1));
+    assert_in_range(later.links[2].last_number, dropped->links[2].last_number + 1, BROKER_NUMBER_LIMIT - 1);
+    later.spec.group = UINT32_MAX;
+    rig_step(&later, 2, publishing(2, "t", "new", 1));
+    assert_in_range(later.links[2].last_number, dropped->links[2].last_number + 1, BROKER_NUMBER_LIMIT - 1);
+    rig_close(&later);
+}
+
 /* ---- shares ---- */
 
 static void members_of_a_share_take_turns(void **state)
@@ -596,6 +614,7 @@ int main(void)
         TEST(a_restored_session_has_its_messages_but_is_not_called_present),
         TEST(a_restored_session_is_not_called_present_until_its_client_is_heard),
         TEST(a_broker_that_has_lost_its_state_counts_above_the_former),
+        TEST(a_later_group_counts_above_a_dropped_one_although_the_clocks_were_set_back),
         TEST(members_of_a_share_take_turns),
         TEST(a_member_that_ends_hands_on_what_another_may_get),
         TEST(what_a_front_does_not_pass_on_goes_to_each_other_member_once),
