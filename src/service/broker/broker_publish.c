@@ -84,12 +84,14 @@ bool broker_share_offer(struct broker *broker, uint64_t rank, const struct lette
 }
 
 bool broker_share_pass_on(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t refuser,
-                          uint32_t refusals)
+                          uint32_t refusals, uint64_t others)
 {
     struct span path = path_of(items_at(&broker->rows[ROW_SUBSCRIPTIONS], rank).key);
-    uint64_t behind = broker_rank(broker, ROW_SUBSCRIPTIONS, broker_subscription_key(broker, path, refuser + 1));
-    return offer_to_member(broker, behind <= rank + broker_share_size(broker, rank) ? behind : rank + 1, letter,
-                           refusals);
+    uint64_t size = broker_share_size(broker, rank), first = rank + 1;
+    uint64_t turn = broker_rank(broker, ROW_SUBSCRIPTIONS, broker_subscription_key(broker, path, refuser + 1)) - first;
+    for (; refusals < others && fitness(broker, member_at(broker, first + turn % size), letter) <= FIT_FULL; turn++)
+        refusals++;
+    return offer_to_member(broker, first + turn % size, letter, refusals);
 }
 
 static bool is_unwanted(const struct match *match, uint64_t publisher)

@@ -300,7 +300,7 @@ static bool hand_on(struct broker *broker, const struct session *session, const 
     struct letter letter = broker_letter_copy(broker, entry->message);
     if (broker_letter_has_expired(broker, letter.expires_ms))
         return false;
-    if (refused ? broker_share_pass_on(broker, rank, &letter, session->number, entry->refusals + 1)
+    if (refused ? broker_share_pass_on(broker, rank, &letter, session->number, entry->refusals + 1, others)
                 : broker_share_offer(broker, rank, &letter, HAND_ON_LOOKS))
         broker_letter_use(broker, letter.number);
     return true;

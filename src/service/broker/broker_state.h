@@ -338,10 +338,11 @@ enum row_room broker_publish(struct broker *broker, uint64_t publisher, const st
 bool broker_pass(struct broker *broker, struct link link, uint64_t publisher, const struct broker_message *message);
 /* These two offer a letter to one member of the share whose own item has that rank, and return as broker_queue_offer
  * does. The first chooses among at most so many members. The second takes the member behind a session that has refused
- * it, so that the letter passes each member once; it needs a member beside that session. */
+ * it, so that the letter passes each member once. One that would drop it counts as refusing, unless it is the last.
+ * `others` are the members beside that session, and at least `refusals`. */
 bool broker_share_offer(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t looks_max);
 bool broker_share_pass_on(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t refuser,
-                          uint32_t refusals);
+                          uint32_t refusals, uint64_t others);
 void broker_retained_remove(struct broker *broker, struct span topic);
 /* The steps PUBLISH and PUBREL. False: it must wait for memory, and has changed nothing. */
 bool broker_take_publish(struct broker *broker, struct link link, uint64_t number, const struct broker_step *step);

@@ -285,6 +285,27 @@ static void what_a_front_does_not_pass_on_goes_to_each_other_member_once(void **
     assert_int_equal(rig_status(rig).messages, 0);
 }
 
+static void what_is_passed_on_skips_the_members_that_would_drop_it(void **state)
+{
+    struct rig *rig = *state;
+    struct broker_step full = connecting(4, "full");
+    full.connect.queue_max = 1;
+    join(rig, 2, connecting(2, "refuser"), "$share/g/t", 1);
+    join(rig, 2, connecting(3, "absent"), "$share/g/t", 0);
+    join(rig, 2, full, "$share/g/t", 1);
+    join(rig, 2, connecting(5, "last"), "$share/g/t", 1);
+    add_subscribe(rig, 4, "own", 1);
+    rig_step(rig, 2, plain(BROKER_DISCONNECT, 3, 0));
+    rig_step(rig, 1, publishing(1, "own", "", 1));
+    forget(rig);
+    rig_step(rig, 1, publishing(1, "t", "1", 1));
+    refuse(rig, 2, 1, BROKER_NOT_PASSED);
+    assert_heard(rig, 2, "2 publish 1 t=1 q1; 5 publish 1 t=1 q1; ");
+    refuse(rig, 5, 1, BROKER_NOT_PASSED);
+    assert_heard(rig, 2, "");
+    assert_int_equal(rig_status(rig).dropped[BROKER_DROP_REFUSED], 1);
+}
+
 static void an_absent_member_without_a_queue_is_passed_over(void **state)
 {
     struct rig *rig = *state;
@@ -618,6 +639,7 @@ int main(void)
         TEST(members_of_a_share_take_turns),
         TEST(a_member_that_ends_hands_on_what_another_may_get),
         TEST(what_a_front_does_not_pass_on_goes_to_each_other_member_once),
+        TEST(what_is_passed_on_skips_the_members_that_would_drop_it),
         TEST(an_absent_member_without_a_queue_is_passed_over),
         TEST(a_packet_identifier_in_use_is_not_given_again),
         TEST(large_messages_are_stored_once_and_sent_few_at_a_time),
