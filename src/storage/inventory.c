@@ -187,7 +187,9 @@ static int copy_write(struct inventory_file *file, const struct inventory *inven
     size_t size = copy_size(inventory->group_count, inventory->loss_count);
     if (!block_reserve(file, size))
         return ERROR_NO_MEMORY;
-    copy_encode(inventory, ++file->number, file->block, size);
+    file->number += file->in_doubt ? COPY_COUNT : 1; /* to the same place again: the other has the last good copy */
+    file->in_doubt = true;
+    copy_encode(inventory, file->number, file->block, size);
     const struct disk_request request = {
         .op = DISK_WRITE_DURABLE,
         .handle = file->handle,
@@ -213,8 +215,10 @@ int inventory_open(struct inventory_file *out, struct disk *disk, struct heap *h
         return result;
     out->open = true;
     result = copies_read(out, NULL);
-    for (unsigned copy = 0; result == OK && copy < COPY_COUNT; copy++)
+    for (unsigned copy = 0; result == OK && copy < COPY_COUNT; copy++) {
         result = copy_write(out, inventory, disk->now);
+        out->in_doubt = result != OK;
+    }
     if (result == OK && create) {
         struct disk_request request = {.op = DISK_RENAME, .name = file_name_new, .name_to = file_name};
         result = disk->now(disk, &request);
@@ -226,12 +230,16 @@ int inventory_write(struct inventory_file *file, const struct inventory *invento
 {
     int result = copy_write(file, inventory, file->disk->submit);
     file->busy = result == DISK_PENDING;
+    if (result == DISK_DONE)
+        file->in_doubt = false;
     return result < 0 ? result : OK;
 }
 
-void inventory_complete(struct inventory_file *file)
+void inventory_complete(struct inventory_file *file, int status)
 {
     file->busy = false;
+    if (status >= 0)
+        file->in_doubt = false;
 }
 
 void inventory_close(struct inventory_file *file)

@@ -57,6 +57,7 @@ struct inventory_file {
     size_t size; /* of the block */
     uint32_t handle;
     uint64_t number; /* of the last writing */
+    bool in_doubt;   /* that one is not known to have succeeded */
     bool open, busy;
 };
 
@@ -70,7 +71,7 @@ int inventory_write(struct inventory_file *file, const struct inventory *invento
 /* Reads the file under another handle, while no writing is under way. 0 if the last writing is there, and no other copy
  * is known to be bad; else ERROR_CORRUPT, or the error that kept it from being read. */
 int inventory_check(const struct inventory_file *file, uint32_t handle);
-void inventory_complete(struct inventory_file *file);
+void inventory_complete(struct inventory_file *file, int status);
 /* The disk must have done with its memory, or be gone. */
 void inventory_close(struct inventory_file *file);
 

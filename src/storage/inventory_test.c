@@ -98,7 +98,7 @@ static void test_each_writing_leaves_the_one_before_it(void **state)
             int status;
             uint64_t token = disk_testing_complete(&disk, 0, &status);
             assert_int_equal(disk_token_owner(token), DISK_TOKEN_INVENTORY);
-            inventory_complete(&file);
+            inventory_complete(&file, status);
             assert_false(file.busy);
         }
         inventory_close(&file);
@@ -107,6 +107,30 @@ static void test_each_writing_leaves_the_one_before_it(void **state)
         assert_true(got.log_end == end + 1 || (end % 4 != 1 && got.log_end == end));
         assert_true(got.log_end > before);
         before = got.log_end;
+    }
+}
+
+/* Each of these writings leaves its block torn. */
+static void test_a_writing_behind_failed_ones_leaves_the_last_good_one(void **state)
+{
+    (void)state;
+    struct inventory inventory = {.log_end = 7}, got;
+    for (int failures = 1; failures <= 3; failures++) {
+        disk.completes_later = false;
+        assert_int_equal(inventory_open(&file, &disk.door, heap, &inventory), OK);
+        disk.completes_later = true;
+        disk.fail_writes = ERROR_NO_SPACE;
+        for (int i = 0; i <= failures; i++) {
+            int status;
+            assert_int_equal(inventory_write(&file, &inventory), OK);
+            memset(disk_testing_file(&disk, "inventory")->seen + disk.pending[0].offset, 0, 8);
+            (void)disk_testing_complete(&disk, 0, &status);
+            inventory_complete(&file, status);
+        }
+        disk.fail_writes = OK;
+        inventory_close(&file);
+        assert_int_equal(inventory_read(&disk.door, heap, &got), OK);
+        assert_int_equal(got.log_end, 7);
     }
 }
 
@@ -131,6 +155,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_it_is_read_as_written),
         TEST(test_each_writing_leaves_the_one_before_it),
+        TEST(test_a_writing_behind_failed_ones_leaves_the_last_good_one),
         TEST(test_a_damaged_one_says_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

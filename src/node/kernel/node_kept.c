@@ -147,7 +147,7 @@ void node_kept_refresh(struct node *node)
 
 void node_kept_complete(struct node *node, int status)
 {
-    inventory_complete(&node->inventory_file);
+    inventory_complete(&node->inventory_file, status);
     if (status >= 0)
         return;
     node->inventory.log_end = 0; /* nothing of this was noted */
