@@ -446,25 +446,46 @@ static void test_a_record_that_was_cut_is_no_damage_to_the_scrubber(void **state
     }
 }
 
-/* A file that comes back from before a cut, as from one side of a mirror, says nothing about what was written since. */
-static void test_a_segment_of_an_older_life_replaces_nothing(void **state)
+static void rename_file(const char *name, const char *name_to)
 {
-    (void)state;
+    struct disk_request request = {.op = DISK_RENAME, .name = name, .name_to = name_to};
+    assert_int_equal(disk.door.now(&disk.door, &request), OK);
+}
+
+/* The log is cut behind its first record. The second segment, which began with the third, is put aside. */
+static void cut_a_segment_off(void)
+{
     static const uint8_t body[3 * DISK_ALIGNMENT];
-    uint64_t position;
     assert_int_equal(log_open(), OK);
     write_records(2);
     write_body(body, sizeof body);
     memset(block_of_first(2), 0, DISK_ALIGNMENT);
-    struct disk_request request = {.op = DISK_RENAME, .name = "log-0000000002", .name_to = "away"};
-    assert_int_equal(disk.door.now(&disk.door, &request), OK);
+    rename_file("log-0000000002", "away");
     assert_int_equal(log_open(), OK);
-    assert_int_equal(wal_append(wal, GROUP, 0, 1, span_of(NULL, 0), span_of(NULL, 0), &position), OK);
-    write_records(1);
-    request = (struct disk_request){.op = DISK_RENAME, .name = "away", .name_to = "log-0000000002"};
-    assert_int_equal(disk.door.now(&disk.door, &request), OK);
-    assert_int_equal(log_open(), OK);
-    assert_int_equal(wal_record_size(wal, GROUP, 3), 100);
+}
+
+/* A file that comes back from before a cut, as from one side of a mirror, says nothing about what was written since. */
+static void test_a_segment_of_an_older_life_replaces_nothing(void **state)
+{
+    uint64_t position;
+    for (int at_a_boundary = 0; at_a_boundary < 1; at_a_boundary++) {
+        assert_int_equal(teardown(state), 0);
+        assert_int_equal(setup(state), 0);
+        cut_a_segment_off();
+        for (int i = 0; i < 50; i++) {
+            assert_int_equal(wal_append(wal, GROUP, 0, 1, span_of(NULL, 0), span_of(NULL, 0), &position), OK);
+            if (i == 0 && at_a_boundary)
+                assert_int_equal(wal_write(wal), 1);
+        }
+        write_records(1);
+        rename_file("away", "log-0000000002");
+        disk.reads = 0;
+        assert_int_equal(log_open(), OK);
+        assert_int_equal(condition, WAL_CLEAN);
+        assert_int_equal(told, 52);
+        assert_int_equal(wal_record_size(wal, GROUP, 52), 100);
+        assert_in_range(disk.reads, 1, 10); /* not one for each record */
+    }
 }
 
 /* On a full disk no further segment would ever be begun. */

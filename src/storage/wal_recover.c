@@ -314,7 +314,7 @@ static int item_take(struct wal_recovery *r, const struct wal_item *item)
 /* ---- walking ---- */
 
 /* The next younger segment that has a head; NULL: there is none. */
-static const struct wal_file *file_following(const struct wal_recovery *r)
+static struct wal_file *file_following(const struct wal_recovery *r)
 {
     for (size_t i = r->place + 1; i < r->files->count; i++)
         if (r->files->list[i].head == WAL_FILE_OWN)
@@ -322,29 +322,30 @@ static const struct wal_file *file_following(const struct wal_recovery *r)
     return NULL;
 }
 
-/* The life that made the first write to that file; 0: its mark cannot be read. */
-static int life_beginning(struct wal_recovery *r, const struct wal_file *file, uint64_t *out)
+/* Sets file->life from its first mark, which is read only once. */
+static int life_seek(struct wal_recovery *r, struct wal_file *file)
 {
+    if (file->life_sought)
+        return OK;
     struct wal_file beginning = *file;
     struct wal_load load;
     struct wal_item mark;
     beginning.size = min_u64(file->size, (uint64_t)2 * WAL_BLOCK_SIZE);
     int result = wal_load_file(r->wal, &beginning, &load);
-    *out = result == OK && wal_item_at(&load.view, WAL_BLOCK_SIZE, &mark) ? mark.header.incarnation : 0;
+    file->life = result == OK && wal_item_at(&load.view, WAL_BLOCK_SIZE, &mark) ? mark.header.incarnation : 0;
+    file->life_sought = true;
     wal_load_free(r->wal, &load);
     return result;
 }
 
 /* A record that an opening could not read may be readable now. The life that began then has given its sequence to
  * another record, in the next block or in the following segment. */
-static int replacement_find(struct wal_recovery *r, const struct wal_file *following, const struct wal_item *record,
+static int replacement_find(struct wal_recovery *r, struct wal_file *following, const struct wal_item *record,
                             bool *replaced)
 {
-    uint64_t life = 0;
-    int result = OK;
-    if (following != NULL && following->first_sequence <= record->header.sequence)
-        result = life_beginning(r, following, &life);
-    *replaced = life > record->header.incarnation || wal_view_replaces(&r->load.view, record);
+    bool overlaps = following != NULL && following->first_sequence <= record->header.sequence;
+    int result = overlaps ? life_seek(r, following) : OK;
+    *replaced = (overlaps && following->life > record->header.incarnation) || wal_view_replaces(&r->load.view, record);
     return result;
 }
 
@@ -369,7 +370,7 @@ static void look_at_end(struct wal_recovery *r, const struct wal_view *view, uin
 static int file_walk(struct wal_recovery *r)
 {
     struct wal_file *file = &r->files->list[r->place];
-    const struct wal_file *following = file_following(r);
+    struct wal_file *following = file_following(r);
     const struct wal_view *view = &r->load.view;
     struct wal_item item;
     int result = OK;
