@@ -468,7 +468,7 @@ static void cut_a_segment_off(void)
 static void test_a_segment_of_an_older_life_replaces_nothing(void **state)
 {
     uint64_t position;
-    for (int at_a_boundary = 0; at_a_boundary < 1; at_a_boundary++) {
+    for (int at_a_boundary = 0; at_a_boundary < 2; at_a_boundary++) {
         assert_int_equal(teardown(state), 0);
         assert_int_equal(setup(state), 0);
         cut_a_segment_off();
@@ -486,6 +486,33 @@ static void test_a_segment_of_an_older_life_replaces_nothing(void **state)
         assert_int_equal(wal_record_size(wal, GROUP, 52), 100);
         assert_in_range(disk.reads, 1, 10); /* not one for each record */
     }
+}
+
+/* The first record behind the cut goes to a third segment. The second one seems to prove a hole before that. */
+static void test_a_segment_of_an_older_life_does_not_end_the_log(void **state)
+{
+    (void)state;
+    static const uint8_t body[3 * DISK_ALIGNMENT];
+    uint64_t position;
+    assert_int_equal(log_open(), OK);
+    write_records(1);
+    assert_int_equal(wal_append(wal, GROUP, 0, 1, span_of(NULL, 0), span_of(NULL, 0), &position), OK);
+    write_body(body, sizeof body);
+    memset(block_of_first(2), 0, DISK_ALIGNMENT);
+    static uint8_t stale[SEGMENT];
+    memcpy(stale, disk_testing_file(&disk, "log-0000000002")->seen, SEGMENT);
+    assert_int_equal(log_open(), OK);
+    assert_int_equal(told, 1);
+    write_body(body, sizeof body - 1);
+    struct disk_request request = {.op = DISK_ALLOCATE, .name = "log-0000000002", .size = SEGMENT};
+    assert_null(disk_testing_file(&disk, request.name));
+    assert_int_equal(disk.door.now(&disk.door, &request), OK);
+    memcpy(disk_testing_file(&disk, request.name)->seen, stale, SEGMENT);
+    assert_int_equal(log_open(), OK);
+    assert_int_equal(condition, WAL_CLEAN);
+    assert_int_equal(told, 2);
+    assert_int_equal(wal_record_size(wal, GROUP, 2), sizeof body - 1);
+    assert_null(disk_testing_file(&disk, request.name));
 }
 
 /* On a full disk no further segment would ever be begun. */
@@ -562,6 +589,7 @@ int main(void)
         TEST(test_a_record_that_was_cut_stays_so_when_it_can_be_read_again),
         TEST(test_a_record_that_was_cut_is_no_damage_to_the_scrubber),
         TEST(test_a_segment_of_an_older_life_replaces_nothing),
+        TEST(test_a_segment_of_an_older_life_does_not_end_the_log),
         TEST(test_a_segment_whose_head_was_not_written_lets_older_ones_go),
         TEST(test_refusing_changes_nothing),
     };

@@ -349,6 +349,44 @@ static int replacement_find(struct wal_recovery *r, struct wal_file *following, 
     return result;
 }
 
+static bool begun_before(const struct wal_file *file, uint64_t life)
+{
+    return file->life != 0 && file->life < life;
+}
+
+/* Nothing more is in this file when the following one begins with what comes next. But a file that an opening has cut
+ * off may come back under its old name, as from one side of a mirror: then a later life goes on in the next block. */
+static int end_find(struct wal_recovery *r, struct wal_file *following, uint64_t offset, bool *ends)
+{
+    struct wal_item mark;
+    *ends = following != NULL && following->first_sequence == r->expected;
+    if (!*ends || !wal_item_at(&r->load.view, wal_round_up(offset, WAL_BLOCK_SIZE), &mark) || mark.record ||
+        mark.header.sequence != r->expected)
+        return OK;
+    int result = life_seek(r, following);
+    *ends = !begun_before(following, mark.header.incarnation);
+    return result;
+}
+
+/* Nor does a file that has come back prove a hole, when a later life goes on with what comes next in a younger one. */
+static int staleness_find(struct wal_recovery *r, struct wal_file *file, bool *stale)
+{
+    int result = OK;
+    *stale = false;
+    if (r->expected == 0 || file->first_sequence <= r->expected)
+        return OK;
+    for (size_t i = r->place + 1; result == OK && !*stale && i < r->files->count; i++) {
+        struct wal_file *younger = &r->files->list[i];
+        if (younger->head != WAL_FILE_OWN || younger->first_sequence != r->expected)
+            continue;
+        result = life_seek(r, file);
+        if (result == OK)
+            result = life_seek(r, younger);
+        *stale = begun_before(file, younger->life);
+    }
+    return result;
+}
+
 /* What was written in a life before that of what precedes it: the rest of a block that an older life's write was to
  * fill, and that a younger life's torn write did not reach. The older write had been cut already. */
 static bool of_an_older_life(const struct wal_recovery *r, const struct wal_item *item)
@@ -377,6 +415,10 @@ static int file_walk(struct wal_recovery *r)
     file->walked = true;
     file->remnants = view->bad != NULL;
     if (file->head == WAL_FILE_OWN) {
+        bool stale;
+        result = staleness_find(r, file, &stale);
+        if (result != OK || stale)
+            return result;
         item = head_item(file);
         result = item_take(r, &item);
     }
@@ -395,8 +437,10 @@ static int file_walk(struct wal_recovery *r)
             offset = item.end;
             continue;
         }
-        if (following != NULL && following->first_sequence == r->expected)
-            break; /* it begins with what comes next: nothing more is in this one */
+        bool ends;
+        result = end_find(r, following, offset, &ends);
+        if (result != OK || ends)
+            break;
         if (!r->stalled)
             look_at_end(r, view, offset);
         r->stalled = true;
