@@ -64,7 +64,7 @@
  * blocks; when there is no room for it either, it stays in memory until there is.
  *
  * INVARIANTS. A block that was handed to the disk is never written again (but for the clearing at opening, for a head
- * that never arrived, and with the same bytes when the disk had no room for them). At most one segment, the last, takes
+ * that is not whole, and with the same bytes when the disk had no room for them). At most one segment, the last, takes
  * records. Sequences rise by one, without a hole but for released ranges and damage. An index entry's segment is held.
  * The first failure of the disk is the last thing that the log does.
  *

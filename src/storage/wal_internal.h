@@ -323,6 +323,7 @@ struct wal_file {
     uint64_t first_sequence, synced; /* WAL_FILE_OWN */
     uint64_t life;                   /* that made its first write; 0: not known */
     bool life_sought;                /* `life` has been looked for */
+    bool head_unreadable;            /* WAL_FILE_BAD: the disk does not give the block */
     bool used;                       /* holds something of the log */
     bool walked, remnants;           /* it was looked through; there is something that its number makes valid */
     bool adopted;                    /* its handle belongs to a segment or spare now */

@@ -518,17 +518,20 @@ static void test_a_segment_of_an_older_life_does_not_end_the_log(void **state)
 /* On a full disk no further segment would ever be begun. */
 static void test_a_segment_whose_head_was_not_written_lets_older_ones_go(void **state)
 {
-    (void)state;
-    assert_int_equal(log_open(), OK);
-    write_records(5);
-    memset(disk_testing_file(&disk, "log-0000000002")->seen, 0, DISK_ALIGNMENT);
-    assert_int_equal(log_open(), OK);
-    assert_int_equal(told, 5);
-    wal_release(wal, GROUP, 5);
-    assert_null(disk_testing_file(&disk, "log-0000000001"));
-    assert_int_equal(log_open(), OK);
-    assert_int_equal(condition, WAL_CLEAN);
-    assert_int_equal(told, 1);
+    for (size_t written = 0; written <= 32; written += 32) { /* nothing of it, or its beginning */
+        assert_int_equal(teardown(state), 0);
+        assert_int_equal(setup(state), 0);
+        assert_int_equal(log_open(), OK);
+        write_records(5);
+        memset(disk_testing_file(&disk, "log-0000000002")->seen + written, 0, DISK_ALIGNMENT - written);
+        assert_int_equal(log_open(), OK);
+        assert_int_equal(told, 5);
+        wal_release(wal, GROUP, 5);
+        assert_null(disk_testing_file(&disk, "log-0000000001"));
+        assert_int_equal(log_open(), OK);
+        assert_int_equal(condition, WAL_CLEAN);
+        assert_int_equal(told, 1);
+    }
 }
 
 static int refuse(void *context, struct wal *opened, enum wal_condition found_condition)

@@ -75,6 +75,7 @@ static int file_open(struct wal *wal, struct wal_file *file, uint8_t *block, cha
     result = wal->disk->read(wal->disk, file->handle, 0, block, WAL_BLOCK_SIZE);
     if (result == ERROR_IO) {
         file->head = WAL_FILE_BAD;
+        file->head_unreadable = true;
         return OK;
     }
     return result == OK ? head_judge(wal, file, block, why, why_size) : result;

@@ -60,9 +60,9 @@ static int taken_sync(struct wal_recovery *r)
     return result;
 }
 
-/* A crash may keep a segment's first records and not its head. Without one the segment would keep all older ones from
- * being recycled, and a mirror could not judge its two copies. No released range depends on a head that was never
- * durable. */
+/* A crash may keep a segment's first records and not its head, or only a part of it. Without one the segment would keep
+ * all older ones from being recycled, and a mirror could not judge its two copies. No released range depends on that
+ * head: the log was found whole without it. */
 static int head_supply(struct wal *wal, struct wal_segment *segment)
 {
     void *memory;
@@ -86,10 +86,10 @@ static int head_supply(struct wal *wal, struct wal_segment *segment)
     return result == ERROR_NO_SPACE ? OK : result; /* opening needs no room */
 }
 
-/* In a damaged log, a head that is missing may be the evidence. */
+/* In a damaged log, a head that is missing may be the evidence. A block that cannot be read may not take a write. */
 static bool lacks_head(const struct wal *wal, const struct wal_file *file)
 {
-    return file->used && !wal->may_lack && (file->head == WAL_FILE_ZERO || file->head == WAL_FILE_OTHER);
+    return file->used && !wal->may_lack && file->head != WAL_FILE_OWN && !file->head_unreadable;
 }
 
 /* True when the file may hold anything that its present number makes valid. */
