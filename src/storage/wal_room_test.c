@@ -363,6 +363,33 @@ static void test_spares_do_not_stay_beside_large_records(void **state)
     assert_true(disk_testing_bytes(&f.disk) <= f.options.bytes_max);
 }
 
+static int (*disk_submit)(struct disk *disk, const struct disk_request *request);
+static int renames_to_refuse;
+
+static int submit_refusing_renames(struct disk *disk, const struct disk_request *request)
+{
+    if (request->op != DISK_RENAME || renames_to_refuse == 0)
+        return disk_submit(disk, request);
+    renames_to_refuse--;
+    return ERROR_NO_SPACE;
+}
+
+/* There is room for the file, and then none for its name. */
+static void test_a_spare_that_gets_no_name_is_tried_again_after_a_pause(void **state)
+{
+    (void)state;
+    disk_submit = f.disk.door.submit;
+    f.disk.door.submit = submit_refusing_renames;
+    renames_to_refuse = 2;
+    while (renames_to_refuse == 2)
+        assert_int_equal(put(GROUP, RECORD), 1);
+    assert_int_equal(renames_to_refuse, 1);
+    assert_true(wal_is_short(f.wal));
+    for (int i = 0; i < 4; i++)
+        pass(200);
+    assert_false(wal_is_short(f.wal));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -380,6 +407,7 @@ int main(void)
         TEST(test_segments_are_kept_for_reuse),
         TEST(test_spares_give_way_to_a_large_record),
         TEST(test_spares_do_not_stay_beside_large_records),
+        TEST(test_a_spare_that_gets_no_name_is_tried_again_after_a_pause),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -163,6 +163,7 @@ static int rename_complete(struct wal *wal, const struct wal_request *request, i
         uint32_t number = 0;
         const char *prefix = wal_name_parse(request->name, "log", &number) ? "log" : "new";
         (void)wal_name_parse(request->name, prefix, &number);
+        wal->disk_full |= !request->recycles; /* else the next would be allocated at once, and fare the same */
         return remove_submit(wal, prefix, number, request->recycles);
     }
     return status < 0 ? disk_failed(wal, status) : spare_arrived(wal, request->number);
