@@ -390,6 +390,30 @@ static void test_a_spare_that_gets_no_name_is_tried_again_after_a_pause(void **s
     assert_false(wal_is_short(f.wal));
 }
 
+/* A file that stayed behind while younger ones went would make the log seem damaged. */
+static void test_a_release_without_memory_leaves_no_hole(void **state)
+{
+    (void)state;
+    void *taken[64];
+    size_t count = 0;
+    for (int i = 0; i < 30; i++)
+        assert_int_equal(put(GROUP, RECORD), 1);
+    f.options.segments_ahead = 0; /* so that nothing is asked of the disk before */
+    log_reopen();
+    for (size_t size = (size_t)1 << 29; size > 0 && count < 64;) {
+        taken[count] = heap_alloc(f.heap, size);
+        if (taken[count] != NULL)
+            count++;
+        else
+            size /= 2;
+    }
+    wal_release(f.wal, GROUP, 9);
+    while (count > 0)
+        heap_free(f.heap, taken[--count]);
+    wal_release(f.wal, GROUP, 30);
+    log_reopen();
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -408,6 +432,7 @@ int main(void)
         TEST(test_spares_give_way_to_a_large_record),
         TEST(test_spares_do_not_stay_beside_large_records),
         TEST(test_a_spare_that_gets_no_name_is_tried_again_after_a_pause),
+        TEST(test_a_release_without_memory_leaves_no_hole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -191,6 +191,10 @@ static bool segment_unneeded(const struct wal *wal, const struct wal_segment *se
 
 static int segment_recycle(struct wal *wal, size_t place)
 {
+    /* The request's memory comes first: a file that stayed while younger ones went would leave a hole behind it. */
+    uint64_t token;
+    if (wal_request_new(wal, WAL_REQUEST_FREE, &token) == NULL)
+        return ERROR_NO_MEMORY;
     struct wal_segment *segment = wal->segments[place];
     uint32_t number = segment->number, handle = segment->handle;
     uint64_t size = segment->size;
