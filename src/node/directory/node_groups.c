@@ -20,7 +20,8 @@
  * If the note itself is lost, the groups that have something on the disk are undecided: neither hosted nor forgotten,
  * until the directory has come to the number of the youngest of them. Since numbers only rise, it then lists each of
  * them or it was dropped. Members are restored from the disk then; those of which there is nothing start amnesiac.
- * A node that is alone may have lost the commands that created some of them. It gives those groups up. */
+ * A node that is alone first executes its whole log, since it would take the remains of a dropped group for a loss.
+ * It may have lost the commands that created some of them. It gives those groups up. */
 #include <stdio.h>
 #include <string.h>
 
@@ -57,6 +58,7 @@ struct hosting {
     bool groups_undone;       /* the note could not be written, or not all of it be done */
     int64_t groups_again_ns;
     int64_t lazy_ns;         /* when changes are noted that concern other nodes alone; 0: there are none */
+    uint64_t replay_end;     /* with undecided groups: the last index of the first group's log when that started */
     struct member **leaving; /* dropped, but the disk still reads their memory */
     uint32_t leaving_count, leaving_capacity;
 };
@@ -263,10 +265,28 @@ static bool decides(const struct node *node, const struct directory *directory)
     return true;
 }
 
+static uint64_t last_index_of(const struct member *member)
+{
+    struct member_status status;
+    member_status(member, &status);
+    return status.last_index;
+}
+
+/* May the rest of the log still drop an undecided group? What clients have added since the start is not waited for. */
+static bool awaits_replay(const struct node *node)
+{
+    const struct member *first = node->members[0];
+    if (node->undecided_count == 0 || !node_is_alone(node) || first->protocol->traits.quorum == NULL)
+        return false;
+    uint64_t end = hosting_of(node)->replay_end;
+    return first->state_index < last_index_of(first) && (end == 0 || first->state_index < end);
+}
+
 /* A later version than the one that is noted, which may be followed. */
 static bool is_news(const struct node *node, const struct directory *directory)
 {
-    return directory != NULL && directory->version > node->directory.version && decides(node, directory);
+    return directory != NULL && directory->version > node->directory.version && decides(node, directory) &&
+           !awaits_replay(node);
 }
 
 static enum start_kind restore_undecided(struct member *member)
@@ -543,9 +563,7 @@ static const struct directory *directory_kept(struct node *node, const struct di
     bool gives_up = node->inventory.loss_count > 0 && !decides(node, directory);
     if (!gives_up && directory->version >= node->directory.version)
         return directory;
-    struct member_status status;
-    member_status(first, &status);
-    if (first->orderer != node->options->id || first->state_index < status.last_index)
+    if (first->orderer != node->options->id || first->state_index < last_index_of(first))
         return directory;
     if (gives_up ? give_up_undecided(node, directory)
                  : kv_groups_put_directory(first->service, first->service_self, &node->directory))
@@ -564,6 +582,8 @@ static void node_groups_turn(struct node *node)
     const struct member *first = node->members[0];
     if (hosting_of(node)->leaving_count > 0)
         end_leaving(node);
+    if (node->undecided_count > 0 && first->started && hosting_of(node)->replay_end == 0)
+        hosting_of(node)->replay_end = last_index_of(first);
     follow(node, directory_kept(node, kv_groups_directory(first->service, first->service_self)));
 }
 

@@ -258,6 +258,42 @@ static void the_note_alone_is_made_again_at_once(void **state)
         count_in(shard, shard, 3);
 }
 
+/* The checkpoint of `default` still lists the group, and the log has some of its records. */
+static void a_dropped_group_is_not_missed(void **state)
+{
+    (void)state;
+    found_alone_with_keys();
+    create(1);
+    for (int i = 0; i < 300; i++)
+        count_at(1);
+    save_group(group);
+    save_group(DEFAULT);
+    count_at(1);
+    drop();
+    pass(2000);
+    stopped_without("groups");
+    start(1, false);
+    pass(2000);
+    assert_null(node_failure(node_at(1)));
+    assert_int_equal(node_directory(node_at(1))->count, 0);
+    count_in(DEFAULT, 1, 2);
+}
+
+static void an_earlier_loss_gives_up_no_group(void **state)
+{
+    (void)state;
+    found_alone_with_keys();
+    save_group(DEFAULT);
+    count_in(DEFAULT, 1, 2);
+    lose_log();
+    create(1);
+    save_group(group);
+    stopped_without("groups");
+    start(1, false);
+    pass(2000);
+    count_at(1);
+}
+
 static void shards_that_default_has_forgotten_are_given_up(void **state)
 {
     (void)state;
@@ -317,6 +353,8 @@ int main(void)
         cmocka_unit_test(shards_go_on_without_their_births),
         cmocka_unit_test_teardown(the_word_for_default_does_not_cover_a_shard, tear_down),
         cmocka_unit_test_teardown(the_note_alone_is_made_again_at_once, tear_down),
+        cmocka_unit_test_teardown(a_dropped_group_is_not_missed, tear_down),
+        cmocka_unit_test_teardown(an_earlier_loss_gives_up_no_group, tear_down),
         cmocka_unit_test_teardown(shards_that_default_has_forgotten_are_given_up, tear_down),
         cmocka_unit_test_teardown(a_twin_asks_again_for_the_checkpoint_that_makes_room, tear_down),
     };
