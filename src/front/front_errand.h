@@ -29,10 +29,10 @@ struct errand {
     /* While it is set and the client is gone, the connection is kept, and this goes on whenever no answer is due. It
      * has no command's words, and must not answer. False: it is done. */
     bool (*alone)(struct connection *connection);
-    int64_t began_ns;          /* set by those who need it */
-    int64_t until_ns;          /* of waiting for the directory; 0: it has not had to */
-    int64_t patience_ns;       /* for transactions that hold keys */
-    uint32_t next_group;       /* the first number that the node did not know when it began */
+    int64_t began_ns;    /* set by those who need it */
+    int64_t until_ns;    /* of waiting for the directory; 0: it has not had to */
+    int64_t patience_ns; /* for transactions that hold keys */
+    uint32_t next_group; /* the first number that the node did not know when it began */
     uint32_t count;
     struct errand_part parts[];
 };
