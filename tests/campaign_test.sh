@@ -1,6 +1,6 @@
 #!/bin/sh
 # test: quick computes unsanitized timeout=900 --short
-# test: long computes unsanitized with=release timeout=2400
+# test: long computes unsanitized timeout=2400
 # The campaigns that the README and the cards promise: no violation under the faults that each protocol claims.
 # CAMPAIGN_SEEDS bounds Raft's and Paxos' (50); longer ones are run by hand.
 #

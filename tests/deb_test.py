@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# test: long unsanitized with=release needs=lockstep_mpi timeout=900
+# test: long unsanitized with=plain needs=lockstep_mpi timeout=900
 """Packs this build for Debian, and uses the packages on machines with a real systemd (machines.py).
 
 usage: deb_test.py [FOLDER]    with the packages that `make deb` left there, instead

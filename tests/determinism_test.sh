@@ -1,7 +1,10 @@
 #!/bin/sh
-# test: long computes unsanitized after=build_release after=build_asan after=build_fuzz timeout=900
+# test: long computes unsanitized after=build_plain after=build_asan after=build_fuzz timeout=900
+# test: extra computes unsanitized after=build_release timeout=900 --release
 # One seed, one run: the hash of all events of a run is the same in a fresh process, with any number of workers, and
-# from gcc with optimisation, at link time too, and clang without it. tests/build.sh makes those builds.
+# from gcc with optimisation and clang without it. tests/build.sh makes those builds.
+#
+# usage: determinism_test.sh [--release]    only the release, which is optimised at link time and by a profile
 set -eu
 
 work=$(mktemp -d)
@@ -29,6 +32,11 @@ same() {
 }
 
 hashes program "$LOCKSTEP_PROGRAM" sim
+if [ "${1-}" = --release ]; then
+    hashes release "$LOCKSTEP_BUILD/presets/release/lockstep" sim
+    same release
+    exit
+fi
 hashes again "$LOCKSTEP_PROGRAM" sim
 same again
 "$LOCKSTEP_PROGRAM" sim raft --seed 7 --time 10s --hash | grep '^seed 7:' >"$work/alone"
@@ -40,8 +48,8 @@ head -20 "$work/program" | diff - "$work/jobs" || fail "workers change a run"
 [ "$(sed 's/.*hash \([0-9a-f]*\),.*/\1/' "$work/program" | sort | uniq -d | wc -l)" -eq 0 ] ||
     fail "different seeds have the same hash"
 
-hashes release "$LOCKSTEP_BUILD/presets/release/lockstep" sim
-same release
+hashes plain "$LOCKSTEP_BUILD/presets/plain/lockstep" sim
+same plain
 
 # Builds with sanitizers are many times slower, so they repeat one run of each kind.
 for preset in asan fuzz; do

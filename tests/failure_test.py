@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # test: quick --protocol raft
-# test: long with=release --protocol paxos
+# test: long with=plain --protocol paxos
 """Real processes, real faults: three nodes under six Redis clients, while nodes are killed, stopped and restarted.
 
 What the clients saw is judged at the end (failure_clients.py).

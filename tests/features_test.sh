@@ -1,5 +1,5 @@
 #!/bin/sh
-# test: long computes unsanitized with=release timeout=900
+# test: long computes unsanitized timeout=900
 # The campaign of all features: a hundred seeds without a violation, in which every feature occurs. It must also notice
 # rules that are switched off, and its replay command, --jobs and --resume must give the same runs.
 set -eu

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# test: long unsanitized with=release timeout=900
+# test: long unsanitized with=plain timeout=900
 # test: extra unsanitized timeout=900 --fetched
 """Uses the library as people do who have no source tree: installed, and fetched by their own project.
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# test: long computes unsanitized with=release timeout=2400
+# test: long computes unsanitized timeout=2400
 # Each rule that the laboratory can switch off is missed within a bounded number of seeds, by the property that it is
 # there for; with all rules in place the same seeds violate nothing. Rules and properties are the exhibits' needs.
 #
