@@ -10,7 +10,7 @@ import time
 from support.cluster import Cluster
 from support.ports import free_ports
 from support.resp import Client, ask
-from support.waiting import until
+from support.waiting import make_nodes_patient, until
 
 KEYS = [f"k{number}" for number in range(40)]
 
@@ -106,7 +106,8 @@ def check_error_in_waiting_batch(port):
     *counts, error, last = (late.hear() for _ in range(22))
     assert counts == [1] * 20 and "wrong number" in error and last == 1, (counts, error, last)
     assert [other.hear() for _ in range(20)] == [1] * 20
-    assert holder("TX.COMMIT") == "OK" and held.hear() == 11
+    replies = holder("TX.COMMIT"), held.hear()
+    assert replies == ("OK", 11), replies
 
 
 def create_lonely_group(port, member):
@@ -139,6 +140,7 @@ def check_dead_group_holds_up_only_what_follows(port, member):
     assert ask(port, "MGET", "a", "b", "c") == ["2", "1", "1"]
 
 
+make_nodes_patient(election_timeout="2s")
 with tempfile.TemporaryDirectory() as folder:
     nodes = Cluster(folder, "raft", "--request-timeout", "100s")
     first, _, third = nodes.nodes

@@ -49,9 +49,8 @@ class Configured:
         command = [PROGRAM, "server", "--config", "main.conf", "--poll-time", "0", *flags]
         with open(self.folder / "log", "wb") as log:
             self.process = subprocess.Popen(command, cwd=self.folder, stdin=subprocess.DEVNULL, stderr=log)
-        client: Client = until("the node listens", self.connect, despite=OSError)
-        client.call("PING")  # Any reply shows that the start is complete.
-        return client
+        until("the node answers", lambda: self.connect().call("PING"), despite=OSError)  # any reply will do
+        return self.clients[-1]
 
     def connect(self) -> Client:
         assert self.process is not None and self.process.poll() is None, self.text("log")
