@@ -117,11 +117,8 @@ static void tracking_begins_while_a_new_copy_catches_up(void **state)
 }
 
 /* Node 3 hears no more of `default` once the heir is reserved, so the other members fill its copy of the heir. */
-static void an_heir_is_ahead_of_its_parent(void **state)
+static void split_while_the_parent_lags_at_third(void)
 {
-    (void)state;
-    struct connection *cache = connect_cache();
-    ask(cache, "READONLY", "+OK");
     split_first();
     for (int ms = 0; node_directory(node_at(3))->count == 0; ms++) {
         assert_true(ms < 5000);
@@ -129,6 +126,27 @@ static void an_heir_is_ahead_of_its_parent(void **state)
     }
     bench->word = 0;
     bench->lose = is_for_copy_at_third;
+}
+
+static void an_heir_is_born_with_a_write_that_its_parent_has_not_told(void **state)
+{
+    (void)state;
+    struct connection *cache = connect_cache();
+    ask(cache, "GET k", "_");
+    split_while_the_parent_lags_at_third();
+    ask(writer, "SET k new", "+OK");
+    pass(3000);
+    ask(cache, "GET k", ALL_INVALIDATED " $3 new");
+    bench->lose = NULL;
+    pass(3000);
+}
+
+static void an_heir_is_ahead_of_its_parent(void **state)
+{
+    (void)state;
+    struct connection *cache = connect_cache();
+    ask(cache, "READONLY", "+OK");
+    split_while_the_parent_lags_at_third();
     pass(3000);
     ask(writer, "SET k new", "+OK");
     pass(500);
@@ -182,6 +200,7 @@ int main(void)
         TEST(a_gap_is_told_before_the_answers_of_a_new_line),
         TEST(tracking_begins_while_a_copy_is_leaving),
         TEST(tracking_begins_while_a_new_copy_catches_up),
+        TEST(an_heir_is_born_with_a_write_that_its_parent_has_not_told),
         TEST(an_heir_is_ahead_of_its_parent),
         TEST(a_key_changes_its_group_while_it_is_read),
         TEST(a_read_waits_for_a_transaction),

@@ -246,6 +246,15 @@ void twin_forget_parent(struct member *twin)
     twin->sessions.level = level;
 }
 
+/* A twin tells caches nothing, since the parent does. But the heir's other members may have filled it with commands
+ * that the parent has yet to execute here. */
+static bool has_untold_writes(const struct member *heir)
+{
+    bool is_listed = directory_find_number(&heir->node->directory, heir->spec->group) != NULL;
+    const struct member *parent = is_listed ? parent_of(heir) : NULL;
+    return parent == NULL || member_is_twin(parent) || heir_is_early(heir);
+}
+
 /* The state has become that of an heir: this member's own, or that of one of its ancestors. */
 static void be_born(struct member *twin, uint32_t leader, struct span starts, int64_t time_ns)
 {
@@ -254,6 +263,8 @@ static void be_born(struct member *twin, uint32_t leader, struct span starts, in
     if (splitting_of(twin)->shard->group != twin->spec->group)
         return;
     member_take_role(twin);
+    if ((twin->node->notices_wanted & WANTS_KEYS) != 0 && has_untold_writes(twin))
+        member_notices_dropped(twin);
     member_know_roster(twin);
     node_follow_heir(twin->node, twin->spec->group);
 }
