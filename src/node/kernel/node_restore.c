@@ -296,12 +296,14 @@ static void replay(struct restoring *restoring, struct wal *wal)
 }
 
 /* The log may be rid of all records of a group, but only of those that a checkpoint stands for. Without an inventory
- * nobody knows whether it had others; one that is alone then trusts the log. */
+ * nobody knows whether it had others; one that is alone then trusts the log. A node that has joined a group again has a
+ * `keep_from` before it has stored anything, and its inventory then lists only other groups. */
 static bool is_short(const struct restoring *restoring, uint64_t next)
 {
     const struct inventory_group *kept = node_kept_group(restoring->member->node, restoring->member->spec->group);
+    bool may_have_stored = restoring->has_state || restoring->member->node->inventory.group_count == 0;
     if (kept == NULL)
-        return restoring->keep_from > next && !is_alone(restoring->member);
+        return may_have_stored && restoring->keep_from > next && !is_alone(restoring->member);
     return next <= kept->stored && kept->stored >= restoring->keep_from;
 }
 
