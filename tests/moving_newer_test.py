@@ -203,6 +203,20 @@ class AppendOnly(WithServers):
         self.ends(self.start("import", self.file, "--replace", "--patience", "1s"), 1, "bytes in one command")
         self.assertEqual(self.ours("KEYS *"), [b"old"])
 
+    def test_a_value_that_no_pieces_can_carry_changes_nothing(self):
+        limit = self.ours("CONFIG GET client-query-buffer-limit")[1]
+        self.addCleanup(self.ours, "CONFIG SET client-query-buffer-limit", limit)
+        word = "x" * 700000
+        groups = [f"XGROUP CREATE s {name}{word} 0 MKSTREAM" for name in "ab"]
+        for writes, refusal in (([f"XADD s 1 a {word} b {word} c {word} {word} d"], "bytes in one command"),
+                                (groups, "bytes in one piece")):
+            with self.subTest(refusal):
+                self.ours.lines([f"CONFIG SET client-query-buffer-limit {int(limit)}", "FLUSHALL", *writes])
+                self.ends(self.start("export", self.file))
+                self.ours.lines(["CONFIG SET proto-max-bulk-len 1mb client-query-buffer-limit 2mb", "RENAME s old"])
+                self.ends(self.start("import", self.file, "--replace"), 1, refusal)
+                self.assertEqual(self.ours("KEYS *"), [b"old"])
+
 
 class Unsupported(WithServers):
     FOREIGN = ["ARSET array 0 a 5 1.5 a-longer-string-than-others", "ARINSERT array z", "VADD vectors VALUES 2 1 2 e"]

@@ -92,19 +92,25 @@ void batch_refuse_size(const struct batch *batch, struct span key, size_t size)
                     moving_quoted(key), size, batch->word_size_max);
 }
 
+void batch_refuse_sum(const struct batch *batch, struct span key, size_t words, size_t size)
+{
+    if (words > WORDS_MAX)
+        moving_fail("a write to %s has more than %d arguments", moving_quoted(key), WORDS_MAX);
+    if (size > (size_t)batch->request_size_max)
+        moving_fail("a write to %s has %zu bytes in one command, and the cluster takes %" PRId64
+                    "; raise its --max-value-size",
+                    moving_quoted(key), size, batch->request_size_max);
+}
+
 void batch_refuse_oversized(const struct batch *batch, const struct request_words *words)
 {
-    if (words->count > WORDS_MAX)
-        moving_fail("a write to %s has more than %d arguments", moving_quoted(words->at[1]), WORDS_MAX);
     size_t size = 0;
     for (size_t i = 1; i < words->count; i++) {
         batch_refuse_size(batch, words->at[1], words->at[i].size);
         size += words->at[i].size;
     }
-    if (size > (size_t)batch->request_size_max)
-        moving_fail("a write to %s has %zu bytes in one command, and the cluster takes %" PRId64
-                    "; raise its --max-value-size",
-                    moving_quoted(words->at[1]), size, batch->request_size_max);
+    if (words->count > 1)
+        batch_refuse_sum(batch, words->at[1], words->count, size);
 }
 
 /* The node would close the connection, which looks like a failure that passes. */

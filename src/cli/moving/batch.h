@@ -29,9 +29,11 @@ void batch_begin(struct batch *batch, bool flush);
 void batch_select(struct batch *batch, int64_t db);
 /* The next command that is added may get an ERR. */
 void batch_allow_error(struct batch *batch);
-/* Fail if the cluster does not take that command, or an argument of that size in a write to that key. */
+/* Fail if the cluster does not take that command; or, in a write to that key, an argument of that size, or so many
+ * words of that size together. */
 void batch_refuse_oversized(const struct batch *batch, const struct request_words *words);
 void batch_refuse_size(const struct batch *batch, struct span key, size_t size);
+void batch_refuse_sum(const struct batch *batch, struct span key, size_t words, size_t size);
 /* Between two commands: commits if enough has gathered. */
 void batch_divide(struct batch *batch);
 /* If the cluster refuses the writes as one transaction, they go one by one, as far as batch_divide has allowed. */

@@ -11,22 +11,24 @@
 struct pieces {
     struct import *import;
     const struct rdb_record *record;
-    struct rdb_reader reader;
-    struct span groups; /* of a stream */
 };
 
-/* `groups`, unless NULL, make a stream of nothing else. */
-static void add_restore(struct batch *batch, const struct rdb_record *record, int64_t deadline_ms,
-                        const struct span *groups)
+/* With `only_groups`, that of a stream without its entries. */
+static void write_payload(struct rdb_writer *writer, const struct rdb_record *record, bool only_groups)
+{
+    rdb_write_unsigned(writer, record->tag, 1);
+    if (only_groups)
+        rdb_write_stream_unused(writer, record->tag);
+    rdb_write_bytes(writer, only_groups ? record->groups : record->value);
+    /* A cluster below LEVEL_REDIS_8 takes the older types, but not the newer numbers of versions. */
+    rdb_write_trailer(writer, 0, record->tag < RDB_HASH_TIMED ? RDB_VERSION_WRITTEN : record->version);
+}
+
+static void add_restore(struct batch *batch, const struct rdb_record *record, int64_t deadline_ms, bool only_groups)
 {
     struct buffer payload = {.heap = moving_heap()};
     struct rdb_writer writer = {.out = &payload};
-    rdb_write_unsigned(&writer, record->tag, 1);
-    if (groups != NULL)
-        rdb_write_stream_unused(&writer, record->tag);
-    rdb_write_bytes(&writer, groups != NULL ? *groups : record->value);
-    /* A cluster below LEVEL_REDIS_8 takes the older types, but not the newer numbers of versions. */
-    rdb_write_trailer(&writer, 0, record->tag < RDB_HASH_TIMED ? RDB_VERSION_WRITTEN : record->version);
+    write_payload(&writer, record, only_groups);
     moving_require_memory(!writer.failed);
     requests_put(&batch->writes, "RESTORE %b %d %b REPLACE ABSTTL", record->name, deadline_ms, buffer_span(&payload));
     if (record->idle_s >= 0)
@@ -121,33 +123,17 @@ static bool put_part(void *context, const struct rdb_part *part)
     return true;
 }
 
-static bool find_groups(void *context, const struct rdb_part *part)
-{
-    struct pieces *pieces = context;
-    if (part->kind == PART_HEAD)
-        pieces->groups = pieces->reader.rest;
-    return true;
-}
-
-static void visit_parts(struct pieces *pieces, bool (*visit)(void *, const struct rdb_part *))
-{
-    const struct rdb_record *record = pieces->record;
-    pieces->reader = (struct rdb_reader){.rest = record->value, .version = record->version};
-    if (!rdb_read_value(&pieces->reader, record->tag, &(struct rdb_visitor){visit, NULL, pieces, moving_heap()}))
-        moving_fail("the value of %s is damaged, or of an unknown type", moving_quoted(record->name));
-}
-
 static void add_pieces(struct import *import, const struct rdb_record *record, int64_t deadline_ms)
 {
     struct requests *writes = &import->batch.writes;
     struct pieces pieces = {.import = import, .record = record};
+    struct rdb_reader reader = {.rest = record->value, .version = record->version};
     requests_add(writes, "DEL %b", record->name);
     /* No other command says when a consumer was seen, or that a deleted entry is pending. */
-    if (rdb_type_of(record->tag, record->version) == TYPE_STREAM) {
-        visit_parts(&pieces, find_groups);
-        add_restore(&import->batch, record, 0, &pieces.groups);
-    }
-    visit_parts(&pieces, put_part);
+    if (record->groups.size > 0)
+        add_restore(&import->batch, record, 0, true);
+    if (!rdb_read_value(&reader, record->tag, &(struct rdb_visitor){put_part, NULL, &pieces, moving_heap()}))
+        moving_fail("the value of %s is damaged, or of an unknown type", moving_quoted(record->name));
     requests_end(writes);
     if (deadline_ms != 0)
         requests_add(writes, "PEXPIREAT %b %d", record->name, deadline_ms);
@@ -156,6 +142,18 @@ static void add_pieces(struct import *import, const struct rdb_record *record, i
 static bool goes_in_pieces(const struct import *import, const struct rdb_record *record)
 {
     return record->value.size > import->batch.piece_size || rdb_fields_expire(record->tag);
+}
+
+static void refuse_oversized_pieces(const struct batch *batch, const struct rdb_record *record)
+{
+    enum { WORDS_BEFORE_FIELDS = 3 }; /* XADD, the key and the id */
+    struct rdb_writer groups = {0};
+    if (record->groups.size > 0)
+        write_payload(&groups, record, true);
+    batch_refuse_size(batch, record->name, record->word_size_max);
+    batch_refuse_size(batch, record->name, groups.counted);
+    batch_refuse_sum(batch, record->name, WORDS_BEFORE_FIELDS + record->entry_words_max,
+                     record->name.size + record->part_size_max);
 }
 
 bool import_check_record(struct import *import, const struct rdb_record *record)
@@ -174,7 +172,7 @@ bool import_check_record(struct import *import, const struct rdb_record *record)
                     moving_quoted(record->name), LEVEL_REDIS_8, import->level);
     batch_refuse_size(&import->batch, record->name, record->name.size);
     if (goes_in_pieces(import, record))
-        batch_refuse_size(&import->batch, record->name, record->element_size_max);
+        refuse_oversized_pieces(&import->batch, record);
     return true;
 }
 
@@ -186,5 +184,5 @@ void import_value(struct import *import, const struct rdb_record *record)
     if (goes_in_pieces(import, record))
         add_pieces(import, record, deadline_ms);
     else
-        add_restore(&import->batch, record, deadline_ms, NULL);
+        add_restore(&import->batch, record, deadline_ms, false);
 }

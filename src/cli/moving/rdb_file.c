@@ -131,19 +131,31 @@ static void read_library(struct rdb_file *file, struct rdb_record *record)
 
 struct measuring {
     struct rdb_record *record;
+    const struct rdb_reader *reader;
     bool any;
 };
+
+static void raise_to(size_t *max, size_t value)
+{
+    *max = value > *max ? value : *max;
+}
 
 static bool measure_part(void *context, const struct rdb_part *part)
 {
     struct measuring *measuring = context;
-    size_t *max = &measuring->record->element_size_max;
+    struct rdb_record *record = measuring->record;
+    struct span name = part->kind == PART_STRING ? span_string("") : part->name;
     struct span rest = part->value, word = part->kind == PART_FIELD ? part->value : span_string("");
-    if (part->kind != PART_STRING && part->name.size > *max)
-        *max = part->name.size;
-    do
-        *max = word.size > *max ? word.size : *max;
-    while (part->kind == PART_ENTRY && argument_next(&rest, &word));
+    size_t size = name.size + word.size, words = 0;
+    raise_to(&record->word_size_max, name.size > word.size ? name.size : word.size);
+    for (; part->kind == PART_ENTRY && argument_next(&rest, &word); words++) {
+        raise_to(&record->word_size_max, word.size);
+        size += word.size;
+    }
+    raise_to(&record->part_size_max, size);
+    raise_to(&record->entry_words_max, words);
+    if (part->kind == PART_HEAD)
+        record->groups = measuring->reader->rest;
     return measuring->any = true;
 }
 
@@ -162,13 +174,15 @@ static bool name_foreign(struct rdb_record *record, struct rdb_reader reader)
 /* False for a value without elements. */
 static bool read_value(struct rdb_reader *reader, struct rdb_record *record)
 {
-    struct measuring measuring = {record, .any = name_foreign(record, *reader)};
+    struct measuring measuring = {record, reader, .any = name_foreign(record, *reader)};
     record->value = reader->rest;
     if (measuring.any)
         rdb_skip_foreign(reader, record->tag);
     else
         rdb_read_value(reader, record->tag, &(struct rdb_visitor){measure_part, NULL, &measuring, moving_heap()});
     record->value.size -= reader->rest.size;
+    if (record->groups.data != NULL)
+        record->groups.size -= reader->rest.size;
     return measuring.any;
 }
 

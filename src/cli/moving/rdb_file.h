@@ -13,8 +13,10 @@ struct rdb_record {
     struct span name, value;
     int64_t db, deadline_ms;
     int64_t idle_s, frequency; /* -1: not known */
-    size_t element_size_max;   /* of its largest element; a string has none */
-    char unsupported[64];      /* why lockstep cannot take it (unsupported.h); empty: it can */
+    /* A part is what one command must carry whole, such as a field with its value, or an entry. A string has none. */
+    size_t word_size_max, part_size_max, entry_words_max;
+    struct span groups;   /* the end of a stream's value, with its consumer groups and iids */
+    char unsupported[64]; /* why lockstep cannot take it (unsupported.h); empty: it can */
 };
 
 static inline bool rdb_record_is_library(const struct rdb_record *record)
