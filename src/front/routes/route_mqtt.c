@@ -167,12 +167,12 @@ bool route_mqtt_listen(struct route_runner *runner)
     return runner->subscriber.connection != 0 && subscribe(runner, PACKET_SUBSCRIBE);
 }
 
-static void put_arrival(struct route_runner *runner, struct span arrival, bool anew)
+static void put_arrival(struct route_runner *runner, struct span arrival, uint64_t serial, bool anew)
 {
     route_line_command(&runner->feeder, "QUEUE.PUT", 4 + anew);
     route_line_word(&runner->feeder, runner->queue);
     route_line_word(&runner->feeder, span_from(arrival, ARRIVAL_HEAD_SIZE));
-    route_line_number(&runner->feeder, "SERIAL", load_u64(arrival.data));
+    route_line_number(&runner->feeder, "SERIAL", serial);
     if (anew)
         route_line_word(&runner->feeder, span_string("ANEW"));
 }
@@ -183,7 +183,7 @@ static void put_arrivals(struct route_runner *runner)
     struct span rest = buffer_span(&subscriber->arrived), arrival;
     route_line_command(&runner->feeder, "MULTI", 0);
     while (argument_next(&rest, &arrival) && (subscriber->fed == 0 || subscriber->fed + arrival.size <= FEED_BYTES)) {
-        put_arrival(runner, arrival, false);
+        put_arrival(runner, arrival, load_u64(arrival.data), false);
         subscriber->fed += ARGUMENT_HEADER_SIZE + arrival.size;
     }
     route_line_command(&runner->feeder, "EXEC", 0);
@@ -202,14 +202,18 @@ static void note_ids(struct route_subscriber *subscriber, struct span ids)
     }
 }
 
+/* The inbox may have taken later messages of the same transaction, so its serial must not fall below theirs. */
 static void put_turned_away(struct route_runner *runner)
 {
     struct route_subscriber *subscriber = &runner->subscriber;
     struct span rest = span_of(subscriber->arrived.data, subscriber->fed), arrival;
+    uint64_t highest = 0;
+    for (struct span all = rest; argument_next(&all, &arrival);)
+        highest = load_u64(arrival.data) > highest ? load_u64(arrival.data) : highest;
     route_line_command(&runner->feeder, "MULTI", 0);
     while (argument_next(&rest, &arrival))
         if (arrival.data[ARRIVAL_NEW_AT])
-            put_arrival(runner, arrival, true);
+            put_arrival(runner, arrival, highest, true);
     route_line_command(&runner->feeder, "EXEC", 0);
     subscriber->serials = SERIALS_TRUSTED;
     route_line_send(&runner->feeder);

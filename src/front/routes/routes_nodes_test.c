@@ -3,10 +3,18 @@
 #include "front/routes/route_runner.h"
 #include "testing/front_nodes_testing.h"
 
+static bool loses_acknowledgements; /* as a node does that fails before it has sent them */
+
+static void add_step(struct broker_link *link, const struct broker_step *step)
+{
+    if (!loses_acknowledgements || step->kind != BROKER_PUBACK)
+        broker_link_add(link, step);
+}
+
 static const struct route_broker broker = {.door = 9,
                                            .create = broker_link_create,
                                            .destroy = broker_link_destroy,
-                                           .add = broker_link_add,
+                                           .add = add_step,
                                            .step_bytes_max = broker_link_step_bytes_max,
                                            .turn = broker_link_turn,
                                            .next_ns = broker_link_next_ns,
@@ -126,12 +134,42 @@ static void deleting_a_route_ends_its_session_although_its_inbox_refuses_message
     assert_int_equal(broker_now().sessions, 0);
 }
 
+/* Both messages go to the inbox in one transaction, which turns only the first away. */
+static void a_message_is_not_repeated_after_the_one_before_it_was_turned_away(void **state)
+{
+    (void)state;
+    char put[80];
+    struct connection *client = found();
+    ask(client, "ROUTE.SET in FROM MQTT t TO STREAM s;ROUTE.SET out FROM QUEUE q TO MQTT t", "+OK +OK");
+    pass(2000);
+    struct route_runner *in = leader_front()->routes.runners;
+    while (in->route.source.kind != ROUTE_MQTT)
+        in = in->next;
+    in->listens_again_ns = bench->now_ns + NS_PER_S;
+    ask(client, "QUEUE.PUT q one;QUEUE.PUT q two", ":1 :2");
+    pass(300);
+    assert_int_equal(broker_now().queued, 2);
+    unsigned long long first = load_u64(in->subscriber.arrived.data + ARGUMENT_HEADER_SIZE);
+    snprintf(put, sizeof put, "QUEUE.PUT route:in foreign DEAD SERIAL %llu", first);
+    ask(client, put, ":1");
+    loses_acknowledgements = true;
+    pass(1000);
+    loses_acknowledgements = false;
+    ask(client, "XLEN s", ":2");
+    assert_int_equal(broker_now().queued, 2);
+    restart();
+    assert_int_equal(broker_now().queued, 0);
+    client = connect_to(1);
+    ask(client, "XLEN s", ":2");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_restart_does_not_repeat_the_deletion_of_an_earlier_route, tear_down),
         cmocka_unit_test_teardown(a_restart_does_not_run_a_deleted_route, tear_down),
         cmocka_unit_test_teardown(deleting_a_route_ends_its_session_although_its_inbox_refuses_messages, tear_down),
+        cmocka_unit_test_teardown(a_message_is_not_repeated_after_the_one_before_it_was_turned_away, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
