@@ -7,6 +7,8 @@ static void answer_figures(struct kv_call *call, const struct kv_value *queue)
 {
     struct queue_tally live = kv_queue_tally(&queue->items, LANE_LIVE, call->time_ms);
     struct queue_tally dead = kv_queue_tally(&queue->items, LANE_DEAD, call->time_ms);
+    uint64_t waiting = kv_waiter_count(call->kv, &queue->spot, TYPE_QUEUE) +
+                       kv_waiter_count(call->kv, &queue->spot, LINE_DEAD_LETTERS);
     const struct {
         const char *name;
         uint64_t value;
@@ -17,7 +19,7 @@ static void answer_figures(struct kv_call *call, const struct kv_value *queue)
         {"dead", dead.ready + dead.delayed},
         {"age", (uint64_t)live.age_ms},
         {"added", kv_queue_head(&queue->items).last_id},
-        {"waiting", kv_waiter_count(call->kv, &queue->spot, TYPE_QUEUE)},
+        {"waiting", waiting},
     };
     (void)reply_map(call->reply, sizeof figures / sizeof figures[0]);
     for (size_t i = 0; i < sizeof figures / sizeof figures[0]; i++) {

@@ -355,6 +355,19 @@ static void test_a_message_does_not_wake_all_waiters(void **state)
     kv_test_free(t);
 }
 
+static void test_those_who_wait_for_dead_letters_are_counted(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    struct kv_waiters clients;
+    kv_waiters_join(&clients, t);
+    kv_waiters_ask(&clients, 1, "QUEUE.GET q");
+    kv_waiters_ask(&clients, 2, "QUEUE.GET q DEAD");
+    kv_waiters_ask(&clients, 3, "BLPOP q 0");
+    assert_non_null(strstr(run(t, "QUEUE.INFO q"), "waiting|:2|"));
+    kv_test_free(t);
+}
+
 /* ---- the rest ---- */
 
 static void test_a_queue_is_a_key(void **state)
@@ -521,6 +534,7 @@ int main(void)
         cmocka_unit_test(test_waiters_wake_when_a_delay_or_a_lease_ends),
         cmocka_unit_test(test_the_next_waiter_inherits_the_retry),
         cmocka_unit_test(test_a_message_does_not_wake_all_waiters),
+        cmocka_unit_test(test_those_who_wait_for_dead_letters_are_counted),
         cmocka_unit_test(test_a_queue_is_a_key),
         cmocka_unit_test(test_a_receipt_of_a_former_cluster_fits_no_message_of_the_new_one),
         cmocka_unit_test(test_a_dead_letter_can_be_put),
