@@ -390,6 +390,29 @@ static void test_a_spare_that_gets_no_name_is_tried_again_after_a_pause(void **s
     assert_false(wal_is_short(f.wal));
 }
 
+static int (*disk_now)(struct disk *disk, const struct disk_request *request);
+
+static int now_refusing_renames(struct disk *disk, const struct disk_request *request)
+{
+    return request->op == DISK_RENAME ? ERROR_NO_SPACE : disk_now(disk, request);
+}
+
+static void test_a_large_segment_that_gets_no_name_takes_no_room(void **state)
+{
+    (void)state;
+    size_t before = disk_testing_bytes(&f.disk);
+    disk_now = f.disk.door.now;
+    f.disk.door.now = now_refusing_renames;
+    assert_int_equal(put(GROUP, 2 * SEGMENT), 0);
+    assert_int_equal(disk_testing_bytes(&f.disk), before);
+    f.disk.door.now = disk_now;
+    pass(0);
+    pass(201);
+    assert_int_equal(wal_write(f.wal), 1);
+    log_reopen();
+    assert_int_equal(f.found_count, 1);
+}
+
 /* A file that stayed behind while younger ones went would make the log seem damaged. */
 static void test_a_release_without_memory_leaves_no_hole(void **state)
 {
@@ -432,6 +455,7 @@ int main(void)
         TEST(test_spares_give_way_to_a_large_record),
         TEST(test_spares_do_not_stay_beside_large_records),
         TEST(test_a_spare_that_gets_no_name_is_tried_again_after_a_pause),
+        TEST(test_a_large_segment_that_gets_no_name_takes_no_room),
         TEST(test_a_release_without_memory_leaves_no_hole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -247,15 +247,14 @@ static int allocate_now(struct wal *wal, uint64_t size, uint32_t number, uint32_
     wal_name(name_to, "log", number);
     struct disk_request request = {.op = DISK_RESERVE, .name = name, .size = (size_t)size};
     int result = wal->disk->now(wal->disk, &request);
+    if (result == OK)
+        result = wal->disk->now(wal->disk, &(struct disk_request){.op = DISK_RENAME, .name = name, .name_to = name_to});
     if (result != OK) {
         request.op = DISK_REMOVE;
         (void)wal->disk->now(wal->disk, &request); /* the first error counts; opening removes it too */
         return result;
     }
-    request = (struct disk_request){.op = DISK_RENAME, .name = name, .name_to = name_to};
-    result = wal->disk->now(wal->disk, &request);
-    if (result == OK)
-        result = wal->disk->open(wal->disk, name_to, false, handle);
+    result = wal->disk->open(wal->disk, name_to, false, handle);
     if (result != ERROR_BUSY)
         return result;
     request = (struct disk_request){.op = DISK_REMOVE, .name = name_to};
