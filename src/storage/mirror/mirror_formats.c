@@ -226,10 +226,12 @@ static bool merge_log(const struct mirror_extent *extent, uint8_t *merged)
         return false;
     for (unsigned side = 0; side < MIRROR_SIDES; side++) {
         int result = wal_head_decode(extent->copies[side], &heads[side]);
+        if (result == ERROR_VERSION)
+            return false;
         worth[side] = result == ERROR_NOT_FOUND ? 1 : result != OK ? 0 : heads[side].number != number ? 2 : 3;
     }
     unsigned best = worth[1] > worth[0];
-    if (worth[best] == 0 || (worth[best] == 1 && !head_from_identity(extent->mirror, &heads[best])))
+    if (worth[best] <= 1 && !head_from_identity(extent->mirror, &heads[best]))
         return false;
     memcpy(merged, extent->copies[best], WAL_BLOCK_SIZE);
     const struct wal_head *head = &heads[best];

@@ -333,6 +333,28 @@ static void records_without_a_head_are_taken_from_the_second_side(void **state)
     }
 }
 
+/* The log can do without a head, if it has all records. */
+static void records_are_merged_although_both_heads_have_decayed(void **state)
+{
+    (void)state;
+    static const uint8_t body[8 * DISK_ALIGNMENT];
+    uint64_t position;
+    uint32_t count = 0;
+    struct wal *wal = open_log(1, &count);
+    assert_int_equal(identity_write(mirror_door(mirror), heap, &(struct identity){.node = 1, .tag = 7}), OK);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(wal_append(wal, 0, 0, 0, span_of(body, sizeof body), span_of(NULL, 0), &position), OK);
+        assert_int_equal(wal_write(wal), 1);
+    }
+    wal_close(wal);
+    mirror_close(mirror, true);
+    for (unsigned side = 0; side < MIRROR_SIDES; side++)
+        disk_testing_file(&disks[side], "log-0000000002")->seen[100 + side] ^= 1;
+    disk_testing_file(&disks[0], "log-0000000002")->seen[3 * DISK_ALIGNMENT] ^= 1;
+    assert_int_equal(wal_damage(open_log(2, &count))[0], '\0');
+    assert_int_equal(count, 3);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -348,6 +370,7 @@ int main(void)
         TEST(a_record_that_has_decayed_on_both_sides_is_put_together),
         TEST(a_segment_whose_head_was_not_written_is_repaired),
         TEST(records_without_a_head_are_taken_from_the_second_side),
+        TEST(records_are_merged_although_both_heads_have_decayed),
         TEST(a_file_that_one_side_has_and_cannot_read_costs_that_side),
         TEST(a_copy_is_not_overwritten_by_one_that_is_damaged_too),
         TEST(a_removed_file_is_not_found_whichever_side_fails),
