@@ -13,6 +13,7 @@ struct mirror_note {
     enum mirror_word word;
     uint64_t pair;
     uint64_t round; /* rises on both sides in turns, so that an old copy of a side is known by lagging behind */
+    bool uneven;    /* as it was read: only one of the file's two copies says this */
 };
 
 struct mirror_side {
@@ -58,6 +59,7 @@ struct mirror {
     struct mirror_side sides[MIRROR_SIDES];
     uint64_t pair;
     enum mirror_word found; /* what the current side said at the start */
+    bool found_uneven;      /* and only one copy of its note said so */
     bool owes_note;         /* the current side is alone, and has not noted that */
     bool begun;
     bool written; /* since the last round */

@@ -36,7 +36,7 @@ static struct copy copy_read(struct disk *disk, uint32_t handle, unsigned which,
     if (load_u16(block + 4) != COPY_VERSION || word < MIRROR_SAYS_PAIRED || word > MIRROR_SAYS_FILLING)
         return (struct copy){.status = ERROR_VERSION};
     return (struct copy){.number = load_u64(block + 16),
-                         .note = {(enum mirror_word)word, load_u64(block + 24), load_u64(block + 32)}};
+                         .note = {(enum mirror_word)word, load_u64(block + 24), load_u64(block + 32), false}};
 }
 
 int mirror_note_read(struct disk *disk, uint8_t *blocks, struct mirror_note *out)
@@ -51,6 +51,7 @@ int mirror_note_read(struct disk *disk, uint8_t *blocks, struct mirror_note *out
         return ERROR_VERSION;
     const struct copy *best = second.number > first.number ? &second : &first;
     *out = best->note;
+    out->uneven = first.number != second.number;
     return best->status;
 }
 
@@ -99,7 +100,7 @@ int mirror_note_write(struct disk *disk, uint8_t *blocks, const struct mirror_no
 int mirror_say(struct mirror *mirror, unsigned side, enum mirror_word word, bool create)
 {
     uint64_t own = mirror->sides[side].round, other = mirror->sides[1 - side].round;
-    const struct mirror_note note = {word, mirror->pair, (own > other ? own : other) + 1};
+    const struct mirror_note note = {.word = word, .pair = mirror->pair, .round = (own > other ? own : other) + 1};
     int result = mirror_note_write(mirror->sides[side].disk, mirror->scratch, &note, create);
     if (result == OK)
         mirror->sides[side].round = note.round;

@@ -158,6 +158,7 @@ static int take_noted(struct start *start)
                       "writes may be lost");
     mirror->pair = own->note.pair;
     mirror->found = own->note.word;
+    mirror->found_uneven = own->note.uneven;
     mirror->sides[side].round = own->note.round;
     if (says(own, MIRROR_SAYS_PAIRED) && says(other, MIRROR_SAYS_PAIRED) && own->note.round <= other->note.round + 1) {
         mirror->sides[1 - side].round = other->note.round;
@@ -247,6 +248,12 @@ int mirror_begin(struct mirror *mirror)
         int result = mirror_say(mirror, side, MIRROR_SAYS_ALONE, mirror->found == MIRROR_SAYS_UNTOLD);
         if (result != OK)
             return result;
+    } else if (mirror->found_uneven) {
+        /* The other copy may still say "paired". The round stays, so that it gains on no partner's. If this fails, the
+         * good copy still holds, and the last disk is not given up for one bad block. */
+        const struct mirror_note note = {
+            .word = MIRROR_SAYS_ALONE, .pair = mirror->pair, .round = mirror->sides[side].round};
+        (void)mirror_note_write(mirror->sides[side].disk, mirror->scratch, &note, false);
     }
     mirror->begun = true;
     mirror->door.may_be_stale = false;

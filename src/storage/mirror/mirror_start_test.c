@@ -103,6 +103,28 @@ static void either_copy_of_the_note_says_alone(void **state)
     }
 }
 
+/* A crash comes between the two writes of the note. After the next start, the copy that was written decays. */
+static void a_start_completes_a_note_that_was_half_written(void **state)
+{
+    (void)state;
+    uint8_t paired[DISK_ALIGNMENT];
+    uint8_t *note = disk_testing_file(&disks[1], MIRROR_NOTE_NAME)->seen;
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    memcpy(paired, note + DISK_ALIGNMENT, sizeof paired);
+    assert_true(mirror_lose(mirror, 0, "it is gone"));
+    memcpy(note + DISK_ALIGNMENT, paired, sizeof paired);
+    mirror_close(mirror, false);
+
+    assert_int_equal(open_with(NULL, &disks[1]), OK);
+    assert_int_equal(mirror_begin(mirror), OK);
+    store(mirror_door(mirror), "new");
+    mirror_close(mirror, true);
+    note[100] ^= 1;
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    holds(mirror_door(mirror), "new");
+    states_are(MIRROR_AWAY, MIRROR_CURRENT);
+}
+
 static void without_the_note_a_stale_side_is_believed(void **state)
 {
     (void)state;
@@ -361,6 +383,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(either_copy_of_the_note_says_alone),
+        TEST(a_start_completes_a_note_that_was_half_written),
         TEST(without_the_note_a_stale_side_is_believed),
         TEST(nothing_is_complete_while_the_note_cannot_be_written),
         TEST(sides_that_have_both_gone_on_are_not_overwritten),
