@@ -382,12 +382,19 @@ static bool lacks_note(const struct opening *opening)
     return !opening->noted && opening->node->options->groups_max > 0;
 }
 
+/* The groups that are restored late can then not be told from ones that have stored nothing since their checkpoints. */
+static bool lacks_note_and_inventory(const struct opening *opening)
+{
+    return lacks_note(opening) && opening->node->inventory.group_count == 0;
+}
+
 /* Stands for this loss in this start: after any start that went well it is another one. Never 0. */
 static uint32_t word_of_loss(const struct opening *opening)
 {
     const struct node *node = opening->node;
     uint64_t word = hash_mix(hash_mix(opening->identity.cluster, opening->identity.incarnation), opening->condition);
     word = hash_mix(hash_mix(word, node->disk->may_be_stale), lacks_note(opening));
+    word = hash_mix(word, lacks_note_and_inventory(opening));
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct restoring *restoring = &opening->restoring[i];
         if (restoring->damaged)
@@ -453,6 +460,8 @@ static void refuse_damage(const struct opening *opening, uint32_t word)
     }
     if (lacks_note(opening))
         text_add(&text, ". The file groups is lost too, so groups and shards that were created later are given up");
+    if (lacks_note_and_inventory(opening))
+        text_add(&text, ". So is the file inventory: any other group or shard may lose data without a further message");
     if (node->disk->may_be_stale)
         text_add(&text, ". Also, one of --data and --mirror is missing, empty or an old copy, and what only that one "
                         "has is lost too");

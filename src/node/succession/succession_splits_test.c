@@ -245,6 +245,27 @@ static void the_word_for_default_does_not_cover_a_shard(void **state)
     count_in(1, 1, 2);
 }
 
+/* Nothing tells any more that the shard had records behind its checkpoint, so no second word is asked for. */
+static void without_the_inventory_the_word_covers_all_groups_and_says_so(void **state)
+{
+    (void)state;
+    found_alone_with_keys();
+    split(DEFAULT, 0);
+    save_group(DEFAULT);
+    save_group(1);
+    count_in(1, 1, 2);
+    pass(1000);
+    struct machine *machine = stopped_without("log");
+    assert_int_equal(machine_start(machine, false), ERROR_CORRUPT);
+    assert_null(strstr(machine->why, "any other group"));
+    machine->options.accept_loss = (uint32_t)strtoul(strchr(strstr(machine->why, "--accept-loss "), ' '), NULL, 16);
+    lose_files(1, "inventory");
+    assert_int_equal(machine_start(machine, false), ERROR_CORRUPT);
+    assert_non_null(strstr(machine->why, "any other group"));
+    accept_loss(machine);
+    count_in(1, 1, 2);
+}
+
 static void the_note_alone_is_made_again_at_once(void **state)
 {
     (void)state;
@@ -352,6 +373,7 @@ int main(void)
         cmocka_unit_test_teardown(also_if_the_start_that_accepts_the_loss_is_cut_short, tear_down),
         cmocka_unit_test(shards_go_on_without_their_births),
         cmocka_unit_test_teardown(the_word_for_default_does_not_cover_a_shard, tear_down),
+        cmocka_unit_test_teardown(without_the_inventory_the_word_covers_all_groups_and_says_so, tear_down),
         cmocka_unit_test_teardown(the_note_alone_is_made_again_at_once, tear_down),
         cmocka_unit_test_teardown(a_dropped_group_is_not_missed, tear_down),
         cmocka_unit_test_teardown(an_earlier_loss_gives_up_no_group, tear_down),
