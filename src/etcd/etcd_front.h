@@ -96,6 +96,12 @@ static inline size_t etcd_connection_unsent(const struct etcd_connection *connec
     return connection->output.size - connection->output_sent;
 }
 
+/* All that it holds for its client. */
+static inline size_t etcd_connection_unread(const struct etcd_connection *connection)
+{
+    return connection->unframed + etcd_connection_unsent(connection);
+}
+
 extern const struct etcd_wire etcd_grpc_wire, etcd_http1_wire;
 
 /* Resumes the calls that are woken, and frees those that are closed. */

@@ -55,7 +55,7 @@ bool etcd_may_respond(struct etcd_call *call, size_t size)
 {
     if (call->place == NULL)
         return true;
-    size_t unread = call->connection->unframed + etcd_connection_unsent(call->connection);
+    size_t unread = etcd_connection_unread(call->connection);
     return users_allow_output(call->front->access.users, call->place, unread + size) ||
            refuse(call, "the request was executed, but its response was dropped", call->place->user, USER_OUTPUT,
                   "bytes that a connection has not read; ask for less at once");

@@ -41,8 +41,8 @@ struct watch_stream {
     uint32_t ended_count, ended_capacity;
     struct watcher *creating; /* it waits for the present revision */
     struct link behind;
-    bool owes_progress; /* its client has asked for it */
-    bool crowded_out;   /* it reads no piece until its connection can take a large response again */
+    bool owes_progress;   /* its client has asked for it */
+    size_t refused_bytes; /* of a watcher's own piece that had to wait; it reads none until it can take so many */
 };
 
 struct watch_feed {

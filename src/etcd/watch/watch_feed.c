@@ -5,6 +5,7 @@
 
 enum {
     PIECE_BYTES = 64 << 10,
+    SMALL_BYTES = ETCD_ROOM_BYTES / 2, /* of events; half leaves room for the encoding of their response */
     FEED_PIECES_A_TURN = 64,
     BEHIND_PIECES_A_TURN = 16, /* so that other work gets between */
 };
@@ -23,22 +24,33 @@ static bool is_current(const struct watcher *watcher)
 
 /* ---- watchers and streams ---- */
 
-/* False: they might make a response that its connection cannot take now. Half leaves room for the other encoding. */
-static bool takes_events(struct watch_stream *stream, struct span events)
+/* Each watcher gets its own copy of an event, so they leave a quarter of the heap to everything else. The piece that
+ * has just been read does not count, or it would be read and dropped again and again. */
+static bool is_short_of_memory(const struct watch_feed *feed)
 {
-    bool takes = events.size <= ETCD_ROOM_BYTES / 2 || !etcd_call_is_crowded(stream->call);
-    stream->crowded_out |= !takes;
-    return takes;
+    const struct heap *heap = feed->front->access.heap;
+    return heap_used(heap) - feed->reply.capacity > heap_size(heap) / 4 * 3;
+}
+
+/* False: events of that size must wait, and no wake tells when that changes. An inner watch keeps no responses. */
+static bool can_take(const struct watch_feed *feed, const struct watch_stream *stream, size_t size)
+{
+    const struct etcd_connection *connection = stream->call->connection;
+    if (size > SMALL_BYTES && etcd_call_is_crowded(stream->call))
+        return false;
+    return connection == NULL || !is_short_of_memory(feed) ||
+           (size <= SMALL_BYTES && etcd_connection_unread(connection) <= SMALL_BYTES);
 }
 
 void watch_feed_serve(struct watch_feed *feed, struct watch_stream *stream)
 {
     if (!etcd_call_has_room(stream->call))
         return;
-    stream->crowded_out &= !list_is_empty(&stream->behind) && etcd_call_is_crowded(stream->call);
-    if (stream->crowded_out)
+    if (list_is_empty(&stream->behind))
+        stream->refused_bytes = 0;
+    else if (!can_take(feed, stream, stream->refused_bytes))
         etcd_call_wake_at(stream->call, feed->front->access.now_ns + REST_NS_MAX);
-    else if (!list_is_empty(&stream->behind) && stream->queued.next == NULL)
+    else if (stream->queued.next == NULL)
         list_append(&feed->queue, &stream->queued);
     if (list_is_empty(&stream->behind) && stream->owes_progress)
         feed->due = feed->owes_progress = true;
@@ -173,7 +185,7 @@ static void hand_out(struct watch_feed *feed, struct span events, int64_t next)
         watch_tree_find(&feed->tree, event.kv.key, touch, &handing);
     }
     for (struct watcher *watcher = handing.first; watcher != NULL; watcher = watcher->next_touched) {
-        if (etcd_call_has_room(watcher->stream->call) && takes_events(watcher->stream, watcher->events))
+        if (etcd_call_has_room(watcher->stream->call) && can_take(feed, watcher->stream, watcher->events.size))
             watcher_send_events(watcher, watcher->events, next - 1);
         else
             leave_feed(feed, watcher);
@@ -298,7 +310,10 @@ static void take_own_piece(struct watch_feed *feed, struct watcher *watcher, str
         watcher_end_compacted(watcher, &answer);
     } else if (!opened || !names_take_events(&answer.rest, &piece)) {
         etcd_call_lacks_memory(stream->call);
-    } else if (takes_events(stream, answer.rest)) {
+    } else if (!can_take(feed, stream, answer.rest.size)) {
+        stream->refused_bytes = answer.rest.size;
+    } else {
+        stream->refused_bytes = 0;
         watcher_send_events(watcher, answer.rest, piece.next - 1);
         /* The feed has heard from the group of more than this copy has yet. */
         if (piece.next <= watcher->next && watcher->next < feed->next)
@@ -334,6 +349,10 @@ static void catch_up(struct watch_feed *feed, bool has_copy)
         struct watch_stream *stream = LINK_OWNER(list_take(&feed->queue), struct watch_stream, queued);
         if (list_is_empty(&stream->behind) || !etcd_call_has_room(stream->call))
             continue;
+        if (!can_take(feed, stream, stream->refused_bytes)) {
+            watch_feed_serve(feed, stream);
+            continue;
+        }
         struct watcher *watcher = LINK_OWNER(stream->behind.next, struct watcher, behind);
         bool composed = compose(feed, &(struct names_watch){.key = watcher->node.key,
                                                             .end = watcher->node.end,

@@ -1,0 +1,211 @@
+/* Watches of many connections, at the front of a whole node, whose events are together more than the front's heap. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/heap_system.h"
+#include "etcd/grpc.h"
+#include "etcd/watch/watch.h"
+#include "protocol/registry.h"
+#include "service/names/names_request.h"
+#include "testing/node_testing.h"
+
+extern const struct front_kind etcd_front_kind;
+
+enum { HEAP_BYTES = 16 << 20, CLIENTS = 64, LARGE_BYTES = 300000, SMALL_BYTES = 30000, STREAMS = 10 };
+enum { TURNS_MAX = 1000, FRAME_HEAD_SIZE = 9 };
+
+static const struct front_kind *const kind = &etcd_front_kind;
+static struct machine *machine;
+static struct heap *heap;
+static struct etcd_front *front;
+static struct client {
+    void *connection;
+    bool reads;
+    size_t heard; /* bytes */
+} clients[CLIENTS];
+
+static void take_output(struct client *client)
+{
+    size_t size = client->reads ? kind->output(client->connection).size : 0;
+    client->heard += size;
+    kind->output_sent(client->connection, size);
+}
+
+static void settle(void)
+{
+    int64_t now_ns = machine->bench->now_ns;
+    for (int turns = 0, busy = true; busy; turns++) {
+        assert_true(turns < TURNS_MAX);
+        machine_settle(machine);
+        busy = kind->turn(front, now_ns, now_ns + machine->wall_ahead_ns);
+        for (void *connection; (connection = kind->next_ready(front)) != NULL;)
+            take_output(kind->host_data(connection));
+        busy = busy || kind->next_ns(front) <= now_ns;
+    }
+}
+
+static void pass_a_second(void)
+{
+    for (int i = 0; i < 20; i++) {
+        machine->bench->now_ns += 50 * NS_PER_MS;
+        settle();
+    }
+}
+
+static void put(const char *key, size_t size)
+{
+    static const uint8_t value[LARGE_BYTES];
+    struct buffer command = {.heap = heap};
+    assert_true(names_compose_put(&command, &(struct names_put){.key = span_string(key), .value = {value, size}}));
+    assert_true(ask_begin(&front->access, &(struct ask){.command = buffer_span(&command)}));
+    buffer_free(&command);
+    pass_a_second();
+}
+
+/* ---- clients, which watch the key "k" ---- */
+
+#define BYTES(text) span_of(text, sizeof text - 1)
+
+static void send_frame(struct client *client, uint8_t type, uint8_t flags, uint32_t stream, struct span body)
+{
+    uint8_t head[FRAME_HEAD_SIZE] = {[4] = flags};
+    store_u32(head, __builtin_bswap32((uint32_t)body.size << 8 | type));
+    store_u32(head + 5, __builtin_bswap32(stream));
+    kind->receive(client->connection, span_of(head, sizeof head));
+    kind->receive(client->connection, body);
+}
+
+/* All its windows are wide open. */
+static void watch_by_grpc(struct client *client, uint32_t streams)
+{
+    kind->receive(client->connection, BYTES(NGHTTP2_CLIENT_MAGIC));
+    send_frame(client, NGHTTP2_SETTINGS, 0, 0, BYTES("\0\4\x40\0\0\0"));
+    send_frame(client, NGHTTP2_WINDOW_UPDATE, 0, 0, BYTES("\x40\0\0\0"));
+    for (uint32_t stream = 1; stream < 2 * streams; stream += 2) {
+        send_frame(client, NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, stream,
+                   BYTES("\x83\x0f\x10\020application/grpc\x04\031/etcdserverpb.Watch/Watch"));
+        send_frame(client, NGHTTP2_DATA, 0, stream, BYTES("\0\0\0\0\5\n\3\n\1k"));
+    }
+}
+
+static void watch_by_json(struct client *client)
+{
+    kind->receive(client->connection, BYTES("POST /v3/watch HTTP/1.1\r\nContent-Length: 33\r\n\r\n"
+                                            "{\"create_request\":{\"key\":\"aw==\"}}"));
+}
+
+static void all_read(bool reads)
+{
+    for (struct client *client = clients; client < clients + CLIENTS; client++) {
+        client->reads = reads;
+        take_output(client);
+    }
+    pass_a_second();
+}
+
+/* The tenth more is for framing, and is too little for an event that comes twice. */
+static void assert_all_have_heard(size_t bytes, uint32_t watches)
+{
+    assert_int_equal(heap_refused(heap), 0);
+    for (struct client *client = clients; client < clients + CLIENTS; client++)
+        assert_in_range(client->heard, bytes, bytes + bytes / 10);
+    assert_int_equal(front->feed->watcher_count, watches);
+    assert_int_equal(watch_feed_count_behind(front->feed), 0);
+}
+
+/* ---- the tests ---- */
+
+static void a_large_event_reaches_all_by_grpc(void **state)
+{
+    (void)state;
+    for (int i = 0; i < CLIENTS; i++)
+        watch_by_grpc(&clients[i], 1);
+    all_read(true);
+    put("k", LARGE_BYTES);
+    assert_all_have_heard(LARGE_BYTES, CLIENTS);
+}
+
+static void small_events_reach_many_streams(void **state)
+{
+    (void)state;
+    for (int i = 0; i < CLIENTS; i++)
+        watch_by_grpc(&clients[i], STREAMS);
+    all_read(true);
+    put("k", SMALL_BYTES);
+    assert_all_have_heard(STREAMS * SMALL_BYTES, STREAMS * CLIENTS);
+}
+
+static void a_large_event_waits_for_slow_clients_of_json(void **state)
+{
+    (void)state;
+    for (int i = 0; i < CLIENTS; i++)
+        watch_by_json(&clients[i]);
+    all_read(false);
+    put("k", LARGE_BYTES);
+    assert_true(watch_feed_count_behind(front->feed) > 0);
+
+    struct client late = {.reads = true}; /* it gets small events meanwhile */
+    late.connection = kind->accept(front, "127.0.0.1:1", "127.0.0.1:2", &late);
+    watch_by_json(&late);
+    settle();
+    put("k", 3000);
+    assert_in_range(late.heard, 4000, 5000);
+    kind->disconnected(late.connection);
+
+    all_read(true);
+    assert_all_have_heard(LARGE_BYTES / 3 * 4 + 4000, CLIENTS);
+}
+
+static bool take_place(void *context, struct outside_place *place, const char *address, struct known_user *user)
+{
+    (void)context, (void)place, (void)address, (void)user;
+    return true;
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    static const char *values[FRONT_OPTIONS_MAX];
+    static struct known_user anybody;
+    static const struct users users = {
+        .keeper.take_place = take_place, .list = &anybody, .count = 1, .confirmed = true};
+    anybody = (struct known_user){.name = span_string(USER_DEFAULT), .text = span_string(USER_DEFAULT_TEXT)};
+    anybody.selectors = user_selectors(anybody.text);
+    for (size_t i = 0; i < FRONT_OPTIONS_MAX; i++)
+        values[i] = kind->options[i].usual;
+    machine = bench_machine(bench_create(1, protocol_find("raft"), &names_service), 1);
+    machine->spec.group = 0;
+    assert_int_equal(machine_start(machine, true), 0);
+    heap = heap_create_system(HEAP_BYTES);
+    front = kind->create(&(struct front_setup){
+        .access = {.heap = heap, .node = machine->node, .door = 2, .users = &users, .now_ns = machine->bench->now_ns},
+        .values = values});
+    pass_a_second();
+    for (struct client *client = clients; client < clients + CLIENTS; client++)
+        *client = (struct client){.connection = kind->accept(front, "127.0.0.1:1", "127.0.0.1:2", client)};
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    for (int i = 0; i < CLIENTS; i++)
+        kind->disconnected(clients[i].connection);
+    kind->destroy(front);
+    bench_free(machine->bench);
+    heap_destroy_system(heap);
+    return 0;
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_large_event_reaches_all_by_grpc, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(small_events_reach_many_streams, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_large_event_waits_for_slow_clients_of_json, set_up, tear_down)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
