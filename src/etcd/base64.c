@@ -11,13 +11,15 @@ void base64_encode(struct span bytes, char *out)
 bool base64_decode(struct span text, uint8_t *out, size_t *size)
 {
     bool for_urls = false;
+    size_t breaks = 0;
     for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] > 127)
-            return false; /* libsodium 1.0.18 takes these for digits */
+        if (text.data[i] > 127 || text.data[i] == 0)
+            return false; /* libsodium 1.0.18 takes the first for digits, and would pass over the second */
+        breaks += text.data[i] == '\r' || text.data[i] == '\n';
         for_urls |= text.data[i] == '-' || text.data[i] == '_';
     }
-    bool padded = text.size % 4 == 0;
+    bool padded = (text.size - breaks) % 4 == 0;
     int variant = for_urls ? (padded ? sodium_base64_VARIANT_URLSAFE : sodium_base64_VARIANT_URLSAFE_NO_PADDING)
                            : (padded ? sodium_base64_VARIANT_ORIGINAL : sodium_base64_VARIANT_ORIGINAL_NO_PADDING);
-    return sodium_base642bin(out, text.size, (const char *)text.data, text.size, NULL, size, NULL, variant) == 0;
+    return sodium_base642bin(out, text.size, (const char *)text.data, text.size, "\r\n", size, NULL, variant) == 0;
 }

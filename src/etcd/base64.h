@@ -8,8 +8,8 @@
 
 /* Writes BASE64_SIZE(bytes.size) characters of the standard alphabet, with padding, and a zero behind them. */
 void base64_encode(struct span bytes, char *out);
-/* Takes the standard and the URL alphabet, with or without padding. `out` has as much room as the text.
- * False: it is no base64. */
+/* Takes the standard and the URL alphabet, with or without padding, and passes over line breaks. `out` has as much room
+ * as the text. False: it is no base64. */
 bool base64_decode(struct span text, uint8_t *out, size_t *size);
 
 #endif
