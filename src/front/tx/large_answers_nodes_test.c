@@ -56,12 +56,37 @@ static void a_transaction_whose_answer_is_dropped_takes_effect_whole_or_not_at_a
     ask(client, "GET a:n;GET b:n", "$1 1 $1 1");
 }
 
+/* Together the answers are larger than all that may wait for a guest that takes nothing. */
+static void a_guests_clients_get_large_answers_at_the_same_time(void **state)
+{
+    (void)state;
+    enum { CLIENTS = 4 };
+    prepare(0);
+    for (uint32_t id = 1; id <= NODES; id++) {
+        bench_machine(bench, id)->options.peer_output_bytes_max = 3 << 19;
+        bench_machine(bench, id)->spec.tuning.command_bytes_max = 3 << 19;
+    }
+    start_and_join(true);
+    make_shard();
+    struct connection *writer = connect_to(1), *guests[CLIENTS];
+    ask(writer, "SHARD.PAUSE;GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 1 PREFIX a:", "+OK +OK");
+    pass(2000);
+    ask(writer, "SETRANGE a:large 1200000 x", ":1200001");
+    for (int i = 0; i < CLIENTS; i++)
+        send_to(guests[i] = connect_to(3), "GET a:large");
+    for (int hops = 0; hops < 40; hops++)
+        hop(0);
+    for (int i = 0; i < CLIENTS; i++)
+        hears_large(guests[i]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_guest_that_waits_gets_a_large_element, tear_down),
         cmocka_unit_test_teardown(a_guests_transaction_that_waits_for_a_large_value_commits_everywhere, tear_down),
         cmocka_unit_test_teardown(a_transaction_whose_answer_is_dropped_takes_effect_whole_or_not_at_all, tear_down),
+        cmocka_unit_test_teardown(a_guests_clients_get_large_answers_at_the_same_time, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -178,6 +178,7 @@ static void begin_line(struct guest *guest, const struct remote_ask *ask)
     guest->insists = ask->insists != 0;
     guest->is_open = guest->has_dropped = false;
     guest->again_ns = 0;
+    guest->answer_bytes = 0;
 }
 
 /* A learner names the leader but forwards nothing, so a guest that insists there would stay and get no answer. Only the
@@ -358,6 +359,8 @@ static bool submit(struct guest *guest, const struct line_record *record)
 {
     struct member *member = guest->member;
     struct bundle bundle;
+    if (guest_backlog(guest) > member->node->options->peer_output_bytes_max)
+        return false;
     if (record->kind == RECORD_COUNT) {
         node_request_count(member->node, member->spec->group, record->value, guest_cookie(guest, record->number));
         return true;

@@ -12,10 +12,17 @@ static uint64_t index_now(const struct member *member)
     return member_executed_index(member) + 1;
 }
 
+static void add_to_line(struct guest *guest, const struct line_record *record)
+{
+    if (record->kind == RECORD_READ || record->kind == RECORD_UPDATE || record->kind == RECORD_REPLY)
+        guest->answer_bytes += record->bytes.size;
+    line_add(&guest->line, record);
+}
+
 static void tell(struct guest *guest, struct line_record record)
 {
     record.index = index_now(guest->member);
-    line_add(&guest->line, &record);
+    add_to_line(guest, &record);
 }
 
 static void tell_rows(struct guest *guest, uint64_t connection)
@@ -82,7 +89,7 @@ static void publish(struct member *member, struct line_record record)
     record.index = index_now(member);
     for (uint32_t i = 0; i < guests->count; i++)
         if (guests->list[i]->is_open && concerns(guests->list[i], &record))
-            line_add(&guests->list[i]->line, &record);
+            add_to_line(guests->list[i], &record);
     if (!guests->journals)
         return;
     if (guests->journal.size > JOURNAL_BYTES_MAX)
@@ -121,7 +128,7 @@ void guest_open(struct guest *guest)
     struct line_record record;
     struct span rest = buffer_span(&guests->journal);
     while (guest->resumes && guest_journal_next(guest, guest->after, &rest, &record))
-        line_add(&guest->line, &record);
+        add_to_line(guest, &record);
     guest->is_open = guest->rows_due = guest->state_due = true;
     if (guest_has_input(guest))
         member_wake(member);
@@ -297,8 +304,11 @@ void guest_flush(struct guest *guest)
         remote_send(member->node, member->spec->group, guest->node, REMOTE_TELL, &piece);
         line_sent(line, piece.bytes.size);
     }
-    /* A guest that takes nothing must not fill the memory. A single large answer may pass. */
-    if (line->out.size - line->out_at >
+    /* A guest that takes nothing must not fill the memory. Answers do not count, since a new line would only ask for
+     * them again. They are limited by the guest's memory for clients, and its further requests wait meanwhile. */
+    if (guest->answer_bytes > guest_backlog(guest))
+        guest->answer_bytes = guest_backlog(guest);
+    if (guest_backlog(guest) - guest->answer_bytes >
         member->node->options->peer_output_bytes_max + member->spec->tuning.command_bytes_max)
         guest_refuse(guest, REFUSE_BROKEN);
 }

@@ -201,6 +201,7 @@ struct guest {
     struct line line; /* none while it stands by */
     uint64_t last_line, after, version;
     uint64_t read_number; /* of its last read */
+    size_t answer_bytes;  /* at most so much of what waits in the line are answers to its requests */
     bool is_open, resumes, insists, state_due, rows_due;
     bool has_dropped; /* a read of this line, which it has not sent again */
     bool came_untied; /* none of its updates was executed before it came, so no news of its ties has gone unheard */
@@ -222,6 +223,11 @@ struct guests {
 static inline struct guests *guests_of(const struct member *member)
 {
     return member->parts[PART_remote];
+}
+
+static inline size_t guest_backlog(const struct guest *guest)
+{
+    return guest->line.out.size - guest->line.out_at;
 }
 
 /* guest.c */
