@@ -97,7 +97,7 @@ static bool part_send(struct connection *connection, struct errand_part *part)
                             .done = part_done,
                             .context = front,
                             .cookie = connection_cookie(connection, part->sequence),
-                            .waiter = connection_cookie(connection, part->sequence)};
+                            .waiter = errand->gives_up ? 0 : connection_cookie(connection, part->sequence)};
     if (!ok || !ask_begin(&front->access, &ask))
         return false;
     connection_slot(connection, part->sequence)->silent = true;

@@ -22,7 +22,8 @@ struct errand {
     uint64_t answer_bytes; /* of the large answers that its parts have got; they count in the reserve */
     struct buffer command;
     bool read, sent;
-    bool sharded; /* the node knew of shards when it began */
+    bool sharded;  /* the node knew of shards when it began */
+    bool gives_up; /* on a group that does not answer, even if its client waits through outages */
     front_control *then;
     front_control *afterwards; /* for `then` to know */
     front_control *at_last;    /* the same, where all_shards_ask takes `afterwards` */

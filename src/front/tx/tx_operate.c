@@ -261,7 +261,7 @@ static bool may_be_asked(const struct front *front, uint32_t group)
     if (!node_hosts(front->node, group) && node_reaches_remotely(front->node, group))
         return strcmp(directory_find_number(node_directory(front->node), group)->service, kv_service.name) == 0;
     return node_group_status(front->node, group, &status) && status.spec->service == &kv_service &&
-           node_calls_hindered(front->node, group, group) == NULL && status.member.orderer != 0 &&
+           node_calls_hindered(front->node, group, group) == NULL &&
            (status.spec->served_by != NULL || status.level >= LEVEL_TRANSACTIONS);
 }
 
@@ -274,6 +274,7 @@ enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front
     struct errand *errand = call->connection->errand;
     errand->afterwards = drop;
     errand->patience_ns = DROP_PATIENCE_NS;
+    errand->gives_up = true; /* a group that is lost for good must be able to go */
     (void)access_compose(&errand->command, OP_TX_CLOSE, NULL, 0);
     return errand_ask(call, false, drop_closed);
 }
