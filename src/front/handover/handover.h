@@ -18,6 +18,8 @@ enum { HANDOVER_FORMAT = 1 };
 void handover_leave(struct front *front);
 /* All that had begun is answered, or taken back. */
 bool handover_rests(const struct front *front);
+/* Has a change for all shards yet to reach some of them? Any stop should wait for that, even if its client is gone. */
+bool handover_has_partial_change(const struct front *front);
 
 /* How a host names its connections, by numbers that are not 0. */
 struct handover_host {

@@ -15,6 +15,16 @@ bool handover_rests(const struct front *front)
     return front->handover.rests;
 }
 
+bool handover_has_partial_change(const struct front *front)
+{
+    for (uint32_t place = 0; place < front->place_count; place++) {
+        const struct connection *connection = front->places[place].connection;
+        if (connection != NULL && connection->errand != NULL && connection->errand->alone != NULL)
+            return true;
+    }
+    return false;
+}
+
 static bool bring_to_rest(struct connection *connection)
 {
     if (connection->wait != NULL) {
@@ -43,10 +53,9 @@ void handover_leave_turn(struct front *front)
         struct connection *connection = front->places[place].connection;
         if (connection != NULL && !connection->broken)
             rests &= bring_to_rest(connection);
-        else if (connection != NULL && connection->errand != NULL)
-            rests &= connection->errand->alone == NULL;
     }
-    rests = rests && front->coordinators.first == NULL && front_unbind_in_shards(front) && !front_binds_leases(front);
+    rests = rests && !handover_has_partial_change(front) && front->coordinators.first == NULL &&
+            front_unbind_in_shards(front) && !front_binds_leases(front);
     front->handover.rests = rests;
     if (rests) /* nobody keeps the caches fresh until the next node runs */
         listen_invalidate_all(front);

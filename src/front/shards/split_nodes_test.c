@@ -304,8 +304,10 @@ static void a_library_awaits_the_directory_when_its_client_leaves(void **state)
         assert_true(waits < 500);
         pass(10);
     }
+    assert_true(handover_has_partial_change(fronts[3])); /* so a node that is told to stop waits */
     bench->lose = NULL;
     pass(2000);
+    assert_false(handover_has_partial_change(fronts[3]));
     ask(writer, "FCALL f 1 a;FCALL f 1 b", ":1 :1");
 }
 

@@ -20,7 +20,7 @@ static int64_t longer_ns(const struct real_host *host)
 
 static bool owes_answers(const struct real_host *host)
 {
-    if (host->hands_over && !handover_rests(host->front))
+    if (host->hands_over ? !handover_rests(host->front) : handover_has_partial_change(host->front))
         return true;
     /* The node asks for things itself too, which nobody waits for. Only the connections of RESP are handed over. */
     bool closes_clients = host->front_count > 1 || (!host->hands_over && front_counters(host->front)->clients > 0);
