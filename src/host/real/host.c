@@ -549,6 +549,7 @@ void real_host_destroy(struct real_host *host)
     host_fronts_destroy(host);
     clients_log_turn(&host->clients_log, &host->report, INT64_MAX);
     groups_log_summarise(&host->groups_log, &host->report, INT64_MAX);
+    host->node_options.region_free = heap_destroy_system; /* at once: no thread is to outlast the host */
     if (host->node != NULL)
         node_destroy(host->node);
     host_disks_close(host);

@@ -240,6 +240,35 @@ static void a_directory_in_use_is_explained(void **state)
     assert_non_null(strstr(why, fixture->data));
 }
 
+static unsigned long long mapped_mib(void)
+{
+    char line[128];
+    FILE *file = fopen("/proc/self/statm", "r");
+    assert_non_null(fgets(line, sizeof line, file));
+    fclose(file);
+    return strtoull(line, NULL, 10) * (unsigned long long)sysconf(_SC_PAGESIZE) >> 20;
+}
+
+/* Each group has regions of its own for its data and its protocol. glibc keeps some stacks and arenas. */
+static void closing_gives_back_the_memory_of_all_groups(void **state)
+{
+    struct fixture *fixture = *state;
+    static const char *const create[] = {"GROUP.CREATE", "stock", "PROTOCOL", "raft", "PREFIX", "stock:"};
+    assert_int_equal(lockstep_execute(fixture->node, 6, create, NULL, answered, fixture), LOCKSTEP_OK);
+    wait_for(fixture, 1);
+    assert_string_equal(fixture->replies[0], "+OK\r\n");
+    enum { ROUNDS = 6 };
+    unsigned long long closed_mib[ROUNDS];
+    for (int round = 0; round < ROUNDS; round++) {
+        assert_int_equal(execute(fixture, "INCR", "stock:a", NULL), LOCKSTEP_OK);
+        wait_for(fixture, round + 2);
+        lockstep_close(fixture->node);
+        closed_mib[round] = mapped_mib();
+        open_node(fixture);
+    }
+    assert_in_range(closed_mib[ROUNDS - 1], 0, closed_mib[0] + 512);
+}
+
 /* ---- options ---- */
 
 static void reopen(struct fixture *fixture, const struct lockstep_options *options)
@@ -394,6 +423,7 @@ int main(void)
         LIBRARY_TEST(closing_ends_what_cannot_be_answered),
         LIBRARY_TEST(commands_without_one_answer_are_refused),
         LIBRARY_TEST(a_directory_in_use_is_explained),
+        LIBRARY_TEST(closing_gives_back_the_memory_of_all_groups),
         LIBRARY_TEST(shorter_options_are_those_of_an_earlier_release),
         LIBRARY_TEST(longer_options_are_refused_only_when_they_ask_for_more),
         LIBRARY_TEST(the_election_timeout_is_at_least_two_heartbeats),

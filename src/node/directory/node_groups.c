@@ -625,8 +625,10 @@ uint64_t node_group_changes(const struct node *node)
 
 static void closing(struct node *node)
 {
-    for (uint32_t i = 0; i < hosting_of(node)->leaving_count; i++)
+    for (uint32_t i = 0; i < hosting_of(node)->leaving_count; i++) {
         member_close_files(hosting_of(node)->leaving[i]);
+        member_free_regions(hosting_of(node)->leaving[i]);
+    }
 }
 
 static const char *member_check(struct member *member)

@@ -112,6 +112,12 @@ static void make_members(struct node *node)
     }
 }
 
+static void free_regions(struct node *node)
+{
+    for (uint32_t i = 0; i < node->member_count; i++)
+        member_free_regions(node->members[i]);
+}
+
 static int check_options(const struct node_options *options, char *why, size_t why_size)
 {
     if (options->group_count + options->groups_max > NODE_MEMBERS_MAX || options->groups_max > DIRECTORY_GROUPS_MAX) {
@@ -154,6 +160,7 @@ int node_create(struct node **out, struct heap *heap, const struct node_options 
     if (error < 0) {
         inventory_close(&node->inventory_file);
         if (node->wal != NULL) wal_close(node->wal);
+        free_regions(node);
         return error;
     }
     *out = node;
@@ -192,6 +199,7 @@ void node_destroy(struct node *node)
     parts_on_node(node, NODE_CLOSING);
     inventory_close(&node->inventory_file);
     wal_close(node->wal);
+    free_regions(node);
 }
 
 /* ---- looking in ---- */

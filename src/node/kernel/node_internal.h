@@ -304,6 +304,8 @@ void member_close_files(struct member *member);
 void member_tell_dropped(struct member *member);
 /* Gives all its memory back, but not its own block. */
 void member_free(struct member *member);
+/* Gives back only what lies outside the node's heap, when that heap is about to go. */
+void member_free_regions(struct member *member);
 /* Address space that a member of that specification takes at most, in bytes. */
 size_t member_heap_size(const struct node_options *options, const struct group_spec *spec, bool first);
 /* That the group has agreed on; what may be written here, which lags until the directory's identity says so; and the

@@ -239,6 +239,16 @@ void member_free(struct member *member)
     member_core_free(member);
 }
 
+void member_free_regions(struct member *member)
+{
+    const struct node_options *options = member->node->options;
+    if (options->region_make != NULL)
+        options->region_free(member->service_heap);
+    if (is_sparse(member))
+        options->region_free(member->heap);
+    member->service_heap = member->heap = NULL;
+}
+
 uint32_t member_level(const struct member *member)
 {
     return member->protocol->traits.one_log ? member->sessions.level : member->node->identity.birth_level;
