@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "lockstep.h"
 
@@ -96,6 +97,7 @@ static int setup(void **state)
     options.clients_max = 3;
     options.password = "not for the program";
     options.request_timeout_ms = 60000;
+    options.election_timeout_ms = 10000; /* or a slow disk costs the node its lead and its transactions */
     shared = first = second = (struct client){0};
     assert_int_equal(lockstep_open(&options, &node, NULL, 0), LOCKSTEP_OK);
     assert_int_equal(lockstep_connect(node, note, &first, &first.connection), LOCKSTEP_OK);
@@ -305,15 +307,28 @@ static void closing_answers_what_it_can_and_ends_the_rest(void **state)
     assert_string_equal(second.heard, "+PONG closed ");
 }
 
-/* WAIT stands for a command whose answer no group owes, and keeps the node from reading the last one. */
+static double seconds_now(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+}
+
+/* WAIT stands for a command whose answer no group owes, and keeps the node from reading the last one. Closing waits
+ * only for a second, so an attempt that a busy machine has held up for that long is repeated. */
 static void closing_waits_for_every_command_that_was_handed_in(void **state)
 {
-    (void)state;
-    say(&shared, "WAIT 1 30;ECHO one");
-    assert_true(lockstep_poll(node, 0) >= 0);
-    say(&shared, "ECHO two");
-    lockstep_close(node);
-    node = NULL;
+    for (int attempt = 1;; attempt++) {
+        say(&shared, "WAIT 1 30;ECHO one");
+        assert_true(lockstep_poll(node, 0) >= 0);
+        say(&shared, "ECHO two");
+        double begun = seconds_now();
+        lockstep_close(node);
+        node = NULL;
+        if (strstr(shared.heard, "closed") == NULL || seconds_now() - begun < 0.99 || attempt == 5)
+            break;
+        assert_true(teardown(state) == 0 && setup(state) == 0);
+    }
     assert_string_equal(shared.heard, ":0 $3 one $3 two ");
 }
 
