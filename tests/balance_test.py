@@ -6,6 +6,7 @@ import tempfile
 
 from support.ports import free_ports
 from support.program import PROGRAM
+from support.replicas import is_interrupted
 from support.resp import ask
 from support.waiting import until
 
@@ -13,7 +14,11 @@ PORT = free_ports(4)
 
 
 def run(*words, status=0):
-    done = subprocess.run([PROGRAM, *map(str, words), "-p", str(PORT)], capture_output=True, text=True, check=False)
+    """`lockstep member` does not wait long for a silent node, so it is repeated if it says that it has met one."""
+    def answered():
+        done = subprocess.run([PROGRAM, *map(str, words), "-p", str(PORT)], capture_output=True, text=True, check=False)
+        return None if is_interrupted(done.stderr) else done
+    done = until(f"{words} is answered", answered)
     assert done.returncode == status, f"{words}: {done.stdout}{done.stderr}"
     return done.stdout + done.stderr
 

@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 # test: long
 """Followers of `default` on real nodes: they serve clients, host groups, restart, gain and lose votes, and leave."""
-import json
 import subprocess
 import tempfile
 
@@ -10,6 +9,7 @@ import redis
 from support.cluster import Cluster
 from support.followers import add_followers, listing
 from support.program import PROGRAM
+from support.replicas import standings
 from support.resp import ask
 from support.waiting import until
 
@@ -25,12 +25,6 @@ def reads(node, key, value):
 def member(node, *words):
     command = [PROGRAM, "member", *words, "-p", str(node.port)]
     until(f"member {words}", lambda: subprocess.run(command, check=False, stdout=subprocess.DEVNULL).returncode == 0)
-
-
-def standings(node):
-    printed = subprocess.run([PROGRAM, "member", "list", "-o", "json", "-p", str(node.port)], check=True,
-                             capture_output=True).stdout
-    return {each["node"]: each["standing"] for each in json.loads(printed)["nodes"]}
 
 
 def check_listening(node, other):

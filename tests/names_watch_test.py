@@ -68,9 +68,9 @@ def check_many_streams(port):
 
 def without_copy(cluster):
     """Makes shards, and takes the copy of the group from node 3. Returns its etcd port."""
-    for words in ("shard split --into 2", "member remove 3 --group names --k 0"):
-        status, text = run(cluster.nodes[0], *words.split())
-        assert status == 0, text
+    status, text = run(cluster.nodes[0], *"shard split --into 2".split())
+    assert status == 0, text
+    until("it is removed", lambda: run(cluster.nodes[0], *"member remove 3 --group names --k 0".split())[0] == 0)
     until("it has no copy", lambda: "names" not in groups_of(cluster.nodes[2]))
     await_serving(cluster.etcd_ports[2])
     return cluster.etcd_ports[2]
@@ -107,7 +107,8 @@ def check_leader_is_missed(ports, lost):
         clients = [stack.enter_context(Client(port)) for port in ports]
         for client in clients:
             client.metadata = [("hasleader", "true")]
-        streams = [watch(client, key=b"other") for client in clients]
+        streams = [until("a watch", lambda client=client: watch(client, key=b"other"), despite=Refused)
+                   for client in clients]  # it is refused during an election
         for node in lost:
             node.kill()
         for stream in streams:

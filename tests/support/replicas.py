@@ -41,6 +41,11 @@ def run(node, *words):
     return done.returncode, done.stdout
 
 
+def is_interrupted(text):
+    """Did `lockstep member` give up because nodes were silent or had no leader? Then it may be repeated."""
+    return "names another node" in text or "The same command goes on" in text
+
+
 def shown(node, *words):
     """The JSON of a subcommand that only asks. It is repeated, since it does not wait long for a slow node."""
     return until(str(words), lambda: json.loads(run(node, *words, "-o", "json")[1]), despite=ValueError)
