@@ -28,10 +28,11 @@ QUEUED = [("t/a", b"second"), ("t/a", b"third"), ("t/routed", b"before"), ("t/a"
 
 @contextlib.contextmanager
 def served(data):
-    """Gives the ports of Redis' clients and of MQTT."""
+    """Gives the ports of Redis' clients and of MQTT. A node that stalls for an election timeout loses the latter."""
     port = free_ports(2)
     node = Process(data + ".log", "server", "--data", data, "--listen", f"127.0.0.1:{port}", "--mqtt-port",
-                   str(port + 1), "--log-size", "16mb", "--request-timeout", "30s").start()
+                   str(port + 1), "--log-size", "16mb", "--request-timeout", "30s",
+                   "--election-timeout", "10s").start()
     try:
         until("the MQTT port serves", lambda: is_serving(port + 1), despite=OSError)
         yield port, port + 1

@@ -25,7 +25,7 @@ from support.ports import free_ports
 from support.program import PROGRAM
 from support.resp import Client, ask, talk
 from support.rot import flip, places
-from support.waiting import until
+from support.waiting import make_nodes_patient, until
 
 KEYS = 200
 
@@ -415,6 +415,7 @@ def main():
     chosen = [case for case in CASES if case.__name__ in sys.argv[1:] or len(sys.argv) == 1]
     chosen += [devices_fail_under_load] if "--device" in sys.argv else []
     assert chosen, __doc__
+    make_nodes_patient()
     first = free_ports(2 * len(chosen))
     with concurrent.futures.ThreadPoolExecutor(len(chosen)) as pool:
         list(pool.map(run, chosen, range(first, first + 2 * len(chosen), 2)))

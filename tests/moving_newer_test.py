@@ -200,7 +200,7 @@ class AppendOnly(WithServers):
         self.addCleanup(self.ours, "CONFIG SET client-query-buffer-limit", limit)
         self.ours.lines(["CONFIG SET proto-max-bulk-len 1mb client-query-buffer-limit 2mb", "SET old 1"])
         self.write_commands(("RPUSH", "l", *[bytes(1 << 20)] * 3))
-        self.ends(self.start("import", self.file, "--replace", "--patience", "1s"), 1, "bytes in one command")
+        self.ends(self.start("import", self.file, "--replace"), 1, "bytes in one command")
         self.assertEqual(self.ours("KEYS *"), [b"old"])
 
     def test_a_value_that_no_pieces_can_carry_changes_nothing(self):

@@ -21,7 +21,7 @@ from support.cluster import Cluster
 from support.ports import free_ports
 from support.program import PROGRAM
 from support.resp import Client, encoded, read_reply, talk
-from support.waiting import until
+from support.waiting import make_nodes_patient, until
 
 BUILD = os.environ["LOCKSTEP_BUILD"]
 PASSWORD = "saga-secret"
@@ -464,6 +464,7 @@ def example(folder, leader):
 
 
 def main():
+    make_nodes_patient()
     with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster:
         Sagas.addresses = ",".join(f"127.0.0.1:{port}" for port in cluster.ports)
         client = Client(cluster.ports[0])
