@@ -198,6 +198,23 @@ def a_full_side_gets_the_files_of_the_host_later(server):
         succeeds("umount", "--lazy", small)
 
 
+def a_key_that_was_replaced_reaches_the_mirror(server):
+    keys, copies = server.data / "keys", server.mirror / "keys"
+    keys.mkdir(parents=True)
+    for name in ("node-1", "node-2", "secret"):
+        (keys / name).write_text("first")
+    server.begin()
+    server.kill()
+    (keys / "node-2").write_text("second")
+    (keys / "secret").write_text("decay")
+    for name, written_s in (("node-1", 3), ("node-2", 3), ("secret", 1)):
+        os.utime(keys / name, (written_s, written_s))
+        os.utime(copies / name, (2, 2))
+    server.start()
+    assert contents(copies) == {"node-1": b"first", "node-2": b"second", "secret": b"first"}, contents(copies)
+    assert (copies / "node-1").stat().st_mtime == 2, "an equal key is not written again"
+
+
 def decay_on_both_sides_is_repaired(server):
     server.begin()
     assert ask(server.port, "SAVE") == "OK"
@@ -391,6 +408,7 @@ def devices_fail_under_load(server):
 
 CASES = [either_side_is_replaced_while_it_runs, a_side_that_was_away_is_not_taken_for_current,
          an_old_copy_is_not_overwritten_from_a_side_that_was_emptied, a_full_side_gets_the_files_of_the_host_later,
+         a_key_that_was_replaced_reaches_the_mirror,
          decay_on_both_sides_is_repaired, scrubbing_repairs_from_the_other_side,
          what_is_not_its_mirror_is_refused, a_member_with_one_side_begins_a_new_life,
          a_side_that_went_on_alone_and_was_overtaken_is_not_believed, recover_reads_either_side]

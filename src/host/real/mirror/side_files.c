@@ -17,6 +17,8 @@
 #include "host/real/promotion/promotion.h"
 #include "storage/mirror/mirror.h"
 
+enum { KEY_BYTES_MAX = 256 };
+
 static const char *path_in(char out[PATH_MAX], const char *directory, const char *name)
 {
     if (snprintf(out, PATH_MAX, "%s/%s", directory, name) >= PATH_MAX)
@@ -89,7 +91,39 @@ bool side_copy_file(const char *from, const char *to, const char *name)
     return good;
 }
 
-static bool copy_keys(const char *from, const char *to)
+/* Decay leaves a file's time as it is, so it is not taken for a new key. */
+static bool is_later(const char *from, const char *to, const char *name)
+{
+    char path[PATH_MAX];
+    struct stat source, target;
+    if (stat(path_in(path, from, name), &source) != 0 || stat(path_in(path, to, name), &target) != 0)
+        return false;
+    return source.st_mtim.tv_sec != target.st_mtim.tv_sec ? source.st_mtim.tv_sec > target.st_mtim.tv_sec
+                                                          : source.st_mtim.tv_nsec > target.st_mtim.tv_nsec;
+}
+
+static ssize_t read_key(const char *directory, const char *name, uint8_t out[KEY_BYTES_MAX])
+{
+    char path[PATH_MAX];
+    int fd = open(path_in(path, directory, name), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0)
+        return -1;
+    ssize_t size = read(fd, out, KEY_BYTES_MAX);
+    close(fd);
+    return size;
+}
+
+/* An equal key is left alone, since its directory may be read-only. */
+static bool keys_differ(const char *from, const char *to, const char *name)
+{
+    uint8_t keys[2][KEY_BYTES_MAX];
+    ssize_t size = read_key(from, name, keys[0]);
+    bool differ = size != read_key(to, name, keys[1]) || (size > 0 && memcmp(keys[0], keys[1], (size_t)size) != 0);
+    sodium_memzero(keys, sizeof keys);
+    return differ;
+}
+
+static bool copy_keys(const char *from, const char *to, bool replace)
 {
     char source[PATH_MAX], target[PATH_MAX];
     DIR *entries = opendir(path_in(source, from, "keys"));
@@ -97,7 +131,9 @@ static bool copy_keys(const char *from, const char *to)
         return errno == ENOENT || errno == ENOTDIR;
     bool good = durable_make_directory(path_in(target, to, "keys"), 0700);
     for (const struct dirent *entry; good && (entry = readdir(entries)) != NULL;)
-        good = exists(target, entry->d_name) || side_copy_file(source, target, entry->d_name);
+        if (!exists(target, entry->d_name) ||
+            (replace && is_later(source, target, entry->d_name) && keys_differ(source, target, entry->d_name)))
+            good = side_copy_file(source, target, entry->d_name);
     int error = errno;
     closedir(entries);
     errno = error;
@@ -110,5 +146,5 @@ bool side_copy_all(const char *from, const char *to, bool replace)
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if ((replace || !exists(to, names[i])) && !side_copy_file(from, to, names[i]))
             return false;
-    return copy_keys(from, to);
+    return copy_keys(from, to, replace);
 }
