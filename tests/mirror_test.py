@@ -215,6 +215,20 @@ def a_key_that_was_replaced_reaches_the_mirror(server):
     assert (copies / "node-1").stat().st_mtime == 2, "an equal key is not written again"
 
 
+def a_predecessor_that_was_deleted_stays_deleted(server):
+    server.data.mkdir()
+    (server.data / "predecessor").write_text("names no address, so nobody is called\n")
+    server.begin()
+    assert ask(server.port, "BACKUP.MARK", "SAVED") == "OK"
+    server.kill()
+    assert (server.mirror / "predecessor").exists()
+    for name in ("predecessor", "last-backup"):
+        (server.data / name).unlink()
+    server.start()
+    for side in (server.data, server.mirror):
+        assert not (side / "predecessor").exists() and (side / "last-backup").exists(), os.listdir(side)
+
+
 def decay_on_both_sides_is_repaired(server):
     server.begin()
     assert ask(server.port, "SAVE") == "OK"
@@ -409,6 +423,7 @@ def devices_fail_under_load(server):
 CASES = [either_side_is_replaced_while_it_runs, a_side_that_was_away_is_not_taken_for_current,
          an_old_copy_is_not_overwritten_from_a_side_that_was_emptied, a_full_side_gets_the_files_of_the_host_later,
          a_key_that_was_replaced_reaches_the_mirror,
+         a_predecessor_that_was_deleted_stays_deleted,
          decay_on_both_sides_is_repaired, scrubbing_repairs_from_the_other_side,
          what_is_not_its_mirror_is_refused, a_member_with_one_side_begins_a_new_life,
          a_side_that_went_on_alone_and_was_overtaken_is_not_believed, recover_reads_either_side]

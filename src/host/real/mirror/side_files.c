@@ -142,7 +142,10 @@ static bool copy_keys(const char *from, const char *to, bool replace)
 
 bool side_copy_all(const char *from, const char *to, bool replace)
 {
-    static const char *const names[] = {"users", "last-backup", PREDECESSOR_FILE, SUPERSEDED_FILE};
+    static const char *const names[] = {"users", "last-backup", SUPERSEDED_FILE};
+    /* People delete this one, so it is never brought back. */
+    if (replace && !side_copy_file(from, to, PREDECESSOR_FILE))
+        return false;
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if ((replace || !exists(to, names[i])) && !side_copy_file(from, to, names[i]))
             return false;
