@@ -176,7 +176,7 @@ def an_old_copy_is_not_overwritten_from_a_side_that_was_emptied(server):
     server.check()
 
 
-def a_full_side_gets_the_files_of_the_host_later(server):
+def a_full_side_gets_the_files_of_the_host_later(server, restarts=False):
     small = server.folder / "small"
     small.mkdir()
     if not succeeds("mount", "-t", "tmpfs", "-o", "size=64m", "lockstep-test", small):
@@ -189,6 +189,9 @@ def a_full_side_gets_the_files_of_the_host_later(server):
             while True:
                 ballast.write(bytes(1 << 20))
         assert ask(server.port, "BACKUP.MARK", "SAVED") == "OK"
+        if restarts:
+            server.kill()
+            server.start()
         assert [(side["state"], side["failures"]) for side in sides_of(server.port)] == [("current", 0)] * 2
         (small / "ballast").unlink()
         until("the mirror has the file", (server.mirror / "last-backup").exists)
@@ -227,6 +230,10 @@ def a_predecessor_that_was_deleted_stays_deleted(server):
     server.start()
     for side in (server.data, server.mirror):
         assert not (side / "predecessor").exists() and (side / "last-backup").exists(), os.listdir(side)
+
+
+def a_full_side_gets_them_after_a_restart_too(server):
+    a_full_side_gets_the_files_of_the_host_later(server, restarts=True)
 
 
 def decay_on_both_sides_is_repaired(server):
@@ -424,6 +431,7 @@ CASES = [either_side_is_replaced_while_it_runs, a_side_that_was_away_is_not_take
          an_old_copy_is_not_overwritten_from_a_side_that_was_emptied, a_full_side_gets_the_files_of_the_host_later,
          a_key_that_was_replaced_reaches_the_mirror,
          a_predecessor_that_was_deleted_stays_deleted,
+         a_full_side_gets_them_after_a_restart_too,
          decay_on_both_sides_is_repaired, scrubbing_repairs_from_the_other_side,
          what_is_not_its_mirror_is_refused, a_member_with_one_side_begins_a_new_life,
          a_side_that_went_on_alone_and_was_overtaken_is_not_believed, recover_reads_either_side]

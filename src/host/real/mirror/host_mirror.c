@@ -260,13 +260,17 @@ static void side_seek(struct side *side, int64_t now_ns)
         tell_away(side);
 }
 
+static bool passes(int error)
+{
+    return error == ENOSPC || error == EDQUOT || error == EMFILE || error == ENFILE;
+}
+
 /* A lack of room or of descriptors passes, so it does not cost a current mirror its state. The data directory cannot
  * wait like that: it becomes the host's home, and files are copied only from there. */
 static void side_copy_failed(struct side *side, const char *name, int error)
 {
     char reason[MIRROR_REASON_SIZE];
-    bool passes = error == ENOSPC || error == EDQUOT || error == EMFILE || error == ENFILE;
-    side->lacks_files = passes && side->place == 1 && status_of(side)->state == MIRROR_CURRENT;
+    side->lacks_files = passes(error) && side->place == 1 && status_of(side)->state == MIRROR_CURRENT;
     if (side->lacks_files) {
         side->retry_ns = clock_monotone_ns() + NS_PER_S;
         return;
@@ -413,9 +417,9 @@ static int open_pair(struct real_host *host, char *why, size_t why_size)
     host->door = mirror_door(pair->mirror);
     choose_home(host);
     if (status_of(&pair->sides[0])->state == MIRROR_CURRENT && status_of(&pair->sides[1])->state == MIRROR_CURRENT) {
-        /* What fails here is reported by whoever needs the file. */
+        /* What fails here for good is reported by whoever needs the file. */
         (void)side_copy_all(options.names[1], options.names[0], false);
-        (void)side_copy_all(options.names[0], options.names[1], true);
+        pair->sides[1].lacks_files = !side_copy_all(options.names[0], options.names[1], true) && passes(errno);
     }
     return OK;
 }
