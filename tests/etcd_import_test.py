@@ -1,5 +1,6 @@
 # test: long
 """`lockstep import --from etcd://` moves a running etcd in, while both sides fail over."""
+import concurrent.futures
 import contextlib
 import itertools
 import os
@@ -9,7 +10,7 @@ import subprocess
 import tempfile
 import threading
 
-from support.etcd import ALL_KEYS, Client, Etcd, NamesCluster, Refused, await_serving, etcdctl, require
+from support.etcd import ALL_KEYS, Client, Etcd, NamesCluster, Refused, await_serving, etcdctl, grpc, require
 from support.program import PROGRAM
 from support.waiting import TIMEOUT_S, make_nodes_patient, until
 
@@ -65,6 +66,28 @@ class Writer(threading.Thread):
     def stop(self):
         self.stopped.set()
         self.join(2 * TIMEOUT_S)
+
+
+class Narrow(grpc.GenericRpcHandler):
+    """Passes calls on to etcd, and refuses a response of 2 MB as etcd does one of 2 GiB."""
+
+    def __init__(self, stack, source):
+        self.channel, self.refusals = source.channel, 0
+        server = grpc.server(concurrent.futures.ThreadPoolExecutor(8), [self])
+        self.port = server.add_insecure_port("127.0.0.1:0")
+        server.start()
+        stack.callback(lambda: server.stop(0).wait())
+
+    def service(self, handler_call_details):
+        def relay(requests, context):
+            call = self.channel.stream_stream(handler_call_details.method)(requests)
+            context.add_callback(call.cancel)
+            for response in call:
+                if len(response) > 2_000_000:
+                    self.refusals += 1
+                    context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, "trying to send message larger than max")
+                yield response
+        return grpc.stream_stream_rpc_method_handler(relay)
 
 
 def fill(source):
@@ -133,6 +156,12 @@ def mistakes_change_nothing(stack, etcd, cluster, target):
     assert (contents(target), revision(target)) == before
 
 
+def pages_shrink_when_large_values_follow_small_ones(stack, source, cluster, target):
+    narrow = Narrow(stack, source)
+    Import(stack, f"etcd://127.0.0.1:{narrow.port}", cluster.etcd_ports, "--replace").switch().ends(0, "done")
+    assert narrow.refusals > 0 and contents(target) == contents(source)
+
+
 def another_writer_is_noticed(stack, etcd, cluster, target):
     moving = Import(stack, f"etcd://127.0.0.1:{etcd.port}", cluster.etcd_ports, "--replace")
     moving.says("following. To switch")
@@ -199,6 +228,7 @@ def main():
         a_busy_etcd_moves_in(stack, etcd, source, cluster, target)
         await_serving(cluster.etcd_ports[0])
         mistakes_change_nothing(stack, etcd, cluster, target)
+        pages_shrink_when_large_values_follow_small_ones(stack, source, cluster, target)
         another_writer_is_noticed(stack, etcd, cluster, target)
         compaction_spoils_only_what_is_unheard(stack, etcd, source, cluster, target)
         a_dead_source_is_given_up(stack, etcd, cluster)

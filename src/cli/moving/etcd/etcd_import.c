@@ -150,6 +150,20 @@ static int64_t next_limit(int64_t limit, size_t bytes)
     return bytes < PAGE_BYTES / 2 && limit < PAGE_KEYS_MAX ? 2 * limit : limit;
 }
 
+/* Large values may follow small ones, and make a page that the source refuses to send, or takes too long to build. */
+static Etcdserverpb__RangeResponse *ask_page(struct etcd_link *source, Etcdserverpb__RangeRequest *request)
+{
+    static const char path[] = "/etcdserverpb.KV/Range";
+    Etcdserverpb__RangeResponse *page;
+    while ((page = etcd_link_call(source, path, &request->base, &etcdserverpb__range_response__descriptor)) == NULL) {
+        bool is_too_large = source->status.code == GRPC_RESOURCE_EXHAUSTED && request->limit > 1;
+        if (!etcd_link_recover(source) && !is_too_large)
+            etcd_link_fail(source, path);
+        request->limit = request->limit > PAGE_KEYS_FIRST ? PAGE_KEYS_FIRST : (request->limit + 1) / 2;
+    }
+    return page;
+}
+
 /* Returns the revision of the last page. */
 static int64_t copy_keys(struct etcd_import *import)
 {
@@ -159,8 +173,7 @@ static int64_t copy_keys(struct etcd_import *import)
     request.key = request.range_end = etcd_all_keys();
     request.limit = PAGE_KEYS_FIRST;
     for (bool more = true; more;) {
-        Etcdserverpb__RangeResponse *page = etcd_link_ask(&import->source, "/etcdserverpb.KV/Range", &request.base,
-                                                          &etcdserverpb__range_response__descriptor);
+        Etcdserverpb__RangeResponse *page = ask_page(&import->source, &request);
         for (size_t i = 0; i < page->n_kvs; i++) {
             page->kvs[i]->lease = 0;
             etcd_target_add(&import->target, page->kvs[i]);

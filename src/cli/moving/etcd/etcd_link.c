@@ -123,15 +123,23 @@ void etcd_link_fail(const struct etcd_link *link, const char *path)
                 login ? "; " : "", login ? link->login_hint : "");
 }
 
+void *etcd_link_call(struct etcd_link *link, const char *path, const ProtobufCMessage *request,
+                     const ProtobufCMessageDescriptor *response)
+{
+    etcd_link_open(link);
+    void *message = call_once(link, path, request, response);
+    if (message != NULL || !may_pass(link))
+        link->failing_since_ns = 0;
+    return message;
+}
+
 void *etcd_link_try(struct etcd_link *link, const char *path, const ProtobufCMessage *request,
                     const ProtobufCMessageDescriptor *response)
 {
     void *message;
-    do {
-        etcd_link_open(link);
-        message = call_once(link, path, request, response);
-    } while (message == NULL && etcd_link_recover(link));
-    link->failing_since_ns = 0;
+    do
+        message = etcd_link_call(link, path, request, response);
+    while (message == NULL && etcd_link_recover(link));
     return message;
 }
 

@@ -32,6 +32,9 @@ bool etcd_link_recover(struct etcd_link *link);
 /* Ends the process with the status of the last call. */
 _Noreturn void etcd_link_fail(const struct etcd_link *link, const char *path);
 
+/* Opens the link and calls once. NULL: the call has failed. */
+void *etcd_link_call(struct etcd_link *link, const char *path, const ProtobufCMessage *request,
+                     const ProtobufCMessageDescriptor *response);
 /* Both repeat the call while it fails in a way that may pass. The response is freed by etcd_free. If the call is
  * refused, `try` returns NULL, and `ask` ends the process. */
 void *etcd_link_try(struct etcd_link *link, const char *path, const ProtobufCMessage *request,
