@@ -13,7 +13,7 @@ static bool rewrite(struct span text, const ProtobufCMessageDescriptor *descript
 {
     struct buffer encoded = {.heap = out->heap};
     char why[JSON_WHY_SIZE] = "";
-    bool taken = json_take_message(&text, descriptor, &encoded, why);
+    bool taken = json_take_message(&text, descriptor, &encoded, why) == JSON_TAKEN;
     invariant(taken || why[0] != '\0', "a refusal says why");
     if (taken) {
         ProtobufCMessage *message = protobuf_c_message_unpack(descriptor, NULL, encoded.size, encoded.data);

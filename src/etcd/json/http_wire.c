@@ -174,8 +174,11 @@ static void give_request(struct gateway *gateway)
     struct etcd_call *call = gateway->call;
     struct buffer encoded = {.heap = gateway->backlog.heap};
     char why[JSON_WHY_SIZE];
-    if (json_has_more(&gateway->unread) && !json_take_message(&gateway->unread, call->method->request, &encoded, why))
-        etcd_call_finish(call, GRPC_INVALID_ARGUMENT, why);
+    enum json_outcome outcome = JSON_TAKEN;
+    if (json_has_more(&gateway->unread))
+        outcome = json_take_message(&gateway->unread, call->method->request, &encoded, why);
+    if (outcome != JSON_TAKEN)
+        etcd_call_finish(call, outcome == JSON_NO_MEMORY ? GRPC_UNAVAILABLE : GRPC_INVALID_ARGUMENT, why);
     else if (json_has_more(&gateway->unread) && !call->method->streams_in)
         etcd_call_finish(call, GRPC_INVALID_ARGUMENT, "this method takes one JSON object, and the request has more");
     else

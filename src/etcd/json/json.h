@@ -14,11 +14,13 @@ enum { JSON_DEPTH_MAX = 64, JSON_VALUES_MAX = 100000, JSON_WHY_SIZE = 256 };
 
 /* ---- json_read.c ---- */
 
+enum json_outcome { JSON_TAKEN, JSON_INVALID, JSON_NO_MEMORY };
+
 /* Drops white space from the front. True: there is more. */
 bool json_has_more(struct span *text);
-/* Takes one object off the front, and appends it in protobuf's encoding. False: `why` has a sentence. */
-bool json_take_message(struct span *text, const ProtobufCMessageDescriptor *descriptor, struct buffer *out,
-                       char why[JSON_WHY_SIZE]);
+/* Takes one object off the front, and appends it in protobuf's encoding. If it cannot, `why` has a sentence. */
+enum json_outcome json_take_message(struct span *text, const ProtobufCMessageDescriptor *descriptor, struct buffer *out,
+                                    char why[JSON_WHY_SIZE]);
 
 /* ---- json_write.c ---- */
 

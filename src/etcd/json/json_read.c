@@ -12,6 +12,7 @@ enum { WIRE_VARINT = 0, WIRE_SIZED = 2, SIZE_SIZE = 4 };
 struct reading {
     struct buffer *out;
     char *why;
+    bool lacks_memory;
 };
 
 static bool refuse(struct reading *reading, const ProtobufCFieldDescriptor *field, const char *expected)
@@ -23,8 +24,7 @@ static bool refuse(struct reading *reading, const ProtobufCFieldDescriptor *fiel
 static uint8_t *grow(struct reading *reading, size_t size)
 {
     uint8_t *start = buffer_grow(reading->out, size);
-    if (start == NULL)
-        snprintf(reading->why, JSON_WHY_SIZE, "the node has no memory for this request now");
+    reading->lacks_memory |= start == NULL;
     return start;
 }
 
@@ -218,25 +218,34 @@ static size_t measure(struct span text, char why[JSON_WHY_SIZE])
     return text.size;
 }
 
-bool json_take_message(struct span *text, const ProtobufCMessageDescriptor *descriptor, struct buffer *out,
-                       char why[JSON_WHY_SIZE])
+static enum json_outcome lack_memory(char why[JSON_WHY_SIZE])
+{
+    snprintf(why, JSON_WHY_SIZE, "the node has no memory for this request now");
+    return JSON_NO_MEMORY;
+}
+
+enum json_outcome json_take_message(struct span *text, const ProtobufCMessageDescriptor *descriptor, struct buffer *out,
+                                    char why[JSON_WHY_SIZE])
 {
     if (!json_has_more(text) || text->data[0] != '{') {
         snprintf(why, JSON_WHY_SIZE, "the request is no JSON object");
-        return false;
+        return JSON_INVALID;
     }
     size_t size = measure(*text, why);
     if (size == 0)
-        return false;
+        return JSON_INVALID;
     json_error_t error;
     json_t *object = json_loadb((const char *)span_take(text, size), size, 0, &error);
+    if (object == NULL && json_error_code(&error) == json_error_out_of_memory)
+        return lack_memory(why);
     if (object == NULL) {
         /* Jansson's own sentence quotes the text, which may be a password. */
         snprintf(why, JSON_WHY_SIZE, "the request is not valid JSON, at line %d and column %d", error.line,
                  error.column);
-        return false;
+        return JSON_INVALID;
     }
-    bool good = read_fields(&(struct reading){out, why}, descriptor, object);
+    struct reading reading = {.out = out, .why = why};
+    bool good = read_fields(&reading, descriptor, object);
     json_decref(object);
-    return good;
+    return good ? JSON_TAKEN : reading.lacks_memory ? lack_memory(why) : JSON_INVALID;
 }

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -160,6 +161,31 @@ static void a_large_event_waits_for_slow_clients_of_json(void **state)
     assert_all_have_heard(LARGE_BYTES / 3 * 4 + 4000, CLIENTS);
 }
 
+/* The heap fills up after the request has found room in it, and before it is decoded. */
+static void a_request_in_json_that_finds_no_memory_may_be_sent_again(void **state)
+{
+    (void)state;
+    static char request[LARGE_BYTES + 100];
+    void *connection = clients[0].connection, *blocks[HEAP_BYTES / SMALL_BYTES];
+    snprintf(request, sizeof request,
+             "POST /v3/watch HTTP/1.1\r\nContent-Length: %d\r\n\r\n{\"create_request\":{\"key\":\"%0*d\"}",
+             LARGE_BYTES + 29, LARGE_BYTES, 0);
+    kind->receive(connection, span_string(request));
+    size_t count = 0;
+    while ((blocks[count] = heap_alloc(heap, SMALL_BYTES)) != NULL)
+        count++;
+    for (int i = 0; i < 4; i++) /* for the call and its error */
+        heap_free(heap, blocks[--count]);
+    kind->receive(connection, BYTES("}"));
+    settle();
+    struct span response = kind->output(connection);
+    snprintf(request, sizeof request, "%.*s", (int)response.size, (const char *)response.data);
+    assert_non_null(strstr(request, "no memory"));
+    assert_non_null(strstr(request, "\"grpc_code\":14,\"http_code\":503"));
+    while (count > 0)
+        heap_free(heap, blocks[--count]);
+}
+
 static bool take_place(void *context, struct outside_place *place, const char *address, struct known_user *user)
 {
     (void)context, (void)place, (void)address, (void)user;
@@ -206,6 +232,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_large_event_reaches_all_by_grpc, set_up, tear_down),
         cmocka_unit_test_setup_teardown(small_events_reach_many_streams, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_large_event_waits_for_slow_clients_of_json, set_up, tear_down)};
+        cmocka_unit_test_setup_teardown(a_large_event_waits_for_slow_clients_of_json, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_request_in_json_that_finds_no_memory_may_be_sent_again, set_up, tear_down)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
