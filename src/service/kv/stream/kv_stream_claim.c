@@ -127,6 +127,18 @@ static bool group_find(struct kv_call *call, struct span key, struct span name, 
            kv_stream_group_need(call, &claim->stream, name, &claim->group);
 }
 
+/* A new consumer adds data, and so does FORCE. Without those, a claim goes on when the memory is full. */
+static bool claim_may_grow(struct kv_call *call, const struct claim *claim, struct span consumer)
+{
+    enum { CONSUMER_BYTES = 64 }; /* beside its name, which is stored twice */
+    if (call->kv->level != 0 && call->kv->level < LEVEL_SHARDS)
+        return true;
+    uint64_t growth = claim->forced ? call->argc * stream_pending_bytes(claim->group.listed) : 0;
+    if (!kv_stream_consumer_find(&claim->stream.items, claim->group.number, consumer, &(struct stream_consumer){0}))
+        growth += CONSUMER_BYTES + 2 * (uint64_t)consumer.size;
+    return growth == 0 || kv_call_may_grow(call, growth) || !kv_call_failed(call, KV_ERROR_MEMORY);
+}
+
 /* Takes over and answers an entry, if it has been idle long enough or is nobody's. False when it has left the stream:
  * then it is pending no more. */
 static bool take(struct kv_call *call, struct claim *claim, struct stream_pending pending)
@@ -224,7 +236,8 @@ void kv_xclaim(struct kv_call *call)
     struct claim claim = {.delivered_ms = call->kv->now_ms, .deliveries = -1};
     if (!group_find(call, key, group, &claim) ||
         !number_read(call, "ERR Invalid min-idle-time argument for XCLAIM", &claim.idle_ms_min) ||
-        !claim_options_read(call, &claim) || !kv_call_room(call, call->argc * stream_pending_bytes(claim.group.listed)))
+        !claim_options_read(call, &claim) || !claim_may_grow(call, &claim, consumer) ||
+        !kv_call_room(call, call->argc * stream_pending_bytes(claim.group.listed)))
         return;
     kv_stream_group_put(kv_value_edit(&claim.stream), &claim.group);
     claim.consumer = kv_stream_consumer_meet(&claim.stream, claim.group.number, consumer);
@@ -285,7 +298,7 @@ void kv_xautoclaim(struct kv_call *call)
     int64_t count = USUAL_COUNT;
     if (!number_read(call, "ERR Invalid min-idle-time argument for XAUTOCLAIM", &claim.idle_ms_min) ||
         !kv_stream_first_read(call, kv_call_next(call), &first) || !sweep_options_read(call, &claim, &count) ||
-        !group_find(call, key, group, &claim))
+        !group_find(call, key, group, &claim) || !claim_may_grow(call, &claim, consumer))
         return;
     claim.consumer = kv_stream_consumer_meet(&claim.stream, claim.group.number, consumer);
     struct items gone = {.pool = &call->kv->pool};

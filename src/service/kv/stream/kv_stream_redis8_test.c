@@ -134,6 +134,24 @@ static void test_pending_entries_by_time_are_counted_and_freed(void **state)
     kv_test_free(t);
 }
 
+static void test_claims_add_nothing_to_full_memory(void **state)
+{
+    (void)state;
+    struct kv_test *t = start_with(1);
+    expect(t, "XADD s 2 f v", "$3|2-0|");
+    uint64_t bytes = t->kv->bytes;
+    t->kv->bytes_max = bytes / 2;
+    expect_part(t, "XAUTOCLAIM s g b 0 0", "-OOM");
+    expect_part(t, "XCLAIM s g b 0 1", "-OOM");
+    expect_part(t, "XCLAIM s g a 0 2 FORCE", "-OOM");
+    expect(t, "XCLAIM s g a 0 1 JUSTID", "*1|$3|1-0|");
+    expect(t, "XAUTOCLAIM s g a 0 0 JUSTID", "*3|$3|0-0|*1|$3|1-0|*0|");
+    assert_int_equal(t->kv->bytes, bytes);
+    t->level = LEVEL_REDIS_8;
+    expect(t, "XCLAIM s g b 0 2 FORCE JUSTID", "*1|$3|2-0|");
+    kv_test_free(t);
+}
+
 static void test_a_trim_with_acked_beside_an_array(void **state)
 {
     (void)state;
@@ -217,6 +235,7 @@ int main(void)
         cmocka_unit_test(test_a_blocked_claim_learns_of_new_pending_entries_without_polling),
         cmocka_unit_test(test_claims_do_not_look_again_at_entries_that_were_trimmed),
         cmocka_unit_test(test_pending_entries_by_time_are_counted_and_freed),
+        cmocka_unit_test(test_claims_add_nothing_to_full_memory),
         cmocka_unit_test(test_a_trim_with_acked_beside_an_array),
         cmocka_unit_test(test_iids_expire),
         cmocka_unit_test(test_producers_that_come_and_go_take_bounded_memory),
