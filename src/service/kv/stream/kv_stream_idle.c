@@ -2,7 +2,8 @@
  *
  * A pending entry that has left the stream cannot be claimed, and would stay the oldest for ever. So that it is not
  * looked at by every later call, it is taken off the group's list by time; it stays pending. Its id can come back only
- * after XSETID has lowered the stream's last id, and then the lists are made again. */
+ * after XSETID has lowered the stream's last id, and then the lists are made again. It stays on them while its id is
+ * above the last one. */
 #include "service/kv/stream/kv_stream_call.h"
 
 /* The listed entries after the released ones. */
@@ -10,6 +11,13 @@ static struct stream_walk listed_with_owners(const struct items *row, uint64_t g
 {
     struct stream_walk all = kv_stream_listed(row, group, INT64_MAX);
     return stream_walk_skipped(all, kv_stream_released(row, group).count);
+}
+
+static bool is_gone(const struct kv_value *stream, struct stream_id id)
+{
+    bool older = stream->kv->level != 0 && stream->kv->level < LEVEL_SHARDS;
+    return kv_stream_entries(&stream->items, id, id).count == 0 &&
+           (older || !stream_id_less(kv_stream_head(&stream->items).last, id));
 }
 
 void kv_stream_idle_prepare(struct kv_value *stream, struct stream_group *group)
@@ -20,7 +28,7 @@ void kv_stream_idle_prepare(struct kv_value *stream, struct stream_group *group)
     for (;;) {
         struct stream_walk owned = listed_with_owners(row, group->number);
         struct stream_pending oldest;
-        if (!kv_stream_next_pending(&owned, &oldest) || kv_stream_entries(row, oldest.id, oldest.id).count > 0)
+        if (!kv_stream_next_pending(&owned, &oldest) || !is_gone(stream, oldest.id))
             break;
         oldest.listed = false;
         kv_stream_pending_put(kv_value_edit(stream), group->number, &oldest);

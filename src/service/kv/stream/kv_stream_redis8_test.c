@@ -115,6 +115,20 @@ static void test_claims_do_not_look_again_at_entries_that_were_trimmed(void **st
     kv_test_free(t);
 }
 
+static void test_a_blocked_claim_gets_a_pending_entry_that_comes_back(void **state)
+{
+    (void)state;
+    struct kv_test *t = start_with(1);
+    struct kv_waiters clients;
+    kv_waiters_join(&clients, t);
+    expect(t, "XTRIM s MAXLEN 0", ":1|");
+    kv_waiters_ask(&clients, 1, "XREADGROUP GROUP g b BLOCK 0 CLAIM 0 STREAMS s >");
+    expect(t, "XSETID s 0", "+OK|");
+    expect(t, "XADD s 1 f v", "$3|1-0|");
+    expect_later(&clients, 1, OF_S(1, CLAIMED(1, 0, 1)));
+    kv_test_free(t);
+}
+
 static void test_pending_entries_by_time_are_counted_and_freed(void **state)
 {
     (void)state;
@@ -234,6 +248,7 @@ int main(void)
         cmocka_unit_test(test_a_blocked_claim_wakes_when_an_entry_is_idle),
         cmocka_unit_test(test_a_blocked_claim_learns_of_new_pending_entries_without_polling),
         cmocka_unit_test(test_claims_do_not_look_again_at_entries_that_were_trimmed),
+        cmocka_unit_test(test_a_blocked_claim_gets_a_pending_entry_that_comes_back),
         cmocka_unit_test(test_pending_entries_by_time_are_counted_and_freed),
         cmocka_unit_test(test_claims_add_nothing_to_full_memory),
         cmocka_unit_test(test_a_trim_with_acked_beside_an_array),
