@@ -201,18 +201,20 @@ static size_t behind_question(const uint8_t *bytes)
     return behind_name(bytes, LDNS_HEADER_SIZE) + QUESTION_TAIL_SIZE;
 }
 
+/* The addresses of an answer have one owner. Behind an alias the first spells it out, and the rest point to it. */
 static void note_answer(struct dns_response *response, size_t at, size_t end)
 {
-    const uint8_t *record = response->bytes + at;
-    uint16_t type = record[0] > DNS_LABEL_SIZE_MAX ? ldns_read_uint16(record + POINTER_SIZE) : 0;
+    const uint8_t *bytes = response->bytes;
+    size_t head = behind_name(bytes, at), data = head + RECORD_HEAD_SIZE;
+    uint16_t type = ldns_read_uint16(bytes + head);
     if (type != LDNS_RR_TYPE_A && type != LDNS_RR_TYPE_AAAA) {
         response->addresses.count = 0;
-    } else if (response->addresses.count > 0 &&
-               memcmp(response->bytes + response->addresses.at, record, POINTER_SIZE + RECORD_HEAD_SIZE) == 0) {
+    } else if (response->addresses.count > 0 && head - at == POINTER_SIZE &&
+               memcmp(bytes + response->addresses.at - RECORD_HEAD_SIZE, bytes + head, RECORD_HEAD_SIZE) == 0) {
         response->addresses.count++;
     } else {
-        response->addresses.at = (uint32_t)at;
-        response->addresses.size = (uint32_t)(end - at);
+        response->addresses.at = (uint32_t)data;
+        response->addresses.size = (uint32_t)(end - data);
         response->addresses.count = 1;
     }
 }
@@ -317,11 +319,10 @@ bool dns_truncation_write(const struct dns_query *query, struct buffer *out)
 
 static void rotate(struct dns_response *response, uint8_t *message)
 {
-    size_t all = (size_t)response->addresses.count * response->addresses.size;
-    size_t first = (size_t)(response->rotations++ % response->addresses.count) * response->addresses.size;
-    const uint8_t *from = response->bytes + response->addresses.at;
-    memcpy(message + response->addresses.at, from + first, all - first);
-    memcpy(message + response->addresses.at + all - first, from, first);
+    size_t at = response->addresses.at, count = response->addresses.count, size = response->addresses.size;
+    size_t first = response->rotations++ % count, step = POINTER_SIZE + RECORD_HEAD_SIZE + size;
+    for (size_t i = 0; i < count; i++)
+        memcpy(message + at + i * step, response->bytes + at + (first + i) % count * step, size);
 }
 
 static void lower_ttls(uint8_t *message, size_t size, uint32_t age_s)

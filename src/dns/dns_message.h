@@ -68,7 +68,7 @@ struct dns_response {
     uint32_t rotations;   /* so far */
     struct {
         uint32_t at, count, size; /* of the first one, of all, and of each */
-    } addresses;                  /* the records at the end of the answer section that take turns in being first */
+    } addresses;                  /* the data of the answer's last records, which take turns in being first */
     uint8_t bytes[];
 };
 
