@@ -237,7 +237,7 @@ static void take_targets(struct harvest *harvest, const ldns_pkt *reply)
  * that name. */
 static bool take_denial(struct harvest *harvest, const ldns_pkt *reply, const struct dns_name *name)
 {
-    if (ldns_pkt_aa(reply) && ldns_pkt_ancount(reply) == 0 && ldns_pkt_nscount(reply) == 0) {
+    if (ldns_pkt_ancount(reply) == 0 && ldns_pkt_nscount(reply) == 0) {
         harvest->ttl = 0;
         ldns_pkt_set_rcode(harvest->draft.packet, (uint8_t)ldns_pkt_get_rcode(reply));
         return true;

@@ -1,0 +1,62 @@
+/* What the resolver makes of a reply, on a clock that stands still. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/heap_system.h"
+#include "dns/dns_resolver.h"
+
+enum { AUTHORITATIVE = 0x8400, RECURSIVE = 0x8080, NEITHER = 0x8000 };
+
+static const struct dns_name zone = {3, "\1z"}, name = {5, "\1a\1z"};
+static int code; /* that the client has got */
+
+static void resolved(struct dns_waiter *waiter, struct dns_response *response, uint32_t age_s, const char *why)
+{
+    (void)waiter, (void)age_s, (void)why;
+    code = response != NULL ? LDNS_RCODE_WIRE(response->bytes) : LDNS_RCODE_SERVFAIL;
+}
+
+/* The server gives each try a reply without records. Returns how many tries there were. */
+static unsigned resolve(struct dns_resolver *resolver, unsigned flags)
+{
+    struct dns_waiter waiter;
+    unsigned tries = 0;
+    code = -1;
+    dns_resolve(resolver, &(struct dns_question){name, LDNS_RR_TYPE_AAAA},
+                &(struct dns_delegation){zone, {{.size = 4}}, 1}, &waiter, 1);
+    for (struct inquiry inquiry; dns_resolver_next_inquiry(resolver, &inquiry) && inquiry.bytes.size > 0; tries++) {
+        uint8_t reply[LDNS_HEADER_SIZE + 5 + 4];
+        memcpy(reply, inquiry.bytes.data, sizeof reply);
+        ldns_write_uint16(reply + 2, (uint16_t)flags);
+        ldns_write_uint16(reply + LDNS_ARCOUNT_OFF, 0);
+        dns_resolver_reply(resolver, inquiry.place, span_of(reply, sizeof reply), 1);
+    }
+    return tries;
+}
+
+static void a_denial_without_an_soa_is_passed_on_and_not_cached(void **state)
+{
+    (void)state;
+    static const unsigned denials[] = {AUTHORITATIVE, AUTHORITATIVE | LDNS_RCODE_NXDOMAIN, RECURSIVE,
+                                       RECURSIVE | LDNS_RCODE_NXDOMAIN};
+    struct heap *heap = heap_create_system(16 << 20);
+    struct dns_resolver resolver;
+    dns_resolver_init(&resolver, heap, (const uint64_t[]){1, 2}, resolved);
+    for (size_t i = 0; i < sizeof denials / sizeof denials[0]; i++) {
+        assert_int_equal(resolve(&resolver, denials[i]), 1);
+        assert_int_equal(code, denials[i] & LDNS_RCODE_MASK);
+    }
+    assert_int_equal(resolve(&resolver, NEITHER), DNS_TRIES_MAX);
+    assert_int_equal(code, LDNS_RCODE_SERVFAIL);
+    heap_destroy_system(heap);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_denial_without_an_soa_is_passed_on_and_not_cached)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
