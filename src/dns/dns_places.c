@@ -8,6 +8,8 @@
  *     node.ZONE, ID.node.ZONE          the nodes that are up, and one node
  *     leader.ZONE, GROUP.leader.ZONE   the leader of `default`, and of any group
  *     HEX.addr.ZONE                    that address */
+#include <strings.h>
+
 #include "base/number.h"
 #include "dns/dns_zone.h"
 #include "node/node_leadership.h"
@@ -125,11 +127,23 @@ static void find_node(struct dns_search *search, struct span label)
         add_node(search, (uint32_t)id, false);
 }
 
+/* A label has lost its case. Of groups that differ only in that, it names the one in lower case, or else the oldest. */
+static const struct directory_group *group_of_label(const struct directory *directory, struct span label)
+{
+    const struct directory_group *group = directory_find(directory, label);
+    for (uint32_t i = 0; group == NULL && i < directory->count && !is(label, "default"); i++) {
+        const char *name = directory->groups[i].name;
+        if (strlen(name) == label.size && strncasecmp(name, (const char *)label.data, label.size) == 0)
+            group = &directory->groups[i];
+    }
+    return group;
+}
+
 /* While no leader is known, the name exists and has no records. */
 static void find_leader(struct dns_search *search, struct span group_name)
 {
     const struct node *node = search->keys.access->node;
-    const struct directory_group *group = directory_find(node_directory(node), group_name);
+    const struct directory_group *group = group_of_label(node_directory(node), group_name);
     struct node_leadership leadership;
     search->entries.exists = group != NULL || is(group_name, "default");
     if (search->entries.exists && node_leadership(node, group != NULL ? group->number : 0, &leadership))

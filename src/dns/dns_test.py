@@ -199,6 +199,13 @@ class Records(Served):
             self.assertEqual(self.dig(name, "SRV").data, [f"10 100 {self.port} 1.node.example.org."])
         self.assertEqual(self.dig("0a000001.addr").data, ["10.0.0.1"])
 
+    def test_the_leader_of_a_group_with_capital_letters(self):
+        self.assertEqual(ask(self.port, "GROUP.CREATE", "Orders", "PROTOCOL", "raft", "MEMBERS", "1"), "OK")
+        for name in ("Orders.leader", "orders.leader"):
+            self.assertEqual(self.dig(name).status, "NOERROR")
+        self.assertEqual(until("it has a leader", lambda: self.dig("Orders.leader").data), [HOST])
+        self.denies("NXDOMAIN", "order.leader")
+
     def test_the_metrics_count_queries_and_errors(self):
         def counts():
             with urllib.request.urlopen(f"http://{HOST}:{self.http_port}/metrics", timeout=30) as page:
