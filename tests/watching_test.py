@@ -12,6 +12,7 @@ import select
 import shutil
 import signal
 import socket
+import struct
 import subprocess
 import tempfile
 import termios
@@ -216,6 +217,22 @@ def a_write_is_in_doubt(folder):
         assert "not yet committed" in node.get("/overview")[1] and metric(node, "requests_indeterminate_total") > 0
 
 
+def a_lone_node_is_superseded(folder):
+    """It is its own quorum, so its reads still succeed. It has a peer port, since it expects a gateway."""
+    node = Node(folder)
+    name, name_hash = "123456789", 0xE3069283  # the check value of CRC-32C
+    with node.running("--peers", f"1=127.0.0.1:{node.spare_port}", "--cluster-name", name, "--clients", 2):
+        node.wait_ready()
+        number = int(json.loads(node.client.execute_command("LOCKSTEP", "STATUS"))["cluster_id"], 16)
+        with socket.create_connection(("127.0.0.1", node.spare_port), 60) as successor:
+            successor.sendall(b"LKPROMO1" + struct.pack("<QQQ", number, 1, name_hash))
+            assert successor.recv(1) == b"S"
+        until("it has stopped", lambda: metric(node, 'findings{kind="superseded",severity="critical"}') == 1)
+        status, text = node.get("/readyz")
+        assert status == 503 and "[-]staying failed: its cluster is superseded" in text, (status, text)
+        assert node.get("/livez")[0] == 200
+
+
 def who_may_see_what(folder):
     with Node(folder).running() as node:
         node.wait_ready()
@@ -289,6 +306,7 @@ def run(story):
 
 if __name__ == "__main__":
     stories = [a_cluster_falls_apart, the_network_goes_gray, a_directory_fills, the_loop_hangs, who_may_see_what,
-               encrypted_and_taken_over, a_write_is_in_doubt, doctor_waits_for_the_first_node]
+               encrypted_and_taken_over, a_write_is_in_doubt, a_lone_node_is_superseded,
+               doctor_waits_for_the_first_node]
     with concurrent.futures.ProcessPoolExecutor(3) as pool:  # they mostly wait
         list(pool.map(run, stories))

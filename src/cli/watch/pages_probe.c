@@ -68,6 +68,14 @@ static const char *unfilled_copy(const json_t *figures)
     return NULL;
 }
 
+/* The probe's read does not pass the front, which turns the clients away, and a node may be its own quorum. */
+static const char *departure(const json_t *figures)
+{
+    if (figure_holds(figures, "superseded"))
+        return "its cluster is superseded, because a standby site was promoted";
+    return figure_holds(figures, "leaves") ? "it leaves its cluster" : NULL;
+}
+
 unsigned page_readyz(struct page *page)
 {
     if (page_unseen(page) != NULL)
@@ -79,7 +87,7 @@ unsigned page_readyz(struct page *page)
         {"linearizable_read", lookout_read(page->watch->lookout, why) ? NULL : why},
         {"disk", found(findings, FINDING_STALLED_DISK)},
         {"log", found(findings, FINDING_FULL_DIRECTORY)},
-        {"staying", json_is_true(json_object_get(page->look.figures, "leaves")) ? "it leaves its cluster" : NULL},
+        {"staying", departure(page->look.figures)},
         {"vote", found(findings, FINDING_NO_VOTE)},
         {"copies", unfilled_copy(page->look.figures)},
         {"certificate", certificate_fault(page->look.figures)},
