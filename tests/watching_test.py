@@ -259,6 +259,16 @@ def who_may_see_what(folder):
         assert second.returncode == 1 and "choose another --http-port" in second.stderr, second
 
 
+def the_probe_logs_in_with_a_changed_password(folder):
+    for options, within in ((), ()), (("--requirepass", "old"), ()), ((), ("env", "LOCKSTEP_REQUIREPASS=old")):
+        with Node(folder).running(*options, within=within) as node:
+            node.wait_ready()
+            with redis.Redis("127.0.0.1", node.port, password="old" if options or within else None) as operator:
+                operator.config_set("requirepass", "new")
+            said = until("an answer", lambda node=node: re.search("log in|a quorum is", node.get("/can-stop")[1]))
+            assert said[0] == "a quorum is", said.string
+
+
 def encrypted_and_taken_over(folder):
     node = Node(folder)
     lockstep("certificates", "--dir", folder, "--days", 3, "node-1", "client")
@@ -307,6 +317,6 @@ def run(story):
 if __name__ == "__main__":
     stories = [a_cluster_falls_apart, the_network_goes_gray, a_directory_fills, the_loop_hangs, who_may_see_what,
                encrypted_and_taken_over, a_write_is_in_doubt, a_lone_node_is_superseded,
-               doctor_waits_for_the_first_node]
+               doctor_waits_for_the_first_node, the_probe_logs_in_with_a_changed_password]
     with concurrent.futures.ProcessPoolExecutor(3) as pool:  # they mostly wait
         list(pool.map(run, stories))

@@ -4,6 +4,7 @@
  * in, or came when there was no password, stays so when passwords change. Only a login by users that the cluster had
  * not yet confirmed, or at an earlier process, is judged again. */
 #include "front/front_internal.h"
+#include "front/front_password.h"
 #include "front/front_text.h"
 
 bool front_password_set(struct front *front, struct span password, bool commit)
@@ -31,6 +32,13 @@ static const uint8_t no_hash[USER_HASH_SIZE];
 const struct users *front_users(const struct front *front)
 {
     return &front->rights.users;
+}
+
+void front_password_get(const struct front *front, char out[FRONT_PASSWORD_TEXT_SIZE])
+{
+    _Static_assert(sizeof front->password < FRONT_PASSWORD_TEXT_SIZE, "the longest password fits");
+    memcpy(out, front->password, front->password_size);
+    out[front->password_size] = '\0';
 }
 
 bool front_has_password(const struct front *front)

@@ -42,6 +42,7 @@ static void find_entrance(struct lookout *lookout)
     char host[SOCKET_HOST_SIZE_MAX] = "", port[SOCKET_PORT_SIZE_MAX] = "";
     SSL_CTX_free(entrance->reach.context);
     *entrance = (struct entrance){.wants_password = front_has_password(real_host_front(lookout->host))};
+    front_password_get(real_host_front(lookout->host), entrance->password);
     (void)socket_address_fault(lookout->listen, host, port);
     const struct tls_settings *tls = real_host_tls(lookout->host);
     if (tls->plain_port == 0 && tls->dialling != NULL && SSL_CTX_up_ref(tls->dialling) == 1) {
@@ -201,6 +202,7 @@ void look_free(struct look *look)
 {
     json_decref(look->figures);
     SSL_CTX_free(look->entrance.reach.context);
+    explicit_bzero(look->entrance.password, sizeof look->entrance.password);
 }
 
 bool lookout_read(struct lookout *lookout, char why[LOOKOUT_TEXT_SIZE])

@@ -6,6 +6,7 @@
 
 #include "admin/reach.h"
 #include "cli/watch/figures.h"
+#include "front/front_password.h"
 #include "host/real/host.h"
 
 struct lookout;
@@ -16,6 +17,7 @@ enum { LOOKOUT_WAIT_S = 2, LOOKOUT_TEXT_SIZE = 280 };
 struct entrance {
     char address[LOOKOUT_TEXT_SIZE]; /* from this machine */
     bool wants_password, wants_certificate;
+    char password[FRONT_PASSWORD_TEXT_SIZE];
     struct reach reach;            /* with TLS where there is no plain port */
     char node_name[TLS_TEXT_SIZE]; /* that the certificates of all nodes have; "": none is known */
 };

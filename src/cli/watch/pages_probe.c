@@ -97,11 +97,15 @@ unsigned page_readyz(struct page *page)
     return status;
 }
 
-/* The probe has no login of its own, so the node logs in at the others in the way that it would join them. */
+/* The probe has no login of its own, so the node logs in at the others in the way that it would join them. The
+ * environment may only repeat the requirepass of the start, which CONFIG SET can have replaced. */
 static struct cluster_login own_login(struct page *page)
 {
     struct cluster_login process = cluster_login_of_process(0);
-    return page_login(page, process.user, process.password != NULL ? process.password : page->watch->options->password);
+    const char *first = page->watch->options->password, *present = page->look.entrance.password;
+    const char *password = process.password != NULL ? process.password : first;
+    bool is_requirepass = password == first || (process.user == NULL && first != NULL && strcmp(password, first) == 0);
+    return page_login(page, process.user, is_requirepass && present[0] != '\0' ? present : password);
 }
 
 unsigned page_can_stop(struct page *page)
