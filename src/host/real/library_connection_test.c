@@ -97,7 +97,6 @@ static int setup(void **state)
     options.clients_max = 3;
     options.password = "not for the program";
     options.request_timeout_ms = 60000;
-    options.election_timeout_ms = 10000; /* or a slow disk costs the node its lead and its transactions */
     shared = first = second = (struct client){0};
     assert_int_equal(lockstep_open(&options, &node, NULL, 0), LOCKSTEP_OK);
     assert_int_equal(lockstep_connect(node, note, &first, &first.connection), LOCKSTEP_OK);

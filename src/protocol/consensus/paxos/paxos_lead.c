@@ -57,7 +57,7 @@ static const char *better_not(struct paxos *self, int64_t now_ns)
     int64_t timeout_ns = election_timer_patience_ns(&self->timer);
     if (peers_alone(&self->peers, now_ns, timeout_ns))
         return "steps down: no majority answers";
-    if (own_disk_stalled(&self->disk, now_ns, timeout_ns))
+    if (self->peers.count > 1 && own_disk_stalled(&self->disk, now_ns, timeout_ns))
         return "steps down: the disk hangs";
     if (!paxos_ablated(self, PAXOS_ABLATION_FULL_LEADS) &&
         leader_room_elsewhere(&self->peers, &self->disk, self->window.top, now_ns, timeout_ns))

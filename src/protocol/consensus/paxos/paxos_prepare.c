@@ -152,6 +152,8 @@ void paxos_election_timeout(struct paxos *self, const struct event *event, struc
     election_timer_fired(&self->timer);
     if (self->role == PAXOS_LEADER)
         return;
+    if (self->role == PAXOS_CANDIDATE && self->peers.count == 1)
+        return; /* it leads when its promise is stored; another try would only have to store another */
     if (paxos_refills(self))
         paxos_recover_ask(self, out); /* again, those who have not answered */
     if (event->now_ns < self->timer.deadline_ns) {

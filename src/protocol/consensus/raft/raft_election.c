@@ -132,6 +132,8 @@ void raft_election_timeout(struct raft *self, const struct event *event, struct 
     election_timer_fired(&self->timer);
     if (self->role == RAFT_LEADER)
         return;
+    if (self->role == RAFT_CANDIDATE && self->peers.count == 1)
+        return; /* it leads when its vote is stored; another try would only have to store another */
     if (raft_refills(self))
         raft_recover_ask(self, out); /* again, those who have not answered */
     if (event->now_ns < self->timer.deadline_ns) {

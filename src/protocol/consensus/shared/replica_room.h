@@ -1,5 +1,5 @@
-/* Disks that fill up and get room again, for Raft and Paxos alike: who orders then, who is refused, and how the log
- * gets short. Test-only: raft_room_test.c and paxos_room_test.c say which protocol. */
+/* Disks that fill up and get room again, or are slow, for Raft and Paxos alike: who orders then, who is refused, and
+ * how the log gets short. Test-only: raft_room_test.c and paxos_room_test.c say which protocol. */
 #ifndef LOCKSTEP_PROTOCOL_CONSENSUS_REPLICA_ROOM_H
 #define LOCKSTEP_PROTOCOL_CONSENSUS_REPLICA_ROOM_H
 
@@ -294,6 +294,45 @@ static void back_pressure_holds_no_reads_of_a_new_leader(void **state)
     assert_true(room_serves(1));
 }
 
+/* The one member of the group does not get its writes stored for ten timeouts, and then it does. */
+static void room_write_slowly(void)
+{
+    room.members[0].auto_store = false;
+    driver_run(&room, 1000);
+    room.members[0].auto_store = true;
+    driver_pump(&room);
+}
+
+static void room_begin_alone(void)
+{
+    driver_close(&room);
+    replica_create_of(&room, room_subject, 1, 1, 0);
+    replica_start(&room, 0, START_FIRST);
+}
+
+static void a_sole_candidate_waits_for_its_disk(void **state)
+{
+    (void)state;
+    room_begin_alone();
+    room_write_slowly();
+    assert_int_equal(replica_leader(&room), 0);
+    assert_int_equal(room_subject->rank(room.members[0].self), 1);
+    assert_true(room_serves(0));
+}
+
+static void a_sole_leader_waits_for_its_disk(void **state)
+{
+    (void)state;
+    room_begin_alone();
+    driver_run(&room, 60);
+    uint64_t before = room.members[0].index;
+    replica_update(&room, 0, 1);
+    room_write_slowly();
+    assert_int_equal(replica_leader(&room), 0);
+    assert_int_equal(room_subject->rank(room.members[0].self), 1);
+    assert_int_equal(room.members[0].index, before + 1);
+}
+
 static int room_main(const struct replica_subject *subject)
 {
     room_subject = subject;
@@ -311,6 +350,8 @@ static int room_main(const struct replica_subject *subject)
         test(a_later_instance_commits_although_its_first_update_is_large),
         test(a_new_leader_inherits_that_update),
         test(back_pressure_holds_no_reads_of_a_new_leader),
+        test(a_sole_candidate_waits_for_its_disk),
+        test(a_sole_leader_waits_for_its_disk),
     };
 #undef test
     return cmocka_run_group_tests(tests, NULL, NULL);
