@@ -9,7 +9,7 @@
 #include "admin/cluster.h"
 #include "base/time.h"
 
-enum { LOOK_MS = 1500, COMMAND_MS = 4000, PAUSE_MS = 30 };
+enum { LOOK_MS = 1500, COMMAND_MS = 4000, SLOW_MS = 6000, PAUSE_MS = 30 };
 
 void census_pause(void)
 {
@@ -46,7 +46,7 @@ static enum asked ask(struct census *census, const char *address, const char *co
                       struct resp_value *answer)
 {
     struct cluster_link link;
-    cluster_link_init(&link, cluster_login_of_process(timeout_ms), address);
+    cluster_link_init(&link, cluster_login_of_process(census->is_slow ? SLOW_MS : timeout_ms), address);
     enum cluster_outcome outcome = cluster_ask(&link, words, answer);
     if (link.client != NULL)
         note_local(census, resp_client_descriptor(link.client));
@@ -125,11 +125,24 @@ static enum asked look_at_contact(struct census *census, struct member_view *out
     return ASKED_REFUSED;
 }
 
+/* A node that hangs is passed over quickly as long as another may answer. If none does, the machines or the network may
+ * just be slow, and then they will be for later questions too. */
+static enum asked reach_contact(struct census *census, struct member_view *out)
+{
+    enum asked asked = look_at_contact(census, out);
+    if (asked != ASKED_AGAIN)
+        return asked;
+    census->is_slow = true;
+    asked = look_at_contact(census, out);
+    census->is_slow = asked == ASKED_DONE;
+    return asked;
+}
+
 enum asked census_take(struct census *census)
 {
     struct member_view first;
     struct tried tried = {0};
-    enum asked asked = census->count == 0 ? look_at_contact(census, &first) : ASKED_AGAIN;
+    enum asked asked = census->count == 0 ? reach_contact(census, &first) : ASKED_AGAIN;
     /* Members before others: one that has left hears nothing new. */
     for (int members = 1; members >= 0; members--)
         for (uint32_t i = 0; i < census->count && asked != ASKED_DONE; i++)

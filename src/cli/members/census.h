@@ -15,6 +15,7 @@ struct census {
     char local[SOCKET_ADDRESS_TEXT_SIZE_MAX]; /* from which this machine reaches it */
     char why[600];                            /* of the last thing that failed */
     bool skips_followers;
+    bool is_slow; /* the contact answered only when it was given more time, which all nodes then get */
     uint32_t count;
     struct member_view views[ROSTER_NODES_MAX + 1];
 };
