@@ -100,6 +100,8 @@ lockstep_library(lockstep PREFIX lockstep SHARED lockstep STATIC static
   PARTS service mqtt_codec protocol check
   NEEDS ${UV_STATIC_LDFLAGS} ${ISAL_STATIC_LDFLAGS} ${LZF_STATIC_LDFLAGS} ${SODIUM_STATIC_LDFLAGS}
     ${SSL_STATIC_LDFLAGS} -lpthread -lm)
+# Its code frees a thread's memory for scripts when that thread ends, which may be after dlclose.
+target_link_options(lockstep_shared PRIVATE -Wl,-z,nodelete)
 lockstep_library(lockstep-check PREFIX lockstep_check SHARED check STATIC check_static
   DESCRIPTION "checkers of recorded histories inside a test program"
   HEADER lockstep_check.h SOURCE src/check/check_library.c MODULES base check
@@ -200,6 +202,13 @@ if(LOCKSTEP_TESTS)
   add_library(outbox MODULE ${PROJECT_SOURCE_DIR}/examples/participant.c)
   target_include_directories(outbox PRIVATE ${PROJECT_SOURCE_DIR}/include)
   set_target_properties(outbox PROPERTIES PREFIX "" C_STANDARD 99 LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/examples)
+  add_executable(library_unload ${PROJECT_SOURCE_DIR}/tests/library_unload.c)
+  target_include_directories(library_unload PRIVATE ${PROJECT_SOURCE_DIR}/include)
+  target_link_libraries(library_unload PRIVATE Threads::Threads ${CMAKE_DL_LIBS})
+  add_dependencies(library_unload lockstep_shared)
+  add_test(NAME library_unload
+    COMMAND library_unload $<TARGET_FILE:lockstep_shared> ${PROJECT_BINARY_DIR}/examples/unload-data)
+  set_tests_properties(library_unload PROPERTIES LABELS host_real TIMEOUT 60)
   add_test(NAME embed COMMAND embed ${PROJECT_BINARY_DIR}/examples/embed-data)
   set_tests_properties(embed PROPERTIES LABELS host_real TIMEOUT 60 PASS_REGULAR_EXPRESSION "run number [0-9]+")
   add_test(NAME embed_shop COMMAND embed_shop ${PROJECT_BINARY_DIR}/examples/shop-data)
