@@ -236,6 +236,22 @@ def a_full_side_gets_them_after_a_restart_too(server):
     a_full_side_gets_the_files_of_the_host_later(server, restarts=True)
 
 
+def users_that_cannot_be_brought_back_stay_on_the_mirror(server):
+    server.begin()
+    assert ask(server.port, "ACL", "SETUSER", "ann", "on", ">secret") == "OK"
+    until("the mirror has the users", (server.mirror / "users").exists)
+    server.kill()
+    (server.data / "users").unlink()
+    (server.data / "users.new").mkdir()  # so the file cannot be written
+    server.start()
+    assert (server.mirror / "users").exists()
+    server.become("away", "current")
+    (server.data / "users.new").rmdir()
+    server.become("current", "current")
+    assert b"ann" in (server.data / "users").read_bytes()
+    server.check()
+
+
 def decay_on_both_sides_is_repaired(server):
     server.begin()
     assert ask(server.port, "SAVE") == "OK"
@@ -432,6 +448,7 @@ CASES = [either_side_is_replaced_while_it_runs, a_side_that_was_away_is_not_take
          a_key_that_was_replaced_reaches_the_mirror,
          a_predecessor_that_was_deleted_stays_deleted,
          a_full_side_gets_them_after_a_restart_too,
+         users_that_cannot_be_brought_back_stay_on_the_mirror,
          decay_on_both_sides_is_repaired, scrubbing_repairs_from_the_other_side,
          what_is_not_its_mirror_is_refused, a_member_with_one_side_begins_a_new_life,
          a_side_that_went_on_alone_and_was_overtaken_is_not_believed, recover_reads_either_side]

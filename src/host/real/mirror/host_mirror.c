@@ -395,6 +395,17 @@ static int open_sides(struct host_mirror *pair, char *why, size_t why_size)
     return OK;
 }
 
+/* A home without the users would say that there are none. What else fails here for good is reported by whoever needs
+ * the file. */
+static void unite_files(struct side *data, struct side *mirror)
+{
+    int error = side_copy_all(mirror->path, data->path, false) ? 0 : errno;
+    if (error != 0 && side_has_users(mirror->path) && !side_has_users(data->path))
+        side_copy_failed(data, "the users", error);
+    else
+        mirror->lacks_files = !side_copy_all(data->path, mirror->path, true) && passes(errno);
+}
+
 static int open_pair(struct real_host *host, char *why, size_t why_size)
 {
     struct host_mirror *pair = host->mirror = calloc(1, sizeof *pair);
@@ -415,12 +426,9 @@ static int open_pair(struct real_host *host, char *why, size_t why_size)
     if (status != OK)
         return status;
     host->door = mirror_door(pair->mirror);
+    if (status_of(&pair->sides[0])->state == MIRROR_CURRENT && status_of(&pair->sides[1])->state == MIRROR_CURRENT)
+        unite_files(&pair->sides[0], &pair->sides[1]);
     choose_home(host);
-    if (status_of(&pair->sides[0])->state == MIRROR_CURRENT && status_of(&pair->sides[1])->state == MIRROR_CURRENT) {
-        /* What fails here for good is reported by whoever needs the file. */
-        (void)side_copy_all(options.names[1], options.names[0], false);
-        pair->sides[1].lacks_files = !side_copy_all(options.names[0], options.names[1], true) && passes(errno);
-    }
     return OK;
 }
 

@@ -37,6 +37,11 @@ bool side_has_note(const char *directory)
     return exists(directory, MIRROR_NOTE_NAME);
 }
 
+bool side_has_users(const char *directory)
+{
+    return exists(directory, "users");
+}
+
 bool side_has_stranger(const char *directory, char *name, size_t name_size)
 {
     /* What a new file system has, and what a start leaves that ended before the note had its name. */

@@ -8,6 +8,7 @@
 
 /* Does the directory have the mirror's note? */
 bool side_has_note(const char *directory);
+bool side_has_users(const char *directory);
 /* True, with its name, if a directory without that note has an entry that no empty one has. */
 bool side_has_stranger(const char *directory, char *name, size_t name_size);
 
