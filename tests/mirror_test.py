@@ -252,6 +252,20 @@ def users_that_cannot_be_brought_back_stay_on_the_mirror(server):
     server.check()
 
 
+def a_data_directory_with_other_files_is_left_alone(server):
+    server.begin()
+    stranger = server.folder / "stranger"
+    stranger.mkdir()
+    (stranger / "users").write_text("ann and bob")
+    server.data.rename(server.folder / "old")
+    server.become("away", "current")
+    stranger.rename(server.data)
+    until("it has looked", lambda: (side := sides_of(server.port)[0])["refills"] or "holds users" in side["reason"])
+    assert os.listdir(server.data) == ["users"] and (server.data / "users").read_text() == "ann and bob"
+    (server.data / "users").unlink()
+    server.become("current", "current")
+
+
 def decay_on_both_sides_is_repaired(server):
     server.begin()
     assert ask(server.port, "SAVE") == "OK"
@@ -449,6 +463,7 @@ CASES = [either_side_is_replaced_while_it_runs, a_side_that_was_away_is_not_take
          a_predecessor_that_was_deleted_stays_deleted,
          a_full_side_gets_them_after_a_restart_too,
          users_that_cannot_be_brought_back_stay_on_the_mirror,
+         a_data_directory_with_other_files_is_left_alone,
          decay_on_both_sides_is_repaired, scrubbing_repairs_from_the_other_side,
          what_is_not_its_mirror_is_refused, a_member_with_one_side_begins_a_new_life,
          a_side_that_went_on_alone_and_was_overtaken_is_not_believed, recover_reads_either_side]

@@ -227,7 +227,7 @@ static bool side_offer(struct side *side, char reason[MIRROR_REASON_SIZE])
         snprintf(reason, MIRROR_REASON_SIZE, "there is no such directory; make an empty one, and it is filled");
     else if (side_is_the_other(side))
         snprintf(reason, MIRROR_REASON_SIZE, "it is the same directory as the other side");
-    else if (side->place == 1 && side_has_stranger(side->path, stranger, sizeof stranger))
+    else if (side_has_stranger(side->path, stranger, sizeof stranger))
         snprintf(reason, MIRROR_REASON_SIZE, "it holds %s, and nothing is overwritten; empty it, and it is filled",
                  stranger);
     else if (side_has_note(side->path) && !side_has_note(other_of(side)->path))
