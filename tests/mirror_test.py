@@ -14,6 +14,7 @@ import os
 import pathlib
 import re
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
@@ -266,6 +267,22 @@ def a_data_directory_with_other_files_is_left_alone(server):
     server.become("current", "current")
 
 
+def a_lost_data_directory_does_not_end_the_announcements(server):
+    with socket.socket() as former:
+        former.bind(("127.0.0.1", 0))
+        server.data.mkdir()
+        (server.data / "predecessor").write_text(f"1 1\n127.0.0.1:{former.getsockname()[1]}\n")
+        server.begin()
+        server.data.rename(server.folder / "old")
+        server.become("away", "current")
+        assert "no longer announced" not in server.log.read_text()
+        former.listen()
+        former.settimeout(60)
+        former.accept()[0].close()
+        (server.mirror / "predecessor").unlink()
+        until("the announcements end", lambda: "predecessor is gone" in server.log.read_text())
+
+
 def decay_on_both_sides_is_repaired(server):
     server.begin()
     assert ask(server.port, "SAVE") == "OK"
@@ -464,6 +481,7 @@ CASES = [either_side_is_replaced_while_it_runs, a_side_that_was_away_is_not_take
          a_full_side_gets_them_after_a_restart_too,
          users_that_cannot_be_brought_back_stay_on_the_mirror,
          a_data_directory_with_other_files_is_left_alone,
+         a_lost_data_directory_does_not_end_the_announcements,
          decay_on_both_sides_is_repaired, scrubbing_repairs_from_the_other_side,
          what_is_not_its_mirror_is_refused, a_member_with_one_side_begins_a_new_life,
          a_side_that_went_on_alone_and_was_overtaken_is_not_believed, recover_reads_either_side]

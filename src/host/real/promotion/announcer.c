@@ -18,6 +18,8 @@
 #include "node/node_members.h"
 
 enum { TICK_MS = 100, AGAIN_MS = 500, ATTEMPT_MS = 3000, RESOLVED_MAX = 64 };
+/* The file is missing too when its whole directory is, until the host has noticed that and moved to the mirror. */
+enum { MISSING_TICKS_MAX = 10 };
 
 enum stage { STAGE_IDLE, STAGE_RESOLVING, STAGE_CONNECTING, STAGE_SHAKING, STAGE_SENDING, STAGE_WAITING, STAGE_DONE };
 
@@ -38,6 +40,7 @@ struct announcer {
     struct real_host *host;
     uv_timer_t timer;
     bool closed;
+    uint32_t missing_ticks; /* in a row, at which the file was not there */
     uint8_t notice[NOTICE_SIZE];
     uint32_t count;
     struct former_node nodes[ROSTER_NODES_MAX];
@@ -193,6 +196,9 @@ static void on_tick(uv_timer_t *timer)
     struct announcer *announcer = timer->data;
     char path[HOST_PATH_SIZE];
     bool deleted = access(path_of(announcer->host, path), F_OK) != 0 && errno == ENOENT;
+    announcer->missing_ticks = deleted ? announcer->missing_ticks + 1 : 0;
+    if (deleted && announcer->missing_ticks <= MISSING_TICKS_MAX)
+        return;
     uint32_t left = 0;
     for (uint32_t i = 0; !deleted && i < announcer->count; i++) {
         move_on(&announcer->nodes[i], clock_monotone_ns());
