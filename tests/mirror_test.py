@@ -283,6 +283,24 @@ def a_lost_data_directory_does_not_end_the_announcements(server):
         until("the announcements end", lambda: "predecessor is gone" in server.log.read_text())
 
 
+def a_copy_of_a_key_is_not_taken_for_a_newer_key(server):
+    keys, copies = server.data / "keys", server.mirror / "keys"
+    keys.mkdir(parents=True)
+    for name in ("node-1", "secret"):
+        (keys / name).write_text("first")
+        os.utime(keys / name, (1, 1))
+    server.begin()
+    server.kill()
+    (keys / "node-1").write_text("second")  # as if it had been made before the mirror, and is moved here now
+    os.utime(keys / "node-1", (2, 2))
+    copied = (copies / "secret").stat()
+    (copies / "secret").write_text("decay")
+    os.utime(copies / "secret", ns=(copied.st_atime_ns, copied.st_mtime_ns))
+    server.data, server.mirror = server.mirror, server.data
+    server.start()
+    assert contents(keys) == {"node-1": b"second", "secret": b"first"}, contents(keys)
+
+
 def decay_on_both_sides_is_repaired(server):
     server.begin()
     assert ask(server.port, "SAVE") == "OK"
@@ -482,6 +500,7 @@ CASES = [either_side_is_replaced_while_it_runs, a_side_that_was_away_is_not_take
          users_that_cannot_be_brought_back_stay_on_the_mirror,
          a_data_directory_with_other_files_is_left_alone,
          a_lost_data_directory_does_not_end_the_announcements,
+         a_copy_of_a_key_is_not_taken_for_a_newer_key,
          decay_on_both_sides_is_repaired, scrubbing_repairs_from_the_other_side,
          what_is_not_its_mirror_is_refused, a_member_with_one_side_begins_a_new_life,
          a_side_that_went_on_alone_and_was_overtaken_is_not_believed, recover_reads_either_side]

@@ -79,6 +79,8 @@ static bool copy_open_file(int source, const char *target)
                 durable_replace(target, span_of(bytes, size), status.st_mode & 0777);
     sodium_memzero(bytes, size); /* it may be a secret */
     free(bytes);
+    if (good) /* or the copy of a key would pass for a later key */
+        (void)utimensat(AT_FDCWD, target, (const struct timespec[]){{.tv_nsec = UTIME_OMIT}, status.st_mtim}, 0);
     return good;
 }
 
