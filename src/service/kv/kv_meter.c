@@ -165,6 +165,57 @@ static uint64_t strings_replaced(const struct kv_call *call)
     return bytes;
 }
 
+/* Undoing shares a row with the store, and a write then copies the whole leaf that it lands in. Members differ in their
+ * leaves, so each field or member that a command names counts for a full one. */
+static uint64_t leaves_named(const struct kv_call *call)
+{
+    switch (call->spec->op) {
+        // clang-format off
+    case OP_HSETNX: case OP_HINCRBY: case OP_HINCRBYFLOAT: case OP_LSET:
+        return 1;
+    case OP_HSET: case OP_HMSET: case OP_HSETEX:
+        return call->argc / 2;
+    case OP_ZADD: case OP_ZINCRBY: case OP_GEOADD: /* a member is in two leaves */
+    case OP_SADD:
+        return call->argc - 1;
+    case OP_HEXPIRE: case OP_HPEXPIRE: case OP_HEXPIREAT: case OP_HPEXPIREAT: case OP_HPERSIST: case OP_HGETEX:
+    case OP_XCLAIM: case OP_XNACK:
+        return beyond(call->argc, 3);
+        // clang-format on
+    default:
+        return 0;
+    }
+}
+
+/* The copies of those leaves. Only near the bound is it worth looking whether the row is smaller. */
+static uint64_t leaves_rewritten(const struct kv_call *call, bool near_bound)
+{
+    enum { LEAF_CHARGE = 1536 };
+    uint64_t leaves = kv_meter_counts_rewrites(call->kv) ? leaves_named(call) : 0;
+    if (leaves == 0)
+        return 0;
+    uint64_t bytes = leaves * LEAF_CHARGE + call->rest.size;
+    struct span rest = call->rest, key;
+    if (!near_bound || !argument_next(&rest, &key))
+        return bytes;
+    return smaller(bytes, kv_store_charge(call->kv, kv_store_find(call->kv, call->db, key).entry));
+}
+
+/* The copies stay until the undoing ends, but they are no growth of the data. */
+static void count_rewritten(struct kv *kv, uint64_t bytes)
+{
+    kv->pool.usage.made += bytes;
+    kv->meter.made_before += bytes;
+}
+
+bool kv_meter_allows_rewrite(struct kv_call *call, uint64_t bytes)
+{
+    if (!kv_call_scratch(call, bytes))
+        return false;
+    count_rewritten(call->kv, bytes);
+    return true;
+}
+
 static bool admits_memory(struct kv_call *call)
 {
     struct kv *kv = call->kv;
@@ -177,10 +228,16 @@ static bool admits_memory(struct kv_call *call)
     /* The store asks for a string by itself, and knows what it replaces. */
     uint64_t growth = !grows ? 0 : call->spec->op < OP_TYPES_FIRST ? 0 : call->rest.size;
     uint64_t copies = 0;
-    if (kv->undo.running && bound_needed(kv, kv->bytes, growth, kv->bytes) > kv->meter.bytes_max)
-        copies = strings_replaced(call);
-    if ((growth > 0 || kv->undo.running) && !kv_meter_allows(kv, kv->bytes, growth, copies))
+    if (kv->undo.running) {
+        bool near_bound = bound_needed(kv, kv->bytes, growth, kv->bytes) > kv->meter.bytes_max;
+        uint64_t rewritten = leaves_rewritten(call, near_bound);
+        copies = near_bound ? strings_replaced(call) + rewritten : 0;
+        if (!kv_meter_allows(kv, kv->bytes, growth, copies))
+            return false;
+        count_rewritten(kv, rewritten);
+    } else if (growth > 0 && !kv_meter_allows(kv, kv->bytes, growth, 0)) {
         return false;
+    }
     if (!call->read && (kv->checkpoint.running || kv->garbage != NULL || kv->pool.garbage != NULL))
         kv_make_room(kv, growth + copies);
     return true;

@@ -74,6 +74,14 @@ bool kv_meter_allows_items(struct kv_call *call, uint64_t bytes);
 /* Counts work before it is done, in a command that has changed nothing yet. False after an answered error. */
 bool kv_meter_allows_work(struct kv_call *call, uint64_t steps);
 
+/* Do the copies count that undoing keeps of items which are overwritten in place? */
+static inline bool kv_meter_counts_rewrites(const struct kv *kv)
+{
+    return kv->undo.running && (kv->level == 0 || kv->level >= LEVEL_SHARDS);
+}
+/* If so, for a command that overwrites items which it does not name, before it does. False after an answered error. */
+bool kv_meter_allows_rewrite(struct kv_call *call, uint64_t bytes);
+
 /* These stop nothing. Could the data grow by so much, or the command take so much scratch memory? */
 bool kv_meter_has_room(const struct kv *kv, uint64_t growth);
 bool kv_meter_has_scratch(const struct kv *kv, uint64_t bytes);

@@ -91,6 +91,59 @@ static void mset_does_not_stop_at_a_large_list_that_it_replaces(void **state)
     kv_test_free(t);
 }
 
+/* `fill` runs for i from 1 to 20000, and leaves data that fills the bound. */
+static struct kv_test *start_full(const char *fill)
+{
+    char line[256];
+    struct kv_test *t = start(64 * MIB, 64 * MIB);
+    expect(t, "XGROUP CREATE s g 0 MKSTREAM", "+OK|");
+    (void)snprintf(line, sizeof line, "EVAL local\tr=redis.call;for\ti=1,20000\tdo\t%s\tend 0", fill);
+    expect(t, line, "_|");
+    uint64_t bound = t->kv->bytes + 4096;
+    for (uint32_t node = 1; node <= 3; node++)
+        grant(t, node, bound, bound);
+    kv_test_pass(t, 1000);
+    return t;
+}
+
+static void copies_of_what_is_overwritten_in_place_are_counted(void **state)
+{
+#define SCATTERED(command) "EVAL for\ti=1,20000,20\tdo\tredis.call(" command ")end 0"
+    static const struct {
+        const char *fill, *few, *many[4];
+    } cases[] = {
+        {"r('xadd','s',i,'f','v')if\ti==20000\tthen\tr('xreadgroup','group','g','a','streams','s','>')end",
+         "XAUTOCLAIM s g a 0 0",
+         {"XAUTOCLAIM s g a 0 0 COUNT 20000 JUSTID", "XREADGROUP GROUP g a STREAMS s 0",
+          SCATTERED("'xclaim','s','g','a',0,i,'justid'")}},
+        {"r('hset','h',i,1e13)", "HINCRBY h 1 1", {SCATTERED("'hset','h',i,2e13"), SCATTERED("'hincrby','h',i,1")}},
+        {"r('rpush','l',1e13..1e13)", "LSET l 0 x", {SCATTERED("'lset','l',i,2e13..2e13")}},
+        {"r('zadd','z',i,i)", "ZINCRBY z 1 1", {SCATTERED("'zincrby','z',0.5,i")}},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct kv_test *t = start_full(cases[i].fill), *loaded = start(8 * MIB, 8 * MIB);
+        struct buffer bytes = {.heap = t->other};
+        kv_test_checkpoint(t, &bytes, 1 << 16);
+        assert_true(kv_test_restore(loaded, buffer_span(&bytes), 1 << 16));
+        loaded->index = t->index;
+        for (const char *const *line = cases[i].many; *line != NULL; line++) {
+            kv_test_pass(t, 1000);
+            loaded->now_ns = t->now_ns;
+            expect_beginning(exec(t, "SET half 1", *line, 1), "-OOM ");
+            expect_beginning(exec(loaded, "SET half 1", *line, 1), "-OOM ");
+            assert_memory_equal(&t->usage, &loaded->usage, sizeof t->usage);
+            expect(t, "EXISTS half", ":0|");
+        }
+        expect_beginning(exec(t, "GET half", cases[i].few, 10), "*11|");
+        loaded->level = LEVEL_REDIS_8;
+        kv_test_pass(loaded, 1000);
+        expect_beginning(exec(loaded, "SET half 1", cases[i].many[0], 1), "*2|+OK|");
+        kv_test_free(t);
+        kv_test_free(loaded);
+    }
+}
+
 static void a_member_that_restarts_with_a_lower_limit_replays_by_the_one_in_the_log(void **state)
 {
     (void)state;
@@ -362,6 +415,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_would_pass_the_bound_fails_whole),
         cmocka_unit_test(mset_does_not_stop_at_a_large_list_that_it_replaces),
+        cmocka_unit_test(copies_of_what_is_overwritten_in_place_are_counted),
         cmocka_unit_test(a_member_that_restarts_with_a_lower_limit_replays_by_the_one_in_the_log),
         cmocka_unit_test(a_command_waits_while_a_quorum_can_grant_more),
         cmocka_unit_test(a_node_withdraws_a_refusal),

@@ -63,6 +63,14 @@ static inline uint64_t stream_pending_bytes(bool listed)
     return STREAM_PENDING_BYTES + (listed ? STREAM_LISTED_BYTES : 0);
 }
 
+/* What undoing keeps when up to `count` of these pending entries are delivered again. They take about half of the most
+ * that they can. */
+static inline uint64_t stream_rewritten_bytes(const struct stream_group *group, struct stream_walk pending,
+                                              int64_t count)
+{
+    return stream_walk_limited(pending, count).count * stream_pending_bytes(group->listed) / 2;
+}
+
 /* From LEVEL_REDIS_8 on the count stays at the largest integer, which XNACK FATAL sets. */
 static inline uint64_t stream_one_more_delivery(const struct kv *kv, uint64_t deliveries)
 {

@@ -1,5 +1,6 @@
 /* Commands that end pending entries or hand them on: XACK, XNACK, XCLAIM, XAUTOCLAIM. */
 #include "service/kv/kv_answer.h"
+#include "service/kv/kv_meter.h"
 #include "service/kv/stream/kv_stream_call.h"
 
 void kv_xack(struct kv_call *call)
@@ -290,6 +291,14 @@ static struct stream_id sweep(struct kv_call *call, struct claim *claim, struct 
     }
 }
 
+static bool sweep_may_rewrite(struct kv_call *call, const struct claim *claim, struct stream_id first, int64_t count)
+{
+    if (!kv_meter_counts_rewrites(call->kv))
+        return true;
+    struct stream_walk pending = kv_stream_pending(&claim->stream.items, claim->group.number, 0, first, STREAM_ID_MAX);
+    return kv_meter_allows_rewrite(call, stream_rewritten_bytes(&claim->group, pending, count));
+}
+
 void kv_xautoclaim(struct kv_call *call)
 {
     struct span key = kv_call_next(call), group = kv_call_next(call), consumer = kv_call_next(call);
@@ -298,7 +307,8 @@ void kv_xautoclaim(struct kv_call *call)
     int64_t count = USUAL_COUNT;
     if (!number_read(call, "ERR Invalid min-idle-time argument for XAUTOCLAIM", &claim.idle_ms_min) ||
         !kv_stream_first_read(call, kv_call_next(call), &first) || !sweep_options_read(call, &claim, &count) ||
-        !group_find(call, key, group, &claim) || !claim_may_grow(call, &claim, consumer))
+        !group_find(call, key, group, &claim) || !claim_may_grow(call, &claim, consumer) ||
+        !sweep_may_rewrite(call, &claim, first, count))
         return;
     claim.consumer = kv_stream_consumer_meet(&claim.stream, claim.group.number, consumer);
     struct items gone = {.pool = &call->kv->pool};

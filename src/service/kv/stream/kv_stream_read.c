@@ -1,5 +1,6 @@
 /* Commands that read entries: XLEN, XRANGE, XREVRANGE, XREAD, XREADGROUP. */
 #include "service/kv/kv_answer.h"
+#include "service/kv/kv_meter.h"
 #include "service/kv/stream/kv_stream_call.h"
 
 void kv_xlen(struct kv_call *call)
@@ -175,10 +176,22 @@ static struct stream_walk entries_behind(const struct source *source, int64_t co
     return stream_walk_limited(kv_stream_entries(&source->stream.items, first, STREAM_ID_MAX), count);
 }
 
+/* The pending entries that may be delivered again. */
+static struct stream_walk pending_in_reach(const struct reading *reading, const struct source *source)
+{
+    const struct items *row = &source->stream.items;
+    struct stream_consumer consumer;
+    if (reading->claims)
+        return kv_stream_pending(row, source->group.number, 0, STREAM_ID_MIN, STREAM_ID_MAX);
+    if (source->again && kv_stream_consumer_find(row, source->group.number, reading->consumer, &consumer))
+        return kv_stream_pending(row, source->group.number, consumer.number, source->behind, STREAM_ID_MAX);
+    return (struct stream_walk){0};
+}
+
 /* Finds all that can fail, the room for consumers and pending entries too. */
 static bool sources_check(struct kv_call *call, struct reading rest)
 {
-    uint64_t growth = 0;
+    uint64_t growth = 0, rewritten = 0;
     for (uint32_t i = 0; i < rest.key_count; i++) {
         struct source source;
         if (!source_next(call, &rest, &source))
@@ -192,7 +205,11 @@ static bool sources_check(struct kv_call *call, struct reading rest)
             growth +=
                 kv_stream_pending(&source.stream.items, source.group.number, 0, STREAM_ID_MIN, STREAM_ID_MAX).count *
                 STREAM_PENDING_BYTES;
+        if (kv_meter_counts_rewrites(call->kv))
+            rewritten += stream_rewritten_bytes(&source.group, pending_in_reach(&rest, &source), rest.count);
     }
+    if (rewritten > 0 && !kv_meter_allows_rewrite(call, rewritten))
+        return false;
     if (growth > 0 && !kv_call_may_grow(call, growth))
         return !kv_call_failed(call, KV_ERROR_MEMORY);
     return kv_call_room(call, growth);
