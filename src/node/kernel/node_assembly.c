@@ -53,6 +53,30 @@ static struct block *block_make(struct node *node, size_t size)
     return block;
 }
 
+/* Records stay in memory until the disk has them. */
+static uint64_t unwritten_bytes(const struct wal *wal, uint32_t group)
+{
+    uint64_t first = wal_first_position(wal, group), stored = wal_stored_position(wal, group);
+    uint64_t end = wal_next_position(wal, group), bytes = 0;
+    for (uint64_t position = stored < first ? first : stored + 1; position < end; position++)
+        bytes += wal_record_size(wal, group, position);
+    return bytes;
+}
+
+/* A leader waits for a follower's slow disk, but each new leader sends once more, and none waits for its own disk. */
+bool node_takes_message(const struct node *node, size_t size)
+{
+    enum { LOG_PARTS = 6 }; /* of the memory that the data leaves free: about two of the largest requests */
+    uint64_t memory = node->options->memory_bytes, data = 0, unwritten = 0;
+    if (size < BULK_BYTES || memory == 0)
+        return true;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        data += heap_used(node->members[i]->service_heap);
+        unwritten += unwritten_bytes(node->wal, node->members[i]->spec->group);
+    }
+    return unwritten < BULK_BYTES || data + LOG_PARTS * (unwritten + size) <= memory;
+}
+
 struct assembly *assembly_begin(struct node *node, uint64_t stream, size_t size)
 {
     struct assembly *assembly = heap_alloc(node->heap, sizeof *assembly);

@@ -7,6 +7,10 @@
 /* From this size on a message or record is very large: a node would rather wait than hold one more copy of it. */
 enum { BULK_BYTES = 4 << 20 };
 
+/* Returns false if a message of that size must be dropped, because the log has yet to write so much that there is no
+ * memory for more. Its sender repeats it, like any that is lost. */
+bool node_takes_message(const struct node *node, size_t size);
+
 /* Begins a message of that size. Returns NULL if there is no memory for it. */
 struct assembly *assembly_begin(struct node *node, uint64_t stream, size_t size);
 

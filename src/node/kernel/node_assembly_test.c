@@ -250,19 +250,77 @@ static void later_requests_do_not_wait_for_an_answered_bundle(void **state)
     assert_int_equal(node_counters(machine->node)->resubmitted, 1);
 }
 
+/* A node of 64 MiB has room for one request of SIZE at a time. */
+static struct machine *small_machine(struct bench *bench)
+{
+    struct machine *machine = bench_machine(bench, 1);
+    machine->options.memory_bytes = 64 << 20;
+    return machine;
+}
+
+static void large_requests_take_turns(void **state)
+{
+    struct machine *machine = small_machine(*state);
+    struct member *member = machine->node->members[0];
+    struct puppet *puppet = machine_puppet(machine);
+    uint32_t from = puppet->seen_count;
+    puppet->updates = PUPPET_KEEP;
+    for (uint64_t number = 1; number <= 3; number++) {
+        assert_true(buffer_append(node_request_begin(machine->node, BENCH_GROUP, false), sent[0], SIZE));
+        node_request_commit(machine->node, BENCH_GROUP, false, 1000 + number);
+    }
+    const struct answer answer = {.kind = ANSWER_VALUE, .bytes = span_string("+OK\r\n")};
+    for (uint64_t number = 1; number <= 3; number++) {
+        machine_settle(machine);
+        assert_int_equal(puppet_count(puppet, EVENT_REQUEST, from), number);
+        assert_int_equal(lane_find(&member->lanes[0], number)->count, 1);
+        lane_answer(member, &member->lanes[0], number, &answer);
+    }
+}
+
+static void store_large(struct puppet *puppet, const struct event *event, struct effects *out)
+{
+    const struct puppet_entry entry = {.bundle = {sent[0], SIZE}};
+    if (event->kind == EVENT_MESSAGE)
+        effect_store(out, &puppet->spec->protocol->records, 0, PUPPET_ENTRY, &entry);
+}
+
+static void send_large(struct puppet *puppet, const struct event *event, struct effects *out)
+{
+    const struct puppet_note note = {.bytes = {sent[0], SIZE}};
+    if (event->kind == EVENT_REQUEST)
+        effect_send_one(out, &puppet->spec->protocol->messages, 0, PUPPET_NOTE, &note, 1);
+}
+
+static void a_slow_disk_lets_no_large_records_pile_up(void **state)
+{
+    struct bench *bench = *state;
+    struct machine *machine = small_machine(bench);
+    struct puppet *puppet = machine_puppet(machine);
+    puppet->script = store_large;
+    for (int sends = 0; sends < 4; sends++) {
+        run_script(bench_machine(bench, 2), send_large);
+        while (bench_carry(bench, 2, 1)) /* nothing is written meanwhile */
+            continue;
+    }
+    assert_int_equal(puppet_count(puppet, EVENT_MESSAGE, 0), 2);
+    machine_settle(machine);
+    run_script(bench_machine(bench, 2), send_large);
+    bench_settle(bench);
+    assert_int_equal(puppet_count(puppet, EVENT_MESSAGE, 0), 3);
+    assert_int_equal(node_counters(machine->node)->rejected[REJECT_FRAGMENT], 0);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(messages_that_differ_at_their_edges_take_one_copy),
-        TEST(one_other_byte_changes_no_other_message),
-        TEST(questions_do_not_wait_for_another_group),
-        TEST(questions_wait_for_what_arrives_but_not_for_ever),
-        TEST(a_bundle_is_not_repeated_while_it_leaves),
-        TEST(a_bundle_is_not_repeated_while_it_is_in_the_log),
-        TEST(later_requests_do_not_wait_for_an_answered_bundle),
-        TEST(a_sender_frees_the_message_of_an_earlier_term),
-        TEST(a_receiver_frees_the_message_of_a_former_leader),
+        TEST(messages_that_differ_at_their_edges_take_one_copy), TEST(one_other_byte_changes_no_other_message),
+        TEST(questions_do_not_wait_for_another_group),           TEST(questions_wait_for_what_arrives_but_not_for_ever),
+        TEST(a_bundle_is_not_repeated_while_it_leaves),          TEST(a_bundle_is_not_repeated_while_it_is_in_the_log),
+        TEST(later_requests_do_not_wait_for_an_answered_bundle), TEST(a_sender_frees_the_message_of_an_earlier_term),
+        TEST(a_receiver_frees_the_message_of_a_former_leader),   TEST(large_requests_take_turns),
+        TEST(a_slow_disk_lets_no_large_records_pile_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

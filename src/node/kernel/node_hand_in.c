@@ -114,9 +114,25 @@ bool lane_is_held(const struct member *member, const struct lane *lane)
     return lane->read ? lane->awaits_order : member_holds_client(member, member->cutting.admitted);
 }
 
+/* Must the next bundle wait for the answers to large ones before it? Here it takes memory only once. */
+static bool awaits_turn(const struct member *member, const struct lane *lane)
+{
+    if (lane->read || lane->bundles_looked <= lane->bundles_head || lane->bundles_looked == lane->bundles_tail)
+        return false;
+    const struct outgoing *next = &lane->bundles[lane->bundles_looked & lane->bundles_mask];
+    if (next->with_member || next->bytes.size <= NODE_FRAME_SIZE_MAX)
+        return false;
+    uint64_t before = 0;
+    for (uint64_t place = lane->bundles_head; place != lane->bundles_looked; place++) {
+        size_t size = lane->bundles[place & lane->bundles_mask].bytes.size;
+        before += size > NODE_FRAME_SIZE_MAX ? size : 0;
+    }
+    return before > 0 && before + next->bytes.size > node_under_way_bytes_max(member->node);
+}
+
 static bool hands_in(const struct member *member, const struct lane *lane)
 {
-    return lane->hand_in && may_hand_in(member) && !lane_is_held(member, lane);
+    return lane->hand_in && may_hand_in(member) && !lane_is_held(member, lane) && !awaits_turn(member, lane);
 }
 
 static bool may_order_reads(const struct member *member)
@@ -154,7 +170,7 @@ void lane_hand_in(struct member *member, struct lane *lane)
             lane->bundles_looked = lane->bundles_head;
         if (lane->bundles_looked == lane->bundles_tail)
             break;
-        if (!may_hand_in(member) || lane->awaits_order) {
+        if (!may_hand_in(member) || lane->awaits_order || awaits_turn(member, lane)) {
             lane->hand_in = true;
             break;
         }

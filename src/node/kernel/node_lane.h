@@ -16,6 +16,9 @@ extern const char lane_dropped_refused[];
 /* How long the requests in a bundle of that size wait for their answers. */
 int64_t node_bundle_timeout_ns(const struct node *node, size_t size);
 
+/* How many bytes of a lane's large bundles may be under way at a time, unless they are a single request. */
+uint64_t node_under_way_bytes_max(const struct node *node);
+
 /* Its window has a free place. Reads that await their order have the first claim to it (node_request_room). */
 bool lane_has_room(const struct member *member, const struct lane *lane);
 /* Turns the unanswered reads into updates, oldest first. Those that find no room set `awaits_order`. */

@@ -511,6 +511,10 @@ static void fragment(struct node *node, struct peer *peer, const struct header *
             node_reject(node, REJECT_LENGTH);
             return;
         }
+        if (!node_takes_message(node, header->synced)) {
+            peer->abandoned_stream = header->sequence;
+            return;
+        }
         peer->assembling = assembly_begin(node, header->sequence, header->synced);
     }
     if (peer->assembling == NULL || !assembly_add(node, peer->assembling, header, body))

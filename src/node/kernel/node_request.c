@@ -4,6 +4,7 @@
 
 #include "base/panic.h"
 #include "base/time.h"
+#include "node/kernel/node_assembly.h"
 #include "node/kernel/node_lane.h"
 #include "node/kernel/node_parts.h"
 #include "node/node_stop.h"
@@ -125,8 +126,26 @@ struct buffer *node_request_begin(struct node *node, uint32_t group, bool read)
     return &lane->building;
 }
 
-/* Other nodes reject a bundle that is much larger than the largest command, and would do so again at every try. So the
- * command that was just laid out, and has made its bundle too large, begins the next one. */
+/* What is under way is copied many times, also at nodes whose data is full. node_request_bytes_max leaves room for one
+ * request of each member, so several together must be no more than such nodes would take as one. */
+uint64_t node_under_way_bytes_max(const struct node *node)
+{
+    enum { MEMORY_PARTS = 32 };
+    uint64_t bytes = node->options->memory_bytes / MEMORY_PARTS;
+    return bytes == 0 ? UINT64_MAX : bytes > BULK_BYTES ? bytes : BULK_BYTES;
+}
+
+/* Other nodes reject a bundle that is much larger than the largest command, and would do so again at every try. And
+ * large commands that share a bundle could not take turns. */
+static bool is_too_large(const struct member *member, const struct lane *lane)
+{
+    const struct tuning *tuning = &member->spec->tuning;
+    return lane->building.size > tuning->command_bytes_max + tuning->append_bytes_max ||
+           (lane->command_at > NODE_FRAME_SIZE_MAX && lane->building.size - lane->command_at > NODE_FRAME_SIZE_MAX &&
+            lane->building.size > node_under_way_bytes_max(member->node));
+}
+
+/* The command that was just laid out, and has made its bundle too large, begins the next one. */
 static void split_bundle(struct member *member, struct lane *lane)
 {
     struct buffer next = node_buffer_take(member->node), *full = &lane->building;
@@ -147,8 +166,7 @@ void node_request_commit(struct node *node, uint32_t group, bool read, uint64_t 
 {
     struct member *member = node_asker_of(node, group);
     struct lane *lane = &member->lanes[read];
-    const struct tuning *tuning = &member->spec->tuning;
-    if (lane->building.size > tuning->command_bytes_max + tuning->append_bytes_max && lane->building_count > 0)
+    if (is_too_large(member, lane) && lane->building_count > 0)
         split_bundle(member, lane);
     if (lane->next_number - lane->first_incomplete > lane->mask) {
         invariant(lane->mask + 1 < node->options->window, "a request is committed only when the window has room");
