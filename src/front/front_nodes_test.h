@@ -70,7 +70,6 @@ static void start(uint32_t id, bool init)
 {
     struct machine *machine = bench_machine(bench, id);
     machine->spec.group = 0;
-    machine->spec.tuning.service_heap_bytes = 16 << 20;
     assert_int_equal(machine_start(machine, init), 0);
     struct front_options options;
     front_options_default(&options);

@@ -368,6 +368,70 @@ static void members_that_lack_the_waiting_group_do_not_undo_a_lower_grant(void *
     ask(client, "SETRANGE more 200000 x", ":200001");
 }
 
+/* ---- a node that is behind the quorum ---- */
+
+enum { VALUE_BYTES = 24000000 }; /* two do not fit into the data's half of 64 MiB */
+
+static uint64_t heap_peak_bytes;
+
+static void note_heaps(void *node, uint32_t group, const struct effect *effect)
+{
+    (void)group, (void)effect;
+    heap_peak_bytes = larger(heap_peak_bytes, node_load(node).heap_bytes);
+}
+
+/* The group `a` has a large value, and the memory of node 3 is watched. Returns a client of node 1. */
+static struct connection *fill_second_group(void)
+{
+    prepare(64 << 20);
+    for (uint32_t id = 1; id <= NODES; id++)
+        bench_machine(bench, id)->spec.tuning.service_heap_bytes = 64 << 20;
+    start_and_join(true);
+    struct connection *client = connect_to(1);
+    ask(client, "GROUP.CREATE a PROTOCOL raft PREFIX a:", "+OK");
+    pass(2000);
+    ask(client, "SETRANGE a:k 24000000 x", ":24000001");
+    for (uint32_t i = 0; i < 2; i++)
+        assert_int_equal(node_at(3)->members[i]->orderer, 1);
+    heap_peak_bytes = 0;
+    node_set_observer(node_at(3), &(struct node_observer){.context = node_at(3), .effect = note_heaps});
+    return client;
+}
+
+static void a_node_that_catches_up_frees_memory_before_another_group_takes_it(void **state)
+{
+    (void)state;
+    struct connection *client = fill_second_group();
+    send_to(client, "DEL a:k;SETRANGE k 24000000 x");
+    for (int hops = 0; data_of(node_at(1)->members[0]) < VALUE_BYTES || hops % 10 != 0; hops++) {
+        assert_true(hops < 1000);
+        hop(3);
+    }
+    pass(100);
+    assert_true(data_of(node_at(3)->members[0]) > VALUE_BYTES);
+    assert_true(heap_peak_bytes < VALUE_BYTES * 3 / 2);
+}
+
+static void a_slow_checkpoint_gives_up_deleted_data_that_another_group_needs(void **state)
+{
+    (void)state;
+    struct connection *client = fill_second_group();
+    struct member *slow = node_at(3)->members[1];
+    node_checkpoint_ask(node_at(3), slow->spec->group);
+    turn_at(3);
+    assert_true(slow->checkpointing.service_open);
+    slow->checkpointing.next_piece_ns = bench->now_ns + 5 * NS_PER_S;
+    ask(client, "DEL a:k", ":1");
+    ask(client, "SETRANGE k 24000000 x", ":24000001");
+    pass(100);
+    assert_true(data_of(node_at(3)->members[0]) > VALUE_BYTES);
+    assert_true(heap_peak_bytes < VALUE_BYTES * 3 / 2);
+    pass(5000);
+    node_checkpoint_ask(node_at(3), slow->spec->group);
+    pass(100);
+    assert_int_equal(slow->checkpoint_index, slow->state_index);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -388,6 +452,8 @@ int main(void)
         cmocka_unit_test_teardown(a_group_is_not_full_while_a_twin_is_behind_a_finished_split, tear_down),
         cmocka_unit_test_teardown(a_member_that_adopts_a_smaller_checkpoint_frees_memory, tear_down),
         cmocka_unit_test_teardown(members_that_lack_the_waiting_group_do_not_undo_a_lower_grant, tear_down),
+        cmocka_unit_test_teardown(a_node_that_catches_up_frees_memory_before_another_group_takes_it, tear_down),
+        cmocka_unit_test_teardown(a_slow_checkpoint_gives_up_deleted_data_that_another_group_needs, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,6 +8,7 @@
 #include "node/kernel/node_ahead.h"
 #include "node/kernel/node_assembly.h"
 #include "node/kernel/node_crowd.h"
+#include "node/kernel/node_merge.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_pressure.h"
 
@@ -74,7 +75,6 @@ static inline void step_observe(const struct member *member, const struct event 
 static inline void step_end(struct member *member, const struct event *event)
 {
     struct node *node = member->node;
-    member_interpret(member);
     member->stepping = false;
     if (event->kind != EVENT_TURN) member->touched = true;
     if (node->observer.stepped != NULL) node->observer.stepped(node->observer.context, member->spec->group);
@@ -85,6 +85,7 @@ static void step_once(struct member *member, struct event *event)
     step_begin(member, event);
     step_observe(member, event);
     step_core(member, event);
+    member_interpret(member);
     step_end(member, event);
 }
 
@@ -424,7 +425,7 @@ static bool steps_plainly(const struct member *member)
 }
 
 /* step_turn and after_turn of several, whose services may execute at the same time (node_ahead.h). An observer still
- * sees one whole step after the other. */
+ * sees one whole step after the other, unless the node merges them (node_merge.h). */
 static void turn_together(struct node *node, struct member *const *members, uint32_t count)
 {
     struct member *stepped[NODE_AHEAD_MAX] = {0};
@@ -443,9 +444,18 @@ static void turn_together(struct node *node, struct member *const *members, uint
         step_core(member, &events[steps]);
         stepped[steps++] = member;
     }
-    node_execute_ahead(node, stepped, steps);
-    for (uint32_t i = 0; i < steps; i++) {
+    bool merges = steps > 1 && node_merges(node);
+    if (node->options->crew.run != NULL && !(merges && members_catch_up(stepped, steps)))
+        node_execute_ahead(node, stepped, steps);
+    for (uint32_t i = 0; merges && i < steps; i++)
         step_observe(stepped[i], &events[i]);
+    if (merges)
+        members_interpret_merged(stepped, steps);
+    for (uint32_t i = 0; i < steps; i++) {
+        if (!merges) {
+            step_observe(stepped[i], &events[i]);
+            member_interpret(stepped[i]);
+        }
         step_end(stepped[i], &events[i]);
     }
     node_ahead_end(node);
@@ -467,7 +477,8 @@ static void turn_of_members(struct node *node)
         member_requests_turn(member);
         parts_on_member(member, MEMBER_REQUESTED);
         step_timeouts(member);
-        if (node->options->crew.run == NULL || (node->awake->rest.next == NULL && !node->options->crew.always)) {
+        if ((node->options->crew.run == NULL && !node_merges(node)) ||
+            (node->awake->rest.next == NULL && !node->options->crew.always)) {
             step_turn(member);
             after_turn(member);
             continue;

@@ -113,6 +113,8 @@ void member_grant_init(struct member *member);
 void member_grant_free(struct member *member);
 /* Before the node's requests are handed to the member. */
 void member_grant_before_clients(struct member *member);
+/* Before the member executes a bundle of updates. */
+void member_grant_before_update(struct member *member);
 /* After the member's turn. */
 void member_grant_turn(struct member *member);
 void member_grant_checkpoint_begun(struct member *member);

@@ -19,6 +19,14 @@ static void proposes(struct member *member)
     member_upkeep_turn(member);
 }
 
+static bool before_deliver(struct member *member, const struct effect_deliver *deliver, struct span bundle)
+{
+    (void)bundle;
+    if (deliver->kind == DELIVER_UPDATE)
+        member_grant_before_update(member);
+    return false;
+}
+
 static void stepped(struct member *member)
 {
     struct node *node = member->node;
@@ -58,5 +66,6 @@ const struct node_part memory_part = {
                   [MEMBER_LOADED] = member_grant_loaded,
                   [MEMBER_SAVE_BEGUN] = member_grant_checkpoint_begun,
                   [MEMBER_SAVED] = member_grant_checkpoint_durable},
+    .before_deliver = before_deliver,
     .member_next_ns = member_deadline_ns,
 };

@@ -563,6 +563,16 @@ static void stop_too_small(struct member *member)
 }
 
 /* Old versions for checkpoints may use what is free of the share, and some of the node's own memory. */
+static uint64_t heaps_allowed(const struct node *node)
+{
+    uint64_t memory = node->options->memory_bytes;
+    uint64_t allowed = larger(memory / 16 * 11, node_data_share(node) + (memory - node_data_share(node)) / 8 * 3);
+    allowed = larger(allowed, node_data_budget(node) + (grants_of(node)->surplus_bytes > 0 ? memory / 16 : 0));
+    if (grants_of(node)->heap_bytes > node_data_share(node) && follows_keys(node))
+        allowed = larger(allowed, smaller(node_data_bytes(node), follower_budget(node)) + memory / 16);
+    return allowed;
+}
+
 static void watch_heap(struct member *member)
 {
     struct node *node = member->node;
@@ -570,15 +580,46 @@ static void watch_heap(struct member *member)
     uint64_t used = heap_used(member->service_heap), memory = node->options->memory_bytes;
     grants_of(node)->heap_bytes += used - state->heap_bytes;
     state->heap_bytes = used;
-    uint64_t allowed = larger(memory / 16 * 11, node_data_share(node) + (memory - node_data_share(node)) / 8 * 3);
-    allowed = larger(allowed, node_data_budget(node) + (grants_of(node)->surplus_bytes > 0 ? memory / 16 : 0));
-    if (grants_of(node)->heap_bytes > node_data_share(node) && follows_keys(node))
-        allowed = larger(allowed, smaller(node_data_bytes(node), follower_budget(node)) + memory / 16);
-    uint64_t room = beyond(allowed, grants_of(node)->heap_bytes) / larger(node->checkpoints_open, 1);
+    uint64_t room = beyond(heaps_allowed(node), grants_of(node)->heap_bytes) / larger(node->checkpoints_open, 1);
     member->memory->heap_max = smaller(used + room, heap_size(member->service_heap) / 8 * 7);
     if (grants_of(node)->heap_bytes > memory / 16 * 15 && node_data_bytes(node) > memory / 4 * 3 &&
         !rule_is_off(member->spec, SAFEGUARD_MEMORY_SHARED))
         stop_too_small(member);
+}
+
+/* Does its running checkpoint keep much data that has been deleted? */
+static bool keeps_deleted(const struct member *member)
+{
+    const struct checkpointing *state = &member->checkpointing;
+    uint64_t much = larger(member->node->options->memory_bytes / LARGE_PARTS, 4 * MIB);
+    return member->memory != NULL && state->service_open && !member->memory->checkpoint_given_up &&
+           smaller(state->data_bytes, heap_used(member->service_heap)) > data_of(member) + much;
+}
+
+/* As the service does when it needs the memory itself. */
+static void give_up_checkpoint(struct member *member)
+{
+    const struct service *service = member->service;
+    service->checkpoint_end(member->service_self);
+    member->memory->checkpoint_given_up = true;
+    while (heap_used(member->service_heap) > data_of(member) + MIB && service->tidy != NULL &&
+           service->tidy(member->service_self))
+        continue;
+}
+
+/* A quorum grants the memory of deleted data anew when its own checkpoints are done. This node's may still run. */
+void member_grant_before_update(struct member *member)
+{
+    const struct node *node = member->node;
+    uint64_t memory = node->options->memory_bytes;
+    if (node->checkpoints_open == 0 || node->member_count == 1 || member->memory == NULL || memory == 0)
+        return;
+    uint64_t spare = beyond(member->memory->bound, data_of(member));
+    if (spare < memory / 64)
+        return;
+    for (struct member *other = node->awake; other != NULL; other = other->rest.next)
+        if (other != member && keeps_deleted(other) && node_load(node).heap_bytes + spare > heaps_allowed(node))
+            give_up_checkpoint(other);
 }
 
 static struct grant_inputs inputs_of(const struct member *member)

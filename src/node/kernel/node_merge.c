@@ -1,0 +1,74 @@
+/* Executing the updates of several groups in the order of their times (node_merge.h). */
+#include "node/kernel/node_merge.h"
+
+/* Nodes with less memory exist only in the simulator, whose checkers must see one whole step after the other. */
+bool node_merges(const struct node *node)
+{
+    enum { MEMORY_BYTES_MIN = 64 << 20 };
+    return node->options->memory_bytes >= MEMORY_BYTES_MIN;
+}
+
+static bool is_update(const struct effect *effect)
+{
+    return effect->kind == EFFECT_DELIVER && effect->deliver.kind == DELIVER_UPDATE;
+}
+
+/* The other nodes need at least as long as it takes to fill a quarter of the memory at 4 GB a second. */
+bool members_catch_up(struct member *const *members, uint32_t count)
+{
+    enum { BYTES_A_NS = 16 };
+    int64_t first_ns = INT64_MAX, last_ns = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct effects *effects = &members[i]->runner.effects;
+        for (const struct effect *effect = effects->list; effect < effects->list + effects->count; effect++) {
+            if (!is_update(effect))
+                continue;
+            first_ns = effect->deliver.time_ns < first_ns ? effect->deliver.time_ns : first_ns;
+            last_ns = effect->deliver.time_ns > last_ns ? effect->deliver.time_ns : last_ns;
+        }
+    }
+    return last_ns > first_ns && (uint64_t)(last_ns - first_ns) > members[0]->node->options->memory_bytes / BYTES_A_NS;
+}
+
+/* The effects of a member that are left. */
+struct remainder {
+    uint32_t from, end; /* those up to and including the next update; or all, if there is none */
+    int64_t time_ns;    /* of that update, or INT64_MIN */
+};
+
+static struct remainder remainder_of(const struct member *member, uint32_t from)
+{
+    const struct effects *effects = &member->runner.effects;
+    for (uint32_t at = from; at < effects->count; at++)
+        if (is_update(&effects->list[at]))
+            return (struct remainder){from, at + 1, effects->list[at].deliver.time_ns};
+    return (struct remainder){from, effects->count, INT64_MIN};
+}
+
+static void interpret_range(struct member *member, uint32_t from, uint32_t end)
+{
+    struct effects *effects = &member->runner.effects;
+    uint32_t count = effects->count;
+    effects->list += from;
+    effects->count = end - from;
+    member_interpret(member);
+    effects->list -= from;
+    effects->count = count;
+}
+
+void members_interpret_merged(struct member *const *members, uint32_t count)
+{
+    struct remainder left[NODE_AHEAD_MAX];
+    for (uint32_t i = 0; i < count; i++)
+        left[i] = remainder_of(members[i], 0);
+    for (;;) {
+        uint32_t next = count;
+        for (uint32_t i = 0; i < count; i++)
+            if (left[i].from < left[i].end && (next == count || left[i].time_ns < left[next].time_ns))
+                next = i;
+        if (next == count)
+            return;
+        interpret_range(members[next], left[next].from, left[next].end);
+        left[next] = remainder_of(members[next], left[next].end);
+    }
+}
