@@ -374,9 +374,25 @@ enum { VALUE_BYTES = 24000000 }; /* two do not fit into the data's half of 64 Mi
 
 static uint64_t heap_peak_bytes;
 
-static void note_heaps(void *node, uint32_t group, const struct effect *effect)
+static bool is_in_step;
+
+/* A recording needs whole steps. */
+static void begin_step(void *node, uint32_t group, const struct event *event)
 {
-    (void)group, (void)effect;
+    (void)node, (void)group, (void)event;
+    assert_false(is_in_step);
+    is_in_step = true;
+}
+
+static void end_step(void *node, uint32_t group)
+{
+    (void)node, (void)group;
+    is_in_step = false;
+}
+
+static void note_heaps(void *node, uint32_t group, const struct delivery *delivery)
+{
+    (void)group, (void)delivery;
     heap_peak_bytes = larger(heap_peak_bytes, node_load(node).heap_bytes);
 }
 
@@ -394,7 +410,8 @@ static struct connection *fill_second_group(void)
     for (uint32_t i = 0; i < 2; i++)
         assert_int_equal(node_at(3)->members[i]->orderer, 1);
     heap_peak_bytes = 0;
-    node_set_observer(node_at(3), &(struct node_observer){.context = node_at(3), .effect = note_heaps});
+    node_set_observer(node_at(3),
+                      &(struct node_observer){node_at(3), begin_step, .stepped = end_step, .applied = note_heaps});
     return client;
 }
 

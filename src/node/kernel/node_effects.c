@@ -10,6 +10,7 @@
 #include "node/kernel/node_ahead.h"
 #include "node/kernel/node_assembly.h"
 #include "node/kernel/node_crowd.h"
+#include "node/kernel/node_merge.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_peer.h"
 
@@ -450,11 +451,8 @@ static void interpret_adopt(struct member *member, struct effect_adopt adopt)
 static bool interpret_one(void *owner, const struct effect *effect)
 {
     struct member *member = owner;
-    const struct node *node = member->node;
-    if (node->failed)
+    if (member->node->failed)
         return false;
-    if (node->observer.effect != NULL)
-        node->observer.effect(node->observer.context, member->spec->group, effect);
     switch (effect->kind) {
     case EFFECT_STORE: interpret_store(member, &effect->store); break;
     case EFFECT_SEND: interpret_send(member, &effect->send); break;
@@ -480,7 +478,22 @@ static bool interpret_one(void *owner, const struct effect *effect)
     return true;
 }
 
+static bool observe_and_interpret(void *owner, const struct effect *effect)
+{
+    const struct member *member = owner;
+    const struct node *node = member->node;
+    if (node->observer.effect != NULL && !node->failed)
+        node->observer.effect(node->observer.context, member->spec->group, effect);
+    return interpret_one(owner, effect);
+}
+
 void member_interpret(struct member *member)
+{
+    bool room = runner_dispatch(&member->runner, observe_and_interpret, member);
+    invariant(room, "a member arms at most 64 timers");
+}
+
+void member_interpret_unobserved(struct member *member)
 {
     bool room = runner_dispatch(&member->runner, interpret_one, member);
     invariant(room, "a member arms at most 64 timers");

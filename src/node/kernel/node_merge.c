@@ -1,13 +1,6 @@
 /* Executing the updates of several groups in the order of their times (node_merge.h). */
 #include "node/kernel/node_merge.h"
 
-/* Nodes with less memory exist only in the simulator, whose checkers must see one whole step after the other. */
-bool node_merges(const struct node *node)
-{
-    enum { MEMORY_BYTES_MIN = 64 << 20 };
-    return node->options->memory_bytes >= MEMORY_BYTES_MIN;
-}
-
 static bool is_update(const struct effect *effect)
 {
     return effect->kind == EFFECT_DELIVER && effect->deliver.kind == DELIVER_UPDATE;
@@ -17,6 +10,8 @@ static bool is_update(const struct effect *effect)
 bool members_catch_up(struct member *const *members, uint32_t count)
 {
     enum { BYTES_A_NS = 16 };
+    if (count < 2 || !node_merges(members[0]->node))
+        return false;
     int64_t first_ns = INT64_MAX, last_ns = 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct effects *effects = &members[i]->runner.effects;
@@ -51,12 +46,12 @@ static void interpret_range(struct member *member, uint32_t from, uint32_t end)
     uint32_t count = effects->count;
     effects->list += from;
     effects->count = end - from;
-    member_interpret(member);
+    member_interpret_unobserved(member);
     effects->list -= from;
     effects->count = count;
 }
 
-void members_interpret_merged(struct member *const *members, uint32_t count)
+static void interpret_merged(struct member *const *members, uint32_t count)
 {
     struct remainder left[NODE_AHEAD_MAX];
     for (uint32_t i = 0; i < count; i++)
@@ -71,4 +66,25 @@ void members_interpret_merged(struct member *const *members, uint32_t count)
         interpret_range(members[next], left[next].from, left[next].end);
         left[next] = remainder_of(members[next], left[next].end);
     }
+}
+
+static void observe(const struct member *member, const struct event *event)
+{
+    const struct node_observer *observer = &member->node->observer;
+    const struct effects *effects = &member->runner.effects;
+    if (observer->event != NULL)
+        observer->event(observer->context, member->spec->group, event);
+    for (uint32_t i = 0; observer->effect != NULL && i < effects->count; i++)
+        observer->effect(observer->context, member->spec->group, &effects->list[i]);
+    if (observer->stepped != NULL)
+        observer->stepped(observer->context, member->spec->group);
+}
+
+void members_end_merged(struct member *const *members, const struct event *events, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        observe(members[i], &events[i]);
+    interpret_merged(members, count);
+    for (uint32_t i = 0; i < count; i++)
+        members[i]->stepping = false;
 }

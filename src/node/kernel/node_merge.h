@@ -8,14 +8,20 @@
 
 #include "node/kernel/node_internal.h"
 
-/* Does this node order its groups' updates? */
-bool node_merges(const struct node *node);
+/* Without a limit on its memory, a node has no reason to. */
+static inline bool node_merges(const struct node *node)
+{
+    return node->options->memory_bytes != 0;
+}
 
 /* These two are for at most NODE_AHEAD_MAX members whose effects are written, and not interpreted yet. */
 
 /* Are their updates so far apart in time that much memory may have changed hands between them? */
 bool members_catch_up(struct member *const *members, uint32_t count);
-/* member_interpret for all of them. The effects of each keep their order. */
-void members_interpret_merged(struct member *const *members, uint32_t count);
+/* Ends their steps for these turn events. The effects of each keep their order. An observer sees one whole step after
+ * the other, but before any effect is carried out. */
+void members_end_merged(struct member *const *members, const struct event *events, uint32_t count);
+/* member_interpret, for effects that the observer has seen already (node_effects.c). */
+void member_interpret_unobserved(struct member *member);
 
 #endif

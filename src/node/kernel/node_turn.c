@@ -425,7 +425,7 @@ static bool steps_plainly(const struct member *member)
 }
 
 /* step_turn and after_turn of several, whose services may execute at the same time (node_ahead.h). An observer still
- * sees one whole step after the other, unless the node merges them (node_merge.h). */
+ * sees one whole step after the other. */
 static void turn_together(struct node *node, struct member *const *members, uint32_t count)
 {
     struct member *stepped[NODE_AHEAD_MAX] = {0};
@@ -444,21 +444,18 @@ static void turn_together(struct node *node, struct member *const *members, uint
         step_core(member, &events[steps]);
         stepped[steps++] = member;
     }
-    bool merges = steps > 1 && node_merges(node);
-    if (node->options->crew.run != NULL && !(merges && members_catch_up(stepped, steps)))
-        node_execute_ahead(node, stepped, steps);
-    for (uint32_t i = 0; merges && i < steps; i++)
-        step_observe(stepped[i], &events[i]);
-    if (merges)
-        members_interpret_merged(stepped, steps);
-    for (uint32_t i = 0; i < steps; i++) {
-        if (!merges) {
+    if (members_catch_up(stepped, steps)) {
+        members_end_merged(stepped, events, steps);
+    } else {
+        if (node->options->crew.run != NULL)
+            node_execute_ahead(node, stepped, steps);
+        for (uint32_t i = 0; i < steps; i++) {
             step_observe(stepped[i], &events[i]);
             member_interpret(stepped[i]);
+            step_end(stepped[i], &events[i]);
         }
-        step_end(stepped[i], &events[i]);
+        node_ahead_end(node);
     }
-    node_ahead_end(node);
     for (uint32_t i = 0; i < count; i++)
         after_turn(members[i]);
 }
