@@ -24,7 +24,7 @@ void paxos_on_recover(struct paxos *self, const struct event *event, struct effe
         .nonce = question->nonce,
         .round = self->promised.round,
         .node = self->promised.node,
-        .last = self->window.top,
+        .last = paxos_abstains(self) ? REFILL_UNSURE : self->window.top,
         .leads = self->role == PAXOS_LEADER,
     };
     effect_send_one(out, &paxos_messages, PAXOS_SLOT, PAXOS_RECOVER_ACK, &ack, event->message.from.node)

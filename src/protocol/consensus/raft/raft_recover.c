@@ -26,7 +26,7 @@ void raft_on_recover(struct raft *self, const struct event *event, struct effect
     const struct raft_recover_ack ack = {
         .nonce = question->nonce,
         .term = self->term,
-        .last = raft_log_last_index(&self->log),
+        .last = raft_abstains(self) ? REFILL_UNSURE : raft_log_last_index(&self->log),
         .leads = self->role == RAFT_LEADER,
     };
     effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_RECOVER_ACK, &ack, event->message.from.node)

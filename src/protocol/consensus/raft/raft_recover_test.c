@@ -383,9 +383,100 @@ static void vote_of_a_former_life_does_not_count(void **state)
     }
 }
 
+/* Node 3 is elected by nodes 4 and 5, and then cut off before anybody else hears of it. Node 5 loses its disk. */
+static void elect_unheard(void)
+{
+    replica_create(&driver, 5, 1, 0);
+    replica_begin_with(&driver, 0);
+    driver_run(&driver, 30);
+    uint64_t before = driver.members[3].last_position;
+    replica_isolate(&driver, 0, true);
+    replica_isolate(&driver, 1, true);
+    replica_forget_leader(&driver);
+    replica_campaign(&driver, 2);
+    for (uint32_t hops = 0; replica_leader(&driver) != 2; hops++) {
+        assert_true(hops < 8);
+        for (uint32_t place = 2; place < 5; place++)
+            replica_stored(&driver, place, driver.members[place].last_position);
+        driver_hop(&driver);
+    }
+    driver_drop_all(&driver);
+    replica_isolate(&driver, 0, false);
+    replica_isolate(&driver, 1, false);
+    replica_isolate(&driver, 2, true);
+    replica_update(&driver, 2, 1);
+    assert_int_equal(driver.members[3].last_position, before + 1); /* node 4's last write is its vote */
+    replica_wipe(&driver, 4);
+}
+
+/* If node 5 were filled by the former leader, that one would now commit what node 3 overwrites. */
+static void former_leader_goes_on(void)
+{
+    driver_run(&driver, 45);
+    replica_update(&driver, 0, 2);
+    driver_pump(&driver);
+    replica_isolate(&driver, 2, false);
+    driver_run(&driver, 1000); /* it fails here if two entries are delivered at one index */
+    assert_false(recovering(3) || recovering(4));
+    assert_false(replica_raft(&driver, 3)->refill.doubts);
+    assert_int_equal(driver.members[0].index, driver.members[2].index);
+    assert_int_equal(replica_digest(&driver.members[0]), replica_digest(&driver.members[2]));
+    end();
+}
+
+/* Node 4 cannot read the write that held its vote. */
+static void answer_of_one_that_doubts_does_not_count(void **state)
+{
+    (void)state;
+    elect_unheard();
+    driver.members[3].stored = driver.members[3].last_position - 1;
+    replica_crash(&driver, 3);
+    replica_start(&driver, 3, START_RESTARTED);
+    replica_raft(&driver, 3)->refill.doubts = true;
+    replica_raft(&driver, 3)->refill.doubts_until_ns = INT64_MAX;
+    replica_start(&driver, 4, START_AMNESIAC);
+    former_leader_goes_on();
+}
+
+/* Node 4 loses its disk too. In a cluster that began at level 1, both answer each other before they learn the level. */
+static void answer_of_one_that_forgot_does_not_count_when_the_level_rises(void **state)
+{
+    (void)state;
+    elect_unheard();
+    replica_wipe(&driver, 3);
+    driver.level = LEVEL_OLDEST;
+    replica_start(&driver, 3, START_AMNESIAC);
+    replica_start(&driver, 4, START_AMNESIAC);
+    driver_pump(&driver);
+    driver.level = LEVEL_NEWEST;
+    former_leader_goes_on();
+}
+
+/* Node 3 stays away, so node 5 needs the answer of node 4, which is sure of its term only when its time is over. */
+static void answer_counts_when_the_doubt_is_over(void **state)
+{
+    (void)state;
+    replica_create(&driver, 5, 1, 0);
+    replica_begin_with(&driver, 0);
+    replica_crash(&driver, 2);
+    replica_raft(&driver, 3)->refill.doubts = true;
+    replica_raft(&driver, 3)->refill.doubts_until_ns = INT64_MAX;
+    replica_wipe(&driver, 4);
+    replica_start(&driver, 4, START_AMNESIAC);
+    driver_run(&driver, 500);
+    assert_true(recovering(4));
+    replica_raft(&driver, 3)->refill.doubts_until_ns = driver.now_ns;
+    driver_run(&driver, 1500);
+    assert_false(recovering(4));
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(answer_of_one_that_doubts_does_not_count),
+        cmocka_unit_test(answer_of_one_that_forgot_does_not_count_when_the_level_rises),
+        cmocka_unit_test(answer_counts_when_the_doubt_is_over),
         cmocka_unit_test(one_may_stay_silent),
         cmocka_unit_test(vote_of_a_former_life_does_not_count),
         cmocka_unit_test(forgetful_member_is_filled_first),

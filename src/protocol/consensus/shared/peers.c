@@ -253,7 +253,7 @@ void peers_canonical(const struct peers *peers, struct canon *out)
         canon_u64(out, peer->taken_last);
         canon_u64(out, peer->refused_last);
         canon_u64(out, peer->beyond_bytes);
-        canon_u8(out, peer->recover_answered);
+        canon_u8(out, peer->recover_unsure ? 2 : peer->recover_answered);
     }
     if (peers->detector->canonical != NULL)
         peers->detector->canonical(peers->detector_state, out);

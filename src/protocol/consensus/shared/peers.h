@@ -42,6 +42,7 @@ struct peer {
     bool granted;          /* a candidate's question: it said yes */
     bool in_doubt;         /* it has voted in this election, as one that doubts (refill.h) */
     bool recover_answered; /* it answered this member, which forgot what it promised */
+    bool recover_unsure;   /* … but only as one that may have forgotten too (refill.h) */
 
     /* what a leader knows */
     bool voter; /* it counts: it said so itself, under this leader */

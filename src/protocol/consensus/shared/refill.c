@@ -15,10 +15,12 @@ void refill_ask(struct refill *refill, const struct message_table *table, uint8_
     effect_send(out, table, slot, type, question, (const uint32_t *)(const void *)to.data, count);
 }
 
-static uint32_t answers_needed(const struct refill *refill)
+static bool has_enough_answers(const struct refill *refill)
 {
-    uint32_t others = refill->peers->count - 1;
-    return refill->lives ? others / 2 + 1 : others;
+    uint32_t others = refill->peers->count - 1, sure = refill->answers;
+    for (uint32_t i = 0; i < refill->peers->count; i++)
+        sure -= refill->peers->list[i].recover_unsure;
+    return refill->answers == others || (refill->lives && sure > others / 2);
 }
 
 bool refill_doubt(struct refill *refill, const struct event *event, struct effects *out)
@@ -33,7 +35,7 @@ bool refill_doubt(struct refill *refill, const struct event *event, struct effec
 
 bool refill_abstains(const struct refill *refill)
 {
-    return refill->doubts && refill->answers < answers_needed(refill);
+    return refill->doubts && !has_enough_answers(refill);
 }
 
 bool refill_elects(const struct refill *refill, uint32_t votes)
@@ -51,16 +53,19 @@ bool refill_answered(struct refill *refill, const struct refill_answer *answer, 
     struct peer *peer = peers_find(refill->peers, answer->node);
     if (peer->recover_answered && !refill->lives)
         return false;
-    if (!peer->recover_answered && ++refill->answers == answers_needed(refill))
-        effect_note(out, enough, refill->highest.round);
+    bool had_enough = has_enough_answers(refill);
+    peer->recover_unsure = answer->last == REFILL_UNSURE && (!peer->recover_answered || peer->recover_unsure);
+    refill->answers += !peer->recover_answered;
     peer->recover_answered = true;
+    if (!had_enough && has_enough_answers(refill))
+        effect_note(out, enough, refill->highest.round);
     if (paxos_ballot_compare(answer->ballot, refill->highest) > 0)
         refill->highest = answer->ballot;
     if (answer->leads && paxos_ballot_compare(answer->ballot, refill->leader_ballot) > 0) {
         refill->leader_ballot = answer->ballot;
         refill->leader_last = answer->last;
     }
-    return refill->answers >= answers_needed(refill) && paxos_ballot_compare(refill->highest, own) > 0;
+    return has_enough_answers(refill) && paxos_ballot_compare(refill->highest, own) > 0;
 }
 
 bool refill_leader_is_new(struct refill *refill, struct paxos_ballot ballot)
@@ -74,7 +79,7 @@ bool refill_leader_is_new(struct refill *refill, struct paxos_ballot ballot)
 
 static bool is_late_enough(const struct refill *refill, struct paxos_ballot ballot)
 {
-    return refill->answers >= answers_needed(refill) && paxos_ballot_compare(ballot, refill->highest) >= 0;
+    return has_enough_answers(refill) && paxos_ballot_compare(ballot, refill->highest) >= 0;
 }
 
 bool refill_done(const struct refill *refill, struct refill_own own)

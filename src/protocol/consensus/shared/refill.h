@@ -17,6 +17,10 @@
  * could count an old vote has told its ballot after the loss. The target is then also what any message with entries
  * says of a leader that began after that.
  *
+ * Where all must answer, those that have forgotten or doubt (below) answer too, or they would wait for each other. They
+ * say that they are *unsure*, and such an answer is never part of the majority in step 1: not at an asker that needs
+ * only a majority, nor at one whose level rises afterwards, as it does while it is filled in a cluster born at level 1.
+ *
  * A group of one that forgot stays silent.
  *
  * A member *doubts* when its machine stopped and its last write cannot be read: that was torn, and nobody was told of
@@ -60,6 +64,9 @@ struct refill_answer {
 
 /* In a vote or promise, from LEVEL_LIVES on: its giver doubts. */
 enum { REFILL_IN_DOUBT = 2 };
+/* In place of `last` in an answer: its giver may have forgotten a higher ballot than it tells. Such a member does not
+ * lead, and older builds read `last` only from leaders, so this needs no level. */
+#define REFILL_UNSURE UINT64_MAX
 
 /* Before each event. True: the time of doubt is over now. */
 static inline bool refill_step(struct refill *refill, const struct event *event)
