@@ -198,7 +198,11 @@ static uint64_t leaves_rewritten(const struct kv_call *call, bool near_bound)
     struct span rest = call->rest, key;
     if (!near_bound || !argument_next(&rest, &key))
         return bytes;
-    return smaller(bytes, kv_store_charge(call->kv, kv_store_find(call->kv, call->db, key).entry));
+    struct kv *kv = call->kv;
+    const struct entry *entry = kv_store_find(kv, call->db, key).entry;
+    if (entry != NULL && entry->noted) /* then no more is left to copy than what undoing still shares */
+        bytes = smaller(bytes, kv->undo.bytes + kv->undo.row_bytes - undo_bytes(kv, kv->bytes));
+    return smaller(bytes, kv_store_charge(kv, entry));
 }
 
 /* The copies stay until the undoing ends, but they are no growth of the data. */

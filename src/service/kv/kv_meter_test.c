@@ -144,6 +144,20 @@ static void copies_of_what_is_overwritten_in_place_are_counted(void **state)
     }
 }
 
+static void a_value_is_charged_for_one_copy_at_most(void **state)
+{
+    (void)state;
+    static char line[16384] = "ZADD z";
+    for (int i = 0; i < 1000; i++)
+        (void)snprintf(line + strlen(line), sizeof line - strlen(line), " 0 %d", i);
+    struct kv_test *t = start_full("r('zadd','z',i,i)");
+    uint64_t bound = 2 * t->kv->bytes;
+    for (uint32_t node = 1; node <= 3; node++)
+        grant(t, node, bound, bound);
+    expect_beginning(exec(t, "ZCARD z", line, 2), "*3|:20000|:1|:0|");
+    kv_test_free(t);
+}
+
 static void a_member_that_restarts_with_a_lower_limit_replays_by_the_one_in_the_log(void **state)
 {
     (void)state;
@@ -416,6 +430,7 @@ int main(void)
         cmocka_unit_test(what_would_pass_the_bound_fails_whole),
         cmocka_unit_test(mset_does_not_stop_at_a_large_list_that_it_replaces),
         cmocka_unit_test(copies_of_what_is_overwritten_in_place_are_counted),
+        cmocka_unit_test(a_value_is_charged_for_one_copy_at_most),
         cmocka_unit_test(a_member_that_restarts_with_a_lower_limit_replays_by_the_one_in_the_log),
         cmocka_unit_test(a_command_waits_while_a_quorum_can_grant_more),
         cmocka_unit_test(a_node_withdraws_a_refusal),
