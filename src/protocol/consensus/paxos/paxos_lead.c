@@ -186,8 +186,12 @@ void paxos_lead_turn(struct paxos *self, const struct event *event, struct effec
     if (self->peers.commit_due)
         choose_counted(self);
     paxos_read_beats(self, event, out);
-    const struct pacing_bounds bounds = {self->now_ns, &self->spec->tuning, self->window.head,
-                                         self->checkpoints.send_from, self->spec->instance > 0 ? 1 : 0};
+    const struct pacing_bounds bounds = {self->now_ns,
+                                         &self->spec->tuning,
+                                         self->window.head,
+                                         self->checkpoints.send_from,
+                                         self->spec->instance > 0 ? 1 : 0,
+                                         self->commit};
     pacing_turn(&self->peers, &source, self, &bounds, out);
     lease_ask(&self->lease, &self->peers, self->promised.round, event, out);
 }

@@ -231,7 +231,7 @@ void raft_lead_turn(struct raft *self, const struct event *event, struct effects
      */
     uint64_t opening = self->commit < self->term_first ? self->term_first : self->spec->instance > 0 ? 1 : 0;
     const struct pacing_bounds bounds = {self->now_ns, &self->spec->tuning, self->log.head, self->checkpoints.send_from,
-                                         opening};
+                                         opening,      self->commit};
     pacing_turn(&self->peers, &source, self, &bounds, out);
     probe_full_members(self, out);
     lease_ask(&self->lease, &self->peers, self->term, event, out);

@@ -22,7 +22,7 @@ void pacing_probe(struct peer *peer, uint64_t next)
     peer->next = next;
     peer->flight_count = 0;
     peer->flight_bytes = peer->sent_bytes = 0;
-    peer->checked_beat = 0;
+    peer->checked_beat = peer->commit_sent = 0;
 }
 
 static bool wants_records(const struct turn *turn, const struct peer *peer)
@@ -41,6 +41,7 @@ static bool wants_records(const struct turn *turn, const struct peer *peer)
 static void book(const struct turn *turn, struct peer *peer, struct pacing_run run)
 {
     peer->served = true;
+    peer->commit_sent = turn->bounds->commit;
     peer->sent_ns = turn->bounds->now_ns;
     peer->sent_bytes = peer->flight_bytes + run.bytes;
     if (peer->pace == PACE_PROBE) {
@@ -118,8 +119,10 @@ static void send_light(const struct turn *turn)
     bool all = peers->heartbeat_due || !quick_suffice(peers);
     for (uint32_t i = 0; i < peers->count; i++) {
         struct peer *peer = &peers->list[i];
-        if (i != peers->self_place && !peer->served && ((peers->beat_due && (all || peer->quick)) || peer->told))
+        if (i != peers->self_place && !peer->served && ((peers->beat_due && (all || peer->quick)) || peer->told)) {
             peers->pick[count++] = peer->node;
+            peer->commit_sent = turn->bounds->commit;
+        }
         peer->told = false;
     }
     if (count > 0)

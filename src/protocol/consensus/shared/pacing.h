@@ -46,6 +46,7 @@ struct pacing_bounds {
     uint64_t head;      /* first entry that is held */
     uint64_t send_from; /* entries before it may go at any moment: a checkpoint is under way */
     uint64_t opening;   /* even a member with a full disk is sent entries until it has matched this mark */
+    uint64_t commit;    /* the mark that this turn's messages tell */
 };
 
 /* Forgets what is known of what the member has; its pace is PROBE. */

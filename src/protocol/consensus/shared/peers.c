@@ -272,6 +272,7 @@ static void canon_peer(const struct peers *peers, uint32_t place, struct canon *
     canon_u8(out, peer->told);
     canon_u8(out, peer->heard);
     canon_u64(out, peer->match);
+    canon_u64(out, peer->commit_sent);
     canon_u64(out, peer->checked_beat);
     canon_u64(out, peer->checked_beat != 0 ? peer->checked_mark : 0);
     canon_u64(out, peer->flight_count);

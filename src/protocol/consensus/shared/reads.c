@@ -105,6 +105,8 @@ static void confirm(struct reads *reads, struct peers *peers, int64_t time_ns, s
         effect_send_one(out, wire->table, wire->slot, wire->read_ack, &ack, peer->node)->to_incarnation =
             peer->incarnation;
         peer->read_flying = 0;
+        if (peer->commit_sent < reads->mark) /* else its reads would wait for the next heartbeat */
+            peers_tell(peers, peer->node);
     }
 }
 

@@ -85,6 +85,23 @@ static void a_read_at_the_leader_sends_nothing(void **state)
     driver_close(&leases);
 }
 
+/* A follower that is in no round hears of the commit from nobody else before the next heartbeat. */
+static void a_read_at_a_follower_waits_for_no_heartbeat(void **state)
+{
+    (void)state;
+    for (int leased = 0; leased < 2; leased++) {
+        leases_begin(leased ? "lease=500" : NULL, "lease=500", 0);
+        for (uint32_t i = 0; i < 6; i++) {
+            replica_update(&leases, 0, 1);
+            driver_pump(&leases);
+            replica_read(&leases, 1 + i % 2, 1);
+            driver_pump(&leases);
+            assert_int_equal(leases.members[1].reads_done + leases.members[2].reads_done, i + 1);
+        }
+        driver_close(&leases);
+    }
+}
+
 static void without_a_lease_a_read_takes_a_round(void **state)
 {
     (void)state;
@@ -229,6 +246,7 @@ static int leases_main(const struct replica_subject *subject, int64_t (*until_ns
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_setting_is_checked),
         cmocka_unit_test(a_read_at_the_leader_sends_nothing),
+        cmocka_unit_test(a_read_at_a_follower_waits_for_no_heartbeat),
         cmocka_unit_test(without_a_lease_a_read_takes_a_round),
         cmocka_unit_test(a_member_that_has_not_recorded_the_level_neither_asks_nor_promises),
         cmocka_unit_test(the_shorter_setting_counts),
