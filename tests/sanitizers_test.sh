@@ -22,6 +22,8 @@ searches='campaign|cards|detectors|explore|explore_rounds|liveness|mutants|shrin
 searches="$searches|pbft_attack|world_act|world_desk|world_greed|world_pbft_load|world_plan"
 searches="$searches|object_random|world_consistency|world_followers|world_subscribe_order|world_turned"
 searches="$searches|world|world_queues|world_marker|facts_run|simulated_logging"
+searches="$searches|world_log_size|world_embedded|world_gateway|world_birth|world_refusal|succession_heir"
+searches="$searches|mirror_crash|wal_crash|scenario|object_check|plan_simulate|explore_synod"
 if [ "${1-}" = --searches ]; then
     exec ctest --test-dir "$build" --output-on-failure --no-tests=error -j "$(nproc)" -R "^($searches)_test\$"
 fi
