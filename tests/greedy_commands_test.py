@@ -99,7 +99,8 @@ def others_get_between_endless_scripts(port):
     first = answer(greedy)
     assert "over its budget" in first, first
     greedy.send("INCR", "behind")
-    assert modest.eval("return redis.call('incr', 'between')", 0) == 1 and not modest.exists("behind")
+    # One command, because on an overloaded machine each script causes an election, and a read may wait for them all.
+    assert modest.eval("return {redis.call('incr', 'between'), redis.call('exists', 'behind')}", 0) == [1, 0]
     assert all("over its budget" in answer(greedy) for _ in range(count - 1)) and answer(greedy) == 1
     ended = answers(greedy, [("MULTI",), *[("EVAL", ENDLESS, 0)] * 60, ("EXEC",)])[-1]
     assert "over its budget" in ended and not modest.exists("half"), ended
