@@ -7,6 +7,7 @@
 
 static const char *const deletions[] = {"ROUTE.DEL jobs", "ROUTE.DEL out", "ROUTE.DEL in"};
 enum { ROUND_TRIPS = 10 }; /* from taking a job to acknowledging it in a transaction over two groups */
+enum { TURN_ROUND_TRIPS = 4 }; /* for which such a transaction keeps those of the other workers waiting */
 enum { DELETIONS = sizeof deletions / sizeof deletions[0] };
 
 static struct {
@@ -42,11 +43,19 @@ static void delete_routes(struct line *line)
     }
 }
 
+/* All workers lock the same two keys, so they take turns. If a lease is shorter than a round of turns, each is refused,
+ * takes another job and waits again, and the queue need never drain. */
+static int travel_ms(const struct world *world)
+{
+    int64_t others = world->healed ? world->node_count - 1 : 0;
+    return (int)((ROUND_TRIPS + others * TURN_ROUND_TRIPS) * world_round_trip_ns(world) / NS_PER_MS);
+}
+
 static bool serve(struct mix *mix, struct line *line)
 {
     if (line->number != SITE_LINES - 1)
         return false;
-    workers.travel_ms = (int)(ROUND_TRIPS * world_round_trip_ns(mix->world) / NS_PER_MS);
+    workers.travel_ms = travel_ms(mix->world);
     if (workers.is_counted && line->site->process->place == 0)
         delete_routes(line);
     else if (draw(2) == 0)
