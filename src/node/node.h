@@ -286,7 +286,7 @@ void node_set_observer(struct node *node, const struct node_observer *observer);
 struct node_observer node_observer_of(const struct node *node);
 /* False, and nothing is done, unless the options allow ablations: production cannot be tampered with. */
 bool node_set_tamper(struct node *node, const struct node_tamper *tamper);
-/* Closes files. Unanswered requests get no answer (the host is going). */
+/* Closes files, and frees the regions of its groups. Unanswered requests get no answer (the host is going). */
 void node_destroy(struct node *node);
 
 /* The tag of the directory's files, for node_options.cluster: 0, ERROR_NOT_FOUND for a directory without an identity,

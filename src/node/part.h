@@ -19,7 +19,7 @@ struct restoring;
 /* When a part is called for the node as a whole. */
 enum node_moment {
     NODE_MADE,    /* its state is zeroed, and there are no members yet */
-    NODE_CLOSING, /* close your files; all memory goes with the node's heap */
+    NODE_CLOSING, /* close your files and free your regions; other memory goes with the node's heap */
     /* The phases of a turn, in their order. */
     TURN_BEGINS,
     TURN_ARRIVING,  /* only while the node has not found its cluster; the turn then ends here */

@@ -8,7 +8,7 @@
 
 #include "node/kernel/node_internal.h"
 
-/* Without a limit on its memory, a node has no reason to. */
+/* Only a node with a limit on its memory orders its groups' updates like this. */
 static inline bool node_merges(const struct node *node)
 {
     return node->options->memory_bytes != 0;
