@@ -6,7 +6,7 @@
 #include "service/kv/route/kv_route.h"
 
 static const char *const deletions[] = {"ROUTE.DEL jobs", "ROUTE.DEL out", "ROUTE.DEL in"};
-enum { ROUND_TRIPS = 10 }; /* from taking a job to acknowledging it in a transaction over two groups */
+enum { ROUND_TRIPS = 10 };     /* from taking a job to acknowledging it in a transaction over two groups */
 enum { TURN_ROUND_TRIPS = 4 }; /* for which such a transaction keeps those of the other workers waiting */
 enum { DELETIONS = sizeof deletions / sizeof deletions[0] };
 
