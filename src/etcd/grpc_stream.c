@@ -35,15 +35,16 @@ static bool stream_has_room(const struct grpc_stream *stream)
     return unsent(stream) < (stream->session->connection->unframed < SESSION_MODEST_BYTES ? ETCD_ROOM_BYTES : 1);
 }
 
-/* Drops the first `*taken` bytes, if that is cheap beside what it frees. */
+/* Drops the first `*taken` bytes, if that is cheap beside what it frees. The limits count only the rest, so that moves
+ * to a block of its own size. Shrinking in place would leave holes that are just too small for the next such buffer. */
 static void shorten(struct buffer *buffer, size_t *taken)
 {
-    if (*taken == buffer->size)
-        buffer_free(buffer);
-    else if (*taken >= buffer->size / 2)
-        buffer_consume(buffer, *taken);
-    else
+    struct buffer rest = {.heap = buffer->heap};
+    size_t size = buffer->size - *taken;
+    if (*taken < size || (size > 0 && !buffer_append(&rest, buffer->data + *taken, size)))
         return;
+    buffer_free(buffer);
+    *buffer = rest;
     *taken = 0;
 }
 

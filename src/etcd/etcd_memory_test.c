@@ -1,4 +1,4 @@
-/* Watches of many connections, at the front of a whole node, whose events are together more than the front's heap. */
+/* The front of a whole node, with events and responses that are together more than its heap. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,7 +17,7 @@
 extern const struct front_kind etcd_front_kind;
 
 enum { HEAP_BYTES = 16 << 20, CLIENTS = 64, LARGE_BYTES = 300000, SMALL_BYTES = 30000, STREAMS = 10 };
-enum { TURNS_MAX = 1000, FRAME_HEAD_SIZE = 9 };
+enum { TURNS_MAX = 1000, FRAME_HEAD_SIZE = 9, WIDE_WINDOW_BYTES = 1 << 30 };
 
 static const struct front_kind *const kind = &etcd_front_kind;
 static struct machine *machine;
@@ -67,7 +67,7 @@ static void put(const char *key, size_t size)
     pass_a_second();
 }
 
-/* ---- clients, which watch the key "k" ---- */
+/* ---- clients, which watch or read the key "k" ---- */
 
 #define BYTES(text) span_of(text, sizeof text - 1)
 
@@ -80,12 +80,26 @@ static void send_frame(struct client *client, uint8_t type, uint8_t flags, uint3
     kind->receive(client->connection, body);
 }
 
-/* All its windows are wide open. */
+/* The window of the connection is wide open. */
+static void greet_by_grpc(struct client *client, uint32_t stream_window)
+{
+    uint8_t setting[6] = {0, NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE};
+    store_u32(setting + 2, __builtin_bswap32(stream_window));
+    kind->receive(client->connection, BYTES(NGHTTP2_CLIENT_MAGIC));
+    send_frame(client, NGHTTP2_SETTINGS, 0, 0, span_of(setting, sizeof setting));
+    send_frame(client, NGHTTP2_WINDOW_UPDATE, 0, 0, BYTES("\x40\0\0\0"));
+}
+
+static void range_by_grpc(struct client *client, uint32_t stream)
+{
+    send_frame(client, NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, stream,
+               BYTES("\x83\x0f\x10\020application/grpc\x04\026/etcdserverpb.KV/Range"));
+    send_frame(client, NGHTTP2_DATA, NGHTTP2_FLAG_END_STREAM, stream, BYTES("\0\0\0\0\3\n\1k"));
+}
+
 static void watch_by_grpc(struct client *client, uint32_t streams)
 {
-    kind->receive(client->connection, BYTES(NGHTTP2_CLIENT_MAGIC));
-    send_frame(client, NGHTTP2_SETTINGS, 0, 0, BYTES("\0\4\x40\0\0\0"));
-    send_frame(client, NGHTTP2_WINDOW_UPDATE, 0, 0, BYTES("\x40\0\0\0"));
+    greet_by_grpc(client, WIDE_WINDOW_BYTES);
     for (uint32_t stream = 1; stream < 2 * streams; stream += 2) {
         send_frame(client, NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, stream,
                    BYTES("\x83\x0f\x10\020application/grpc\x04\031/etcdserverpb.Watch/Watch"));
@@ -161,6 +175,24 @@ static void a_large_event_waits_for_slow_clients_of_json(void **state)
     assert_all_have_heard(LARGE_BYTES / 3 * 4 + 4000, CLIENTS);
 }
 
+/* The client reads its socket, but each stream's window ends just before the response does. */
+static void a_response_keeps_no_memory_for_what_has_left(void **state)
+{
+    (void)state;
+    enum { RANGES = 100 };
+    put("k", LARGE_BYTES);
+    greet_by_grpc(&clients[0], LARGE_BYTES);
+    all_read(true);
+    for (uint32_t stream = 1; stream < 2 * RANGES; stream += 2) {
+        range_by_grpc(&clients[0], stream);
+        machine->bench->now_ns += 50 * NS_PER_MS;
+        settle();
+    }
+    assert_int_equal(front->errors, 0);
+    assert_in_range(clients[0].heard, (size_t)RANGES * LARGE_BYTES, SIZE_MAX);
+    assert_true(heap_used(heap) < HEAP_BYTES / 8);
+}
+
 /* The heap fills up after the request has found room in it, and before it is decoded. */
 static void a_request_in_json_that_finds_no_memory_may_be_sent_again(void **state)
 {
@@ -233,6 +265,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_large_event_reaches_all_by_grpc, set_up, tear_down),
         cmocka_unit_test_setup_teardown(small_events_reach_many_streams, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_large_event_waits_for_slow_clients_of_json, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_response_keeps_no_memory_for_what_has_left, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_request_in_json_that_finds_no_memory_may_be_sent_again, set_up, tear_down)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
