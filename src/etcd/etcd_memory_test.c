@@ -193,6 +193,26 @@ static void a_response_keeps_no_memory_for_what_has_left(void **state)
     assert_true(heap_used(heap) < HEAP_BYTES / 8);
 }
 
+static void small_responses_that_are_not_read_leave_memory_for_others(void **state)
+{
+    (void)state;
+    enum { RANGES = 1000 };
+    put("k", SMALL_BYTES);
+    greet_by_grpc(&clients[0], WIDE_WINDOW_BYTES);
+    for (uint32_t stream = 1; stream < 2 * RANGES; stream += 2)
+        range_by_grpc(&clients[0], stream);
+    pass_a_second();
+    assert_int_equal(heap_refused(heap), 0);
+    assert_in_range(front->errors, 1, RANGES - 1);
+
+    put("k", LARGE_BYTES);
+    clients[1].reads = true;
+    greet_by_grpc(&clients[1], WIDE_WINDOW_BYTES);
+    range_by_grpc(&clients[1], 1);
+    pass_a_second();
+    assert_true(clients[1].heard > LARGE_BYTES);
+}
+
 /* The heap fills up after the request has found room in it, and before it is decoded. */
 static void a_request_in_json_that_finds_no_memory_may_be_sent_again(void **state)
 {
@@ -266,6 +286,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(small_events_reach_many_streams, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_large_event_waits_for_slow_clients_of_json, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_response_keeps_no_memory_for_what_has_left, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(small_responses_that_are_not_read_leave_memory_for_others, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_request_in_json_that_finds_no_memory_may_be_sent_again, set_up, tear_down)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

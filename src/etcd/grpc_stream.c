@@ -9,6 +9,7 @@ enum {
     SESSION_OUTPUT_BYTES_MAX = 256 << 20, /* over it, large responses are refused */
     SESSION_MODEST_BYTES = 4 << 20,       /* a connection that holds no more is never held back */
     HEAP_TIGHT_BYTES = 512 << 20,         /* from then on that is the limit of all */
+    TINY_RESPONSE_BYTES = 1 << 10,        /* never refused, since its stream takes about as much anyway */
     HEADER_OVERHEAD_BYTES = 32,           /* as HTTP/2 counts */
     PATH_QUOTED_MAX = 200,
 };
@@ -139,10 +140,21 @@ static bool is_crowded(const struct etcd_call *call)
     return holds_too_much(session, session->connection->unframed, SESSION_OUTPUT_BYTES_MAX);
 }
 
+/* A call that streams waits for room. Nothing holds the others back, so the small responses of thousands of them add
+ * up, and must leave the last quarter of the heap to the connections that read. */
+static bool must_drop(const struct etcd_call *call, size_t size)
+{
+    const struct heap *heap = call->front->access.heap;
+    if (size > ETCD_ROOM_BYTES && is_crowded(call))
+        return true;
+    return size > TINY_RESPONSE_BYTES && !call->method->streams_out &&
+           call->connection->unframed > SESSION_MODEST_BYTES && heap_used(heap) > heap_size(heap) / 4 * 3;
+}
+
 static bool send_response(struct etcd_call *call, struct span response)
 {
     struct grpc_stream *stream = call->owner;
-    if (response.size > ETCD_ROOM_BYTES && is_crowded(call)) {
+    if (must_drop(call, response.size)) {
         etcd_call_finish(call, GRPC_RESOURCE_EXHAUSTED,
                          "lockstep: this connection is over its limit of unread responses (256 MiB, or 4 MiB while "
                          "memory is short), so this one was dropped; ask for less at once");
