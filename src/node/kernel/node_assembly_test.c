@@ -278,6 +278,24 @@ static void large_requests_take_turns(void **state)
     }
 }
 
+/* The leader is known, but does not answer the first one. */
+static void a_write_whose_turn_does_not_come_is_told_so(void **state)
+{
+    struct machine *machine = small_machine(*state);
+    member_view_changed(machine->node->members[0], 1, 2);
+    machine_puppet(machine)->updates = PUPPET_KEEP;
+    for (uint64_t cookie = 1001; cookie <= 1002; cookie++) {
+        assert_true(buffer_append(node_request_begin(machine->node, BENCH_GROUP, false), sent[0], SIZE));
+        node_request_commit(machine->node, BENCH_GROUP, false, cookie);
+    }
+    machine_settle(machine);
+    bench_advance(*state, 2 * machine->options.request_timeout_ns);
+    assert_int_equal(machine->answer_count, 2);
+    assert_int_equal(machine_answer(machine, 1001)->kind, ANSWER_INDETERMINATE);
+    assert_int_equal(machine_answer(machine, 1002)->kind, ANSWER_REFUSED);
+    assert_non_null(strstr(machine_answer(machine, 1002)->text, "CLUSTERDOWN the request has waited too long"));
+}
+
 static void store_large(struct puppet *puppet, const struct event *event, struct effects *out)
 {
     const struct puppet_entry entry = {.bundle = {sent[0], SIZE}};
@@ -320,7 +338,7 @@ int main(void)
         TEST(a_bundle_is_not_repeated_while_it_leaves),          TEST(a_bundle_is_not_repeated_while_it_is_in_the_log),
         TEST(later_requests_do_not_wait_for_an_answered_bundle), TEST(a_sender_frees_the_message_of_an_earlier_term),
         TEST(a_receiver_frees_the_message_of_a_former_leader),   TEST(large_requests_take_turns),
-        TEST(a_slow_disk_lets_no_large_records_pile_up),
+        TEST(a_slow_disk_lets_no_large_records_pile_up), TEST(a_write_whose_turn_does_not_come_is_told_so),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

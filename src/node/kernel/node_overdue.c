@@ -27,6 +27,7 @@ static const char too_few[] =
     "CLUSTERDOWN too few nodes of the cluster can be reached for an answer; it has not been executed";
 static const char held_back[] =
     "CLUSTERDOWN this node holds writes back until its checkpoint catches up; it has not been executed";
+static const char no_turn[] = "CLUSTERDOWN the request has waited too long for its turn; it has not been executed";
 const char lane_no_leader_read[] = "CLUSTERDOWN no leader: the read could not be confirmed in time";
 static const char unknown_fate[] =
     "INDETERMINATE no answer in time: the command may have been executed, or may yet be; read before trying again";
@@ -217,6 +218,18 @@ static bool refuse_unsent(struct member *member, struct lane *lane)
     return any;
 }
 
+/* With a known leader, an update was behind large ones (node_hand_in.c), or the leader had no room for it. */
+static const char *why_refused(const struct member *member, const struct lane *lane)
+{
+    if (member->spec->served_by != NULL)
+        return too_few;
+    if (lane->read)
+        return lane_no_leader_read;
+    if (lane_is_held(member, lane))
+        return held_back;
+    return member->orderer != 0 ? no_turn : no_leader;
+}
+
 /* Judges all requests whose deadline has passed. Returns whether there were any. */
 static bool end_overdue(struct member *member, struct lane *lane)
 {
@@ -230,11 +243,7 @@ static bool end_overdue(struct member *member, struct lane *lane)
         if (!lane->read && outgoing != NULL && outgoing->handed > 0)
             fail_or_wait(member, lane, number, ANSWER_INDETERMINATE, unknown_fate);
         else
-            fail_or_wait(member, lane, number, ANSWER_REFUSED,
-                         member->spec->served_by != NULL ? too_few
-                         : lane->read                    ? lane_no_leader_read
-                         : lane_is_held(member, lane)    ? held_back
-                                                         : no_leader);
+            fail_or_wait(member, lane, number, ANSWER_REFUSED, why_refused(member, lane));
         any = true;
     }
     return any;
