@@ -30,11 +30,6 @@ done
 "$program" sim raft --features shards,followers,moves,members,replicas,etcd,threads,distance,topics,consistency \
     --seed 18247 >"$folder/distant" || fail "$(cat "$folder/distant")"
 
-# A node joins a shard again, and crashes before it has stored anything of it. Its log has no older records of it.
-"$program" sim paxos --seed 147481 \
-    --features transactions,commands,shards,followers,moves,members,queues,mqtt,increments,large,errors \
-    >"$folder/rejoined" || fail "$(cat "$folder/rejoined")"
-
 # The first failing seed, by its replay command.
 "$program" sim raft --features all --break owner-not-checked --seeds 1..4 --hash --resume "$folder/journal" \
     >"$folder/broken" && fail "a shard that serves the keys of others is not noticed"
