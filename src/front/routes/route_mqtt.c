@@ -1,14 +1,19 @@
 /* The link to the MQTT broker, which all routes of a node share, and MQTT as a source (route_runner.h).
  *
  * A source is a lasting session. A message is acknowledged there once it is in the inbox, so the broker sends it again
- * after any failure. The broker's numbers rise, and the inbox takes each as a SERIAL, so it arrives there only once.
- * That needs the puts to leave no gap: they go as one transaction at a time, and none follows one that has failed.
+ * after any failure. Each is put with a SERIAL of its own, and only AFTER that of the one before it. So the puts leave
+ * no gap, and the inbox never turns a message away in silence: it refuses the whole transaction, and tells its serial.
  *
- * A recovery raises the broker's numbers above the serials of all inboxes (node/backup/former.c), and they also rise if
- * the broker's group is dropped and created again. But an inbox may have its serial from elsewhere, such as a client.
- * It then turns away a message that was sent for the first time. That also happens if another node has taken the
- * session over and was quicker. So the route subscribes again: if the broker still answers, no other route has had the
- * message from it, and the serials begin anew with it. */
+ * The route then subscribes again. If the broker still answers, no other node has taken the session over, and all that
+ * was ever sent and is not acknowledged has arrived here. If the serial is that of one of these messages, the inbox has
+ * those up to it. Any other serial is that of an acknowledged message or comes from elsewhere, and the inbox is given
+ * them all. A connection begins with the belief that the inbox has no serial, and learns the true one in this way.
+ *
+ * So serials are never compared by size, but no two messages may have the same. A serial is the broker's number plus
+ * an offset for the session, since other sessions get the same numbers. A recovery raises the numbers above the serials
+ * of all inboxes (node/backup/former.c), and they also rise if the broker's group is dropped and created again. */
+#include "base/hash.h"
+#include "base/number.h"
 #include "front/routes/route_broker.h"
 #include "front/routes/route_runner.h"
 
@@ -20,9 +25,9 @@ enum {
     ARRIVED_BYTES_MAX = 8 << 20, /* beyond this, messages with QoS 0 are dropped */
 };
 
-/* In `arrived`, each message is an argument: u64 serial, u16 packet (0 for QoS 0), u8 1 if it is certainly not in the
- * inbox, and its body there. */
-enum { ARRIVAL_NEW_AT = 10, ARRIVAL_HEAD_SIZE };
+/* In `arrived`, each message is an argument: u64 the broker's number and u16 packet, both 0 for QoS 0, and its body in
+ * the inbox. */
+enum { ARRIVAL_HEAD_SIZE = 10 };
 enum { PACKET_SUBSCRIBE = 1, PACKET_ASK };
 
 /* ---- the link ---- */
@@ -43,7 +48,6 @@ static void note_arrival(struct route_runner *runner, const struct broker_event 
     at += ARGUMENT_HEADER_SIZE;
     store_u64(at, message->qos > 0 ? event->number : 0);
     store_u16(at + 8, message->qos > 0 ? event->packet : 0);
-    at[ARRIVAL_NEW_AT] = !event->duplicate;
     at += ARRIVAL_HEAD_SIZE;
     memcpy(at, message->topic.data, message->topic.size);
     at[message->topic.size] = '\0';
@@ -67,7 +71,7 @@ static void on_event(void *context, const struct broker_event *event)
     else if (publishes)
         route_outbox_hear(&runner->publisher, event);
     else if (event->kind == BROKER_SUBSCRIBED && event->packet == PACKET_ASK)
-        runner->subscriber.serials = SERIALS_WRONG;
+        runner->subscriber.serial = SERIAL_CONFIRMED;
     else if (event->kind == BROKER_SUBSCRIBED)
         runner->subscriber.has_failed |= event->reasons.size == 0 || event->reasons.data[0] >= BROKER_FAILURE;
     else if (event->kind == BROKER_SEND_PUBLISH)
@@ -167,14 +171,20 @@ bool route_mqtt_listen(struct route_runner *runner)
     return runner->subscriber.connection != 0 && subscribe(runner, PACKET_SUBSCRIBE);
 }
 
-static void put_arrival(struct route_runner *runner, struct span arrival, uint64_t serial, bool anew)
+/* It is 0 for QoS 0. Serials are stored, so this must never change. */
+static uint64_t serial_of(const struct route *route, struct span arrival)
 {
-    route_line_command(&runner->feeder, "QUEUE.PUT", 4 + anew);
-    route_line_word(&runner->feeder, runner->queue);
-    route_line_word(&runner->feeder, span_from(arrival, ARRIVAL_HEAD_SIZE));
-    route_line_number(&runner->feeder, "SERIAL", serial);
-    if (anew)
-        route_line_word(&runner->feeder, span_string("ANEW"));
+    uint64_t key[2] = {0, 0}, number = load_u64(arrival.data);
+    key[0] = hash_keyed(key, route->name.data, route->name.size);
+    return number != 0 ? number + (uint32_t)hash_keyed(key, route->source.name.data, route->source.name.size) : 0;
+}
+
+/* A message that no command could carry would stop all behind it, so it is refused, and the broker counts that. */
+static bool is_too_large(const struct front *front, uint64_t arrival_size)
+{
+    enum { COMMAND_EXTRA_BYTES = 1024 };
+    uint64_t size = arrival_size + COMMAND_EXTRA_BYTES;
+    return size > front->access.command_bytes_max || size > front->limits.value_bytes_max;
 }
 
 static void put_arrivals(struct route_runner *runner)
@@ -182,90 +192,90 @@ static void put_arrivals(struct route_runner *runner)
     struct route_subscriber *subscriber = &runner->subscriber;
     struct span rest = buffer_span(&subscriber->arrived), arrival;
     route_line_command(&runner->feeder, "MULTI", 0);
-    while (argument_next(&rest, &arrival) && (subscriber->fed == 0 || subscriber->fed + arrival.size <= FEED_BYTES)) {
-        put_arrival(runner, arrival, load_u64(arrival.data), false);
+    while (argument_next(&rest, &arrival) && !is_too_large(runner->front, arrival.size) &&
+           (subscriber->fed == 0 || subscriber->fed + arrival.size <= FEED_BYTES)) {
+        uint64_t serial = serial_of(&runner->route, arrival);
+        route_line_command(&runner->feeder, "QUEUE.PUT", serial != 0 ? 6 : 2);
+        route_line_word(&runner->feeder, runner->queue);
+        route_line_word(&runner->feeder, span_from(arrival, ARRIVAL_HEAD_SIZE));
+        if (serial != 0) {
+            route_line_number(&runner->feeder, "SERIAL", serial);
+            route_line_number(&runner->feeder, "AFTER", subscriber->last_serial);
+            subscriber->last_serial = serial;
+        }
         subscriber->fed += ARGUMENT_HEADER_SIZE + arrival.size;
     }
     route_line_command(&runner->feeder, "EXEC", 0);
     route_line_send(&runner->feeder);
 }
 
-/* `ids` are the replies to the puts of what is being fed. What stays marked as new was turned away. */
-static void note_ids(struct route_subscriber *subscriber, struct span ids)
+/* False: that is another error than the one with which the inbox tells its serial. */
+static bool hear_serial(struct route_subscriber *subscriber, struct span error)
 {
-    for (size_t at = 0; ids.size > 0; at += ARGUMENT_HEADER_SIZE + (size_t)load_u32(subscriber->arrived.data + at)) {
-        uint8_t *is_new = subscriber->arrived.data + at + ARGUMENT_HEADER_SIZE + ARRIVAL_NEW_AT;
-        if (!span_equal(resp_content(resp_next(&ids)), span_string("0")))
-            *is_new = false;
-        if (*is_new)
-            subscriber->serials = SERIALS_DOUBTED;
-    }
+    const struct span word = span_string("-SERIAL ");
+    if (error.size <= word.size || memcmp(error.data, word.data, word.size) != 0)
+        return false;
+    struct span rest = span_from(error, word.size);
+    const uint8_t *end = memchr(rest.data, ' ', rest.size);
+    int64_t serial;
+    if (end == NULL || !number_parse_i64(span_of(rest.data, (size_t)(end - rest.data)), &serial))
+        return false;
+    subscriber->last_serial = (uint64_t)serial;
+    subscriber->serial = SERIAL_TOLD;
+    subscriber->fed = 0;
+    return true;
 }
 
-/* The inbox may have taken later messages of the same transaction, so its serial must not fall below theirs. */
-static void put_turned_away(struct route_runner *runner)
+/* How much of what has arrived is in the inbox already, by the serial that it has told. */
+static size_t bytes_in_inbox(const struct route_runner *runner)
 {
-    struct route_subscriber *subscriber = &runner->subscriber;
-    struct span rest = span_of(subscriber->arrived.data, subscriber->fed), arrival;
-    uint64_t highest = 0;
-    for (struct span all = rest; argument_next(&all, &arrival);)
-        highest = load_u64(arrival.data) > highest ? load_u64(arrival.data) : highest;
-    route_line_command(&runner->feeder, "MULTI", 0);
-    while (argument_next(&rest, &arrival))
-        if (arrival.data[ARRIVAL_NEW_AT])
-            put_arrival(runner, arrival, highest, true);
-    route_line_command(&runner->feeder, "EXEC", 0);
-    subscriber->serials = SERIALS_TRUSTED;
-    route_line_send(&runner->feeder);
+    const struct route_subscriber *subscriber = &runner->subscriber;
+    struct span rest = buffer_span(&subscriber->arrived), arrival;
+    while (subscriber->last_serial != 0 && argument_next(&rest, &arrival))
+        if (serial_of(&runner->route, arrival) == subscriber->last_serial)
+            return subscriber->arrived.size - rest.size;
+    return 0;
 }
 
-static void acknowledge_fed(struct route_runner *runner, uint8_t reason)
+static void acknowledge_fed(struct route_runner *runner)
 {
     struct route_subscriber *subscriber = &runner->subscriber;
     for (struct span rest = span_of(subscriber->arrived.data, subscriber->fed), arrival;
-         argument_next(&rest, &arrival);)
+         argument_next(&rest, &arrival);) {
+        uint8_t reason = is_too_large(runner->front, arrival.size) ? BROKER_FAILURE : BROKER_SUCCESS;
         if (load_u16(arrival.data + 8) != 0)
             route_mqtt_add(runner->front, &(struct broker_step){.kind = BROKER_PUBACK,
                                                                 .reason = reason,
                                                                 .packet = load_u16(arrival.data + 8),
                                                                 .connection = subscriber->connection});
+    }
     buffer_consume(&subscriber->arrived, subscriber->fed);
     subscriber->fed = 0;
-}
-
-/* A message that no command could carry would stop all behind it, so it is refused, and the broker counts that. */
-static bool first_is_too_large(const struct route_runner *runner)
-{
-    enum { COMMAND_EXTRA_BYTES = 1024 };
-    const struct front *front = runner->front;
-    uint64_t size = (uint64_t)load_u32(runner->subscriber.arrived.data) + COMMAND_EXTRA_BYTES;
-    return size > front->access.command_bytes_max || size > front->limits.value_bytes_max;
 }
 
 bool route_mqtt_feed(struct route_runner *runner)
 {
     struct route_subscriber *subscriber = &runner->subscriber;
     struct buffer reply = {.heap = runner->front->heap};
-    for (; route_line_hear(&runner->feeder, &reply); buffer_clear(&reply)) {
-        subscriber->has_failed |= reply.data[0] == '-';
-        note_ids(subscriber, resp_elements(buffer_span(&reply)));
-    }
+    for (; route_line_hear(&runner->feeder, &reply); buffer_clear(&reply))
+        subscriber->has_failed |= reply.data[0] == '-' && !hear_serial(subscriber, buffer_span(&reply));
     buffer_free(&reply);
     if (subscriber->has_failed || subscriber->connection == 0)
         return false;
-    if (subscriber->serials == SERIALS_DOUBTED) {
-        subscriber->serials = SERIALS_ASKED;
+    if (subscriber->serial == SERIAL_TOLD) {
+        subscriber->serial = SERIAL_ASKED;
         return subscribe(runner, PACKET_ASK);
     }
-    if (subscriber->serials == SERIALS_WRONG)
-        put_turned_away(runner);
-    if (runner->feeder.awaited > 0 || subscriber->serials == SERIALS_ASKED)
+    if (runner->feeder.awaited > 0 || subscriber->serial == SERIAL_ASKED)
         return true;
+    if (subscriber->serial == SERIAL_CONFIRMED)
+        subscriber->fed = bytes_in_inbox(runner);
+    subscriber->serial = SERIAL_EXPECTED;
     if (subscriber->fed > 0)
-        acknowledge_fed(runner, BROKER_SUCCESS);
-    while (subscriber->arrived.size > 0 && first_is_too_large(runner)) {
+        acknowledge_fed(runner);
+    while (subscriber->arrived.size > 0 && is_too_large(runner->front, load_u32(subscriber->arrived.data))) {
         subscriber->fed = ARGUMENT_HEADER_SIZE + (size_t)load_u32(subscriber->arrived.data);
-        acknowledge_fed(runner, BROKER_FAILURE);
+        acknowledge_fed(runner);
     }
     if (subscriber->arrived.size > 0)
         put_arrivals(runner);

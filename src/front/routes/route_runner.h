@@ -60,7 +60,9 @@ struct route_subscriber {
     uint64_t connection; /* 0: it has none */
     struct buffer arrived;
     size_t fed; /* so many bytes of those are being put into the inbox */
-    enum { SERIALS_TRUSTED, SERIALS_DOUBTED, SERIALS_ASKED, SERIALS_WRONG } serials;
+    uint64_t last_serial; /* that the inbox is believed to have after them */
+    /* Once the inbox has told another serial, the broker is asked whether the session is still this one's. */
+    enum { SERIAL_EXPECTED, SERIAL_TOLD, SERIAL_ASKED, SERIAL_CONFIRMED } serial;
     bool has_failed;
 };
 

@@ -134,7 +134,7 @@ static void deleting_a_route_ends_its_session_although_its_inbox_refuses_message
     assert_int_equal(broker_now().sessions, 0);
 }
 
-/* Both messages go to the inbox in one transaction, which turns only the first away. */
+/* Both messages go to the inbox in one transaction, and meet a serial from elsewhere. */
 static void a_message_is_not_repeated_after_the_one_before_it_was_turned_away(void **state)
 {
     (void)state;
@@ -163,6 +163,41 @@ static void a_message_is_not_repeated_after_the_one_before_it_was_turned_away(vo
     ask(client, "XLEN s", ":2");
 }
 
+/* The inbox is no queue at first, so the broker has sent the messages before when they meet the serial. */
+static void a_serial_from_elsewhere_turns_away_no_message_that_is_sent_again(void **state)
+{
+    (void)state;
+    struct connection *client = found();
+    ask(client, "SET route:in text;ROUTE.SET in FROM MQTT t TO STREAM s", "+OK +OK");
+    pass(2000);
+    ask(client, "ROUTE.SET out FROM QUEUE q TO MQTT t;QUEUE.PUT q one;QUEUE.PUT q two", "+OK :1 :2");
+    pass(1500);
+    assert_int_equal(broker_now().queued, 2);
+    ask(client, "QUEUE.PUT aside foreign DEAD SERIAL 9000000000000000000;RENAME aside route:in", ":1 +OK");
+    pass(3000);
+    assert_int_equal(broker_now().queued, 0);
+    ask(client, "XRANGE s - +", "* one * two");
+    ask(client, "XLEN s", ":2");
+}
+
+/* The other route has had only the second message. */
+static void the_inbox_of_another_source_does_not_vouch_for_a_message(void **state)
+{
+    (void)state;
+    struct connection *client = found();
+    ask(client, "SET route:in text;ROUTE.SET in FROM MQTT + TO STREAM s", "+OK +OK");
+    ask(client, "ROUTE.SET other FROM MQTT u TO STREAM others", "+OK");
+    pass(2000);
+    ask(client, "ROUTE.SET t FROM QUEUE t TO MQTT t;QUEUE.PUT t one", "+OK :1");
+    pass(500);
+    ask(client, "ROUTE.SET u FROM QUEUE u TO MQTT u;QUEUE.PUT u two", "+OK :1");
+    pass(1500);
+    ask(client, "XLEN others;RENAME route:other route:in", ":1 +OK");
+    pass(3000);
+    assert_int_equal(broker_now().queued, 0);
+    ask(client, "XLEN s", ":2");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -170,6 +205,8 @@ int main(void)
         cmocka_unit_test_teardown(a_restart_does_not_run_a_deleted_route, tear_down),
         cmocka_unit_test_teardown(deleting_a_route_ends_its_session_although_its_inbox_refuses_messages, tear_down),
         cmocka_unit_test_teardown(a_message_is_not_repeated_after_the_one_before_it_was_turned_away, tear_down),
+        cmocka_unit_test_teardown(a_serial_from_elsewhere_turns_away_no_message_that_is_sent_again, tear_down),
+        cmocka_unit_test_teardown(the_inbox_of_another_source_does_not_vouch_for_a_message, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,6 +36,7 @@ enum option {
     OPTION_ATTEMPTS,
     OPTION_HOPS,
     OPTION_SERIAL,
+    OPTION_AFTER,
     OPTION_LEASE,
     OPTION_WAIT,
     OPTION_CAUSE, /* those before it are numbers */
@@ -49,7 +50,7 @@ struct options {
     int64_t numbers[OPTION_NUMBERS];
     struct span cause;
     enum queue_lane lane;
-    bool anew;
+    bool anew, has_after;
 };
 
 static const char *read_option(struct kv_call *call, enum option option, struct options *out)
@@ -63,10 +64,12 @@ static const char *read_option(struct kv_call *call, enum option option, struct 
         [OPTION_ATTEMPTS] = {0, QUEUE_ATTEMPTS_MAX, "ERR ATTEMPTS is a number from 1 to 65535, or 0 for no limit"},
         [OPTION_HOPS] = {0, UINT8_MAX, "ERR HOPS is a number from 0 to 255"},
         [OPTION_SERIAL] = {0, INT64_MAX, "ERR SERIAL is a number from 1 to 2^63 - 1, or 0 for none"},
+        [OPTION_AFTER] = {0, INT64_MAX, "ERR AFTER is a serial from 1 to 2^63 - 1, or 0 for none"},
         [OPTION_LEASE] = {1, YEAR_MS, "ERR LEASE is in milliseconds, from 1 to 31536000000 (a year)"},
         [OPTION_WAIT] = {0, YEAR_MS, "ERR WAIT is in milliseconds, up to 31536000000 (a year), or 0 for no limit"},
     };
     out->anew |= option == OPTION_ANEW;
+    out->has_after |= option == OPTION_AFTER;
     if (option == OPTION_DEAD)
         out->lane = LANE_DEAD;
     if (option > OPTION_CAUSE)
@@ -86,7 +89,7 @@ static const char *read_option(struct kv_call *call, enum option option, struct 
 /* Reads the rest of the arguments, in which each option that is `allowed` may stand once. Returns an error, or NULL. */
 static const char *read_options(struct kv_call *call, unsigned allowed, struct options *out)
 {
-    static const char *const names[OPTION_COUNT] = {"PRIORITY", "DELAY", "ATTEMPTS", "HOPS", "SERIAL",
+    static const char *const names[OPTION_COUNT] = {"PRIORITY", "DELAY", "ATTEMPTS", "HOPS", "SERIAL", "AFTER",
                                                     "LEASE",    "WAIT",  "CAUSE",    "ANEW", "DEAD"};
     const char *error = NULL;
     *out = (struct options){.numbers = {[OPTION_ATTEMPTS] = USUAL_ATTEMPTS, [OPTION_LEASE] = USUAL_LEASE_MS}};
@@ -100,18 +103,30 @@ static const char *read_options(struct kv_call *call, unsigned allowed, struct o
 
 /* ---- putting and taking ---- */
 
+/* Routes read the number in this error. */
+static void refuse_for_serial(struct kv_call *call, uint64_t last_serial)
+{
+    char digits[NUMBER_INTEGER_SIZE_MAX];
+    kv_call_error_with(call, "SERIAL ", span_of(digits, number_print_u64(digits, last_serial)),
+                       " is the last serial of this queue, and AFTER names another. Nothing was executed");
+}
+
 void kv_queue_put(struct kv_call *call)
 {
     struct span key = kv_call_next(call), body = kv_call_next(call);
     struct options options;
     struct kv_value queue;
-    const unsigned allowed = WITH(PRIORITY) | WITH(DELAY) | WITH(ATTEMPTS) | WITH(HOPS) | WITH(SERIAL) | WITH(ANEW) |
-                             WITH(CAUSE) | WITH(DEAD);
+    const unsigned allowed = WITH(PRIORITY) | WITH(DELAY) | WITH(ATTEMPTS) | WITH(HOPS) | WITH(SERIAL) | WITH(AFTER) |
+                             WITH(ANEW) | WITH(CAUSE) | WITH(DEAD);
     if (kv_call_failed(call, read_options(call, allowed, &options)) || !kv_value_find(call, key, TYPE_QUEUE, &queue))
         return;
     struct queue_head head = kv_queue_head(&queue.items);
     uint64_t serial = (uint64_t)options.numbers[OPTION_SERIAL];
-    if (serial != 0 && serial <= head.last_serial && !options.anew) {
+    if (options.has_after && (uint64_t)options.numbers[OPTION_AFTER] != head.last_serial) {
+        refuse_for_serial(call, head.last_serial);
+        return;
+    }
+    if (serial != 0 && serial <= head.last_serial && !options.anew && !options.has_after) {
         kv_call_count(call, 0);
         return;
     }

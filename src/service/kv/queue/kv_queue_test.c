@@ -496,6 +496,11 @@ static void test_restore_checks_each_field(void **state)
     expect(t, "QUEUE.PUT q job SERIAL 41", ":0|");
     expect(t, "QUEUE.PUT q job SERIAL 1 ANEW", ":5|");
     expect(t, "QUEUE.PUT q job SERIAL 2", ":6|");
+    expect_head(run(t, "QUEUE.PUT q job SERIAL 9 AFTER 1"), "-SERIAL 2 is ");
+    expect_head(run(t, "QUEUE.PUT q job SERIAL 9 AFTER 0"), "-SERIAL 2 is ");
+    expect(t, "QUEUE.PUT q job SERIAL 1 AFTER 2", ":7|");
+    expect_head(run(t, "QUEUE.PUT none job SERIAL 2 AFTER 1"), "-SERIAL 0 is ");
+    expect(t, "QUEUE.PUT none job SERIAL 2 AFTER 0", ":1|");
     kv_test_free(t);
 }
 
