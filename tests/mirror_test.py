@@ -253,6 +253,25 @@ def users_that_cannot_be_brought_back_stay_on_the_mirror(server):
     server.check()
 
 
+def a_time_of_backup_that_cannot_be_brought_back_stays_on_the_mirror(server):
+    (server.data / "keys").mkdir(parents=True)
+    (server.data / "keys/secret").write_text("first")
+    server.begin()
+    assert ask(server.port, "BACKUP.MARK", "SAVED") == "OK"
+    server.kill()
+    saved = (server.data / "last-backup").read_text()
+    for name in ("last-backup", "keys/secret"):
+        (server.data / name).unlink()
+    (server.data / "last-backup.new").mkdir()  # so the file cannot be written
+    server.start()
+    assert (server.mirror / "last-backup").read_text() == saved
+    assert (server.data / "keys/secret").read_text() == "first"
+    server.kill()
+    (server.data / "last-backup.new").rmdir()
+    server.start()
+    assert (server.data / "last-backup").read_text() == saved
+
+
 def a_data_directory_with_other_files_is_left_alone(server):
     server.begin()
     stranger = server.folder / "stranger"
@@ -498,6 +517,7 @@ CASES = [either_side_is_replaced_while_it_runs, a_side_that_was_away_is_not_take
          a_predecessor_that_was_deleted_stays_deleted,
          a_full_side_gets_them_after_a_restart_too,
          users_that_cannot_be_brought_back_stay_on_the_mirror,
+         a_time_of_backup_that_cannot_be_brought_back_stays_on_the_mirror,
          a_data_directory_with_other_files_is_left_alone,
          a_lost_data_directory_does_not_end_the_announcements,
          a_copy_of_a_key_is_not_taken_for_a_newer_key,

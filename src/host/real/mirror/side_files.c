@@ -147,14 +147,21 @@ static bool copy_keys(const char *from, const char *to, bool replace)
     return good;
 }
 
+/* Nothing removes this file, so a side without it has lost it, and the other side's copy is the only one. */
+static bool copy_backup_time(const char *from, const char *to, bool replace)
+{
+    static const char name[] = "last-backup";
+    return !exists(from, name) || (!replace && exists(to, name)) || side_copy_file(from, to, name);
+}
+
 bool side_copy_all(const char *from, const char *to, bool replace)
 {
-    static const char *const names[] = {"users", "last-backup", SUPERSEDED_FILE};
+    static const char *const names[] = {"users", SUPERSEDED_FILE};
     /* People delete this one, so it is never brought back. */
     if (replace && !side_copy_file(from, to, PREDECESSOR_FILE))
         return false;
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if ((replace || !exists(to, names[i])) && !side_copy_file(from, to, names[i]))
             return false;
-    return copy_keys(from, to, replace);
+    return copy_keys(from, to, replace) && copy_backup_time(from, to, replace);
 }
