@@ -500,8 +500,6 @@ def a_disk_is_slow(site):
 
 @case
 def a_disk_stalls(site):
-    """Only the log stalls. The loop itself writes `mirror-state` every five seconds, and would then answer nobody."""
-    site[3].type('WATCHING_DISK="$WATCHING_DISK/log-"')
     one, _, three = site.start(3, disk_inline_size=0, mirror="second")
     three.suffer(write_ms=10**6)
     one.insist("SET", "more", "1")

@@ -523,6 +523,12 @@ uint32_t real_disk_pending(const struct real_disk *disk)
     return disk->pending;
 }
 
+void real_disk_await_writes(struct real_disk *disk)
+{
+    if (disk->log_worker != NULL)
+        disk_worker_await(disk->log_worker);
+}
+
 static void end_worker(struct real_disk *disk, struct disk_worker **worker)
 {
     struct disk_worker *ended = *worker;

@@ -252,6 +252,22 @@ static void files_are_listed_renamed_and_removed(void **state)
     assert_true(door->room(door) > 0);
 }
 
+static void awaited_writes_are_done_and_complete_later(void **state)
+{
+    struct fixture *fixture = *state;
+    uint32_t handle;
+    uint64_t size;
+    assert_int_equal(fixture->door->open(fixture->door, "a", true, &handle), OK);
+    struct disk_request request = {.op = DISK_WRITE_DURABLE, .handle = handle, .data = fixture->memory, .size = LARGE};
+    for (; request.offset < 3 * LARGE; request.offset += LARGE)
+        assert_int_equal(submit(fixture, request), DISK_PENDING);
+    real_disk_await_writes(fixture->disk);
+    assert_int_equal(fixture->door->size(fixture->door, handle, &size), OK);
+    assert_int_equal(size, 3 * LARGE);
+    assert_int_equal(fixture->completed, 0);
+    wait_for(fixture, 3);
+}
+
 static void a_directory_has_one_user(void **state)
 {
     struct fixture *fixture = *state;
@@ -390,6 +406,7 @@ int main(void)
         DISK_TEST(removing_spares_what_others_hold),
         DISK_TEST(a_large_file_is_freed_by_the_thread),
         DISK_TEST(a_fetched_piece_of_the_log_is_read_without_the_disk),
+        DISK_TEST(awaited_writes_are_done_and_complete_later),
         DISK_TEST(a_directory_has_one_user),
         DISK_TEST(stopping_drops_what_waits),
     };

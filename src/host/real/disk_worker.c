@@ -17,9 +17,9 @@ struct queue {
 struct disk_worker {
     pthread_t thread;
     pthread_mutex_t lock;
-    pthread_cond_t wake;
+    pthread_cond_t wake, idle;
     struct queue waiting, done;
-    bool stopping;
+    bool running, stopping;
     void (*notify)(void *context);
     void *context;
 };
@@ -63,6 +63,7 @@ static void *work(void *argument)
         if (worker->stopping)
             break;
         struct disk_job *job = queue_take(&worker->waiting);
+        worker->running = true;
         pthread_mutex_unlock(&worker->lock);
         job->gradual = true;
         disk_job_run(job);
@@ -70,8 +71,10 @@ static void *work(void *argument)
             rest_after(job);
         pthread_mutex_lock(&worker->lock);
         queue_put(job->remains ? &worker->waiting : &worker->done, job);
+        worker->running = false;
         if (job->remains)
             continue;
+        pthread_cond_signal(&worker->idle);
         /* Without the lock, which whoever wakes wants at once. */
         pthread_mutex_unlock(&worker->lock);
         worker->notify(worker->context);
@@ -97,6 +100,7 @@ int disk_worker_start(struct disk_worker **out, void (*notify)(void *context), v
     worker->context = context;
     pthread_mutex_init(&worker->lock, NULL);
     pthread_cond_init(&worker->wake, NULL);
+    pthread_cond_init(&worker->idle, NULL);
     if (!thread_start_deaf(&worker->thread, work, worker)) {
         disk_worker_free(worker);
         return ERROR_NO_MEMORY;
@@ -117,6 +121,7 @@ void disk_worker_stop(struct disk_worker *worker)
 void disk_worker_free(struct disk_worker *worker)
 {
     pthread_cond_destroy(&worker->wake);
+    pthread_cond_destroy(&worker->idle);
     pthread_mutex_destroy(&worker->lock);
     free(worker);
 }
@@ -127,6 +132,14 @@ void disk_worker_give(struct disk_worker *worker, struct disk_job *job)
     queue_put(&worker->waiting, job);
     pthread_mutex_unlock(&worker->lock);
     pthread_cond_signal(&worker->wake);
+}
+
+void disk_worker_await(struct disk_worker *worker)
+{
+    pthread_mutex_lock(&worker->lock);
+    while (worker->running || worker->waiting.first != NULL)
+        pthread_cond_wait(&worker->idle, &worker->lock);
+    pthread_mutex_unlock(&worker->lock);
 }
 
 struct disk_job *disk_worker_take(struct disk_worker *worker)

@@ -16,6 +16,8 @@ void disk_worker_stop(struct disk_worker *worker);
 void disk_worker_free(struct disk_worker *worker);
 
 void disk_worker_give(struct disk_worker *worker, struct disk_job *job);
+/* Returns when all jobs that were given are done. */
+void disk_worker_await(struct disk_worker *worker);
 /* All jobs that are done, oldest first, linked by `next`; NULL if none. */
 struct disk_job *disk_worker_take(struct disk_worker *worker);
 

@@ -267,6 +267,16 @@ void world_disk_go_on(struct world_disk *disk, int64_t now_ns)
     }
 }
 
+void world_disk_await(struct world_disk *disk, uint64_t token)
+{
+    for (struct world_disk_operation *operation = disk->pending; operation != NULL; operation = operation->next) {
+        if (operation->token != token)
+            continue;
+        operation->status = apply(disk, operation);
+        operation->op = DISK_FETCH; /* which writes nothing, at its time or in a crash */
+    }
+}
+
 bool world_disk_has(const struct world_disk *disk, const struct world_disk_operation *operation)
 {
     const struct world_disk_operation *pending = disk->pending;

@@ -85,6 +85,8 @@ bool world_disk_readable(struct world_disk *disk, const struct world_file *file,
 
 /* A stall has ended before its time: the operations that wait for its end complete now. */
 void world_disk_go_on(struct world_disk *disk, int64_t now_ns);
+/* The write with that token takes effect now, if it has not yet. It completes at its time. */
+void world_disk_await(struct world_disk *disk, uint64_t token);
 
 /* ---- world_disk_cache.c ---- */
 

@@ -203,6 +203,12 @@ static void on_changed(void *context, unsigned place)
     pair->tend_ns = 0;
 }
 
+static void await_write(void *context, unsigned place, uint64_t token)
+{
+    const struct process *process = context;
+    world_disk_await(&process->mirror->sides[place].disk, token);
+}
+
 struct world_disk *mirrored_disk_of(struct process *process, const struct world_disk_operation *operation,
                                     unsigned *side)
 {
@@ -462,6 +468,7 @@ static int create(struct process *process, char *why, size_t why_size)
                                      .rules_off = process->spec.rules_off,
                                      .complete = on_complete,
                                      .changed = on_changed,
+                                     .await_write = await_write,
                                      .context = process};
     for (unsigned place = 0; place < MIRROR_SIDES; place++) {
         side_recover(&pair->sides[place], true);

@@ -305,6 +305,10 @@ void mirror_complete(struct mirror *mirror, unsigned side, uint64_t token, int s
         mirror_fill_complete(mirror, status);
         return;
     }
+    if (token == MIRROR_TOKEN_ROUND) {
+        mirror_round_complete(mirror, status);
+        return;
+    }
     invariant(token < mirror->operation_count && mirror->operations[token].awaited[side], "what completes was begun");
     struct mirror_operation *operation = &mirror->operations[token];
     operation->awaited[side] = false;

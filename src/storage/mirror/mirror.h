@@ -23,7 +23,8 @@
  * (mirror_fill.c). Nothing else is ever overwritten: neither a directory with other files, nor a side that went on
  * alone.
  *
- * LIMITS. A side that hangs is waited for, as a single disk is. The room is that of the fuller side. */
+ * LIMITS. An operation waits for a side that hangs, as it does for a single disk. The room is that of the fuller
+ * side. */
 #ifndef LOCKSTEP_STORAGE_MIRROR_MIRROR_H
 #define LOCKSTEP_STORAGE_MIRROR_MIRROR_H
 
@@ -66,6 +67,8 @@ struct mirror_options {
     void (*complete)(void *context, uint64_t token, int status); /* of the mirror's own door */
     /* A side has another state now. It must not call the mirror, except for its status. May be NULL. */
     void (*changed)(void *context, unsigned side);
+    /* Returns when that side has done the durable write with this token. Its completion is told later, as usual. */
+    void (*await_write)(void *context, unsigned side, uint64_t token);
     void *context;
 };
 
@@ -93,7 +96,7 @@ const char *mirror_state_name(enum mirror_state state);
 
 /* An operation that was submitted to a side is complete. */
 void mirror_complete(struct mirror *mirror, unsigned side, uint64_t token, int status);
-/* Call it several times a second: a refill that had to wait goes on. */
+/* Call it several times a second: a refill that had to wait goes on, and paired sides begin their next round. */
 void mirror_tick(struct mirror *mirror, int64_t now_ns);
 
 /* The host has seen that a side is gone. False: it is the only current one, and stays. */

@@ -7,13 +7,26 @@
 #include "storage/mirror/mirror.h"
 
 enum { MIRROR_BLOCK = DISK_ALIGNMENT };
-#define MIRROR_TOKEN_FILL UINT64_MAX /* all other tokens are places among the operations */
+/* All other tokens are places among the operations. */
+#define MIRROR_TOKEN_FILL UINT64_MAX
+#define MIRROR_TOKEN_ROUND (UINT64_MAX - 1)
 
 struct mirror_note {
     enum mirror_word word;
     uint64_t pair;
     uint64_t round; /* rises on both sides in turns, so that an old copy of a side is known by lagging behind */
     bool uneven;    /* as it was read: only one of the file's two copies says this */
+};
+
+/* A note on its way into both blocks of an open file. */
+struct mirror_writing {
+    struct disk *disk;
+    uint32_t handle;
+    uint8_t *blocks; /* room for two */
+    struct mirror_note note;
+    enum { WRITING_LOOK, WRITING_WRITE, WRITING_CHECK, WRITING_DONE } step;
+    unsigned copy, copies_done;
+    uint64_t number; /* the highest that was found, and then the one that is written */
 };
 
 struct mirror_side {
@@ -52,6 +65,15 @@ struct mirror_fill {
     void *piece_block;
 };
 
+struct mirror_round {
+    bool busy;      /* an operation of `writing` is under way */
+    bool overtaken; /* another note was written meanwhile, so the round ends with that operation */
+    unsigned side, sides_left;
+    struct mirror_writing writing;
+    uint8_t *blocks;
+    void *blocks_block;
+};
+
 struct mirror {
     struct disk door; /* first: the door's functions get a pointer to it */
     struct heap *heap;
@@ -69,6 +91,7 @@ struct mirror {
     struct mirror_operation *operations;
     uint32_t operation_count, operation_capacity;
     struct mirror_fill fill;
+    struct mirror_round round;
     uint8_t *scratch; /* of a piece's size, and at least four blocks */
     void *scratch_block;
 };
@@ -118,8 +141,21 @@ int mirror_size_of(struct disk *disk, const char *name, uint64_t *size);
 int mirror_note_read(struct disk *disk, uint8_t *blocks, struct mirror_note *out);
 /* Without `create` the file must be there: a side that was emptied is not taken for one that has everything. */
 int mirror_note_write(struct disk *disk, uint8_t *blocks, const struct mirror_note *note, bool create);
+/* The same in steps: the operation that is due, and then what came of it. 0, or an error that ends the writing. */
+struct disk_request mirror_writing_request(const struct mirror_writing *writing);
+int mirror_writing_advance(struct mirror_writing *writing, int status);
+/* What a side writes next. */
+struct mirror_note mirror_note_next(const struct mirror *mirror, enum mirror_word word);
 /* Writes a side's note with the next round. */
 int mirror_say(struct mirror *mirror, unsigned side, enum mirror_word word, bool create);
+
+/* ---- mirror_round.c ---- */
+/* Two current sides note another round: before this returns, or in the background. */
+void mirror_round_now(struct mirror *mirror);
+void mirror_round_begin(struct mirror *mirror);
+void mirror_round_complete(struct mirror *mirror, int status);
+/* That side's note is about to be written at once. Nothing of a round reaches it afterwards. */
+void mirror_round_yield(struct mirror *mirror, unsigned side);
 
 /* ---- mirror_formats.c ---- */
 /* Is it one of the files that are written through the door? Others in the directory are left alone. */

@@ -55,29 +55,60 @@ int mirror_note_read(struct disk *disk, uint8_t *blocks, struct mirror_note *out
     return best->status;
 }
 
-static int copies_write(struct disk *disk, uint32_t handle, uint8_t *blocks, const struct mirror_note *note)
+static void copy_encode(uint8_t *block, uint64_t number, const struct mirror_note *note)
 {
-    uint8_t *seen = blocks + MIRROR_BLOCK;
-    uint64_t first = copy_read(disk, handle, 0, seen).number, second = copy_read(disk, handle, 1, seen).number;
-    uint64_t number = (first > second ? first : second) + 1;
-    memset(blocks, 0, MIRROR_BLOCK);
-    store_u16(blocks + 4, COPY_VERSION);
-    store_u16(blocks + 6, (uint16_t)note->word);
-    store_u64(blocks + 8, COPY_MAGIC);
-    store_u64(blocks + 16, number);
-    store_u64(blocks + 24, note->pair);
-    store_u64(blocks + 32, note->round);
-    store_u32(blocks, crc32c(0, blocks + 4, MIRROR_BLOCK - 4));
+    memset(block, 0, MIRROR_BLOCK);
+    store_u16(block + 4, COPY_VERSION);
+    store_u16(block + 6, (uint16_t)note->word);
+    store_u64(block + 8, COPY_MAGIC);
+    store_u64(block + 16, number);
+    store_u64(block + 24, note->pair);
+    store_u64(block + 32, note->round);
+    store_u32(block, crc32c(0, block + 4, MIRROR_BLOCK - 4));
+}
+
+struct disk_request mirror_writing_request(const struct mirror_writing *writing)
+{
+    return (struct disk_request){.op = writing->step == WRITING_WRITE ? DISK_WRITE_DURABLE : DISK_FETCH,
+                                 .handle = writing->handle,
+                                 .offset = (uint64_t)writing->copy * MIRROR_BLOCK,
+                                 .data = writing->blocks,
+                                 .size = MIRROR_BLOCK};
+}
+
+int mirror_writing_advance(struct mirror_writing *writing, int status)
+{
+    if (writing->step == WRITING_WRITE || status == ERROR_NO_MEMORY) {
+        writing->step = WRITING_CHECK;
+        return status;
+    }
+    uint8_t *seen = writing->blocks + MIRROR_BLOCK;
+    uint64_t found = status == OK ? copy_read(writing->disk, writing->handle, writing->copy, seen).number : 0;
+    if (writing->step == WRITING_CHECK) {
+        writing->copy = 1 - writing->copy;
+        writing->step = ++writing->copies_done < COPY_COUNT ? WRITING_WRITE : WRITING_DONE;
+        return found == writing->number ? OK : ERROR_IO;
+    }
+    if (writing->copy == 0) {
+        writing->number = found;
+        writing->copy = 1;
+        return OK;
+    }
+    writing->copy = found < writing->number;
+    writing->number = (found > writing->number ? found : writing->number) + 1;
+    writing->step = WRITING_WRITE;
+    copy_encode(writing->blocks, writing->number, &writing->note);
+    return OK;
+}
+
+/* Who may wait for the disk needs no fetch before a read. */
+static int copies_write(struct mirror_writing writing)
+{
     int result = OK;
-    for (unsigned i = 0; result == OK && i < COPY_COUNT; i++) {
-        unsigned which = second < first ? 1 - i : i;
-        result = disk->now(disk, &(struct disk_request){.op = DISK_WRITE_DURABLE,
-                                                        .handle = handle,
-                                                        .offset = (uint64_t)which * MIRROR_BLOCK,
-                                                        .data = blocks,
-                                                        .size = MIRROR_BLOCK});
-        if (result == OK && copy_read(disk, handle, which, seen).number != number)
-            result = ERROR_IO;
+    while (result == OK && writing.step != WRITING_DONE) {
+        const struct disk_request request = mirror_writing_request(&writing);
+        int status = request.op == DISK_FETCH ? OK : writing.disk->now(writing.disk, &request);
+        result = mirror_writing_advance(&writing, status);
     }
     return result;
 }
@@ -90,17 +121,23 @@ int mirror_note_write(struct disk *disk, uint8_t *blocks, const struct mirror_no
         result = disk->open(disk, create ? name_new : MIRROR_NOTE_NAME, create, &handle);
     if (result != OK)
         return result;
-    result = copies_write(disk, handle, blocks, note);
+    result = copies_write((struct mirror_writing){.disk = disk, .handle = handle, .blocks = blocks, .note = *note});
     disk->close(disk, handle);
     if (result != OK || !create)
         return result;
     return disk->now(disk, &(struct disk_request){.op = DISK_RENAME, .name = name_new, .name_to = MIRROR_NOTE_NAME});
 }
 
+struct mirror_note mirror_note_next(const struct mirror *mirror, enum mirror_word word)
+{
+    uint64_t first = mirror->sides[0].round, second = mirror->sides[1].round;
+    return (struct mirror_note){.word = word, .pair = mirror->pair, .round = (first > second ? first : second) + 1};
+}
+
 int mirror_say(struct mirror *mirror, unsigned side, enum mirror_word word, bool create)
 {
-    uint64_t own = mirror->sides[side].round, other = mirror->sides[1 - side].round;
-    const struct mirror_note note = {.word = word, .pair = mirror->pair, .round = (own > other ? own : other) + 1};
+    const struct mirror_note note = mirror_note_next(mirror, word);
+    mirror_round_yield(mirror, side);
     int result = mirror_note_write(mirror->sides[side].disk, mirror->scratch, &note, create);
     if (result == OK)
         mirror->sides[side].round = note.round;

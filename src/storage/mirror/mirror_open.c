@@ -197,10 +197,12 @@ int mirror_open(struct mirror **out, struct heap *heap, const struct mirror_opti
     size_t piece = mirror->options.piece_bytes = options->piece_bytes != 0 ? options->piece_bytes : PIECE_BYTES;
     mirror->scratch = disk_memory(heap, piece > SCRATCH_BYTES_MIN ? piece : SCRATCH_BYTES_MIN, &mirror->scratch_block);
     mirror->fill.piece = disk_memory(heap, piece, &mirror->fill.piece_block);
+    mirror->round.blocks = disk_memory(heap, 2 * MIRROR_BLOCK, &mirror->round.blocks_block);
     for (unsigned side = 0; side < MIRROR_SIDES; side++)
         mirror->sides[side].disk = options->sides[side];
     struct start start = {.mirror = mirror, .why = why, .why_size = why_size};
-    int result = mirror->scratch != NULL && mirror->fill.piece != NULL ? decide(&start) : ERROR_NO_MEMORY;
+    bool has_memory = mirror->scratch != NULL && mirror->fill.piece != NULL && mirror->round.blocks != NULL;
+    int result = has_memory ? decide(&start) : ERROR_NO_MEMORY;
     if (result != OK) {
         mirror_close(mirror, false);
         return result;
@@ -214,27 +216,11 @@ int mirror_open(struct mirror **out, struct heap *heap, const struct mirror_opti
 
 /* ---- while the node runs ---- */
 
-/* Both sides note another round, the one that is behind first. A side that is short of room or descriptors is not left
- * behind for that; the other waits for it. */
-static void next_round(struct mirror *mirror)
-{
-    unsigned first = mirror->sides[1].round < mirror->sides[0].round;
-    for (unsigned i = 0; i < MIRROR_SIDES && mirror_is_current(mirror, 0) && mirror_is_current(mirror, 1); i++) {
-        unsigned side = i == 0 ? first : 1 - first;
-        int result = mirror_say(mirror, side, MIRROR_SAYS_PAIRED, false);
-        if (result == ERROR_NO_SPACE || result == ERROR_BUSY)
-            return;
-        if (result != OK)
-            (void)mirror_fail(mirror, side, "write", MIRROR_NOTE_NAME, result);
-    }
-    mirror->written = false;
-}
-
 /* Two rounds leave every earlier copy of either side more than one behind. */
 static void leave_copies_behind(struct mirror *mirror)
 {
-    next_round(mirror);
-    next_round(mirror);
+    mirror_round_now(mirror);
+    mirror_round_now(mirror);
 }
 
 int mirror_begin(struct mirror *mirror)
@@ -268,7 +254,7 @@ void mirror_tick(struct mirror *mirror, int64_t now_ns)
     if (now_ns - mirror->round_ns < ROUND_S * NS_PER_S)
         return;
     mirror->round_ns = now_ns;
-    next_round(mirror);
+    mirror_round_begin(mirror);
 }
 
 bool mirror_attach(struct mirror *mirror, unsigned side, struct disk *disk)
@@ -301,6 +287,9 @@ void mirror_close(struct mirror *mirror, bool orderly)
 {
     struct heap *heap = mirror->heap;
     mirror->options.changed = NULL;
+    if (orderly && mirror->round.busy)
+        mirror->round.writing.disk->close(mirror->round.writing.disk, mirror->round.writing.handle);
+    mirror->round.busy = false;
     if (orderly && mirror->begun)
         leave_copies_behind(mirror);
     for (uint32_t i = 0; orderly && i < mirror->file_count; i++)
@@ -309,6 +298,7 @@ void mirror_close(struct mirror *mirror, bool orderly)
     heap_free(heap, mirror->files);
     heap_free(heap, mirror->operations);
     heap_free(heap, mirror->fill.piece_block);
+    heap_free(heap, mirror->round.blocks_block);
     heap_free(heap, mirror->scratch_block);
     heap_free(heap, mirror);
 }

@@ -10,6 +10,7 @@
 
 #include "base/error.h"
 #include "base/heap_system.h"
+#include "base/time.h"
 #include "storage/identity.h"
 #include "storage/mirror/mirror.h"
 #include "storage/note.h"
@@ -22,6 +23,17 @@ static struct mirror *mirror;
 static const char *const *rules_off;
 static char why[400];
 
+static bool has_landed; /* an operation whose completion is still to be told */
+static uint64_t landed_token;
+
+static void await_write(void *context, unsigned side, uint64_t token)
+{
+    int status;
+    (void)context;
+    assert_int_equal(landed_token = disk_testing_complete(&disks[side], 0, &status), token);
+    has_landed = true;
+}
+
 static int open_with(struct disk_testing *first, struct disk_testing *second)
 {
     static uint64_t pair;
@@ -29,6 +41,7 @@ static int open_with(struct disk_testing *first, struct disk_testing *second)
         .sides = {first != NULL ? &first->door : NULL, second != NULL ? &second->door : NULL},
         .names = {"A", "B"},
         .rules_off = rules_off,
+        .await_write = await_write,
         .pair = ++pair};
     return mirror_open(&mirror, heap, &options, why, sizeof why);
 }
@@ -148,6 +161,118 @@ static void nothing_is_complete_while_the_note_cannot_be_written(void **state)
     disks[0].fail_writes = 0;
     assert_int_equal(mirror_door(mirror)->now(mirror_door(mirror), &request), OK);
     assert_false(mirror_lose(mirror, 0, "it is the last"));
+}
+
+/* The node has written, and five seconds have passed. From now on the disks do only what the test completes. */
+static void begin_round(void)
+{
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    assert_int_equal(mirror_begin(mirror), OK);
+    store(mirror_door(mirror), "new");
+    disks[0].completes_later = disks[1].completes_later = true;
+    mirror_tick(mirror, NS_PER_S);
+    mirror_tick(mirror, 6 * NS_PER_S);
+}
+
+static bool complete_one(void)
+{
+    int status;
+    unsigned side = disks[0].pending_count == 0;
+    if (disks[side].pending_count == 0)
+        return false;
+    uint64_t token = disk_testing_complete(&disks[side], 0, &status);
+    mirror_complete(mirror, side, token, status);
+    return true;
+}
+
+enum { ROUND_STEPS = 12, ROUND_AT = 32 };
+
+static uint8_t round_of(unsigned side, size_t copy)
+{
+    return disk_testing_file(&disks[side], MIRROR_NOTE_NAME)->seen[copy * DISK_ALIGNMENT + ROUND_AT];
+}
+
+static void a_round_waits_for_no_disk(void **state)
+{
+    (void)state;
+    begin_round();
+    uint8_t before[] = {round_of(0, 0), round_of(1, 0)};
+    for (int64_t step = 0; step < ROUND_STEPS; step++) {
+        uint64_t reads = disks[0].reads + disks[1].reads;
+        mirror_tick(mirror, (20 + 10 * step) * NS_PER_S);
+        assert_int_equal(disks[0].reads + disks[1].reads, reads);
+        assert_int_equal(disks[0].pending_count + disks[1].pending_count, 1);
+        assert_true(complete_one());
+    }
+    assert_false(complete_one());
+    for (unsigned i = 0; i < 4; i++)
+        assert_int_equal(round_of(i / 2, i % 2), before[i / 2] + 2);
+}
+
+static void a_round_that_fails_costs_its_side_unless_room_is_short(void **state)
+{
+    (void)state;
+    begin_round();
+    disks[1].fail_writes = ERROR_NO_SPACE;
+    while (complete_one())
+        states_are(MIRROR_CURRENT, MIRROR_CURRENT);
+    disks[1].fail_writes = ERROR_IO;
+    mirror_tick(mirror, 11 * NS_PER_S);
+    while (complete_one())
+        continue;
+    states_are(MIRROR_CURRENT, MIRROR_AWAY);
+    assert_true(mirror_is_rid_of(mirror, 1));
+    assert_int_equal(disk_testing_file(&disks[1], MIRROR_NOTE_NAME)->open_count, 0);
+}
+
+static void a_round_that_is_under_way_does_not_undo_the_note_of_being_alone(void **state)
+{
+    for (unsigned i = 0; i < MIRROR_SIDES * ROUND_STEPS; i++) {
+        unsigned left = i % MIRROR_SIDES;
+        assert_int_equal(tear_down(state), 0);
+        assert_int_equal(set_up(state), 0);
+        begin_round();
+        for (unsigned step = 0; step < i / MIRROR_SIDES; step++)
+            assert_true(complete_one());
+        has_landed = false;
+        assert_true(mirror_lose(mirror, 1 - left, "it is gone"));
+        if (has_landed)
+            mirror_complete(mirror, left, landed_token, OK);
+        else
+            assert_true(complete_one());
+        assert_false(complete_one());
+        assert_true(mirror_is_rid_of(mirror, 1 - left));
+        mirror_close(mirror, false);
+        for (size_t copy = 0; copy < 2; copy++) {
+            uint8_t *byte = disk_testing_file(&disks[left], MIRROR_NOTE_NAME)->seen + copy * DISK_ALIGNMENT + 100;
+            *byte ^= 1;
+            assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+            assert_int_equal(mirror_status(mirror, 1 - left)->state, MIRROR_AWAY);
+            assert_false(mirror_door(mirror)->may_be_stale);
+            mirror_close(mirror, false);
+            *byte ^= 1;
+        }
+    }
+}
+
+static void both_sides_are_current_wherever_a_round_ends(void **state)
+{
+    for (unsigned i = 0; i < 4 * ROUND_STEPS; i++) {
+        assert_int_equal(tear_down(state), 0);
+        assert_int_equal(set_up(state), 0);
+        begin_round();
+        for (unsigned step = 0; step < i / 4; step++)
+            assert_true(complete_one());
+        if (i % 4 == 0)
+            mirror_close(mirror, true);
+        for (unsigned side = 0; side < MIRROR_SIDES; side++) {
+            disks[side].pending_count *= i % 4 != 0; /* a host that stops has dropped them */
+            random_seed(&disks[side].random, i);
+            disk_testing_crash(&disks[side]);
+        }
+        assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+        states_are(MIRROR_CURRENT, MIRROR_CURRENT);
+    }
 }
 
 static void sides_that_have_both_gone_on_are_not_overwritten(void **state)
@@ -386,6 +511,10 @@ int main(void)
         TEST(a_start_completes_a_note_that_was_half_written),
         TEST(without_the_note_a_stale_side_is_believed),
         TEST(nothing_is_complete_while_the_note_cannot_be_written),
+        TEST(a_round_waits_for_no_disk),
+        TEST(a_round_that_fails_costs_its_side_unless_room_is_short),
+        TEST(a_round_that_is_under_way_does_not_undo_the_note_of_being_alone),
+        TEST(both_sides_are_current_wherever_a_round_ends),
         TEST(sides_that_have_both_gone_on_are_not_overwritten),
         TEST(a_release_without_mirrors_leaves_the_other_side_stale),
         TEST(a_side_that_is_half_filled_is_never_used),

@@ -94,6 +94,13 @@ static void on_side_complete(void *context, uint64_t token, int status)
     mirror_complete(side->host->mirror->mirror, side->place, token, status);
 }
 
+static void await_write(void *context, unsigned place, uint64_t token)
+{
+    const struct real_host *host = context;
+    (void)token;
+    real_disk_await_writes(host->mirror->sides[place].disk);
+}
+
 /* True if the path leads to another directory than it did, or to none. */
 static bool side_look(struct side *side)
 {
@@ -415,6 +422,7 @@ static int open_pair(struct real_host *host, char *why, size_t why_size)
                                      .pair = host_draw_seed(),
                                      .complete = on_node_complete,
                                      .changed = on_changed,
+                                     .await_write = await_write,
                                      .context = host};
     for (unsigned place = 0; place < MIRROR_SIDES; place++)
         pair->sides[place] = (struct side){.host = host, .place = place, .path = options.names[place]};
