@@ -500,11 +500,13 @@ def a_disk_is_slow(site):
 
 @case
 def a_disk_stalls(site):
+    site[3].type('WATCHING_DISK="$PWD/second"')
     one, _, three = site.start(3, disk_inline_size=0, mirror="second")
+    until("node 3 has filled its mirror", lambda: "mirror_status:ok" in str(ask(three.port, "INFO")), PATIENCE_S)
     three.suffer(write_ms=10**6)
     one.insist("SET", "more", "1")
     site.await_must_stay(1, "node 3 has a stalled disk")
-    site.follow("stalled-disk", "does not recover", "node 3 ")
+    site.follow("stalled-disk", "does not recover", "for a write to second")
     assert "mirror" not in until("node 3 answers", three.status, PATIENCE_S)
 
 

@@ -42,12 +42,13 @@ static void look_at_writes(const struct exam *exam, const json_t *node, uint32_t
     static const char advice[] = "See what else uses that device (iostat -x 1) and whether it fails (dmesg); give the "
                                  "directory an SSD of its own.";
     const char *directory = figure_text(node, "disk.directory");
+    const char *awaited = figure_text(node, "disk.waiting_directory"); /* only if it is the other side of a mirror */
     double usual_us = figure(node, "disk.writes.usual_us"), worst_us = figure(node, "disk.writes.worst_us");
     json_t *finding;
     if (disk_is_stalled(node))
-        finding = finding_add(exam, FINDING_STALLED_DISK, id,
-                              "node %u has been waiting for %s for a write to %.300s\n%s", id,
-                              amount_of_us(figure(node, "disk.waiting_us")).text, directory, advice);
+        finding = finding_add(
+            exam, FINDING_STALLED_DISK, id, "node %u has been waiting for %s for a write to %.300s\n%s", id,
+            amount_of_us(figure(node, "disk.waiting_us")).text, awaited[0] != '\0' ? awaited : directory, advice);
     else if (usual_us > DISK_SLOW_US && figure(node, "disk.writes.age_ms") < DISK_REMEMBERED_MS)
         finding = finding_add(exam, FINDING_SLOW_DISK, id, "node %u takes %s for a durable write to %.300s\n%s", id,
                               amount_of_us(usual_us).text, directory, advice);

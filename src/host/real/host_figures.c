@@ -61,7 +61,8 @@ static void print_disk(const struct real_host *host, struct buffer *out)
 {
     const struct real_disk_counters *counters = real_disk_counters(host->disk);
     struct real_disk_space space = real_disk_space(host->disk);
-    int64_t now_ns = clock_monotone_ns();
+    const char *awaited;
+    int64_t now_ns = clock_monotone_ns(), awaited_ns = host_disks_awaited_ns(host, &awaited);
     front_print(out, ",\"disk\":{\"directory\":");
     front_print_json(out, span_string(host->home));
     host_print_path(out, "path", host->home);
@@ -69,7 +70,11 @@ static void print_disk(const struct real_host *host, struct buffer *out)
                 real_disk_total(host->disk), space.free_bytes, space.in_memory ? "true" : "false",
                 host->full_told ? "true" : "false");
     front_print(out, ",\"written_bytes\":%" PRIu64 ",\"waiting_us\":%" PRId64, node_wal_counters(host->node)->bytes,
-                counters->awaited_ns != 0 ? (now_ns - counters->awaited_ns) / NS_PER_US : 0);
+                awaited_ns != 0 ? (now_ns - awaited_ns) / NS_PER_US : 0);
+    if (awaited != host->home) {
+        front_print(out, ",\"waiting_directory\":");
+        front_print_json(out, span_string(awaited));
+    }
     front_print(out, ",\"log_room_bytes\":%" PRIu64, node_log_room(host->node));
     front_print_durations(out, "writes", &counters->writes, now_ns);
     front_print(out, "}");

@@ -532,6 +532,21 @@ const char *host_disks_fullest(const struct real_host *host)
     return is_fuller ? second->path : host->home;
 }
 
+int64_t host_disks_awaited_ns(const struct real_host *host, const char **directory)
+{
+    int64_t oldest_ns = real_disk_counters(host->disk)->awaited_ns;
+    *directory = host->home;
+    for (unsigned place = 0; host->mirror != NULL && place < MIRROR_SIDES; place++) {
+        const struct side *side = &host->mirror->sides[place];
+        int64_t since_ns = status_of(side)->state != MIRROR_AWAY ? real_disk_counters(side->disk)->awaited_ns : 0;
+        if (since_ns != 0 && (oldest_ns == 0 || since_ns < oldest_ns)) {
+            oldest_ns = since_ns;
+            *directory = side->path;
+        }
+    }
+    return oldest_ns;
+}
+
 void host_mirror_print_figures(const struct real_host *host, struct buffer *out)
 {
     for (unsigned place = 0; host->mirror != NULL && place < MIRROR_SIDES; place++) {

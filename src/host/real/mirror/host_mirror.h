@@ -26,6 +26,8 @@ void host_disks_free(struct real_host *host);
 uint64_t host_disks_total(const struct real_host *host);
 /* The directory whose disk has the least room. */
 const char *host_disks_fullest(const struct real_host *host);
+/* Since when the oldest durable write is under way, and where; 0: none is. */
+int64_t host_disks_awaited_ns(const struct real_host *host, const char **directory);
 /* The host has written or removed that file of `home`: the other side follows. */
 void host_mirror_share(struct real_host *host, const char *name);
 
