@@ -1,5 +1,6 @@
-/* GROUP.DROP of a group that has no leader, at three whole nodes. */
+/* GROUP.DROP of a group that has no leader, and TX.RESOLVE, at three whole nodes. */
 #include "front/groups_nodes_test.h"
+#include "service/kv/tx/tx_words.h"
 
 enum { GROUP = 1 };
 
@@ -76,12 +77,45 @@ static void a_guest_drops_a_group_that_never_answers(void **state)
     drop_under_outage_wait(3);
 }
 
+/* As a front of node 1 would. */
+static void begin_in_default(uint64_t number, uint32_t flags, uint32_t home)
+{
+    uint8_t head[TX_HEAD_SIZE];
+    tx_head_store(head, &(struct tx_head){.id = {1, 9, number}, .flags = flags, .home = home, .lease_ms = 60000});
+    struct buffer command = {.heap = heap};
+    assert_true(access_compose(&command, OP_TX_STEP, (struct span[4]){{head, sizeof head}}, 4));
+    assert_true(buffer_append(node_request_begin(node_at(1), 0, false), command.data, command.size));
+    node_request_commit(node_at(1), 0, false, UNHEARD);
+    buffer_free(&command);
+    while (!node_request_room(node_at(1), 0, false))
+        pass(10);
+}
+
+static void a_transaction_is_found_behind_those_that_are_listed(void **state)
+{
+    (void)state;
+    create();
+    take_leader_from(leader_at(1) % NODES + 1);
+    for (uint64_t number = 1; number <= TX_REPORTS_MAX + 100; number++)
+        begin_in_default(number, TX_FIRST, 0);
+    begin_in_default(5000, TX_FIRST | TX_PREPARE, GROUP);
+    struct connection *admin = connect_to(1);
+    pass(100);
+    send_to(admin, "GROUP.DROP a");
+    pass(node_request_timeout_ns(node_at(1)) / NS_PER_MS + 500);
+    hears(admin, "-ERR transaction 1-9-5000 is in doubt*");
+    ask(admin, "INFO lockstep", "* tx_open:1000 *");
+    ask(admin, "TX.RESOLVE 1-9-5000 COMMIT", ":1");
+    ask(admin, "TX.RESOLVE 1-9-5000 COMMIT", "-ERR no group*");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(an_election_does_not_let_a_group_with_a_transaction_go, tear_down),
         cmocka_unit_test_teardown(a_member_drops_a_group_that_never_finds_a_leader, tear_down),
         cmocka_unit_test_teardown(a_guest_drops_a_group_that_never_answers, tear_down),
+        cmocka_unit_test_teardown(a_transaction_is_found_behind_those_that_are_listed, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

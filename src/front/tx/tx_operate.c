@@ -17,6 +17,7 @@ enum { LASTING_MS = 1000, LASTING_MAX = 16 };
 struct reports {
     struct front *front;
     uint32_t groups[FRONT_GROUPS_MAX], count, next;
+    struct span wanted; /* the argument of TX_PARTS; empty: all */
     struct buffer reply;
     struct span rest;
     /* The present one: */
@@ -31,6 +32,12 @@ static void reports_begin(struct reports *reports, struct front *front)
     reports->count = route_is_gateway(&front->access) ? 0 : front_key_groups(front, reports->groups);
 }
 
+static void reports_begin_for(struct reports *reports, struct front *front, struct span wanted)
+{
+    reports_begin(reports, front);
+    reports->wanted = wanted;
+}
+
 static bool reports_next(struct reports *reports)
 {
     while (!tx_report_next(&reports->rest, &reports->report, &reports->key)) {
@@ -38,7 +45,8 @@ static bool reports_next(struct reports *reports)
         if (reports->next == reports->count)
             return false;
         reports->group = reports->groups[reports->next++];
-        bool told = access_read_here(&reports->front->access, reports->group, OP_TX_PARTS, NULL, &reports->reply) &&
+        bool told = access_read_here(&reports->front->access, reports->group, OP_TX_PARTS, &reports->wanted,
+                                     &reports->reply) &&
                     reports->reply.size > 0 && reports->reply.data[0] == '$';
         reports->rest = told ? resp_content(buffer_span(&reports->reply)) : (struct span){0};
     }
@@ -199,13 +207,14 @@ enum front_outcome front_tx_resolve(struct front_call *call)
 {
     struct tx_letter letter = {.word = front_same(call_argument(call, 2), "commit") ? TX_COMMIT : TX_ABORT};
     uint32_t groups[FRONT_GROUPS_MAX], count = 0;
-    uint8_t bytes[TX_LETTER_SIZE];
+    uint8_t bytes[TX_LETTER_SIZE], id[TX_ID_SIZE];
     struct reports reports;
     if (!tx_id_parse(call_argument(call, 1), &letter.id) ||
         (letter.word == TX_ABORT && !front_same(call_argument(call, 2), "abort")))
         return front_group_error(call, "ERR syntax error; it is TX.RESOLVE id COMMIT|ABORT, with an id of TX.LIST");
-    for (reports_begin(&reports, call->front); reports_next(&reports);)
-        if (tx_id_equal(reports.report.id, letter.id) && count < FRONT_GROUPS_MAX &&
+    tx_id_store(id, letter.id);
+    for (reports_begin_for(&reports, call->front, span_of(id, sizeof id)); reports_next(&reports);)
+        if (count < FRONT_GROUPS_MAX &&
             (reports.report.state == TX_PREPARED || (reports.report.state < TX_PREPARED && letter.word == TX_ABORT)))
             groups[count++] = reports.group;
     if (count == 0)
@@ -226,8 +235,10 @@ static enum front_outcome drop_unasked(struct front_call *call, uint32_t group, 
     struct reports reports;
     char id[TX_ID_TEXT_SIZE];
     struct text text = text_begin(id, sizeof id);
-    for (reports_begin(&reports, call->front); reports_next(&reports);)
-        if (reports.report.state == TX_PREPARED && reports.report.awaited == group && text.length == 0)
+    uint8_t home[4];
+    store_u32(home, group);
+    for (reports_begin_for(&reports, call->front, span_of(home, sizeof home)); reports_next(&reports);)
+        if (text.length == 0)
             tx_id_print(&text, reports.report.id);
     if (text.length == 0)
         return drop(call);

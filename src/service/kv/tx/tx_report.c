@@ -1,4 +1,7 @@
-/* TX_PARTS (tx_words.h): the transactions that a group has a part in, or owes a letter about. */
+/* TX_PARTS (tx_words.h): the transactions that a group has a part in, or owes a letter about.
+ *
+ * At most TX_REPORTS_MAX are reported, so an argument may say which are wanted: an id, or a u32 for those that are in
+ * doubt and wait for that group. A node asks only its own copies, so the argument needs no level. */
 #include "service/kv/tx/tx_internal.h"
 
 enum { KEY_SIZE_SHOWN = 128 };
@@ -7,6 +10,7 @@ struct reporting {
     struct kv_call *call;
     struct buffer out;
     struct items holders;
+    struct span wanted;
     uint32_t count;
 };
 
@@ -26,10 +30,17 @@ static uint32_t waiters_of(const struct reporting *reporting, struct tx_id id)
     return (uint32_t)(end - first);
 }
 
+static bool is_wanted(struct span wanted, const struct tx_report *report)
+{
+    if (wanted.size == TX_ID_SIZE)
+        return tx_id_equal(report->id, tx_id_load(wanted.data));
+    return wanted.size != 4 || (report->state == TX_PREPARED && report->awaited == load_u32(wanted.data));
+}
+
 static void add(struct reporting *reporting, struct tx_report report, struct span key)
 {
     uint8_t bytes[TX_REPORT_SIZE];
-    if (reporting->count++ >= TX_REPORTS_MAX)
+    if (!is_wanted(reporting->wanted, &report) || reporting->count++ >= TX_REPORTS_MAX)
         return;
     report.waiters = waiters_of(reporting, report.id);
     tx_report_store(bytes, &report);
@@ -86,6 +97,8 @@ void kv_tx_parts(struct kv_call *call)
     struct kv *kv = call->kv;
     struct reporting reporting = {.call = call, .out.heap = kv->heap, .holders.pool = &kv->pool};
     struct item item;
+    if (kv_call_more(call))
+        reporting.wanted = kv_call_next(call);
     detained_list_holders(kv, &reporting.holders);
     for (struct kv_row_walk walk = kv_row_walk(kv, TX_PARTS, (struct item_key){0}); kv_row_next(&walk, &item);) {
         struct tx_part part = part_in(item);

@@ -10,7 +10,7 @@
  *             u32 may follow the two: ms that it waits beyond TX_DEADLOCK_MS, because the nodes are far apart
  *   TX_TOLD   id, outsiders (u32 each): OK, when those have heard the outcome
  *   TX_CLOSE  no arguments: OK, when the group has no part in any transaction; it then takes none for a while
- *   TX_PARTS  (read) a bulk string: for each a struct tx_report and a key, as two arguments
+ *   TX_PARTS  (read) a bulk string: for each a struct tx_report and a key, as two arguments; see tx_report.c
  *
  *   parcel = for each key two arguments: u8 database and the key; i64 deadline and what DUMP gives, or nothing
  *   letter = id, u8 word */
