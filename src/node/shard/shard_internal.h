@@ -37,6 +37,7 @@ struct splitting {
     int64_t heir_since_ns;   /* when this node heard of it */
     int64_t quorum_since_ns; /* when it saw that a quorum of the twins is ready; 0: not yet */
     bool checkpoint_refused; /* one is to be made up for */
+    bool has_taken_back;     /* slots, in this start; a twin must not execute the splits that gave them away */
 
     /* The last command that this node has said for the group. */
     uint16_t said_op;
@@ -109,6 +110,10 @@ void twin_be_born_again(struct member *twin);
 bool twin_may_differ(const struct member *twin);
 /* The oldest heir that was born and whose slots the member's state still has, in a cluster of one. NULL: none. */
 const struct directory_group *lost_heir(const struct member *parent);
+/* In a cluster of one: where the directory has the shard's slots end, if its own end earlier. Otherwise 0. */
+uint32_t member_lacks_slots_to(const struct member *member);
+/* Does it lack them for another reason than a split that the directory has yet to hear the end of? */
+bool member_has_forgotten_heir(const struct member *member);
 
 /* split_turn.c */
 /* Notes the heir whose split is the next that the member has to make. */

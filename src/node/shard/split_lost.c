@@ -7,9 +7,13 @@
  *     founds a new instance on that state (succession/instance_alone.c), with the slots that it had at its birth.
  *   - The parent has the heir's slots again. It says NOW once more, for one lost heir after the other.
  *
- * A split whose heir was not yet born is cancelled. */
+ * A split whose heir was not yet born is cancelled.
+ *
+ * If the node has lost its directory too, `default` may have forgotten heirs that their parent remembers. They are
+ * given up (directory/node_groups.c), and the parent takes their slots back, without keys. It does so in its log. */
 #include "node/shard/shard_internal.h"
 #include "node/succession/succession.h"
+#include "service/directory/kv_groups.h"
 
 static bool is_before_split(const struct member *parent, const struct directory_group *heir)
 {
@@ -86,4 +90,28 @@ const struct directory_group *lost_heir(const struct member *parent)
 bool twin_may_differ(const struct member *twin)
 {
     return member_began_alone(twin) && (twin->node->options->accept_loss != 0 || splitting_of(twin)->began_after_loss);
+}
+
+/* ---- heirs that the directory has forgotten ---- */
+
+uint32_t member_lacks_slots_to(const struct member *member)
+{
+    if (!member->spec->is_shard || !member_began_alone(member) || !node_is_alone(member->node))
+        return 0;
+    const struct directory_group *listed = directory_find_number(&member->node->directory, member->spec->group);
+    return listed != NULL && splitting_of(member)->shard->end_slot < listed->shard.end_slot ? listed->shard.end_slot
+                                                                                            : 0;
+}
+
+bool member_has_forgotten_heir(const struct member *member)
+{
+    const struct node *node = member->node;
+    const struct member *first = node->members[0];
+    if (member_lacks_slots_to(member) == 0 || !member_is_only_copy(member) || member_learns(first) ||
+        !member_has_executed_all(first))
+        return false;
+    const struct directory *latest = kv_groups_directory(first->service, first->service_self);
+    const struct directory_group *reserved = directory_reserved_heir(&node->directory, member->spec->group);
+    return latest != NULL && latest->version == node->directory.version &&
+           (reserved == NULL || reserved->number != splitting_of(member)->shard->split.heir);
 }

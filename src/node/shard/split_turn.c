@@ -89,7 +89,7 @@ bool heir_has_committed(const struct member *parent)
     const struct kv_split *split = &splitting_of(parent)->shard->split;
     const struct directory_group *listed = directory_find_number(&parent->node->directory, split->heir);
     const struct member *heir = node_member_of(parent->node, split->heir);
-    return (listed != NULL && listed->shard.standing == SHARD_LISTED) ||
+    return (listed != NULL && listed->shard.standing == SHARD_LISTED) || member_has_forgotten_heir(parent) ||
            (heir != NULL && !member_is_twin(heir) &&
             (heir->state_index > split->index ||
              (member_is_only_copy(heir) && !member_learns(heir) && splitting_of(heir)->shard->born != split->index)));
@@ -149,6 +149,24 @@ static uint16_t op_for_lost_split(const struct member *parent, const struct dire
     return leads(parent) && has_counted(parent) && born != NULL && !member_learns(born) ? OP_SPLIT_NOW : 0;
 }
 
+/* An older split that is still reserved ends first, since the slots of that heir are not lost. The checkpoint is for
+ * later twins to begin from. */
+static uint16_t op_for_forgotten_heir(struct member *member, const struct directory_group *reserved)
+{
+    struct splitting *state = splitting_of(member);
+    if (reserved != NULL && split_is_settled(state->shard, reserved->number))
+        return OP_SPLIT_END;
+    if (state->shard->sheds)
+        return OP_SPLIT_SHED;
+    if (member->checkpoint_index < state->shard->split.index) {
+        if (member->checkpointing.writer == NULL && !member->saving.asked)
+            node_checkpoint_ask(member->node, member->spec->group);
+        return 0;
+    }
+    state->has_taken_back = true;
+    return OP_SPLIT_CANCEL;
+}
+
 /* `heir` is NULL if the directory here has none reserved. 0: nothing is due. */
 static uint16_t op_due(struct member *member, const struct directory_group *heir)
 {
@@ -157,6 +175,8 @@ static uint16_t op_due(struct member *member, const struct directory_group *heir
     uint16_t op = 0;
     if (split->phase == SPLIT_DIVIDED)
         return heir_has_committed(member) ? OP_SPLIT_CONFIRM : 0;
+    if (leads(member) && member_has_forgotten_heir(member))
+        return op_for_forgotten_heir(member, heir);
     if (heir != NULL && !split_is_settled(shard, heir->number))
         op = splitting_of(member)->heir_is_born ? op_for_lost_split(member, heir) : op_while_filling(member, heir);
     else if (heir != NULL && split->heir == heir->number && leads(member))
@@ -207,10 +227,18 @@ struct span split_named_starts(struct span bundle)
 
 static bool say(struct member *member, uint16_t op, const struct directory_group *heir)
 {
-    const struct kv_split *split = &splitting_of(member)->shard->split;
+    const struct kv_shard *shard = splitting_of(member)->shard;
+    const struct kv_split *split = &shard->split;
     uint32_t numbers[2] = {split->heir, split->phase == SPLIT_CONFIRMED};
     if (op == OP_SPLIT_NOW)
         return say_now(member, heir);
+    if (op == OP_SPLIT_CANCEL && member_has_forgotten_heir(member))
+        return split_say(member, op, (uint32_t[]){split->heir, shard->end_slot, member_lacks_slots_to(member)}, 3,
+                         NODE_COOKIE_OWN);
+    if (op == OP_SPLIT_END && heir->number != split->heir) {
+        numbers[0] = heir->number;
+        numbers[1] = !kv_shard_owns_slot(shard, heir->shard.first_slot);
+    }
     if (op == OP_SPLIT_END)
         return split_say(member->node->members[0], op, numbers, 2, NODE_COOKIE_OWN);
     if (op == OP_SPLIT_CONFIRM || op == OP_SPLIT_SHED)
@@ -237,7 +265,8 @@ bool member_splits(const struct member *member)
 {
     const struct splitting *state = splitting_of(member);
     return state->shard != NULL && !member_is_twin(member) &&
-           (state->heir != 0 || state->shard->sheds || state->shard->split.phase == SPLIT_DIVIDED);
+           (state->heir != 0 || state->shard->sheds || state->shard->split.phase == SPLIT_DIVIDED ||
+            member_lacks_slots_to(member) != 0);
 }
 
 void member_split_turn(struct member *member)

@@ -148,7 +148,8 @@ static uint64_t learn_stream(struct member *twin, struct member *parent, uint64_
     struct splitting *state = splitting_of(twin);
     const struct node *node = twin->node;
     uint64_t steps_before = member_steps(twin);
-    enum piece piece = catch_up(twin, parent, steps_before + LEARN_PIECE_STEPS);
+    bool skips_log = twin->state_index == 0 && splitting_of(parent)->has_taken_back;
+    enum piece piece = skips_log ? PIECE_GONE : catch_up(twin, parent, steps_before + LEARN_PIECE_STEPS);
     if (piece == PIECE_GONE) {
         copy_checkpoint(twin, parent);
         return 0;

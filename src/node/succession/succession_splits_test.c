@@ -333,6 +333,59 @@ static void shards_that_default_has_forgotten_are_given_up(void **state)
     count_in(SHARDS + 1, 2, 4);
 }
 
+static void restart_beside_damaged_files(void)
+{
+    machine_stop(bench_machine(bench, 1));
+    start(1, false);
+    pass(2000);
+}
+
+/* `default` is saved when it lists one shard, and perhaps has reserved the second. The first keeps all its splits. */
+static void forget_heirs(bool has_reserved)
+{
+    found_alone_with_keys();
+    split(DEFAULT, 0);
+    if (has_reserved) {
+        assert_true(node_shard_split(node_at(1), 1, 8192, ++cookie, why));
+        machine_settle(bench_machine(bench, 1));
+        assert_non_null(directory_reserved_heir(node_directory(node_at(1)), 1));
+        node_checkpoint_ask(node_at(1), DEFAULT);
+        pass(2000);
+    } else {
+        save_group(DEFAULT);
+        split(1, 8192);
+    }
+    split(1, 4096);
+    save_group(1);
+    save_group(2);
+    struct machine *machine = stopped_without("log");
+    start_with_word_of_loss(machine);
+    accept_loss_of_shards(machine);
+    uint32_t upper = node_directory(node_at(1))->count, next = node_directory(node_at(1))->next_number;
+    assert_int_equal(upper, 1 + has_reserved);
+    for (int64_t round = 1; round <= 2; round++) {
+        expect_slots_as_listed();
+        count_in(1, 1, round + 1);
+        count_in(1, 3, round);
+        count_in(upper, 2, round + has_reserved);
+        if (round == 1 && has_reserved) /* the next split is tried with a restart before it, and without */
+            restart_beside_damaged_files();
+    }
+    split(1, 5000); /* the key "c" is in slot 7365 */
+    count_in(next, 3, 3);
+    restart_beside_damaged_files();
+    expect_slots_as_listed();
+    count_in(next, 3, 4);
+}
+
+static void a_shard_takes_back_the_slots_of_forgotten_heirs(void **state)
+{
+    for (int has_reserved = 0; has_reserved <= 1; has_reserved++) {
+        forget_heirs(has_reserved);
+        tear_down(state);
+    }
+}
+
 /* ---- a twin that has no room until a group that has shrunk has written a checkpoint ---- */
 
 static int submit_no_checkpoint(struct disk *disk, const struct disk_request *request)
@@ -378,6 +431,7 @@ int main(void)
         cmocka_unit_test_teardown(a_dropped_group_is_not_missed, tear_down),
         cmocka_unit_test_teardown(an_earlier_loss_gives_up_no_group, tear_down),
         cmocka_unit_test_teardown(shards_that_default_has_forgotten_are_given_up, tear_down),
+        cmocka_unit_test(a_shard_takes_back_the_slots_of_forgotten_heirs),
         cmocka_unit_test_teardown(a_twin_asks_again_for_the_checkpoint_that_makes_room, tear_down),
     };
     int failed = 0;

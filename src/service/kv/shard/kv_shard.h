@@ -12,7 +12,8 @@
  *                  and then three numbers for each of some members, which only the node reads
  *   SPLIT_DIVIDE   is in no log. The node gives it at the end of a batch with a SPLIT_NOW; 0 as its argument gives up.
  *                  With heir, first slot and end slot instead, it makes a twin that heir, whatever state it has
- *   SPLIT_CANCEL   heir, first slot: that heir is never born, unless it has been
+ *   SPLIT_CANCEL   heir, first slot: that heir is never born, unless it has been. With an end slot too, the heir
+ *                  is lost: a shard that has dropped the keys of those slots owns the slots again
  *   SPLIT_CONFIRM  heir: it has committed an entry
  *   SPLIT_SHED     0: drops some of the keys of other slots
  *

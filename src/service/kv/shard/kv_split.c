@@ -59,13 +59,28 @@ void kv_split_ready(struct kv_call *call)
     kv_call_ok(call);
 }
 
+/* The heir and the first slot name the state that the node has seen, so a late command does nothing. */
+static void take_back(struct kv *kv, const struct split_command *command)
+{
+    struct kv_shard *shard = &kv->shard;
+    uint32_t heir = command->numbers[0], first_slot = command->numbers[1], end_slot = command->numbers[2];
+    if (heir != shard->split.heir || first_slot != shard->end_slot || first_slot == 0 || end_slot <= first_slot ||
+        end_slot > SLOT_COUNT || shard->sheds)
+        return;
+    shard->end_slot = end_slot;
+    kv_shard_tally_end(kv);
+    kv_shard_settle_splits(kv, heir);
+}
+
 void kv_split_cancel(struct kv_call *call)
 {
     struct split_command command;
     if (!read_command(call, HEAD_NUMBERS, &command))
         return;
-    struct kv_split *split = filling_split(call->kv, &command);
-    if (split != NULL) {
+    struct kv_split *split = NULL;
+    if (command.count > HEAD_NUMBERS) {
+        take_back(call->kv, &command);
+    } else if ((split = filling_split(call->kv, &command)) != NULL) {
         split->phase = SPLIT_CANCELLED;
         if (!call->kv->shard.sheds)
             kv_shard_tally_end(call->kv);
