@@ -5,8 +5,8 @@
  * once. If one fails in between, the client is told so, and repeats it. What must happen at one instant (a transaction)
  * is refused. So is SWAPDB beside a prefix group, since it cannot be repeated.
  *
- * With shards all of them may be in a MULTI, and a change of whole databases is always a transaction (tx/tx_stages.c).
- * For the rest see shards/all_shards.h. */
+ * With shards all of them may be in a MULTI, and a change of whole databases or of functions is always a transaction
+ * (tx/tx_stages.c). For the rest see shards/all_shards.h. */
 #include "base/hash.h"
 #include "base/number.h"
 #include "front/front_text.h"
@@ -124,7 +124,7 @@ static enum front_outcome answer(struct front_call *call, const struct buffer *v
     return FRONT_DONE;
 }
 
-static enum front_outcome ask_all(struct front_call *call, front_control *then)
+static void encode_for_groups(struct front_call *call)
 {
     struct buffer *command = &call->connection->errand->command;
     struct resp_command words = words_for_groups(call);
@@ -133,8 +133,12 @@ static enum front_outcome ask_all(struct front_call *call, front_control *then)
         (void)front_config_encode(call, command);
     else
         (void)front_encode(command, call->spec->op, front_flags(call->connection), &words, 1);
-    return call->spec->op == OP_FUNCTION_LOAD ? all_shards_load_library(call, then)
-                                              : all_shards_ask(call, call->spec->kind == COMMAND_READ, then);
+}
+
+static enum front_outcome ask_all(struct front_call *call, front_control *then)
+{
+    encode_for_groups(call);
+    return all_shards_ask(call, call->spec->kind == COMMAND_READ, then);
 }
 
 /* ---- changing ---- */
@@ -179,6 +183,19 @@ static bool misses_new_group(const struct front_call *call, uint32_t number, boo
     return misses && covers_prefix_groups(call);
 }
 
+static bool changes_atomically(const struct front_call *call)
+{
+    uint16_t op = call->spec->op;
+    bool of_functions = op == OP_FUNCTION_LOAD || op == OP_FUNCTION_RESTORE || op == OP_FUNCTION_DELETE ||
+                        op == OP_FUNCTION_FLUSH;
+    return (of_functions || tx_is_over_database(op)) && suits_transaction(call);
+}
+
+static enum front_outcome hand_in_change(struct front_call *call)
+{
+    return changes_atomically(call) ? tx_span_call(call) : ask_all(call, changed);
+}
+
 /* All were asked for the directory. `default` has it; of the others any answer shows that they work. */
 static enum front_outcome change(struct front_call *call)
 {
@@ -186,14 +203,15 @@ static enum front_outcome change(struct front_call *call)
     for (uint32_t i = 0; i < errand->count; i++)
         if (!errand->parts[i].reached)
             return front_refuse_with(call, buffer_span(&errand->parts[i].answer));
-    bool is_transaction = tx_is_over_database(call->spec->op) && suits_transaction(call);
+    bool is_transaction = changes_atomically(call);
     /* A transaction chooses its groups anew, from what the node has learnt meanwhile. */
     if (misses_new_group(call, is_transaction ? node_directory(call->front->node)->next_number : errand->next_group,
                          is_transaction || errand->sharded))
         return front_refuse(call, "TRYAGAIN a group has just been created; nothing was executed, send it again");
-    if (is_transaction)
-        return tx_span_call(call);
-    return ask_all(call, changed);
+    if (call->spec->op != OP_FUNCTION_LOAD)
+        return hand_in_change(call);
+    encode_for_groups(call);
+    return all_shards_try_library(call, hand_in_change);
 }
 
 /* ---- SCAN ----

@@ -234,7 +234,7 @@ static enum front_outcome default_has_tried(struct front_call *call)
         return front_refuse_with(call, buffer_span(&first->answer));
     for (uint32_t i = 0; i < errand->count; i++)
         errand->parts[i].settled = false;
-    return all_shards_ask(call, false, errand->afterwards);
+    return errand->afterwards(call);
 }
 
 /* False: memory is lacking, or the trial would be larger than a command may be. */
@@ -254,12 +254,12 @@ static bool wrap_trial(const struct front *front, struct span load, struct buffe
     return whole;
 }
 
-enum front_outcome all_shards_load_library(struct front_call *call, front_control *then)
+enum front_outcome all_shards_try_library(struct front_call *call, front_control *then)
 {
     struct errand *errand = call->connection->errand;
     if (!directory_is_sharded(node_directory(call->front->node)) || !errand->sharded || errand->command.size == 0 ||
         !wrap_trial(call->front, buffer_span(&errand->command), &errand->parts[0].command))
-        return all_shards_ask(call, false, then);
+        return then(call);
     for (uint32_t i = 1; i < errand->count; i++)
         errand->parts[i].settled = true;
     errand->afterwards = then;

@@ -25,9 +25,9 @@ static inline bool front_has_shards(const struct front *front)
 bool all_shards_begin(struct connection *connection, bool with_prefix_groups);
 /* Like errand_ask. When `then` is called, either a part has an error, or the parts cover each slot once. */
 enum front_outcome all_shards_ask(struct front_call *call, bool read, front_control *then);
-/* The same for FUNCTION LOAD. `default` first tries the library without storing it, so that one that runs out of its
- * budget does that once, and does not stall each node for as many budgets as it has shards. */
-enum front_outcome all_shards_load_library(struct front_call *call, front_control *then);
+/* Has `default` try the errand's FUNCTION LOAD without storing it. A library that runs out of its budget is refused
+ * then, and does not stall each node for as many budgets as it has shards. Otherwise `then` goes on. */
+enum front_outcome all_shards_try_library(struct front_call *call, front_control *then);
 /* Like errand_ask, for a read in an errand of one part. If that group has given slots to an heir, `then` is not called
  * until this node's directory lists the heir. */
 enum front_outcome one_shard_read(struct front_call *call, front_control *then);

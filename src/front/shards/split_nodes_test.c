@@ -206,58 +206,66 @@ static bool is_of_directory_at_third(struct bench *network, const struct header 
     return network->receiver == 3 && header->group == 0 && header->kind == HEADER_MESSAGE;
 }
 
-static void hop_until_handed_in(const struct connection *loads)
+#define SETTING "CONFIG SET maxmemory-policy allkeys-lfu"
+
+static void expect_setting_in_both(void)
 {
-    for (int hops = 0; loads->errand->read || loads->errand->parts[1].settled; hops++) {
+    ask(writer, "SET a 1;OBJECT FREQ a", "+OK :*");
+    ask(writer, "SET b 1;OBJECT FREQ b", "+OK :*");
+}
+
+static void hop_until_handed_in(const struct connection *sets)
+{
+    for (int hops = 0; sets->errand->read || sets->errand->parts[1].settled; hops++) {
         assert_true(hops < 100);
         hop();
         turn_at(3);
     }
 }
 
-/* Node 3 has chosen the groups before the split, and has just handed the library in to them. */
-static struct connection *load_behind_a_split(void)
+/* Node 3 has chosen the groups before the split, and has just handed the setting in to them. */
+static struct connection *set_behind_a_split(void)
 {
     split_first();
     pass(3000);
-    struct connection *loads = connect_to(3);
-    send_to(loads, LOAD);
+    struct connection *sets = connect_to(3);
+    send_to(sets, SETTING);
     split_parent();
     for (int waits = 0; !lists_heir(1); waits++) {
         assert_true(waits < 500);
         pass_without_third(10);
     }
-    hop_until_handed_in(loads);
-    return loads;
+    hop_until_handed_in(sets);
+    return sets;
 }
 
-static void a_library_reaches_an_heir_when_its_client_leaves(void **state)
+static void a_setting_reaches_an_heir_when_its_client_leaves(void **state)
 {
     (void)state;
-    struct connection *loads = load_behind_a_split();
-    uint32_t place = loads->place;
-    front_disconnected(fronts[3], loads);
+    struct connection *sets = set_behind_a_split();
+    uint32_t place = sets->place;
+    front_disconnected(fronts[3], sets);
     pass(1000);
-    ask(writer, "FCALL f 1 a;FCALL f 1 b", ":1 :1");
+    expect_setting_in_both();
     assert_null(fronts[3]->places[place].connection);
 }
 
 /* The client leaves between the last answer and the front's next turn. */
-static void a_library_reaches_an_heir_when_its_client_leaves_late(void **state)
+static void a_setting_reaches_an_heir_when_its_client_leaves_late(void **state)
 {
     (void)state;
-    struct connection *loads = load_behind_a_split();
+    struct connection *sets = set_behind_a_split();
     bench_settle(bench);
-    assert_true(loads->pending == 0 && loads->errand->count == 2);
-    front_disconnected(fronts[3], loads);
+    assert_true(sets->pending == 0 && sets->errand->count == 2);
+    front_disconnected(fronts[3], sets);
     pass(1000);
-    ask(writer, "FCALL f 1 a;FCALL f 1 b", ":1 :1");
+    expect_setting_in_both();
 }
 
-static void a_hand_over_waits_for_a_library_whose_client_has_left(void **state)
+static void a_hand_over_waits_for_a_setting_whose_client_has_left(void **state)
 {
     (void)state;
-    front_disconnected(fronts[3], load_behind_a_split());
+    front_disconnected(fronts[3], set_behind_a_split());
     handover_leave(fronts[3]);
     for (int hops = 0; !handover_rests(fronts[3]); hops++) {
         assert_true(hops < 1000);
@@ -267,7 +275,7 @@ static void a_hand_over_waits_for_a_library_whose_client_has_left(void **state)
     start(3, false);
     join_third();
     pass(3000);
-    ask(writer, "FCALL f 1 a;FCALL f 1 b", ":1 :1");
+    expect_setting_in_both();
 }
 
 static bool is_of_parent_from_third(struct bench *network, const struct header *header)
@@ -281,18 +289,18 @@ static bool keeps_split_from_third(struct bench *network, const struct header *h
     return is_of_parent_from_third(network, header) || is_of_directory_at_third(network, header);
 }
 
-/* The parent gets the library only after the split, and its answer names an heir that node 3 does not list yet. */
-static void a_library_awaits_the_directory_when_its_client_leaves(void **state)
+/* The parent gets the setting only after the split, and its answer names an heir that node 3 does not list yet. */
+static void a_setting_awaits_the_directory_when_its_client_leaves(void **state)
 {
     (void)state;
     split_first();
     pass(3000);
-    struct connection *loads = connect_to(3);
-    send_to(loads, LOAD);
-    hop_until_handed_in(loads);
+    struct connection *sets = connect_to(3);
+    send_to(sets, SETTING);
+    hop_until_handed_in(sets);
     bench->lose = is_of_parent_from_third;
     pass(20);
-    front_disconnected(fronts[3], loads);
+    front_disconnected(fronts[3], sets);
     bench->lose = keeps_split_from_third;
     split_parent();
     for (int waits = 0; !lists_heir(1); waits++) {
@@ -308,7 +316,53 @@ static void a_library_awaits_the_directory_when_its_client_leaves(void **state)
     bench->lose = NULL;
     pass(2000);
     assert_false(handover_has_partial_change(fronts[3]));
-    ask(writer, "FCALL f 1 a;FCALL f 1 b", ":1 :1");
+    expect_setting_in_both();
+}
+
+static bool is_of_heir_from_third(struct bench *network, const struct header *header)
+{
+    (void)network;
+    return header->group == HEIR && header->sender == 3;
+}
+
+/* The node gets past its first questions. Then nothing that it sends reaches one of the shards, and it crashes. */
+static void a_library_is_in_all_groups_or_none_when_its_node_crashes(void **state)
+{
+    (void)state;
+    make_two_shards();
+    struct connection *loads = connect_to(3);
+    send_to(loads, LOAD);
+    for (int hops = 0; loads->errand->read; hops++) {
+        assert_true(hops < 100);
+        hop();
+        turn_at(3);
+    }
+    bench->lose = is_of_heir_from_third;
+    pass(200);
+    stop(3);
+    bench->lose = NULL;
+    start(3, false);
+    join_third();
+    pass(3000);
+    ask(writer, "FCALL f 1 a;FCALL f 1 b", "-ERR Function not found -ERR Function not found");
+    ask(writer, LOAD ";FCALL f 1 a;FCALL f 1 b", "$1 l :1 :1");
+    ask(writer, "FUNCTION DELETE l;FCALL f 1 a;FCALL f 1 b", "+OK -ERR Function not found -ERR Function not found");
+}
+
+static void no_group_takes_a_library_that_one_refuses(void **state)
+{
+    (void)state;
+    struct buffer load = {.heap = heap};
+    struct span words[] = {span_string("load"),
+                           span_string("#!lua name=l\nredis.register_function('f', function() return 2 end)")};
+    make_two_shards();
+    assert_true(access_compose(&load, OP_FUNCTION_LOAD, words, 2));
+    assert_true(buffer_append(node_request_begin(node_at(1), HEIR, false), load.data, load.size));
+    node_request_commit(node_at(1), HEIR, false, UNHEARD);
+    buffer_free(&load);
+    pass(100);
+    ask(writer, LOAD, "-ERR Library 'l' already exists");
+    ask(writer, "FCALL f 1 a;FCALL f 1 b", ":2 -ERR Function not found");
 }
 
 /* Sends CLUSTERSCAN, and replaces the cursor. True: it has found the key "a". */
@@ -389,10 +443,12 @@ int main(void)
         TEST(a_script_is_found_in_another_shard_by_a_connection_with_weak_reads),
         TEST(a_change_for_all_does_not_skip_a_new_group),
         TEST(a_library_is_in_all_groups_or_none_when_its_client_leaves),
-        TEST(a_library_reaches_an_heir_when_its_client_leaves),
-        TEST(a_library_reaches_an_heir_when_its_client_leaves_late),
-        TEST(a_hand_over_waits_for_a_library_whose_client_has_left),
-        TEST(a_library_awaits_the_directory_when_its_client_leaves),
+        TEST(a_setting_reaches_an_heir_when_its_client_leaves),
+        TEST(a_setting_reaches_an_heir_when_its_client_leaves_late),
+        TEST(a_hand_over_waits_for_a_setting_whose_client_has_left),
+        TEST(a_setting_awaits_the_directory_when_its_client_leaves),
+        TEST(a_library_is_in_all_groups_or_none_when_its_node_crashes),
+        TEST(no_group_takes_a_library_that_one_refuses),
         TEST(a_scan_does_not_end_early_at_a_node_that_lacks_the_newest_shard),
         TEST(slot_stats_count_the_keys_of_every_shard),
         TEST(slot_stats_count_a_key_once_that_goes_to_an_heir),

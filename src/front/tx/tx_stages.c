@@ -223,13 +223,22 @@ static void advance(struct stages *stages)
     }
 }
 
-/* Checks, and the record of ONCE, need all answers before the commit. */
+/* Outside MULTI, libraries that one group refuses, for lack of memory say, are stored in none. */
+static bool adds_libraries(const struct coordinator *coordinator)
+{
+    struct command command;
+    return command_open(buffer_span(&coordinator->whole), &command) &&
+           (command.op == OP_FUNCTION_LOAD || command.op == OP_FUNCTION_RESTORE);
+}
+
+/* Checks, libraries and the record of ONCE need all answers before the commit. */
 static const char *plan_next_commands(struct coordinator *coordinator, struct span watched)
 {
     struct stages *stages = &coordinator->stages;
     struct buffer stripped = {.heap = coordinator->front->heap};
     advance(stages);
-    bool commits = stages->end == stages->commands.size && !stages->guarded && !coordinator_has_token(coordinator);
+    bool commits = stages->end == stages->commands.size && !stages->guarded && !coordinator_has_token(coordinator) &&
+                   !adds_libraries(coordinator);
     plan_clear(coordinator);
     bool whole = stages->kind == STAGE_ALL_GROUPS ? deal_to_all(coordinator, present_commands(stages))
                                                   : strip(coordinator, present_commands(stages), &stripped);
@@ -336,7 +345,8 @@ struct span stages_go_on(struct coordinator *coordinator)
     if (!take_stage(coordinator))
         return span_string(no_memory);
     struct span answers = buffer_span(&coordinator->stages.answers);
-    if (coordinator->once.of_script && once_reply_asks_again(answers))
+    if ((coordinator->once.of_script && once_reply_asks_again(answers)) ||
+        (adds_libraries(coordinator) && tx_text_begins(answers, "-")))
         return span_of(answers.data + 1, answers.size - strlen("-\r\n"));
     uint32_t held = coordinator->party_count;
     const char *error = coordinator->repeats ? NULL : plan_next(coordinator);
