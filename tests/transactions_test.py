@@ -209,7 +209,8 @@ def run(cluster):
             client.close()
         print("ok", check.__name__, flush=True)
     until("all is forgotten", lambda: all(cluster.ask(node, "TX.LIST") == [] for node in NODES))
-    assert cluster.ask(1, "GROUP.DROP", "b") == "OK"
+    refused(cluster.ask(1, "GROUP.DROP", "b"), "ONCE", "FORCE")
+    assert cluster.ask(1, "GROUP.DROP", "b", "FORCE") == "OK"
     cluster.stop()
 
 

@@ -59,10 +59,12 @@ enum front_outcome front_group_update(struct front_call *call, bool (*encode)(st
     return FRONT_DONE;
 }
 
-static bool encode_words(struct buffer *out, const void *context)
+static bool encode_drop(struct buffer *out, const void *context)
 {
     const struct front_call *call = context;
-    return front_encode(out, call->spec->op, 0, &call->words, 1);
+    struct resp_command words = call->words;
+    words.count = 2; /* FORCE is for the front */
+    return front_encode(out, call->spec->op, 0, &words, 1);
 }
 
 /* Without one a plan can neither end nor be given up. */
@@ -74,11 +76,13 @@ static bool has_live_member(const struct front_call *call, uint32_t group)
 
 static enum front_outcome drop(struct front_call *call)
 {
-    return front_group_update(call, encode_words, call);
+    return front_group_update(call, encode_drop, call);
 }
 
 enum front_outcome front_group_drop(struct front_call *call)
 {
+    if (call->words.count > 3 || (call->words.count == 3 && !front_same(call_argument(call, 2), "force")))
+        return front_group_error(call, "ERR syntax error; it is GROUP.DROP name [FORCE]");
     if (span_equal(call_argument(call, 1), span_string("default")))
         return front_group_error(call, "ERR the group default holds the directory of groups and cannot be dropped");
     const struct directory_group *group = directory_find(node_directory(call->front->node), call_argument(call, 1));

@@ -1,5 +1,6 @@
 /* Tokens of transactions over several groups, at three whole nodes with shards. */
 #include "front/groups_nodes_test.h"
+#include "service/kv/once/kv_once.h"
 
 #define ask_slowly(connection, commands, pattern)                                                                      \
     (send_to(connection, commands), pass(2000), hears(connection, pattern))
@@ -30,6 +31,38 @@ static void a_record_stays_if_the_group_of_the_key_took_no_part(void **state)
     ask_slowly(guest, "ONCE t INCR k;ONCE t INCR a:k;ONCE.ACK b:k t;ONCE t INCR k;ONCE t INCR a:k", ":1 :1 :0 :1 :1");
 }
 
+#define HAS_TOKENS "-ERR a retry under ONCE could execute again*"
+
+static void a_group_is_not_dropped_while_a_retry_needs_it(void **state)
+{
+    (void)state;
+    make_two_groups();
+    struct connection *guest = connect_to(3);
+    ask_slowly(guest, "ONCE t MSET b:k 1 a:k 1;SET b:k 2", "+OK +OK");
+    ask_slowly(guest, "GROUP.DROP a", HAS_TOKENS);
+    ask_slowly(guest, "ONCE t MSET b:k 1 a:k 1;GET b:k", "+OK $1 2");
+    ask_slowly(guest, "GROUP.DROP b", HAS_TOKENS);
+    ask_slowly(guest, "ONCE.ACK a:k t;ONCE alone INCR a:k;GROUP.DROP a", ":1 :2 +OK");
+}
+
+/* The search takes several steps, and only one token matters to it. */
+static void force_drops_a_group_whose_token_is_one_of_many(void **state)
+{
+    (void)state;
+    make_two_groups();
+    struct connection *client = connect_to(1);
+    for (int i = 0; i < 3 * ONCE_SEARCH_PIECE; i++) {
+        char line[64];
+        snprintf(line, sizeof line, "CLIENT REPLY SKIP;ONCE t%d DEL k", i);
+        send_to(client, line);
+        if (i % 64 == 0)
+            pass(0);
+    }
+    ask_slowly(client, "ONCE t MSET a:k 1 k 1", "+OK");
+    ask_slowly(client, "GROUP.DROP b;GROUP.DROP a", "+OK " HAS_TOKENS);
+    ask_slowly(client, "GROUP.DROP a NOW;GROUP.DROP a FORCE;GROUP.DROP a", "-ERR syntax* +OK -ERR there is no group*");
+}
+
 int main(void)
 {
 #define TEST(function) cmocka_unit_test_teardown(function, tear_down)
@@ -37,6 +70,8 @@ int main(void)
         TEST(a_key_with_a_prefix_acknowledges_the_record_in_a_newer_shard),
         TEST(a_guest_acknowledges_the_record_in_an_older_group),
         TEST(a_record_stays_if_the_group_of_the_key_took_no_part),
+        TEST(a_group_is_not_dropped_while_a_retry_needs_it),
+        TEST(force_drops_a_group_whose_token_is_one_of_many),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,6 +9,8 @@
 
 static const int64_t DROP_PATIENCE_NS = 1500 * NS_PER_MS; /* for those that end by themselves */
 
+static const char no_memory[] = "OOM no memory left to hold the request";
+
 static const char *const states[] = {"open", "voting", "in doubt", "committed", "aborted"};
 
 enum { LASTING_MS = 1000, LASTING_MAX = 16 };
@@ -251,7 +253,8 @@ static enum front_outcome drop_unasked(struct front_call *call, uint32_t group, 
     return FRONT_DONE;
 }
 
-static enum front_outcome drop_closed(struct front_call *call)
+/* `next` goes on if the group is closed; NULL: it is dropped then. */
+static enum front_outcome hear_of_closing(struct front_call *call, front_control *next)
 {
     const struct errand *errand = call->connection->errand;
     const struct errand_part *part = &errand->parts[0];
@@ -262,8 +265,84 @@ static enum front_outcome drop_closed(struct front_call *call)
         return front_group_error(call,
                                  "ERR the group has transactions that are open or in doubt; see TX.LIST, and drop "
                                  "it when they have ended");
+    if (closed && next != NULL)
+        return next(call);
     errand_free(call->connection);
     return closed ? drop(call) : drop_unasked(call, group, drop);
+}
+
+static enum front_outcome drop_closed(struct front_call *call)
+{
+    return hear_of_closing(call, NULL);
+}
+
+static enum front_outcome ask_to_close(struct front_call *call, front_control *then)
+{
+    struct errand *errand = call->connection->errand;
+    buffer_clear(&errand->command);
+    (void)access_compose(&errand->command, OP_TX_CLOSE, NULL, 0);
+    return errand_ask(call, false, then);
+}
+
+/* A retry under ONCE finds its record by the owners of its keys, and those change when a group goes. The transaction
+ * would then execute again in the groups that stay. So all groups are searched for such records, once the closed group
+ * can be in no new ones. A group that does not answer counts as having none, since it may be lost for good. */
+
+static bool encode_search(const struct errand *errand, struct span position, struct buffer *out)
+{
+    uint8_t group[4];
+    store_u32(group, errand->parts[0].group);
+    buffer_clear(out);
+    return access_compose(out, OP_ONCE_KNOWS, (struct span[]){span_of(group, sizeof group), position}, 2);
+}
+
+static enum front_outcome tokens_searched(struct front_call *call)
+{
+    struct errand *errand = call->connection->errand;
+    bool goes_on = false;
+    for (struct errand_part *part = errand->parts; part < errand->parts + errand->count; part++) {
+        struct span answer = buffer_span(&part->answer);
+        if (span_equal(answer, span_string(":1\r\n")))
+            return front_group_error(call, "ERR a retry under ONCE could execute again, because a transaction of this "
+                                           "group and others still has its token; wait for ONCE.ACK or for the token "
+                                           "to expire, or add FORCE");
+        part->settled = answer.data[0] != '$';
+        goes_on |= !part->settled;
+        if (!part->settled && !encode_search(errand, resp_content(answer), &part->command))
+            return front_group_error(call, no_memory);
+    }
+    if (goes_on)
+        return errand_ask(call, true, tokens_searched);
+    while (errand->count > 1)
+        errand_remove_part(errand, errand->count - 1);
+    errand->parts[0].settled = false;
+    buffer_clear(&errand->parts[0].command);
+    return ask_to_close(call, drop_closed); /* the search may have outlasted the closing */
+}
+
+static enum front_outcome search_tokens(struct front_call *call)
+{
+    static const uint8_t beginning[8];
+    struct connection *connection = call->connection;
+    struct node *node = call->front->node;
+    const struct directory *directory = node_directory(node);
+    uint32_t group = connection->errand->parts[0].group;
+    bool whole = errand_add_part(connection, 0) != NULL;
+    for (uint32_t i = 0; whole && i < directory->count; i++) {
+        const struct directory_group *other = &directory->groups[i];
+        if (other->number != group && (other->shard.standing == SHARD_LISTED || front_group_has_keys(other)) &&
+            node_reach_group(node, other->number) && node_calls_hindered(node, group, other->number) == NULL)
+            whole = errand_add_part(connection, other->number) != NULL;
+    }
+    struct errand *errand = connection->errand;
+    if (!whole || !encode_search(errand, span_of(beginning, sizeof beginning), &errand->command))
+        return front_group_error(call, no_memory);
+    return errand_ask(call, true, tokens_searched);
+}
+
+static enum front_outcome closed_for_search(struct front_call *call)
+{
+    return hear_of_closing(call, search_tokens);
 }
 
 static bool may_be_asked(const struct front *front, uint32_t group)
@@ -286,6 +365,7 @@ enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front
     errand->afterwards = drop;
     errand->patience_ns = DROP_PATIENCE_NS;
     errand->gives_up = true; /* a group that is lost for good must be able to go */
-    (void)access_compose(&errand->command, OP_TX_CLOSE, NULL, 0);
-    return errand_ask(call, false, drop_closed);
+    bool is_forced = call->words.count > 2;
+    bool has_keys = front_group_has_keys(directory_find_number(node_directory(call->front->node), group));
+    return ask_to_close(call, has_keys && !is_forced ? closed_for_search : drop_closed);
 }

@@ -14,6 +14,7 @@
  * from another process; so a token is any text, and each record has a lifetime of its own. */
 #include "service/kv/once/kv_once.h"
 
+#include "contract/level.h"
 #include "service/directory/directory_borders.h"
 #include "service/directory/directory_keys.h"
 #include "service/kv/kv_answer.h"
@@ -327,11 +328,16 @@ void kv_tx_once(struct kv_call *call)
 
 /* ---- acknowledging ---- */
 
-static bool record_lists_group(struct kv *kv, const struct record *record, struct span group)
+static struct span record_other_groups(struct kv *kv, const struct record *record)
 {
     struct items row = entry_items(kv, record->spot.entry);
     uint64_t last = items_count(&row) - 1;
-    struct span groups = last > 0 ? items_at(&row, last).key : (struct span){0};
+    return last > 0 ? items_at(&row, last).key : (struct span){0};
+}
+
+static bool record_lists_group(struct kv *kv, const struct record *record, struct span group)
+{
+    struct span groups = record_other_groups(kv, record);
     for (const uint8_t *listed; (listed = span_take(&groups, 4)) != NULL;)
         if (span_equal(span_of(listed, 4), group))
             return true;
@@ -368,8 +374,47 @@ void kv_once_ack_for(struct kv_call *call)
     acknowledge(call, group.size == 0 && call->kv->shard.has_range ? NULL : &group);
 }
 
+static bool is_live_record(const struct kv_call *call, const struct entry *entry)
+{
+    struct span key = entry_key(entry);
+    return key.size > PREFIX_SIZE && memcmp(key.data, ONCE_RECORD_PREFIX, PREFIX_SIZE) == 0 &&
+           entry_deadline_ms(entry) > call->time_ms;
+}
+
+/* Positions are hashes, whose order is the same at all members. */
+static void search_for_group(struct kv_call *call)
+{
+    struct kv *kv = call->kv;
+    struct span group = kv_call_next(call), position = kv_call_next(call);
+    const struct table *table = kv->databases[KV_OWN]->table;
+    struct table_cursor cursor;
+    struct record record = {0};
+    if (kv_call_failed(call, group.size == 4 && position.size == 8 ? NULL : "ERR malformed ONCE"))
+        return;
+    bool is_own = load_u32(group.data) == kv->shard.group, found = false;
+    kv_table_seek(table, load_u64(position.data), &cursor);
+    for (uint32_t seen = 0; !found && (record.spot.entry = kv_table_next(table, &cursor)) != NULL; seen++) {
+        if (seen == ONCE_SEARCH_PIECE) {
+            uint8_t next[8];
+            store_u64(next, kv_table_hash(table, entry_key(record.spot.entry)));
+            kv_call_bulk(call, span_of(next, sizeof next));
+            return;
+        }
+        found = is_live_record(call, record.spot.entry) &&
+                (is_own ? record_other_groups(kv, &record).size > 0 : record_lists_group(kv, &record, group));
+    }
+    kv_call_count(call, found);
+}
+
 void kv_once_knows(struct kv_call *call)
 {
+    if (call->argc > 1) {
+        if (call->argc == 2 && (call->kv->level == 0 || call->kv->level >= LEVEL_SHARDS))
+            search_for_group(call);
+        else
+            kv_call_error_arity(call);
+        return;
+    }
     struct span token = kv_call_next(call);
     struct record record = {0};
     if (once_token_suits(token))

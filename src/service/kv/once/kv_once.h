@@ -15,7 +15,10 @@
  *                   answers are empty, they were too large to send, and the record says so.
  *     ONCE_ACK_FOR  u32 group, user, tokens. Like ONCE.ACK, for transactions in which that other group took part.
  *                   Once there are shards, an empty group means all records, which is how `default` is asked
- *     ONCE_KNOWS    (read) token. Answers 1 if it has a record, else 0 */
+ *     ONCE_KNOWS    (read) token. Answers 1 if it has a record, else 0.
+ *                   From LEVEL_SHARDS on, a u32 group and a u64 position may stand for the token. It then looks for
+ *                   any record of a transaction between that group and others. It begins at position 0, and after a
+ *                   piece without such a record it answers with the next position, as a bulk string */
 #ifndef LOCKSTEP_SERVICE_KV_ONCE_H
 #define LOCKSTEP_SERVICE_KV_ONCE_H
 
@@ -25,6 +28,7 @@
 
 enum {
     ONCE_TOKEN_SIZE_MAX = 256,
+    ONCE_SEARCH_PIECE = 1024,           /* records */
     ONCE_KEPT_MS = 24 * 60 * 60 * 1000, /* logs are executed again with it, so it changes only with a level */
 };
 
