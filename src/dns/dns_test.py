@@ -402,6 +402,20 @@ class Records(Served):
         until("it is gone again", lambda: self.dig("job.service").status == "NXDOMAIN")
         self.assertIn("cannot run", self.name("register", "job", "--port", "81", "--", f"{self.root}/none", status=127))
 
+    def registered(self, *words, under=()):
+        command = [*under, PROGRAM, "name", "-p", str(self.port), "register", *words]
+        process = self.enterContext(subprocess.Popen(command, stderr=subprocess.PIPE, text=True))
+        self.addCleanup(end, process)
+        self.assertTrue(any("is registered" in line for line in process.stderr))
+        return process
+
+    def test_a_registration_is_removed_although_its_connection_was_closed(self):
+        process = self.registered("cut", "--port", "84", "--lease", "1h")
+        self.assertGreater(ask(self.port, "CLIENT", "KILL", "TYPE", "normal"), 0)
+        process.terminate()
+        self.assertEqual(process.wait(30), 0)
+        self.assertEqual(ask(self.port, "NAME.LIST", "/skydns/org/example/service/cut"), [])
+
     def test_a_registration_follows_its_check(self):
         class Health(http.server.BaseHTTPRequestHandler):
             status = 200

@@ -140,10 +140,12 @@ static int64_t keep(struct registration *self)
     return left_ns > AGAIN_MS * NS_PER_MS ? left_ns : AGAIN_MS * NS_PER_MS;
 }
 
-/* Asks each node once. If none answers, the lease ends it. */
+/* Asks each node once. The connection that is open does not count, since its node may have closed it long ago. If none
+ * answers, the lease ends it. */
 static void withdraw(struct registration *self)
 {
-    for (uint32_t i = 0; i < self->client->count && !leave(self); i++)
+    uint32_t tries = self->client->count + (self->client->link.client != NULL);
+    for (uint32_t i = 0; i < tries && !leave(self); i++)
         continue;
 }
 
