@@ -416,6 +416,13 @@ class Records(Served):
         self.assertEqual(process.wait(30), 0)
         self.assertEqual(ask(self.port, "NAME.LIST", "/skydns/org/example/service/cut"), [])
 
+    def test_a_registration_under_nohup_outlasts_a_hangup(self):
+        process = self.registered("kept", "--port", "85", "--id", "a", "--lease", "2",
+                                  under=["sh", "-c", 'trap "" HUP; exec "$@"', "-"])
+        process.send_signal(signal.SIGHUP)
+        ask(self.port, "NAME.DEL", "/skydns/org/example/service/kept/a")
+        self.assertTrue(any("is registered" in line for line in process.stderr), "it goes on, and registers again")
+
     def test_a_registration_follows_its_check(self):
         class Health(http.server.BaseHTTPRequestHandler):
             status = 200

@@ -206,6 +206,19 @@ static int run(struct registration *self, const sigset_t *signals)
     }
 }
 
+/* A signal that is blocked arrives even if it is ignored, as SIGHUP is under nohup. A command decides for itself. */
+static sigset_t awaited_signals(bool has_command)
+{
+    sigset_t signals;
+    struct sigaction hangup;
+    sigemptyset(&signals);
+    for (const int *number = (const int[]){SIGCHLD, SIGTERM, SIGINT, 0}; *number != 0; number++)
+        sigaddset(&signals, *number);
+    if (has_command || sigaction(SIGHUP, NULL, &hangup) != 0 || hangup.sa_handler != SIG_IGN)
+        sigaddset(&signals, SIGHUP);
+    return signals;
+}
+
 static void check_wish(const struct name_wish *wish, struct name_check *check)
 {
     uint8_t bytes[16];
@@ -235,10 +248,7 @@ int name_register(struct name_client *client, const struct name_wish *wish, char
         cluster_close(&client->link);
         client->link.login.timeout_ms = self.period_ns < WAIT_MS_MAX * NS_PER_MS ? (int)(self.period_ns / NS_PER_MS)
                                                                                  : WAIT_MS_MAX;
-        sigset_t signals, before;
-        sigemptyset(&signals);
-        for (const int *number = (const int[]){SIGCHLD, SIGTERM, SIGINT, SIGHUP, 0}; *number != 0; number++)
-            sigaddset(&signals, *number);
+        sigset_t signals = awaited_signals(count > 1), before;
         sigprocmask(SIG_BLOCK, &signals, &before);
         status = count == 1 || start(&self, words + 1, &before) ? run(&self, &signals) : NOT_STARTED;
     }
