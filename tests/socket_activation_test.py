@@ -110,9 +110,9 @@ class Activated(Case):
 class Held(Case):
     """systemd-socket-activate becomes the node, so it starts only one. Here the sockets outlive the processes."""
 
-    def hold(self, port, kind=socket.SOCK_STREAM):
+    def hold(self, port, kind=socket.SOCK_STREAM, host=HOST):
         held = self.enterContext(socket.socket(socket.AF_INET, kind))
-        held.bind((HOST, port))
+        held.bind((host, port))
         if kind == socket.SOCK_STREAM:
             held.listen(512)
         return held.fileno()
@@ -139,6 +139,16 @@ class Held(Case):
                 self.assertEqual(dig(dns, transport, "example.org").status, "REFUSED")
             end(process)
             process.wait(60)
+
+    def test_a_query_that_came_before_the_node_is_answered_from_the_address_that_was_asked(self):
+        dns = ("127.0.0.2", self.port + 1)  # the route to the client would choose 127.0.0.1
+        descriptor = self.hold(dns[1], socket.SOCK_DGRAM, dns[0])
+        client = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
+        client.settimeout(60)
+        client.bind((HOST, 0))
+        client.sendto(bytes(12), dns)
+        self.start([descriptor], "--listen", f"{dns[0]}:{self.port}", "--dns-port", str(dns[1]))
+        self.assertEqual(client.recvfrom(512)[1], dns)
 
     def test_ports_of_tls_etcd_and_mqtt_serve_those_who_came_before_the_node(self):
         subprocess.run([PROGRAM, "certificates", "--hosts", HOST], cwd=self.folder, check=True, capture_output=True)

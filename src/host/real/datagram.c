@@ -98,6 +98,9 @@ static bool receive_one(struct datagram_port *port)
     const struct cmsghdr *info = CMSG_FIRSTHDR(&message); /* the only kind that the socket was asked for */
     if (info != NULL && info->cmsg_len <= CMSG_LEN(sizeof ends.local))
         memcpy(&ends.local, CMSG_DATA(info), info->cmsg_len - CMSG_LEN(0));
+    /* An activated socket may hold datagrams from before datagram_bind. Of those only the header's address is known. */
+    if (ends.peer.any.sa_family == AF_INET && ends.local.v4.ipi_spec_dst.s_addr == INADDR_ANY)
+        ends.local.v4.ipi_spec_dst = ends.local.v4.ipi_addr;
     struct datagram datagram = {.bytes = span_of(port->buffer, (size_t)size), .machine = machine_of(&ends)};
     memcpy(datagram.address.bytes, &ends, sizeof ends);
     if (!is_stranger(port, &ends))
