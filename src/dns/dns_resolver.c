@@ -233,11 +233,22 @@ static void take_targets(struct harvest *harvest, const ldns_pkt *reply)
     }
 }
 
+/* NXDOMAIN may name the zone's servers in place of its SOA (RFC 2308, 2.1). With NOERROR that would be a referral. */
+static bool is_bare_denial(const ldns_pkt *reply)
+{
+    const ldns_rr_list *authority = ldns_pkt_authority(reply);
+    for (size_t i = 0; i < ldns_rr_list_rr_count(authority); i++)
+        if (ldns_pkt_get_rcode(reply) != LDNS_RCODE_NXDOMAIN ||
+            ldns_rr_get_type(ldns_rr_list_rr(authority, i)) != LDNS_RR_TYPE_NS)
+            return false;
+    return ldns_pkt_ancount(reply) == 0;
+}
+
 /* The SOA says for how long a denial holds, and one without it is not cached (RFC 2308, 5). False: it is no denial of
  * that name. */
 static bool take_denial(struct harvest *harvest, const ldns_pkt *reply, const struct dns_name *name)
 {
-    if (ldns_pkt_ancount(reply) == 0 && ldns_pkt_nscount(reply) == 0) {
+    if (is_bare_denial(reply)) {
         harvest->ttl = 0;
         ldns_pkt_set_rcode(harvest->draft.packet, (uint8_t)ldns_pkt_get_rcode(reply));
         return true;

@@ -20,20 +20,24 @@ static void resolved(struct dns_waiter *waiter, struct dns_response *response, u
     code = response != NULL ? LDNS_RCODE_WIRE(response->bytes) : LDNS_RCODE_SERVFAIL;
 }
 
-/* The server gives each try a reply without records. Returns how many tries there were. */
-static unsigned resolve(struct dns_resolver *resolver, unsigned flags)
+/* The server gives each try a reply without records, or with only the zone's NS. Returns how many tries there were. */
+static unsigned resolve(struct dns_resolver *resolver, unsigned flags, bool with_ns)
 {
+    enum { BARE_SIZE = LDNS_HEADER_SIZE + 5 + 4 };
+    static const uint8_t ns[] = {1, 'z', 0, 0, LDNS_RR_TYPE_NS, 0, LDNS_RR_CLASS_IN, 0, 0, 0, 9, 0, 3, 1, 'z', 0};
     struct dns_waiter waiter;
     unsigned tries = 0;
     code = -1;
     dns_resolve(resolver, &(struct dns_question){name, LDNS_RR_TYPE_AAAA},
                 &(struct dns_delegation){zone, {{.size = 4}}, 1}, &waiter, 1);
     for (struct inquiry inquiry; dns_resolver_next_inquiry(resolver, &inquiry) && inquiry.bytes.size > 0; tries++) {
-        uint8_t reply[LDNS_HEADER_SIZE + 5 + 4];
-        memcpy(reply, inquiry.bytes.data, sizeof reply);
+        uint8_t reply[BARE_SIZE + sizeof ns];
+        memcpy(reply, inquiry.bytes.data, BARE_SIZE);
+        memcpy(reply + BARE_SIZE, ns, sizeof ns);
+        ldns_write_uint16(reply + LDNS_NSCOUNT_OFF, with_ns);
         ldns_write_uint16(reply + 2, (uint16_t)flags);
         ldns_write_uint16(reply + LDNS_ARCOUNT_OFF, 0);
-        dns_resolver_reply(resolver, inquiry.place, span_of(reply, sizeof reply), 1);
+        dns_resolver_reply(resolver, inquiry.place, span_of(reply, with_ns ? sizeof reply : BARE_SIZE), 1);
     }
     return tries;
 }
@@ -47,10 +51,14 @@ static void a_denial_without_an_soa_is_passed_on_and_not_cached(void **state)
     struct dns_resolver resolver;
     dns_resolver_init(&resolver, heap, (const uint64_t[]){1, 2}, resolved);
     for (size_t i = 0; i < sizeof denials / sizeof denials[0]; i++) {
-        assert_int_equal(resolve(&resolver, denials[i]), 1);
+        assert_int_equal(resolve(&resolver, denials[i], false), 1);
         assert_int_equal(code, denials[i] & LDNS_RCODE_MASK);
     }
-    assert_int_equal(resolve(&resolver, NEITHER), DNS_TRIES_MAX);
+    for (int i = 0; i < 2; i++) { /* RFC 2308, 2.1, type 4 */
+        assert_int_equal(resolve(&resolver, AUTHORITATIVE | LDNS_RCODE_NXDOMAIN, true), 1);
+        assert_int_equal(code, LDNS_RCODE_NXDOMAIN);
+    }
+    assert_int_equal(resolve(&resolver, NEITHER, false), DNS_TRIES_MAX);
     assert_int_equal(code, LDNS_RCODE_SERVFAIL);
     heap_destroy_system(heap);
 }
