@@ -506,6 +506,9 @@ def a_disk_stalls(site):
     three.suffer(write_ms=10**6)
     one.insist("SET", "more", "1")
     site.await_must_stay(1, "node 3 has a stalled disk")
+    (three.folder / "second").rename(three.folder / "second.unmounted")
+    until("the mirror is away", lambda: "mirror_status:away" in str(ask(three.port, "INFO")), PATIENCE_S)
+    assert three.status()["disk"]["waiting_us"] > 0, "the write still waits for it"
     site.follow("stalled-disk", "does not recover", "for a write to second")
     assert "mirror" not in until("node 3 answers", three.status, PATIENCE_S)
 

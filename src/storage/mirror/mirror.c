@@ -100,6 +100,14 @@ bool mirror_is_rid_of(const struct mirror *mirror, unsigned side)
     return true;
 }
 
+bool mirror_awaits(const struct mirror *mirror, unsigned side)
+{
+    for (uint32_t i = 0; i < mirror->operation_count; i++)
+        if (mirror->operations[i].used && mirror->operations[i].awaited[side])
+            return true;
+    return false;
+}
+
 /* ---- what comes of two results ---- */
 
 /* A lack of room or of descriptors passes, and the caller knows what to do about it. */

@@ -103,7 +103,9 @@ void mirror_tick(struct mirror *mirror, int64_t now_ns);
 bool mirror_lose(struct mirror *mirror, unsigned side, const char *reason);
 /* True if the side is away and none of its operations is under way: the mirror has let go of its door. */
 bool mirror_is_rid_of(const struct mirror *mirror, unsigned side);
-/* Offers a disk for such a side, after mirror_begin. False: it is not taken, and the side's status says why. */
+/* True if an operation of the mirror's door waits for that side. One that was begun does so even if it is away. */
+bool mirror_awaits(const struct mirror *mirror, unsigned side);
+/* Offers a disk for a side that it is rid of, after mirror_begin. False: not taken, and its status says why. */
 bool mirror_attach(struct mirror *mirror, unsigned side, struct disk *disk);
 
 /* What a directory says of itself; UNTOLD if it never had a mirror, or cannot be read. */

@@ -538,7 +538,8 @@ int64_t host_disks_awaited_ns(const struct real_host *host, const char **directo
     *directory = host->home;
     for (unsigned place = 0; host->mirror != NULL && place < MIRROR_SIDES; place++) {
         const struct side *side = &host->mirror->sides[place];
-        int64_t since_ns = status_of(side)->state != MIRROR_AWAY ? real_disk_counters(side->disk)->awaited_ns : 0;
+        bool counts = status_of(side)->state != MIRROR_AWAY || mirror_awaits(host->mirror->mirror, place);
+        int64_t since_ns = counts ? real_disk_counters(side->disk)->awaited_ns : 0;
         if (since_ns != 0 && (oldest_ns == 0 || since_ns < oldest_ns)) {
             oldest_ns = since_ns;
             *directory = side->path;
