@@ -171,15 +171,19 @@ static uint64_t leaves_named(const struct kv_call *call)
 {
     switch (call->spec->op) {
         // clang-format off
-    case OP_HSETNX: case OP_HINCRBY: case OP_HINCRBYFLOAT: case OP_LSET:
+    case OP_HSETNX: case OP_HINCRBY: case OP_HINCRBYFLOAT: case OP_LSET: case OP_LINSERT: case OP_SMOVE:
         return 1;
     case OP_HSET: case OP_HMSET: case OP_HSETEX:
         return call->argc / 2;
     case OP_ZADD: case OP_ZINCRBY: case OP_GEOADD: /* a member is in two leaves */
-    case OP_SADD:
+    case OP_SADD: case OP_SREM: case OP_HDEL: case OP_XDEL:
         return call->argc - 1;
+    case OP_ZREM:
+        return 2 * beyond(call->argc, 1);
+    case OP_XACK:
+        return beyond(call->argc, 2);
     case OP_HEXPIRE: case OP_HPEXPIRE: case OP_HEXPIREAT: case OP_HPEXPIREAT: case OP_HPERSIST: case OP_HGETEX:
-    case OP_XCLAIM: case OP_XNACK:
+    case OP_HGETDEL: case OP_XCLAIM: case OP_XNACK: case OP_XDELEX: case OP_XACKDEL:
         return beyond(call->argc, 3);
         // clang-format on
     default:

@@ -119,6 +119,12 @@ static void copies_of_what_is_overwritten_in_place_are_counted(void **state)
         {"r('hset','h',i,1e13)", "HINCRBY h 1 1", {SCATTERED("'hset','h',i,2e13"), SCATTERED("'hincrby','h',i,1")}},
         {"r('rpush','l',1e13..1e13)", "LSET l 0 x", {SCATTERED("'lset','l',i,2e13..2e13")}},
         {"r('zadd','z',i,i)", "ZINCRBY z 1 1", {SCATTERED("'zincrby','z',0.5,i")}},
+        {"r('hset','h',i,1e13)", "HDEL h 1", {SCATTERED("'hdel','h',i"), SCATTERED("'hgetdel','h','fields',1,i")}},
+        {"r('zadd','z',i,i)", "ZREM z 1", {SCATTERED("'zrem','z',i")}},
+        {"r('sadd','m',i..1e13)", "SREM m 1", {SCATTERED("'srem','m',i..1e13")}},
+        {"r('xadd','s',i,'f','v')if\ti==20000\tthen\tr('xreadgroup','group','g','a','streams','s','>')end",
+         "XACK s g 1 2 3 4 5",
+         {SCATTERED("'xack','s','g',i"), SCATTERED("'xdel','s',i")}},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -142,6 +148,18 @@ static void copies_of_what_is_overwritten_in_place_are_counted(void **state)
         kv_test_free(t);
         kv_test_free(loaded);
     }
+}
+
+/* It is never undone, so it copies nothing. */
+static void a_multi_that_only_removes_members_is_not_refused(void **state)
+{
+    (void)state;
+    static char line[16384] = "ZREM z";
+    for (int i = 1; i < 20000; i += 20)
+        (void)snprintf(line + strlen(line), sizeof line - strlen(line), " %d", i);
+    struct kv_test *t = start_full("r('zadd','z',i,i)");
+    assert_string_equal(exec(t, "DEL other", line, 1), "*2|:0|:1000|");
+    kv_test_free(t);
 }
 
 static void a_value_is_charged_for_one_copy_at_most(void **state)
@@ -430,6 +448,7 @@ int main(void)
         cmocka_unit_test(what_would_pass_the_bound_fails_whole),
         cmocka_unit_test(mset_does_not_stop_at_a_large_list_that_it_replaces),
         cmocka_unit_test(copies_of_what_is_overwritten_in_place_are_counted),
+        cmocka_unit_test(a_multi_that_only_removes_members_is_not_refused),
         cmocka_unit_test(a_value_is_charged_for_one_copy_at_most),
         cmocka_unit_test(a_member_that_restarts_with_a_lower_limit_replays_by_the_one_in_the_log),
         cmocka_unit_test(a_command_waits_while_a_quorum_can_grant_more),
