@@ -245,6 +245,8 @@ static bool admits_memory(struct kv_call *call)
         count_rewritten(kv, rewritten);
     } else if (growth > 0 && !kv_meter_allows(kv, kv->bytes, growth, 0)) {
         return false;
+    } else if (kv->tx.workspace != NULL) { /* the step's drafts are charged for them */
+        count_rewritten(kv, leaves_rewritten(call, false));
     }
     if (!call->read && (kv->checkpoint.running || kv->garbage != NULL || kv->pool.garbage != NULL))
         kv_make_room(kv, growth + copies);

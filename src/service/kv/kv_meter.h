@@ -74,10 +74,10 @@ bool kv_meter_allows_items(struct kv_call *call, uint64_t bytes);
 /* Counts work before it is done, in a command that has changed nothing yet. False after an answered error. */
 bool kv_meter_allows_work(struct kv_call *call, uint64_t steps);
 
-/* Do the copies count that undoing keeps of items which are overwritten in place? */
+/* Do the copies count that undoing, or a step of a transaction, makes of the leaves that a command writes to? */
 static inline bool kv_meter_counts_rewrites(const struct kv *kv)
 {
-    return kv->undo.running && (kv->level == 0 || kv->level >= LEVEL_SHARDS);
+    return (kv->undo.running || kv->tx.workspace != NULL) && (kv->level == 0 || kv->level >= LEVEL_SHARDS);
 }
 /* If so, for a command that overwrites items which it does not name, before it does. False after an answered error. */
 bool kv_meter_allows_rewrite(struct kv_call *call, uint64_t bytes);

@@ -115,18 +115,26 @@ static int64_t first_deadline_ms(struct kv *kv, const struct entry *entry)
 }
 
 void draft_store(struct kv *kv, struct tx_part *part, uint32_t epoch, const struct spot *spot,
-                 const struct entry *committed)
+                 const struct entry *committed, uint64_t *copied)
 {
     const struct place place = {part->id, spot->db, spot->key};
     struct draft old = {.outdated_ms = first_deadline_ms(kv, committed)};
     bool known = draft_find(kv, part->id, spot->db, spot->key, &old);
+    uint64_t shared = shared_bytes(kv, spot->entry, committed);
     if (known && old.epoch >= epoch) {
         epoch = old.epoch;
+        if (copied != NULL && shared > old.shared_bytes)
+            shared = old.shared_bytes;
         part->shared_bytes -= old.shared_bytes;
     } else if (epoch > 0) {
         draft_put(kv, SAVED, key_in(key_of_epoch(part->id, ~epoch), place), known ? &old : NULL);
     }
-    const struct draft draft = {epoch, old.outdated_ms, shared_bytes(kv, spot->entry, committed)};
+    if (copied != NULL) {
+        uint64_t taken = *copied < shared ? *copied : shared;
+        *copied -= taken;
+        shared -= taken;
+    }
+    const struct draft draft = {epoch, old.outdated_ms, shared};
     part->shared_bytes += draft.shared_bytes;
     draft_put(kv, DRAFTS, key_in(tx_key(part->id), place), &draft);
     set_value(kv, place, epoch, spot->entry);

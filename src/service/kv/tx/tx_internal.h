@@ -113,9 +113,10 @@ struct draft {
 bool draft_find(const struct kv *kv, struct tx_id id, uint32_t db, struct span key, struct draft *out);
 /* NULL: the key is deleted. */
 const struct entry *draft_value(struct kv *kv, struct tx_id id, uint32_t db, struct span key, uint32_t epoch);
-/* `committed` is what the database holds. */
+/* `committed` is what the database holds. `copied` estimates what the step has copied of shared rows; the draft takes
+ * as much of that as it would else share. It is NULL below LEVEL_SHARDS. */
 void draft_store(struct kv *kv, struct tx_part *part, uint32_t epoch, const struct spot *spot,
-                 const struct entry *committed);
+                 const struct entry *committed, uint64_t *copied);
 /* Makes it what the database holds. NULL: the key is deleted. */
 void draft_install(struct kv *kv, uint32_t db, struct span key, const struct entry *value);
 void drafts_add_messages(struct kv *kv, struct tx_id id, uint32_t epoch, struct span notices);

@@ -533,6 +533,37 @@ static void test_locks_do_not_fill_the_heap(void **state)
     assert_int_equal(home.test->kv->bytes, before);
 }
 
+enum { BOUND = 2 << 20 };
+
+static void bound_memory(void)
+{
+    struct service_memory *memory = &home.test->kv->memory;
+    memory->bound = memory->share = BOUND;
+    memory->scratch = BOUND / 4;
+}
+
+/* Each child writes to every leaf, and so keeps a copy of the whole value. */
+static void test_what_a_draft_no_longer_shares_is_counted(void **state)
+{
+    (void)state;
+    static char line[8192] = "HSET h";
+    for (int i = 1; i < 10000; i += 20)
+        snprintf(line + strlen(line), sizeof line - strlen(line), " %d x", i);
+    expect(home.test, "EVAL for\ti=1,10000\tdo\tredis.call('hset','h',i,1e13)end 0", "_|");
+    bound_memory();
+    group_pass(&home, 1000);
+    const uint64_t before = kv_bytes(home.test->kv);
+    expect_step(&home, "HSET h 1 y", ":0|", .id = 1, .flags = TX_FIRST);
+    assert_in_range(kv_bytes(home.test->kv), before, before + 4096);
+    uint32_t epoch = 1;
+    while (epoch < 30 && run_step(&home, (struct step){.id = 1, .epoch = epoch}, line)[0] == '*')
+        epoch++;
+    expect_error(kv_test_text(home.test), "-OOM");
+    assert_in_range(epoch, 3, BOUND / before + 1);
+    tell(&home, 1, TX_ABORT);
+    assert_int_equal(kv_bytes(home.test->kv), before);
+}
+
 /* ---- what no front sends ---- */
 
 static void test_malformed_words_get_errors(void **state)
@@ -674,6 +705,7 @@ int main(void)
         TEST(test_a_step_pays_for_what_it_adds),
         TEST(test_a_failed_piece_of_a_command_fails_its_step),
         TEST(test_locks_do_not_fill_the_heap),
+        TEST(test_what_a_draft_no_longer_shares_is_counted),
         TEST(test_malformed_words_get_errors),
         TEST(test_an_exclusive_part_changes_databases_only_when_it_commits),
         TEST(test_an_exclusive_part_has_no_other_beside_it),

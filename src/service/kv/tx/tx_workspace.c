@@ -370,6 +370,7 @@ static void keep(struct kv *kv, struct tx_part *part, struct span notices, struc
 {
     const struct workspace *space = kv->tx.workspace;
     bool at_once = (space->step->head.flags & TX_DECIDE) != 0 && part->keys == 0 && !kv->tx.exclusive.held;
+    uint64_t made = kv->pool.usage.made, *copied = kv_meter_counts_rewrites(kv) ? &made : NULL;
     struct items_cursor cursor = items_from(&space->touched, 0);
     for (struct item touched; items_next(&cursor, &touched);) {
         struct spot spot = spot_of(kv, touched);
@@ -381,7 +382,7 @@ static void keep(struct kv *kv, struct tx_part *part, struct span notices, struc
         if (has_changed(&spot, touched) && at_once)
             install(kv, &spot, telling);
         else if (has_changed(&spot, touched))
-            draft_store(kv, part, space->step->head.epoch, &spot, committed_entry(kv, spot.db, spot.key));
+            draft_store(kv, part, space->step->head.epoch, &spot, committed_entry(kv, spot.db, spot.key), copied);
     }
     drafts_add_messages(kv, part->id, space->step->head.epoch, notices);
 }
