@@ -564,6 +564,22 @@ static void test_what_a_draft_no_longer_shares_is_counted(void **state)
     assert_int_equal(kv_bytes(home.test->kv), before);
 }
 
+static void test_an_open_transaction_cannot_pass_the_bound_by_reading(void **state)
+{
+    (void)state;
+    enum { NAME_SIZE = 20000 };
+    static char line[NAME_SIZE + 64];
+    int taken = 0;
+    bound_memory();
+    do
+        snprintf(line, sizeof line, "GET %0*d", NAME_SIZE, taken++);
+    while (taken < 200 && run_step(&home, (struct step){.id = 1, .flags = TX_FIRST, .seniority = 1}, line)[0] == '*');
+    expect_error(kv_test_text(home.test), "-OOM");
+    assert_in_range(kv_bytes(home.test->kv), BOUND, BOUND * 5 / 4);
+    expect_step(&home, "DEL a", ":0|", .id = 2, .flags = TX_FIRST);
+    expect_step(&home, "", "", .id = 1, .flags = TX_DECIDE, .seniority = 1);
+}
+
 /* ---- what no front sends ---- */
 
 static void test_malformed_words_get_errors(void **state)
@@ -706,6 +722,7 @@ int main(void)
         TEST(test_a_failed_piece_of_a_command_fails_its_step),
         TEST(test_locks_do_not_fill_the_heap),
         TEST(test_what_a_draft_no_longer_shares_is_counted),
+        TEST(test_an_open_transaction_cannot_pass_the_bound_by_reading),
         TEST(test_malformed_words_get_errors),
         TEST(test_an_exclusive_part_changes_databases_only_when_it_commits),
         TEST(test_an_exclusive_part_has_no_other_beside_it),

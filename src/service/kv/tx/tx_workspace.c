@@ -353,6 +353,15 @@ static bool has_room_to_keep(struct kv_call *call, uint64_t bytes_before)
                           kv_call_room(call, bytes));
 }
 
+/* Each step fits into the scratch memory, but a transaction that stays open keeps what all of them take. */
+static bool may_hold_more(struct kv_call *call, const struct tx_part *part, uint64_t data_bytes)
+{
+    struct kv *kv = call->kv;
+    bool asks = (kv->level == 0 || kv->level >= LEVEL_SHARDS) && part->seniority != 0 && part->keys > 0 &&
+                items_count(&kv->tx.workspace->touched) > 0;
+    return !asks || kv_meter_allows(kv, data_bytes, KEY_ROOM, 0) || !kv_call_failed(call, KV_ERROR_MEMORY);
+}
+
 static void install(struct kv *kv, const struct spot *spot, struct kv_telling *telling)
 {
     struct database *spare = kv->databases[spot->db];
@@ -448,13 +457,13 @@ bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_p
     space.excerpts = (struct excerpts){.borrowed.pool = &kv->pool, .wanted = &space.wanted};
     struct kv_telling telling = kv->telling;
     struct buffer parcel = {.heap = kv->heap};
-    uint64_t bytes_before = kv_bytes(kv);
+    uint64_t bytes_before = kv_bytes(kv), data_bytes = kv->bytes;
     kv->tx.workspace = &space;
     kv_call_array(call, step->count + 1);
     struct buffer notices = run_for_notices(call, &parcel);
     answer(call, buffer_span(&parcel));
     bool kept = !tx_is_hindered(kv) && !kv_call_failed(call, error_of(&space)) && !names_wanted_keys(call) &&
-                kv_answer_fits(call) && has_room_to_keep(call, bytes_before);
+                kv_answer_fits(call) && has_room_to_keep(call, bytes_before) && may_hold_more(call, part, data_bytes);
     kv->tx.refused_by_own_limit |= space.error == TOO_MUCH_TRAVELS && kv->memory.share == 0;
     if (kept)
         keep(kv, part, buffer_span(&notices), &telling);
