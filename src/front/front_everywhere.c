@@ -5,7 +5,7 @@
  * once. If one fails in between, the client is told so, and repeats it. What must happen at one instant (a transaction)
  * is refused. So is SWAPDB beside a prefix group, since it cannot be repeated.
  *
- * With shards all of them may be in a MULTI, and a change of whole databases or of functions is always a transaction
+ * With shards all of them may be in a MULTI, and a change of whole databases or of functions is a transaction
  * (tx/tx_stages.c). For the rest see shards/all_shards.h. */
 #include "base/hash.h"
 #include "base/number.h"
@@ -183,11 +183,27 @@ static bool misses_new_group(const struct front_call *call, uint32_t number, boo
     return misses && covers_prefix_groups(call);
 }
 
+static const struct directory_group *group_elsewhere(const struct connection *connection)
+{
+    const struct front *front = connection->front;
+    const struct directory *directory = node_directory(front->node);
+    for (uint32_t i = 0; i < directory->count; i++)
+        if (front_group_has_keys(&directory->groups[i]) &&
+            (!node_reach_group(front->node, directory->groups[i].number) ||
+             route_came_late(&connection->front->access, &connection->caller, directory->groups[i].number)))
+            return &directory->groups[i];
+    return NULL;
+}
+
+/* A connection has one transaction at a time, and a change of functions is no part of one that TX.BEGIN has opened.
+ * That change also leaves out the groups that are not served here, which a transaction cannot do. */
 static bool changes_atomically(const struct front_call *call)
 {
     uint16_t op = call->spec->op;
     bool of_functions = op == OP_FUNCTION_LOAD || op == OP_FUNCTION_RESTORE || op == OP_FUNCTION_DELETE ||
                         op == OP_FUNCTION_FLUSH;
+    if (of_functions && (call->connection->coordinator != NULL || group_elsewhere(call->connection) != NULL))
+        return false;
     return (of_functions || tx_is_over_database(op)) && suits_transaction(call);
 }
 
@@ -315,18 +331,6 @@ static enum front_outcome join(struct front_call *call)
 }
 
 /* ---- beginning ---- */
-
-static const struct directory_group *group_elsewhere(const struct connection *connection)
-{
-    const struct front *front = connection->front;
-    const struct directory *directory = node_directory(front->node);
-    for (uint32_t i = 0; i < directory->count; i++)
-        if (front_group_has_keys(&directory->groups[i]) &&
-            (!node_reach_group(front->node, directory->groups[i].number) ||
-             route_came_late(&connection->front->access, &connection->caller, directory->groups[i].number)))
-            return &directory->groups[i];
-    return NULL;
-}
 
 enum front_outcome front_everywhere(struct front_call *call)
 {

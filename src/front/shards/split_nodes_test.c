@@ -365,6 +365,16 @@ static void no_group_takes_a_library_that_one_refuses(void **state)
     ask(writer, "FCALL f 1 a;FCALL f 1 b", ":2 -ERR Function not found");
 }
 
+static void a_library_is_no_part_of_an_open_transaction(void **state)
+{
+    (void)state;
+    make_two_shards();
+    ask(writer, "TX.BEGIN;SET a 1", "+OK +OK");
+    ask(writer, LOAD, "$1 l");
+    ask(writer, "FCALL f 1 b;FUNCTION DELETE l", ":1 +OK");
+    ask(writer, "TX.COMMIT;GET a", "+OK $1 1");
+}
+
 /* Sends CLUSTERSCAN, and replaces the cursor. True: it has found the key "a". */
 static bool scan_step(struct connection *connection, char cursor[64])
 {
@@ -449,6 +459,7 @@ int main(void)
         TEST(a_setting_awaits_the_directory_when_its_client_leaves),
         TEST(a_library_is_in_all_groups_or_none_when_its_node_crashes),
         TEST(no_group_takes_a_library_that_one_refuses),
+        TEST(a_library_is_no_part_of_an_open_transaction),
         TEST(a_scan_does_not_end_early_at_a_node_that_lacks_the_newest_shard),
         TEST(slot_stats_count_the_keys_of_every_shard),
         TEST(slot_stats_count_a_key_once_that_goes_to_an_heir),
