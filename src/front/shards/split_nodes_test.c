@@ -375,6 +375,28 @@ static void a_library_is_no_part_of_an_open_transaction(void **state)
     ask(writer, "TX.COMMIT;GET a", "+OK $1 1");
 }
 
+/* The client has its reply, and the heir has yet to hear of the commit. */
+static void a_function_can_be_called_once_it_is_loaded(void **state)
+{
+    (void)state;
+    make_two_shards();
+    struct connection *loads = connect_to(3);
+    send_to(loads, "FUNCTION LOAD \"#!lua name=l\\nredis.register_function{function_name='f', flags={'no-writes'}, "
+                   "callback=function() return 1 end}\"");
+    for (int hops = 0; connection_output(loads).size == 0; hops++) {
+        assert_true(hops < 100);
+        hop();
+        turn_at(3);
+    }
+    hears(loads, "$1 l");
+    bench->lose = is_of_heir_from_third;
+    send_to(writer, "FCALL_RO f 1 a");
+    pass(50);
+    bench->lose = NULL;
+    pass(3000);
+    hears(writer, ":1");
+}
+
 /* Sends CLUSTERSCAN, and replaces the cursor. True: it has found the key "a". */
 static bool scan_step(struct connection *connection, char cursor[64])
 {
@@ -460,6 +482,7 @@ int main(void)
         TEST(a_library_is_in_all_groups_or_none_when_its_node_crashes),
         TEST(no_group_takes_a_library_that_one_refuses),
         TEST(a_library_is_no_part_of_an_open_transaction),
+        TEST(a_function_can_be_called_once_it_is_loaded),
         TEST(a_scan_does_not_end_early_at_a_node_that_lacks_the_newest_shard),
         TEST(slot_stats_count_the_keys_of_every_shard),
         TEST(slot_stats_count_a_key_once_that_goes_to_an_heir),

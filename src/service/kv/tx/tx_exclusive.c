@@ -200,6 +200,11 @@ bool exclusive_postpones(uint16_t op)
     return tx_is_for_all_groups(op) && !tx_is_over_database(op) && command_of_service(op)->kind == COMMAND_UPDATE;
 }
 
+bool exclusive_has_postponed(const struct kv *kv)
+{
+    return kv_row_count(kv, POSTPONED) > 0;
+}
+
 static void postpone(struct kv *kv, struct span commands)
 {
     struct command command;

@@ -42,6 +42,12 @@ static bool reads_any_key(const struct command *command)
     return false;
 }
 
+/* A change of functions may have been answered before this group hears of the commit. */
+static bool stops_function(const struct kv *kv, uint16_t op)
+{
+    return (op == OP_FCALL || op == OP_FCALL_RO) && kv->tx.hiding > 0 && exclusive_has_postponed(kv);
+}
+
 static bool stops_one(struct kv *kv, struct command command)
 {
     while (command_unwrap(&command, &command) || kv_shard_unwrap(&command, &command))
@@ -49,7 +55,7 @@ static bool stops_one(struct kv *kv, struct command command)
     const struct command_spec *spec = command_of_service(command.op);
     if (spec == NULL || spec->group == GROUP_LOCKS)
         return false;
-    if (kv->tx.exclusive.held && exclusive_postpones(command.op))
+    if (kv->tx.exclusive.held && (exclusive_postpones(command.op) || stops_function(kv, command.op)))
         return gate_is_taken(kv, (struct span){0}, (struct tx_id){0});
     bool whole = (spec->key_flags & KEYS_OF_ALL_GROUPS) != 0;
     bool writes = spec->kind == COMMAND_UPDATE && (spec->flags & CMD_READONLY) == 0;
