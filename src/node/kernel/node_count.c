@@ -75,7 +75,7 @@ void member_counts_expire(struct member *member)
     for (uint32_t i = 0; i < member->count_requests; i++) {
         struct count_request *count = &member->counts[i];
         if (count->deadline_ns <= member->node->now_ns) {
-            struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(lane_no_leader_read)};
+            struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(member_why_unread(member))};
             node_answer(member->node, count->cookie, &answer);
         } else {
             member->counts[kept++] = *count;

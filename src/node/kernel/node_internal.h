@@ -165,7 +165,8 @@ struct buffer node_buffer_take(struct node *node);
 void node_buffer_give(struct node *node, struct buffer *buffer);
 
 /* node_overdue.c */
-extern const char lane_no_leader_read[];
+/* The error for a read or a count whose time has run out. */
+const char *member_why_unread(const struct member *member);
 /* Fails the requests that are overdue, unless they are patient; and when that is due next, for a lane with requests. */
 void lane_expire(struct member *member, struct lane *lane);
 int64_t lane_expiry_ns(const struct member *member, const struct lane *lane);

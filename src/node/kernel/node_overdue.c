@@ -28,7 +28,8 @@ static const char too_few[] =
 static const char held_back[] =
     "CLUSTERDOWN this node holds writes back until its checkpoint catches up; it has not been executed";
 static const char no_turn[] = "CLUSTERDOWN the request has waited too long for its turn; it has not been executed";
-const char lane_no_leader_read[] = "CLUSTERDOWN no leader: the read could not be confirmed in time";
+static const char no_leader_read[] = "CLUSTERDOWN no leader: the read could not be confirmed in time";
+static const char late_read[] = "CLUSTERDOWN the read could not be confirmed in time";
 static const char unknown_fate[] =
     "INDETERMINATE no answer in time: the command may have been executed, or may yet be; read before trying again";
 
@@ -218,13 +219,18 @@ static bool refuse_unsent(struct member *member, struct lane *lane)
     return any;
 }
 
+const char *member_why_unread(const struct member *member)
+{
+    return member->orderer != 0 ? late_read : no_leader_read;
+}
+
 /* With a known leader, an update was behind large ones (node_hand_in.c), or the leader had no room for it. */
 static const char *why_refused(const struct member *member, const struct lane *lane)
 {
     if (member->spec->served_by != NULL)
         return too_few;
     if (lane->read)
-        return lane_no_leader_read;
+        return member_why_unread(member);
     if (lane_is_held(member, lane))
         return held_back;
     return member->orderer != 0 ? no_turn : no_leader;

@@ -292,7 +292,7 @@ static void deadline_of_what_nobody_had(void **state)
     machine_request(machine, true, TALLY_GET, 0, 2);
     bench_advance(machine->bench, 5 * NS_PER_S);
     answers_with(machine, 1, ANSWER_REFUSED, "CLUSTERDOWN");
-    answers_with(machine, 2, ANSWER_REFUSED, "CLUSTERDOWN");
+    answers_with(machine, 2, ANSWER_REFUSED, "CLUSTERDOWN no leader");
     assert_int_equal(puppet_count(machine_puppet(machine), EVENT_REQUEST, 0), 0);
 }
 
@@ -360,7 +360,7 @@ static void who_sees_progress_has_patience(void **state)
     bench_advance(machine->bench, patience_ns - 1);
     assert_null(machine_answer(machine, 2));
     bench_advance(machine->bench, 1);
-    answers_with(machine, 2, ANSWER_REFUSED, "CLUSTERDOWN");
+    answers_with(machine, 2, ANSWER_REFUSED, "CLUSTERDOWN the read could not be confirmed");
 }
 
 static void the_window_pushes_back(void **state)
@@ -691,7 +691,7 @@ static void a_count_has_a_deadline(void **state)
     struct machine *machine = started(state);
     node_request_count(machine->node, BENCH_GROUP, 1, 1);
     bench_advance(machine->bench, 2 * NS_PER_S);
-    answers_with(machine, 1, ANSWER_REFUSED, "CLUSTERDOWN");
+    answers_with(machine, 1, ANSWER_REFUSED, "CLUSTERDOWN the read could not be confirmed");
 }
 
 /* ---- calls ---- */
