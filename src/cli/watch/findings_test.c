@@ -321,6 +321,19 @@ static void an_unknown_directory_is_not_emptied(void **state)
     json_decref(nodes);
 }
 
+static void a_recovered_node_leaves_its_mirror_behind(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    take_down(nodes, 2);
+    take_down(nodes, 3);
+    tell(nodes, 1, "{\"disk\": {\"path\": \"/data\"}}");
+    assert_false(advises(nodes, "--mirror"));
+    tell(nodes, 1, "{\"mirror\": [{\"current\": true}, {\"current\": true}]}");
+    assert_true(advises(nodes, "--protocol raft --mirror '' &"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -340,6 +353,7 @@ int main(void)
         cmocka_unit_test(only_a_node_that_can_hand_over_is_taken_over),
         cmocka_unit_test(only_the_change_in_question_is_cancelled),
         cmocka_unit_test(an_unknown_directory_is_not_emptied),
+        cmocka_unit_test(a_recovered_node_leaves_its_mirror_behind),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -387,13 +387,20 @@ void remedy_move(struct advice advice, const json_t *node, const char *when)
     step_start(advice, id, SETTINGS("data", "$NEW_DIRECTORY"));
 }
 
+/* Does the node have a mirror, which does not belong to its new directory? Then the remedy says so. */
+static bool leaves_mirror(struct advice advice, const json_t *node)
+{
+    if (figure_at(node, "mirror") == NULL)
+        return false;
+    remedy_note(advice, phrase_of("The node starts without its mirror, so give it an empty one afterwards"));
+    return true;
+}
+
 void remedy_rebuild(struct advice advice, const json_t *node, const char *when)
 {
     uint32_t id = figure_id(node, "node");
     remedy_begin(advice, "%s, let the node fetch its data from the others, onto another disk", when);
-    bool mirrored = figure_at(node, "mirror") != NULL; /* that side has the same data, and may be the bad disk */
-    if (mirrored)
-        remedy_note(advice, phrase_of("It starts without its mirror, so give it an empty one afterwards"));
+    bool mirrored = leaves_mirror(advice, node); /* that side has the same data, and may be the bad disk */
     step_kill(advice, node);
     allow_new_directory(advice, node);
     step_start(advice, id,
@@ -425,6 +432,7 @@ void remedy_recover(struct advice advice, const char *when)
         "%s, and must never return, recover a cluster of one node, which you can then grow with --join. Writes "
         "that no remaining node has are lost, so first compare with your backup",
         when);
+    bool mirrored = leaves_mirror(advice, heir);
     FOR_EACH (node, nodes)
         if (survey_answered(node))
             step_stop(advice, node);
@@ -441,6 +449,7 @@ void remedy_recover(struct advice advice, const char *when)
                 tally_ids(figure_at(first, "member_ids"), ",").text, byzantine ? " --protocol raft" : "", data.text);
     remedy_step(advice, id, "chown -R --reference=%s %s/recovered", data.text, data.text);
     step_start(advice, id,
-               SETTINGS("data", phrase_of("%s/recovered/node-1", data_path(heir)).text, "id", "1", "peers", "", "join",
-                        "", "protocol", byzantine ? "raft" : figure_text(first, "protocol")));
+               SETTINGS("data", phrase_of("%s/recovered/node-1", data_path(heir)).text, "id", "1", "peers", "",
+                        "join", "", "protocol", byzantine ? "raft" : figure_text(first, "protocol"),
+                        mirrored ? "mirror" : NULL, ""));
 }
