@@ -14,6 +14,12 @@ static const json_t *default_members(const struct exam *exam)
     return figure_at(figure_find(exam->groups, "group", 0), "member_ids");
 }
 
+static void step_set_aside(struct advice advice, uint32_t id, const char *directory)
+{
+    struct phrase word = shell_word(directory);
+    remedy_step(advice, id, "mv %s/* \"$(mktemp -d %s.other-cluster.XXXXXX)\"", word.text, word.text);
+}
+
 static void look_at_foreign(const struct exam *exam, const json_t *place)
 {
     uint32_t id = figure_id(place, "node");
@@ -28,10 +34,12 @@ static void look_at_foreign(const struct exam *exam, const json_t *place)
             return;
         json_t *process = json_copy(figure_at(place, "foreign"));
         json_object_set(process, "node", figure_at(place, "node"));
-        struct phrase data = shell_word(data_path(process));
         remedy_begin(advice, "If it should be node %u of this cluster", id);
         step_stop(advice, process);
-        remedy_step(advice, id, "mv %s/* \"$(mktemp -d %s.other-cluster.XXXXXX)\"", data.text, data.text);
+        if (figure_at(process, "mirror") == NULL)
+            step_set_aside(advice, id, data_path(process));
+        FOR_EACH (side, figure_at(process, "mirror")) /* the node would find the other cluster's data on either */
+            step_set_aside(advice, id, figure_text(side, "path"));
         step_rejoin(advice, id);
         json_decref(process);
     } else {

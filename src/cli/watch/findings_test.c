@@ -334,6 +334,18 @@ static void a_recovered_node_leaves_its_mirror_behind(void **state)
     json_decref(nodes);
 }
 
+static void both_sides_of_a_foreign_mirror_are_emptied(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    take_down(nodes, 3);
+    tell(nodes, 3,
+         "{\"foreign\": {\"disk\": {\"path\": \"/data\"}, \"mirror\": [{\"path\": \"/data\"}, {\"path\": \"/b\"}]}}");
+    assert_true(advises(nodes, "mv /data/* "));
+    assert_true(advises(nodes, "mv /b/* "));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -354,6 +366,7 @@ int main(void)
         cmocka_unit_test(only_the_change_in_question_is_cancelled),
         cmocka_unit_test(an_unknown_directory_is_not_emptied),
         cmocka_unit_test(a_recovered_node_leaves_its_mirror_behind),
+        cmocka_unit_test(both_sides_of_a_foreign_mirror_are_emptied),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
