@@ -128,7 +128,7 @@ static void advise_on_loss(struct advice advice, const json_t *groups)
     struct phrase when = phrase_of("If the data of %s is lost for good", tally_nodes(lost).text);
     remedy_start_down(advice, lost);
     if (may_be_beyond_repair(nodes, group) && json_array_size(lost) < json_array_size(figure_at(group, "member_ids")))
-        remedy_recover(advice, when.text);
+        remedy_recover(advice, lost, when.text);
     if (first != NULL && group_has_quorum(nodes, first))
         remedy_drop(advice, groups, when.text);
     json_decref(lost);

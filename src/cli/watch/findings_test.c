@@ -346,6 +346,21 @@ static void both_sides_of_a_foreign_mirror_are_emptied(void **state)
     json_decref(nodes);
 }
 
+static void a_recovery_names_the_running_nodes_that_it_leaves_out(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(5, "[1,2,3,4,5]");
+    for (uint32_t id = 3; id <= 5; id++)
+        take_down(nodes, id);
+    tell(nodes, 1, "{\"disk\": {\"path\": \"/data\"}}");
+    tell(nodes, 2, "{\"disk\": {\"path\": \"/data\"}}");
+    assert_false(advises(nodes, "leave out"));
+    json_array_set_new(nodes, 1, json_pack("{s:i, s:s}", "node", 2, "silent", "no reply"));
+    assert_true(advises(nodes, "lockstep recover /data --former-nodes"));
+    assert_true(advises(nodes, "The commands leave out node 2,"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -367,6 +382,7 @@ int main(void)
         cmocka_unit_test(an_unknown_directory_is_not_emptied),
         cmocka_unit_test(a_recovered_node_leaves_its_mirror_behind),
         cmocka_unit_test(both_sides_of_a_foreign_mirror_are_emptied),
+        cmocka_unit_test(a_recovery_names_the_running_nodes_that_it_leaves_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -413,8 +413,24 @@ static bool has_data(const json_t *node)
     return survey_answered(node) && !figure_holds(node, "gateway") && !node_is_empty(node);
 }
 
+/* A node that could not be examined may have the latest writes, and may go on serving the former cluster. */
+static void warn_of_unexamined(struct advice advice, const json_t *lost)
+{
+    json_t *ids = json_array();
+    FOR_EACH (node, advice.exam->nodes)
+        if (!survey_answered(node) && !figure_holds(node, "gateway") && figure_at(node, "foreign") == NULL &&
+            !ids_have(lost, figure_id(node, "node")))
+            json_array_append(ids, figure_at(node, "node"));
+    if (json_array_size(ids) > 0)
+        remedy_note(advice,
+                    phrase_of("The commands leave out %s, which could not be examined. Stop each such node too, "
+                              "and give its directory to `lockstep recover`, or writes that only it has are lost",
+                              tally_nodes(ids).text));
+    json_decref(ids);
+}
+
 /* The new directory is made inside the old one, because a service may be able to write nowhere else. */
-void remedy_recover(struct advice advice, const char *when)
+void remedy_recover(struct advice advice, const json_t *lost, const char *when)
 {
     const json_t *nodes = advice.exam->nodes, *first = figure_find(advice.exam->groups, "group", 0), *heir = NULL;
     FOR_EACH (node, nodes) {
@@ -433,6 +449,7 @@ void remedy_recover(struct advice advice, const char *when)
         "that no remaining node has are lost, so first compare with your backup",
         when);
     bool mirrored = leaves_mirror(advice, heir);
+    warn_of_unexamined(advice, lost);
     FOR_EACH (node, nodes)
         if (survey_answered(node))
             step_stop(advice, node);

@@ -58,8 +58,8 @@ void remedy_replace(struct advice advice, uint32_t node, const char *when);
 void remedy_move(struct advice advice, const json_t *node, const char *when);
 /* Lets the node fetch its data from the others, onto another disk. */
 void remedy_rebuild(struct advice advice, const json_t *node, const char *when);
-/* Makes a new cluster from the nodes that are left. */
-void remedy_recover(struct advice advice, const char *when);
+/* Makes a new cluster from the nodes that are left. `lost` has the ids of those that `when` gives up. */
+void remedy_recover(struct advice advice, const json_t *lost, const char *when);
 
 /* Do the members of `default` other than this node form a quorum, so that it can come back with an empty directory? */
 bool others_can_refill(const struct exam *exam, uint32_t node);
