@@ -361,6 +361,26 @@ static void a_recovery_names_the_running_nodes_that_it_leaves_out(void **state)
     json_decref(nodes);
 }
 
+static void the_commands_for_a_large_cluster_are_whole(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(24, "[1,2,3]");
+    FOR_EACH (node, nodes) {
+        tell(nodes, figure_id(node, "node"),
+             "{\"disk\": {\"path\": \"/var/lib/a-long-name-of-a-volume/lockstep/data\"}}");
+        json_object_set_new(node, "address", json_string("lockstep-0.lockstep.production.svc.cluster.local:6379"));
+    }
+    take_down(nodes, 3);
+    reach_of_process()->user = "admin";
+    bool logs_in = advises(nodes, ":6379 --user admin | grep");
+    reach_of_process()->user = NULL;
+    assert_true(logs_in);
+    assert_true(advises(nodes, ":6379 --id 3 &"));
+    take_down(nodes, 2);
+    assert_true(advises(nodes, "/data/survivor-* --former-nodes"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -383,6 +403,7 @@ int main(void)
         cmocka_unit_test(a_recovered_node_leaves_its_mirror_behind),
         cmocka_unit_test(both_sides_of_a_foreign_mirror_are_emptied),
         cmocka_unit_test(a_recovery_names_the_running_nodes_that_it_leaves_out),
+        cmocka_unit_test(the_commands_for_a_large_cluster_are_whole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

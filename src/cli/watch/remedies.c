@@ -11,7 +11,7 @@
 #include "cli/watch/tally.h"
 #include "cli/words.h"
 
-enum { COMMAND_SIZE = 4096 };
+enum { COMMAND_SIZE = 4096, ADDRESSES_SIZE = 400 };
 
 /* The package reads the files of conf.d in the order of their names, and the last value of a setting holds. */
 static const char SETTINGS_FILE[] = "conf.d/zz-repair.conf";
@@ -100,12 +100,19 @@ static const char *public_address(const json_t *nodes, const json_t *node)
     return figure_text(node, "address");
 }
 
+/* Any one address leads to the whole cluster, so a list ends while the rest of its command still fits into a phrase. */
+static void add_address(struct phrase *list, const char *address)
+{
+    if (list->text[0] == '\0' || strlen(list->text) + strlen(address) < ADDRESSES_SIZE)
+        phrase_add(list, "%s%s", list->text[0] != '\0' ? "," : "", address);
+}
+
 static struct phrase live_addresses(const json_t *nodes, uint32_t except)
 {
     struct phrase list = {""};
     FOR_EACH (node, nodes)
         if (survey_answered(node) && figure_id(node, "node") != except && !figure_holds(node, "gateway"))
-            phrase_add(&list, "%s%s", list.text[0] != '\0' ? "," : "", public_address(nodes, node));
+            add_address(&list, public_address(nodes, node));
     return list;
 }
 
@@ -114,7 +121,7 @@ static struct phrase lockstep_command(const json_t *nodes, const char *words)
     struct phrase list = {""};
     FOR_EACH (node, nodes)
         if (survey_answered(node))
-            phrase_add(&list, "%s%s", list.text[0] != '\0' ? "," : "", figure_text(node, "address"));
+            add_address(&list, figure_text(node, "address"));
     return phrase_of("lockstep %s -a %s%s", words, shell_word(list.text).text, login_options().text);
 }
 
@@ -459,7 +466,7 @@ void remedy_recover(struct advice advice, const json_t *lost, const char *when)
         struct phrase source = phrase_of("%s:%s", host_of(public_address(nodes, node)).text, data_path(node));
         remedy_step(advice, id, "scp -r %s %s/survivor-%u", shell_word(source.text).text, data.text,
                     figure_id(node, "node"));
-        phrase_add(&survivors, " %s/survivor-%u", data.text, figure_id(node, "node"));
+        survivors = phrase_of("%s %s/survivor-*", data.text, data.text); /* a list of them all might not fit */
     }
     bool byzantine = strcmp(figure_text(first, "protocol"), "pbft") == 0; /* which needs four nodes */
     remedy_step(advice, id, "lockstep recover %s --former-nodes %s --nodes 1%s --data %s/recovered", survivors.text,
