@@ -381,6 +381,22 @@ static void the_commands_for_a_large_cluster_are_whole(void **state)
     json_decref(nodes);
 }
 
+static void redis_cli_gets_the_password_that_doctor_used(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    tell(nodes, 1, "{\"writes_paused_ms\": 1000}");
+    setenv("REDISCLI_AUTH", "secret", 1);
+    setenv("LOCKSTEP_REQUIREPASS", "secret", 1);
+    assert_true(advises(nodes, "\"redis-cli -h"));
+    unsetenv("REDISCLI_AUTH");
+    assert_true(advises(nodes, "REDISCLI_AUTH=$LOCKSTEP_REQUIREPASS redis-cli -h"));
+    assert_false(advises(nodes, "secret"));
+    unsetenv("LOCKSTEP_REQUIREPASS");
+    assert_true(advises(nodes, "\"redis-cli -h"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -404,6 +420,7 @@ int main(void)
         cmocka_unit_test(both_sides_of_a_foreign_mirror_are_emptied),
         cmocka_unit_test(a_recovery_names_the_running_nodes_that_it_leaves_out),
         cmocka_unit_test(the_commands_for_a_large_cluster_are_whole),
+        cmocka_unit_test(redis_cli_gets_the_password_that_doctor_used),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

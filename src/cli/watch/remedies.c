@@ -3,6 +3,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "admin/reach.h"
@@ -26,6 +27,7 @@ static const struct {
     {"CA_DIRECTORY", "the directory that `lockstep certificates` made; if it is on another machine, run that command "
                      "there and copy the files over"},
     {"CONNECTION", "the participant's settings, as in the option --participant"},
+    {"LOCKSTEP_REQUIREPASS", "the password with which this program has logged in"},
 };
 
 void remedy_begin(struct advice advice, const char *when, ...)
@@ -150,11 +152,24 @@ static struct phrase host_of(const char *address)
     return phrase_of("%.*s", length - 2 * brackets, address + brackets);
 }
 
+static bool is_set(const char *variable)
+{
+    const char *value = getenv(variable);
+    return value != NULL && value[0] != '\0';
+}
+
+/* redis-cli knows only the first of the two variables from which this process takes its password. */
+static const char *password_assignment(void)
+{
+    return !is_set("REDISCLI_AUTH") && is_set("LOCKSTEP_REQUIREPASS") ? "REDISCLI_AUTH=$LOCKSTEP_REQUIREPASS " : "";
+}
+
 void step_redis(struct advice advice, const json_t *node, const char *words)
 {
     const char *address = figure_text(node, "address"), *colon = strrchr(address, ':');
-    remedy_step(advice, 0, "redis-cli -h %s -p %s%s %s", shell_word(host_of(address).text).text,
-                shell_word(colon != NULL ? colon + 1 : "").text, login_options().text, words);
+    remedy_step(advice, 0, "%sredis-cli -h %s -p %s%s %s", password_assignment(),
+                shell_word(host_of(address).text).text, shell_word(colon != NULL ? colon + 1 : "").text,
+                login_options().text, words);
 }
 
 /* ---- what a stop costs ---- */
@@ -473,7 +488,7 @@ void remedy_recover(struct advice advice, const json_t *lost, const char *when)
                 tally_ids(figure_at(first, "member_ids"), ",").text, byzantine ? " --protocol raft" : "", data.text);
     remedy_step(advice, id, "chown -R --reference=%s %s/recovered", data.text, data.text);
     step_start(advice, id,
-               SETTINGS("data", phrase_of("%s/recovered/node-1", data_path(heir)).text, "id", "1", "peers", "",
-                        "join", "", "protocol", byzantine ? "raft" : figure_text(first, "protocol"),
-                        mirrored ? "mirror" : NULL, ""));
+               SETTINGS("data", phrase_of("%s/recovered/node-1", data_path(heir)).text, "id", "1", "peers", "", "join",
+                        "", "protocol", byzantine ? "raft" : figure_text(first, "protocol"), mirrored ? "mirror" : NULL,
+                        ""));
 }
