@@ -423,6 +423,15 @@ class Records(Served):
         ask(self.port, "NAME.DEL", "/skydns/org/example/service/kept/a")
         self.assertTrue(any("is registered" in line for line in process.stderr), "it goes on, and registers again")
 
+    def test_a_registration_in_the_background_of_a_script_outlasts_an_interrupt(self):
+        for service, command in [("parent", ["--", "sleep", "600"]), ("alone", [])]:
+            process = self.registered(service, "--port", "86", "--id", "a", "--lease", "2", *command,
+                                      under=["sh", "-c", 'trap "" INT; exec "$@"', "-"])
+            process.send_signal(signal.SIGINT)
+            key = f"/skydns/org/example/service/{service}/a"
+            ask(self.port, "NAME.DEL", key)
+            until("it registers again", functools.partial(ask, self.port, "NAME.LIST", key))
+
     def test_a_registration_follows_its_check(self):
         class Health(http.server.BaseHTTPRequestHandler):
             status = 200

@@ -177,6 +177,12 @@ static bool start(struct registration *self, char **command, const sigset_t *mas
     return started;
 }
 
+static bool is_ignored(int number)
+{
+    struct sigaction action;
+    return sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN;
+}
+
 static int run(struct registration *self, const sigset_t *signals)
 {
     bool ending = false;
@@ -196,7 +202,7 @@ static int run(struct registration *self, const sigset_t *signals)
         if (number < 0 || number == SIGCHLD)
             continue;
         /* The name goes first, so that no new client finds a service that is stopping. */
-        ending |= number != SIGHUP || self->child == 0;
+        ending |= self->child == 0 || number == SIGTERM || (number == SIGINT && !is_ignored(SIGINT));
         if (ending)
             withdraw(self);
         if (self->child == 0)
@@ -206,16 +212,17 @@ static int run(struct registration *self, const sigset_t *signals)
     }
 }
 
-/* A signal that is blocked arrives even if it is ignored, as SIGHUP is under nohup. A command decides for itself. */
+/* A signal that is blocked arrives even if it is ignored, as SIGHUP is under nohup, and SIGINT in the background of a
+ * script. A command inherits that, and decides for itself. */
 static sigset_t awaited_signals(bool has_command)
 {
     sigset_t signals;
-    struct sigaction hangup;
     sigemptyset(&signals);
-    for (const int *number = (const int[]){SIGCHLD, SIGTERM, SIGINT, 0}; *number != 0; number++)
-        sigaddset(&signals, *number);
-    if (has_command || sigaction(SIGHUP, NULL, &hangup) != 0 || hangup.sa_handler != SIG_IGN)
-        sigaddset(&signals, SIGHUP);
+    sigaddset(&signals, SIGCHLD);
+    sigaddset(&signals, SIGTERM);
+    for (const int *number = (const int[]){SIGHUP, SIGINT, 0}; *number != 0; number++)
+        if (has_command || !is_ignored(*number))
+            sigaddset(&signals, *number);
     return signals;
 }
 
