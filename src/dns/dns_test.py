@@ -447,6 +447,24 @@ class Records(Served):
         for Health.status, data in [(200, ["::1"]), (503, []), (204, ["::1"])]:
             until(f"the answer is {data}", lambda: self.dig("api.service", "AAAA").data == data)
 
+    def test_a_check_passes_over_interim_responses(self):
+        hints, good = b"HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n", b"HTTP/1.1 200 OK\r\n\r\n"
+        for response, said in [(hints + good, "is registered"), (b"HTTP/1.1 100 Continue\n\n" + good, "is registered"),
+                               (2 * hints + b"HTTP/1.1 503 No\r\n\r\n", "status 503"), (hints, "has closed"),
+                               (b"HTTP/1.1 101 Switching\r\n\r\n" + good, "status 101"),
+                               (500 * hints + good, "over the limit")]:
+            server = self.enterContext(socket.create_server((HOST, 0)))
+            server.settimeout(30)
+            process = self.enterContext(subprocess.Popen(
+                [PROGRAM, "name", "-p", str(self.port), "register", "hints", "--port", "87", "--lease", "1h", "--check",
+                 f"http://{HOST}:{server.getsockname()[1]}"], stderr=subprocess.PIPE, text=True))
+            self.addCleanup(end, process)
+            with server.accept()[0] as connection:
+                connection.recv(4096)
+                connection.sendall(response)
+            self.assertIn(said, process.stderr.readline())
+            process.terminate()
+
 
 class Rights(Served):
     OPTIONS = ("--dns-user", "dns", "--dns-rate", "1")

@@ -9,7 +9,7 @@
 #include "cli/name/name.h"
 #include "host/real/clock.h"
 
-enum { PATH_SIZE_MAX = 2048, STATUS_AT = sizeof "HTTP/1.1", STATUS_END = STATUS_AT + 3 };
+enum { PATH_SIZE_MAX = 2048, INTERIM_SIZE_MAX = 16384, STATUS_AT = sizeof "HTTP/1.1", STATUS_END = STATUS_AT + 3 };
 
 bool name_check_read(const char *url, struct name_check *out)
 {
@@ -71,25 +71,50 @@ static bool send_request(const struct probe *probe, const struct name_check *che
     return true;
 }
 
+static bool is_status(const char *line)
+{
+    return memcmp(line, "HTTP/1.", strlen("HTTP/1.")) == 0 && strspn(line + STATUS_AT, "0123456789") >= 3;
+}
+
+/* The size of the interim responses (RFC 9110, 15.2) with which the text begins. What follows 101 is not HTTP. */
+static size_t interim_size(const char *text)
+{
+    const char *at = text;
+    while (strnlen(at, STATUS_END) == STATUS_END && is_status(at) && at[STATUS_AT] == '1' &&
+           memcmp(at + STATUS_AT, "101", 3) != 0) {
+        const char *end = strchr(at, '\n');
+        while (end != NULL && end[1 + (end[1] == '\r')] != '\n')
+            end = strchr(end + 1, '\n');
+        if (end == NULL)
+            return strlen(text); /* the rest of it is still to come */
+        at = strchr(end + 1, '\n') + 1;
+    }
+    return (size_t)(at - text);
+}
+
 static bool status_is_good(const struct probe *probe, const struct name_check *check, char *why, size_t why_size)
 {
-    char head[2 * TLS_RECORD_SIZE];
-    size_t size = 0;
-    for (bool going = send_request(probe, check); size < STATUS_END;) {
-        ssize_t got = going ? wire_receive(probe->fd, probe->tls, head + size, sizeof head - size) : -1;
+    char head[INTERIM_SIZE_MAX + STATUS_END + TLS_RECORD_SIZE + 1];
+    size_t size = 0, at = 0;
+    for (bool going = send_request(probe, check); size < at + STATUS_END;) {
+        ssize_t got = going ? wire_receive(probe->fd, probe->tls, head + size, sizeof head - 1 - size) : -1;
         if (got == 0 || (got < 0 && (!going || errno != EAGAIN || !await(probe, POLLIN)))) {
             snprintf(why, why_size, "%s", got == 0 ? "it has closed the connection" : wire_error(probe->tls, errno));
             return false;
         }
         size += got > 0 ? (size_t)got : 0;
+        head[size] = '\0';
+        if ((at = interim_size(head)) > INTERIM_SIZE_MAX) {
+            snprintf(why, why_size, "its responses of 1xx are over the limit of %d bytes", INTERIM_SIZE_MAX);
+            return false;
+        }
     }
-    head[STATUS_END] = '\0';
-    if (memcmp(head, "HTTP/1.", strlen("HTTP/1.")) != 0 || strspn(head + STATUS_AT, "0123456789") != 3) {
+    if (!is_status(head + at)) {
         snprintf(why, why_size, "its answer is not HTTP");
         return false;
     }
-    snprintf(why, why_size, "it answers with the status %.3s", head + STATUS_AT);
-    return head[STATUS_AT] == '2';
+    snprintf(why, why_size, "it answers with the status %.3s", head + at + STATUS_AT);
+    return head[at + STATUS_AT] == '2';
 }
 
 bool name_check_passes(struct name_check *check, int timeout_ms, char *why, size_t why_size)
