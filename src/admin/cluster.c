@@ -102,12 +102,24 @@ enum cluster_outcome cluster_judge(struct cluster_link *link, const struct resp_
 
 /* ---- asking ---- */
 
-static enum cluster_outcome exchange(struct cluster_link *link, const char *const *words, struct resp_value *out)
+static int command(struct resp_client *client, int count, const char *const *words, const size_t *sizes,
+                   struct resp_value *out)
+{
+    if (sizes == NULL)
+        return resp_client_command(client, count, words, out);
+    int status = resp_client_append(client, count, words, sizes);
+    if (status == OK)
+        status = resp_client_flush(client);
+    return status == OK ? resp_client_read(client, out) : status;
+}
+
+static enum cluster_outcome exchange(struct cluster_link *link, const char *const *words, const size_t *sizes,
+                                     struct resp_value *out)
 {
     int count = 0;
     while (words[count] != NULL)
         count++;
-    int status = resp_client_command(link->client, count, words, out);
+    int status = command(link->client, count, words, sizes, out);
     if (status != OK) {
         link->error[0] = '\0';
         cluster_close(link);
@@ -129,7 +141,7 @@ static enum cluster_outcome log_in(struct cluster_link *link)
     const char *password = login->password != NULL ? login->password : "";
     const char *const words[] = {"AUTH", named ? login->user : password, named ? password : NULL, NULL};
     struct resp_value answer;
-    enum cluster_outcome outcome = exchange(link, words, &answer);
+    enum cluster_outcome outcome = exchange(link, words, NULL, &answer);
     resp_value_free(&answer);
     /* The first wants no password. The second knows no users yet, and gives its status to anyone. */
     if (cluster_error_is(link, "ERR AUTH") || cluster_error_is(link, "CLUSTERDOWN") || outcome == CLUSTER_UNKNOWN)
@@ -164,9 +176,15 @@ enum cluster_outcome cluster_open(struct cluster_link *link)
 
 enum cluster_outcome cluster_ask(struct cluster_link *link, const char *const *words, struct resp_value *out)
 {
+    return cluster_ask_sized(link, words, NULL, out);
+}
+
+enum cluster_outcome cluster_ask_sized(struct cluster_link *link, const char *const *words, const size_t *sizes,
+                                       struct resp_value *out)
+{
     *out = (struct resp_value){.type = '_'};
     enum cluster_outcome outcome = cluster_open(link);
-    return outcome == CLUSTER_OK ? exchange(link, words, out) : outcome;
+    return outcome == CLUSTER_OK ? exchange(link, words, sizes, out) : outcome;
 }
 
 enum cluster_outcome cluster_status(struct cluster_link *link, json_t **out)

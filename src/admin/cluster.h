@@ -63,6 +63,9 @@ void cluster_close(struct cluster_link *link);
 /* Sends a command whose words end with NULL. With CLUSTER_OK the caller frees the answer; otherwise it is empty. The
  * link stays open after an error of the server, and is closed when no answer came. */
 enum cluster_outcome cluster_ask(struct cluster_link *link, const char *const *words, struct resp_value *out);
+/* The same for words that may hold any bytes. A NULL `sizes` means that each ends at its first zero. */
+enum cluster_outcome cluster_ask_sized(struct cluster_link *link, const char *const *words, const size_t *sizes,
+                                       struct resp_value *out);
 /* Sorts an answer as cluster_ask does, for a caller that pipelines on `link->client`. */
 enum cluster_outcome cluster_judge(struct cluster_link *link, const struct resp_value *answer);
 bool cluster_error_is(const struct cluster_link *link, const char *beginning);

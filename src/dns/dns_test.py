@@ -184,6 +184,16 @@ class Records(Served):
         until("addresses take turns",
               lambda: "".join(self.dig("db.service").answer[0].data[-1] for _ in range(4)) in ("1212", "2121"))
 
+    def test_keys_of_any_bytes_are_listed_and_found(self):
+        client = Client(self.port)
+        self.addCleanup(client.close)
+        parts = [b"a\0%03d" % number for number in range(300)] + [b"b\\xff", b"b\xff", "é".encode()]
+        client(*(["NAME.PUT", b"/skydns/org/example/service/odd/" + part, '{"host":"10.0.0.1"}'] for part in parts))
+        shown = [rf"a\x00{number:03}" for number in range(300)] + [r"b\x5cxff", r"b\xff", "é"]
+        self.assertEqual([each["id"] for each in json.loads(self.name("find", "odd", "-o", "json"))], shown)
+        lines = self.name("list", "odd.service.example.org").splitlines()
+        self.assertEqual([line.split()[0].rpartition("/")[2] for line in lines], shown)
+
     def test_denials(self):
         self.put("one/two/three/four", {"host": "10.0.0.1"})
         for name in ("one", "two.one", "motd", "addr"):

@@ -51,7 +51,7 @@ void name_complain(const struct name_client *client, enum cluster_outcome outcom
  * may be NULL. */
 bool name_ask(struct name_client *client, const char *const *words, struct resp_value *out);
 /* The keys at and below that key, as an object of their values in the keys' order; NULL after a complaint. A value that
- * is no JSON is null. */
+ * is no JSON is null. The keys are escaped (escape.h), since they may hold any bytes. */
 json_t *name_list(struct name_client *client, const char *key);
 /* The zones of the node that is asked, with commas between them; "" if this user may not know. It ends the process if
  * the cluster does not answer. */

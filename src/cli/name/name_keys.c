@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "admin/addresses.h"
+#include "base/escape.h"
 #include "base/time.h"
 #include "cli/cli.h"
 #include "cli/name/name.h"
@@ -63,16 +64,22 @@ bool name_client_discover(struct name_client *client)
     return dns;
 }
 
-enum cluster_outcome name_try(struct name_client *client, const char *const *words, struct resp_value *out)
+static enum cluster_outcome try_sized(struct name_client *client, const char *const *words, const size_t *sizes,
+                                      struct resp_value *out)
 {
     if (strcmp(client->link.address, client->addresses[client->place]) != 0) {
         cluster_close(&client->link);
         cluster_link_init(&client->link, client->link.login, client->addresses[client->place]);
     }
-    enum cluster_outcome outcome = cluster_ask(&client->link, words, out);
+    enum cluster_outcome outcome = cluster_ask_sized(&client->link, words, sizes, out);
     if (outcome != CLUSTER_OK)
         client->place = (client->place + 1) % client->count;
     return outcome;
+}
+
+enum cluster_outcome name_try(struct name_client *client, const char *const *words, struct resp_value *out)
+{
+    return try_sized(client, words, NULL, out);
 }
 
 void name_complain(const struct name_client *client, enum cluster_outcome outcome, const char *next)
@@ -85,12 +92,13 @@ void name_complain(const struct name_client *client, enum cluster_outcome outcom
 }
 
 /* One that is not patient waits for a cluster that is busy, but not for one of which no node is there. */
-static enum cluster_outcome insist(struct name_client *client, const char *const *words, struct resp_value *out)
+static enum cluster_outcome insist(struct name_client *client, const char *const *words, const size_t *sizes,
+                                   struct resp_value *out)
 {
     int64_t began_ns = clock_monotone_ns();
     unsigned said = 0; /* a bit for each outcome */
     for (uint32_t unreachable = 0;; usleep(PAUSE_US)) {
-        enum cluster_outcome outcome = name_try(client, words, out);
+        enum cluster_outcome outcome = try_sized(client, words, sizes, out);
         int64_t waited_ns = clock_monotone_ns() - began_ns;
         unreachable = outcome == CLUSTER_UNREACHABLE ? unreachable + 1 : 0;
         bool is_enough = unreachable == client->count || waited_ns >= PATIENCE_S * NS_PER_S;
@@ -106,45 +114,71 @@ static enum cluster_outcome insist(struct name_client *client, const char *const
     }
 }
 
-bool name_ask(struct name_client *client, const char *const *words, struct resp_value *out)
+static bool ask_sized(struct name_client *client, const char *const *words, const size_t *sizes, struct resp_value *out)
 {
     struct resp_value unwanted = {0};
-    enum cluster_outcome outcome = insist(client, words, out != NULL ? out : &unwanted);
+    enum cluster_outcome outcome = insist(client, words, sizes, out != NULL ? out : &unwanted);
     resp_value_free(&unwanted);
     if (outcome != CLUSTER_OK)
         name_complain(client, outcome, NULL);
     return outcome == CLUSTER_OK;
 }
 
+bool name_ask(struct name_client *client, const char *const *words, struct resp_value *out)
+{
+    return ask_sized(client, words, NULL, out);
+}
+
+static struct span last_key(const struct resp_value *page)
+{
+    const struct resp_value *key = page->count >= 2 ? &page->items[page->count - 2] : NULL;
+    return key != NULL && key->text != NULL ? span_of(key->text, key->size) : span_string("");
+}
+
+/* False after a complaint. Backslashes are escaped too, so that no two keys become the same. */
+static bool add_page(json_t *found, const struct resp_value *page)
+{
+    bool added = true;
+    for (size_t i = 0; added && i + 1 < page->count; i += 2) {
+        const struct resp_value *key = &page->items[i];
+        char *shown = malloc(ESCAPED_SIZE(key->size));
+        if (shown != NULL)
+            (void)escape_text(shown, ESCAPED_SIZE(key->size), span_of(key->text, key->size), "\\");
+        json_t *value = json_loadb(page->items[i + 1].text, page->items[i + 1].size, 0, NULL);
+        added = json_object_set_new(found, shown, value != NULL ? value : json_null()) == 0;
+        free(shown);
+    }
+    if (!added)
+        fprintf(stderr, "lockstep name: there is no memory left for the keys\n");
+    return added;
+}
+
 json_t *name_list(struct name_client *client, const char *key)
 {
     json_t *found = json_object();
     struct resp_value page = {0}, next;
+    bool read, advances;
     do {
-        const char *after = page.count >= 2 ? page.items[page.count - 2].text : NULL;
-        bool read = name_ask(client, (const char *const[]){"NAME.LIST", key, after, NULL}, &next);
-        bool advances = read && next.count >= 2 && next.items[next.count - 2].text != NULL &&
-                        (after == NULL || strcmp(next.items[next.count - 2].text, after) > 0);
+        struct span after = last_key(&page);
+        read = ask_sized(client, (const char *const[]){"NAME.LIST", key, (const char *)after.data, NULL},
+                         (const size_t[]){strlen("NAME.LIST"), strlen(key), after.size}, &next) &&
+               add_page(found, &next);
+        advances = read && span_compare(last_key(&next), after) > 0;
         resp_value_free(&page);
-        if (!read) {
-            json_decref(found);
-            return NULL;
-        }
         page = next;
-        for (size_t i = 0; i + 1 < page.count; i += 2) {
-            json_t *value = json_loadb(page.items[i + 1].text, page.items[i + 1].size, 0, NULL);
-            (void)json_object_set_new(found, page.items[i].text, value != NULL ? value : json_null());
-        }
-        if (!advances)
-            resp_value_free(&page);
-    } while (page.count > 0);
-    return found;
+    } while (advances);
+    resp_value_free(&page);
+    if (read)
+        return found;
+    json_decref(found);
+    return NULL;
 }
 
 void name_zones(struct name_client *client, char *out, size_t size)
 {
     struct resp_value answer = {0};
-    enum cluster_outcome outcome = insist(client, (const char *const[]){"CONFIG", "GET", "dns-domain", NULL}, &answer);
+    const char *const words[] = {"CONFIG", "GET", "dns-domain", NULL};
+    enum cluster_outcome outcome = insist(client, words, NULL, &answer);
     if (cluster_may_pass(outcome)) {
         name_complain(client, outcome, NULL);
         exit(CLI_FAILED);
