@@ -146,7 +146,8 @@ static struct span span_of_rdf(const ldns_rdf *rdf)
 void dns_draft_add(struct dns_draft *draft, ldns_pkt_section section, const struct dns_name *owner, ldns_rr_type type,
                    uint32_t ttl, struct span data)
 {
-    if (draft->failed)
+    draft->oversized |= data.size > DNS_RESPONSE_SIZE_MAX;
+    if (draft->failed || draft->oversized)
         return;
     const ldns_rr_list *list = section == LDNS_SECTION_ANSWER      ? ldns_pkt_answer(draft->packet)
                                : section == LDNS_SECTION_AUTHORITY ? ldns_pkt_authority(draft->packet)
@@ -247,7 +248,7 @@ struct dns_response *dns_response_make(struct heap *heap, struct dns_draft *draf
     }
     free(wire);
     dns_draft_free(draft);
-    if (response == NULL || response->needed_size <= DNS_RESPONSE_SIZE_MAX)
+    if (response == NULL || (!draft->oversized && response->needed_size <= DNS_RESPONSE_SIZE_MAX))
         return response;
     *why = "the records of this name are over the limit of 65000 bytes for a response";
     heap_free(heap, response);

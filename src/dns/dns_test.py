@@ -263,8 +263,9 @@ class Records(Served):
         self.assertEqual((len(response.answer), len(response.additional)), (512, 512))
         self.assertIn("limit of 512 entries", response.text)
         self.assertEqual(len(json.loads(self.name("list", "many.example.org", "-o", "json"))), 513)
-        self.put("large/.txt", {"text": "x" * 65000})
-        self.assertRegex(self.dig("large", "TXT").text, "(?s)SERVFAIL.*limit of 65000 bytes")
+        for size in (65000, 65279, 65280, 65500):  # the last two do not fit a record
+            self.put("large/.txt", {"text": "x" * size})
+            self.assertRegex(self.dig("large", "TXT").text, "(?s)SERVFAIL.*limit of 65000 bytes")
         for words, error in [(["/other", "1"], "begins with /skydns/"), (["/skydns/a", "x" * 65537], "65536 bytes"),
                              (["/skydns/a", "1", "1"], "2 to 86400"), (["/skydns/a", "1", "2", "3"], "syntax")]:
             self.assertIn(error, client(["NAME.PUT", *words]))
