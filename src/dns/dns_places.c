@@ -2,12 +2,12 @@
  *
  *     TAG.NAME.service.ZONE     the entries of NAME.service.ZONE that have the tag; there may be several tags
  *     _NAME._tcp.service.ZONE   all of them, as RFC 2782 names a service; also _udp
+ *     HEX.addr.ZONE             that address
  *
  * and in the first zone:
  *
  *     node.ZONE, ID.node.ZONE          the nodes that are up, and one node
- *     leader.ZONE, GROUP.leader.ZONE   the leader of `default`, and of any group
- *     HEX.addr.ZONE                    that address */
+ *     leader.ZONE, GROUP.leader.ZONE   the leader of `default`, and of any group */
 #include <strings.h>
 
 #include "base/number.h"
@@ -25,14 +25,14 @@ static bool is(struct span label, const char *word)
 
 /* ---- addresses ---- */
 
-struct dns_name dns_name_of_address(const struct dns_zones *zones, const struct ip_address *address)
+struct dns_name dns_name_of_address(const struct dns_name *zone, const struct ip_address *address)
 {
     char label[2 * sizeof address->bytes];
     for (size_t i = 0; i < address->size; i++) {
         label[2 * i] = DIGITS[address->bytes[i] >> 4];
         label[2 * i + 1] = DIGITS[address->bytes[i] & 15];
     }
-    struct dns_name name = zones->list[0];
+    struct dns_name name = *zone;
     (void)dns_name_prepend(&name, span_string("addr"));
     (void)dns_name_prepend(&name, span_of(label, 2U * address->size));
     return name;
@@ -211,5 +211,7 @@ void dns_find_entries(struct dns_search *search, const struct dns_name *zone, co
         dns_entries_of_name(&search->keys, name, NULL, &search->entries);
     if (!search->entries.exists && depth > 1 && is(dns_name_label(name, depth - 1), "service"))
         find_service(search, name, depth);
+    if (!search->entries.exists && depth > 0 && is(dns_name_label(name, depth - 1), "addr"))
+        (void)find_own(search, name, depth); /* in the other zones, keys come first */
     search->entries.exists |= is_above_a_zone(search->zones, name);
 }

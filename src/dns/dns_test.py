@@ -572,6 +572,17 @@ class Delegations(Served):
         self.denies("NOERROR", "ref", "DS")
         self.assertEqual(self.dig("x.sub", "+norecurse").authority[0].type, "NS")
 
+    def test_the_glue_of_a_referral_is_in_the_zone_that_refers(self):
+        self.name("delegate", "1.10.in-addr.arpa", "127.0.0.9")
+        server = "7f000009.addr.10.in-addr.arpa."
+        response = self.dig("3.2.1.10.in-addr.arpa.", "PTR")
+        self.assertEqual((response.authority[0].data, response.additional), (server, [(server, 60, "A", "127.0.0.9")]))
+        self.assertEqual(self.dig(server).data, ["127.0.0.9"])
+        self.denies("NOERROR", "addr.10.in-addr.arpa.")
+        self.denies("NXDOMAIN", "x.addr.10.in-addr.arpa.")
+        self.name("set", "x.addr.10.in-addr.arpa", "TXT", "kept")
+        self.assertEqual(self.dig("x.addr.10.in-addr.arpa.", "TXT").data, ['"kept"'])
+
     @again_if_late
     def test_answers_are_cached_until_their_ttl_ends(self):
         first = self.resolve("a", self.reply([address("a.sub.example.org", "10.0.0.1", 1000)]))

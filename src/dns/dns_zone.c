@@ -179,7 +179,8 @@ static bool find_cut(struct dns_search *search, const struct dns_name *zone, con
     return false;
 }
 
-static void delegate(struct dns_search *search, const struct dns_name *cut)
+/* The servers are named in the zone that refers, since a resolver trusts no glue from outside it. */
+static void delegate(struct dns_search *search, const struct dns_name *zone, const struct dns_name *cut)
 {
     struct dns_delegation *delegation = &search->delegation;
     delegation->zone = *cut;
@@ -187,7 +188,7 @@ static void delegate(struct dns_search *search, const struct dns_name *cut)
     for (uint32_t i = 0; i < search->entries.count && i < DNS_SERVERS_MAX; i++) {
         struct dns_entry *server = &search->entries.list[i];
         if (server->address.size > 0)
-            server->target = dns_name_of_address(search->zones, &server->address);
+            server->target = dns_name_of_address(zone, &server->address);
         if (server->target.size > 0)
             add_server(search, LDNS_SECTION_AUTHORITY, cut, search->entries.list[0].ttl, server);
         search->fleeting |= server->recursive;
@@ -249,7 +250,7 @@ const char *dns_search_run(struct dns_search *search, const struct dns_question 
             return NULL;
         if (find_cut(search, zone, &rest, &cut)) {
             if (aliases == 0)
-                delegate(search, &cut);
+                delegate(search, zone, &cut);
             return NULL;
         }
         if (!answer_name(search, zone, &rest))

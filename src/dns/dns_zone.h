@@ -13,7 +13,7 @@
 enum { DNS_ZONES_MAX = 16, DNS_ALIASES_MAX = 8, DNS_SERVERS_MAX = 8 };
 
 struct dns_zones {
-    struct dns_name list[DNS_ZONES_MAX]; /* the first has the names that the node makes itself */
+    struct dns_name list[DNS_ZONES_MAX]; /* the first has the names of nodes and leaders */
     uint32_t count;
     uint32_t negative_ttl;
 };
@@ -49,7 +49,7 @@ const char *dns_search_run(struct dns_search *search, const struct dns_question 
 void dns_find_entries(struct dns_search *search, const struct dns_name *zone, const struct dns_name *name);
 /* Sets them to one for each node that is up, and that answers DNS if `servers`. */
 void dns_find_nodes(struct dns_search *search, bool servers);
-/* The name under which the first zone has any address, such as 0a000001.addr.lockstep. */
-struct dns_name dns_name_of_address(const struct dns_zones *zones, const struct ip_address *address);
+/* The name under which a zone has any address, such as 0a000001.addr.lockstep. */
+struct dns_name dns_name_of_address(const struct dns_name *zone, const struct ip_address *address);
 
 #endif
