@@ -479,8 +479,9 @@ void remedy_recover(struct advice advice, const json_t *lost, const char *when)
         if (node == heir || !has_data(node))
             continue;
         struct phrase source = phrase_of("%s:%s", host_of(public_address(nodes, node)).text, data_path(node));
-        remedy_step(advice, id, "scp -r %s %s/survivor-%u", shell_word(source.text).text, data.text,
-                    figure_id(node, "node"));
+        /* Only a whole copy gets its name, so a copy that was cut short can be repeated, and is never recovered. */
+        remedy_step(advice, id, "(cd %s && rm -rf incoming && scp -r %s incoming && mv -T incoming survivor-%u)",
+                    data.text, shell_word(source.text).text, figure_id(node, "node"));
         survivors = phrase_of("%s %s/survivor-*", data.text, data.text); /* a list of them all might not fit */
     }
     bool byzantine = strcmp(figure_text(first, "protocol"), "pbft") == 0; /* which needs four nodes */
