@@ -22,6 +22,9 @@ enum {
     VIEWS_MAX = 16,
     BUSY_S = 4,
     BUSY_LATENCY_MS = 500,
+    SLOW_GROUPS = 12,
+    SLOW_S = 7,
+    SLOW_LATENCY_MS = 100,
     VALUE_BYTES = 50000,
     SMALL_DISK_BYTES = 3 << 18, /* less than the size that the log is allowed */
     WATCHED = 1,                /* the place of the node whose messages are counted; its clients write */
@@ -37,6 +40,9 @@ static struct {
     uint32_t keys;          /* with large values; the disks have room for three checkpoints of them */
     int64_t killed_ns;      /* 0: the primary lives */
     int64_t written_ns;     /* when the last write was answered */
+    int64_t slowed_ns;      /* 0: the network is fast */
+    uint64_t idle_from;     /* the number that a group without writes had executed by then */
+    uint64_t idle_numbers;  /* and how many it has executed since */
     uint64_t carried, repeated_bytes;
     bool said[GROUPS + 1][VIEWS_MAX][2];
 } run;
@@ -233,6 +239,46 @@ static void groups_that_change_their_view_together_get_more_time(void **state)
     assert_string_equal(run_groups(SAFEGUARD_WAVE_PATIENCE, attend_busy).property, "WAVE");
 }
 
+/* ---- rounds of markers, which cost every group an agreement for each word of each member ---- */
+
+static void serve_one_of_many(struct world *world, struct line *line)
+{
+    if (line->site->process->place != WATCHED || line->number != 0 || !may_ask(world, line))
+        return;
+    if (run.done < SLOW_GROUPS)
+        line_say(line, "GROUP.CREATE g%u PROTOCOL pbft PREFIX g%u:\n", run.done, run.done);
+    else
+        line_say(line, "INCR g0:n\n");
+}
+
+static void attend_slow(struct world *world)
+{
+    if (run.done <= SLOW_GROUPS)
+        return;
+    uint64_t executed = pbft_executed(node_member(world->processes[WATCHED].node, SLOW_GROUPS));
+    if (run.slowed_ns == 0) {
+        run.slowed_ns = world->now_ns;
+        run.idle_from = executed;
+        world->network.manner.latency_ns = SLOW_LATENCY_MS * NS_PER_MS;
+    }
+    run.idle_numbers = executed - run.idle_from;
+    if (world->now_ns > run.slowed_ns + SLOW_S * NS_PER_S)
+        world_stop(world);
+}
+
+static void rounds_that_fail_leave_slow_nodes_time_for_clients(void **state)
+{
+    (void)state;
+    struct world_options options = calm_options(0, 30);
+    options.service = &kv_groups_service;
+    options.groups_max = SLOW_GROUPS;
+    memset(&run, 0, sizeof run);
+    const struct sites_plot plot = {.serve = serve_one_of_many, .attend = attend_slow, .whole = true};
+    assert_string_equal(sites_run(options, plot).sentence, "");
+    assert_true(run.done > SLOW_GROUPS + SLOW_S);
+    assert_in_range(run.idle_numbers, 2 * 8, 4 * 8); /* in a round each of four members says a marker and a nudge */
+}
+
 /* ---- large values on small disks: the requests of two checkpoint intervals do not fit ---- */
 
 static void serve_values(struct world *world, struct line *line)
@@ -302,6 +348,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(both_limits_of_the_node_are_needed),
         cmocka_unit_test(a_primary_that_comes_back_enters_the_new_views),
         cmocka_unit_test(groups_that_change_their_view_together_get_more_time),
+        cmocka_unit_test(rounds_that_fail_leave_slow_nodes_time_for_clients),
         cmocka_unit_test(small_disks_take_large_values_for_ever),
         cmocka_unit_test(a_group_that_cuts_its_log_only_by_a_quorum_stalls),
         cmocka_unit_test(it_comes_back_after_all_faults),

@@ -6,6 +6,7 @@
 #include "service/directory/directory_shards.h"
 
 enum { RESERVED_SHARE = 32, NUDGE_AGAIN_MS = 5, INTERVAL_MS_A_GROUP = 30, FUTILE_FREE = 3, DOUBLINGS_MAX = 4 };
+enum { OVERDUE_MS_A_GROUP = 10 * INTERVAL_MS_A_GROUP };
 
 bool group_has_stream(const struct directory_group *group)
 {
@@ -137,6 +138,17 @@ static void speak(struct member *member, struct member *first, bool all_marked)
         say_once(member, member, (struct marker_word){MARKER_END, .round = own->round});
 }
 
+/* When the node took its oldest unanswered update for a group that masks lies; INT64_MAX if there is none. In such a
+ * group every member says every word, and each word costs a whole agreement. */
+static int64_t costly_wait_since_ns(const struct member *member)
+{
+    const struct lane *lane = &member->lanes[0];
+    if (!spec_proven(member->spec) || lane->first_incomplete == lane->next_number)
+        return INT64_MAX;
+    const struct pending *oldest = &lane->ring[lane->first_incomplete & lane->mask];
+    return oldest->deadline_ns != INT64_MAX ? oldest->taken_ns : member->node->now_ns;
+}
+
 /* The first may come a moment early by the agreed time; a group that orders nothing is asked less and less often. */
 static int64_t nudge(struct member *member)
 {
@@ -144,6 +156,8 @@ static int64_t nudge(struct member *member)
     int64_t now_ns = member->node->now_ns;
     if (marking->nudge_ns > now_ns)
         return marking->nudge_ns;
+    if (marking->held.size == 0 && costly_wait_since_ns(member) != INT64_MAX)
+        return INT64_MAX; /* that update is still to be delivered, and will do as well */
     (void)member_marker_say(member, &(struct marker_word){.kind = MARKER_NUDGE});
     int64_t late_ns = member_time_ns(member) - marking->last.time_ns - marker_patience_ns(&marking->last);
     late_ns = late_ns < 0 ? 0 : late_ns < NS_PER_S ? late_ns : NS_PER_S;
@@ -187,6 +201,19 @@ static int64_t begin_round(const struct member *member, struct member *first)
     return marking->begin_ns = node->now_ns + marker_interval_ns(node->directory.count);
 }
 
+/* The words of a round are what an overloaded node has most of. If the next round followed at the usual interval, it
+ * would be given up like the last, and no time would be left for clients. One group that is down delays nothing. */
+static void put_off_round(struct member *first, uint32_t overdue_groups)
+{
+    struct marking *marking = marking_of(first);
+    if (overdue_groups == 0 || marking->last.phase != MARKER_GIVEN_UP)
+        return;
+    int64_t age_ns = member_time_ns(first) - marking->last.time_ns;
+    int64_t left_ns = (int64_t)overdue_groups * OVERDUE_MS_A_GROUP * NS_PER_MS - (age_ns > 0 ? age_ns : 0);
+    if (left_ns > 0 && marking->begin_ns < first->node->now_ns + left_ns)
+        marking->begin_ns = first->node->now_ns + left_ns;
+}
+
 static bool wants_round(const struct member *member, const struct member *first)
 {
     return lacks_point(member) && takes_part(first) && marking_of(first)->last.phase != MARKER_OPEN;
@@ -217,10 +244,12 @@ int64_t node_markers_turn(struct node *node)
     if (marking_of(first)->last.phase == MARKER_OPEN)
         wake_for_round(node, marking_of(first)->last.round);
     bool all_marked = takes_part(first) && all_have_marked(first);
+    uint32_t overdue_groups = 0;
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         if (!takes_part(member) || !member_is_speaker(member))
             continue;
         int64_t at_ns = INT64_MAX;
+        overdue_groups += costly_wait_since_ns(member) < node->now_ns - member_patience_ns(member);
         member->lanes[0].reserved = node->options->window / RESERVED_SHARE;
         if (takes_part(first))
             speak(member, first, all_marked);
@@ -231,5 +260,6 @@ int64_t node_markers_turn(struct node *node)
             at_ns = begin_round(member, first);
         next_ns = at_ns < next_ns ? at_ns : next_ns;
     }
+    put_off_round(first, overdue_groups);
     return next_ns;
 }
