@@ -36,6 +36,8 @@ enum {
     PBFT_QUIET_HEARTBEATS = 8, /* and says STATUS only once in so many */
     PBFT_OVERLOAD_TIMES = 8,   /* STATUSes are so many times as far apart as their timer is late, */
     PBFT_OVERLOAD_HEARTBEATS_MAX = 40, /* up to this */
+    PBFT_STARVED_MS = 250,             /* a member whose timer is later than this twice in a row is starved */
+    PBFT_STARVED_TIMEOUTS = 40,        /* election timeouts that a starved member waits longer for a primary */
     PBFT_MARK_RESENDS = 32, /* STATUSes of a member, for one repetition of checkpoints that may never be stable */
     PBFT_READ_RANGES_MAX = 64,
     PBFT_DIGEST_SIZE = 32,
@@ -288,6 +290,7 @@ struct pbft {
     int64_t late_awaited_ns; /* the node's `event.late_ns` that the deadline of the view allows for */
     int64_t status_late_ns;  /* by how much the last STATUS was late */
     int64_t overload_ns;     /* by how much both of the last two were: a single pause is no overload */
+    int64_t starved_ns;      /* how much longer it waits for a primary because it is starved, or lately was */
     int64_t busy_ns;         /* when there was last a reason to say STATUS at every heartbeat */
     bool alone;              /* it heard too few others to blame a primary for anything */
     uint64_t awaited; /* what the timer runs for: a request by its arrival, or a number; 0: nothing */

@@ -207,6 +207,49 @@ static void an_idle_group_says_little_and_fails_over_as_fast(void **state)
     assert_int_equal(count_of(3), 1);
 }
 
+/* Every turn takes 1.3 s, which is more than a member would wait for all three phases. */
+static void starve(uint32_t turns)
+{
+    for (uint32_t i = 0; i < turns; i++) {
+        driver->now_ns += 1300 * NS_PER_MS;
+        for (uint32_t node = MEMBERS; node >= 1; node--) {
+            if (!driver_member(driver, node)->up)
+                continue;
+            driver_sync(driver, node);
+            driver_turn(driver, node, 64);
+        }
+    }
+}
+
+static void starved_members_keep_their_view_and_fail_over_as_fast_afterwards(void **state)
+{
+    (void)state;
+    begin();
+    starve(8);
+    driver_request(driver, 2, 1, OP_ADD, span_string("a"));
+    starve(12);
+    assert_all_have(1);
+    for (uint32_t node = 1; node <= MEMBERS; node++)
+        assert_int_equal(pbft_view(pbft_of(node)), 1);
+    driver_advance(driver, 10 * NS_PER_S);
+    driver_crash(driver, 1);
+    driver_request(driver, 2, 2, OP_ADD, span_string("b"));
+    driver_advance(driver, 700 * NS_PER_MS);
+    assert_int_equal(count_of(3), 2);
+}
+
+static void starved_members_still_depose_a_dead_primary(void **state)
+{
+    (void)state;
+    begin();
+    starve(8);
+    driver_crash(driver, 1);
+    driver_request(driver, 2, 1, OP_ADD, span_string("a"));
+    starve(40);
+    assert_int_equal(pbft_view(pbft_of(3)), 2);
+    assert_int_equal(count_of(3), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -217,6 +260,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_idle_group_comes_to_the_checkpoint_that_the_log_waits_for, set_up, tear_down),
         cmocka_unit_test_setup_teardown(patience_goes_on_doubling_for_primaries_that_are_heard, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_idle_group_says_little_and_fails_over_as_fast, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(starved_members_keep_their_view_and_fail_over_as_fast_afterwards, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(starved_members_still_depose_a_dead_primary, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

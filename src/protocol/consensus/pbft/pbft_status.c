@@ -119,14 +119,20 @@ static int64_t period_ns(const struct pbft *self)
     return stretched_ns > heartbeat_ns ? stretched_ns : heartbeat_ns;
 }
 
+/* The node takes a long delay for a pause, and leaves it out of `event.late_ns`. If such delays follow each other, it
+ * is starved of processor time. A timer that happens to be due near the end of a long turn is hardly late, so this is
+ * forgotten only by a quarter with each STATUS. */
 static void note_lateness(struct pbft *self)
 {
     int64_t most_ns = PBFT_OVERLOAD_HEARTBEATS_MAX / PBFT_OVERLOAD_TIMES * self->spec->tuning.heartbeat_ns;
     int64_t late_ns = self->status_at_ns != 0 && self->now_ns > self->status_at_ns ? self->now_ns - self->status_at_ns
                                                                                    : 0;
-    late_ns = late_ns < most_ns ? late_ns : most_ns;
-    self->overload_ns = late_ns < self->status_late_ns ? late_ns : self->status_late_ns;
+    int64_t both_ns = late_ns < self->status_late_ns ? late_ns : self->status_late_ns;
+    self->overload_ns = both_ns < most_ns ? both_ns : most_ns;
     self->status_late_ns = late_ns;
+    self->starved_ns = self->starved_ns / 4 * 3;
+    if (both_ns > PBFT_STARVED_MS * NS_PER_MS)
+        self->starved_ns = PBFT_STARVED_TIMEOUTS * self->spec->tuning.election_timeout_ns;
 }
 
 void pbft_status_arm(struct pbft *self, struct effects *out)

@@ -359,13 +359,25 @@ static bool extend_wait(struct pbft *self, struct effects *out)
     return true;
 }
 
+/* A member that is starved of processor time cannot tell a slow primary from its own delay. The deadline stays where it
+ * is, so that the extra time ends soon after the starvation does. Returns true if some of that time is left. */
+static bool waits_while_starved(struct pbft *self, struct effects *out)
+{
+    int64_t end_ns = self->deadline_ns + self->starved_ns;
+    int64_t look_ns = self->now_ns + self->spec->tuning.election_timeout_ns;
+    if (self->alone || end_ns <= self->now_ns)
+        return false;
+    effect_arm(out, PBFT_SLOT, PBFT_TIMER_VIEW, 0, end_ns < look_ns ? end_ns : look_ns);
+    return true;
+}
+
 /* Who is cut off blames no primary: alone it could not change the view, and would be out of this one when the others
  * are back, and more patient in the next than there is reason to be. Then the primary gets all the time anew.
  * The same holds for a member whose disk is full, which needs what room is left for cutting its log, unless
  * requests that wait for this view keep that log. */
 void pbft_view_timeout(struct pbft *self, struct effects *out)
 {
-    if (self->now_ns < self->deadline_ns || extend_wait(self, out))
+    if (self->now_ns < self->deadline_ns || extend_wait(self, out) || waits_while_starved(self, out))
         return;
     bool was_alone = self->alone;
     uint64_t patiences = self->patiences + 1;
