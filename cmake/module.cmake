@@ -34,8 +34,11 @@ function(lockstep_tests module tests)
     if(module MATCHES "^(lab|host_world)$")
       set_tests_properties(${name} PROPERTIES COST 100) # they take longest, so they start first
     endif()
-    # These search for half a minute or more each, so they are left to `make test-long`.
-    if(name MATCHES "^(explore_rounds|liveness|pbft_attack|shrink|turned|world_pbft_load|world_transactions)_test$")
+    # These search for ten seconds or more each, so they are left to `make test-long`.
+    set(searches explore explore_rounds liveness mirror_crash object_check object_random pbft_attack rank_set shrink
+      turned wal_crash world_followers world_greed world_pbft_load world_shards world_transactions)
+    list(TRANSFORM searches APPEND _test)
+    if(name IN_LIST searches)
       set_property(TEST ${name} APPEND PROPERTY LABELS long)
     endif()
     list(APPEND names ${name})
