@@ -59,7 +59,7 @@ static inline struct span route_load_text(const struct route_load *load)
 struct route_subscriber {
     uint64_t connection; /* 0: it has none */
     struct buffer arrived;
-    size_t fed; /* so many bytes of those are being put into the inbox */
+    size_t fed;           /* so many bytes of those are being put into the inbox */
     uint64_t last_serial; /* that the inbox is believed to have after them */
     /* Once the inbox has told another serial, the broker is asked whether the session is still this one's. */
     enum { SERIAL_EXPECTED, SERIAL_TOLD, SERIAL_ASKED, SERIAL_CONFIRMED } serial;
