@@ -19,7 +19,6 @@ endif()
 option(LOCKSTEP_LIBRARY_ONLY "leave out the program and its laboratory, and the libraries that only they need" ${library_only_default})
 option(LOCKSTEP_TESTS "build the tests; by default where there is cmocka, which they need" ${tests_default})
 option(LOCKSTEP_WERROR "turn warnings into errors" OFF)
-option(LOCKSTEP_QUICK "compile sooner: leave warnings to the other builds, and precompile the largest headers" OFF)
 option(LOCKSTEP_LTO "optimise the program across files as it is linked (needs gcc); libraries stay plain" OFF)
 option(LOCKSTEP_PROFILE "build twice, and optimise for what the simulator executes (needs gcc)" OFF)
 option(LOCKSTEP_FUZZ "build the fuzz targets of fuzz/ (needs clang's libFuzzer)" OFF)
@@ -43,11 +42,9 @@ set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
-if(NOT LOCKSTEP_QUICK)
-  add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla)
-endif()
-# A fused multiply-add would make services compute differently on different processors.
-add_compile_options(-ffp-contract=off)
+# -ffp-contract=off: a fused multiply-add would make services compute differently on different processors.
+add_compile_options(
+  -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla -ffp-contract=off)
 # Nobody replaces our functions at load time, so position-independent code may inline them too.
 add_compile_options(-fno-semantic-interposition)
 # On x86 gcc clears a structure of a hundred bytes with `rep stos`, which takes longer to begin than memset to finish.
@@ -171,12 +168,6 @@ if(NOT LOCKSTEP_LIBRARY_ONLY)
     foreach(module IN ITEMS "" _admin _lab _host_world _host_light _host_explore _host_replay _etcd _dns _mqtt)
       target_compile_options(lockstep${module} PRIVATE -fno-fat-lto-objects)
     endforeach()
-  endif()
-  if(LOCKSTEP_QUICK) # nearly every file of these modules includes that header anyway
-    target_precompile_headers(lockstep_protocol PRIVATE src/contract/protocol.h)
-    target_precompile_headers(lockstep_node PRIVATE src/node/kernel/node_internal.h)
-    target_precompile_headers(lockstep_front PRIVATE src/front/front_internal.h)
-    target_precompile_headers(lockstep_host_world PRIVATE src/host/world/world_state.h)
   endif()
   include(cmake/plugins.cmake)
   include(cmake/own.cmake)
