@@ -26,6 +26,10 @@ done
 "$program" sim raft --features shards,memory,distance --seed 6139 >"$folder/refilled" ||
     fail "$(cat "$folder/refilled")"
 
+# A node that was down during four splits has room for one copy of the large value that their logs begin with.
+"$program" sim paxos --features transactions,shards,leases,backups,threads,memory,sentinels --seed 157373 \
+    >"$folder/returned" || fail "$(cat "$folder/returned")"
+
 # Distant replicas are never level with the members while the publishers and the wandering clients write.
 "$program" sim raft --features shards,followers,moves,members,replicas,etcd,threads,distance,topics,consistency \
     --seed 18247 >"$folder/distant" || fail "$(cat "$folder/distant")"

@@ -47,9 +47,24 @@ static bool lacks_room(const struct member *member, uint64_t checkpoint_bytes)
     return has_ancestors_state(member) && !node_twin_can_receive(member->node, member->spec->group, checkpoint_bytes);
 }
 
+static bool is_listed(const struct member *member)
+{
+    const struct directory_group *group = directory_find_number(&member->node->directory, member->spec->group);
+    return group != NULL && group->shard.standing == SHARD_LISTED;
+}
+
+/* What a shard is likely to take yet, judging by an older one whose log begins with the same data. One whose split is
+ * not over is left out, since the older one may be waiting for that split to free memory. */
+static uint64_t bytes_behind(const struct member *member, const struct member *other)
+{
+    uint64_t own = member->service->bytes_used(member->service_self);
+    uint64_t others = other->service->bytes_used(other->service_self);
+    return other->spec->group < member->spec->group && others > own && is_listed(member) ? others - own : 0;
+}
+
 /* The log of a young shard begins with the data of its ancestors, which a node may be unable to hold once for each of
- * several such shards. So while it is short of memory, it fills them one after the other. A shard that lacks room
- * may be waiting for its ancestors, which have lower numbers, so those do not wait for it. */
+ * several such shards. So if another copy would leave it short of memory, it fills them one after the other. A shard
+ * that lacks room may be waiting for its ancestors, which have lower numbers, so those do not wait for it. */
 static bool awaits_other_shard(const struct member *member)
 {
     const struct node *node = member->node;
@@ -57,12 +72,9 @@ static bool awaits_other_shard(const struct member *member)
         return false;
     for (uint32_t i = 0; i < node->member_count && node->members[i] != member; i++) {
         const struct member *other = node->members[i];
-        const struct directory_group *listed = has_ancestors_state(other)
-                                                   ? directory_find_number(&node->directory, other->spec->group)
-                                                   : NULL;
-        if (listed != NULL && listed->shard.standing == SHARD_LISTED && other->state_index > 0 &&
+        if (has_ancestors_state(other) && is_listed(other) && other->state_index > 0 &&
             !(member->spec->group < other->spec->group && lacks_room(other, 0)))
-            return node_data_bytes(node) > node->options->memory_bytes / 2;
+            return node_data_bytes(node) + bytes_behind(member, other) > node->options->memory_bytes / 2;
     }
     return false;
 }

@@ -47,7 +47,7 @@ static void found_without_roster(const char *const *rules)
         machine->spec.group = DEFAULT;
         machine->spec.service = &kv_groups_service;
         machine->spec.rules_off = rules;
-        machine->options.groups_max = HEIR;
+        machine->options.groups_max = HEIR + 1;
         machine->options.allow_ablations = true;
     }
     found();
@@ -463,6 +463,39 @@ static void nor_ahead_of_a_parent_that_has_yet_to_grow(void **state)
     expect_heir_within_small_memory();
 }
 
+static bool lose_both_at_3_once_ready(struct bench *lossy, const struct header *header)
+{
+    const struct kv_shard *shard = node_shard(node_at(1), PARENT);
+    bool is_ready = split_nodes_have(&shard->split.ready, 3) || !kv_shard_owns_slot(shard, HEIR_SLOT);
+    return lossy->receiver == 3 && (header->group == HEIR || (header->group == PARENT && is_ready));
+}
+
+/* Node 3 has the value in the parent and in a twin, which is less than half of its memory. A third copy is more. */
+static void a_young_shard_waits_for_an_older_one_before_memory_is_short(void **state)
+{
+    (void)state;
+    found_shard_with_memory(4 * SMALL_BYTES);
+    for (int i = 0; i < 2; i++) { /* the first may only ask for a larger grant */
+        begin_write("b", "900000");
+        pass(500);
+    }
+    bench->lose = lose_both_at_3_once_ready;
+    split(PARENT, HEIR_SLOT);
+    pass(2000);
+    machine_stop(bench_machine(bench, 3));
+    split(PARENT, 1);
+    pass(2000);
+    start(3, false);
+    pass(3000);
+    assert_int_equal(node_shard(node_at(3), HEIR)->group, PARENT);
+    assert_in_range(node_data_bytes(node_at(3)), 2 * 900000, SMALL_BYTES / 2);
+    bench->lose = NULL;
+    pass_within_small_memory(5000);
+    assert_int_equal(node_shard(node_at(3), HEIR + 1)->group, HEIR + 1);
+    assert_string_equal(increment(3, HEIR, "a"), ":2\r\n");
+    bench_free(bench);
+}
+
 static bool lose_heir(struct bench *lossy, const struct header *header)
 {
     (void)lossy;
@@ -612,6 +645,7 @@ int main(void)
         cmocka_unit_test(the_twin_of_an_outvoted_node_stops_where_it_has_no_room),
         cmocka_unit_test(nor_do_other_nodes_fill_it_beyond_that_room),
         cmocka_unit_test(nor_ahead_of_a_parent_that_has_yet_to_grow),
+        cmocka_unit_test(a_young_shard_waits_for_an_older_one_before_memory_is_short),
         cmocka_unit_test(an_heir_that_needs_a_twin_without_room_waits_for_more_memory),
         cmocka_unit_test(it_does_not_wait_for_a_node_that_is_lost_after_the_keys_are_dropped),
         cmocka_unit_test(a_member_that_sheds_keys_can_load_a_checkpoint),
