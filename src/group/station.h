@@ -112,6 +112,10 @@ void *station_host(const struct lockstep_station *station);
 uint32_t station_receive(struct lockstep_station *station, struct span datagram, int64_t now_ns);
 #define STATION_IGNORED UINT32_MAX
 
+/* For a datagram that the host keeps from the station. True: it is damaged, or comes from another cluster or from a
+ * station with other options, and is counted as refused. */
+bool station_refuses(struct lockstep_station *station, struct span datagram);
+
 /* Is the datagram about the set of stations? Such a one may come from outside the set, even under a member's id, so it
  * proves nothing about that member. */
 bool station_is_about_set(struct span datagram);

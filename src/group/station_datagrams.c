@@ -98,6 +98,15 @@ static uint64_t *refusal(struct lockstep_station *station, struct span datagram,
     return NULL;
 }
 
+bool station_refuses(struct lockstep_station *station, struct span datagram)
+{
+    struct header header;
+    uint64_t *refused = refusal(station, datagram, &header);
+    if (refused != NULL)
+        ++*refused;
+    return refused != NULL;
+}
+
 /* Calls run procedures of the program, so their inputs wait in the backlog while that is away. */
 static void receive_call_late(struct task *task)
 {

@@ -138,6 +138,23 @@ static struct origin receive_about_set(struct station_host *host, struct span bo
     return (struct origin){0};
 }
 
+/* Tells a former life of a later one. It may instead be a station with the same id in another cluster, which shares the
+ * multicast address; only a datagram shows that. */
+static struct origin receive_outdated(struct station_host *host, const struct envelope *envelope, uint32_t place,
+                                      const struct socket_address *from)
+{
+    if (envelope->kind != ENVELOPE_DATAGRAM)
+        return (struct origin){0};
+    if (station_refuses(host->station, envelope->body))
+        return refuse(host, from, unlike);
+    uint8_t both[16];
+    store_u64(both, envelope->sender.incarnation);
+    store_u64(both + 8, host->peers[place].incarnation);
+    post(host, UINT32_C(1) << place, ENVELOPE_OUTDATED,
+         (struct span[STATION_DATAGRAM_PARTS]){span_of(both, sizeof both)});
+    return (struct origin){0};
+}
+
 /* A station that mixes up two others would be heard by both, and yet never answer the right one: no view would come
  * about. Only a datagram of UDP comes from the address at which its sender listens. */
 static bool is_address_of_another(const struct station_host *host, const struct socket_address *from, uint32_t sender)
@@ -172,14 +189,8 @@ static struct origin on_receive(void *context, uint8_t *bytes, size_t size, cons
     if (is_address_of_another(host, from, origin.place))
         return refuse(host, from, "options.peers gives that address to another id than its sender has");
     struct peer *peer = &host->peers[origin.place];
-    if (origin.incarnation < peer->incarnation) {
-        uint8_t both[16];
-        store_u64(both, origin.incarnation);
-        store_u64(both + 8, peer->incarnation);
-        post(host, UINT32_C(1) << origin.place, ENVELOPE_OUTDATED,
-             (struct span[STATION_DATAGRAM_PARTS]){span_of(both, sizeof both)});
-        return (struct origin){0};
-    }
+    if (origin.incarnation < peer->incarnation)
+        return receive_outdated(host, &envelope, origin.place, from);
     struct freshness freshness = origin.incarnation == peer->incarnation ? peer->freshness : (struct freshness){0};
     if (host->sealer.keyed && !freshness_take(&freshness, envelope.number))
         return (struct origin){0};

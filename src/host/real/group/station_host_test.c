@@ -537,6 +537,68 @@ static void a_child_that_has_closed_the_station_does_not_lock_its_directory(void
     assert_int_equal(rmdir(data), 0);
 }
 
+/* ---- another cluster on the same multicast address ---- */
+
+static char shared_address[32];
+
+/* Its log goes to the first side. */
+static struct lockstep_station_options sharing(const char *cluster_name, uint32_t id, const char *list)
+{
+    struct lockstep_station_options options = options_of(0, LOCKSTEP_UDP);
+    options.id = id;
+    options.peers = list;
+    options.cluster_name = cluster_name;
+    options.multicast = shared_address;
+    return options;
+}
+
+static void dispatch_all(struct lockstep_station *const *stations, size_t count, int64_t since_ns)
+{
+    assert_true(clock_monotone_ns() - since_ns < PATIENCE_S * NS_PER_S);
+    for (size_t i = 0; i < count; i++)
+        assert_true(lockstep_station_dispatch(stations[i], 0) >= 0);
+    usleep(1000);
+}
+
+#define DISPATCH_UNTIL(stations, count, condition)                                                                     \
+    for (int64_t since_ns = clock_monotone_ns(); !(condition);)                                                        \
+    dispatch_all(stations, count, since_ns)
+
+static struct lockstep_station_status status_of(struct lockstep_station *station)
+{
+    struct lockstep_station_status status;
+    lockstep_station_status(station, &status);
+    return status;
+}
+
+static void count_renewals(void *context, enum lockstep_log_level level, const char *sentence)
+{
+    (void)level;
+    *(int *)context += strstr(sentence, "its clock went back") != NULL;
+}
+
+static void a_station_of_another_cluster_is_not_taken_for_a_former_life(void **state)
+{
+    (void)state;
+    struct lockstep_station *stations[4];
+    int renewals = 0;
+    snprintf(shared_address, sizeof shared_address, "239.255.76.75:%d", free_port());
+    for (uint32_t i = 0; i < 4; i++) {
+        if (i % 2 == 0)
+            choose_ports();
+        struct lockstep_station_options options = sharing(i < 2 ? "earlier" : "later", i % 2 + 1, peers);
+        options.log = count_renewals;
+        options.log_context = &renewals;
+        assert_int_equal(lockstep_station_open(&options, &stations[i], NULL, 0), LOCKSTEP_OK);
+    }
+    DISPATCH_UNTIL(stations, 4, status_of(stations[2]).station_count == 2);
+    uint64_t strangers = status_of(stations[2]).refused_strangers;
+    DISPATCH_UNTIL(stations, 4, status_of(stations[2]).refused_strangers > strangers + 5);
+    for (size_t i = 0; i < 4; i++)
+        lockstep_station_close(stations[i]);
+    assert_int_equal(renewals, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -551,6 +613,7 @@ int main(void)
         cmocka_unit_test(a_link_that_answers_is_preferred_to_one_that_leads_elsewhere),
         cmocka_unit_test(the_others_go_on_while_a_station_saves_or_restores),
         cmocka_unit_test(a_group_does_not_wait_for_a_killed_member),
+        cmocka_unit_test(a_station_of_another_cluster_is_not_taken_for_a_former_life),
         cmocka_unit_test(a_child_is_told_that_the_thread_stayed_behind),
         cmocka_unit_test(a_child_that_has_closed_the_station_does_not_lock_its_directory),
     };
