@@ -205,10 +205,12 @@ static struct origin on_receive(void *context, uint8_t *bytes, size_t size, cons
         host->stuck.heard |= UINT32_C(1) << origin.place;
         return origin;
     case ENVELOPE_GOODBYE:
+        if (origin.incarnation != peer->incarnation) /* a life that was never heard may be of another cluster */
+            break;
         on_lost(host, origin);
         on_refused(host, origin.place);
-        if (origin.incarnation == peer->incarnation) /* what it has overtaken must not bring that life back */
-            *peer = (struct peer){.incarnation = origin.incarnation + 1};
+        /* What it has overtaken must not bring that life back. */
+        *peer = (struct peer){.incarnation = origin.incarnation + 1};
         break;
     case ENVELOPE_OUTDATED:
         on_outdated(host, envelope.body);

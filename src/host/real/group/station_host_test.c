@@ -599,6 +599,85 @@ static void a_station_of_another_cluster_is_not_taken_for_a_former_life(void **s
     assert_int_equal(renewals, 0);
 }
 
+struct keeping {
+    bool kept, waits, viewed; /* kept: its state has a safe message */
+};
+
+static void keep(void *context, const struct lockstep_message *message)
+{
+    (void)message;
+    ((struct keeping *)context)->kept = true;
+}
+
+static void save_kept(void *context, struct lockstep_state *state)
+{
+    lockstep_state_write(state, "", ((struct keeping *)context)->kept);
+}
+
+static void restore_kept(void *context, const void *data, size_t size)
+{
+    (void)data;
+    ((struct keeping *)context)->kept = size > 0;
+}
+
+static void send_safely(void *context, const struct lockstep_view *view)
+{
+    (void)context;
+    (void)lockstep_group_multicast(view->group, LOCKSTEP_AGREED, LOCKSTEP_SAFE, "", 0);
+}
+
+static void note_view(void *context, const struct lockstep_view *view)
+{
+    (void)view;
+    ((struct keeping *)context)->viewed = true;
+}
+
+static void note_wait(void *context, const uint32_t *ids, size_t count)
+{
+    (void)ids, (void)count;
+    ((struct keeping *)context)->waits = true;
+}
+
+static void the_goodbye_of_another_cluster_does_not_end_the_wait_for_a_paused_member(void **state)
+{
+    (void)state;
+    struct lockstep_station *stations[3], *others[2];
+    struct lockstep_group *group;
+    struct keeping keeper = {0}, joiner = {0};
+    snprintf(shared_address, sizeof shared_address, "239.255.76.75:%d", free_port());
+    choose_ports();
+    snprintf(peers + strlen(peers), sizeof peers - strlen(peers), ",3=127.0.0.1:%d", free_port());
+    for (uint32_t i = 0; i < 3; i++) {
+        struct lockstep_station_options options = sharing("own", i + 1, peers);
+        options.timeout_ms = 100;
+        assert_int_equal(lockstep_station_open(&options, &stations[i], NULL, 0), LOCKSTEP_OK);
+    }
+    struct lockstep_group_options how = {sizeof how,  &keeper,           keep,
+                                         send_safely, .save = save_kept, .restore = restore_kept};
+    assert_int_equal(lockstep_group_join(stations[2], "kept", &how, &group), LOCKSTEP_OK);
+    DISPATCH_UNTIL(stations, 3, keeper.kept);
+    DISPATCH_UNTIL(stations, 2, status_of(stations[0]).station_count == 2 && status_of(stations[0]).stations[1] == 2);
+    how = (struct lockstep_group_options){sizeof how,        &joiner,           .view = note_view,
+                                          .save = save_kept, .wait = note_wait, .restore = restore_kept};
+    assert_int_equal(lockstep_group_join(stations[0], "kept", &how, &group), LOCKSTEP_OK);
+    DISPATCH_UNTIL(stations, 2, joiner.waits);
+
+    snprintf(peers, sizeof peers, "3=127.0.0.1:%d,4=127.0.0.1:%d", free_port(), free_port());
+    for (uint32_t i = 0; i < 2; i++) {
+        struct lockstep_station_options options = sharing("other", i + 3, peers);
+        assert_int_equal(lockstep_station_open(&options, &others[i], NULL, 0), LOCKSTEP_OK);
+    }
+    DISPATCH_UNTIL(others, 2, status_of(others[0]).datagrams_received > 0);
+    lockstep_station_close(others[0]);
+    lockstep_station_close(others[1]);
+    int rounds = 0;
+    DISPATCH_UNTIL(stations, 2, ++rounds == 30);
+    DISPATCH_UNTIL(stations, 3, joiner.viewed);
+    for (size_t i = 0; i < 3; i++)
+        lockstep_station_close(stations[i]);
+    assert_true(joiner.kept);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -614,6 +693,7 @@ int main(void)
         cmocka_unit_test(the_others_go_on_while_a_station_saves_or_restores),
         cmocka_unit_test(a_group_does_not_wait_for_a_killed_member),
         cmocka_unit_test(a_station_of_another_cluster_is_not_taken_for_a_former_life),
+        cmocka_unit_test(the_goodbye_of_another_cluster_does_not_end_the_wait_for_a_paused_member),
         cmocka_unit_test(a_child_is_told_that_the_thread_stayed_behind),
         cmocka_unit_test(a_child_that_has_closed_the_station_does_not_lock_its_directory),
     };
