@@ -36,8 +36,8 @@ static const char *unfitness(const struct question *question, const json_t *grou
 }
 
 /* Writes why the other members in `ids` are no quorum; false if they are one. */
-static bool lacks_quorum(const struct question *question, const json_t *group, const json_t *ids, uint32_t needed,
-                         struct phrase *out)
+static bool others_fail(const struct question *question, const json_t *group, const json_t *ids, uint32_t needed,
+                        struct phrase *out)
 {
     json_t *fit = json_array();
     struct phrase unfit = {""};
@@ -76,7 +76,7 @@ static bool objects(const struct question *question, const json_t *group, struct
         phrase_add(out, "a reconfiguration is in progress; wait for it, or run `lockstep member cancel`");
         return true;
     }
-    return lacks_quorum(question, group, members, members_needed(group), out);
+    return others_fail(question, group, members, members_needed(group), out);
 }
 
 static void judge_groups(const struct question *question, json_t *reasons)

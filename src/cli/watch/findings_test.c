@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "cli/watch/can_stop.c"
 #include "cli/watch/figures.c"
 #include "cli/watch/findings.c"
 #include "cli/watch/findings_disks.c"
@@ -397,6 +398,41 @@ static void redis_cli_gets_the_password_that_doctor_used(void **state)
     json_decref(nodes);
 }
 
+/* ---- may a node be stopped? ---- */
+
+static void tell_group(json_t *nodes, uint32_t id, uint32_t number, const char *figures)
+{
+    json_t *group = figure_find(figure_at(figure_find(nodes, "node", id), "groups"), "group", number);
+    assert_int_equal(json_object_update_new(group, json_loads(figures, 0, NULL)), 0);
+}
+
+static bool can_stop(const json_t *nodes, uint32_t id)
+{
+    json_t *groups = groups_of(nodes), *reasons = judge(&(struct question){nodes, groups, id});
+    bool can = json_array_size(reasons) == 0;
+    json_decref(reasons);
+    json_decref(groups);
+    return can;
+}
+
+/* The first release tells no "instance", and tries no reads. */
+static void a_member_of_the_first_release_must_catch_up_too(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    tell_group(nodes, 1, 0, "{\"commit\": 5, \"applied\": 5}");
+    tell_group(nodes, 2, 0, "{\"commit\": 900, \"applied\": 900}");
+    tell_group(nodes, 3, 0, "{\"commit\": 900, \"applied\": 900}");
+    assert_false(can_stop(nodes, 2));
+    tell_group(nodes, 2, 0, "{\"instance\": 0}");
+    tell_group(nodes, 3, 0, "{\"instance\": 0}");
+    assert_false(can_stop(nodes, 2));
+    assert_true(can_stop(nodes, 1));
+    tell_group(nodes, 1, 0, "{\"commit\": 900, \"applied\": 900}");
+    assert_true(can_stop(nodes, 2));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -421,6 +457,7 @@ int main(void)
         cmocka_unit_test(a_recovery_names_the_running_nodes_that_it_leaves_out),
         cmocka_unit_test(the_commands_for_a_large_cluster_are_whole),
         cmocka_unit_test(redis_cli_gets_the_password_that_doctor_used),
+        cmocka_unit_test(a_member_of_the_first_release_must_catch_up_too),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
