@@ -67,10 +67,26 @@ static uint32_t members_needed(const json_t *group)
     return quorum != 0 ? quorum : members > 1 ? members - 1 : 1;
 }
 
+static bool has_learning_member(const json_t *nodes, const json_t *group)
+{
+    FOR_EACH (id, figure_at(group, "member_ids"))
+        if (strcmp(figure_text(group_at(figure_find(nodes, "node", id_in(id)), group), "role"), "learner") == 0)
+            return true;
+    return false;
+}
+
+/* The plan is gone as soon as the old members have stopped, but the new ones must still fetch the end of the log from
+ * them. A former member cannot be told from other nodes that hold a copy. */
+static bool may_be_handing_on(const struct question *question, const json_t *group)
+{
+    return group_at(figure_find(question->nodes, "node", question->node), group) != NULL &&
+           has_learning_member(question->nodes, group);
+}
+
 static bool objects(const struct question *question, const json_t *group, struct phrase *out)
 {
     const json_t *members = figure_at(group, "member_ids"), *planned = figure_at(group, "planned_ids");
-    if (!ids_have(members, question->node) && !ids_have(planned, question->node))
+    if (!ids_have(members, question->node) && !ids_have(planned, question->node) && !may_be_handing_on(question, group))
         return false;
     if (json_array_size(planned) > 0) {
         phrase_add(out, "a reconfiguration is in progress; wait for it, or run `lockstep member cancel`");

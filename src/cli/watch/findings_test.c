@@ -433,6 +433,24 @@ static void a_member_of_the_first_release_must_catch_up_too(void **state)
     json_decref(nodes);
 }
 
+/* Nothing is planned any more once the old members have stopped, but the new ones still need the end of their log. */
+static void a_former_member_stays_until_its_successors_have_begun(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    add_group(nodes, 1, "[1,2]");
+    for (uint32_t id = 1; id <= 2; id++)
+        tell_group(nodes, id, 1, "{\"instance\": 1, \"member_ids\": [2], \"role\": \"learner\", \"voter\": false}");
+    assert_false(can_stop(nodes, 1));
+    assert_true(can_stop(nodes, 3));
+    tell_group(nodes, 2, 1, "{\"role\": \"leader\", \"voter\": true}");
+    assert_true(can_stop(nodes, 1));
+    take_down(nodes, 2);
+    tell_group(nodes, 1, 0, "{\"member_ids\": [3]}");
+    assert_true(can_stop(nodes, 1)); /* a copy of a group that is down anyway */
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -458,6 +476,7 @@ int main(void)
         cmocka_unit_test(the_commands_for_a_large_cluster_are_whole),
         cmocka_unit_test(redis_cli_gets_the_password_that_doctor_used),
         cmocka_unit_test(a_member_of_the_first_release_must_catch_up_too),
+        cmocka_unit_test(a_former_member_stays_until_its_successors_have_begun),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
