@@ -324,6 +324,11 @@ class Moving(WithCluster):
     def test_a_node_is_no_source(self):
         self.ends(self.start("import", "--from", f"redis://127.0.0.1:{self.cluster.nodes[0].port}"), 1, "is lockstep")
 
+    def test_a_replica_as_the_source_is_warned_of(self):
+        self.theirs("CONFIG SET repl-diskless-sync yes repl-diskless-sync-delay 600")  # so the import ends at PSYNC
+        replica = self.start_redis("--replicaof", "127.0.0.1", str(self.redis.port))
+        self.ends(self.start("import", "--from", replica.url), 1, "is a replica")
+
     def test_a_group_that_has_read_all_has_no_lag(self):
         read = "XREADGROUP GROUP g c COUNT 1 STREAMS x >"
         self.theirs.lines(["CONFIG SET repl-diskless-sync no", *["XADD x * f v"] * 3, "XGROUP CREATE x g 0", read])

@@ -198,6 +198,10 @@ struct source *source_find_shards(const struct source *named, uint32_t *count)
         find_masters(&shards);
     else
         moving_require_memory(array_append(moving_heap(), &shards.list, &shards.count, &shards.capacity, *named));
+    if (!shards.list->sharded && has_text(&info, "\nrole:slave"))
+        moving_say("warning: %s is a replica, where expiry looks like a client's write. The import fails if a key "
+                   "expires during the switch; to avoid that, name the master",
+                   source_address(named));
     resp_value_free(&info);
     *count = shards.count;
     return shards.list;
