@@ -2,12 +2,14 @@
  *
  * An entry stays from the publishing until the last acknowledgement. Its packet identifier follows from its place, so
  * it is committed before the message is sent, and is the same at whichever node the client comes back. */
+#include "base/hash.h"
 #include "service/broker/broker_state.h"
 
 enum {
     ENTRY_HEAD_SIZE = 26,
     EXPIRED_AN_OFFER = 2, /* that an absent session loses, so that they go faster than new ones come */
     HAND_ON_LOOKS = 16,   /* at members of a share, for each entry of a session that ends */
+    EXPIRED_LOOKS = 16,   /* at entries of any session, for one that has expired */
 };
 
 /* ---- letters ---- */
@@ -234,6 +236,27 @@ static bool has_place(struct broker *broker, struct session *session, uint64_t o
         if (!drop_oldest_if_expired(broker, session, offered))
             break;
     return !broker_queue_is_full(broker, session);
+}
+
+/* No index leads from a time to the entries, so they are sampled. All members draw the same ones. */
+bool broker_queue_drop_any_expired(struct broker *broker)
+{
+    const struct items *row = &broker->rows[ROW_QUEUES];
+    for (int i = 0; i < EXPIRED_LOOKS && items_count(row) > 0; i++) {
+        uint64_t rank = hash_mix(broker->index, broker->effort++) % items_count(row);
+        struct item item = items_at(row, rank);
+        const struct found found = {broker_entry_read(item.value), item_key_number(item.key, 8, 8), rank};
+        if (found.entry.message == 0)
+            continue;
+        struct letter letter = broker_letter_load(broker, found.entry.message);
+        struct session session;
+        broker_session_load(broker, item_key_number(item.key, 0, 8), &session);
+        if (drop_if_expired(broker, &session, &found, &letter)) {
+            broker_session_save(broker, &session);
+            return true;
+        }
+    }
+    return false;
 }
 
 bool broker_queue_offer(struct broker *broker, struct session *session, const struct letter *letter, struct entry entry)

@@ -6,6 +6,7 @@ enum {
     /* A session has a connection or a deadline or neither, and a retained message may have a deadline. Each counts as
      * if it had the largest of them, so that no connection ends or resumes for lack of memory. */
     RESERVED_BYTES = 40,
+    DROPS_MAX = 50000, /* of expired entries, to make room for one step */
 };
 
 bool broker_get(struct broker *broker, enum broker_row row, struct item_key key, struct span *value)
@@ -117,5 +118,10 @@ enum row_room broker_room(struct broker *broker, uint64_t bytes)
 {
     if (bytes == 0)
         return ROOM_THERE;
-    return row_store_room(&broker->store, broker_bytes(broker) + bytes, broker->index, broker->numbers.now_ms);
+    for (int drops = 0;; drops++) {
+        enum row_room room = row_store_room(&broker->store, broker_bytes(broker) + bytes, broker->index,
+                                            broker->numbers.now_ms);
+        if (room != ROOM_LACKING || drops == DROPS_MAX || !broker_queue_drop_any_expired(broker))
+            return room;
+    }
 }

@@ -258,6 +258,7 @@ void broker_deadline_move(struct broker *broker, enum deadline kind, uint64_t nu
 
 /* What the bound counts. It follows from the state alone, and rises only where broker_room has agreed. */
 uint64_t broker_bytes(const struct broker *broker);
+/* Where memory is lacking, it drops expired entries of any session. So the caller must load its session afterwards. */
 enum row_room broker_room(struct broker *broker, uint64_t bytes);
 
 /* ---- broker_events.c ---- */
@@ -294,6 +295,8 @@ bool broker_queue_is_open(const struct session *session);
  * use. The caller saves the session unless the QoS is 0. The letter must not lie in a row. */
 bool broker_queue_offer(struct broker *broker, struct session *session, const struct letter *letter,
                         struct entry entry);
+/* Looks at a few entries of all queues, and drops the first that has expired unsent. False: it has found none. */
+bool broker_queue_drop_any_expired(struct broker *broker);
 /* Begins to send to a new connection. The caller saves the session. */
 void broker_queue_resume(struct broker *broker, struct session *session);
 /* Removes the entries that only wait for a PUBCOMP. The caller saves the session. */

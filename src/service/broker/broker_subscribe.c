@@ -150,6 +150,7 @@ bool broker_subscribe(struct broker *broker, uint64_t number, const struct broke
     enum row_room room = broker_room(broker, plan_all(broker, &session, step->filters, plans));
     if (room == ROOM_COMING)
         return false;
+    broker_session_load(broker, number, &session);
     struct plan *plan = (struct plan *)(void *)plans->data;
     for (struct wire list = {.rest = step->filters}; broker_filter_next(&list, &filter); plan++) {
         if (plan->needs_room && room == ROOM_LACKING)

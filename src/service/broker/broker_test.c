@@ -468,6 +468,77 @@ static void one_absent_session_does_not_fill_the_memory(void **state)
     assert_int_equal(rig_status(rig).dropped[BROKER_DROP_QUEUE_FULL], COUNT - rig_status(rig).queued);
 }
 
+/* Absent sessions fill the memory with messages that expire after ten seconds. The first queue begins with one that has
+ * been sent, and one that never expires. */
+static void fill_and_let_expire(struct rig *rig)
+{
+    static const char *const names[] = {"a", "b", "c", "d", "e"};
+    enum { BYTES_MAX = 1 << 20, SIZE = 10000, SESSIONS = sizeof names / sizeof *names };
+    for (size_t i = 0; i < SESSIONS; i++)
+        join(rig, 2, connecting(2 + i, names[i]), names[i], 1);
+    struct broker_step step = publishing(1, "a", "sent", 1);
+    step.message.expires = true;
+    step.message.expiry_s = 10;
+    rig_step(rig, 1, step);
+    rig_end_link(rig, 2);
+    rig_step(rig, 1, publishing(1, "a", "lasts", 1));
+    grant(rig, BYTES_MAX, BYTES_MAX);
+    forget(rig);
+    step.message.payload = span_string(filler(SIZE));
+    for (size_t i = 0; i < BYTES_MAX / SIZE; i++) {
+        step.message.topic = span_string(names[i % SESSIONS]);
+        rig_step(rig, 1, step);
+    }
+    forget(rig);
+    rig_wait(rig, 10000);
+    rig_step(rig, 1, step);
+    assert_heard(rig, 1, "1 puback 1 x97; ");
+    rig_wait(rig, 1);
+}
+
+static void expired_messages_give_way_to_a_publisher(void **state)
+{
+    struct rig *rig = *state;
+    fill_and_let_expire(rig);
+    for (int i = 0; i < 2; i++) {
+        rig_step(rig, 1, publishing(1, "e", filler(100000), 1));
+        assert_heard(rig, 1, "1 puback 1; ");
+        rig_check(rig);
+    }
+    assert_int_equal(rig_status(rig).dropped[BROKER_DROP_QUEUE_FULL], 0);
+    rig_step(rig, 3, connecting(9, "a"));
+    assert_non_null(
+        strstr(text_take(&rig->links[3].heard), "9 publish 1 a=sent q1 dup ttl0; 9 publish 2 a=lasts q1; "));
+}
+
+static void expired_messages_give_way_to_a_session_and_its_subscriptions(void **state)
+{
+    struct rig *rig = *state;
+    fill_and_let_expire(rig);
+    rig_add(rig, connecting(9, filler(20000)));
+    add_subscribe(rig, 9, filler(20000), 1);
+    send_all(rig, 3);
+    assert_heard(rig, 3, "9 connected; 9 subscribed 1 x01; ");
+}
+
+static void a_subscriber_makes_room_in_its_own_queue(void **state)
+{
+    struct rig *rig = *state;
+    struct broker_step slow = connecting(2, "a"), step = publishing(1, "t", filler(10000), 1);
+    slow.connect.receive_max = 1;
+    step.message.expires = true;
+    join(rig, 2, slow, "t", 1);
+    rig_step(rig, 1, step);
+    rig_step(rig, 1, step);
+    grant(rig, rig_status(rig).bytes, rig_status(rig).bytes);
+    rig_wait(rig, 1);
+    forget(rig);
+    add_subscribe(rig, 2, "u", 1);
+    send_all(rig, 2);
+    assert_heard(rig, 2, "2 subscribed 1 x01; ");
+    assert_int_equal(rig_status(rig).queued, 1);
+}
+
 /* ---- costs ---- */
 
 static uint64_t work_of(struct rig *rig)
@@ -648,6 +719,9 @@ int main(void)
         TEST(a_step_waits_for_memory_and_none_overtakes_it),
         TEST(full_memory_refuses_publishers_and_lets_subscribers_drain),
         TEST(one_absent_session_does_not_fill_the_memory),
+        TEST(expired_messages_give_way_to_a_publisher),
+        TEST(expired_messages_give_way_to_a_session_and_its_subscriptions),
+        TEST(a_subscriber_makes_room_in_its_own_queue),
         TEST(idle_sessions_are_small_and_cost_others_little),
         TEST(a_large_message_is_pushed_once_for_all_its_subscribers),
         TEST(repeated_filters_do_not_multiply_a_retained_message_without_end),
