@@ -153,7 +153,7 @@ static bool item_at(const struct wal_view *view, uint64_t at, uint64_t expected,
 
 struct item_place {
     struct wal_view view;
-    uint64_t at;
+    uint64_t at, expected;
     struct wal_item *out;
 };
 
@@ -162,14 +162,14 @@ static bool item_is_whole(const void *context, const uint8_t *merged)
     const struct item_place *place = context;
     struct wal_view view = place->view;
     view.bytes = merged;
-    return wal_item_at(&view, place->at, place->out);
+    return item_at(&view, place->at, place->expected, place->out);
 }
 
 /* Of an item that no side has whole, one of the two headers may still tell the length. */
 static bool item_mix(const struct mirror_extent *extent, const struct wal_view views[MIRROR_SIDES], uint8_t *merged,
-                     uint64_t at, struct wal_item *out)
+                     uint64_t at, uint64_t expected, struct wal_item *out)
 {
-    const struct item_place place = {views[0], at, out};
+    const struct item_place place = {views[0], at, expected, out};
     for (unsigned side = 0; side < MIRROR_SIDES; side++) {
         uint64_t size = wal_view_torn_size(&views[side], at);
         if (size > 0 && mix_blocks(extent, merged, &(struct unit){at, at + size, item_is_whole, &place}))
@@ -191,7 +191,7 @@ static void merge_items(const struct mirror_extent *extent, const struct wal_vie
             found = true;
             memcpy(merged + at, views[1].bytes + at, (size_t)(item.end - at));
         }
-        if (found || item_mix(extent, views, merged, at, &item)) {
+        if (found || item_mix(extent, views, merged, at, expected, &item)) {
             expected = item.header.sequence + item.record;
             at = item.end;
             continue;

@@ -502,6 +502,32 @@ static void records_are_merged_although_both_heads_have_decayed(void **state)
     assert_int_equal(count, 3);
 }
 
+/* On one side the last write lands on the first. Its long record then begins just where the first write has ended. */
+static void a_misdirected_record_is_not_put_together_over_others(void **state)
+{
+    static const uint8_t body[2 * DISK_ALIGNMENT];
+    for (unsigned side = 0; side < MIRROR_SIDES; side++) {
+        uint64_t position;
+        uint32_t count = 0;
+        assert_int_equal(tear_down(state), 0);
+        assert_int_equal(set_up(state), 0);
+        struct wal *wal = open_log(1, &count);
+        for (int i = 0; i < 4; i++) {
+            assert_int_equal(wal_append(wal, 0, 0, 0, span_of(body, 100), span_of(NULL, 0), &position), OK);
+            if (i == 3)
+                assert_int_equal(wal_append(wal, 0, 0, 0, span_of(body, sizeof body), span_of(NULL, 0), &position), OK);
+            assert_int_equal(wal_write(wal), 1);
+        }
+        wal_close(wal);
+        mirror_close(mirror, true);
+        uint8_t *bytes = disk_testing_file(&disks[side], "log-0000000001")->seen;
+        memcpy(bytes + DISK_ALIGNMENT, bytes + 4 * DISK_ALIGNMENT, 3 * DISK_ALIGNMENT);
+        memset(bytes + 4 * DISK_ALIGNMENT, 0, 3 * DISK_ALIGNMENT);
+        assert_string_equal(wal_damage(open_log(2, &count)), "");
+        assert_int_equal(count, 5);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -523,6 +549,7 @@ int main(void)
         TEST(a_segment_whose_head_was_not_written_is_repaired),
         TEST(records_without_a_head_are_taken_from_the_second_side),
         TEST(records_are_merged_although_both_heads_have_decayed),
+        TEST(a_misdirected_record_is_not_put_together_over_others),
         TEST(a_file_that_one_side_has_and_cannot_read_costs_that_side),
         TEST(a_copy_is_not_overwritten_by_one_that_is_damaged_too),
         TEST(a_removed_file_is_not_found_whichever_side_fails),
