@@ -121,11 +121,22 @@ static bool frame_is_whole(const void *context, const uint8_t *frame)
            checkpoint_frame_check(frame, place->seed, number, content) == OK;
 }
 
+/* The head of another checkpoint has a right checksum too. A file that was removed has no name to tell that by. */
+static bool head_is_own(const struct mirror_extent *extent, unsigned side, struct checkpoint_head *out)
+{
+    uint64_t index;
+    bool temporary;
+    if (checkpoint_head_decode(extent->heads[side], out) != OK)
+        return false;
+    return extent->name[0] == '\0' ||
+           (checkpoint_name_parse(extent->name, out->group, &index, &temporary) && index == out->index);
+}
+
 static bool merge_checkpoint(const struct mirror_extent *extent, uint8_t *merged)
 {
     struct checkpoint_head head;
-    bool first = checkpoint_head_decode(extent->heads[0], &head) == OK;
-    if (!first && checkpoint_head_decode(extent->heads[1], &head) != OK)
+    bool first = head_is_own(extent, 0, &head);
+    if (!first && !head_is_own(extent, 1, &head))
         return false;
     if (extent->offset == 0)
         return take_whole(extent, merged, first, true);

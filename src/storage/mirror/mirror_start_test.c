@@ -11,6 +11,7 @@
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "base/time.h"
+#include "storage/checkpoint_internal.h"
 #include "storage/identity.h"
 #include "storage/mirror/mirror.h"
 #include "storage/note.h"
@@ -361,6 +362,43 @@ static void a_side_is_not_filled_from_one_that_cannot_be_read(void **state)
     assert_non_null(strstr(mirror_status(mirror, 0)->reason, "the other side fails to give groups"));
 }
 
+static uint8_t *checkpoint_on(unsigned side, uint32_t group, uint64_t index)
+{
+    char name[DISK_NAME_SIZE_MAX];
+    checkpoint_name(name, group, index, false);
+    return disk_testing_file(&disks[side], name)->seen;
+}
+
+static void save(uint32_t group, uint64_t index)
+{
+    const struct checkpoint_head head = {.group = group, .node = 1, .cluster = 7, .index = index};
+    struct checkpoint_writer *writer;
+    assert_int_equal(checkpoint_begin(&writer, heap, mirror_door(mirror), &head), OK);
+    assert_int_equal(checkpoint_add(writer, span_string("state")), OK);
+    int result = checkpoint_finish(writer, &head);
+    while (result == 0)
+        result = checkpoint_step(writer);
+    assert_int_equal(result, 1);
+    checkpoint_writer_free(writer);
+}
+
+/* One side has the head of an older checkpoint or of another group's there, or all of that file. */
+static void the_head_of_another_checkpoint_replaces_no_good_one(void **state)
+{
+    (void)state;
+    struct checkpoint_head head;
+    assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+    save(0, 10);
+    save(0, 20);
+    save(1, 20);
+    for (unsigned i = 0; i < 8; i++) {
+        unsigned side = i % 2, group = i / 2 % 2;
+        memcpy(checkpoint_on(side, 0, 20), checkpoint_on(side, group, 10 + 10 * group), (1 + i / 4) * DISK_ALIGNMENT);
+        assert_int_equal(checkpoint_verify(heap, mirror_door(mirror), 7, 0, 20, &head), OK);
+        assert_int_equal(checkpoint_verify(heap, &disks[side].door, 7, 0, 20, &head), OK);
+    }
+}
+
 static int open_fails(struct disk *disk, const char *name, bool create, uint32_t *handle)
 {
     (void)disk;
@@ -552,6 +590,7 @@ int main(void)
         TEST(a_misdirected_record_is_not_put_together_over_others),
         TEST(a_file_that_one_side_has_and_cannot_read_costs_that_side),
         TEST(a_copy_is_not_overwritten_by_one_that_is_damaged_too),
+        TEST(the_head_of_another_checkpoint_replaces_no_good_one),
         TEST(a_removed_file_is_not_found_whichever_side_fails),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
