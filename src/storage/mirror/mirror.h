@@ -21,7 +21,7 @@
  *
  * REFILLING. An empty disk, or a stale side of the same pair, is filled in the background while the node writes
  * (mirror_fill.c). Nothing else is ever overwritten: neither a directory with other files, nor a side that went on
- * alone.
+ * alone or with a third disk.
  *
  * LIMITS. An operation waits for a side that hangs, as it does for a single disk. The room is that of the fuller
  * side. */

@@ -53,8 +53,15 @@ static bool says(const struct finding *found, enum mirror_word word)
     return found->content == CONTENT_NOTED && found->note.word == word;
 }
 
-/* Why a disk must not be filled for that pair; false if it may. */
-static bool is_untouchable(const struct finding *found, uint64_t pair, char *out, size_t size)
+/* May it have writes that a side of that round lacks? The last step of a refill leaves the filled side one round ahead
+ * of the side that still says "alone". */
+static bool has_gone_on(const struct finding *found, uint64_t round)
+{
+    return says(found, MIRROR_SAYS_ALONE) || (says(found, MIRROR_SAYS_PAIRED) && found->note.round > round + 1);
+}
+
+/* Why a disk must not be filled from a side of that pair and round; false if it may. */
+static bool is_untouchable(const struct finding *found, uint64_t pair, uint64_t round, char *out, size_t size)
 {
     if (found->content == CONTENT_UNREADABLE)
         snprintf(out, size,
@@ -62,8 +69,9 @@ static bool is_untouchable(const struct finding *found, uint64_t pair, char *out
                  error_text(found->error));
     else if (found->content == CONTENT_UNPAIRED || (found->content == CONTENT_NOTED && found->note.pair != pair))
         snprintf(out, size, "it holds other data, which is not overwritten; empty it if nobody needs that");
-    else if (says(found, MIRROR_SAYS_ALONE))
-        snprintf(out, size, "it has gone on alone too, and is not overwritten; empty it if nobody needs its data");
+    else if (has_gone_on(found, round))
+        snprintf(out, size,
+                 "it has gone on without the other side, and is not overwritten; empty it if nobody needs its data");
     else
         return false;
     return true;
@@ -151,8 +159,7 @@ static int take_noted(struct start *start)
         return REFUSE(start, side, ERROR_NOT_FOUND,
                       "%s was being filled and is not whole, and %s does not have the rest; bring that disk back, or "
                       "empty both to start without their data");
-    /* The last step of a refill leaves the filled side one round ahead of the side that still says "alone". */
-    if (says(other, MIRROR_SAYS_ALONE) || (says(other, MIRROR_SAYS_PAIRED) && other->note.round > own->note.round + 1))
+    if (has_gone_on(other, own->note.round))
         return REFUSE(start, side, ERROR_EXISTS,
                       "%s and %s have each gone on without the other, and neither is overwritten; empty the one whose "
                       "writes may be lost");
@@ -262,7 +269,8 @@ bool mirror_attach(struct mirror *mirror, unsigned side, struct disk *disk)
     struct mirror_side *target = &mirror->sides[side];
     invariant(mirror->begun && mirror_is_rid_of(mirror, side), "a disk is offered for a side that is away");
     struct finding found = look_at(disk, mirror->heap, mirror->scratch);
-    if (is_untouchable(&found, mirror->pair, target->status.reason, sizeof target->status.reason))
+    if (is_untouchable(&found, mirror->pair, mirror->sides[1 - side].round, target->status.reason,
+                       sizeof target->status.reason))
         return false;
     if (mirror_pay_note(mirror) != OK) {
         (void)mirror_lose(mirror, side, "the other side cannot write its file " MIRROR_NOTE_NAME);

@@ -297,6 +297,24 @@ static void sides_that_have_both_gone_on_are_not_overwritten(void **state)
     holds(&disks[2].door, "on A");
 }
 
+/* The node starts from a disk that was taken out long ago. The side with the later writes is mounted too late. */
+static void a_side_that_has_gone_on_with_a_third_disk_is_not_filled(void **state)
+{
+    (void)state;
+    go_on_without(0, "on B");
+    assert_int_equal(open_with(&disks[0], &disks[2]), OK);
+    assert_int_equal(mirror_begin(mirror), OK);
+    assert_true(mirror_attach(mirror, 1, &disks[2].door));
+    store(mirror_door(mirror), "on A");
+    mirror_close(mirror, true);
+
+    assert_int_equal(open_with(&disks[0], &disks[1]), ERROR_EXISTS);
+    assert_int_equal(open_with(NULL, &disks[1]), OK);
+    assert_int_equal(mirror_begin(mirror), OK);
+    assert_false(mirror_attach(mirror, 0, &disks[0].door));
+    holds(&disks[0].door, "on A");
+}
+
 static void a_release_without_mirrors_leaves_the_other_side_stale(void **state)
 {
     (void)state;
@@ -580,6 +598,7 @@ int main(void)
         TEST(a_round_that_is_under_way_does_not_undo_the_note_of_being_alone),
         TEST(both_sides_are_current_wherever_a_round_ends),
         TEST(sides_that_have_both_gone_on_are_not_overwritten),
+        TEST(a_side_that_has_gone_on_with_a_third_disk_is_not_filled),
         TEST(a_release_without_mirrors_leaves_the_other_side_stale),
         TEST(a_side_that_is_half_filled_is_never_used),
         TEST(a_side_is_not_filled_from_one_that_cannot_be_read),
