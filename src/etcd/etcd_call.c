@@ -1,6 +1,7 @@
 /* The life of a call (etcd_call.h). */
 #include "base/time.h"
 #include "etcd/etcd_front.h"
+#include "etcd/etcd_memory.h"
 #include "etcd/pb.h"
 
 enum { CALL_ASKS_MAX = 256 }; /* a stream's next request waits while it has so many unanswered */
@@ -54,7 +55,7 @@ void etcd_call_send_bytes(struct etcd_call *call, struct span response)
 {
     if (etcd_call_is_over(call) || !etcd_is_still_admitted(call) || !etcd_may_respond(call, response.size))
         return;
-    if (!call->transport->send(call, response))
+    if (!etcd_memory_admits(call, response.size) || !call->transport->send(call, response))
         etcd_call_lacks_memory(call);
     else if (!call->method->streams_out)
         etcd_call_finish(call, GRPC_OK, "");

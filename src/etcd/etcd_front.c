@@ -5,6 +5,7 @@
 
 #include "base/number.h"
 #include "base/time.h"
+#include "etcd/etcd_memory.h"
 #include "etcd/watch/watch.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
@@ -49,6 +50,17 @@ static void end_connection(struct etcd_connection *connection)
     connection->closing = true;
     link_remove(&connection->silent);
     etcd_connection_ready(connection);
+}
+
+void etcd_connection_abort(struct etcd_connection *connection)
+{
+    if (connection->wire != NULL)
+        connection->wire->close(connection);
+    connection->wire = NULL;
+    buffer_free(&connection->output);
+    connection->output_sent = 0;
+    link_remove(&connection->holding);
+    end_connection(connection);
 }
 
 static void *accept_connection(void *state, const char *peer, const char *local, void *data)
@@ -138,6 +150,7 @@ static void *next_ready(void *state)
         struct etcd_connection *connection = LINK_OWNER(link, struct etcd_connection, ready);
         if (connection->wire != NULL)
             connection->wire->fill(connection);
+        etcd_memory_note(connection, 0);
         if (connection->closing || etcd_connection_unsent(connection) > 0)
             return connection;
     }
@@ -163,6 +176,7 @@ static void output_sent(void *state, size_t size)
     }
     if (connection->output.size == 0 && connection->output.capacity > OUTPUT_KEPT_BYTES)
         buffer_free(&connection->output);
+    etcd_memory_note(connection, size);
     etcd_connection_ready(connection); /* its wire may have more */
 }
 
@@ -174,13 +188,10 @@ static bool closing(const void *connection)
 static void disconnected(void *state)
 {
     struct etcd_connection *connection = state;
-    if (connection->wire != NULL)
-        connection->wire->close(connection);
+    etcd_connection_abort(connection);
     etcd_leave_places(connection);
     link_remove(&connection->ready);
     link_remove(&connection->resumed);
-    link_remove(&connection->silent);
-    buffer_free(&connection->output);
     connection->front->connection_count--;
     heap_free(connection->front->access.heap, connection);
 }
@@ -248,6 +259,7 @@ static bool turn(void *state, int64_t now_ns, int64_t wall_ns)
     look_at_group(front);
     while (silence_ends_ns(front) <= now_ns)
         end_connection(LINK_OWNER(front->silent.next, struct etcd_connection, silent));
+    etcd_memory_turn(front);
     etcd_calls_turn(front);
     watch_feed_turn(front->feed);
     look_at_history(front);
@@ -263,7 +275,7 @@ static int64_t next_ns(const void *state)
 {
     const struct etcd_front *front = state;
     const int64_t times[] = {ask_next_ns(&front->access), service_group_next_ns(&front->group), silence_ends_ns(front),
-                             etcd_calls_next_ns(front), watch_feed_next_ns(front->feed)};
+                             etcd_calls_next_ns(front), watch_feed_next_ns(front->feed), etcd_memory_next_ns(front)};
     int64_t first_ns = INT64_MAX;
     for (size_t i = 0; i < sizeof times / sizeof times[0]; i++)
         first_ns = times[i] < first_ns ? times[i] : first_ns;
@@ -327,7 +339,7 @@ static void *create(const struct front_setup *setup)
     front->command.heap = front->reply.heap = front->response.heap = heap;
     front->leaderless_ns = INT64_MAX;
     struct link *lists[] = {&front->woken, &front->asleep,  &front->closed,
-                            &front->ready, &front->resumed, &front->silent};
+                            &front->ready, &front->resumed, &front->silent, &front->holding};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         list_init(lists[i]);
     return front;

@@ -2,6 +2,7 @@
  *
  *     etcd_front.c    the front as its host sees it: connections, turns and options
  *     etcd_call.h     calls, by which transports reach methods
+ *     etcd_memory.h   what it does when responses that are not read fill its heap
  *     grpc.h          the transport gRPC, over HTTP/2
  *     etcd_kv.c, etcd_lease.c, watch/      the methods
  *     json/           the transport for JSON, over HTTP/1.1
@@ -39,7 +40,7 @@ struct etcd_wire {
 struct etcd_connection {
     struct etcd_front *front;
     void *host_data;
-    const struct etcd_wire *wire;     /* NULL: not known yet */
+    const struct etcd_wire *wire;     /* NULL: not known yet, or the connection was aborted */
     void *state;                      /* the wire's */
     struct buffer output;             /* wires only append to it */
     size_t output_sent;               /* of these bytes */
@@ -52,8 +53,9 @@ struct etcd_connection {
     bool closing;                     /* once its output has left */
     bool paused;                      /* see etcd_connection_pause */
     uint8_t first[3], first_size;     /* bytes that have come before the wire is known */
-    int64_t silent_since_ns;
-    struct link ready, resumed, silent;
+    size_t progress;                  /* bytes that have left since `holding_since_ns` */
+    int64_t silent_since_ns, holding_since_ns;
+    struct link ready, resumed, silent, holding;
 };
 
 struct etcd_front {
@@ -64,7 +66,9 @@ struct etcd_front {
     struct buffer reply, response;      /* of a read of the own copy; the response that is being encoded */
     struct link woken, asleep, closed;  /* calls */
     struct link ready, resumed, silent; /* connections; the last owe bytes, the longest silent first */
+    struct link holding;                /* connections with much unread, the longest without progress first */
     uint32_t connection_count;
+    bool starved;       /* a response has been dropped since memory became short */
     bool must_sweep;    /* a closed call has an `end` */
     uint32_t ask_count; /* of all calls */
     size_t ask_bytes;
@@ -86,6 +90,8 @@ static inline int64_t etcd_wall_ns(const struct etcd_front *front)
 
 /* It has new output, or `closing` was set, or its wire wants `fill` to be called. */
 void etcd_connection_ready(struct etcd_connection *connection);
+/* Ends its calls and drops its output at once, and has the host close it. Not from within a wire or a call. */
+void etcd_connection_abort(struct etcd_connection *connection);
 /* While it owes bytes, it is closed after ten seconds without another call of this. */
 void etcd_connection_owes(struct etcd_connection *connection, bool owes);
 /* While it is paused, the host does not read it. */

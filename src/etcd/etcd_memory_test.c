@@ -25,7 +25,7 @@ static struct heap *heap;
 static struct etcd_front *front;
 static struct client {
     void *connection;
-    bool reads;
+    bool reads, closed;
     size_t heard; /* bytes */
 } clients[CLIENTS];
 
@@ -34,6 +34,7 @@ static void take_output(struct client *client)
     size_t size = client->reads ? kind->output(client->connection).size : 0;
     client->heard += size;
     kind->output_sent(client->connection, size);
+    client->closed = kind->closing(client->connection) && kind->output(client->connection).size == 0;
 }
 
 static void settle(void)
@@ -95,6 +96,12 @@ static void range_by_grpc(struct client *client, uint32_t stream)
     send_frame(client, NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, stream,
                BYTES("\x83\x0f\x10\020application/grpc\x04\026/etcdserverpb.KV/Range"));
     send_frame(client, NGHTTP2_DATA, NGHTTP2_FLAG_END_STREAM, stream, BYTES("\0\0\0\0\3\n\1k"));
+}
+
+static void range_by_json(struct client *client)
+{
+    kind->receive(client->connection,
+                  BYTES("POST /v3/kv/range HTTP/1.1\r\nContent-Length: 14\r\n\r\n{\"key\":\"aw==\"}"));
 }
 
 static void watch_by_grpc(struct client *client, uint32_t streams)
@@ -213,6 +220,55 @@ static void small_responses_that_are_not_read_leave_memory_for_others(void **sta
     assert_true(clients[1].heard > LARGE_BYTES);
 }
 
+/* Each has asked only once. A third read their sockets but keep the window shut, and the others read nothing. */
+static void many_connections_that_do_not_read_make_way(void **state)
+{
+    (void)state;
+    struct client *reader = &clients[0], *slow = &clients[1];
+    put("k", LARGE_BYTES);
+    range_by_json(slow);
+    for (int i = 2; i < CLIENTS; i++) {
+        clients[i].reads = i % 3 == 0;
+        if (i % 3 == 2) {
+            range_by_json(&clients[i]);
+        } else {
+            greet_by_grpc(&clients[i], clients[i].reads ? 0 : WIDE_WINDOW_BYTES);
+            range_by_grpc(&clients[i], 1);
+        }
+        settle();
+    }
+    assert_int_equal(heap_refused(heap), 0);
+    for (int i = 0; i < 3; i++) {
+        machine->bench->now_ns += 400 * NS_PER_MS;
+        kind->output_sent(slow->connection, LARGE_BYTES / 4);
+        settle();
+    }
+    reader->reads = true;
+    greet_by_grpc(reader, WIDE_WINDOW_BYTES);
+    for (uint32_t stream = 1; stream < 6; stream += 2)
+        range_by_grpc(reader, stream);
+    pass_a_second();
+    assert_true(reader->heard > 3 * LARGE_BYTES);
+    assert_true(clients[2].closed && clients[3].closed && clients[4].closed);
+    assert_false(slow->closed || clients[CLIENTS / 2].closed);
+}
+
+static void watchers_that_do_not_read_hold_up_no_other_for_long(void **state)
+{
+    (void)state;
+    struct client *reader = &clients[CLIENTS - 1];
+    for (int i = 0; i < CLIENTS; i++)
+        watch_by_json(&clients[i]);
+    reader->reads = true;
+    settle();
+    put("k", LARGE_BYTES);
+    assert_true(reader->heard < LARGE_BYTES);
+    for (int i = 0; i < 60 && reader->heard < LARGE_BYTES; i++)
+        pass_a_second();
+    assert_true(reader->heard > LARGE_BYTES);
+    assert_false(reader->closed);
+}
+
 /* The heap fills up after the request has found room in it, and before it is decoded. */
 static void a_request_in_json_that_finds_no_memory_may_be_sent_again(void **state)
 {
@@ -287,6 +343,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_large_event_waits_for_slow_clients_of_json, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_response_keeps_no_memory_for_what_has_left, set_up, tear_down),
         cmocka_unit_test_setup_teardown(small_responses_that_are_not_read_leave_memory_for_others, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(many_connections_that_do_not_read_make_way, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(watchers_that_do_not_read_hold_up_no_other_for_long, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_request_in_json_that_finds_no_memory_may_be_sent_again, set_up, tear_down)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/number.h"
+#include "etcd/etcd_memory.h"
 #include "etcd/grpc.h"
 
 enum {
@@ -9,7 +10,6 @@ enum {
     SESSION_OUTPUT_BYTES_MAX = 256 << 20, /* over it, large responses are refused */
     SESSION_MODEST_BYTES = 4 << 20,       /* a connection that holds no more is never held back */
     HEAP_TIGHT_BYTES = 512 << 20,         /* from then on that is the limit of all */
-    TINY_RESPONSE_BYTES = 1 << 10,        /* never refused, since its stream takes about as much anyway */
     HEADER_OVERHEAD_BYTES = 32,           /* as HTTP/2 counts */
     PATH_QUOTED_MAX = 200,
 };
@@ -144,11 +144,11 @@ static bool is_crowded(const struct etcd_call *call)
  * up, and must leave the last quarter of the heap to the connections that read. */
 static bool must_drop(const struct etcd_call *call, size_t size)
 {
-    const struct heap *heap = call->front->access.heap;
     if (size > ETCD_ROOM_BYTES && is_crowded(call))
         return true;
-    return size > TINY_RESPONSE_BYTES && !call->method->streams_out &&
-           call->connection->unframed > SESSION_MODEST_BYTES && heap_used(heap) > heap_size(heap) / 4 * 3;
+    return size > ETCD_TINY_RESPONSE_BYTES && !call->method->streams_out &&
+           call->connection->unframed > SESSION_MODEST_BYTES &&
+           heap_used(call->front->access.heap) > etcd_memory_short_bytes(call->front);
 }
 
 static bool send_response(struct etcd_call *call, struct span response)
@@ -167,6 +167,7 @@ static bool send_response(struct etcd_call *call, struct span response)
     if (response.size > 0)
         memcpy(at + GRPC_PREFIX_SIZE, response.data, response.size);
     stream->session->connection->unframed += GRPC_PREFIX_SIZE + response.size;
+    etcd_memory_note(call->connection, 0);
     go_on_responding(stream);
     return true;
 }
@@ -333,6 +334,7 @@ void grpc_stream_free(struct grpc_stream *stream)
         etcd_call_close(stream->call);
     session->input_bytes -= stream->input.size - stream->input_taken;
     session->connection->unframed -= unsent(stream);
+    etcd_memory_note(session->connection, 0);
     buffer_free(&stream->token);
     buffer_free(&stream->unknown_path);
     buffer_free(&stream->message);

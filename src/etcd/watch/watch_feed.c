@@ -1,5 +1,6 @@
 /* Reading the history, for all watchers at once and for those that are behind (watch.h). */
 #include "base/time.h"
+#include "etcd/etcd_memory.h"
 #include "etcd/watch/watch.h"
 #include "service/names/names_request.h"
 
@@ -28,8 +29,7 @@ static bool is_current(const struct watcher *watcher)
  * has just been read does not count, or it would be read and dropped again and again. */
 static bool is_short_of_memory(const struct watch_feed *feed)
 {
-    const struct heap *heap = feed->front->access.heap;
-    return heap_used(heap) - feed->reply.capacity > heap_size(heap) / 4 * 3;
+    return heap_used(feed->front->access.heap) - feed->reply.capacity > etcd_memory_short_bytes(feed->front);
 }
 
 /* False: events of that size must wait, and no wake tells when that changes. An inner watch keeps no responses. */

@@ -1,0 +1,57 @@
+/* The front's memory, and the connections that do not read (etcd_memory.h). */
+#include "etcd/etcd_memory.h"
+
+#include "base/time.h"
+
+enum {
+    LITTLE_BYTES = 32 << 10,   /* all connections together can hold so much each in an eighth of the heap */
+    PROGRESS_BYTES = 64 << 10, /* less may be only the answers to pings, beside a stream that is not read */
+};
+/* A connection has so long to make progress. The second applies once others have lost responses. */
+static const int64_t PATIENCE_NS = 10 * NS_PER_S, STARVED_PATIENCE_NS = NS_PER_S;
+
+static bool is_short(const struct etcd_front *front)
+{
+    return heap_used(front->access.heap) > etcd_memory_short_bytes(front);
+}
+
+/* Watches wait for memory by themselves, and a call that a method makes keeps no responses. */
+bool etcd_memory_admits(struct etcd_call *call, size_t size)
+{
+    const struct heap *heap = call->front->access.heap;
+    bool admits = size <= ETCD_TINY_RESPONSE_BYTES || call->method->streams_in || call->inner ||
+                  heap_used(heap) <= heap_size(heap) / 8 * 7;
+    call->front->starved |= !admits;
+    return admits;
+}
+
+void etcd_memory_note(struct etcd_connection *connection, size_t sent)
+{
+    connection->progress += sent;
+    if (connection->unframed + connection->output.capacity <= LITTLE_BYTES) {
+        link_remove(&connection->holding);
+    } else if (connection->holding.next == NULL || connection->progress >= PROGRESS_BYTES) {
+        connection->progress = 0;
+        connection->holding_since_ns = access_clock_ns(&connection->front->access);
+        list_append(&connection->front->holding, &connection->holding);
+    }
+}
+
+static struct etcd_connection *slowest(const struct etcd_front *front)
+{
+    return LINK_OWNER(front->holding.next, struct etcd_connection, holding);
+}
+
+int64_t etcd_memory_next_ns(const struct etcd_front *front)
+{
+    if (list_is_empty(&front->holding) || !is_short(front))
+        return INT64_MAX;
+    return slowest(front)->holding_since_ns + (front->starved ? STARVED_PATIENCE_NS : PATIENCE_NS);
+}
+
+void etcd_memory_turn(struct etcd_front *front)
+{
+    while (etcd_memory_next_ns(front) <= front->access.now_ns)
+        etcd_connection_abort(slowest(front));
+    front->starved &= is_short(front);
+}

@@ -1,0 +1,27 @@
+/* How the front keeps memory for the clients that read their responses.
+ *
+ * Any connection may be given one response of any size, since nothing tells beforehand whether its client will read. So
+ * limits for each connection cannot bound what thousands hold together. Instead the last eighth of the heap is kept for
+ * requests and tiny responses, and memory is won back by closing the connections that have stopped reading. */
+#ifndef LOCKSTEP_ETCD_ETCD_MEMORY_H
+#define LOCKSTEP_ETCD_ETCD_MEMORY_H
+
+#include "etcd/etcd_front.h"
+
+enum { ETCD_TINY_RESPONSE_BYTES = 1 << 10 }; /* never refused, since its call takes about as much anyway */
+
+/* Memory is short while more of the heap than this is in use. */
+static inline size_t etcd_memory_short_bytes(const struct etcd_front *front)
+{
+    return heap_size(front->access.heap) / 4 * 3;
+}
+
+/* Before each response of that size. False: it must be dropped. */
+bool etcd_memory_admits(struct etcd_call *call, size_t size);
+/* Whenever what the connection holds for its client has changed; `sent` bytes of it have left. */
+void etcd_memory_note(struct etcd_connection *connection, size_t sent);
+/* While memory is short, closes the connections that have stopped reading. Their output is dropped. */
+void etcd_memory_turn(struct etcd_front *front);
+int64_t etcd_memory_next_ns(const struct etcd_front *front);
+
+#endif
