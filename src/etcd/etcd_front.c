@@ -274,6 +274,8 @@ static bool turn(void *state, int64_t now_ns, int64_t wall_ns)
 static int64_t next_ns(const void *state)
 {
     const struct etcd_front *front = state;
+    if (!list_is_empty(&front->resumed))
+        return front->access.now_ns; /* a wire's `fill` has ended a pause, after the host has asked for those */
     const int64_t times[] = {ask_next_ns(&front->access), service_group_next_ns(&front->group), silence_ends_ns(front),
                              etcd_calls_next_ns(front), watch_feed_next_ns(front->feed), etcd_memory_next_ns(front)};
     int64_t first_ns = INT64_MAX;

@@ -25,7 +25,7 @@ static struct heap *heap;
 static struct etcd_front *front;
 static struct client {
     void *connection;
-    bool reads, closed;
+    bool reads, closed, resumed;
     size_t heard; /* bytes */
 } clients[CLIENTS];
 
@@ -44,6 +44,8 @@ static void settle(void)
         assert_true(turns < TURNS_MAX);
         machine_settle(machine);
         busy = kind->turn(front, now_ns, now_ns + machine->wall_ahead_ns);
+        for (void *connection; (connection = kind->next_resumed(front)) != NULL;)
+            ((struct client *)kind->host_data(connection))->resumed = true;
         for (void *connection; (connection = kind->next_ready(front)) != NULL;)
             take_output(kind->host_data(connection));
         busy = busy || kind->next_ns(front) <= now_ns;
@@ -294,6 +296,24 @@ static void a_request_in_json_that_finds_no_memory_may_be_sent_again(void **stat
         heap_free(heap, blocks[--count]);
 }
 
+/* It is the output that ends the pause, after the host has asked which connections may be read again. */
+static void a_paused_connection_is_read_again_at_once(void **state)
+{
+    (void)state;
+    static char next[LARGE_BYTES];
+    snprintf(next, sizeof next, "POST /v3/kv/range HTTP/1.1\r\nContent-Length: %d\r\n\r\n%*s", LARGE_BYTES,
+             LARGE_BYTES / 2, "");
+    clients[0].reads = true;
+    range_by_json(&clients[0]);
+    kind->receive(clients[0].connection, span_string(next));
+    assert_false(kind->wants_read(clients[0].connection));
+    while (clients[0].heard == 0) {
+        machine->bench->now_ns += NS_PER_MS;
+        settle();
+    }
+    assert_true(clients[0].resumed);
+}
+
 static bool take_place(void *context, struct outside_place *place, const char *address, struct known_user *user)
 {
     (void)context, (void)place, (void)address, (void)user;
@@ -345,6 +365,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(small_responses_that_are_not_read_leave_memory_for_others, set_up, tear_down),
         cmocka_unit_test_setup_teardown(many_connections_that_do_not_read_make_way, set_up, tear_down),
         cmocka_unit_test_setup_teardown(watchers_that_do_not_read_hold_up_no_other_for_long, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_paused_connection_is_read_again_at_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_request_in_json_that_finds_no_memory_may_be_sent_again, set_up, tear_down)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
