@@ -141,12 +141,36 @@ static enum front_outcome ask_all(struct front_call *call, front_control *then)
     return all_shards_ask(call, call->spec->kind == COMMAND_READ, then);
 }
 
+static void join_answers(const struct front_call *call, struct buffer *out)
+{
+    const struct front *front = call->front;
+    const struct errand *errand = call->connection->errand;
+    struct span answers[FRONT_GROUPS_MAX];
+    for (uint32_t i = 0; i < errand->count; i++)
+        answers[i] = buffer_span(&errand->parts[i].answer);
+    /* In a sharded cluster EVALSHA fetches a script from whichever group has it. */
+    if (call->spec->op == OP_SCRIPT_EXISTS)
+        join_truths(answers, errand->count, errand->sharded ? '1' : '0', out);
+    else
+        join_from_groups(call->spec->op, answers, errand->count,
+                         hash_mix(front->options.seed, front->counters.commands), out);
+}
+
 /* ---- changing ---- */
+
+static const struct errand_part *first_failure(const struct front_call *call)
+{
+    const struct errand *errand = call->connection->errand;
+    for (const struct errand_part *part = errand->parts; part < errand->parts + errand->count; part++)
+        if (join_is_failure(call->spec->op, buffer_span(&part->answer)))
+            return part;
+    return NULL;
+}
 
 static enum front_outcome changed(struct front_call *call)
 {
     const struct errand *errand = call->connection->errand;
-    const struct errand_part *failed = errand_failure(errand);
+    const struct errand_part *failed = first_failure(call);
     if (call->spec->op == OP_SCRIPT_FLUSH)
         shard_scripts_forget(call->front);
     if (failed == NULL && call->spec->op == OP_CONFIG_SET)
@@ -154,10 +178,12 @@ static enum front_outcome changed(struct front_call *call)
     bool alike = true;
     for (uint32_t i = 0; failed != NULL && i < errand->count; i++)
         alike = alike && span_equal(buffer_span(&errand->parts[i].answer), buffer_span(&failed->answer));
-    if (alike)
-        return answer(call, &errand->parts[0].answer);
     struct buffer *value = &call->front->value;
     buffer_clear(value);
+    if (alike) {
+        join_answers(call, value);
+        return answer(call, value);
+    }
     front_print(value, "-INDETERMINATE other groups may have executed it, but group '%s' says: %.*s",
                 front_name_of_group(call->front, failed->group), (int)failed->answer.size - 1,
                 (const char *)failed->answer.data + 1);
@@ -299,21 +325,6 @@ static enum front_outcome scan_further(struct front_call *call)
 }
 
 /* ---- other reads ---- */
-
-static void join_answers(const struct front_call *call, struct buffer *out)
-{
-    const struct front *front = call->front;
-    const struct errand *errand = call->connection->errand;
-    struct span answers[FRONT_GROUPS_MAX];
-    for (uint32_t i = 0; i < errand->count; i++)
-        answers[i] = buffer_span(&errand->parts[i].answer);
-    /* In a sharded cluster EVALSHA fetches a script from whichever group has it. */
-    if (call->spec->op == OP_SCRIPT_EXISTS)
-        join_truths(answers, errand->count, errand->sharded ? '1' : '0', out);
-    else
-        join_from_groups(call->spec->op, answers, errand->count,
-                         hash_mix(front->options.seed, front->counters.commands), out);
-}
 
 static enum front_outcome join(struct front_call *call)
 {

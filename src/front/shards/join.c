@@ -72,10 +72,25 @@ void join_truths(const struct span *answers, uint32_t count, uint8_t prevailing,
                 out->data[begin + at] = prevailing;
 }
 
+bool join_is_failure(uint16_t op, struct span answer)
+{
+    if (op == OP_FUNCTION_DELETE && span_equal(answer, span_string("-ERR Library not found\r\n")))
+        return false;
+    return answer.size == 0 || answer.data[0] == '-';
+}
+
+static struct span first_success(const struct span *answers, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (answers[i].data[0] != '-')
+            return answers[i];
+    return answers[0];
+}
+
 void join_from_groups(uint16_t op, const struct span *answers, uint32_t count, uint64_t random, struct buffer *out)
 {
     for (uint32_t i = 0; i < count; i++) {
-        if (answers[i].size == 0 || answers[i].data[0] == '-') {
+        if (join_is_failure(op, answers[i])) {
             (void)reply_append(out, answers[i]);
             return;
         }
@@ -89,5 +104,6 @@ void join_from_groups(uint16_t op, const struct span *answers, uint32_t count, u
     else if (op == OP_SCAN)
         join_scans(answers, count, out);
     else
-        (void)reply_append(out, op == OP_RANDOMKEY ? choose_key(answers, count, random) : answers[0]);
+        (void)reply_append(out,
+                           op == OP_RANDOMKEY ? choose_key(answers, count, random) : first_success(answers, count));
 }

@@ -4,7 +4,9 @@
 
 #include "base/buffer.h"
 
-/* Appends the answer, which is the first error if there is one. `count` is not 0. A SCAN gets all keys and the least
+/* Every error is one, except that a group lacks the library that is to be deleted: other groups may have it. */
+bool join_is_failure(uint16_t op, struct span answer);
+/* Appends the answer, which is the first failure if there is one. `count` is not 0. A SCAN gets all keys and the least
  * cursor, so the groups that went further will name some keys again. */
 void join_from_groups(uint16_t op, const struct span *answers, uint32_t count, uint64_t random, struct buffer *out);
 /* Appends an array of 0 and 1, as of SCRIPT EXISTS. A place has the digit `prevailing` if any answer has it there. */

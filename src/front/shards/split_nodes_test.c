@@ -349,18 +349,35 @@ static void a_library_is_in_all_groups_or_none_when_its_node_crashes(void **stat
     ask(writer, "FUNCTION DELETE l;FCALL f 1 a;FCALL f 1 b", "+OK -ERR Function not found -ERR Function not found");
 }
 
-static void no_group_takes_a_library_that_one_refuses(void **state)
+static void load_only_in_heir(void)
 {
-    (void)state;
     struct buffer load = {.heap = heap};
     struct span words[] = {span_string("load"),
                            span_string("#!lua name=l\nredis.register_function('f', function() return 2 end)")};
-    make_two_shards();
     assert_true(access_compose(&load, OP_FUNCTION_LOAD, words, 2));
     assert_true(buffer_append(node_request_begin(node_at(1), HEIR, false), load.data, load.size));
     node_request_commit(node_at(1), HEIR, false, UNHEARD);
     buffer_free(&load);
     pass(100);
+}
+
+static void a_library_that_only_one_group_has_can_be_deleted(void **state)
+{
+    (void)state;
+    make_two_shards();
+    load_only_in_heir();
+    ask(writer, "FUNCTION DELETE l;FCALL f 1 a", "+OK -ERR Function not found");
+    ask(writer, "FUNCTION DELETE l", "-ERR Library not found");
+    load_only_in_heir();
+    ask(writer, "TX.BEGIN;FUNCTION DELETE l;FCALL f 1 a", "+OK +OK -ERR Function not found");
+    ask(writer, "FUNCTION DELETE l", "-ERR Library not found");
+}
+
+static void no_group_takes_a_library_that_one_refuses(void **state)
+{
+    (void)state;
+    make_two_shards();
+    load_only_in_heir();
     ask(writer, LOAD, "-ERR Library 'l' already exists");
     ask(writer, "FCALL f 1 a;FCALL f 1 b", ":2 -ERR Function not found");
 }
@@ -480,6 +497,7 @@ int main(void)
         TEST(a_hand_over_waits_for_a_setting_whose_client_has_left),
         TEST(a_setting_awaits_the_directory_when_its_client_leaves),
         TEST(a_library_is_in_all_groups_or_none_when_its_node_crashes),
+        TEST(a_library_that_only_one_group_has_can_be_deleted),
         TEST(no_group_takes_a_library_that_one_refuses),
         TEST(a_library_is_no_part_of_an_open_transaction),
         TEST(a_function_can_be_called_once_it_is_loaded),
