@@ -148,9 +148,8 @@ static void join_answers(const struct front_call *call, struct buffer *out)
     struct span answers[FRONT_GROUPS_MAX];
     for (uint32_t i = 0; i < errand->count; i++)
         answers[i] = buffer_span(&errand->parts[i].answer);
-    /* In a sharded cluster EVALSHA fetches a script from whichever group has it. */
     if (call->spec->op == OP_SCRIPT_EXISTS)
-        join_truths(answers, errand->count, errand->sharded ? '1' : '0', out);
+        join_truths(answers, errand->count, '0', out);
     else
         join_from_groups(call->spec->op, answers, errand->count,
                          hash_mix(front->options.seed, front->counters.commands), out);
@@ -336,6 +335,8 @@ static enum front_outcome join(struct front_call *call)
         return answer(call, &failed->answer);
     if (op == OP_SCAN)
         return scan_further(call);
+    if (op == OP_SCRIPT_EXISTS && errand->sharded)
+        return shard_scripts_exist(call);
     buffer_clear(&front->value);
     join_answers(call, &front->value);
     return answer(call, &front->value);

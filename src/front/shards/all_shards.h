@@ -7,7 +7,7 @@
  *     join.c             from the answers of all to one
  *     shard_wishes.c     the replicated settings that a node's options name
  *     shard_figures.c    INFO keyspace and DEBUG DIGEST
- *     shard_scripts.c    EVALSHA of a script that only another shard has seen */
+ *     shard_scripts.c    EVALSHA and SCRIPT EXISTS of a script that only some shards have seen */
 #ifndef LOCKSTEP_FRONT_SHARDS_ALL_SHARDS_H
 #define LOCKSTEP_FRONT_SHARDS_ALL_SHARDS_H
 
@@ -51,6 +51,8 @@ front_control shard_figures;
 
 /* Is it an EVALSHA whose shard may lack the script? */
 bool shard_script_may_be_missing(const struct front_call *call);
+/* Answers a SCRIPT EXISTS, to which no part of the errand has replied with an error. */
+front_control shard_scripts_exist;
 /* After SCRIPT FLUSH. */
 void shard_scripts_forget(struct front *front);
 /* Loads the script into all groups if any has it, and goes on with `then`. */

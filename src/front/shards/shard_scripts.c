@@ -1,8 +1,11 @@
-/* EVALSHA of a script that only another shard has seen (all_shards.h).
+/* EVALSHA and SCRIPT EXISTS of a script that only some shards have seen (all_shards.h).
  *
  * EVAL leaves its script in the shard that ran it. The first EVALSHA for another shard finds it there, and loads it
  * into all groups. Every node has a copy of `default`, so from then on it sees without asking that the script is
- * loaded. A gateway has no copy, so it asks `default`, and believes the answer for a second. */
+ * loaded. A gateway has no copy, so it asks `default`, and believes the answer for a second.
+ *
+ * So a script that is loaded in `default` is not fetched for a group that lacks it, after a crash or because the group
+ * is new. SCRIPT EXISTS denies such a script, and its client then loads it again. */
 #include "base/crc32c.h"
 #include "base/time.h"
 #include "front/shards/all_shards.h"
@@ -100,4 +103,60 @@ enum front_outcome shard_script_spread(struct front_call *call, front_control *t
     (void)access_compose(&call->connection->errand->command, OP_SCRIPT_IS_LOADED,
                          (struct span[]){call_argument(call, 1)}, 1);
     return errand_ask(call, true, default_answered);
+}
+
+/* ---- SCRIPT EXISTS ----
+ *
+ * The reply is built in the first part's `kept`. It has this digit where `default` is yet to say whether it has loaded
+ * a script that another group lacks. */
+enum { IN_DOUBT = '?' };
+
+static uint8_t *first_doubt(const struct errand *errand)
+{
+    return memchr(errand->parts[0].kept.data, IN_DOUBT, errand->parts[0].kept.size);
+}
+
+static front_control doubt_answered;
+
+static enum front_outcome ask_about_doubt(struct front_call *call)
+{
+    struct errand *errand = call->connection->errand;
+    const struct buffer *reply = &errand->parts[0].kept;
+    const uint8_t *doubt = first_doubt(errand);
+    if (doubt == NULL) {
+        connection_answer_new(call->connection, buffer_span(reply));
+        return FRONT_DONE;
+    }
+    uint32_t later = (uint32_t)((size_t)(reply->data + reply->size - doubt) / strlen(":0\r\n"));
+    buffer_clear(&errand->command);
+    (void)access_compose(&errand->command, OP_SCRIPT_IS_LOADED,
+                         (struct span[]){call_argument(call, call->words.count - 1 - later)}, 1);
+    return errand_ask(call, true, doubt_answered);
+}
+
+static enum front_outcome doubt_answered(struct front_call *call)
+{
+    struct errand *errand = call->connection->errand;
+    struct span answer = buffer_span(&errand->parts[0].answer);
+    if (answer.data[0] == '-')
+        return front_refuse_with(call, answer);
+    *first_doubt(errand) = span_equal(answer, span_string(":1\r\n")) ? '0' : '1';
+    errand->then = ask_about_doubt; /* in a later turn, since a weak read is answered at once and would recurse */
+    return front_postpone(call->connection, call->front->now_ns + 1);
+}
+
+enum front_outcome shard_scripts_exist(struct front_call *call)
+{
+    struct errand *errand = call->connection->errand;
+    struct span of_default = buffer_span(&errand->parts[0].answer);
+    struct buffer *reply = &errand->parts[0].kept;
+    if (!buffer_append(reply, of_default.data, of_default.size))
+        return front_refuse(call, "OOM no memory left for the answer");
+    for (struct errand_part *part = errand->parts + 1; part < errand->parts + errand->count; part++) {
+        part->settled = true;
+        for (size_t at = 0; at < reply->size && at < part->answer.size; at++)
+            if (part->answer.data[at] != of_default.data[at])
+                reply->data[at] = of_default.data[at] == '1' ? IN_DOUBT : '1';
+    }
+    return ask_about_doubt(call);
 }

@@ -326,13 +326,11 @@ static bool is_of_heir_from_third(struct bench *network, const struct header *he
 }
 
 /* The node gets past its first questions. Then nothing that it sends reaches one of the shards, and it crashes. */
-static void a_library_is_in_all_groups_or_none_when_its_node_crashes(void **state)
+static void crash_before_heir_has(const char *change)
 {
-    (void)state;
-    make_two_shards();
-    struct connection *loads = connect_to(3);
-    send_to(loads, LOAD);
-    for (int hops = 0; loads->errand->read; hops++) {
+    struct connection *changes = connect_to(3);
+    send_to(changes, change);
+    for (int hops = 0; changes->errand->read; hops++) {
         assert_true(hops < 100);
         hop();
         turn_at(3);
@@ -344,6 +342,28 @@ static void a_library_is_in_all_groups_or_none_when_its_node_crashes(void **stat
     start(3, false);
     join_third();
     pass(3000);
+}
+
+#define SHA "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
+#define OTHER_SHA "7f923f79fe76194c868d7e1d0820de36700eb649"
+
+/* Clients load only the scripts of which SCRIPT EXISTS says 0. The other script is one that EVALSHA can fetch. */
+static void a_script_that_a_shard_has_missed_does_not_exist(void **state)
+{
+    (void)state;
+    make_two_shards();
+    crash_before_heir_has("SCRIPT LOAD \"return 1\"");
+    ask(writer, "EVAL \"return 2\" 0;EVALSHA " SHA " 1 b;EVALSHA " SHA " 1 a", ":2 :1 -NOSCRIPT *");
+    ask(writer, "SCRIPT EXISTS " OTHER_SHA " " SHA " 0 " SHA, "\\*4 :1 :0 :0 :0");
+    ask(writer, "SCRIPT LOAD \"return 1\";SCRIPT EXISTS " SHA, "$40 " SHA " \\*1 :1");
+    ask(writer, "EVALSHA " SHA " 1 a;EVALSHA " OTHER_SHA " 1 a", ":1 :2");
+}
+
+static void a_library_is_in_all_groups_or_none_when_its_node_crashes(void **state)
+{
+    (void)state;
+    make_two_shards();
+    crash_before_heir_has(LOAD);
     ask(writer, "FCALL f 1 a;FCALL f 1 b", "-ERR Function not found -ERR Function not found");
     ask(writer, LOAD ";FCALL f 1 a;FCALL f 1 b", "$1 l :1 :1");
     ask(writer, "FUNCTION DELETE l;FCALL f 1 a;FCALL f 1 b", "+OK -ERR Function not found -ERR Function not found");
@@ -496,6 +516,7 @@ int main(void)
         TEST(a_setting_reaches_an_heir_when_its_client_leaves_late),
         TEST(a_hand_over_waits_for_a_setting_whose_client_has_left),
         TEST(a_setting_awaits_the_directory_when_its_client_leaves),
+        TEST(a_script_that_a_shard_has_missed_does_not_exist),
         TEST(a_library_is_in_all_groups_or_none_when_its_node_crashes),
         TEST(a_library_that_only_one_group_has_can_be_deleted),
         TEST(no_group_takes_a_library_that_one_refuses),
