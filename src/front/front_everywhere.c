@@ -135,12 +135,6 @@ static void encode_for_groups(struct front_call *call)
         (void)front_encode(command, call->spec->op, front_flags(call->connection), &words, 1);
 }
 
-static enum front_outcome ask_all(struct front_call *call, front_control *then)
-{
-    encode_for_groups(call);
-    return all_shards_ask(call, call->spec->kind == COMMAND_READ, then);
-}
-
 static void join_answers(const struct front_call *call, struct buffer *out)
 {
     const struct front *front = call->front;
@@ -234,7 +228,11 @@ static bool changes_atomically(const struct front_call *call)
 
 static enum front_outcome hand_in_change(struct front_call *call)
 {
-    return changes_atomically(call) ? tx_span_call(call) : ask_all(call, changed);
+    if (changes_atomically(call))
+        return tx_span_call(call);
+    encode_for_groups(call);
+    return call->spec->op == OP_CONFIG_SET ? all_shards_change_default_last(call, changed)
+                                           : all_shards_ask(call, false, changed);
 }
 
 /* All were asked for the directory. `default` has it; of the others any answer shows that they work. */
@@ -362,7 +360,8 @@ enum front_outcome front_everywhere(struct front_call *call)
     }
     if (!all_shards_begin(call->connection, covers_prefix_groups(call)))
         return FRONT_STALL;
-    if (call->spec->kind == COMMAND_READ)
-        return ask_all(call, join);
-    return errand_look(call, OP_GROUP_DIRECTORY, change);
+    if (call->spec->kind != COMMAND_READ)
+        return errand_look(call, OP_GROUP_DIRECTORY, change);
+    encode_for_groups(call);
+    return all_shards_ask(call, true, join);
 }

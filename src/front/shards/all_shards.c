@@ -156,13 +156,28 @@ static enum front_outcome await_directory(struct front_call *call)
                                     "shards have executed it");
 }
 
-enum step { STEP_FINISH, STEP_AWAIT_DIRECTORY, STEP_ASK_HEIR, STEP_NO_MEMORY };
+enum step { STEP_FINISH, STEP_AWAIT_DIRECTORY, STEP_ASK_NEXT, STEP_NO_MEMORY };
 
-/* Takes in the answers, and adds a part for the heir that is to be asked next. */
+/* The groups with keys have answered, or one has failed. */
+static enum step last_step(struct errand *errand)
+{
+    if (!errand->default_waits)
+        return STEP_FINISH;
+    errand->default_waits = false;
+    if (errand_failure(errand) != NULL) {
+        errand_remove_part(errand, 0);
+        return STEP_FINISH;
+    }
+    errand->parts[0].settled = false;
+    return STEP_ASK_NEXT;
+}
+
+/* Takes in the answers, and leaves unsettled the part that is to be asked next: a new one for an heir, or `default`. */
 static enum step next_step(struct connection *connection)
 {
     struct errand *errand = connection->errand;
     bool failed = false;
+    errand->has_changed = !errand->read;
     for (struct errand_part *part = errand->parts; part < errand->parts + errand->count; part++) {
         if (part->answer.size == 0)
             return STEP_NO_MEMORY;
@@ -171,13 +186,13 @@ static enum step next_step(struct connection *connection)
     }
     uint32_t heir, slot = first_gap(connection, &heir);
     if (failed || slot == SLOT_COUNT || front_rule_is_off(connection->front, SHARD_SLOTS_UNCHECKED))
-        return STEP_FINISH;
+        return last_step(errand);
     node_follow_heir(connection->front->node, heir);
     uint32_t group = shard_from_slot(connection->front, errand, slot);
     if (group == 0)
         return STEP_AWAIT_DIRECTORY;
     struct errand_part *part = errand_add_part(connection, group);
-    return part != NULL && wrap(connection->errand, part) ? STEP_ASK_HEIR : STEP_NO_MEMORY;
+    return part != NULL && wrap(connection->errand, part) ? STEP_ASK_NEXT : STEP_NO_MEMORY;
 }
 
 static enum front_outcome answered(struct front_call *call)
@@ -187,7 +202,7 @@ static enum front_outcome answered(struct front_call *call)
         return finish(call);
     case STEP_AWAIT_DIRECTORY:
         return await_directory(call);
-    case STEP_ASK_HEIR:
+    case STEP_ASK_NEXT:
         return errand_ask(call, call->connection->errand->read, answered);
     case STEP_NO_MEMORY:
         break;
@@ -201,9 +216,9 @@ static bool reach_heirs_alone(struct connection *connection)
 {
     const struct errand *errand = connection->errand;
     if (!errand->sent)
-        return errand->parts[0].settled && errand_send(connection);
+        return errand->has_changed && errand_send(connection);
     enum step step = next_step(connection);
-    return step == STEP_ASK_HEIR ? errand_send(connection) : step == STEP_AWAIT_DIRECTORY && postpone(connection);
+    return step == STEP_ASK_NEXT ? errand_send(connection) : step == STEP_AWAIT_DIRECTORY && postpone(connection);
 }
 
 enum front_outcome all_shards_ask(struct front_call *call, bool read, front_control *then)
@@ -222,6 +237,23 @@ enum front_outcome all_shards_ask(struct front_call *call, bool read, front_cont
     }
     errand->alone = read ? NULL : reach_heirs_alone;
     return errand_ask(call, read, answered);
+}
+
+/* Where the group's slots end according to this node's directory. */
+static uint32_t listed_end_slot(const struct directory *directory, uint32_t number)
+{
+    const struct directory_group *group = directory_find_number(directory, number);
+    if (group != NULL)
+        return group->shard.end_slot;
+    return directory_is_sharded(directory) && directory_reserved_heir(directory, 0) == NULL ? 0 : SLOT_COUNT;
+}
+
+enum front_outcome all_shards_change_default_last(struct front_call *call, front_control *then)
+{
+    struct errand *errand = call->connection->errand;
+    bool has_no_slots = errand->sharded && listed_end_slot(node_directory(call->front->node), 0) == 0;
+    errand->default_waits = errand->parts[0].settled = has_no_slots;
+    return all_shards_ask(call, false, then);
 }
 
 static enum front_outcome default_has_tried(struct front_call *call)
@@ -267,15 +299,6 @@ enum front_outcome all_shards_try_library(struct front_call *call, front_control
 }
 
 /* ---- one group at a time ---- */
-
-/* Where the group's slots end according to this node's directory. */
-static uint32_t listed_end_slot(const struct directory *directory, uint32_t number)
-{
-    const struct directory_group *group = directory_find_number(directory, number);
-    if (group != NULL)
-        return group->shard.end_slot;
-    return directory_is_sharded(directory) && directory_reserved_heir(directory, 0) == NULL ? 0 : SLOT_COUNT;
-}
 
 static enum front_outcome one_answered(struct front_call *call)
 {

@@ -25,6 +25,9 @@ static inline bool front_has_shards(const struct front *front)
 bool all_shards_begin(struct connection *connection, bool with_prefix_groups);
 /* Like errand_ask. When `then` is called, either a part has an error, or the parts cover each slot once. */
 enum front_outcome all_shards_ask(struct front_call *call, bool read, front_control *then);
+/* The same for a change that clients read back from `default` alone. That group gets it last, so it never shows what a
+ * shard has missed. If another group fails, the errand loses its part for `default`. Each part must have an answer. */
+enum front_outcome all_shards_change_default_last(struct front_call *call, front_control *then);
 /* Has `default` try the errand's FUNCTION LOAD without storing it. A library that runs out of its budget is refused
  * then, and does not stall each node for as many budgets as it has shards. Otherwise `then` goes on. */
 enum front_outcome all_shards_try_library(struct front_call *call, front_control *then);

@@ -344,6 +344,18 @@ static void crash_before_heir_has(const char *change)
     pass(3000);
 }
 
+/* Clients set only the parameters for which CONFIG GET shows another value. */
+static void a_setting_that_a_shard_has_missed_is_not_shown(void **state)
+{
+    (void)state;
+    make_two_shards();
+    crash_before_heir_has(SETTING);
+    ask(writer, "SET a 1;OBJECT FREQ a", "+OK -ERR *");
+    ask(writer, "CONFIG GET maxmemory-policy", "* noeviction");
+    ask(writer, SETTING ";CONFIG GET maxmemory-policy", "+OK * allkeys-lfu");
+    expect_setting_in_both();
+}
+
 #define SHA "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
 #define OTHER_SHA "7f923f79fe76194c868d7e1d0820de36700eb649"
 
@@ -516,6 +528,7 @@ int main(void)
         TEST(a_setting_reaches_an_heir_when_its_client_leaves_late),
         TEST(a_hand_over_waits_for_a_setting_whose_client_has_left),
         TEST(a_setting_awaits_the_directory_when_its_client_leaves),
+        TEST(a_setting_that_a_shard_has_missed_is_not_shown),
         TEST(a_script_that_a_shard_has_missed_does_not_exist),
         TEST(a_library_is_in_all_groups_or_none_when_its_node_crashes),
         TEST(a_library_that_only_one_group_has_can_be_deleted),
