@@ -4,6 +4,7 @@
  * the count is decided, the calls that are still open *linger*: nobody waits for them, but a write that a majority has
  * taken should reach the others too. */
 #include "group/calls_internal.h"
+#include "group/later_options.h"
 
 /* The fields up to `context` are in every version of the structure. */
 #define GATHER_SIZE_MIN (offsetof(struct lockstep_gather, context) + sizeof(void *))
@@ -196,8 +197,9 @@ void gathering_hear(struct lockstep_calls *calls, struct gathering *gathering, s
 
 static bool makes_sense(const struct lockstep_gather *gather)
 {
-    if (gather == NULL || gather->size < GATHER_SIZE_MIN || (unsigned)gather->wanted > LOCKSTEP_ALL_ANSWERS ||
-        (gather->stations == NULL) != (gather->station_count == 0) || gather->station_count > LOCKSTEP_STATIONS_MAX)
+    if (gather == NULL || gather->size < GATHER_SIZE_MIN || later_options_are_set(gather, sizeof *gather) ||
+        (unsigned)gather->wanted > LOCKSTEP_ALL_ANSWERS || (gather->stations == NULL) != (gather->station_count == 0) ||
+        gather->station_count > LOCKSTEP_STATIONS_MAX)
         return false;
     for (size_t i = 0; i < gather->station_count; i++) {
         if (gather->stations[i] == 0)

@@ -9,6 +9,7 @@
 #include "contract/header.h"
 #include "contract/text.h"
 #include "group/calls_internal.h"
+#include "group/later_options.h"
 
 /* The fields up to `checkpoint_bytes` are in every version of the options. */
 #define OPTIONS_SIZE_MIN (offsetof(struct lockstep_calls_options, checkpoint_bytes) + sizeof(uint64_t))
@@ -173,6 +174,8 @@ static int open_journal(struct lockstep_calls *calls, struct text *why)
 
 static const char *objection(const struct lockstep_station *station, const struct lockstep_calls_options *options)
 {
+    if (later_options_are_set(options, sizeof *options))
+        return LATER_OPTIONS_ADVICE;
     const struct lockstep_procedure *all = options->procedures;
     for (const struct lockstep_procedure *each = all; each != NULL && each->name != NULL; each++) {
         if (each->run == NULL || each->name[0] == '\0' || strlen(each->name) > RPC_NAME_SIZE_MAX)

@@ -2,6 +2,7 @@
 #include "base/time.h"
 #include "contract/header.h"
 #include "group/calls_internal.h"
+#include "group/later_options.h"
 
 /* The fields up to `context` are in every version of the options. */
 #define OPTIONS_SIZE_MIN (offsetof(struct lockstep_call_options, context) + sizeof(void *))
@@ -56,8 +57,9 @@ void lockstep_calls_reference(struct lockstep_calls *calls, uint64_t object, str
 static bool read_options(const struct lockstep_calls *calls, const struct lockstep_call_options *options,
                          struct rpc_wish *out)
 {
-    if (options->size < OPTIONS_SIZE_MIN || (unsigned)options->semantics > LOCKSTEP_EXACTLY_ONCE ||
-        (unsigned)options->mode > LOCKSTEP_ONE_WAY || (unsigned)options->orphans > LOCKSTEP_EXPIRATION)
+    if (options->size < OPTIONS_SIZE_MIN || later_options_are_set(options, sizeof *options) ||
+        (unsigned)options->semantics > LOCKSTEP_EXACTLY_ONCE || (unsigned)options->mode > LOCKSTEP_ONE_WAY ||
+        (unsigned)options->orphans > LOCKSTEP_EXPIRATION)
         return false;
     out->to.node = options->station;
     out->semantics = (enum rpc_semantics)options->semantics;

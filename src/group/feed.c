@@ -5,6 +5,7 @@
 #include "base/time.h"
 #include "contract/text.h"
 #include "group/feed_internal.h"
+#include "group/later_options.h"
 
 /* The fields up to `patience_ms` are in every version of the options. */
 #define OPTIONS_SIZE_MIN (offsetof(struct lockstep_feed_options, patience_ms) + sizeof(uint32_t))
@@ -146,6 +147,8 @@ static int refuse(int error, struct text *why, const char *sentence)
 
 static const char *objection(const struct lockstep_station *station, const struct lockstep_feed_options *options)
 {
+    if (later_options_are_set(options, sizeof *options))
+        return LATER_OPTIONS_ADVICE;
     if ((options->deliver == NULL) != (options->lost == NULL))
         return "give options.deliver and options.lost together, since a receiver of a feed can lose messages";
     if ((unsigned)options->repair > LOCKSTEP_BY_SRM)

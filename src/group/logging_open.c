@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/hash.h"
 #include "contract/text.h"
+#include "group/later_options.h"
 #include "group/logging_internal.h"
 
 /* The fields up to `checkpoint_bytes` are in every version of the options. */
@@ -104,6 +105,8 @@ static const char *objection(const struct lockstep_station *station, const struc
 {
     const struct journal_door *journals = station->door.journals;
     int scheme = scheme_named(options->scheme);
+    if (later_options_are_set(options, sizeof *options))
+        return LATER_OPTIONS_ADVICE;
     if (station->census != NULL)
         return "message logging needs a fixed set of stations; open its station without options.data";
     if (scheme < 0)

@@ -1,4 +1,5 @@
 /* The program's part in a light group: joining, leaving, and the views that it is told. */
+#include "group/later_options.h"
 #include "group/station_internal.h"
 
 /* The fields up to `wait` are in every version of the options. */
@@ -237,7 +238,8 @@ static void take_mark(struct lockstep_group *own, const struct lockstep_mark *ma
 
 static bool makes_sense(const struct lockstep_group_options *options)
 {
-    if (options == NULL || options->size < OPTIONS_SIZE_MIN || (options->save == NULL) != (options->restore == NULL))
+    if (options == NULL || options->size < OPTIONS_SIZE_MIN || later_options_are_set(options, sizeof *options) ||
+        (options->save == NULL) != (options->restore == NULL))
         return false;
     const struct lockstep_mark *mark = options->mark;
     return mark == NULL ||

@@ -8,6 +8,7 @@
 #include <sys/mman.h>
 
 #include "base/address_space.h"
+#include "group/later_options.h"
 #include "host/stations/run.h"
 #include "protocol/detect/detector.h"
 
@@ -172,7 +173,8 @@ static const size_t REGION_SIZE_MIN = (size_t)16 << 20;
 int stations_simulate(const struct lockstep_simulation *given, const char *const *rules_off)
 {
     struct lockstep_simulation simulation = with_defaults(given);
-    const char *why = objection(&simulation);
+    bool later = given != NULL && later_options_are_set(given, sizeof *given);
+    const char *why = later ? LATER_OPTIONS_ADVICE : objection(&simulation);
     if (why != NULL) {
         say(&simulation, "lockstep_group_simulate: %s", why);
         return LOCKSTEP_ERROR_INVALID;

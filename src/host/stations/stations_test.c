@@ -438,6 +438,14 @@ static void bad_options_are_named(void **unused)
         expect(simulation, 0, LOCKSTEP_ERROR_INVALID, "is no run");
     }
     assert_int_equal(lockstep_group_simulate(NULL), LOCKSTEP_ERROR_INVALID);
+    struct {
+        struct lockstep_simulation known;
+        uint64_t added;
+    } later = {simulation_of(&program, 3, 1), 1};
+    later.known.size = sizeof later;
+    assert_int_equal(lockstep_group_simulate(&later.known), LOCKSTEP_ERROR_INVALID);
+    later.added = 0;
+    assert_int_equal(lockstep_group_simulate(&later.known), LOCKSTEP_OK);
 }
 
 int main(int argc, char **argv)
