@@ -300,7 +300,7 @@ static void join_again(struct member *member)
     struct cpg_name name = member->name;
     if (!member->leaving && !member->broken && join(member, &name) != CS_OK)
         give_up(member, "it could not join its group again after fork");
-    member->inherited = member->leaving = member->refused = false;
+    member->leaving = member->refused = false;
 }
 
 /* `life` is held. */
@@ -314,11 +314,13 @@ static void resume_locked(void)
         shared.failed = true;
     }
     struct member *member;
-    LIST_FOREACH (member, &shared.members, all)
+    LIST_FOREACH (member, &shared.members, all) {
         if (shared.forked && shared.failed)
             cpg_inbox_break(member->handle);
         else if (member->inherited)
             join_again(member);
+        member->inherited = false;
+    }
     shared.forked = false;
     publish();
     cpg_inbox_resumed();

@@ -1,6 +1,7 @@
 /* The calls of libcpg, in a process that is alone. */
 #include <poll.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -321,6 +322,30 @@ static void a_child_is_refused_while_its_parent_goes_on(void **state)
     assert_int_equal(cpg_finalize(handle), CS_OK);
 }
 
+static bool has_succeeded(pid_t child)
+{
+    int status = -1;
+    return waitpid(child, &status, 0) == child && status == 0;
+}
+
+/* The wrong id makes the child fail at once, as it does after a wait when its parent keeps the port. */
+static void a_child_that_was_refused_may_fork_again(void **state)
+{
+    (void)state;
+    cpg_handle_t handle = joined(&name);
+    pid_t child = fork();
+    if (child == 0) {
+        signal(SIGSEGV, SIG_DFL); /* or cmocka would go on with its tests in this process */
+        setenv("LOCKSTEP_CPG_ID", "seven", 1);
+        if (cpg_dispatch(handle, CS_DISPATCH_ALL) != CS_ERR_LIBRARY)
+            _exit(1);
+        pid_t grandchild = fork();
+        _exit(grandchild == 0 ? cpg_dispatch(handle, CS_DISPATCH_ALL) != CS_ERR_LIBRARY : !has_succeeded(grandchild));
+    }
+    assert_int_equal(cpg_finalize(handle), CS_OK);
+    expect_success_of(child);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -335,6 +360,7 @@ int main(void)
         cmocka_unit_test(a_handle_that_is_never_dispatched_is_given_up),
         cmocka_unit_test(a_child_goes_on_with_the_handle_when_its_parent_lets_go),
         cmocka_unit_test(a_child_is_refused_while_its_parent_goes_on),
+        cmocka_unit_test(a_child_that_was_refused_may_fork_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
