@@ -389,7 +389,7 @@ cs_error_t cpg_model_initialize(cpg_handle_t *handle, cpg_model_t model, cpg_mod
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once(&once, watch_forks);
     pthread_mutex_lock(&shared.life);
-    if (shared.forked)
+    if (shared.forked || shared.handles == 0) /* a child without handles must also tell the inboxes that it is here */
         resume_locked();
     *handle = member->handle = cpg_inbox_open(&member->callbacks, context, member);
     if (*handle != 0)

@@ -346,6 +346,29 @@ static void a_child_that_was_refused_may_fork_again(void **state)
     expect_success_of(child);
 }
 
+static bool a_new_handle_is_quiet(void)
+{
+    cpg_handle_t handle;
+    struct pollfd watched = {.events = POLLIN};
+    return cpg_initialize(&handle, NULL) == CS_OK && cpg_fd_get(handle, &watched.fd) == CS_OK &&
+           poll(&watched, 1, 0) == 0;
+}
+
+/* CS_DISPATCH_ONE would block behind a descriptor that is readable without an event. */
+static void a_child_that_begins_anew_has_a_quiet_descriptor(void **state)
+{
+    (void)state;
+    cpg_handle_t handle = joined(&name);
+    pid_t child = fork();
+    if (child == 0)
+        _exit(cpg_finalize(handle) != CS_OK || !a_new_handle_is_quiet());
+    assert_int_equal(cpg_finalize(handle), CS_OK);
+    expect_success_of(child);
+    if ((child = fork()) == 0)
+        _exit(!a_new_handle_is_quiet());
+    expect_success_of(child);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -361,6 +384,7 @@ int main(void)
         cmocka_unit_test(a_child_goes_on_with_the_handle_when_its_parent_lets_go),
         cmocka_unit_test(a_child_is_refused_while_its_parent_goes_on),
         cmocka_unit_test(a_child_that_was_refused_may_fork_again),
+        cmocka_unit_test(a_child_that_begins_anew_has_a_quiet_descriptor),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
