@@ -13,6 +13,7 @@ enum {
     TRIAL_STEPS = 100000,
     LARGE_VALUE_BYTES = 256 << 10, /* a command over less is begun even while the group is busy */
     MARGIN_BYTES_MAX = 8 << 20,
+    LEAF_CHARGE = 1536,
 };
 
 static uint64_t smaller(uint64_t a, uint64_t b)
@@ -191,10 +192,17 @@ static uint64_t leaves_named(const struct kv_call *call)
     }
 }
 
-/* The copies of those leaves. Only near the bound is it worth looking whether the row is smaller. */
+/* No more of a row can be copied than is still shared. */
+static uint64_t within_row(struct kv *kv, const struct entry *entry, uint64_t bytes)
+{
+    if (entry != NULL && entry->noted)
+        bytes = smaller(bytes, kv->undo.bytes + kv->undo.row_bytes - undo_bytes(kv, kv->bytes));
+    return smaller(bytes, kv_store_charge(kv, entry));
+}
+
+/* The copies of the leaves that are named. Only near the bound is it worth looking whether the row is smaller. */
 static uint64_t leaves_rewritten(const struct kv_call *call, bool near_bound)
 {
-    enum { LEAF_CHARGE = 1536 };
     uint64_t leaves = kv_meter_counts_rewrites(call->kv) ? leaves_named(call) : 0;
     if (leaves == 0)
         return 0;
@@ -202,11 +210,7 @@ static uint64_t leaves_rewritten(const struct kv_call *call, bool near_bound)
     struct span rest = call->rest, key;
     if (!near_bound || !argument_next(&rest, &key))
         return bytes;
-    struct kv *kv = call->kv;
-    const struct entry *entry = kv_store_find(kv, call->db, key).entry;
-    if (entry != NULL && entry->noted) /* then no more is left to copy than what undoing still shares */
-        bytes = smaller(bytes, kv->undo.bytes + kv->undo.row_bytes - undo_bytes(kv, kv->bytes));
-    return smaller(bytes, kv_store_charge(kv, entry));
+    return within_row(call->kv, kv_store_find(call->kv, call->db, key).entry, bytes);
 }
 
 /* The copies stay until the undoing ends, but they are no growth of the data. */
@@ -222,6 +226,12 @@ bool kv_meter_allows_rewrite(struct kv_call *call, uint64_t bytes)
         return false;
     count_rewritten(call->kv, bytes);
     return true;
+}
+
+bool kv_meter_allows_removals(struct kv_call *call, const struct entry *entry, uint64_t places)
+{
+    return places == 0 || !kv_meter_counts_rewrites(call->kv) ||
+           kv_meter_allows_rewrite(call, within_row(call->kv, entry, places * LEAF_CHARGE));
 }
 
 static bool admits_memory(struct kv_call *call)

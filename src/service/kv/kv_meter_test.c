@@ -125,6 +125,10 @@ static void copies_of_what_is_overwritten_in_place_are_counted(void **state)
         {"r('xadd','s',i,'f','v')if\ti==20000\tthen\tr('xreadgroup','group','g','a','streams','s','>')end",
          "XACK s g 1 2 3 4 5",
          {SCATTERED("'xack','s','g',i"), SCATTERED("'xdel','s',i")}},
+        {"r('sadd','m',i..1e13)", "SPOP m 2", {"SPOP m 1000", SCATTERED("'spop','m'")}},
+        {"r('zadd','z',i,i)", "ZPOPMIN z 2", {"ZPOPMIN z 1000", "ZMPOP 1 z MAX COUNT 1000", SCATTERED("'zpopmax','z'")}},
+        {"r('zadd','z',i,i)", "ZREMRANGEBYRANK z 5 6", {"ZREMRANGEBYRANK z 5 1000", "ZREMRANGEBYSCORE z 5 1000"}},
+        {"r('rpush','l',i%20<1\tand\t0\tor\t1e13..1e13)", "LREM l 2 0", {"LREM l 0 0", "LREM l -900 0"}},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -159,6 +163,18 @@ static void a_multi_that_only_removes_members_is_not_refused(void **state)
         (void)snprintf(line + strlen(line), sizeof line - strlen(line), " %d", i);
     struct kv_test *t = start_full("r('zadd','z',i,i)");
     assert_string_equal(exec(t, "DEL other", line, 1), "*2|:0|:1000|");
+    kv_test_free(t);
+}
+
+static void removals_that_copy_little_are_not_refused(void **state)
+{
+    (void)state;
+    struct kv_test *t = start_full("r('zadd','z',i,i)r('sadd','m',i)r('rpush','l',i..1e13..1e13)");
+    assert_string_equal(exec(t, "LREM l 0 none", "LREM l 0 71000000000000010000000000000", 1), "*2|:0|:1|");
+    kv_test_pass(t, 1000);
+    assert_string_equal(exec(t, "DEL other", "ZREMRANGEBYRANK z 0 -1", 1), "*2|:0|:20000|");
+    kv_test_pass(t, 1000);
+    expect_beginning(kv_test_run(t, "SPOP m 10000"), "~10000|");
     kv_test_free(t);
 }
 
@@ -449,6 +465,7 @@ int main(void)
         cmocka_unit_test(mset_does_not_stop_at_a_large_list_that_it_replaces),
         cmocka_unit_test(copies_of_what_is_overwritten_in_place_are_counted),
         cmocka_unit_test(a_multi_that_only_removes_members_is_not_refused),
+        cmocka_unit_test(removals_that_copy_little_are_not_refused),
         cmocka_unit_test(a_value_is_charged_for_one_copy_at_most),
         cmocka_unit_test(a_member_that_restarts_with_a_lower_limit_replays_by_the_one_in_the_log),
         cmocka_unit_test(a_command_waits_while_a_quorum_can_grant_more),

@@ -1,5 +1,6 @@
 /* The commands that look for an element in a list: LINSERT, LREM, LPOS. */
 #include "service/kv/list/kv_list.h"
+#include "service/kv/kv_meter.h"
 
 struct search {
     struct items_cursor cursor;
@@ -54,6 +55,14 @@ void kv_linsert(struct kv_call *call)
     kv_value_done(&list, "linsert");
 }
 
+static uint64_t count_matches(struct search search, uint64_t limit)
+{
+    uint64_t count = 0;
+    for (uint64_t rank; count < limit && next_match(&search, &rank);)
+        count++;
+    return count;
+}
+
 void kv_lrem(struct kv_call *call)
 {
     struct span key = kv_call_next(call);
@@ -65,6 +74,9 @@ void kv_lrem(struct kv_call *call)
     struct search search = search_in(&list, kv_call_next(call), count < 0);
     uint64_t removed = 0;
     for (uint64_t rank; removed < limit_of(count) && next_match(&search, &rank); removed++) {
+        if (removed == 0 && kv_meter_counts_rewrites(call->kv) &&
+            !kv_meter_allows_removals(call, list.spot.entry, 1 + count_matches(search, limit_of(count) - 1)))
+            return;
         kv_list_erase(&list, rank, 1);
         search.cursor = items_from(&list.items, rank);
     }

@@ -2,6 +2,7 @@
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_draw.h"
 #include "service/kv/set/kv_set.h"
+#include "service/kv/kv_meter.h"
 
 static void change_each(struct kv_call *call, bool (*change)(struct kv_value *set, struct span member))
 {
@@ -108,10 +109,13 @@ void kv_spop(struct kv_call *call)
     struct span key = kv_call_next(call);
     struct kv_value set;
     bool counted = kv_call_more(call);
-    int64_t count = 0;
+    int64_t count = 1;
     if (kv_call_failed(call, call->argc > 2 ? KV_ERROR_SYNTAX : NULL) ||
         (counted && !kv_call_between(call, kv_call_next(call), 0, INT64_MAX, KV_ERROR_POSITIVE, &count)) ||
         !kv_value_find(call, key, TYPE_SET, &set))
+        return;
+    if (kv_meter_counts_rewrites(call->kv) && (uint64_t)count < kv_set_count(&set) &&
+        !kv_meter_allows_removals(call, set.spot.entry, (uint64_t)count))
         return;
     if (counted)
         pop_many(call, &set, (uint64_t)count);

@@ -1,5 +1,6 @@
 /* The layout of sorted sets (kv_zset.h). */
 #include "service/kv/zset/kv_zset.h"
+#include "service/kv/kv_meter.h"
 
 enum { PACKED_BYTES_MAX = 64 << 10 }; /* whatever the settings allow, since a conversion asks for no room */
 
@@ -246,15 +247,18 @@ bool kv_zset_remove(struct kv_value *zset, struct span member)
     return true;
 }
 
-void kv_zset_erase(struct kv_value *zset, uint64_t rank, uint64_t count)
+bool kv_zset_erase(struct kv_call *call, struct kv_value *zset, uint64_t rank, uint64_t count)
 {
     if (count == 0)
-        return;
-    struct items *items = kv_value_edit(zset);
+        return true;
     if (count == kv_zset_count(zset)) {
-        items_clear(items);
-        return;
+        items_clear(kv_value_edit(zset));
+        return true;
     }
+    /* They lie together by rank, but each of their names is at a place of its own. */
+    if (!kv_meter_allows_removals(call, zset->spot.entry, 1 + count))
+        return false;
+    struct items *items = kv_value_edit(zset);
     for (uint64_t at = rank; is_indexed(zset) && at < rank + count; at++) {
         uint64_t place;
         double score;
@@ -262,6 +266,7 @@ void kv_zset_erase(struct kv_value *zset, uint64_t rank, uint64_t count)
             items_erase(items, place, 1);
     }
     items_erase(items, rank, count);
+    return true;
 }
 
 bool kv_zset_gather(struct kv_call *call, struct kv_value *fresh, struct kv_scored scored)

@@ -42,7 +42,8 @@ bool kv_zset_put(struct kv_value *zset, struct span member, double score);
 void kv_zset_insert(struct kv_value *zset, struct kv_scored scored);
 /* False when it was no member. */
 bool kv_zset_remove(struct kv_value *zset, struct span member);
-void kv_zset_erase(struct kv_value *zset, uint64_t rank, uint64_t count);
+/* False after an answered error. */
+bool kv_zset_erase(struct kv_call *call, struct kv_value *zset, uint64_t rank, uint64_t count);
 /* Makes it indexed; makes it packed, if the limits allow. */
 void kv_zset_index(struct kv_value *zset);
 void kv_zset_pack(struct kv_value *zset);

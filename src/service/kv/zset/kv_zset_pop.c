@@ -11,10 +11,8 @@ static struct kv_zset_slice end_of(const struct kv_value *zset, int64_t wanted, 
 
 static void take(struct kv_call *call, struct kv_value *zset, struct kv_zset_slice end)
 {
-    if (!kv_answer_fits(call))
-        return;
-    kv_zset_erase(zset, end.rank, end.count);
-    kv_value_done(zset, end.reverse ? "zpopmax" : "zpopmin");
+    if (kv_answer_fits(call) && kv_zset_erase(call, zset, end.rank, end.count))
+        kv_value_done(zset, end.reverse ? "zpopmax" : "zpopmin");
 }
 
 static void pop(struct kv_call *call, bool highest)

@@ -155,7 +155,8 @@ static void remove_range(struct kv_call *call, enum measure by)
     if (!read_bounds(call, &range) || !kv_value_find(call, key, TYPE_ZSET, &zset))
         return;
     struct kv_zset_slice slice = slice_of(&zset, &range);
-    kv_zset_erase(&zset, slice.rank, slice.count);
+    if (!kv_zset_erase(call, &zset, slice.rank, slice.count))
+        return;
     kv_value_done(&zset, call->spec->name);
     kv_call_count(call, (int64_t)slice.count);
 }
