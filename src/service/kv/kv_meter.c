@@ -100,12 +100,26 @@ static uint64_t undo_bytes(const struct kv *kv, uint64_t data_bytes)
     return kv->undo.bytes + smaller(kv->undo.row_bytes, let_go);
 }
 
+/* How much of a step's workspace is still rows that were copied in, and not what its commands have made. */
+static uint64_t step_rows(const struct kv *kv, const struct meter_step *step, uint64_t data_bytes)
+{
+    uint64_t made = beyond(kv->pool.usage.made, step->rewritten);
+    return smaller(step->rows, beyond(data_bytes, step->bytes_before + step->beside_rows + made));
+}
+
 /* The bound that this would take; 0: any. Scratch memory beyond the command's own comes out of the bound too. */
 static uint64_t bound_needed(const struct kv *kv, uint64_t data_bytes, uint64_t growth, uint64_t scratch)
 {
     uint64_t own = smaller(kv->memory.scratch, kv->memory.share / 4);
+    uint64_t shared = kv->tx.shared_bytes;
+    const struct meter_step *step = kv->tx.workspace != NULL ? tx_step_meter(kv) : NULL;
+    if (step != NULL) {
+        uint64_t rows = step_rows(kv, step, data_bytes);
+        shared += rows;
+        scratch += smaller(rows, step->rewritten);
+    }
     uint64_t more = growth + beyond(scratch + undo_bytes(kv, data_bytes), own);
-    return more == 0 ? 0 : beyond(data_bytes, kv->tx.shared_bytes) + more;
+    return more == 0 ? 0 : beyond(data_bytes, shared) + more;
 }
 
 bool kv_meter_allows(struct kv *kv, uint64_t data_bytes, uint64_t growth, uint64_t scratch)
@@ -195,12 +209,16 @@ static uint64_t leaves_named(const struct kv_call *call)
 /* No more of a row can be copied than is still shared. */
 static uint64_t within_row(struct kv *kv, const struct entry *entry, uint64_t bytes)
 {
+    const struct meter_step *step = tx_step_meter(kv);
     if (entry != NULL && entry->noted)
         bytes = smaller(bytes, kv->undo.bytes + kv->undo.row_bytes - undo_bytes(kv, kv->bytes));
+    else if (step != NULL && !kv->undo.running)
+        bytes = smaller(bytes, beyond(step_rows(kv, step, kv->bytes), step->rewritten));
     return smaller(bytes, kv_store_charge(kv, entry));
 }
 
-/* The copies of the leaves that are named. Only near the bound is it worth looking whether the row is smaller. */
+/* The copies of the leaves that are named. Outside a step, only near the bound is it worth looking whether the row is
+ * smaller. In one, looking brings the row into the workspace, where it begins to count. */
 static uint64_t leaves_rewritten(const struct kv_call *call, bool near_bound)
 {
     uint64_t leaves = kv_meter_counts_rewrites(call->kv) ? leaves_named(call) : 0;
@@ -208,9 +226,12 @@ static uint64_t leaves_rewritten(const struct kv_call *call, bool near_bound)
         return 0;
     uint64_t bytes = leaves * LEAF_CHARGE + call->rest.size;
     struct span rest = call->rest, key;
-    if (!near_bound || !argument_next(&rest, &key))
+    struct kv *kv = call->kv;
+    bool in_step = kv->tx.workspace != NULL;
+    if ((!near_bound && !in_step) || !argument_next(&rest, &key))
         return bytes;
-    return within_row(call->kv, kv_store_find(call->kv, call->db, key).entry, bytes);
+    return within_row(kv, (in_step ? tx_workspace_find(kv, call->db, key) : kv_store_find(kv, call->db, key)).entry,
+                      bytes);
 }
 
 /* The copies stay until the undoing ends, but they are no growth of the data. */
@@ -218,6 +239,9 @@ static void count_rewritten(struct kv *kv, uint64_t bytes)
 {
     kv->pool.usage.made += bytes;
     kv->meter.made_before += bytes;
+    struct meter_step *step = tx_step_meter(kv);
+    if (step != NULL)
+        step->rewritten += bytes;
 }
 
 bool kv_meter_allows_rewrite(struct kv_call *call, uint64_t bytes)
@@ -246,17 +270,15 @@ static bool admits_memory(struct kv_call *call)
     /* The store asks for a string by itself, and knows what it replaces. */
     uint64_t growth = !grows ? 0 : call->spec->op < OP_TYPES_FIRST ? 0 : call->rest.size;
     uint64_t copies = 0;
-    if (kv->undo.running) {
+    if (kv->undo.running || kv_meter_counts_rewrites(kv)) {
         bool near_bound = bound_needed(kv, kv->bytes, growth, kv->bytes) > kv->meter.bytes_max;
         uint64_t rewritten = leaves_rewritten(call, near_bound);
-        copies = near_bound ? strings_replaced(call) + rewritten : 0;
+        copies = near_bound ? (kv->undo.running ? strings_replaced(call) : 0) + rewritten : 0;
         if (!kv_meter_allows(kv, kv->bytes, growth, copies))
             return false;
         count_rewritten(kv, rewritten);
     } else if (growth > 0 && !kv_meter_allows(kv, kv->bytes, growth, 0)) {
         return false;
-    } else if (kv->tx.workspace != NULL) { /* the step's drafts are charged for them */
-        count_rewritten(kv, leaves_rewritten(call, false));
     }
     if (!call->read && (kv->checkpoint.running || kv->garbage != NULL || kv->pool.garbage != NULL))
         kv_make_room(kv, growth + copies);

@@ -102,6 +102,16 @@ uint64_t kv_meter_script_budget(const struct kv *kv);
  * applies to each of its scripts, and not to their sum. */
 void kv_meter_begin_scripts(struct kv *kv);
 
+/* The store counts the values in the workspace of a step as data, although their rows are shared with those that they
+ * were copied from. This tells the meter how much of them takes no memory. */
+struct meter_step {
+    uint64_t bytes_before;      /* of the store, when the workspace was empty */
+    uint64_t rows, beside_rows; /* bytes of what was copied in */
+    uint64_t rewritten;         /* the estimate of the leaves that commands have copied since */
+};
+/* In tx/tx_workspace.c. NULL: no step runs, or the level is below LEVEL_SHARDS. */
+struct meter_step *tx_step_meter(const struct kv *kv);
+
 /* Before each command of a transaction. */
 bool kv_meter_goes_on(struct kv *kv);
 /* After each. `longest` begins as 0. */

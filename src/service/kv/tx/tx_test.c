@@ -564,6 +564,33 @@ static void test_what_a_draft_no_longer_shares_is_counted(void **state)
     assert_int_equal(kv_bytes(home.test->kv), before);
 }
 
+/* The value fills most of the bound, so there is no room for a second copy of it. */
+static void test_a_step_is_charged_only_for_the_leaves_that_it_copies(void **state)
+{
+    (void)state;
+    static char lines[32768] = "SCARD s";
+    for (int i = 0; i < 1000; i++)
+        snprintf(lines + strlen(lines), sizeof lines - strlen(lines), ";SREM s %d", i);
+    expect(home.test, "EVAL for\ti=1,14000\tdo\tredis.call('sadd','s',i..('x'):rep(80))end 0", "_|");
+    assert_in_range(home.test->kv->bytes, BOUND * 3 / 5, BOUND * 2 / 3);
+    bound_memory();
+    home.test->kv->memory.scratch = BOUND / 16;
+    group_pass(&home, 1000);
+    home.test->level = LEVEL_SHARDS - 1;
+    expect_error(run_step(&home, (struct step){.id = 1, .flags = TX_FIRST}, "SCARD s;SET a 1"), "-OOM");
+    home.test->level = 0;
+    expect_step(&home, "SCARD s;SET a 1;SADD s a;SADD s b", ":14000|+OK|:1|:1|", .id = 1, .flags = TX_FIRST);
+    expect_step(&home, "EVAL redis.call('sadd','s','c')redis.call('sadd','s','d') 0", "_|", .id = 1);
+    tell(&home, 1, TX_ABORT);
+    const char *const greedy[] = {lines, "SPOP s 1000", "SCARD s;COPY s t", "SCARD s;SETRANGE a 1000000 x",
+                                  "DEL s;SETRANGE a 500000 x;SETRANGE b 500000 x"};
+    for (size_t i = 0; i < sizeof greedy / sizeof greedy[0]; i++) {
+        group_pass(&home, 1000);
+        expect_error(run_step(&home, (struct step){.id = 2, .flags = TX_FIRST}, greedy[i]), "-OOM");
+    }
+    expect(home.test, "SCARD s", ":14000|");
+}
+
 static void test_an_open_transaction_cannot_pass_the_bound_by_reading(void **state)
 {
     (void)state;
@@ -722,6 +749,7 @@ int main(void)
         TEST(test_a_failed_piece_of_a_command_fails_its_step),
         TEST(test_locks_do_not_fill_the_heap),
         TEST(test_what_a_draft_no_longer_shares_is_counted),
+        TEST(test_a_step_is_charged_only_for_the_leaves_that_it_copies),
         TEST(test_an_open_transaction_cannot_pass_the_bound_by_reading),
         TEST(test_malformed_words_get_errors),
         TEST(test_an_exclusive_part_changes_databases_only_when_it_commits),

@@ -27,6 +27,7 @@ struct workspace {
     struct items guests;                 /* key */
     struct buffer wanted;                /* a parcel of keys that must be borrowed too */
     struct excerpts excerpts;            /* among the guests */
+    struct meter_step meter;
     const char *error;
     bool receiving; /* guests */
 };
@@ -56,6 +57,19 @@ static void stand_in(struct kv *kv, uint32_t db)
     kv->databases[db] = kv->tx.spares[db];
 }
 
+struct meter_step *tx_step_meter(const struct kv *kv)
+{
+    return kv->tx.workspace != NULL && kv_meter_counts_rewrites(kv) ? &kv->tx.workspace->meter : NULL;
+}
+
+static void count_copy(struct kv *kv, const struct entry *copy)
+{
+    struct meter_step *meter = &kv->tx.workspace->meter;
+    const struct items row = entry_items(kv, copy);
+    meter->rows += items_bytes(&row);
+    meter->beside_rows += kv_store_charge(kv, copy) - items_bytes(&row);
+}
+
 /* Nobody is told, and no script's undoing takes it back. */
 static void copy_in(struct kv *kv, struct spot *spot, const struct entry *source)
 {
@@ -68,6 +82,8 @@ static void copy_in(struct kv *kv, struct spot *spot, const struct entry *source
         !kv_store_has_room(kv, COPIES * (uint64_t)(source->key_size + entry_value_size(source))) ||
         kv_store_copy(&call, spot, source, entry_deadline_ms(source)) != NULL)
         kv->tx.workspace->error = KV_ERROR_MEMORY;
+    else
+        count_copy(kv, spot->block);
     kv->undo.running = undoes;
     kv->telling.wanted = wanted;
 }
@@ -454,6 +470,7 @@ bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_p
     struct kv *kv = call->kv;
     struct workspace space = {
         .step = step, .touched.pool = &kv->pool, .guests.pool = &kv->pool, .wanted.heap = kv->heap};
+    space.meter.bytes_before = kv->bytes;
     space.excerpts = (struct excerpts){.borrowed.pool = &kv->pool, .wanted = &space.wanted};
     struct kv_telling telling = kv->telling;
     struct buffer parcel = {.heap = kv->heap};
