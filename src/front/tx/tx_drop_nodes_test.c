@@ -91,12 +91,14 @@ static void begin_in_default(uint64_t number, uint32_t flags, uint32_t home)
         pass(10);
 }
 
-static void a_transaction_is_found_behind_those_that_are_listed(void **state)
+static void a_transaction_is_found_behind_a_thousand_others(void **state)
 {
     (void)state;
     create();
     take_leader_from(leader_at(1) % NODES + 1);
-    for (uint64_t number = 1; number <= TX_REPORTS_MAX + 100; number++)
+    begin_in_default(1, TX_FIRST, 0);
+    pass(100); /* the group now gets its first view, which would end the others, since their start is made up */
+    for (uint64_t number = 2; number <= TX_REPORTS_MAX + 100; number++)
         begin_in_default(number, TX_FIRST, 0);
     begin_in_default(5000, TX_FIRST | TX_PREPARE, GROUP);
     struct connection *admin = connect_to(1);
@@ -104,7 +106,13 @@ static void a_transaction_is_found_behind_those_that_are_listed(void **state)
     send_to(admin, "GROUP.DROP a");
     pass(node_request_timeout_ns(node_at(1)) / NS_PER_MS + 500);
     hears(admin, "-ERR transaction 1-9-5000 is in doubt*");
-    ask(admin, "INFO lockstep", "* tx_open:1000 *");
+    ask(admin, "INFO lockstep", "* tx_open:1100 *tx_in_doubt:1 *");
+    send_to(admin, "TX.LIST");
+    pass(100);
+    struct span list = connection_output(admin);
+    assert_int_equal(resp_value_size(list), list.size);
+    assert_true(front_glob(span_string("?1101\r\n*\n1-9-1000\r*\n1-9-1001\r*\n1-9-5000\r*"), list));
+    connection_output_sent(admin, list.size);
     ask(admin, "TX.RESOLVE 1-9-5000 COMMIT", ":1");
     ask(admin, "TX.RESOLVE 1-9-5000 COMMIT", "-ERR no group*");
 }
@@ -115,7 +123,7 @@ int main(void)
         cmocka_unit_test_teardown(an_election_does_not_let_a_group_with_a_transaction_go, tear_down),
         cmocka_unit_test_teardown(a_member_drops_a_group_that_never_finds_a_leader, tear_down),
         cmocka_unit_test_teardown(a_guest_drops_a_group_that_never_answers, tear_down),
-        cmocka_unit_test_teardown(a_transaction_is_found_behind_those_that_are_listed, tear_down),
+        cmocka_unit_test_teardown(a_transaction_is_found_behind_a_thousand_others, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

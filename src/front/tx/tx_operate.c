@@ -3,9 +3,8 @@
 #include "front/front_errand.h"
 #include "front/front_group.h"
 #include "front/front_text.h"
-#include "front/tx/tx.h"
+#include "front/tx/coordinator.h"
 #include "node/node_shards.h"
-#include "service/kv/tx/tx_words.h"
 
 static const int64_t DROP_PATIENCE_NS = 1500 * NS_PER_MS; /* for those that end by themselves */
 
@@ -13,7 +12,7 @@ static const char no_memory[] = "OOM no memory left to hold the request";
 
 static const char *const states[] = {"open", "voting", "in doubt", "committed", "aborted"};
 
-enum { LASTING_MS = 1000, LASTING_MAX = 16 };
+enum { LASTING_MS = 1000, LASTING_MAX = 16, REPORT_TEXT_SIZE_MAX = 1024 };
 
 /* Over what this node's copies of its groups say. */
 struct reports {
@@ -21,7 +20,9 @@ struct reports {
     uint32_t groups[FRONT_GROUPS_MAX], count, next;
     struct span wanted; /* the argument of TX_PARTS; empty: all */
     struct buffer reply;
-    struct span rest;
+    struct span rest, last; /* of the reply: what follows the present report, and the same with that report */
+    uint32_t read_count;    /* of its reports */
+    bool incomplete;        /* for lack of memory */
     /* The present one: */
     uint32_t group;
     struct tx_report report;
@@ -40,18 +41,33 @@ static void reports_begin_for(struct reports *reports, struct front *front, stru
     reports->wanted = wanted;
 }
 
+/* The argument may lie in the previous reply. */
+static void reports_ask(struct reports *reports, struct span argument)
+{
+    struct buffer reply = {.heap = reports->front->heap};
+    bool told = access_read_here(&reports->front->access, reports->group, OP_TX_PARTS, &argument, &reply);
+    struct span bytes = told ? buffer_span(&reply) : (struct span){0};
+    bool whole = tx_text_begins(bytes, "$");
+    reports->incomplete |= tx_text_begins(bytes, "-OOM");
+    buffer_free(&reports->reply);
+    reports->reply = reply;
+    reports->rest = whole ? resp_content(bytes) : (struct span){0};
+    reports->read_count = 0;
+}
+
 static bool reports_next(struct reports *reports)
 {
-    while (!tx_report_next(&reports->rest, &reports->report, &reports->key)) {
+    if (reports->read_count == TX_REPORTS_MAX && reports->wanted.size == 0)
+        reports_ask(reports, reports->last);
+    for (reports->last = reports->rest; !tx_report_next(&reports->rest, &reports->report, &reports->key);
+         reports->last = reports->rest) {
         buffer_free(&reports->reply);
         if (reports->next == reports->count)
             return false;
         reports->group = reports->groups[reports->next++];
-        bool told = access_read_here(&reports->front->access, reports->group, OP_TX_PARTS, &reports->wanted,
-                                     &reports->reply) &&
-                    reports->reply.size > 0 && reports->reply.data[0] == '$';
-        reports->rest = told ? resp_content(buffer_span(&reports->reply)) : (struct span){0};
+        reports_ask(reports, reports->wanted);
     }
+    reports->read_count++;
     return true;
 }
 
@@ -106,18 +122,25 @@ static void reply_report(const struct reports *reports, struct buffer *out)
 
 void front_tx_list(struct front_call *call, struct buffer *reply)
 {
-    struct buffer *list = &call->front->text;
+    struct buffer list = {.heap = call->front->heap};
     struct reports reports;
     uint64_t count = 0;
     if (route_is_gateway(&call->front->access)) {
         (void)reply_error(reply, "ERR a gateway has no copy of any group; ask a node");
         return;
     }
-    buffer_clear(list);
-    for (reports_begin(&reports, call->front); reports_next(&reports); count++)
-        reply_report(&reports, list);
-    (void)reply_array(reply, count);
-    (void)reply_append(reply, buffer_span(list));
+    for (reports_begin(&reports, call->front); reports_next(&reports); count++) {
+        reports.incomplete |= !buffer_reserve(&list, REPORT_TEXT_SIZE_MAX);
+        if (!reports.incomplete)
+            reply_report(&reports, &list);
+    }
+    if (reports.incomplete || !buffer_reserve(reply, REPORT_TEXT_SIZE_MAX + list.size)) {
+        (void)reply_error(reply, "OOM no memory left to list all transactions");
+    } else {
+        (void)reply_array(reply, count);
+        (void)reply_append(reply, buffer_span(&list));
+    }
+    buffer_free(&list);
 }
 
 /* ---- INFO and LOCKSTEP STATUS, which name no key: who may watch need not be allowed to read ---- */

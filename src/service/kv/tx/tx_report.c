@@ -1,7 +1,8 @@
 /* TX_PARTS (tx_words.h): the transactions that a group has a part in, or owes a letter about.
  *
- * At most TX_REPORTS_MAX are reported, so an argument may say which are wanted: an id, or a u32 for those that are in
- * doubt and wait for that group. A node asks only its own copies, so the argument needs no level. */
+ * An answer has at most TX_REPORTS_MAX reports, so an argument may say which are wanted: an id, a u32 for those that
+ * are in doubt and wait for that group, or the last report and key of an answer, for those that follow. A node asks
+ * only its own copies, so the argument needs no level. */
 #include "service/kv/tx/tx_internal.h"
 
 enum { KEY_SIZE_SHOWN = 128 };
@@ -12,6 +13,7 @@ struct reporting {
     struct items holders;
     struct span wanted;
     uint32_t count;
+    bool failed;
 };
 
 static uint32_t age_ms(const struct kv_call *call, int64_t since_ms)
@@ -40,25 +42,28 @@ static bool is_wanted(struct span wanted, const struct tx_report *report)
 static void add(struct reporting *reporting, struct tx_report report, struct span key)
 {
     uint8_t bytes[TX_REPORT_SIZE];
-    if (!is_wanted(reporting->wanted, &report) || reporting->count++ >= TX_REPORTS_MAX)
+    if (!is_wanted(reporting->wanted, &report))
         return;
+    reporting->count++;
     report.waiters = waiters_of(reporting, report.id);
     tx_report_store(bytes, &report);
-    (void)command_argument(&reporting->out, span_of(bytes, sizeof bytes));
-    (void)command_argument(&reporting->out, span_of(key.data, key.size < KEY_SIZE_SHOWN ? key.size : KEY_SIZE_SHOWN));
+    key.size = key.size < KEY_SIZE_SHOWN ? key.size : KEY_SIZE_SHOWN;
+    reporting->failed |= !command_argument(&reporting->out, span_of(bytes, sizeof bytes)) ||
+                         !command_argument(&reporting->out, key);
 }
 
-static void add_part(struct reporting *reporting, const struct tx_part *part)
+static void add_part(struct reporting *reporting, struct item item)
 {
+    const struct tx_part part = part_in(item);
     struct item held = {0};
-    uint32_t awaited = part->home;
-    for (uint32_t i = 0; part->state == TX_VOTING && i < part->outsider_count; i++)
-        if ((part->yes >> i & 1) == 0)
-            awaited = part->outsiders[i];
-    bool holds = part->keys > 0 && !part->blind && kv_row_from(reporting->call->kv, TX_HELD, tx_key(part->id), &held);
+    uint32_t awaited = part.home;
+    for (uint32_t i = 0; part.state == TX_VOTING && i < part.outsider_count; i++)
+        if ((part.yes >> i & 1) == 0)
+            awaited = part.outsiders[i];
+    bool holds = part.keys > 0 && !part.blind && kv_row_from(reporting->call->kv, TX_HELD, tx_key(part.id), &held);
     add(reporting,
-        (struct tx_report){part->id, part->state, awaited, age_ms(reporting->call, part->began_ms), part->keys, 0},
-        holds ? kv_key_name(held.key, TX_ID_SIZE) : blind_first_key(reporting->call->kv, part->id));
+        (struct tx_report){part.id, part.state, awaited, age_ms(reporting->call, part.began_ms), part.keys, 0},
+        holds ? kv_key_name(held.key, TX_ID_SIZE) : blind_first_key(reporting->call->kv, part.id));
 }
 
 /* One that waits for the next sweep is no news. */
@@ -92,21 +97,38 @@ bool tx_state_of(const struct kv *kv, struct tx_id id, enum tx_state *out)
     return false;
 }
 
+/* Adds the row's items that follow that key, until the answer is full. */
+static void add_row(struct reporting *reporting, const char *name, struct item_key after,
+                    void (*add_item)(struct reporting *reporting, struct item item))
+{
+    const struct items row = kv_row_items(reporting->call->kv, name);
+    uint64_t rank;
+    bool found = items_search(&row, &after, &rank, NULL);
+    struct items_cursor cursor = items_from(&row, rank + found);
+    for (struct item item; reporting->count < TX_REPORTS_MAX && items_next(&cursor, &item);)
+        add_item(reporting, item);
+}
+
 void kv_tx_parts(struct kv_call *call)
 {
     struct kv *kv = call->kv;
     struct reporting reporting = {.call = call, .out.heap = kv->heap, .holders.pool = &kv->pool};
-    struct item item;
+    struct item_key after_part = {0}, after_letter = {0};
     if (kv_call_more(call))
         reporting.wanted = kv_call_next(call);
-    detained_list_holders(kv, &reporting.holders);
-    for (struct kv_row_walk walk = kv_row_walk(kv, TX_PARTS, (struct item_key){0}); kv_row_next(&walk, &item);) {
-        struct tx_part part = part_in(item);
-        add_part(&reporting, &part);
+    struct span rest = reporting.wanted, key;
+    struct tx_report last;
+    if (rest.size > TX_REPORT_SIZE && tx_report_next(&rest, &last, &key)) {
+        if (last.state > TX_PREPARED)
+            after_letter = tx_number_key(last.awaited, 4);
+        item_key_add_id(last.state > TX_PREPARED ? &after_letter : &after_part, last.id);
     }
-    for (struct kv_row_walk walk = kv_row_walk(kv, TX_LETTERS, (struct item_key){0}); kv_row_next(&walk, &item);)
-        add_letter(&reporting, item);
-    kv_call_bulk(call, buffer_span(&reporting.out));
+    detained_list_holders(kv, &reporting.holders);
+    if (after_letter.head_size == 0)
+        add_row(&reporting, TX_PARTS, after_part, add_part);
+    add_row(&reporting, TX_LETTERS, after_letter, add_letter);
+    if (!kv_call_failed(call, reporting.failed ? KV_ERROR_MEMORY : NULL))
+        kv_call_bulk(call, buffer_span(&reporting.out));
     buffer_free(&reporting.out);
     items_clear(&reporting.holders);
 }

@@ -3,6 +3,7 @@
  * 1981. */
 #include "service/kv/tx/tx_test.h"
 
+#include "contract/reply_read.h"
 #include "service/directory/directory.h"
 
 #define expect_error(answer, beginning) assert_memory_equal(answer, beginning, strlen(beginning))
@@ -607,6 +608,28 @@ static void test_an_open_transaction_cannot_pass_the_bound_by_reading(void **sta
     expect_step(&home, "", "", .id = 1, .flags = TX_DECIDE, .seniority = 1);
 }
 
+/* Both the parts and the letters are more than fit into one answer. */
+static void test_reports_go_on_behind_the_last_of_an_answer(void **state)
+{
+    (void)state;
+    enum { EACH = TX_REPORTS_MAX + 100 };
+    struct kv_test *test = home.test;
+    for (uint32_t id = 1; id <= 2 * EACH; id++)
+        expect_step(&home, "", "", .id = id, .flags = TX_FIRST | (id > EACH ? TX_DECIDE : 0), .with_away = id > EACH);
+    kv_test_pass(test, 3 * TX_SWEEP_MS);
+    struct span last = {0};
+    uint32_t seen = 0;
+    for (uint32_t answers = 1; answers <= 3; answers++) {
+        encode(test, OP_TX_PARTS, &last, 1, "");
+        kv_test_deliver(test, true);
+        struct span rest = resp_content(buffer_span(&test->reply)), key;
+        struct tx_report report;
+        for (struct span from = rest; tx_report_next(&rest, &report, &key); last = from, from = rest)
+            assert_int_equal(report.id.number, ++seen);
+        assert_int_equal(seen, answers < 3 ? answers * TX_REPORTS_MAX : 2 * EACH);
+    }
+}
+
 /* ---- what no front sends ---- */
 
 static void test_malformed_words_get_errors(void **state)
@@ -751,6 +774,7 @@ int main(void)
         TEST(test_what_a_draft_no_longer_shares_is_counted),
         TEST(test_a_step_is_charged_only_for_the_leaves_that_it_copies),
         TEST(test_an_open_transaction_cannot_pass_the_bound_by_reading),
+        TEST(test_reports_go_on_behind_the_last_of_an_answer),
         TEST(test_malformed_words_get_errors),
         TEST(test_an_exclusive_part_changes_databases_only_when_it_commits),
         TEST(test_an_exclusive_part_has_no_other_beside_it),
