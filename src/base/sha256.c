@@ -40,40 +40,64 @@ static void store_big(uint8_t *at, uint32_t value)
         at[i] = (uint8_t)(value >> (24 - 8 * i));
 }
 
-static void schedule(const uint8_t *block, uint32_t w[64])
+/* Four words of the schedule. The compiler keeps them in a vector register, beside the rounds in the ordinary ones. */
+typedef uint32_t four __attribute__((vector_size(16)));
+
+static inline four small_sigma(four x, unsigned first, unsigned second, unsigned shift)
 {
-    for (unsigned t = 0; t < 16; t++)
-        w[t] = load_big(block + (size_t)4 * t);
-    for (unsigned t = 16; t < 64; t++) {
-        uint32_t s0 = rotate(w[t - 15], 7) ^ rotate(w[t - 15], 18) ^ w[t - 15] >> 3;
-        uint32_t s1 = rotate(w[t - 2], 17) ^ rotate(w[t - 2], 19) ^ w[t - 2] >> 10;
-        w[t] = w[t - 16] + s0 + w[t - 7] + s1;
-    }
+    return (x >> first | x << (32 - first)) ^ (x >> second | x << (32 - second)) ^ x >> shift;
 }
 
-static void compress_plain(uint32_t state[8], const uint8_t *block)
+/* The four words that follow these sixteen. The last two of them depend on the first two. */
+static inline four schedule(four oldest, four older, four newer, four newest)
 {
-    uint32_t w[64];
+    const four before_15 = {oldest[1], oldest[2], oldest[3], older[0]};
+    const four before_7 = {newer[1], newer[2], newer[3], newest[0]};
+    four next = oldest + small_sigma(before_15, 7, 18, 3) + before_7;
+    next += small_sigma((four){newest[2], newest[3], 0, 0}, 17, 19, 10);
+    return next + small_sigma((four){0, 0, next[0], next[1]}, 17, 19, 10);
+}
+
+/* Unrolled, so that the variables change their names instead of their places. */
+__attribute__((always_inline)) static inline void rounds(uint32_t state[8], const uint8_t *block)
+{
+    four w[4];
     uint32_t a = state[0], b = state[1], c = state[2], d = state[3];
     uint32_t e = state[4], f = state[5], g = state[6], h = state[7];
-    schedule(block, w);
-    for (unsigned t = 0; t < 64; t++) {
-        uint32_t choose = (e & f) ^ (~e & g);
-        uint32_t majority = (a & b) ^ (a & c) ^ (b & c);
-        uint32_t t1 = h + (rotate(e, 6) ^ rotate(e, 11) ^ rotate(e, 25)) + choose + constants[t] + w[t];
-        uint32_t t2 = (rotate(a, 2) ^ rotate(a, 13) ^ rotate(a, 22)) + majority;
-        h = g;
-        g = f;
-        f = e;
-        e = d + t1;
-        d = c;
-        c = b;
-        b = a;
-        a = t1 + t2;
+#pragma GCC unroll 4
+    for (size_t i = 0; i < 4; i++, block += 16)
+        w[i] = (four){load_big(block), load_big(block + 4), load_big(block + 8), load_big(block + 12)};
+#pragma GCC unroll 16
+    for (size_t i = 0; i < 16; i++) {
+        four words;
+        memcpy(&words, constants + 4 * i, sizeof words);
+        words += w[i % 4];
+        if (i < 12)
+            w[i % 4] = schedule(w[i % 4], w[(i + 1) % 4], w[(i + 2) % 4], w[(i + 3) % 4]);
+#pragma GCC unroll 4
+        for (size_t t = 0; t < 4; t++) {
+            uint32_t choose = ((f ^ g) & e) ^ g;
+            uint32_t majority = ((a ^ b) & (b ^ c)) ^ b;
+            uint32_t t1 = h + words[t] + choose + (rotate(e, 6) ^ rotate(e, 11) ^ rotate(e, 25));
+            uint32_t t2 = (rotate(a, 2) ^ rotate(a, 13) ^ rotate(a, 22)) + majority;
+            h = g;
+            g = f;
+            f = e;
+            e = d + t1;
+            d = c;
+            c = b;
+            b = a;
+            a = t1 + t2;
+        }
     }
     const uint32_t v[8] = {a, b, c, d, e, f, g, h};
     for (unsigned i = 0; i < 8; i++)
         state[i] += v[i];
+}
+
+static void compress_plain(uint32_t state[8], const uint8_t *block)
+{
+    rounds(state, block);
 }
 
 #ifdef SHA_EXTENSIONS
@@ -105,7 +129,22 @@ __attribute__((target("sha,ssse3"))) static void compress_extended(uint32_t stat
     _mm_storeu_si128((void *)(state + 4), _mm_add_epi32(efgh, _mm_unpackhi_epi64(abef, cdgh)));
 }
 
+/* The same C, with instructions that leave their operands as they are. */
+__attribute__((target("avx,bmi2"))) static void compress_avx(uint32_t state[8], const uint8_t *block)
+{
+    rounds(state, block);
+}
+
 typedef void compressor(uint32_t state[8], const uint8_t *block);
+
+/* The system must also save the registers of SSE and AVX. */
+__attribute__((target("xsave"))) static bool has_avx(void)
+{
+    enum { SSE_AND_AVX = 6 };
+    unsigned a, b, c, d;
+    __cpuid(1, a, b, c, d);
+    return (c & bit_AVX) != 0 && (c & bit_OSXSAVE) != 0 && (_xgetbv(0) & SSE_AND_AVX) == SSE_AND_AVX;
+}
 
 static compressor *choose_compress(void)
 {
@@ -114,7 +153,9 @@ static compressor *choose_compress(void)
     if (a < 7)
         return compress_plain;
     __cpuid_count(7, 0, a, b, c, d);
-    return (b & bit_SHA) != 0 ? compress_extended : compress_plain;
+    if ((b & bit_SHA) != 0)
+        return compress_extended;
+    return (b & bit_BMI2) != 0 && has_avx() ? compress_avx : compress_plain;
 }
 
 static compressor compress __attribute__((ifunc("choose_compress")));
