@@ -214,6 +214,68 @@ static void who_hears_nobody_waits(void **state)
     }
 }
 
+/* ---- large requests that come again ---- */
+
+enum { LARGE = 256 << 10 };
+
+static void hand_in_large(uint8_t filler)
+{
+    static uint8_t value[LARGE];
+    memset(value, filler, sizeof value);
+    driver_request(driver, 2, 1, OP_ADD, span_of(value, sizeof value));
+    assert_true(driver_settle(driver));
+}
+
+static bool lose_all_but_requests(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->type != PBFT_REQUEST;
+}
+
+/* The digests that the members keep are spoilt, so one that computes the digest again takes the request for new. */
+static void a_large_request_that_is_repeated_is_hashed_once(void **state)
+{
+    (void)state;
+    begin_ablated(7, 0);
+    driver->lose = lose_all_but_requests;
+    hand_in_large('a');
+    for (uint32_t node = 1; node <= MEMBERS; node++)
+        pbft_known_first(pbft_of(node))->digest[3] ^= 1;
+    hand_in_large('a');
+    for (uint32_t node = 1; node <= MEMBERS; node++)
+        assert_int_equal(pbft_of(node)->arrivals, 1);
+    hand_in_large('b');
+    for (uint32_t node = 1; node <= MEMBERS; node++)
+        assert_int_equal(pbft_of(node)->arrivals, 2);
+}
+
+static bool lose_requests_to_4(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->to == 4 && message->type == PBFT_REQUEST;
+}
+
+/* An origin that lies can give member 4 another request with the same checksum. */
+static void a_checksum_keeps_nobody_from_fetching_a_request(void **state)
+{
+    (void)state;
+    begin_ablated(7, 0);
+    driver->lose = lose_all;
+    hand_in_large('a');
+    const struct pbft_known *real = pbft_known_first(pbft_of(2));
+    const struct driver_record *record = driver_record(driver_member(driver, 2), real->position);
+    struct pbft_record_request request;
+    assert_true(message_decode(&pbft_records.types[record->type], record->bytes, &request));
+    const struct pbft_bundle message = {.bundle = request.bundle};
+    const struct event_message heard = {.from = {2, 0}, .type = PBFT_REQUEST, .body = &message};
+    driver_step(driver, 4, (struct event){.kind = EVENT_MESSAGE, .message = heard});
+    pbft_known_first(pbft_of(4))->digest[3] ^= 1;
+    driver->lose = lose_requests_to_4;
+    hand_in_large('a');
+    driver_advance(driver, SOON_NS);
+    assert_all_have(1);
+}
+
 /* ---- what a liar can make others send ---- */
 
 static uint32_t sent_to_4[PBFT_MESSAGE_COUNT];
@@ -280,6 +342,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_cut_after_a_restart_keeps_what_others_had_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_primary_orders_no_request_that_its_adoption_drops, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_hears_nobody_waits, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_large_request_that_is_repeated_is_hashed_once, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_checksum_keeps_nobody_from_fetching_a_request, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_liar_is_shown_each_number_once_in_a_while, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_liar_is_given_a_request_once_in_a_while, set_up, tear_down),
     };

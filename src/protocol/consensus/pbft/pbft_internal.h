@@ -101,6 +101,7 @@ struct pbft_known {
     bool pressing;   /* it is worth a view change */
     uint32_t origin; /* node */
     uint32_t count;
+    uint32_t checksum;              /* CRC32C of a large one, by which a repetition is recognised; else 0 */
     uint32_t chain, older, younger; /* links of pbft_known.c */
     uint64_t digest[4];
     uint64_t incarnation, first_number, first_incomplete;
@@ -391,9 +392,9 @@ void pbft_known_forget_before(struct pbft *self, uint64_t position);
 /* Opens and checks a request; whether its origin sent it is another question. */
 bool pbft_request_open(const struct pbft *self, struct span bytes, struct bundle *out);
 /* Keeps a request that is proven or vouched for; stores it when it is new (position 0), or was restored at one. NULL:
- * malformed, done already, or no room. */
-struct pbft_known *pbft_known_add(struct pbft *self, uint32_t origin, struct span bundle, uint64_t position,
-                                  bool vouched, struct effects *out);
+ * malformed, done already, or no room. `digest` is that of the bundle, or NULL if the caller has not computed it. */
+struct pbft_known *pbft_known_add(struct pbft *self, uint32_t origin, struct span bundle, const uint64_t *digest,
+                                  uint64_t position, bool vouched, struct effects *out);
 
 /* pbft_relay.c */
 void pbft_relay_due(struct pbft *self, struct effects *out);

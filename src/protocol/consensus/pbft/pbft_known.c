@@ -3,7 +3,10 @@
  * Each is stored at once, since what is ordered must not be lost; its record is what is delivered. Each origin has room
  * of its own, so that nobody fills that of others: members by place, clients one that is empty when they come. Found by
  * digest (chains), walked in the order of arrival (a list). */
+#include "base/crc32c.h"
 #include "protocol/consensus/pbft/pbft_internal.h"
+
+enum { LARGE_BYTES = 256 << 10 }; /* from here on a digest takes longer than a walk over all that are known */
 
 static uint32_t bucket_of(const struct pbft *self, const uint64_t digest[4])
 {
@@ -226,30 +229,49 @@ bool pbft_request_open(const struct pbft *self, struct span bytes, struct bundle
            open_any_size(self, bytes, out);
 }
 
-struct pbft_known *pbft_known_add(struct pbft *self, uint32_t origin, struct span bytes, uint64_t position,
-                                  bool vouched, struct effects *out)
+/* An origin repeats a request that takes long, and hashing each copy would make it take longer still. Only an origin
+ * that lies has two requests with the same numbers and checksum. The second then counts as lost on its way, and is
+ * fetched if it gets a number. So this must not be used for what was fetched or restored. */
+static struct pbft_known *find_repeated(const struct pbft *self, const struct pbft_known *fresh)
+{
+    for (struct pbft_known *at = at_link(self, self->known_youngest); at != NULL; at = at_link(self, at->older))
+        if (at->checksum == fresh->checksum && at->origin == fresh->origin && at->incarnation == fresh->incarnation &&
+            at->first_number == fresh->first_number && at->count == fresh->count &&
+            at->first_incomplete == fresh->first_incomplete)
+            return at;
+    return NULL;
+}
+
+struct pbft_known *pbft_known_add(struct pbft *self, uint32_t origin, struct span bytes, const uint64_t *digest,
+                                  uint64_t position, bool vouched, struct effects *out)
 {
     struct bundle bundle;
     /* A request in the own log may have been taken under a higher limit than that of this start. */
     bool opens = position != 0 ? open_any_size(self, bytes, &bundle) : pbft_request_open(self, bytes, &bundle);
     if (!opens || (bundle.node != origin && !vouched))
         return NULL;
-    uint64_t digest[4];
-    pbft_digest(bytes, digest);
-    struct pbft_known *known = pbft_known_find(self, digest);
-    if (known != NULL) {
-        pbft_known_unpark(known);
-        return known;
-    }
     struct pbft_known fresh = {
         .barrier = bundle.count == 0,
         .origin = bundle.node,
         .count = bundle.count,
+        .checksum = bytes.size >= LARGE_BYTES ? crc32c(0, bytes.data, bytes.size) : 0,
         .incarnation = bundle.incarnation,
         .first_number = bundle.first_number,
         .first_incomplete = bundle.first_incomplete,
     };
-    memcpy(fresh.digest, digest, sizeof digest);
+    bool by_checksum = !vouched && position == 0 && fresh.checksum != 0;
+    struct pbft_known *known = by_checksum ? find_repeated(self, &fresh) : NULL;
+    if (known == NULL && !(by_checksum && pbft_known_done(self, &fresh))) {
+        if (digest != NULL)
+            memcpy(fresh.digest, digest, sizeof fresh.digest);
+        else
+            pbft_digest(bytes, fresh.digest);
+        known = pbft_known_find(self, fresh.digest);
+    }
+    if (known != NULL) {
+        pbft_known_unpark(known);
+        return known;
+    }
     if (!vouched && position == 0 && pbft_known_done(self, &fresh))
         return NULL;
     known = place_for(self, fresh.origin);

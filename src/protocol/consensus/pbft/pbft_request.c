@@ -13,7 +13,7 @@
 /* Keeps a request that no number is known to wait for, if there is room. */
 static bool take(struct pbft *self, uint32_t origin, struct span bytes, bool vouched, struct effects *out)
 {
-    return pbft_has_room(self, bytes.size) && pbft_known_add(self, origin, bytes, 0, vouched, out) != NULL;
+    return pbft_has_room(self, bytes.size) && pbft_known_add(self, origin, bytes, NULL, 0, vouched, out) != NULL;
 }
 
 /* ---- own clients ---- */
@@ -202,7 +202,7 @@ void pbft_on_body(struct pbft *self, const struct event *event, struct effects *
     if (bundle.node == event->message.from.node) {
         /* As good as a REQUEST: its origin says so itself. It is taken even if all of it was executed before, in
          * another bundle: it has got a number, which must be filled. */
-        if (pbft_known_add(self, bundle.node, request.bundle, 0, true, out) != NULL)
+        if (pbft_known_add(self, bundle.node, request.bundle, digest, 0, true, out) != NULL)
             pbft_window_advance(self, out);
         return;
     }
@@ -213,6 +213,6 @@ void pbft_on_body(struct pbft *self, const struct event *event, struct effects *
         const struct pbft_slot *slot = pbft_slot_known(self, self->stable.number + 1 + (next + i) % self->window);
         good = slot != NULL && wanted(self, slot, digest);
     }
-    if (good && pbft_known_add(self, request.origin, request.bundle, 0, true, out) != NULL)
+    if (good && pbft_known_add(self, request.origin, request.bundle, digest, 0, true, out) != NULL)
         pbft_window_advance(self, out);
 }

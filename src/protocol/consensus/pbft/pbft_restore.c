@@ -114,7 +114,7 @@ void pbft_restore(struct pbft *self, const struct event *event)
     }
     if (restore->type == PBFT_RECORD_REQUEST) {
         const struct pbft_record_request *record = restore->body;
-        (void)pbft_known_add(self, record->origin, record->bundle, restore->position, true, NULL);
+        (void)pbft_known_add(self, record->origin, record->bundle, NULL, restore->position, true, NULL);
     } else if (restore->type == PBFT_RECORD_STATE || restore->type == PBFT_RECORD_DECIDED_STATE) {
         restore_state(self, restore);
     } else {
