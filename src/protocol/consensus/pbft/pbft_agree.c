@@ -285,13 +285,35 @@ static void store_learned(struct pbft *self, const struct pbft_slot *slot, struc
     const struct pbft_say *vote = slot->prepared.view >= slot->accepted.view ? &slot->prepared : &slot->accepted;
     if (vote->view != 0 && pbft_value_equal(&vote->value, &slot->committed_value))
         return;
-    if ((out->level == 0 || out->level >= LEVEL_SHARDS) && !pbft_disk_full(self))
+    if (out->level != 0 && out->level < LEVEL_SHARDS)
+        return;
+    if (!pbft_disk_full(self))
         (void)store_vote(self, PBFT_RECORD_LEARNED, slot->number, &(struct pbft_say){0, slot->committed_value}, out);
+    else if (self->unlogged == 0)
+        self->unlogged = slot->number;
+}
+
+/* Makes up for what a full disk left out, unless a checkpoint has covered it meanwhile. */
+static void store_unlogged(struct pbft *self, struct effects *out)
+{
+    if (self->unlogged == 0 || pbft_disk_full(self))
+        return;
+    uint64_t covered = pbft_newest_claim(self, self->self_place);
+    uint64_t number = self->unlogged > covered ? self->unlogged : covered + 1;
+    for (uint32_t i = 0; i < PBFT_DELIVERIES_MAX && number <= self->executed; i++, number++) {
+        const struct pbft_slot *slot = pbft_slot_known(self, number);
+        if (slot != NULL && slot->committed)
+            store_learned(self, slot, out);
+    }
+    self->unlogged = number <= self->executed ? number : 0;
+    if (self->unlogged != 0)
+        effect_again(out);
 }
 
 /* PBFT-3: in the order of numbers, each once. */
 void pbft_deliver(struct pbft *self, struct effects *out)
 {
+    store_unlogged(self, out);
     for (uint32_t i = 0; i < PBFT_DELIVERIES_MAX; i++) {
         uint64_t number = self->executed + 1;
         const struct pbft_slot *slot = pbft_slot_known(self, number);

@@ -133,6 +133,32 @@ static void the_log_has_the_order_of_what_others_told(void **state)
     assert_4_can_recover(NUMBERS + 1); /* behind the record of the state that the first start wrote */
 }
 
+static bool lose_votes_to_4(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->to == 4 && message->type >= PBFT_PRE_PREPARE && message->type <= PBFT_COMMITTED;
+}
+
+static void the_order_that_was_learned_on_a_full_disk_is_stored_later(void **state)
+{
+    (void)state;
+    begin_ablated(3, 0);
+    struct driver_member *member = driver_member(driver, 4);
+    driver->lose = lose_votes_to_4;
+    execute(2, 1, NUMBERS);
+    uint64_t last = member->last_position;
+    member->full = true;
+    driver->lose = NULL;
+    driver_advance(driver, 2 * NS_PER_S);
+    assert_all_have(NUMBERS);
+    assert_int_equal(member->last_position, last);
+    member->full = false;
+    driver_advance(driver, NS_PER_S);
+    assert_int_equal(member->last_position, last + NUMBERS);
+    execute(2, NUMBERS + 1, 1);
+    assert_4_can_recover(NUMBERS + 1);
+}
+
 /* By hand, a checkpoint stays unfinished. */
 static void hold_checkpoint_of_4(struct driver *of, struct driver_member *member, const struct effect *effect)
 {
@@ -338,6 +364,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_primary_that_is_restarted_is_followed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(who_was_cut_off_takes_part_again, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_log_has_the_order_of_what_others_told, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_order_that_was_learned_on_a_full_disk_is_stored_later, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_log_has_the_order_below_the_low_water_mark, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_cut_after_a_restart_keeps_what_others_had_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_primary_orders_no_request_that_its_adoption_drops, set_up, tear_down),

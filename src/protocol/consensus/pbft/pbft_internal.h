@@ -257,6 +257,7 @@ struct pbft {
     uint64_t last_position, stored_position, state_position;
     uint64_t state_stored; /* the last record of the state that was on disk when the next one was written */
     uint64_t room_bytes;   /* that the log can still take for requests */
+    uint64_t unlogged;     /* from this number on, a full disk may have left LEARNED records out; 0: it has not */
 
     /* checkpoints */
     struct pbft_mark stable;                /* h, with a proof */
