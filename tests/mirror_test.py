@@ -253,6 +253,26 @@ def users_that_cannot_be_brought_back_stay_on_the_mirror(server):
     server.check()
 
 
+def damaged_users_are_replaced_from_the_other_side(server):
+    server.begin()
+    assert ask(server.port, "ACL", "SETUSER", "ann", "on", ">secret") == "OK"
+    until("the mirror has the users", (server.mirror / "users").exists)
+    for side in (server.data, server.mirror):
+        server.kill()
+        good = (side / "users").read_bytes()
+        flip(side / "users", len(good) - 1)
+        server.start()
+        assert "it is damaged" not in server.log.read_text()
+        assert (server.data / "users").read_bytes() == (server.mirror / "users").read_bytes() == good
+    server.kill()
+    flip(server.data / "users", len(good) - 1)
+    (server.data / "users.new").unlink(missing_ok=True)
+    (server.data / "users.new").mkdir()  # so the file cannot be written
+    server.start()
+    assert (server.mirror / "users").read_bytes() == good
+    server.become("away", "current")
+
+
 def a_time_of_backup_that_cannot_be_brought_back_stays_on_the_mirror(server):
     (server.data / "keys").mkdir(parents=True)
     (server.data / "keys/secret").write_text("first")
@@ -517,6 +537,7 @@ CASES = [either_side_is_replaced_while_it_runs, a_side_that_was_away_is_not_take
          a_predecessor_that_was_deleted_stays_deleted,
          a_full_side_gets_them_after_a_restart_too,
          users_that_cannot_be_brought_back_stay_on_the_mirror,
+         damaged_users_are_replaced_from_the_other_side,
          a_time_of_backup_that_cannot_be_brought_back_stays_on_the_mirror,
          a_data_directory_with_other_files_is_left_alone,
          a_lost_data_directory_does_not_end_the_announcements,

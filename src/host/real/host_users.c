@@ -1,7 +1,7 @@
 /* The files of users: the aclfile, and `users` in the data directory.
  *
- * `users` is the front's last copy (service/users/kv_users.h) behind its u32 CRC-32C. With it a node that starts
- * without a quorum can tell who may log in. There is none while the cluster has no users. */
+ * With `users` (kept_users.h), a node that starts without a quorum can tell who may log in. There is none while the
+ * cluster has no users. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -16,8 +16,9 @@
 #include "base/error.h"
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"
+#include "host/real/kept_users.h"
 
-enum { FILE_BYTES_MAX = 8 << 20, CHECKSUM_SIZE = 4 };
+enum { FILE_BYTES_MAX = 8 << 20 };
 
 /* ---- whole files. NULL, or why not. ---- */
 
@@ -64,12 +65,12 @@ static const char *write_kept(const char *path, struct span table)
 {
     if (load_u64(table.data) == 0)
         return (unlink(path) == 0 ? durable_sync_name(path) : errno == ENOENT) ? NULL : strerror(errno);
-    uint8_t *bytes = malloc(CHECKSUM_SIZE + table.size);
+    uint8_t *bytes = malloc(KEPT_USERS_CHECKSUM_SIZE + table.size);
     if (bytes == NULL)
         return strerror(ENOMEM);
     store_u32(bytes, crc32c(0, table.data, table.size));
-    memcpy(bytes + CHECKSUM_SIZE, table.data, table.size);
-    const char *why = file_write(path, span_of(bytes, CHECKSUM_SIZE + table.size));
+    memcpy(bytes + KEPT_USERS_CHECKSUM_SIZE, table.data, table.size);
+    const char *why = file_write(path, span_of(bytes, KEPT_USERS_CHECKSUM_SIZE + table.size));
     free(bytes);
     return why;
 }
@@ -97,9 +98,8 @@ static void recall(struct real_host *host)
     struct buffer file;
     buffer_init(&file, host->front_heap);
     const char *why = file_read(path, &file);
-    if (why == NULL && file.size > CHECKSUM_SIZE &&
-        load_u32(file.data) == crc32c(0, file.data + CHECKSUM_SIZE, file.size - CHECKSUM_SIZE))
-        front_users_recall(host->front, span_of(file.data + CHECKSUM_SIZE, file.size - CHECKSUM_SIZE));
+    if (why == NULL && kept_users_are_whole(buffer_span(&file)))
+        front_users_recall(host->front, span_from(buffer_span(&file), KEPT_USERS_CHECKSUM_SIZE));
     else
         report(&host->report, REPORT_WARNING, "cannot use %s: %s. Clients wait until the cluster has told the users",
                path, why != NULL ? why : "it is damaged");

@@ -402,12 +402,12 @@ static int open_sides(struct host_mirror *pair, char *why, size_t why_size)
     return OK;
 }
 
-/* A home without the users would say that there are none. What else fails here for good is reported by whoever needs
- * the file. */
+/* A home without the users would say that there are none, and damaged ones would replace the mirror's. What else fails
+ * here for good is reported by whoever needs the file. */
 static void unite_files(struct side *data, struct side *mirror)
 {
     int error = side_copy_all(mirror->path, data->path, false) ? 0 : errno;
-    if (error != 0 && side_has_users(mirror->path) && !side_has_users(data->path))
+    if (error != 0 && side_has_better_users(mirror->path, data->path))
         side_copy_failed(data, "the users", error);
     else
         mirror->lacks_files = !side_copy_all(data->path, mirror->path, true) && passes(errno);

@@ -14,10 +14,12 @@
 
 #include "host/real/disk_home.h"
 #include "host/real/durable.h"
+#include "host/real/kept_users.h"
 #include "host/real/promotion/promotion.h"
 #include "storage/mirror/mirror.h"
 
 enum { KEY_BYTES_MAX = 256 };
+enum users_worth { USERS_ABSENT, USERS_DAMAGED, USERS_WHOLE };
 
 static const char *path_in(char out[PATH_MAX], const char *directory, const char *name)
 {
@@ -37,9 +39,36 @@ bool side_has_note(const char *directory)
     return exists(directory, MIRROR_NOTE_NAME);
 }
 
-bool side_has_users(const char *directory)
+static bool holds_whole_users(int fd)
 {
-    return exists(directory, "users");
+    struct stat status;
+    if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode))
+        return false;
+    size_t size = (size_t)status.st_size;
+    uint8_t *bytes = malloc(size + 1);
+    if (bytes == NULL)
+        return false;
+    bool whole = pread(fd, bytes, size, 0) == (ssize_t)size && kept_users_are_whole(span_of(bytes, size));
+    sodium_memzero(bytes, size);
+    free(bytes);
+    return whole;
+}
+
+/* Even a damaged file says more than none: that there are users. */
+static enum users_worth users_worth(const char *directory)
+{
+    char path[PATH_MAX];
+    int fd = open(path_in(path, directory, "users"), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0)
+        return exists(directory, "users") ? USERS_DAMAGED : USERS_ABSENT;
+    bool whole = holds_whole_users(fd);
+    close(fd);
+    return whole ? USERS_WHOLE : USERS_DAMAGED;
+}
+
+bool side_has_better_users(const char *directory, const char *other)
+{
+    return users_worth(directory) > users_worth(other);
 }
 
 bool side_has_stranger(const char *directory, char *name, size_t name_size)
@@ -156,12 +185,12 @@ static bool copy_backup_time(const char *from, const char *to, bool replace)
 
 bool side_copy_all(const char *from, const char *to, bool replace)
 {
-    static const char *const names[] = {"users", SUPERSEDED_FILE};
     /* People delete this one, so it is never brought back. */
     if (replace && !side_copy_file(from, to, PREDECESSOR_FILE))
         return false;
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if ((replace || !exists(to, names[i])) && !side_copy_file(from, to, names[i]))
-            return false;
+    if ((replace || side_has_better_users(from, to)) && !side_copy_file(from, to, "users"))
+        return false;
+    if ((replace || !exists(to, SUPERSEDED_FILE)) && !side_copy_file(from, to, SUPERSEDED_FILE))
+        return false;
     return copy_keys(from, to, replace) && copy_backup_time(from, to, replace);
 }

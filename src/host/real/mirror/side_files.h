@@ -8,7 +8,8 @@
 
 /* Does the directory have the mirror's note? */
 bool side_has_note(const char *directory);
-bool side_has_users(const char *directory);
+/* Does it have a file of users that the other lacks, or a whole one where the other's is damaged? */
+bool side_has_better_users(const char *directory, const char *other);
 /* True, with its name, if a directory without that note has an entry that no empty one has. */
 bool side_has_stranger(const char *directory, char *name, size_t name_size);
 
@@ -16,7 +17,7 @@ bool side_has_stranger(const char *directory, char *name, size_t name_size);
 bool side_copy_file(const char *from, const char *to, const char *name);
 /* Copies all files of the host that `to` lacks, or with `replace` all that differ. A key is never removed, and
  * is replaced only by one that was written later. The file `predecessor` is copied only with `replace`, and
- * `last-backup` is never removed. */
+ * `last-backup` is never removed. Damaged users count as lacking if `from` has whole ones. */
 bool side_copy_all(const char *from, const char *to, bool replace);
 
 #endif
