@@ -427,6 +427,7 @@ static int door_read(struct disk *door, uint32_t handle, uint64_t offset, void *
 static void name_visit(void *context, const char *name)
 {
     struct mirror_names *names = context;
+    names->has_note |= strcmp(name, MIRROR_NOTE_NAME) == 0;
     if (!mirror_holds(name))
         return;
     if (array_reserve(names->heap, &names->list, &names->capacity, names->count + 1))

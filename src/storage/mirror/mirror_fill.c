@@ -107,15 +107,17 @@ static bool operation_begin(struct mirror *mirror, struct disk_request request)
 
 /* ---- steps: each returns true if the next may follow at once ---- */
 
-static uint64_t source_bytes(const struct mirror *mirror)
+static void source_survey(struct mirror *mirror)
 {
     struct mirror_names names;
     uint64_t total = 0, size;
-    (void)mirror_names_read(source_of(mirror), mirror->heap, &names); /* the total is for people only */
+    (void)mirror_names_read(source_of(mirror), mirror->heap, &names); /* choose_step reports a failure */
     for (uint32_t i = 0; i < names.count; i++)
         total += mirror_size_of(source_of(mirror), names.list[i], &size) == OK ? size : 0;
+    mirror->sides[mirror->fill.side].status.total_bytes = total;
+    for (uint32_t i = 0; i < mirror->file_count; i++)
+        mirror->files[i].was_listed = mirror_names_have(&names, mirror->files[i].name);
     heap_free(mirror->heap, names.list);
-    return total;
 }
 
 static bool clear_step(struct mirror *mirror)
@@ -128,7 +130,7 @@ static bool clear_step(struct mirror *mirror)
     } else if (names.count > 0) {
         more = operation_begin(mirror, (struct disk_request){.op = DISK_REMOVE, .name = names.list[0]});
     } else {
-        mirror->sides[mirror->fill.side].status.total_bytes = source_bytes(mirror);
+        source_survey(mirror);
         mirror->fill.step = FILL_CHOOSE;
     }
     heap_free(mirror->heap, names.list);
@@ -195,6 +197,19 @@ static void finish(struct mirror *mirror)
     mirror_set_state(mirror, side, MIRROR_CURRENT);
 }
 
+/* A source that is being emptied has nothing more to give, just as one that has given everything. It is told by the
+ * loss of its note, or of a file that the node has open. Returns that name, or NULL. */
+static const char *name_vanished(const struct mirror *mirror, const struct mirror_names *all)
+{
+    for (uint32_t i = 0; i < mirror->file_count; i++) {
+        const struct mirror_file *file = &mirror->files[i];
+        if (file->was_listed && !file->open[mirror->fill.side] && file->name[0] != '\0' &&
+            !mirror_is_changing(mirror, file->name))
+            return file->name;
+    }
+    return all->has_note ? NULL : MIRROR_NOTE_NAME;
+}
+
 static bool choose_among(struct mirror *mirror, const struct mirror_names *all, const struct mirror_names *had)
 {
     bool waits = names_may_part(mirror);
@@ -205,8 +220,12 @@ static bool choose_among(struct mirror *mirror, const struct mirror_names *all, 
             return file_begin(mirror, all->list[i]);
         waits = true;
     }
-    if (!waits)
-        finish(mirror);
+    if (waits)
+        return false;
+    const char *vanished = name_vanished(mirror, all);
+    if (vanished != NULL)
+        return source_failed(mirror, vanished, ERROR_NOT_FOUND);
+    finish(mirror);
     return false;
 }
 

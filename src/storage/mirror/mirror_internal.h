@@ -40,6 +40,7 @@ struct mirror_side {
 struct mirror_file {
     bool used;
     bool open[MIRROR_SIDES];
+    bool was_listed; /* by the current side, when the last refill began */
     uint32_t handles[MIRROR_SIDES];
     char name[DISK_NAME_SIZE_MAX]; /* empty: it was removed */
 };
@@ -129,6 +130,7 @@ struct mirror_names {
     char (*list)[DISK_NAME_SIZE_MAX];
     uint32_t count, capacity;
     bool failed;
+    bool has_note; /* which is not in the list */
 };
 /* The caller frees `out->list`, also after an error. */
 int mirror_names_read(struct disk *disk, struct heap *heap, struct mirror_names *out);

@@ -342,6 +342,41 @@ static void a_side_that_is_half_filled_is_never_used(void **state)
     assert_int_equal(mirror_check_single(&disks[1].door, heap, "B", &word, why, sizeof why), OK);
 }
 
+/* Somebody removes the files of the source while the first is copied. The note goes too, or has not gone yet. */
+static void a_side_whose_source_was_emptied_stays_unfinished(void **state)
+{
+    for (unsigned keeps_note = 0; keeps_note < 2; keeps_note++) {
+        uint32_t handle;
+        assert_int_equal(tear_down(state), 0);
+        assert_int_equal(set_up(state), 0);
+        go_on_without(0, "new");
+        assert_int_equal(open_with(&disks[2], &disks[1]), OK);
+        assert_int_equal(mirror_begin(mirror), OK);
+        if (keeps_note)
+            assert_int_equal(mirror_door(mirror)->open(mirror_door(mirror), "log-0000000001", true, &handle), OK);
+        disks[0].completes_later = true;
+        assert_true(mirror_attach(mirror, 0, &disks[0].door));
+        while (mirror_status(mirror, 0)->total_bytes == 0)
+            assert_true(complete_one());
+        const char *const names[] = {"groups", "identity", keeps_note ? "log-0000000001" : MIRROR_NOTE_NAME};
+        for (size_t i = 0; i < 3; i++)
+            assert_int_equal(
+                disks[1].door.now(&disks[1].door, &(struct disk_request){.op = DISK_REMOVE, .name = names[i]}), OK);
+        while (complete_one())
+            continue;
+        states_are(MIRROR_AWAY, MIRROR_CURRENT);
+        struct mirror *running = mirror;
+        assert_int_equal(open_with(&disks[0], &disks[2]), ERROR_NOT_FOUND);
+        assert_non_null(strstr(why, "was being filled"));
+
+        /* A source that has merely lost some files is still worth a copy. */
+        mirror = running;
+        disks[0].completes_later = false;
+        assert_true(mirror_attach(mirror, 0, &disks[0].door));
+        states_are(keeps_note ? MIRROR_CURRENT : MIRROR_AWAY, MIRROR_CURRENT);
+    }
+}
+
 /* A crash between two renames leaves such a file. The side with the bad sector may have more of them. */
 static void a_file_that_one_side_has_and_cannot_read_costs_that_side(void **state)
 {
@@ -601,6 +636,7 @@ int main(void)
         TEST(a_side_that_has_gone_on_with_a_third_disk_is_not_filled),
         TEST(a_release_without_mirrors_leaves_the_other_side_stale),
         TEST(a_side_that_is_half_filled_is_never_used),
+        TEST(a_side_whose_source_was_emptied_stays_unfinished),
         TEST(a_side_is_not_filled_from_one_that_cannot_be_read),
         TEST(a_record_that_has_decayed_on_both_sides_is_put_together),
         TEST(a_segment_whose_head_was_not_written_is_repaired),
