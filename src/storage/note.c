@@ -66,10 +66,13 @@ static int check(const uint8_t *in, uint64_t cluster, uint32_t node)
     return suits ? OK : ERROR_CORRUPT;
 }
 
-bool note_is_whole(struct span file)
+bool note_is_whole(struct span file, struct note_owner *owner)
 {
     const uint8_t *in = file.data;
-    if (file.size < BLOCK_SIZE || check(in, load_u64(in + 16), load_u32(in + 24)) != OK)
+    if (file.size < BLOCK_SIZE)
+        return false;
+    *owner = (struct note_owner){load_u64(in + 16), load_u32(in + 24)};
+    if (check(in, owner->cluster, owner->node) != OK)
         return false;
     size_t size = (size_t)load_u16(in + 4) * BLOCK_SIZE;
     return size == BLOCK_SIZE ||

@@ -25,7 +25,12 @@ int note_write(struct disk *disk, struct heap *heap, const char *name, uint64_t 
  * ERROR_WRONG_NODE; ERROR_NO_MEMORY. */
 int note_read(struct disk *disk, const char *name, uint64_t cluster, uint32_t node, struct buffer *out);
 
-/* Do the bytes of a file begin with a whole note, whoever's it is? */
-bool note_is_whole(struct span file);
+struct note_owner {
+    uint64_t cluster;
+    uint32_t node;
+};
+
+/* Do the bytes of a file begin with a whole note? If so, `owner` says whose it is. */
+bool note_is_whole(struct span file, struct note_owner *owner);
 
 #endif

@@ -20,9 +20,14 @@ enum {
 
 /* ---- the identity and the inventory: copies that begin with their checksum, and have their number at byte 16 ---- */
 
+/* They stand at byte 8. The blocks of other files have the same checksum. */
+static const char identity_magic[] = "LKIDENTI", inventory_magic[] = "LKINVENT";
+
 /* The size of the copy that begins there; 0 if none does. */
-static uint64_t sealed_size(const uint8_t *bytes, uint64_t left)
+static uint64_t sealed_size(const char *magic, const uint8_t *bytes, uint64_t left)
 {
+    if (memcmp(bytes + 8, magic, 8) != 0)
+        return 0;
     uint32_t crc = crc32c(0, bytes + 4, MIRROR_BLOCK - 4);
     for (uint64_t size = MIRROR_BLOCK;; size += MIRROR_BLOCK) {
         if (crc == load_u32(bytes))
@@ -33,29 +38,56 @@ static uint64_t sealed_size(const uint8_t *bytes, uint64_t left)
     }
 }
 
-static uint64_t sealed_number(const uint8_t *bytes, uint64_t left)
+static uint64_t sealed_number(const char *magic, const uint8_t *bytes, uint64_t left)
 {
-    return sealed_size(bytes, left) > 0 ? load_u64(bytes + 16) : 0;
+    return sealed_size(magic, bytes, left) > 0 ? load_u64(bytes + 16) : 0;
 }
 
-static bool merge_copies(const struct mirror_extent *extent, uint8_t *merged)
+static bool merge_copies(const char *magic, const struct mirror_extent *extent, uint8_t *merged)
 {
     for (uint64_t at = 0; at < extent->size;) {
         uint64_t left = extent->size - at;
         const uint8_t *second = extent->copies[1] + at;
-        if (sealed_number(second, left) > sealed_number(merged + at, left))
-            memcpy(merged + at, second, (size_t)sealed_size(second, left));
-        uint64_t size = sealed_size(merged + at, left);
+        if (sealed_number(magic, second, left) > sealed_number(magic, merged + at, left))
+            memcpy(merged + at, second, (size_t)sealed_size(magic, second, left));
+        uint64_t size = sealed_size(magic, merged + at, left);
         at += size > 0 ? size : MIRROR_BLOCK;
     }
     return true;
 }
 
+static bool merge_identity(const struct mirror_extent *extent, uint8_t *merged)
+{
+    return merge_copies(identity_magic, extent, merged);
+}
+
+static bool merge_inventory(const struct mirror_extent *extent, uint8_t *merged)
+{
+    return merge_copies(inventory_magic, extent, merged);
+}
+
+static uint64_t identity_number(const uint8_t *blocks, size_t copy)
+{
+    return sealed_number(identity_magic, blocks + copy * MIRROR_BLOCK, MIRROR_BLOCK);
+}
+
 bool mirror_identity_is_ahead(const uint8_t *one, const uint8_t *other)
 {
-    uint64_t first = sealed_number(other, MIRROR_BLOCK), second = sealed_number(other + MIRROR_BLOCK, MIRROR_BLOCK);
-    return first > 0 && first == second && sealed_number(one, MIRROR_BLOCK) > first &&
-           sealed_number(one + MIRROR_BLOCK, MIRROR_BLOCK) > first;
+    uint64_t first = identity_number(other, 0), second = identity_number(other, 1);
+    return first > 0 && first == second && identity_number(one, 0) > first && identity_number(one, 1) > first;
+}
+
+/* Whose the directory's files are. */
+static bool owner_from_identity(const struct mirror *mirror, uint64_t *cluster, uint32_t *node)
+{
+    struct identity identity;
+    for (unsigned side = 0; side < MIRROR_SIDES; side++)
+        if (mirror_is_current(mirror, side) && identity_read(mirror->sides[side].disk, mirror->heap, &identity) == OK) {
+            *cluster = identity.tag;
+            *node = identity.node;
+            return true;
+        }
+    return false;
 }
 
 /* ---- a record or frame that has decayed on both sides, in different blocks ---- */
@@ -101,10 +133,33 @@ static bool take_whole(const struct mirror_extent *extent, uint8_t *merged, bool
     return first_is_whole || second_is_whole;
 }
 
-static bool merge_note(const struct mirror_extent *extent, uint8_t *merged)
+static bool owners_are_same(struct note_owner one, struct note_owner other)
 {
-    return take_whole(extent, merged, note_is_whole(span_of(extent->copies[0], (size_t)extent->size)),
-                      note_is_whole(span_of(extent->copies[1], (size_t)extent->size)));
+    return one.cluster == other.cluster && one.node == other.node;
+}
+
+/* A note does not hold its name, but "joined" has no owner, and "groups" has the directory's. */
+static bool merge_note(const struct mirror_extent *extent, uint8_t *merged, bool has_owner)
+{
+    struct note_owner owners[MIRROR_SIDES], own;
+    bool fits[MIRROR_SIDES];
+    for (unsigned side = 0; side < MIRROR_SIDES; side++)
+        fits[side] = note_is_whole(span_of(extent->copies[side], (size_t)extent->size), &owners[side]) &&
+                     has_owner != owners_are_same(owners[side], (struct note_owner){0});
+    if (!fits[0] || !fits[1] || owners_are_same(owners[0], owners[1]))
+        return take_whole(extent, merged, fits[0], fits[1]);
+    return owner_from_identity(extent->mirror, &own.cluster, &own.node) &&
+           take_whole(extent, merged, owners_are_same(owners[0], own), owners_are_same(owners[1], own));
+}
+
+static bool merge_groups(const struct mirror_extent *extent, uint8_t *merged)
+{
+    return merge_note(extent, merged, true);
+}
+
+static bool merge_joined(const struct mirror_extent *extent, uint8_t *merged)
+{
+    return merge_note(extent, merged, false);
 }
 
 struct frame_place {
@@ -218,13 +273,8 @@ static void merge_items(const struct mirror_extent *extent, const struct wal_vie
 /* Records may outlast their segment's head. What their checksums depend on is in the identity too. */
 static bool head_from_identity(const struct mirror *mirror, struct wal_head *out)
 {
-    struct identity identity;
-    for (unsigned side = 0; side < MIRROR_SIDES; side++)
-        if (mirror_is_current(mirror, side) && identity_read(mirror->sides[side].disk, mirror->heap, &identity) == OK) {
-            *out = (struct wal_head){.cluster = identity.tag, .node = identity.node};
-            return true;
-        }
-    return false;
+    *out = (struct wal_head){0};
+    return owner_from_identity(mirror, &out->cluster, &out->node);
 }
 
 /* Bytes outside valid items mean nothing, so the first side's are as good as any. */
@@ -267,10 +317,10 @@ static const struct format {
     {"new", ENDS_NUMBER, NULL},
     {"checkpoint-", ENDS_ANYHOW, merge_checkpoint},
     {"damaged-", ENDS_ANYHOW, NULL},
-    {"groups", ENDS_THERE, merge_note},
-    {"joined", ENDS_THERE, merge_note},
-    {"identity", ENDS_THERE, merge_copies},
-    {"inventory", ENDS_THERE, merge_copies},
+    {"groups", ENDS_THERE, merge_groups},
+    {"joined", ENDS_THERE, merge_joined},
+    {"identity", ENDS_THERE, merge_identity},
+    {"inventory", ENDS_THERE, merge_inventory},
 };
 
 static bool ends_with(const char *name, const char *end)

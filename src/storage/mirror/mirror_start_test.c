@@ -12,7 +12,9 @@
 #include "base/heap_system.h"
 #include "base/time.h"
 #include "storage/checkpoint_internal.h"
+#include "storage/disk_memory.h"
 #include "storage/identity.h"
+#include "storage/inventory.h"
 #include "storage/mirror/mirror.h"
 #include "storage/note.h"
 #include "storage/wal_internal.h"
@@ -452,6 +454,43 @@ static void the_head_of_another_checkpoint_replaces_no_good_one(void **state)
     }
 }
 
+/* Each small file in turn gets the blocks of each other one on one side. */
+static void a_block_of_another_small_file_replaces_no_good_one(void **state)
+{
+    static const char *const names[] = {"identity", "inventory", "groups", "joined", MIRROR_NOTE_NAME, "foreign"};
+    uint8_t good[2 * DISK_ALIGNMENT];
+    void *memory;
+    for (unsigned i = 0; i < MIRROR_SIDES * 4 * 6; i++) {
+        const char *name = names[i / 2 % 4], *other = names[i / 8];
+        struct inventory_file inventory;
+        uint32_t handle;
+        if (name == other)
+            continue;
+        assert_int_equal(tear_down(state), 0);
+        assert_int_equal(set_up(state), 0);
+        assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+        struct disk *door = mirror_door(mirror);
+        assert_int_equal(identity_write(door, heap, &(struct identity){.tag = 1, .node = 1}), OK);
+        assert_int_equal(inventory_open(&inventory, door, heap, &(struct inventory){.log_end = 5}), OK);
+        inventory_close(&inventory);
+        assert_int_equal(note_write(door, heap, "joined", 0, 0, span_string("members")), OK);
+        assert_int_equal(note_write(&disks[i % 2].door, heap, "foreign", 1, 2, span_string("of node 2")), OK);
+        mirror_close(mirror, true);
+        struct disk_testing_file *file = disk_testing_file(&disks[i % 2], name);
+        memcpy(good, file->seen, file->size);
+        for (size_t at = 0; at < file->size; at += DISK_ALIGNMENT)
+            memcpy(file->seen + at, disk_testing_file(&disks[i % 2], other)->seen, DISK_ALIGNMENT);
+
+        assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+        states_are(MIRROR_CURRENT, MIRROR_CURRENT);
+        door = mirror_door(mirror);
+        assert_int_equal(door->open(door, name, false, &handle), OK);
+        assert_int_equal(door->read(door, handle, 0, disk_memory(heap, file->size, &memory), file->size), OK);
+        for (unsigned side = 0; side < MIRROR_SIDES; side++)
+            assert_true(memcmp(disk_testing_file(&disks[side], name)->seen, good, file->size) == 0);
+    }
+}
+
 static int open_fails(struct disk *disk, const char *name, bool create, uint32_t *handle)
 {
     (void)disk;
@@ -646,6 +685,7 @@ int main(void)
         TEST(a_file_that_one_side_has_and_cannot_read_costs_that_side),
         TEST(a_copy_is_not_overwritten_by_one_that_is_damaged_too),
         TEST(the_head_of_another_checkpoint_replaces_no_good_one),
+        TEST(a_block_of_another_small_file_replaces_no_good_one),
         TEST(a_removed_file_is_not_found_whichever_side_fails),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
