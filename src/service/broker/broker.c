@@ -277,6 +277,7 @@ static void *create(struct heap *heap, const struct group_spec *spec)
     if (broker == NULL)
         return NULL;
     row_store_init(&broker->store, &layout, heap, spec, &broker->numbers, broker->rows);
+    broker->searched.pool = &broker->store.pool;
     for (size_t i = 0; i < SCRATCH_COUNT; i++)
         broker->scratch[i].heap = heap;
     return broker;

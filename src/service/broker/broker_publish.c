@@ -65,22 +65,55 @@ static int fitness(struct broker *broker, struct match member, const struct lett
     return broker_queue_is_open(&session) ? FIT_OPEN : FIT_BUSY;
 }
 
+struct choice {
+    uint64_t member;
+    int fit;
+};
+
 /* The members take turns, but one that cannot take the message now is passed over for one that can. */
-bool broker_share_offer(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t looks_max)
+static struct choice choose(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t looks_max)
 {
-    struct items *row = &broker->rows[ROW_SUBSCRIPTIONS];
-    uint64_t size = broker_share_size(broker, rank), turn = load_u64(items_at(row, rank).value.data), chosen = 0;
-    uint8_t next_turn[8];
-    int best = -1;
-    for (uint64_t i = 0; i < size && i < looks_max && best < (i < SHARE_LOOKS ? FIT_OPEN : FIT_BUSY); i++) {
+    uint64_t size = broker_share_size(broker, rank);
+    uint64_t turn = load_u64(items_at(&broker->rows[ROW_SUBSCRIPTIONS], rank).value.data);
+    struct choice best = {.fit = -1};
+    for (uint64_t i = 0; i < size && i < looks_max && best.fit < (i < SHARE_LOOKS ? FIT_OPEN : FIT_BUSY); i++) {
         uint64_t member = (turn + i) % size;
         int fit = fitness(broker, member_at(broker, rank + 1 + member), letter);
-        chosen = fit > best ? member : chosen;
-        best = fit > best ? fit : best;
+        best = fit > best.fit ? (struct choice){member, fit} : best;
     }
-    store_u64(next_turn, chosen + 1);
-    items_assign(row, rank, span_of(next_turn, sizeof next_turn));
-    return offer_to_member(broker, rank + 1 + chosen, letter, 0);
+    return best;
+}
+
+static bool offer_in_turn(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t member)
+{
+    uint8_t next_turn[8];
+    store_u64(next_turn, member + 1);
+    items_assign(&broker->rows[ROW_SUBSCRIPTIONS], rank, span_of(next_turn, sizeof next_turn));
+    return offer_to_member(broker, rank + 1 + member, letter, 0);
+}
+
+/* The first member with room, or else `otherwise`. A search goes on where the last one in that share has stopped, so
+ * the entries of a session together pass each member once. */
+static uint64_t first_with_room(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t otherwise)
+{
+    const struct item_key key = key_of(rank);
+    uint64_t size = broker_share_size(broker, rank), at;
+    uint8_t value[8] = {0};
+    if (!items_search(&broker->searched, &key, &at, NULL))
+        items_insert(&broker->searched, at, &key, span_of(value, sizeof value));
+    uint64_t member = load_u64(items_at(&broker->searched, at).value.data);
+    while (member < size && fitness(broker, member_at(broker, rank + 1 + member), letter) <= FIT_FULL)
+        member++;
+    store_u64(value, member);
+    items_assign(&broker->searched, at, span_of(value, sizeof value));
+    return member < size ? member : otherwise;
+}
+
+bool broker_share_hand_on(struct broker *broker, uint64_t rank, const struct letter *letter)
+{
+    struct choice near = choose(broker, rank, letter, SHARE_LOOKS);
+    return offer_in_turn(broker, rank, letter,
+                         near.fit > FIT_FULL ? near.member : first_with_room(broker, rank, letter, near.member));
 }
 
 bool broker_share_pass_on(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t refuser,
@@ -106,7 +139,8 @@ static uint64_t spread(struct broker *broker, struct matches matches, uint64_t p
     for (size_t i = 0; i < matches.count;) {
         uint64_t number = matches.list[i].session;
         if (number == 0) {
-            uses += broker_share_offer(broker, matches.list[i++].rank, letter, UINT64_MAX);
+            uint64_t rank = matches.list[i++].rank;
+            uses += offer_in_turn(broker, rank, letter, choose(broker, rank, letter, UINT64_MAX).member);
             continue;
         }
         struct entry entry = {.qos = 0};

@@ -8,7 +8,6 @@
 enum {
     ENTRY_HEAD_SIZE = 26,
     EXPIRED_AN_OFFER = 2, /* that an absent session loses, so that they go faster than new ones come */
-    HAND_ON_LOOKS = 16,   /* at members of a share, for each entry of a session that ends */
     EXPIRED_LOOKS = 16,   /* at entries of any session, for one that has expired */
 };
 
@@ -324,7 +323,7 @@ static bool hand_on(struct broker *broker, const struct session *session, const 
     if (broker_letter_has_expired(broker, letter.expires_ms))
         return false;
     if (refused ? broker_share_pass_on(broker, rank, &letter, session->number, entry->refusals + 1, others)
-                : broker_share_offer(broker, rank, &letter, HAND_ON_LOOKS))
+                : broker_share_hand_on(broker, rank, &letter))
         broker_letter_use(broker, letter.number);
     return true;
 }
@@ -405,6 +404,7 @@ void broker_queue_end(struct broker *broker, const struct session *session)
         lost += (found.entry.qos == 2 && found.place < session->sent) || !hand_on(broker, session, &found.entry, false);
         broker_letter_release(broker, found.entry.message);
     }
+    items_clear(&broker->searched);
     broker_remove_all(broker, ROW_QUEUES, session->number);
     broker_drop_remains(broker, session, lost);
 }

@@ -153,6 +153,7 @@ struct broker {
     bool passes;     /* it is BROKER_OP_PASS */
     uint64_t effort; /* subscriptions, entries and retained messages that it has dealt with, and effort_of */
     uint64_t serial;
+    struct items searched; /* while a session ends: by a share's rank, how many of its first members have no room */
     struct buffer scratch[SCRATCH_COUNT];
     struct outbox *outboxes;
     uint32_t outbox_count, outbox_capacity;
@@ -340,10 +341,10 @@ enum row_room broker_publish(struct broker *broker, uint64_t publisher, const st
 /* For BROKER_OP_PASS. False, and nothing is told: somebody whom the message is for is not at this link. */
 bool broker_pass(struct broker *broker, struct link link, uint64_t publisher, const struct broker_message *message);
 /* These two offer a letter to one member of the share whose own item has that rank, and return as broker_queue_offer
- * does. The first chooses among at most so many members. The second takes the member behind a session that has refused
- * it, so that the letter passes each member once. One that would drop it counts as refusing, unless it is the last.
- * `others` are the members beside that session, and at least `refusals`. */
-bool broker_share_offer(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t looks_max);
+ * does. The first is for a session that ends, and uses `searched`. The second takes the member behind a session that
+ * has refused it, so that the letter passes each member once. One that would drop it counts as refusing, unless it is
+ * the last. `others` are the members beside that session, and at least `refusals`. */
+bool broker_share_hand_on(struct broker *broker, uint64_t rank, const struct letter *letter);
 bool broker_share_pass_on(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t refuser,
                           uint32_t refusals, uint64_t others);
 void broker_retained_remove(struct broker *broker, struct span topic);

@@ -582,6 +582,39 @@ static void idle_sessions_are_small_and_cost_others_little(void **state)
     assert_int_equal(rig_status(rig).sessions, 1);
 }
 
+static void join_two_shares(struct rig *rig, struct broker_step connect)
+{
+    rig_add(rig, connect);
+    add_subscribe(rig, connect.connection, "$share/g/t", 1);
+    add_subscribe(rig, connect.connection, "$share/h/t", 1);
+    send_all(rig, 1);
+}
+
+/* Two of the others have room, each for a quarter of its entries. */
+static void a_member_that_ends_finds_the_few_with_room_at_little_cost(void **state)
+{
+    enum { MEMBERS = 1000, ENTRIES = 400, WORK_AN_ENTRY = 2500 };
+    struct rig *rig = *state;
+    struct broker_step leaving = connecting(2, "a");
+    leaving.connect.expiry_s = 0;
+    join_two_shares(rig, leaving);
+    for (int i = 0; i < ENTRIES / 2; i++)
+        rig_step(rig, 1, publishing(1, "t", "", 1));
+    for (unsigned i = 0; i < MEMBERS; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "%u", i);
+        struct broker_step member = connecting(10 + i, name);
+        member.connect.queue_max = i % (MEMBERS / 2) == MEMBERS / 4 ? 1 + ENTRIES / 4 : 1;
+        join_two_shares(rig, member);
+        add_subscribe(rig, 10 + i, "own", 1);
+    }
+    rig_step(rig, 1, publishing(1, "own", "", 1));
+    rig_add(rig, plain(BROKER_DISCONNECT, 2, 0));
+    assert_in_range(work_of(rig), 0, ENTRIES * WORK_AN_ENTRY);
+    assert_int_equal(rig_status(rig).queued, MEMBERS + ENTRIES / 2);
+    assert_int_equal(rig_status(rig).dropped[BROKER_DROP_QUEUE_FULL], ENTRIES / 2);
+}
+
 static void a_large_message_is_pushed_once_for_all_its_subscribers(void **state)
 {
     struct rig *rig = *state;
@@ -723,6 +756,7 @@ int main(void)
         TEST(expired_messages_give_way_to_a_session_and_its_subscriptions),
         TEST(a_subscriber_makes_room_in_its_own_queue),
         TEST(idle_sessions_are_small_and_cost_others_little),
+        TEST(a_member_that_ends_finds_the_few_with_room_at_little_cost),
         TEST(a_large_message_is_pushed_once_for_all_its_subscribers),
         TEST(repeated_filters_do_not_multiply_a_retained_message_without_end),
         TEST(qos_0_needs_the_log_only_for_other_nodes),
