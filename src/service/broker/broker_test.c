@@ -511,6 +511,31 @@ static void expired_messages_give_way_to_a_publisher(void **state)
         strstr(text_take(&rig->links[3].heard), "9 publish 1 a=sent q1 dup ttl0; 9 publish 2 a=lasts q1; "));
 }
 
+static void a_restored_member_drops_the_same_expired_messages(void **state)
+{
+    struct rig *rig = *state;
+    struct buffer bytes = {.heap = rig->outer_heap};
+    fill_and_let_expire(rig);
+    broker_service.checkpoint_begin(rig->self);
+    while (broker_service.checkpoint_next(rig->self, &bytes, 1 << 20))
+        continue;
+    broker_service.checkpoint_end(rig->self);
+    void *twin = broker_service.create(rig->heap, &rig->spec);
+    broker_service.restore_begin(twin);
+    assert_true(broker_service.restore_next(twin, buffer_span(&bytes)) && broker_service.restore_end(twin));
+    const uint64_t index = rig->delivery.index, position = rig->links[1].position;
+    void *const members[] = {rig->self, twin};
+    for (size_t i = 0; i < 2; i++) {
+        rig->self = members[i];
+        rig->delivery.index = index;
+        rig->links[1].position = position;
+        rig_add(rig, publishing(1, "d", filler(100000), 1));
+        rig_step(rig, 1, publishing(1, "e", filler(100000), 1));
+        assert_heard(rig, 1, "1 puback 1; 1 puback 1; ");
+    }
+    assert_int_equal(broker_service.digest(members[0]), broker_service.digest(twin));
+}
+
 static void expired_messages_give_way_to_a_session_and_its_subscriptions(void **state)
 {
     struct rig *rig = *state;
@@ -753,6 +778,7 @@ int main(void)
         TEST(full_memory_refuses_publishers_and_lets_subscribers_drain),
         TEST(one_absent_session_does_not_fill_the_memory),
         TEST(expired_messages_give_way_to_a_publisher),
+        TEST(a_restored_member_drops_the_same_expired_messages),
         TEST(expired_messages_give_way_to_a_session_and_its_subscriptions),
         TEST(a_subscriber_makes_room_in_its_own_queue),
         TEST(idle_sessions_are_small_and_cost_others_little),
