@@ -226,9 +226,12 @@ static void turn(void)
             tell_ring(member);
     }
     publish();
-    if (shared.failed)
-        LIST_FOREACH (member, &shared.members, all)
-            cpg_inbox_break(member->handle);
+    if (!shared.failed)
+        return;
+    LIST_FOREACH (member, &shared.members, all) {
+        member->broken = true; /* also in the child of a fork, which gets a new station */
+        cpg_inbox_break(member->handle);
+    }
 }
 
 static void *run(void *unused)
@@ -376,6 +379,23 @@ static void watch_forks(void)
 
 /* ---- handles ---- */
 
+/* False: the station has failed, and its thread would never tell this handle. `life` is held. */
+static bool admit(struct member *member)
+{
+    if (shared.handles == 0 && !open_station(0))
+        return false;
+    pthread_mutex_lock(&shared.lock);
+    bool sound = !shared.failed;
+    if (sound)
+        LIST_INSERT_HEAD(&shared.members, member, all);
+    pthread_mutex_unlock(&shared.lock);
+    if (sound)
+        shared.handles++;
+    else if (shared.handles == 0)
+        close_station();
+    return sound;
+}
+
 cs_error_t cpg_model_initialize(cpg_handle_t *handle, cpg_model_t model, cpg_model_data_t *data, void *context)
 {
     if (handle == NULL || model != CPG_MODEL_V1)
@@ -393,13 +413,8 @@ cs_error_t cpg_model_initialize(cpg_handle_t *handle, cpg_model_t model, cpg_mod
         resume_locked();
     *handle = member->handle = cpg_inbox_open(&member->callbacks, context, member);
     if (*handle != 0)
-        result = (shared.handles > 0 ? shared.station != NULL : open_station(0)) ? CS_OK : CS_ERR_LIBRARY;
-    if (result == CS_OK) {
-        shared.handles++;
-        pthread_mutex_lock(&shared.lock);
-        LIST_INSERT_HEAD(&shared.members, member, all);
-        pthread_mutex_unlock(&shared.lock);
-    } else {
+        result = admit(member) ? CS_OK : CS_ERR_LIBRARY;
+    if (result != CS_OK) {
         cpg_inbox_close(*handle);
         free(member);
     }

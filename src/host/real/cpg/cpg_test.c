@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -13,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "base/address_space.h"
 #include "base/crc32c.h"
 #include "host/real/cpg/cpg_inbox.h"
 #include "host/real/port_testing.h"
@@ -369,6 +371,38 @@ static void a_child_that_begins_anew_has_a_quiet_descriptor(void **state)
     expect_success_of(child);
 }
 
+/* Under a limit of the address space its station gets 48 MiB, and then runs out of them. */
+static cpg_handle_t joined_and_failed(void)
+{
+    enum { LEFT = 192 << 20, SIZE = 64 << 20 };
+    struct rlimit before;
+    assert_int_equal(getrlimit(RLIMIT_AS, &before), 0);
+    struct rlimit limit = {before.rlim_max - 1, before.rlim_max};
+    assert_int_equal(setrlimit(RLIMIT_AS, &limit), 0);
+    limit.rlim_cur -= address_space_left() - LEFT;
+    assert_int_equal(setrlimit(RLIMIT_AS, &limit), 0);
+    cpg_handle_t handle = joined(&name);
+    assert_int_equal(setrlimit(RLIMIT_AS, &before), 0);
+    struct iovec message = {calloc(1, SIZE), SIZE};
+    assert_int_equal(cpg_mcast_joined(handle, CPG_TYPE_AGREED, &message, 1), CS_ERR_LIBRARY);
+    free(message.iov_base);
+    assert_int_equal(cpg_dispatch(handle, CS_DISPATCH_BLOCKING), CS_ERR_LIBRARY);
+    return handle;
+}
+
+static void a_station_that_has_failed_gives_no_handle(void **state)
+{
+    (void)state;
+    cpg_handle_t handle = joined_and_failed(), other;
+    assert_int_equal(cpg_initialize(&other, NULL), CS_ERR_LIBRARY);
+    pid_t child = fork();
+    if (child == 0) /* it gets a new station, but nobody would dispatch the old handle if that joined again */
+        _exit(cpg_mcast_joined(handle, CPG_TYPE_AGREED, NULL, 0) != CS_ERR_LIBRARY);
+    expect_success_of(child);
+    assert_int_equal(cpg_finalize(handle), CS_OK);
+    assert_int_equal(cpg_finalize(joined(&name)), CS_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -385,6 +419,7 @@ int main(void)
         cmocka_unit_test(a_child_is_refused_while_its_parent_goes_on),
         cmocka_unit_test(a_child_that_was_refused_may_fork_again),
         cmocka_unit_test(a_child_that_begins_anew_has_a_quiet_descriptor),
+        cmocka_unit_test(a_station_that_has_failed_gives_no_handle),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
