@@ -87,14 +87,13 @@ int lockstep_logging_open(struct lockstep_station *station, const char *name,
 /* Copies a message from outside for the own handler, which gets it once it is on disk, unless `source_repeats`. A crash
  * before that loses it and all later ones; `inputs` in the status says where to go on. LOCKSTEP_OK;
  * LOCKSTEP_ERROR_BUSY: the station's queue_bytes_max of input are waiting, and `room` will be called;
- * LOCKSTEP_ERROR_TOO_LARGE: beyond LOCKSTEP_MESSAGE_BYTES_MAX; LOCKSTEP_ERROR_INVALID: within `handle`;
- * LOCKSTEP_ERROR_CLOSED: the station has failed.
- */
+ * LOCKSTEP_ERROR_TOO_LARGE: beyond LOCKSTEP_MESSAGE_BYTES_MAX; LOCKSTEP_ERROR_INVALID: within `handle`, or a size
+ * without data; LOCKSTEP_ERROR_CLOSED: the station has failed. */
 int lockstep_logging_input(struct lockstep_logging *logging, const void *data, size_t size);
 
 /* Within `handle`: copies a message for the process of that station, which may be this one. It is never busy: a slow
  * receiver holds back the input of all processes. LOCKSTEP_OK; LOCKSTEP_ERROR_TOO_LARGE: beyond
- * LOCKSTEP_MESSAGE_BYTES_MAX; LOCKSTEP_ERROR_INVALID: no such station, or outside `handle`. */
+ * LOCKSTEP_MESSAGE_BYTES_MAX; LOCKSTEP_ERROR_INVALID: no such station, a size without data, or outside `handle`. */
 int lockstep_logging_send(struct lockstep_logging *logging, uint32_t station, const void *data, size_t size);
 
 /* Within `handle`: copies an output for the sink. The same errors; LOCKSTEP_ERROR_INVALID also if there is no sink. */

@@ -204,6 +204,8 @@ int lockstep_logging_input(struct lockstep_logging *logging, const void *data, s
 {
     if (size > LOCKSTEP_MESSAGE_BYTES_MAX)
         return ERROR_TOO_LARGE;
+    if (size > 0 && data == NULL)
+        return ERROR_INVALID;
     if (!logging->station->shared && logging->station->backlog.slow == NULL) /* so no other thread is there */
         return take_input(logging, span_of(data, size));
     station_enter(logging->station);
@@ -216,7 +218,7 @@ int lockstep_logging_input(struct lockstep_logging *logging, const void *data, s
 int lockstep_logging_send(struct lockstep_logging *logging, uint32_t station, const void *data, size_t size)
 {
     int place = spec_member_place(&logging->station->spec, station);
-    if (place < 0 || !logging->logger.handling)
+    if (place < 0 || !logging->logger.handling || (size > 0 && data == NULL))
         return ERROR_INVALID;
     if (size > LOCKSTEP_MESSAGE_BYTES_MAX)
         return ERROR_TOO_LARGE;
@@ -226,7 +228,7 @@ int lockstep_logging_send(struct lockstep_logging *logging, uint32_t station, co
 
 int lockstep_logging_output(struct lockstep_logging *logging, const void *data, size_t size)
 {
-    if (logging->options.output == NULL || !logging->logger.handling)
+    if (logging->options.output == NULL || !logging->logger.handling || (size > 0 && data == NULL))
         return ERROR_INVALID;
     if (size > LOCKSTEP_MESSAGE_BYTES_MAX)
         return ERROR_TOO_LARGE;

@@ -82,6 +82,8 @@ static void handle(void *context, const struct lockstep_delivery *delivery)
     else
         state->received[delivery->sender - 1] = hash_mix(state->received[delivery->sender - 1], note.digest);
     if (state->digest % 4 == 0) {
+        assert_int_equal(lockstep_logging_send(delivery->logging, 1, NULL, 1), LOCKSTEP_ERROR_INVALID);
+        assert_int_equal(lockstep_logging_output(delivery->logging, NULL, 1), LOCKSTEP_ERROR_INVALID);
         state->outputs++;
         assert_int_equal(lockstep_logging_output(delivery->logging, &state->digest, 8), LOCKSTEP_OK);
     }
@@ -198,7 +200,9 @@ static void act(struct lockstep_process *process, uint64_t random)
         return;
     }
     const struct note note = {random, random % 60};
-    int status = lockstep_logging_input(((struct program *)process->memory)->logging, &note, sizeof note);
+    struct lockstep_logging *logging = ((struct program *)process->memory)->logging;
+    assert_int_equal(lockstep_logging_input(logging, NULL, 1), LOCKSTEP_ERROR_INVALID);
+    int status = lockstep_logging_input(logging, &note, sizeof note);
     assert_true(status == LOCKSTEP_OK || status == LOCKSTEP_ERROR_BUSY);
 }
 
