@@ -115,13 +115,15 @@ static void back_off(struct reliable *self, const struct stream *stream)
     plan_request(self, stream, 2 * srm->unit_ns);
 }
 
+/* The wait goes on if what it was for has left the window. Else a busy sender would put the request off for good. */
 static void follow_gaps(struct reliable *self, const struct stream *stream)
 {
     struct srm *srm = stream->feedback;
     uint64_t wanted = stream->at.done < stream->at.known ? stream->at.done + 1 : 0;
-    if (wanted == srm->wanted)
-        return;
+    bool waits_on = wanted == srm->wanted || (wanted != 0 && srm->wanted != 0 && stream->at.last_lost >= srm->wanted);
     srm->wanted = wanted;
+    if (waits_on)
+        return;
     srm->asks_all = false;
     if (wanted != 0)
         plan_request(self, stream, srm->distance_ns);

@@ -75,6 +75,25 @@ static void a_message_outlives_its_sender(void **state)
     assert_int_equal(delivered_after_the_sender_died("sender-alone-repairs"), 0);
 }
 
+/* Node 2 has missed a whole window. Each later message pushes the first missing one out, and comes before the shortest
+ * wait for a request is over. */
+static void a_window_that_moves_on_does_not_put_off_the_request(void **state)
+{
+    (void)state;
+    struct group *group = group_begin(&srm_protocol, 3, NULL);
+    group_send(group, 1, 1, 0);
+    group_wait(group, 2);
+    group_send(group, 1, WINDOW, 1 << 2);
+    const int64_t d = BEAT_MS * NS_PER_MS / 128;
+    for (uint32_t i = 0; i < 40; i++) {
+        group_send(group, 1, 1, i % 2 == 0 ? 0 : 1 << 2);
+        driver_advance(&group->driver, d * 9 / 10);
+    }
+    assert_true(group->sends[2][REQUEST] > 0);
+    group_wait(group, 10);
+    assert_true(group->lost[2] < 20);
+}
+
 /* Loss recovery: duplicate requests cause no second repair. */
 static void requests_are_ignored_for_three_distances_after_a_repair(void **state)
 {
@@ -139,6 +158,7 @@ int main(void)
         cmocka_unit_test(the_wait_follows_the_distance_and_doubles_for_a_request_but_not_for_its_duplicates),
         cmocka_unit_test(one_request_and_one_repair_serve_all),
         cmocka_unit_test(a_message_outlives_its_sender),
+        cmocka_unit_test(a_window_that_moves_on_does_not_put_off_the_request),
         cmocka_unit_test(requests_are_ignored_for_three_distances_after_a_repair),
         cmocka_unit_test(all_receivers_together_send_a_session_a_heartbeat),
         cmocka_unit_test(a_site_repairs_what_it_can_and_asks_all_for_the_rest),
