@@ -117,6 +117,43 @@ static void a_transaction_is_found_behind_a_thousand_others(void **state)
     ask(admin, "TX.RESOLVE 1-9-5000 COMMIT", "-ERR no group*");
 }
 
+/* Takes all blocks of that size from the fronts' heap, and chains them to those that are held already. */
+static void **hold_memory(void **held, size_t size)
+{
+    for (void **block; (block = heap_alloc(heap, size)) != NULL; held = block)
+        *block = held;
+    return held;
+}
+
+static void release_memory(void **held)
+{
+    for (void **next; held != NULL; held = next) {
+        next = *held;
+        heap_free(heap, held);
+    }
+}
+
+static void no_group_is_dropped_without_the_memory_for_all_reports(void **state)
+{
+    (void)state;
+    create();
+    take_leader_from(leader_at(1) % NODES + 1);
+    begin_in_default(1, TX_FIRST, 0);
+    pass(100);
+    for (uint64_t number = 2; number <= TX_REPORTS_MAX; number++)
+        begin_in_default(number, TX_FIRST | TX_PREPARE, GROUP);
+    struct connection *admin = connect_to(1);
+    send_to(admin, "GROUP.DROP a");
+    pass(100);
+    void *little = heap_alloc(heap, 32 << 10), **held = hold_memory(hold_memory(NULL, 1 << 20), 32 << 10);
+    heap_free(heap, little);
+    pass(node_request_timeout_ns(node_at(1)) / NS_PER_MS + 500);
+    hears(admin, "-OOM no memory left to look*");
+    ask(admin, "TX.LIST", "-OOM *");
+    release_memory(held);
+    ask(admin, "TX.RESOLVE 1-9-2 COMMIT", ":1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -124,6 +161,7 @@ int main(void)
         cmocka_unit_test_teardown(a_member_drops_a_group_that_never_finds_a_leader, tear_down),
         cmocka_unit_test_teardown(a_guest_drops_a_group_that_never_answers, tear_down),
         cmocka_unit_test_teardown(a_transaction_is_found_behind_a_thousand_others, tear_down),
+        cmocka_unit_test_teardown(no_group_is_dropped_without_the_memory_for_all_reports, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,6 +9,7 @@
 static const int64_t DROP_PATIENCE_NS = 1500 * NS_PER_MS; /* for those that end by themselves */
 
 static const char no_memory[] = "OOM no memory left to hold the request";
+static const char unseen[] = "OOM no memory left to look through the transactions; nothing was changed";
 
 static const char *const states[] = {"open", "voting", "in doubt", "committed", "aborted"};
 
@@ -45,10 +46,12 @@ static void reports_begin_for(struct reports *reports, struct front *front, stru
 static void reports_ask(struct reports *reports, struct span argument)
 {
     struct buffer reply = {.heap = reports->front->heap};
+    size_t refused = heap_refused(reply.heap);
     bool told = access_read_here(&reports->front->access, reports->group, OP_TX_PARTS, &argument, &reply);
     struct span bytes = told ? buffer_span(&reply) : (struct span){0};
-    bool whole = tx_text_begins(bytes, "$");
-    reports->incomplete |= tx_text_begins(bytes, "-OOM");
+    bool lacks_memory = heap_refused(reply.heap) != refused || tx_text_begins(bytes, "-OOM");
+    bool whole = !lacks_memory && tx_text_begins(bytes, "$");
+    reports->incomplete |= lacks_memory;
     buffer_free(&reports->reply);
     reports->reply = reply;
     reports->rest = whole ? resp_content(bytes) : (struct span){0};
@@ -242,6 +245,8 @@ enum front_outcome front_tx_resolve(struct front_call *call)
         if (count < FRONT_GROUPS_MAX &&
             (reports.report.state == TX_PREPARED || (reports.report.state < TX_PREPARED && letter.word == TX_ABORT)))
             groups[count++] = reports.group;
+    if (reports.incomplete)
+        return front_group_error(call, unseen);
     if (count == 0)
         return front_group_error(call, "ERR no group of this node has that transaction in doubt, or open; see TX.LIST");
     if (!errand_begin(call->connection, groups, count))
@@ -266,7 +271,7 @@ static enum front_outcome drop_unasked(struct front_call *call, uint32_t group, 
         if (text.length == 0)
             tx_id_print(&text, reports.report.id);
     if (text.length == 0)
-        return drop(call);
+        return reports.incomplete ? front_group_error(call, unseen) : drop(call);
     buffer_clear(value);
     front_print(value,
                 "-ERR transaction %s is in doubt, and only that group knows its outcome; bring the group back, or "
