@@ -2,6 +2,7 @@
 #include "service/kv/kv_meter.h"
 
 #include "service/kv/kv_bound.h"
+#include "service/kv/kv_room.h"
 #include "service/kv/kv_test.h"
 
 enum { MIB = 1 << 20 };
@@ -176,6 +177,30 @@ static void removals_that_copy_little_are_not_refused(void **state)
     kv_test_pass(t, 1000);
     expect_beginning(kv_test_run(t, "SPOP m 10000"), "~10000|");
     kv_test_free(t);
+}
+
+/* The answer does not fit its room, so the command is only rehearsed. */
+static void spop_measures_its_answer_without_a_copy_of_the_set(void **state)
+{
+    (void)state;
+    struct kv_test *t[2];
+    for (int i = 0; i < 2; i++) {
+        t[i] = start_full("r('sadd','m',i..('x'):rep(i%200))");
+        t[i]->level = i == 0 ? LEVEL_REDIS_8 : LEVEL_SHARDS;
+        t[i]->flags = kv_room_flags(KV_ROOM_SMALLEST);
+    }
+    size_t before = heap_extent(t[1]->heap);
+    for (int i = 0; i < 2; i++)
+        expect_beginning(kv_test_run(t[i], "SPOP m 5000"), SERVICE_DEFERRED);
+    assert_in_range(heap_extent(t[1]->heap), 0, before + MIB / 4);
+    assert_true(span_equal(buffer_span(&t[0]->reply), buffer_span(&t[1]->reply)));
+    for (int i = 0; i < 2; i++) {
+        kv_test_pass(t[i], 1000);
+        expect_beginning(kv_test_run(t[i], "SPOP m 10"), "~10|");
+    }
+    assert_true(span_equal(buffer_span(&t[0]->reply), buffer_span(&t[1]->reply)));
+    kv_test_free(t[0]);
+    kv_test_free(t[1]);
 }
 
 static void a_value_is_charged_for_one_copy_at_most(void **state)
@@ -466,6 +491,7 @@ int main(void)
         cmocka_unit_test(copies_of_what_is_overwritten_in_place_are_counted),
         cmocka_unit_test(a_multi_that_only_removes_members_is_not_refused),
         cmocka_unit_test(removals_that_copy_little_are_not_refused),
+        cmocka_unit_test(spop_measures_its_answer_without_a_copy_of_the_set),
         cmocka_unit_test(a_value_is_charged_for_one_copy_at_most),
         cmocka_unit_test(a_member_that_restarts_with_a_lower_limit_replays_by_the_one_in_the_log),
         cmocka_unit_test(a_command_waits_while_a_quorum_can_grant_more),

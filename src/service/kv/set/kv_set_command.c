@@ -70,7 +70,7 @@ struct popping {
 };
 
 /* Each draw depends on the members that were taken before it, so they are taken from a copy. */
-static void rehearse_pops(struct kv_call *call, const void *context)
+static void rehearse_on_copy(struct kv_call *call, const void *context)
 {
     const struct popping *popping = context;
     struct kv_value copy = kv_value_fresh(call->kv, TYPE_SET);
@@ -82,11 +82,48 @@ static void rehearse_pops(struct kv_call *call, const void *context)
     kv_value_free(&copy);
 }
 
+enum { RANK_SIZE = 5, TAKEN_RANK_CHARGE = 16 };
+
+/* How many of the ascending ranks in `taken` lie before the member that has `rank` among the remaining ones. */
+static uint64_t taken_before(const struct items *taken, uint64_t rank)
+{
+    uint64_t low = 0;
+    for (uint64_t high = items_count(taken); low < high;) {
+        uint64_t middle = (low + high) / 2;
+        if (item_key_number(items_at(taken, middle).key, 0, RANK_SIZE) - middle <= rank)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* The same draws. A copy takes a leaf for each of them, and this only a few bytes. */
+static void rehearse_on_ranks(struct kv_call *call, const void *context)
+{
+    const struct popping *popping = context;
+    struct items taken = {.pool = &call->kv->pool};
+    for (uint64_t i = 0; i < popping->count; i++) {
+        uint64_t rank = kv_call_random(call, kv_set_count(popping->set) - i), before = taken_before(&taken, rank);
+        struct item_key key = {0};
+        item_key_add(&key, rank + before, RANK_SIZE);
+        items_insert(&taken, before, &key, (struct span){0});
+        (void)answer_rank(call, popping->set, rank + before, false);
+    }
+    items_clear(&taken);
+}
+
 static bool pops_will_fit(struct kv_call *call, const struct kv_value *set, uint64_t count)
 {
     enum { MEMBER_EXTRA_MAX = 32 }; /* the framing of a member, or all of one that is stored as an integer */
-    return kv_answer_position(call) + items_bytes(&set->items) + count * MEMBER_EXTRA_MAX <= call->room_end ||
-           kv_answer_will_fit(call, rehearse_pops, &(struct popping){set, count});
+    const struct kv *kv = call->kv;
+    const struct popping popping = {set, count};
+    if (kv_answer_position(call) + items_bytes(&set->items) + count * MEMBER_EXTRA_MAX <= call->room_end)
+        return true;
+    /* The two count different work. Where rewrites are counted, the copy has been paid for, and takes fewer steps. */
+    if ((kv->level != 0 && kv->level < LEVEL_SHARDS) || kv_meter_counts_rewrites(kv))
+        return kv_answer_will_fit(call, rehearse_on_copy, &popping);
+    return kv_call_scratch(call, count * TAKEN_RANK_CHARGE) && kv_answer_will_fit(call, rehearse_on_ranks, &popping);
 }
 
 static void pop_many(struct kv_call *call, struct kv_value *set, uint64_t count)
