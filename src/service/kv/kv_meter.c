@@ -252,7 +252,7 @@ bool kv_meter_allows_rewrite(struct kv_call *call, uint64_t bytes)
     return true;
 }
 
-bool kv_meter_allows_removals(struct kv_call *call, const struct entry *entry, uint64_t places)
+bool kv_meter_allows_scattered(struct kv_call *call, const struct entry *entry, uint64_t places)
 {
     return places == 0 || !kv_meter_counts_rewrites(call->kv) ||
            kv_meter_allows_rewrite(call, within_row(call->kv, entry, places * LEAF_CHARGE));

@@ -81,8 +81,8 @@ static inline bool kv_meter_counts_rewrites(const struct kv *kv)
 }
 /* If so, for a command that overwrites items which it does not name, before it does. False after an answered error. */
 bool kv_meter_allows_rewrite(struct kv_call *call, uint64_t bytes);
-/* The same in any case, for one that removes items at so many scattered places of a row that it has not edited yet. */
-bool kv_meter_allows_removals(struct kv_call *call, const struct entry *entry, uint64_t places);
+/* The same in any case, for one that changes so many scattered places of a row that it has not edited yet. */
+bool kv_meter_allows_scattered(struct kv_call *call, const struct entry *entry, uint64_t places);
 
 /* These stop nothing. Could the data grow by so much, or the command take so much scratch memory? */
 bool kv_meter_has_room(const struct kv *kv, uint64_t growth);

@@ -130,6 +130,12 @@ static void copies_of_what_is_overwritten_in_place_are_counted(void **state)
         {"r('zadd','z',i,i)", "ZPOPMIN z 2", {"ZPOPMIN z 1000", "ZMPOP 1 z MAX COUNT 1000", SCATTERED("'zpopmax','z'")}},
         {"r('zadd','z',i,i)", "ZREMRANGEBYRANK z 5 6", {"ZREMRANGEBYRANK z 5 1000", "ZREMRANGEBYSCORE z 5 1000"}},
         {"r('rpush','l',i%20<1\tand\t0\tor\t1e13..1e13)", "LREM l 2 0", {"LREM l 0 0", "LREM l -900 0"}},
+        {"r('xadd','s',i,'f','v')r('xreadgroup','group','g',i%1000,'streams','s','>')",
+         "XTRIM s MAXLEN 19990 DELREF",
+         {"XTRIM s MAXLEN 19000 DELREF", "XTRIM s MINID 1000 DELREF", "XADD s DELREF MAXLEN 19000 * f v"}},
+        {"r('queue.put','q',1e13..1e13,'delay',i*1000)",
+         "QUEUE.POLL q",
+         {SCATTERED("'queue.put','q','','delay',i*1000")}},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -176,6 +182,24 @@ static void removals_that_copy_little_are_not_refused(void **state)
     assert_string_equal(exec(t, "DEL other", "ZREMRANGEBYRANK z 0 -1", 1), "*2|:0|:20000|");
     kv_test_pass(t, 1000);
     expect_beginning(kv_test_run(t, "SPOP m 10000"), "~10000|");
+    kv_test_free(t);
+}
+
+static void scattered_receipts_are_charged_for_their_leaves(void **state)
+{
+    static const char *const commands[] = {"ack", "nack", "extend"};
+    (void)state;
+    struct kv_test *t = start_full("r('queue.put','q',i)local\tm=r('queue.poll','q')"
+                                   "if\ti%20<1\tthen\tr('rpush','receipts',m[1])end");
+    for (size_t i = 0; i < 2 * 3; i++) {
+        char line[256];
+        (void)snprintf(line, sizeof line,
+                       "EVAL for\t_,m\tin\tipairs(redis.call('lrange','receipts',%d,%d))do\t"
+                       "redis.call('queue.%s','q',m)end 0",
+                       i < 3 ? 0 : (int)i * 10, i < 3 ? -1 : (int)i * 10 + 9, commands[i % 3]);
+        kv_test_pass(t, 1000);
+        expect_beginning(kv_test_run(t, line), i < 3 ? "-OOM " : "_|");
+    }
     kv_test_free(t);
 }
 
@@ -491,6 +515,7 @@ int main(void)
         cmocka_unit_test(copies_of_what_is_overwritten_in_place_are_counted),
         cmocka_unit_test(a_multi_that_only_removes_members_is_not_refused),
         cmocka_unit_test(removals_that_copy_little_are_not_refused),
+        cmocka_unit_test(scattered_receipts_are_charged_for_their_leaves),
         cmocka_unit_test(spop_measures_its_answer_without_a_copy_of_the_set),
         cmocka_unit_test(a_value_is_charged_for_one_copy_at_most),
         cmocka_unit_test(a_member_that_restarts_with_a_lower_limit_replays_by_the_one_in_the_log),

@@ -75,7 +75,7 @@ void kv_lrem(struct kv_call *call)
     uint64_t removed = 0;
     for (uint64_t rank; removed < limit_of(count) && next_match(&search, &rank); removed++) {
         if (removed == 0 && kv_meter_counts_rewrites(call->kv) &&
-            !kv_meter_allows_removals(call, list.spot.entry, 1 + count_matches(search, limit_of(count) - 1)))
+            !kv_meter_allows_scattered(call, list.spot.entry, 1 + count_matches(search, limit_of(count) - 1)))
             return;
         kv_list_erase(&list, rank, 1);
         search.cursor = items_from(&list.items, rank);

@@ -103,6 +103,14 @@ static const char *read_options(struct kv_call *call, unsigned allowed, struct o
 
 /* ---- putting and taking ---- */
 
+/* The places of a row that a command may find anywhere, for the meter. The two ends of a run are not among them. */
+enum {
+    PLACES_TO_DELAY = 1, /* the message by its time */
+    PLACES_TO_TAKE = 1,  /* its lease */
+    PLACES_TO_ERASE = 2, /* both */
+    PLACES_TO_CHANGE = PLACES_TO_ERASE + PLACES_TO_DELAY,
+};
+
 /* Routes read the number in this error. */
 static void refuse_for_serial(struct kv_call *call, uint64_t last_serial)
 {
@@ -138,7 +146,8 @@ void kv_queue_put(struct kv_call *call)
                                     .attempts_max = (uint32_t)options.numbers[OPTION_ATTEMPTS],
                                     .cause = options.cause,
                                     .body = body};
-    if (kv_call_failed(call, message.id > INT64_MAX ? "ERR the queue has used up its ids; use another key" : NULL))
+    if (kv_call_failed(call, message.id > INT64_MAX ? "ERR the queue has used up its ids; use another key" : NULL) ||
+        !kv_meter_allows_scattered(call, queue.spot.entry, message.ready_ms > call->time_ms ? PLACES_TO_DELAY : 0))
         return;
     kv_queue_set_head(kv_value_edit(&queue), (struct queue_head){message.id, serial != 0 ? serial : head.last_serial});
     kv_queue_insert(kv_value_edit(&queue), &message);
@@ -188,7 +197,7 @@ static void lease_out(struct kv_call *call, struct kv_value *queue, const struct
     taken.ready_ms = call->time_ms + lease_ms;
     if (taken.attempts_max != 0 && taken.attempts >= taken.attempts_max)
         taken.lane = LANE_DEAD;
-    if (!has_room_to_move(call, &taken))
+    if (!kv_meter_allows_scattered(call, queue->spot.entry, PLACES_TO_TAKE) || !has_room_to_move(call, &taken))
         return;
     answer_message(call, &taken);
     if (!kv_answer_fits(call))
@@ -284,7 +293,7 @@ static bool holds(struct kv_call *call, unsigned allowed, struct holding *out)
 
 static void change(struct kv_call *call, struct holding *held, struct queue_message changed, const char *event)
 {
-    if (!has_room_to_move(call, &changed))
+    if (!kv_meter_allows_scattered(call, held->queue.spot.entry, PLACES_TO_CHANGE) || !has_room_to_move(call, &changed))
         return;
     kv_queue_replace(kv_value_edit(&held->queue), &held->message, changed);
     kv_value_done(&held->queue, event);
@@ -294,7 +303,7 @@ static void change(struct kv_call *call, struct holding *held, struct queue_mess
 void kv_queue_ack(struct kv_call *call)
 {
     struct holding held;
-    if (!holds(call, 0, &held))
+    if (!holds(call, 0, &held) || !kv_meter_allows_scattered(call, held.queue.spot.entry, PLACES_TO_ERASE))
         return;
     kv_queue_erase(kv_value_edit(&held.queue), &held.message);
     kv_value_done_quietly(&held.queue, "queue.ack");

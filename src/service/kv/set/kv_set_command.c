@@ -152,7 +152,7 @@ void kv_spop(struct kv_call *call)
         !kv_value_find(call, key, TYPE_SET, &set))
         return;
     if (kv_meter_counts_rewrites(call->kv) && (uint64_t)count < kv_set_count(&set) &&
-        !kv_meter_allows_removals(call, set.spot.entry, (uint64_t)count))
+        !kv_meter_allows_scattered(call, set.spot.entry, (uint64_t)count))
         return;
     if (counted)
         pop_many(call, &set, (uint64_t)count);

@@ -118,6 +118,8 @@ bool kv_stream_policy_take(const struct kv_call *call, struct span word, enum st
 uint64_t kv_stream_trim_acked(struct kv_value *stream, struct stream_id last, uint64_t count_max);
 /* Erases so many of the oldest entries, also from the pending entries of all groups. */
 void kv_stream_trim_referenced(struct kv_value *stream, uint64_t count);
+/* At how many scattered places of the row that would erase pending entries, at most. */
+uint64_t kv_stream_referenced_places(const struct items *row, uint64_t count);
 
 /* --- idle pending entries (kv_stream_idle.c) --- */
 

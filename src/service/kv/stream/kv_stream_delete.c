@@ -122,13 +122,39 @@ uint64_t kv_stream_trim_acked(struct kv_value *stream, struct stream_id last, ui
     return count;
 }
 
+/* The newest among so many of the oldest entries. */
+static bool last_of_oldest(const struct items *row, uint64_t count, struct stream_entry *out)
+{
+    struct stream_walk old = kv_stream_entries(row, STREAM_ID_MIN, STREAM_ID_MAX);
+    old.count = count < old.count ? count : old.count;
+    old = stream_walk_reversed(old);
+    return kv_stream_next_entry(&old, out);
+}
+
+/* The references lie together in each group and in each consumer, but anywhere among those that are listed by time. */
+uint64_t kv_stream_referenced_places(const struct items *row, uint64_t count)
+{
+    struct stream_entry last;
+    if (!last_of_oldest(row, count, &last))
+        return 0;
+    struct stream_id first = kv_stream_first_id(row);
+    struct stream_walk groups = kv_stream_groups(row);
+    uint64_t places = 0;
+    for (struct stream_group group; kv_stream_next_group(&groups, &group);) {
+        uint64_t pending = kv_stream_pending(row, group.number, 0, first, last.id).count;
+        if (pending == 0)
+            continue;
+        uint64_t consumers = kv_stream_consumers(row, group.number).count;
+        uint64_t listed = group.listed ? pending : kv_stream_released(row, group.number).count;
+        places += 1 + (pending < consumers ? pending : consumers) + (pending < listed ? pending : listed);
+    }
+    return places;
+}
+
 void kv_stream_trim_referenced(struct kv_value *stream, uint64_t count)
 {
-    struct stream_walk old = kv_stream_entries(&stream->items, STREAM_ID_MIN, STREAM_ID_MAX);
     struct stream_entry last;
-    old.count = count;
-    old = stream_walk_reversed(old);
-    if (!kv_stream_next_entry(&old, &last))
+    if (!last_of_oldest(&stream->items, count, &last))
         return;
     erase_references(stream, kv_stream_first_id(&stream->items), last.id, true);
     struct items *row = kv_value_edit(stream);

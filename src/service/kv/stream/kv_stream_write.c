@@ -1,5 +1,6 @@
 /* Commands that add and remove entries: XADD, XTRIM, XDEL, XSETID. */
 #include "service/kv/route/kv_route.h"
+#include "service/kv/kv_meter.h"
 #include "service/kv/stream/kv_stream_call.h"
 
 enum trim_rule { TRIM_NONE, TRIM_MAXLEN, TRIM_MINID };
@@ -134,16 +135,31 @@ static uint64_t rough_count(const struct kv_value *stream, uint64_t excess, uint
     return excess > odd ? excess - odd : 0;
 }
 
+/* How many entries are too many, if the stream has that length. */
+static uint64_t excess_of(const struct kv_value *stream, const struct options *options, uint64_t length)
+{
+    uint64_t kept = options->rule == TRIM_MAXLEN
+                        ? (uint64_t)options->length_max
+                        : kv_stream_entries(&stream->items, options->id_min, STREAM_ID_MAX).count;
+    uint64_t excess = length > kept ? length - kept : 0;
+    return options->roughly ? within_limit(stream->kv, options->limit, excess) : excess;
+}
+
+/* Asks the meter before the stream is edited, and so before it gets `added` entries. False after an answered error. */
+static bool may_trim(struct kv_call *call, const struct kv_value *stream, const struct options *options, uint64_t added)
+{
+    if (options->rule == TRIM_NONE || options->policy != STREAM_DELREF || !kv_meter_counts_rewrites(call->kv))
+        return true;
+    uint64_t length = kv_stream_length(&stream->items) + (options->rule == TRIM_MAXLEN ? added : 0);
+    uint64_t places = kv_stream_referenced_places(&stream->items, excess_of(stream, options, length));
+    return kv_meter_allows_scattered(call, stream->spot.entry, places);
+}
+
 /* Returns how many entries went. */
 static uint64_t trim(struct kv_value *stream, const struct options *options)
 {
     struct stream_walk old = kv_stream_entries(&stream->items, STREAM_ID_MIN, STREAM_ID_MAX);
-    uint64_t kept = options->rule == TRIM_MAXLEN
-                        ? (uint64_t)options->length_max
-                        : kv_stream_entries(&stream->items, options->id_min, STREAM_ID_MAX).count;
-    uint64_t excess = old.count > kept ? old.count - kept : 0;
-    if (options->roughly)
-        excess = within_limit(stream->kv, options->limit, excess);
+    uint64_t excess = excess_of(stream, options, old.count);
     /* These two policies look at each entry anyway, so they gain nothing by whole steps. */
     if (options->policy == STREAM_ACKED) {
         struct stream_id last = options->id_min; /* for MAXLEN it is 0-0, and becomes the greatest id */
@@ -204,7 +220,8 @@ void kv_xadd(struct kv_call *call)
     if (idempotent && !options.replicated && kv_stream_answer_duplicate(call, &stream, options.producer, options.iid))
         return;
     struct stream_head head = stream.spot.entry != NULL ? kv_stream_head(&stream.items) : kv_stream_head_new(call->kv);
-    if (kv_call_failed(call, id_advance(&head.last, &options, call->kv->now_ms)))
+    if (kv_call_failed(call, id_advance(&head.last, &options, call->kv->now_ms)) ||
+        !may_trim(call, &stream, &options, 1))
         return;
     head.added++;
     kv_stream_head_set(kv_value_edit(&stream), &head);
@@ -225,7 +242,8 @@ void kv_xtrim(struct kv_call *call)
     struct span key = kv_call_next(call);
     struct options options;
     struct kv_value stream;
-    if (!options_read(call, false, &options) || !kv_value_find(call, key, TYPE_STREAM, &stream))
+    if (!options_read(call, false, &options) || !kv_value_find(call, key, TYPE_STREAM, &stream) ||
+        !may_trim(call, &stream, &options, 0))
         return;
     kv_call_count(call, (int64_t)trim(&stream, &options));
     if (stream.edited && kv_has_redis_8(call->kv))

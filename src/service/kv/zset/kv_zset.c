@@ -256,7 +256,7 @@ bool kv_zset_erase(struct kv_call *call, struct kv_value *zset, uint64_t rank, u
         return true;
     }
     /* They lie together by rank, but each of their names is at a place of its own. */
-    if (!kv_meter_allows_removals(call, zset->spot.entry, 1 + count))
+    if (!kv_meter_allows_scattered(call, zset->spot.entry, 1 + count))
         return false;
     struct items *items = kv_value_edit(zset);
     for (uint64_t at = rank; is_indexed(zset) && at < rank + count; at++) {
