@@ -252,6 +252,40 @@ static void a_group_does_not_wait_for_ever_for_a_plan_that_is_stuck(void **state
     bench->lose = NULL;
 }
 
+static void nor_for_a_member_that_is_never_filled(void **state)
+{
+    (void)state;
+    struct connection *client = begin_to_fill_third();
+    send_to(client, "SETRANGE a:k 1400000 x");
+    pass(2 * node_request_timeout_ns(node_at(3)) / NS_PER_MS + 1200);
+    hears(client, "-OOM *");
+    assert_false(node_is_filled(node_at(3), 2, 3));
+    ask(client, "SETRANGE a:k 100000 x", ":100001");
+    bench->lose = NULL;
+}
+
+/* Node 3 still cannot say that it is filled, but it gets what it asks for. */
+static bool drops_requests_of_third(struct bench *network, const struct header *header)
+{
+    return mutes_third_once_it_has_a_bound(network, header) && header->kind == HEADER_CLIENT;
+}
+
+static void it_waits_for_as_long_as_the_filling_goes_on(void **state)
+{
+    (void)state;
+    struct connection *client = begin_to_fill_third(), *other = connect_to(1);
+    bench->lose = drops_requests_of_third;
+    for (int i = 0; i < 3; i++) {
+        ask(other, "SET b:k x", "+OK");
+        send_to(client, "SETRANGE a:k 1400000 x");
+        pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS / 2);
+        ask(other, "SET b:k y", "+OK");
+        pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS / 2 + 200);
+        hears(client, "-OOM the nodes have not granted this group more memory within request-timeout*");
+    }
+    bench->lose = NULL;
+}
+
 /* Each of the two groups has half of the memory, and uses none of it. */
 static struct connection *create_group_with_half(void)
 {
@@ -463,6 +497,8 @@ int main(void)
         cmocka_unit_test_teardown(an_outvoted_node_takes_memory_back_from_members_that_lack_the_group, tear_down),
         cmocka_unit_test_teardown(a_group_is_not_full_while_a_member_with_unused_memory_is_being_filled, tear_down),
         cmocka_unit_test_teardown(a_group_does_not_wait_for_ever_for_a_plan_that_is_stuck, tear_down),
+        cmocka_unit_test_teardown(nor_for_a_member_that_is_never_filled, tear_down),
+        cmocka_unit_test_teardown(it_waits_for_as_long_as_the_filling_goes_on, tear_down),
         cmocka_unit_test_teardown(of_two_groups_that_wait_for_the_same_memory_one_gets_it, tear_down),
         cmocka_unit_test_teardown(a_want_that_cannot_be_met_does_not_keep_memory_from_another_group, tear_down),
         cmocka_unit_test_teardown(a_node_does_not_take_back_its_answer_before_a_quorum_has_answered, tear_down),

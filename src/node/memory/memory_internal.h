@@ -23,6 +23,9 @@ struct member_grant {
     int64_t wanted_ns;            /* since then */
     bool has_caught_up;           /* the grants of the large groups were repeated for that want */
     int64_t next_ns;              /* when there is something to do; INT64_MAX: nothing */
+    /* How far a learner has got: its state, and the most bytes of a checkpoint to replace that; and when. */
+    uint64_t filled_index, filled_bytes;
+    int64_t filled_ns;
     /* The most data since the checkpoint that a restart would begin with, and since the one that is being written. */
     uint64_t peak_bytes, next_peak_bytes;
     uint64_t heap_bytes, surplus_bytes; /* that it counts for in the node's sums */

@@ -414,6 +414,25 @@ static bool catch_up_with_others(struct member *member)
     return waiting;
 }
 
+/* A transfer that fails and begins again, as on a full disk, gets no further. */
+static void note_filling(struct member *learner)
+{
+    struct member_grant *state = grant_of(learner);
+    uint64_t bytes = learner->adopting.phase != ADOPT_NONE ? learner->adopting.have + learner->adopting.loaded : 0;
+    if (learner->state_index == state->filled_index && bytes <= state->filled_bytes)
+        return;
+    state->filled_index = learner->state_index;
+    state->filled_bytes = bytes;
+    state->filled_ns = learner->node->now_ns;
+}
+
+static bool is_being_filled(const struct member *learner)
+{
+    const struct node *node = learner->node;
+    return !node_is_filled(node, learner->spec->group, node->options->id) &&
+           node->now_ns - grant_of(learner)->filled_ns < node_request_timeout_ns(node);
+}
+
 /* Is unused memory sure to come back? It may wait for a twin, a checkpoint, a leader, or a lower grant. Other nodes can
  * be relied on for such a grant only if they have this group too, since they do not hear of its want otherwise. */
 static bool lowering_is_pending(const struct member *member)
@@ -425,8 +444,8 @@ static bool lowering_is_pending(const struct member *member)
             return true;
         if (other == member || !can_be_lowered(other, member))
             continue;
-        if (is_joining(other) && node_is_filled(node, other->spec->group, node->options->id))
-            continue; /* the plan may wait for a node that never comes */
+        if (is_joining(other) && !is_being_filled(other))
+            continue; /* the copy or the plan may wait for a node that never comes */
         uint64_t tolerated = needed_by(other) + data_of(other) / 32;
         bool bound_will_fall = other->orderer == 0 || member_learns(other) ||
                                have_same_members(other->spec, member->spec) || lowers_alone(other, member);
@@ -640,6 +659,8 @@ void member_grant_turn(struct member *member)
     if (member->memory == NULL || member->node->options->memory_bytes == 0 ||
         rule_is_off(member->spec, SAFEGUARD_MEMORY_BOUND))
         return;
+    if (member_learns(member))
+        note_filling(member);
     const struct grant_inputs inputs = inputs_of(member);
     /* Half of the heap is freed after a split. That goes back in small steps, since clients wait for each. */
     uint64_t idle_bytes = 8 * MIB + (state->has_surplus ? 0 : inputs.heap_used / 8);
