@@ -30,6 +30,9 @@ done
 "$program" sim paxos --features transactions,shards,leases,backups,threads,memory,sentinels --seed 157373 \
     >"$folder/returned" || fail "$(cat "$folder/returned")"
 
+# A node that is short of memory fills a twin whose parent's log, before its checkpoint, has a large value.
+"$program" sim raft --features shards,memory --seed 225 >"$folder/twin" || fail "$(cat "$folder/twin")"
+
 # Distant replicas are never level with the members while the publishers and the wandering clients write.
 "$program" sim raft --features shards,followers,moves,members,replicas,etcd,threads,distance,topics,consistency \
     --seed 18247 >"$folder/distant" || fail "$(cat "$folder/distant")"

@@ -139,6 +139,14 @@ static enum piece catch_up(struct member *twin, struct member *parent, uint64_t 
     return piece;
 }
 
+/* The room for a twin is judged by the parent's data since its checkpoint. The log before that may still be there, and
+ * lead through as much data as a node can hold. */
+static bool fears_old_log(const struct member *twin, const struct member *parent)
+{
+    uint64_t memory = twin->node->options->memory_bytes;
+    return memory != 0 && node_data_bytes(twin->node) > memory / 8 * 3 && can_copy_checkpoint(twin, parent);
+}
+
 /* The twin takes PACE commands for each that the parent has executed since the last turn, unless they are more work
  * than those were. So it gains on a busy parent, and adds to the log in proportion. Beyond that it takes one piece now
  * and then, so that the parent's clients get the loop and the disk. Returns for how many of the new commands it has
@@ -148,7 +156,7 @@ static uint64_t learn_stream(struct member *twin, struct member *parent, uint64_
     struct splitting *state = splitting_of(twin);
     const struct node *node = twin->node;
     uint64_t steps_before = member_steps(twin);
-    bool skips_log = twin->state_index == 0 && splitting_of(parent)->has_taken_back;
+    bool skips_log = twin->state_index == 0 && (splitting_of(parent)->has_taken_back || fears_old_log(twin, parent));
     enum piece piece = skips_log ? PIECE_GONE : catch_up(twin, parent, steps_before + LEARN_PIECE_STEPS);
     if (piece == PIECE_GONE) {
         copy_checkpoint(twin, parent);
