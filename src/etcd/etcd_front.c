@@ -59,7 +59,8 @@ void etcd_connection_abort(struct etcd_connection *connection)
     connection->wire = NULL;
     buffer_free(&connection->output);
     connection->output_sent = 0;
-    link_remove(&connection->holding);
+    link_remove(&connection->reading.link);
+    link_remove(&connection->sending.link);
     end_connection(connection);
 }
 
@@ -74,6 +75,7 @@ static void *accept_connection(void *state, const char *peer, const char *local,
     if (connection == NULL)
         return NULL;
     *connection = (struct etcd_connection){.front = front, .host_data = data, .output.heap = heap};
+    connection->reading.connection = connection->sending.connection = connection;
     snprintf(connection->address, sizeof connection->address, "%s", peer);
     etcd_connection_owes(connection, true);
     front->connection_count++;

@@ -2,7 +2,7 @@
  *
  *     etcd_front.c    the front as its host sees it: connections, turns and options
  *     etcd_call.h     calls, by which transports reach methods
- *     etcd_memory.h   what it does when responses that are not read fill its heap
+ *     etcd_memory.h   what it does when unread responses or unfinished requests fill its heap
  *     grpc.h          the transport gRPC, over HTTP/2
  *     etcd_kv.c, etcd_lease.c, watch/      the methods
  *     json/           the transport for JSON, over HTTP/1.1
@@ -37,6 +37,14 @@ struct etcd_wire {
     void (*close)(struct etcd_connection *connection);
 };
 
+/* Memory that is freed only if a client goes on, with reading or with sending (etcd_memory.h). */
+struct etcd_hold {
+    struct etcd_connection *connection;
+    size_t progress; /* bytes that have passed since that time */
+    int64_t since_ns;
+    struct link link;
+};
+
 struct etcd_connection {
     struct etcd_front *front;
     void *host_data;
@@ -45,6 +53,7 @@ struct etcd_connection {
     struct buffer output;             /* wires only append to it */
     size_t output_sent;               /* of these bytes */
     size_t unframed;                  /* bytes of responses that its wire has not put there yet */
+    size_t unfinished;                /* memory of the requests whose rest its wire waits for */
     struct etcd_place *places;        /* one for each user that has made a call on it */
     struct span certified;            /* the name in the client's certificate; empty: none */
     bool secure;                      /* it has come by TLS */
@@ -53,9 +62,9 @@ struct etcd_connection {
     bool closing;                     /* once its output has left */
     bool paused;                      /* see etcd_connection_pause */
     uint8_t first[3], first_size;     /* bytes that have come before the wire is known */
-    size_t progress;                  /* bytes that have left since `holding_since_ns` */
-    int64_t silent_since_ns, holding_since_ns;
-    struct link ready, resumed, silent, holding;
+    struct etcd_hold reading, sending; /* by the client */
+    int64_t silent_since_ns;
+    struct link ready, resumed, silent;
 };
 
 struct etcd_front {
@@ -66,9 +75,9 @@ struct etcd_front {
     struct buffer reply, response;      /* of a read of the own copy; the response that is being encoded */
     struct link woken, asleep, closed;  /* calls */
     struct link ready, resumed, silent; /* connections; the last owe bytes, the longest silent first */
-    struct link holding;                /* connections with much unread, the longest without progress first */
+    struct link holding;                /* the large holds, the longest without progress first */
     uint32_t connection_count;
-    bool starved;       /* a response has been dropped since memory became short */
+    bool starved;       /* a response or request has been dropped since memory became short */
     bool must_sweep;    /* a closed call has an `end` */
     uint32_t ask_count; /* of all calls */
     size_t ask_bytes;

@@ -1,4 +1,4 @@
-/* The front's memory, and the connections that do not read (etcd_memory.h). */
+/* The front's memory, and the connections that do not read or send (etcd_memory.h). */
 #include "etcd/etcd_memory.h"
 
 #include "base/time.h"
@@ -7,7 +7,7 @@ enum {
     LITTLE_BYTES = 32 << 10,   /* all connections together can hold so much each in an eighth of the heap */
     PROGRESS_BYTES = 64 << 10, /* less may be only the answers to pings, beside a stream that is not read */
 };
-/* A connection has so long to make progress. The second applies once others have lost responses. */
+/* A connection has so long to make progress. The second applies once others have lost responses or requests. */
 static const int64_t PATIENCE_NS = 10 * NS_PER_S, STARVED_PATIENCE_NS = NS_PER_S;
 
 static bool is_short(const struct etcd_front *front)
@@ -25,33 +25,52 @@ bool etcd_memory_admits(struct etcd_call *call, size_t size)
     return admits;
 }
 
-void etcd_memory_note(struct etcd_connection *connection, size_t sent)
+bool etcd_memory_admits_more(struct etcd_connection *connection)
 {
-    connection->progress += sent;
-    if (connection->unframed + connection->output.capacity <= LITTLE_BYTES) {
-        link_remove(&connection->holding);
-    } else if (connection->holding.next == NULL || connection->progress >= PROGRESS_BYTES) {
-        connection->progress = 0;
-        connection->holding_since_ns = access_clock_ns(&connection->front->access);
-        list_append(&connection->front->holding, &connection->holding);
+    const struct heap *heap = connection->front->access.heap;
+    bool admits = connection->unfinished <= LITTLE_BYTES || heap_used(heap) <= heap_size(heap) / 16 * 15;
+    connection->front->starved |= !admits;
+    return admits;
+}
+
+static void note(struct etcd_hold *hold, size_t held, size_t passed)
+{
+    struct etcd_front *front = hold->connection->front;
+    hold->progress += passed;
+    if (held <= LITTLE_BYTES) {
+        link_remove(&hold->link);
+    } else if (hold->link.next == NULL || hold->progress >= PROGRESS_BYTES) {
+        hold->progress = 0;
+        hold->since_ns = access_clock_ns(&front->access);
+        list_append(&front->holding, &hold->link);
     }
 }
 
-static struct etcd_connection *slowest(const struct etcd_front *front)
+void etcd_memory_note(struct etcd_connection *connection, size_t sent)
 {
-    return LINK_OWNER(front->holding.next, struct etcd_connection, holding);
+    note(&connection->reading, connection->unframed + connection->output.capacity, sent);
+}
+
+void etcd_memory_note_requests(struct etcd_connection *connection, size_t received)
+{
+    note(&connection->sending, connection->unfinished, received);
+}
+
+static struct etcd_hold *slowest(const struct etcd_front *front)
+{
+    return LINK_OWNER(front->holding.next, struct etcd_hold, link);
 }
 
 int64_t etcd_memory_next_ns(const struct etcd_front *front)
 {
     if (list_is_empty(&front->holding) || !is_short(front))
         return INT64_MAX;
-    return slowest(front)->holding_since_ns + (front->starved ? STARVED_PATIENCE_NS : PATIENCE_NS);
+    return slowest(front)->since_ns + (front->starved ? STARVED_PATIENCE_NS : PATIENCE_NS);
 }
 
 void etcd_memory_turn(struct etcd_front *front)
 {
     while (etcd_memory_next_ns(front) <= front->access.now_ns)
-        etcd_connection_abort(slowest(front));
+        etcd_connection_abort(slowest(front)->connection);
     front->starved &= is_short(front);
 }

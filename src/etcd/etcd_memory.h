@@ -1,8 +1,10 @@
-/* How the front keeps memory for the clients that read their responses.
+/* How the front keeps memory for the clients that read their responses and finish their requests.
  *
  * Any connection may be given one response of any size, since nothing tells beforehand whether its client will read. So
  * limits for each connection cannot bound what thousands hold together. Instead the last eighth of the heap is kept for
- * requests and tiny responses, and memory is won back by closing the connections that have stopped reading. */
+ * requests and tiny responses, and memory is won back by closing the connections that have stopped reading.
+ * Requests are treated alike: the last sixteenth is kept from large ones that are not whole yet, and connections that
+ * have stopped in the middle of them are closed. */
 #ifndef LOCKSTEP_ETCD_ETCD_MEMORY_H
 #define LOCKSTEP_ETCD_ETCD_MEMORY_H
 
@@ -20,7 +22,11 @@ static inline size_t etcd_memory_short_bytes(const struct etcd_front *front)
 bool etcd_memory_admits(struct etcd_call *call, size_t size);
 /* Whenever what the connection holds for its client has changed; `sent` bytes of it have left. */
 void etcd_memory_note(struct etcd_connection *connection, size_t sent);
-/* While memory is short, closes the connections that have stopped reading. Their output is dropped. */
+/* When a request that is not whole needs more memory. False: it must be refused. */
+bool etcd_memory_admits_more(struct etcd_connection *connection);
+/* Whenever the connection's `unfinished` has changed, or `received` bytes of requests have come. */
+void etcd_memory_note_requests(struct etcd_connection *connection, size_t received);
+/* While memory is short, closes the connections that have stopped reading or sending. Their output is dropped. */
 void etcd_memory_turn(struct etcd_front *front);
 int64_t etcd_memory_next_ns(const struct etcd_front *front);
 

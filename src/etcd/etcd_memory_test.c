@@ -17,7 +17,7 @@
 extern const struct front_kind etcd_front_kind;
 
 enum { HEAP_BYTES = 16 << 20, CLIENTS = 64, LARGE_BYTES = 300000, SMALL_BYTES = 30000, STREAMS = 10 };
-enum { TURNS_MAX = 1000, FRAME_HEAD_SIZE = 9, WIDE_WINDOW_BYTES = 1 << 30 };
+enum { TURNS_MAX = 1000, FRAME_HEAD_SIZE = 9, PIECE_BYTES = 16000, WIDE_WINDOW_BYTES = 1 << 30 };
 
 static const struct front_kind *const kind = &etcd_front_kind;
 static struct machine *machine;
@@ -271,6 +271,69 @@ static void watchers_that_do_not_read_hold_up_no_other_for_long(void **state)
     assert_false(reader->closed);
 }
 
+/* Spaces stand for the next bytes of a request that is never whole. */
+static void send_more(struct client *client, bool by_json, size_t size)
+{
+    static char spaces[PIECE_BYTES];
+    memset(spaces, ' ', sizeof spaces);
+    for (size_t sent = 0; sent < size && !client->closed; sent += sizeof spaces) {
+        if (by_json)
+            kind->receive(client->connection, span_of(spaces, sizeof spaces));
+        else
+            send_frame(client, NGHTTP2_DATA, 0, 1, span_of(spaces, sizeof spaces));
+        settle();
+    }
+}
+
+static void begin_large_request(struct client *client, bool by_json)
+{
+    client->reads = true;
+    if (by_json) {
+        kind->receive(client->connection, BYTES("POST /v3/kv/put HTTP/1.1\r\nContent-Length: 1048576\r\n\r\n"));
+    } else {
+        greet_by_grpc(client, WIDE_WINDOW_BYTES);
+        send_frame(client, NGHTTP2_SETTINGS, NGHTTP2_FLAG_ACK, 0, BYTES(""));
+        send_frame(client, NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, 1,
+                   BYTES("\x83\x0f\x10\020application/grpc\x04\024/etcdserverpb.KV/Put"));
+        send_frame(client, NGHTTP2_DATA, 0, 1, BYTES("\0\0\x10\0\0"));
+    }
+}
+
+static void requests_that_stop_make_way(bool by_json)
+{
+    struct client *reader = &clients[0], *slow = &clients[1];
+    put("k", LARGE_BYTES);
+    for (int i = 1; i < CLIENTS; i++)
+        begin_large_request(&clients[i], by_json);
+    for (int i = 1; i < CLIENTS; i++)
+        send_more(&clients[i], by_json, LARGE_BYTES);
+    uint64_t refused = heap_refused(heap);
+    for (int i = 0; i < 3; i++) {
+        machine->bench->now_ns += 400 * NS_PER_MS;
+        send_more(slow, by_json, LARGE_BYTES / 5 + PIECE_BYTES);
+    }
+    assert_false(slow->closed);
+    reader->reads = true;
+    range_by_json(reader);
+    pass_a_second();
+    assert_true(reader->heard > LARGE_BYTES);
+    assert_int_equal(refused, 0);
+    assert_true(clients[2].closed);
+    assert_false(clients[CLIENTS / 4].closed);
+}
+
+static void requests_by_grpc_that_stop_make_way(void **state)
+{
+    (void)state;
+    requests_that_stop_make_way(false);
+}
+
+static void requests_in_json_that_stop_make_way(void **state)
+{
+    (void)state;
+    requests_that_stop_make_way(true);
+}
+
 /* The heap fills up after the request has found room in it, and before it is decoded. */
 static void a_request_in_json_that_finds_no_memory_may_be_sent_again(void **state)
 {
@@ -365,6 +428,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(small_responses_that_are_not_read_leave_memory_for_others, set_up, tear_down),
         cmocka_unit_test_setup_teardown(many_connections_that_do_not_read_make_way, set_up, tear_down),
         cmocka_unit_test_setup_teardown(watchers_that_do_not_read_hold_up_no_other_for_long, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(requests_by_grpc_that_stop_make_way, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(requests_in_json_that_stop_make_way, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_paused_connection_is_read_again_at_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_request_in_json_that_finds_no_memory_may_be_sent_again, set_up, tear_down)};
     return cmocka_run_group_tests(tests, NULL, NULL);

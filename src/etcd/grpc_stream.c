@@ -205,6 +205,14 @@ static void take_messages(struct grpc_stream *stream, struct span *rest)
     }
 }
 
+static void set_unfinished(struct grpc_stream *stream, size_t bytes)
+{
+    struct etcd_connection *connection = stream->session->connection;
+    connection->unfinished = connection->unfinished - stream->unfinished + bytes;
+    stream->unfinished = bytes;
+    etcd_memory_note_requests(connection, 0);
+}
+
 static void take_input(struct grpc_stream *stream)
 {
     struct etcd_call *call = stream->call;
@@ -219,6 +227,7 @@ static void take_input(struct grpc_stream *stream)
         shorten(&stream->input, &stream->input_taken);
     }
     bool wants = etcd_call_wants_request(call);
+    set_unfinished(stream, wants ? stream->input.capacity : 0); /* else it is the client that waits */
     if (stream->input_over && rest.size == 0 && !call->input_over) {
         etcd_call_input_over(call);
     } else if (stream->input_over && rest.size > 0 && wants) {
@@ -229,18 +238,26 @@ static void take_input(struct grpc_stream *stream)
     }
 }
 
+static bool keep_input(struct grpc_stream *stream, struct span bytes)
+{
+    bool fits = bytes.size <= stream->input.capacity - stream->input.size;
+    return (fits || etcd_memory_admits_more(stream->session->connection)) &&
+           buffer_append(&stream->input, bytes.data, bytes.size);
+}
+
 void grpc_stream_data(struct grpc_stream *stream, struct span bytes)
 {
     if (stream->finished)
         return;
     stream->unacknowledged += bytes.size;
+    etcd_memory_note_requests(stream->session->connection, bytes.size);
     if (stream->input.size == 0)
         take_messages(stream, &bytes);
     if (bytes.size > 0 && holds_too_much(stream->session, stream->session->input_bytes, SESSION_INPUT_BYTES_MAX))
         etcd_call_finish(stream->call, GRPC_RESOURCE_EXHAUSTED,
                          "lockstep: this connection is over its limit of unread requests (64 MiB, or 4 MiB while "
                          "memory is short); send less at once");
-    else if (bytes.size == 0 || buffer_append(&stream->input, bytes.data, bytes.size))
+    else if (bytes.size == 0 || keep_input(stream, bytes))
         stream->session->input_bytes += bytes.size;
     else
         etcd_call_lacks_memory(stream->call);
@@ -335,6 +352,7 @@ void grpc_stream_free(struct grpc_stream *stream)
     session->input_bytes -= stream->input.size - stream->input_taken;
     session->connection->unframed -= unsent(stream);
     etcd_memory_note(session->connection, 0);
+    set_unfinished(stream, 0);
     buffer_free(&stream->token);
     buffer_free(&stream->unknown_path);
     buffer_free(&stream->message);

@@ -11,11 +11,17 @@ static int fail(struct http_request *request, enum http_status status, const cha
     return -1;
 }
 
+void http_request_lacks_memory(struct http_request *request)
+{
+    (void)fail(request, HTTP_STATUS_SERVICE_UNAVAILABLE, "the node has no memory for this request now");
+}
+
 static int keep(struct http_request *request, struct buffer *buffer, const char *data, size_t size)
 {
-    return buffer_append(buffer, data, size)
-               ? 0
-               : fail(request, HTTP_STATUS_SERVICE_UNAVAILABLE, "the node has no memory for this request now");
+    if (buffer_append(buffer, data, size))
+        return 0;
+    http_request_lacks_memory(request);
+    return -1;
 }
 
 static int keep_of_head(struct http_request *request, struct buffer *buffer, const char *data, size_t size)

@@ -32,5 +32,7 @@ size_t http_request_read(struct http_request *request, struct span bytes);
 struct span http_request_path(const struct http_request *request);
 /* Frees what it holds, and is ready for the connection's next request. */
 void http_request_clear(struct http_request *request);
+/* Sets its `failure`. */
+void http_request_lacks_memory(struct http_request *request);
 
 #endif

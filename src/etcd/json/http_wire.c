@@ -7,6 +7,7 @@
 #include "etcd/auth/sender.h"
 #include "etcd/etcd_cluster.h"
 #include "etcd/etcd_front.h"
+#include "etcd/etcd_memory.h"
 #include "etcd/json/http_request.h"
 #include "etcd/json/http_routes.h"
 #include "etcd/json/json.h"
@@ -266,12 +267,27 @@ static void judge_sender(struct gateway *gateway)
         buffer_free(&request->body);
 }
 
+static void note_memory(struct gateway *gateway, size_t received)
+{
+    struct etcd_connection *connection = gateway->connection;
+    struct http_request *request = &gateway->request;
+    size_t before = connection->unfinished;
+    connection->unfinished = request->whole || request->failure != 0 ? 0 : request->body.capacity;
+    if (connection->unfinished > before && !etcd_memory_admits_more(connection)) {
+        http_request_lacks_memory(request);
+        connection->unfinished = 0;
+    }
+    etcd_memory_note_requests(connection, received);
+}
+
 /* Reads from the front of the bytes, and begins to serve the request if that makes it whole. */
 static void read_request(struct gateway *gateway, struct span *bytes)
 {
     struct http_request *request = &gateway->request;
-    (void)span_take(bytes, http_request_read(request, *bytes));
+    size_t taken = http_request_read(request, *bytes);
+    (void)span_take(bytes, taken);
     judge_sender(gateway);
+    note_memory(gateway, taken);
     etcd_connection_owes(gateway->connection, request->begun && !request->whole && request->failure == 0);
     if (request->failure != 0) {
         respond_with_error(gateway, request->failure,
