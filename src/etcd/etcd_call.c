@@ -51,12 +51,20 @@ void etcd_call_lacks_memory(struct etcd_call *call)
                      "lockstep: this node has no memory left for etcd's clients; ask for less at once");
 }
 
+/* A client that took this for a refusal would repeat its write. */
+static void drop_response(struct etcd_call *call)
+{
+    etcd_call_finish(call, GRPC_RESOURCE_EXHAUSTED,
+                     "lockstep: the request was executed, but its response was dropped: this node has no memory left "
+                     "for etcd's clients; ask for less at once");
+}
+
 void etcd_call_send_bytes(struct etcd_call *call, struct span response)
 {
     if (etcd_call_is_over(call) || !etcd_is_still_admitted(call) || !etcd_may_respond(call, response.size))
         return;
     if (!etcd_memory_admits(call, response.size) || !call->transport->send(call, response))
-        etcd_call_lacks_memory(call);
+        drop_response(call);
     else if (!call->method->streams_out)
         etcd_call_finish(call, GRPC_OK, "");
 }
@@ -74,7 +82,7 @@ void etcd_response_send(struct etcd_call *call, const struct pb_writer *writer)
     struct buffer response = *writer->out; /* the transport may be a method, which makes a response of its own */
     buffer_init(writer->out, response.heap);
     if (writer->failed)
-        etcd_call_lacks_memory(call);
+        drop_response(call);
     else
         etcd_call_send_bytes(call, buffer_span(&response));
     buffer_free(writer->out);

@@ -359,6 +359,22 @@ static void a_request_in_json_that_finds_no_memory_may_be_sent_again(void **stat
         heap_free(heap, blocks[--count]);
 }
 
+static void a_write_whose_response_is_dropped_is_said_to_be_executed(void **state)
+{
+    (void)state;
+    char text[1000];
+    put("k", SMALL_BYTES);
+    void *block = heap_alloc(heap, HEAP_BYTES / 8 * 7);
+    kind->receive(clients[0].connection, BYTES("POST /v3/kv/deleterange HTTP/1.1\r\nContent-Length: 29\r\n\r\n"
+                                               "{\"key\":\"aw==\",\"prev_kv\":true}"));
+    pass_a_second();
+    heap_free(heap, block);
+    struct span response = kind->output(clients[0].connection);
+    snprintf(text, sizeof text, "%.*s", (int)response.size, (const char *)response.data);
+    assert_non_null(strstr(text, "no memory"));
+    assert_non_null(strstr(text, "the request was executed"));
+}
+
 /* It is the output that ends the pause, after the host has asked which connections may be read again. */
 static void a_paused_connection_is_read_again_at_once(void **state)
 {
@@ -430,6 +446,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(watchers_that_do_not_read_hold_up_no_other_for_long, set_up, tear_down),
         cmocka_unit_test_setup_teardown(requests_by_grpc_that_stop_make_way, set_up, tear_down),
         cmocka_unit_test_setup_teardown(requests_in_json_that_stop_make_way, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_write_whose_response_is_dropped_is_said_to_be_executed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_paused_connection_is_read_again_at_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_request_in_json_that_finds_no_memory_may_be_sent_again, set_up, tear_down)};
     return cmocka_run_group_tests(tests, NULL, NULL);
