@@ -184,8 +184,8 @@ def compaction_spoils_only_what_is_unheard(stack, etcd, source, cluster, target)
     etcd.start()
     await_serving(etcd.port)
     with Client(etcd.port) as anew:
-        anew("Put", key=b"unheard")
-        anew("Compact", revision=anew("Put", key=b"unheard")["header"]["revision"])
+        # etcd takes a watch from this revision, and leaves the deletion out
+        anew("Compact", revision=anew("DeleteRange", key=b"key/03000")["header"]["revision"], physical=1)
     moving.process.send_signal(signal.SIGCONT)
     moving.ends(1, "has compacted its history")
 

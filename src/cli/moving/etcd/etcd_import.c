@@ -33,12 +33,12 @@ static struct etcd_census census_of_source(struct etcd_import *import, bool coun
 
 /* ---- following ---- */
 
-static void open_watch(struct etcd_import *import)
+static void open_watch(struct etcd_import *import, int64_t from)
 {
     Etcdserverpb__WatchCreateRequest create = ETCDSERVERPB__WATCH_CREATE_REQUEST__INIT;
     Etcdserverpb__WatchRequest request = ETCDSERVERPB__WATCH_REQUEST__INIT;
     create.key = create.range_end = etcd_all_keys();
-    create.start_revision = import->followed + 1;
+    create.start_revision = from;
     request.request_union_case = ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
     request.create_request = &create;
     etcd_link_open(&import->watch);
@@ -46,13 +46,14 @@ static void open_watch(struct etcd_import *import)
     import->heard_ns = uv_hrtime();
 }
 
-/* NULL if there is none now. */
+/* NULL if there is none now. A new watch repeats the last revision: etcd lets one begin at the very revision up to
+ * which it has compacted, but may then leave out the deletions of that revision. */
 static Etcdserverpb__WatchResponse *hear(struct etcd_import *import, int wait_ms)
 {
     struct etcd_link *watch = &import->watch;
     struct span bytes;
     if (watch->client == NULL)
-        open_watch(import);
+        open_watch(import, import->followed);
     enum grpc_news news = grpc_next(watch->client, wait_ms, &bytes, &watch->status);
     if (news == GRPC_END && !etcd_link_recover(watch))
         etcd_link_fail(watch, "/Watch");
@@ -71,10 +72,12 @@ static Etcdserverpb__WatchResponse *hear(struct etcd_import *import, int wait_ms
     return response;
 }
 
-static void add_event(struct etcd_import *import, Mvccpb__Event *event)
+static void add_event(struct etcd_import *import, Mvccpb__Event *event, int64_t known)
 {
     if (event->kv == NULL)
         moving_fail("the source has sent an event without a key");
+    if (event->kv->mod_revision <= known)
+        return;
     bool is_put = event->type == MVCCPB__EVENT__EVENT_TYPE__PUT;
     event->kv->version = is_put ? event->kv->version : 0;
     event->kv->lease = 0;
@@ -92,8 +95,9 @@ static bool follow_some(struct etcd_import *import, int wait_ms)
     int64_t before = import->changes;
     while (count < RESPONSES_MAX && import->changes - before < ETCD_LOAD_KEYS_MAX &&
            (responses[count] = hear(import, count == 0 ? wait_ms : 0)) != NULL) {
+        int64_t known = import->followed;
         for (size_t i = 0; i < responses[count]->n_events; i++)
-            add_event(import, responses[count]->events[i]);
+            add_event(import, responses[count]->events[i], known);
         count++;
     }
     if (import->changes > before)
@@ -299,7 +303,7 @@ void etcd_import(const struct source *source, bool replace)
     etcd_target_open(&import->target, census, replace, source->patience_ns);
     moving_leaves("the cluster holds an incomplete copy; begin again with --replace");
     import->followed = census.revision;
-    open_watch(import);
+    open_watch(import, import->followed + 1);
     follow_to(import, copy_keys(import));
     follow_until_switch(import);
     switch_over(import);
