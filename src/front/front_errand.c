@@ -1,6 +1,7 @@
 /* Errands (front_errand.h). Each question is an ask, and has a slot, of which the client hears nothing. */
 #include "front/front_errand.h"
 #include "front/consistency/consistency.h"
+#include "front/tx/tx.h"
 #include "node/node_shards.h"
 
 static struct errand_part part_for(struct heap *heap, uint32_t group)
@@ -79,6 +80,18 @@ static bool part_read_here(struct connection *connection, struct errand_part *pa
 }
 
 /* False when memory is lacking. */
+static bool part_add_slot(struct connection *connection, struct errand_part *part)
+{
+    uint8_t silent_next = connection->silent_next;
+    bool ok;
+    part->sequence = connection_slot_add(connection, SLOT_ERRAND, MEANING_PLAIN, &ok);
+    connection->silent_next = silent_next;
+    if (ok)
+        connection_slot(connection, part->sequence)->silent = true;
+    return ok;
+}
+
+/* False when memory is lacking. */
 static bool part_send(struct connection *connection, struct errand_part *part)
 {
     const struct errand *errand = connection->errand;
@@ -86,10 +99,8 @@ static bool part_send(struct connection *connection, struct errand_part *part)
     struct span command = buffer_span(part->command.size > 0 ? &part->command : &errand->command);
     if (part_read_here(connection, part, command))
         return part->answer.size > 0;
-    uint8_t silent_next = connection->silent_next;
-    bool ok;
-    part->sequence = connection_slot_add(connection, SLOT_ERRAND, MEANING_PLAIN, &ok);
-    connection->silent_next = silent_next;
+    if (!part_add_slot(connection, part))
+        return false;
     const struct ask ask = {.group = part->group,
                             .read = errand->read,
                             .command = command,
@@ -98,9 +109,8 @@ static bool part_send(struct connection *connection, struct errand_part *part)
                             .context = front,
                             .cookie = connection_cookie(connection, part->sequence),
                             .waiter = errand->gives_up ? 0 : connection_cookie(connection, part->sequence)};
-    if (!ok || !ask_begin(&front->access, &ask))
+    if (!ask_begin(&front->access, &ask))
         return false;
-    connection_slot(connection, part->sequence)->silent = true;
     connection->pending++;
     return true;
 }
@@ -169,6 +179,32 @@ enum front_outcome errand_ask(struct front_call *call, bool read, front_control 
     errand->read = read;
     errand->then = then;
     errand->sent = false;
+    return errand_go_on(call);
+}
+
+enum front_outcome errand_transact(struct front_call *call, front_control *then)
+{
+    struct connection *connection = call->connection;
+    struct errand *errand = connection->errand;
+    struct errand_part *part = &errand->parts[0];
+    if (errand->command.size == 0)
+        return front_refuse(call, "OOM no memory left to hold the request");
+    while (errand->count > 1)
+        errand_remove_part(errand, errand->count - 1);
+    buffer_clear(&part->answer);
+    errand->read = false;
+    errand->then = then;
+    errand->sent = true;
+    if (!part_add_slot(connection, part)) {
+        connection_break(connection);
+        return FRONT_STALL;
+    }
+    const char *error = tx_span(connection, part->sequence, buffer_span(&errand->command));
+    if (error != NULL) {
+        connection_answer(connection, part->sequence, span_string("_\r\n"));
+        return front_refuse(call, error);
+    }
+    connection->pending++;
     return errand_go_on(call);
 }
 

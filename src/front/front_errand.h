@@ -47,7 +47,10 @@ struct errand_part *errand_add_part(struct connection *connection, uint32_t grou
 void errand_remove_part(struct errand *errand, uint32_t place);
 /* Hands errand.command to the groups; `then` goes on with their answers. The errand ends when the command is done. */
 enum front_outcome errand_ask(struct front_call *call, bool read, front_control *then);
-/* The same with a read that has no arguments. */
+/* The same as one transaction over the groups that the command needs. The errand keeps only its first part, which gets
+ * the answer. The connection must have no transaction. */
+enum front_outcome errand_transact(struct front_call *call, front_control *then);
+/* Like errand_ask, with a read that has no arguments. */
 enum front_outcome errand_look(struct front_call *call, uint16_t op, front_control *then);
 /* The first part whose answer is an error; NULL: none. */
 const struct errand_part *errand_failure(const struct errand *errand);

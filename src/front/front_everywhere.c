@@ -5,7 +5,7 @@
  * once. If one fails in between, the client is told so, and repeats it. What must happen at one instant (a transaction)
  * is refused. So is SWAPDB beside a prefix group, since it cannot be repeated.
  *
- * With shards all of them may be in a MULTI, and a change of whole databases or of functions is a transaction
+ * With shards all of them may be in a MULTI, and a change of whole databases, functions or settings is a transaction
  * (tx/tx_stages.c). For the rest see shards/all_shards.h. */
 #include "base/hash.h"
 #include "base/number.h"
@@ -214,25 +214,28 @@ static const struct directory_group *group_elsewhere(const struct connection *co
     return NULL;
 }
 
-/* A connection has one transaction at a time, and a change of functions is no part of one that TX.BEGIN has opened.
- * That change also leaves out the groups that are not served here, which a transaction cannot do. */
+/* A connection has one transaction at a time, and a change of functions or settings is no part of one that TX.BEGIN
+ * has opened. That change also leaves out the groups that are not served here, which a transaction cannot do. */
 static bool changes_atomically(const struct front_call *call)
 {
     uint16_t op = call->spec->op;
-    bool of_functions = op == OP_FUNCTION_LOAD || op == OP_FUNCTION_RESTORE || op == OP_FUNCTION_DELETE ||
-                        op == OP_FUNCTION_FLUSH;
-    if (of_functions && (call->connection->coordinator != NULL || group_elsewhere(call->connection) != NULL))
+    bool of_copies = op == OP_FUNCTION_LOAD || op == OP_FUNCTION_RESTORE || op == OP_FUNCTION_DELETE ||
+                     op == OP_FUNCTION_FLUSH || op == OP_CONFIG_SET;
+    if (of_copies && (call->connection->coordinator != NULL || group_elsewhere(call->connection) != NULL))
         return false;
-    return (of_functions || tx_is_over_database(op)) && suits_transaction(call);
+    return (of_copies || tx_is_over_database(op)) && suits_transaction(call);
 }
 
 static enum front_outcome hand_in_change(struct front_call *call)
 {
-    if (changes_atomically(call))
+    bool is_setting = call->spec->op == OP_CONFIG_SET, is_transaction = changes_atomically(call);
+    if (is_transaction && !is_setting)
         return tx_span_call(call);
     encode_for_groups(call);
-    return call->spec->op == OP_CONFIG_SET ? all_shards_change_default_last(call, changed)
-                                           : all_shards_ask(call, false, changed);
+    if (!is_setting)
+        return all_shards_ask(call, false, changed);
+    /* The node's own parameters are set afterwards, so the answer must come back to the errand. */
+    return is_transaction ? errand_transact(call, changed) : all_shards_change_default_last(call, changed);
 }
 
 /* All were asked for the directory. `default` has it; of the others any answer shows that they work. */

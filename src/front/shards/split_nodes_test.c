@@ -214,9 +214,17 @@ static void expect_setting_in_both(void)
     ask(writer, "SET b 1;OBJECT FREQ b", "+OK :*");
 }
 
+/* A setting is no transaction at such a connection. */
+static struct connection *connect_with_transaction(void)
+{
+    struct connection *connection = connect_to(3);
+    ask(connection, "TX.BEGIN", "+OK");
+    return connection;
+}
+
 static void hop_until_handed_in(const struct connection *sets)
 {
-    for (int hops = 0; sets->errand->read || sets->errand->parts[1].settled; hops++) {
+    for (int hops = 0; sets->errand->read; hops++) {
         assert_true(hops < 100);
         hop();
         turn_at(3);
@@ -228,7 +236,7 @@ static struct connection *set_behind_a_split(void)
 {
     split_first();
     pass(3000);
-    struct connection *sets = connect_to(3);
+    struct connection *sets = connect_with_transaction();
     send_to(sets, SETTING);
     split_parent();
     for (int waits = 0; !lists_heir(1); waits++) {
@@ -295,7 +303,7 @@ static void a_setting_awaits_the_directory_when_its_client_leaves(void **state)
     (void)state;
     split_first();
     pass(3000);
-    struct connection *sets = connect_to(3);
+    struct connection *sets = connect_with_transaction();
     send_to(sets, SETTING);
     hop_until_handed_in(sets);
     bench->lose = is_of_parent_from_third;
@@ -326,9 +334,8 @@ static bool is_of_heir_from_third(struct bench *network, const struct header *he
 }
 
 /* The node gets past its first questions. Then nothing that it sends reaches one of the shards, and it crashes. */
-static void crash_before_heir_has(const char *change)
+static void crash_before_heir_has(struct connection *changes, const char *change)
 {
-    struct connection *changes = connect_to(3);
     send_to(changes, change);
     for (int hops = 0; changes->errand->read; hops++) {
         assert_true(hops < 100);
@@ -349,11 +356,92 @@ static void a_setting_that_a_shard_has_missed_is_not_shown(void **state)
 {
     (void)state;
     make_two_shards();
-    crash_before_heir_has(SETTING);
+    crash_before_heir_has(connect_with_transaction(), SETTING);
     ask(writer, "SET a 1;OBJECT FREQ a", "+OK -ERR *");
     ask(writer, "CONFIG GET maxmemory-policy", "* noeviction");
     ask(writer, SETTING ";CONFIG GET maxmemory-policy", "+OK * allkeys-lfu");
     expect_setting_in_both();
+}
+
+/* One shard gets node 3's setting late, and so after node 1's if that does not wait. */
+static void concurrent_settings_leave_all_shards_alike(void **state)
+{
+    (void)state;
+    make_two_shards();
+    struct connection *sets = connect_to(3);
+    send_to(sets, SETTING);
+    hop_until_handed_in(sets);
+    bench->lose = is_of_heir_from_third;
+    pass(50);
+    send_to(writer, "CONFIG SET maxmemory-policy allkeys-lru");
+    pass(50);
+    bench->lose = NULL;
+    pass(3000);
+    hears(sets, "+OK");
+    hears(writer, "+OK");
+    ask(writer, "SET a 1;SET b 1", "+OK +OK");
+    send_to(writer, "OBJECT FREQ a");
+    pass(100);
+    bool is_lfu = connection_output(writer).data[0] == ':';
+    hears(writer, "*");
+    ask(writer, "OBJECT FREQ b;CONFIG GET maxmemory-policy", is_lfu ? ":* allkeys-lfu" : "-ERR * allkeys-lru");
+}
+
+static void a_setting_is_in_all_groups_or_none_when_its_client_leaves(void **state)
+{
+    (void)state;
+    make_two_shards();
+    ask(writer, "SET a 1;SET b 1", "+OK +OK");
+    bool is_set = false;
+    for (int hops = 0; !is_set; hops++) {
+        assert_true(hops < 50);
+        struct connection *sets = connect_to(3);
+        uint32_t place = sets->place;
+        send_to(sets, SETTING);
+        for (int i = 0; i < hops; i++)
+            hop();
+        front_disconnected(fronts[3], sets);
+        pass(200);
+        assert_null(fronts[3]->places[place].connection);
+        send_to(writer, "OBJECT FREQ a");
+        pass(100);
+        is_set = connection_output(writer).data[0] == ':';
+        hears(writer, "*");
+        ask(writer, "OBJECT FREQ b;CONFIG GET maxmemory-policy", is_set ? ":* allkeys-lfu" : "-ERR * noeviction");
+    }
+}
+
+/* The client has its reply, and the heir has yet to hear of the commit. */
+static void a_read_sees_a_setting_once_it_is_set(void **state)
+{
+    (void)state;
+    make_two_shards();
+    ask(writer, "SET a 1", "+OK");
+    struct connection *sets = connect_to(3);
+    send_to(sets, SETTING);
+    for (int hops = 0; connection_output(sets).size == 0; hops++) {
+        assert_true(hops < 100);
+        hop();
+        turn_at(3);
+    }
+    hears(sets, "+OK");
+    bench->lose = is_of_heir_from_third;
+    send_to(writer, "OBJECT FREQ a");
+    pass(50);
+    bench->lose = NULL;
+    pass(3000);
+    hears(writer, ":*");
+}
+
+static void a_setting_works_over_maxmemory_and_keeps_watched_keys(void **state)
+{
+    (void)state;
+    make_two_shards();
+    struct connection *sets = connect_to(3);
+    ask(sets, "WATCH a;CONFIG SET maxmemory 1;SET b 1", "+OK +OK -OOM *");
+    ask(sets, SETTING " maxmemory 0;CONFIG GET maxmemory-policy;CONFIG GET maxmemory", "+OK * allkeys-lfu * $1 0");
+    ask(writer, "SET a 1", "+OK");
+    ask(sets, "MULTI;PING;EXEC", "+OK +QUEUED \\*-1");
 }
 
 #define SHA "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
@@ -364,7 +452,7 @@ static void a_script_that_a_shard_has_missed_does_not_exist(void **state)
 {
     (void)state;
     make_two_shards();
-    crash_before_heir_has("SCRIPT LOAD \"return 1\"");
+    crash_before_heir_has(connect_to(3), "SCRIPT LOAD \"return 1\"");
     ask(writer, "EVAL \"return 2\" 0;EVALSHA " SHA " 1 b;EVALSHA " SHA " 1 a", ":2 :1 -NOSCRIPT *");
     ask(writer, "SCRIPT EXISTS " OTHER_SHA " " SHA " 0 " SHA, "\\*4 :1 :0 :0 :0");
     ask(writer, "SCRIPT LOAD \"return 1\";SCRIPT EXISTS " SHA, "$40 " SHA " \\*1 :1");
@@ -375,7 +463,7 @@ static void a_library_is_in_all_groups_or_none_when_its_node_crashes(void **stat
 {
     (void)state;
     make_two_shards();
-    crash_before_heir_has(LOAD);
+    crash_before_heir_has(connect_to(3), LOAD);
     ask(writer, "FCALL f 1 a;FCALL f 1 b", "-ERR Function not found -ERR Function not found");
     ask(writer, LOAD ";FCALL f 1 a;FCALL f 1 b", "$1 l :1 :1");
     ask(writer, "FUNCTION DELETE l;FCALL f 1 a;FCALL f 1 b", "+OK -ERR Function not found -ERR Function not found");
@@ -529,6 +617,10 @@ int main(void)
         TEST(a_hand_over_waits_for_a_setting_whose_client_has_left),
         TEST(a_setting_awaits_the_directory_when_its_client_leaves),
         TEST(a_setting_that_a_shard_has_missed_is_not_shown),
+        TEST(concurrent_settings_leave_all_shards_alike),
+        TEST(a_setting_is_in_all_groups_or_none_when_its_client_leaves),
+        TEST(a_read_sees_a_setting_once_it_is_set),
+        TEST(a_setting_works_over_maxmemory_and_keeps_watched_keys),
         TEST(a_script_that_a_shard_has_missed_does_not_exist),
         TEST(a_library_is_in_all_groups_or_none_when_its_node_crashes),
         TEST(a_library_that_only_one_group_has_can_be_deleted),

@@ -63,8 +63,8 @@ front_control tx_span_call;
 /* The same for the EXEC, alone or under ONCE, that is encoded in `command`. */
 enum front_outcome tx_span_encoded(struct front_call *call, struct span command);
 /* Runs an encoded command as a transaction, and answers the slot as the node would. The slot is of the kind
- * SLOT_UPDATE, and nothing else of its connection is with the node. Returns NULL, and then the caller counts the
- * request as pending; or an error's text, and then nothing was begun. A blocking command does not wait. */
+ * SLOT_UPDATE or SLOT_ERRAND, and nothing else of its connection is with the node. Returns NULL, and then the caller
+ * counts the request as pending; or an error's text, and then nothing was begun. A blocking command does not wait. */
 const char *tx_span(struct connection *connection, uint32_t sequence, struct span command);
 
 /* stretch.c */

@@ -205,6 +205,16 @@ bool exclusive_has_postponed(const struct kv *kv)
     return kv_row_count(kv, POSTPONED) > 0;
 }
 
+bool exclusive_changes_settings(struct kv *kv)
+{
+    struct kv_row_walk walk = kv_row_walk(kv, POSTPONED, (struct item_key){0});
+    struct command command;
+    for (struct item item; kv_row_next(&walk, &item);)
+        if (command_open(item.value, &command) && command.op == OP_CONFIGURE)
+            return true;
+    return false;
+}
+
 static void postpone(struct kv *kv, struct span commands)
 {
     struct command command;

@@ -42,10 +42,14 @@ static bool reads_any_key(const struct command *command)
     return false;
 }
 
-/* A change of functions may have been answered before this group hears of the commit. */
-static bool stops_function(const struct kv *kv, uint16_t op)
+/* A change of functions or settings may have been answered before this group hears of the commit. Any read of a key can
+ * depend on a setting, since a miss may be notified. */
+static bool depends_on_postponed(struct kv *kv, const struct command_spec *spec)
 {
-    return (op == OP_FCALL || op == OP_FCALL_RO) && kv->tx.hiding > 0 && exclusive_has_postponed(kv);
+    if (kv->tx.hiding == 0 || !exclusive_has_postponed(kv))
+        return false;
+    return spec->op == OP_FCALL || spec->op == OP_FCALL_RO ||
+           (command_has_keys(spec) && exclusive_changes_settings(kv));
 }
 
 static bool stops_one(struct kv *kv, struct command command)
@@ -55,7 +59,7 @@ static bool stops_one(struct kv *kv, struct command command)
     const struct command_spec *spec = command_of_service(command.op);
     if (spec == NULL || spec->group == GROUP_LOCKS)
         return false;
-    if (kv->tx.exclusive.held && (exclusive_postpones(command.op) || stops_function(kv, command.op)))
+    if (kv->tx.exclusive.held && (exclusive_postpones(command.op) || depends_on_postponed(kv, spec)))
         return gate_is_taken(kv, (struct span){0}, (struct tx_id){0});
     bool whole = (spec->key_flags & KEYS_OF_ALL_GROUPS) != 0;
     bool writes = spec->kind == COMMAND_UPDATE && (spec->flags & CMD_READONLY) == 0;

@@ -154,6 +154,7 @@ bool exclusive_is_for_all_groups(const struct tx_step *step);
 /* Is it a change to scripts, functions or settings? Those of others wait while the group is held. */
 bool exclusive_postpones(uint16_t op);
 bool exclusive_has_postponed(const struct kv *kv);
+bool exclusive_changes_settings(struct kv *kv);
 /* In the place of workspace_run, for a step of such commands. */
 bool exclusive_run(struct kv_call *call, const struct tx_step *step, struct tx_part *part);
 
