@@ -385,6 +385,11 @@ def scrubbing_repairs_from_the_other_side(server):
     assert [side["repaired_blocks"] for side in sides_of(server.port)] == [1, 1]
     assert [path.read_bytes()[offset:offset + 5] for path, offset in hurt] == [b"1:7:v", b"2:7:v"]
 
+    server.mirror.rename(server.folder / "old")
+    server.become("current", "away")
+    said = lockstep("scrub", "-a", f"127.0.0.1:{server.port}", "--rate", "1gb", "--patience", "90s")
+    assert said.returncode == 1 and f"{server.mirror} is away" in said.stdout, said
+
 
 def what_is_not_its_mirror_is_refused(server):
     server.begin()

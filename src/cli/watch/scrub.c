@@ -226,6 +226,16 @@ static void judge_node(struct scrubbing *run, const json_t *node)
                     growth(run, node, "scrub.slices_partial"), growth(run, node, "scrub.slices"));
 }
 
+/* A side that is not current is no copy, however sound the other one is. */
+static void judge_mirror(struct scrubbing *run, const json_t *node)
+{
+    FOR_EACH (side, figure_at(node, "mirror"))
+        if (!figure_holds(side, "current"))
+            add_problem(run, "node %u has only one copy of its files, because %s is %s; see lockstep doctor",
+                        figure_id(node, "node"), figure_text(side, "path"),
+                        strcmp(figure_text(side, "state"), "filling") == 0 ? "still being filled" : "away");
+}
+
 static json_t *rows_of(const struct scrubbing *run)
 {
     json_t *rows = json_array();
@@ -255,8 +265,10 @@ static void print_table(const struct scrubbing *run, const json_t *rows, const c
 static int conclude(struct scrubbing *run)
 {
     bool has_found = false;
-    FOR_EACH (node, run->nodes)
+    FOR_EACH (node, run->nodes) {
         judge_node(run, node);
+        judge_mirror(run, node);
+    }
     FOR_EACH (report, run->found)
         has_found |= !figure_holds(report, "earlier");
     int status = json_array_size(run->problems) > 0 ? CLI_FAILED : has_found ? SCRUB_MENDED : CLI_OK;
