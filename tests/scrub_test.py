@@ -120,7 +120,8 @@ def check_alone(folder):
     try:
         node.start()
         names = damage_everything([node], node)
-        assert "takes a rate of at least" in ask(node.port, "LOCKSTEP", "SCRUB", "1")
+        for rate in (1, (1 << 30) + 1):
+            assert "takes a rate of 65536 to 1073741824" in ask(node.port, "LOCKSTEP", "SCRUB", str(rate))
         assert all(name in texts(found, "repaired") for found in [scrub(node)] for name in names)
         node.more = ["--scrub-interval", "100ms"]
         restart_finds_nothing(node)
