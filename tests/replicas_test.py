@@ -41,6 +41,8 @@ def check_serving(first, whole, partial):
 def check_no_vote(first, replica):
     assert "is a replica" in ask(first.port, "MEMBER.PLAN", "a", f"1,2,{replica.number}")
     assert "is a replica" in Client(first.port)(f"GROUP.CREATE c PROTOCOL raft MEMBERS 1,2,{replica.number}")
+    status, text = run(first, "member", "replace", str(replica.number), str(first.number))
+    assert status == 1 and "no place to pass on" in text, text
     status, text = run(first, "member", "add", str(replica.number))
     assert status == 1 and "is a replica" in text, text
 

@@ -58,10 +58,17 @@ static bool find_nodes(struct pursuit *pursuit, const struct wish *wish)
 {
     struct census *census = &pursuit->census;
     int64_t until_ns = clock_monotone_ns() + ARRIVAL_S * NS_PER_S;
-    for (uint32_t i = 0; i < wish->go.count; i++)
-        if (wish->go.nodes[i] >= census_witness(census, 0)->next)
-            return pursuit_fail(pursuit, "the cluster has no node %u; `lockstep member list` shows them",
-                                wish->go.nodes[i]);
+    for (uint32_t i = 0; i < wish->go.count; i++) {
+        uint32_t old = wish->go.nodes[i];
+        if (old >= census_witness(census, 0)->next)
+            return pursuit_fail(pursuit, "the cluster has no node %u; `lockstep member list` shows them", old);
+        if (wish->verb == REPLACE && listed_node_is_replica(member_view_node(census_witness(census, 0), old)) &&
+            !node_set_has(&census_group(census, 0)->members, old))
+            return pursuit_fail(pursuit,
+                                "node %u is a replica, so it has no place to pass on; join another node with "
+                                "--replica, and use `lockstep member remove %u`",
+                                old, old);
+    }
     for (uint32_t i = 0; i < wish->come.count; i++) {
         if (listed_node_is_replica(member_view_node(census_witness(census, 0), wish->come.nodes[i])))
             return pursuit_fail(pursuit, "node %u is a replica, and gets no vote; join another node without --replica",
