@@ -35,6 +35,7 @@ def check():
         until("a write", lambda key=key: any(ask(PORT + node, "SET", str(key), "1") == "OK" for node in range(4)))
     until("the keys are counted", lambda: sum(shard["keys"] for shard in shards()) == 20)
     assert "never merge" in run("shard", "split", "--into", 2, status=1)
+    assert "shard-" not in run("shard", "split", "shard-99", status=1), "it suggests a name that may not exist"
     assert "2000" in run("shard", "split", "--into", 2001, status=2)
     run("shard", "pause")
     assert "no node is removed" in run("member", "remove", 3, 4, status=1)

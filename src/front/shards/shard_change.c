@@ -61,7 +61,7 @@ static const struct placement_group *read_shard(struct request *request)
     const struct placement_group *group = listed != NULL ? placement_group_of(&request->cluster, listed->number) : NULL;
     if (group != NULL && group->kind == PLACEMENT_SHARD)
         return group;
-    refuse(request, "ERR there is no shard of that name; `lockstep shard list` shows the names, such as shard-1");
+    refuse(request, "ERR there is no shard of that name; `lockstep shard list` shows the names in its first column");
     return NULL;
 }
 
