@@ -150,7 +150,7 @@ def going_back(site):
                    input=stream, capture_output=True, check=True)
     assert digest(site.serve(data, 1, "--protocol", "paxos")) == digest(new + 1)
     assert "nothing is overwritten" in refused("restore", site.file, "--data", data)
-    for at, text in [("2001-01-01T00:00Z", "no point"), (f"{then + 9999}", "reaches up to"),
+    for at, text in [("2001-01-01T00:00Z", "no point"), (f"{then + 9999}", "the last one before that is"),
                      ("2027-01-31 14:05", "zone"), ("2027-02-30T00:00Z", "zone")]:
         assert text in refused("restore", site.file, "--data", site.folder(), "--at", at)
 

@@ -45,7 +45,8 @@ static bool choose(const struct backup_reader *reader, int64_t at_ns, struct cho
 static _Noreturn void refuse_time(const struct backup_reader *reader, int64_t at_ns, int64_t before_ns)
 {
     moving_fail("%s has no point for %s%s%s; `lockstep backup check` lists the times that it has", reader->name,
-                at_ns == LATEST ? "its last save" : time_text(at_ns).text, before_ns > 0 ? ", but reaches up to " : "",
+                at_ns == LATEST ? "its last save" : time_text(at_ns).text,
+                before_ns > 0 ? ", and the last one before that is " : "",
                 before_ns > 0 ? time_text(before_ns).text : "");
 }
 
