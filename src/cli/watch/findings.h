@@ -90,6 +90,8 @@ __attribute__((format(printf, 4, 5))) json_t *finding_add(const struct exam *exa
 bool node_is_down(const json_t *nodes, uint32_t id);
 /* The node answers, but hears none of the others, although they hear each other. */
 bool node_is_cut_off(const json_t *nodes, const json_t *node);
+/* Some node lists the group as a shard. */
+bool group_is_shard(const json_t *nodes, const json_t *group);
 /* Can the members that are left still decide anything in this group? */
 bool group_has_quorum(const json_t *nodes, const json_t *group);
 /* All nodes have empty directories, and wait for --init. */

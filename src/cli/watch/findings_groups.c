@@ -14,7 +14,7 @@ static bool lists_as_shard(const json_t *node, const json_t *group)
     return figure_find(figure_at(node, "shards"), "group", figure_id(group, "group")) != NULL;
 }
 
-static bool is_shard(const json_t *nodes, const json_t *group)
+bool group_is_shard(const json_t *nodes, const json_t *group)
 {
     FOR_EACH (node, nodes)
         if (lists_as_shard(node, group))
@@ -26,7 +26,7 @@ static bool is_shard(const json_t *nodes, const json_t *group)
 static bool answered_before_split(const json_t *nodes, const json_t *node, const json_t *group)
 {
     return survey_answered(node) && group_at(node, group) == NULL && !lists_as_shard(node, group) &&
-           is_shard(nodes, group) && !node_is_cut_off(nodes, node);
+           group_is_shard(nodes, group) && !node_is_cut_off(nodes, node);
 }
 
 /* Why a member does not count towards its group's quorum; NULL if it does, or may. A node that the others hear is
@@ -108,7 +108,7 @@ static void remedy_drop(struct advice advice, const json_t *groups, const char *
     const json_t *nodes = advice.exam->nodes;
     json_t *doomed = json_array();
     FOR_EACH (group, groups)
-        if (!is_shard(nodes, group) && may_be_beyond_repair(nodes, group))
+        if (!group_is_shard(nodes, group) && may_be_beyond_repair(nodes, group))
             json_array_append(doomed, group);
     if (json_array_size(doomed) > 0)
         remedy_begin(advice, "%s, and you can do without the keys of %s", when, tally_groups(doomed).text);

@@ -128,14 +128,23 @@ static void remedy_dismiss(struct advice advice, uint32_t id)
     json_decref(awaiting);
 }
 
+/* The balancer finds other members for a shard, but not for a group such as `names`. */
+static bool needs_successor(const struct exam *exam, uint32_t id)
+{
+    FOR_EACH (group, exam->groups)
+        if (ids_have(figure_at(group, "member_ids"), id) && !group_is_shard(exam->nodes, group))
+            return true;
+    return false;
+}
+
 static void add_down(const struct exam *exam, const json_t *node, uint32_t id)
 {
     bool gateway = figure_holds(node, "gateway");
-    bool member = ids_have(figure_at(figure_find(exam->groups, "group", 0), "member_ids"), id);
     struct advice advice = {
         exam, finding_add(exam, FINDING_DOWN, id, "%s %u is down: %s\nStart it again; its log says why it ended.%s",
                           kind_of(node), id, figure_text(node, "silent"),
-                          gateway ? ""
+                          gateway ? " If it is gone for good, deregister it with GROUP.EXPEL, and take it out of the "
+                                    "nodes' --gateways."
                                   : " With an empty directory it needs --join and --id, and a quorum of the others. "
                                     "Without these options it could found a second cluster.")};
     remedy_begin(advice, gateway ? "If it is still needed" : "If its data is intact");
@@ -144,7 +153,7 @@ static void add_down(const struct exam *exam, const json_t *node, uint32_t id)
         return;
     remedy_begin(advice, "If its disk is lost, give it an empty data directory");
     step_rejoin(advice, id);
-    if (member) {
+    if (needs_successor(exam, id)) {
         remedy_replace(advice, id, "If its machine is gone");
     } else {
         remedy_dismiss(advice, id);

@@ -276,6 +276,30 @@ static void a_rebuilt_node_leaves_its_mirror_behind(void **state)
     json_decref(nodes);
 }
 
+static void a_gateway_that_is_gone_can_be_expelled(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(4, "[1,2,3]");
+    take_down(nodes, 4);
+    assert_false(advises(nodes, "GROUP.EXPEL"));
+    tell(nodes, 4, "{\"gateway\": true}");
+    assert_true(advises(nodes, "GROUP.EXPEL"));
+    json_decref(nodes);
+}
+
+static void a_dead_follower_is_replaced_if_a_group_needs_it(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(4, "[1,2,3]");
+    add_group(nodes, 1, "[1,2,4]");
+    take_down(nodes, 4);
+    assert_true(advises(nodes, "member replace 4 5"));
+    assert_false(advises(nodes, "member remove 4"));
+    tell(nodes, 1, "{\"shards\": [{\"group\": 1}]}");
+    assert_true(advises(nodes, "member remove 4"));
+    json_decref(nodes);
+}
+
 static void only_a_node_that_can_hand_over_is_taken_over(void **state)
 {
     (void)state;
@@ -467,6 +491,8 @@ int main(void)
         cmocka_unit_test(members_that_cannot_reach_each_other_refill_nobody),
         cmocka_unit_test(a_stop_is_advised_with_the_groups_that_it_halts),
         cmocka_unit_test(a_rebuilt_node_leaves_its_mirror_behind),
+        cmocka_unit_test(a_gateway_that_is_gone_can_be_expelled),
+        cmocka_unit_test(a_dead_follower_is_replaced_if_a_group_needs_it),
         cmocka_unit_test(only_a_node_that_can_hand_over_is_taken_over),
         cmocka_unit_test(only_the_change_in_question_is_cancelled),
         cmocka_unit_test(an_unknown_directory_is_not_emptied),
