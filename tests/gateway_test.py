@@ -19,6 +19,7 @@ import redis
 from gateway_cluster import Process, Servers, Up, connect, refused, run, status, works
 from support.ports import free_ports
 from support.program import PROGRAM
+from support.resp import ask
 from support.waiting import until
 
 ERRORS = (redis.exceptions.RedisError, OSError)
@@ -458,6 +459,8 @@ def a_voter_of_a_cluster_that_masks_crashes(root):
             assert client.execute_command("WAIT", 0, 100) == 1
             assert node.execute_command("GROUP.CREATE", "solo", "PROTOCOL", "raft", "MEMBERS", "1", "PREFIX", "solo:")
             until("what cannot be compared is refused", lambda: "compares the answers of 3" in failure(client, "solo:1"), 5)
+            run("member", "add", "2", "3", "--group", "solo", "--port", str(port + 1))
+            until("a group that has grown is served", lambda: ask(port, "SET", "solo:1", "x") == "OK")
             node.execute_command("GROUP.DROP", "solo")
         run("leader", "transfer", str(cluster.primary() % 3 + 1), "--port", str(port + 1))
         until("a voter serves after a transfer of the lead", lambda: works(port))

@@ -12,7 +12,7 @@ void node_learn_spec(const struct node *node, const struct directory_group *grou
 /* Can a client compare the answers of its members? They need a common order, and there must be as many as it asks
  * (group_spec.vote). Of other groups it is no client. */
 bool node_learn_suits(const struct node *node, const struct directory_group *group);
-/* Asks when it is time. True: the directory is a newer one. */
+/* Asks when it is time. True: the directory, or a group's roster, is a newer one. */
 bool node_learn_turn(struct node *node);
 int64_t node_learn_next_ns(const struct node *node);
 /* Peers and keys become those of the directory as noted. */

@@ -56,7 +56,8 @@ struct clients {
 /* What a client's node hears of the directory (node_learn.c). */
 struct learning {
     bool asked, news;
-    int64_t next_ns; /* when to ask again */
+    int64_t next_ns;         /* when to ask again */
+    uint64_t roster_changes; /* as of the last turn */
     struct directory heard;
 };
 

@@ -13,6 +13,7 @@
 #include "base/time.h"
 #include "contract/reply_read.h"
 #include "node/gateway/gateway_internal.h"
+#include "node/node_members.h"
 #include "protocol/registry.h"
 #include "service/commands.h"
 #include "service/kv/shard/kv_shard_state.h"
@@ -34,10 +35,20 @@ void node_learn_spec(const struct node *node, const struct directory_group *grou
     spec->service = first->service;
 }
 
+/* The directory lists a group's first members, and it may have grown since. A client stays one if the group shrinks,
+ * since it would otherwise use the numbers of its requests again. */
+static bool has_had_enough_members(const struct node *node, const struct directory_group *group)
+{
+    const struct roster *roster = node_known_roster(node, group->number);
+    uint32_t vote = node->options->groups[0].vote;
+    return group->member_count >= vote || node_member_of(node, group->number) != NULL ||
+           (roster != NULL && roster_list(roster, SEAT_MEMBER, NULL) >= vote);
+}
+
 bool node_learn_suits(const struct node *node, const struct directory_group *group)
 {
     const struct protocol *protocol = protocol_find(group->protocol);
-    return protocol != NULL && protocol->traits.one_log && group->member_count >= node->options->groups[0].vote;
+    return protocol != NULL && protocol->traits.one_log && has_had_enough_members(node, group);
 }
 
 /* ---- asking ---- */
@@ -96,6 +107,8 @@ bool node_learn_turn(struct node *node)
         learning->news = false;
     }
     if (!learning->asked && learning->next_ns <= node->now_ns && node->members[0]->started) ask(node);
+    news |= learning->roster_changes != node_roster_changes(node);
+    learning->roster_changes = node_roster_changes(node);
     return news;
 }
 
