@@ -1,4 +1,4 @@
-/* What the laboratory knows of a protocol: one exhibit each, in a file of its own, and nowhere else.
+/* What the laboratory knows of a protocol: one exhibit each, in this folder, and nowhere else.
  *
  * Simulator, explorer, planner and the search for missing rules ask it; a protocol's own card (contract/protocol.h)
  * says the rest. The list is that of protocol/protocol_list.h: a protocol without an exhibit does not link. */
