@@ -8,6 +8,10 @@
 #include "cli/watch/tally.h"
 #include "contract/protocol.h"
 #include "protocol/registry.h"
+#include "service/broker/broker.h"
+#include "service/names/names.h"
+
+enum { MASKING_MEMBERS = 3 }; /* the fewest that tolerate a failure */
 
 static const json_t *default_members(const struct exam *exam)
 {
@@ -155,16 +159,53 @@ static void add_intent(const struct exam *exam, const json_t *intent)
 
 /* ---- single groups and nodes ---- */
 
+static bool is_sharded(const struct exam *exam)
+{
+    FOR_EACH (node, exam->nodes)
+        if (figure_at(node, "shards") != NULL)
+            return true;
+    return false;
+}
+
 /* A sharded cluster moves copies and leaders by itself all the time. That needs nobody's help unless a node is down. */
 static bool is_routine(const struct exam *exam, const json_t *group)
 {
-    bool sharded = false;
-    FOR_EACH (node, exam->nodes)
-        sharded |= figure_at(node, "shards") != NULL;
     FOR_EACH (id, figure_at(group, "planned_ids"))
         if (node_is_down(exam->nodes, id_in(id)))
             return false;
-    return sharded;
+    return is_sharded(exam);
+}
+
+static bool is_made_by_cluster(const json_t *group)
+{
+    const char *name = figure_text(group, "name"), *service = figure_text(group, "service");
+    return (strcmp(name, "names") == 0 && strcmp(service, NAMES_SERVICE) == 0) ||
+           (strcmp(name, "mqtt") == 0 && strcmp(service, BROKER_SERVICE) == 0);
+}
+
+/* The balancer gives new nodes votes and shards, so no `learner` reminds the operator of the other groups. */
+static void look_at_growth(const struct exam *exam, const json_t *group)
+{
+    const json_t *members = figure_at(group, "member_ids");
+    size_t count = json_array_size(members);
+    if (!is_made_by_cluster(group) || count == 0 || json_array_size(figure_at(group, "planned_ids")) > 0)
+        return;
+    json_t *come = json_array();
+    FOR_EACH (id, default_members(exam))
+        if (count + json_array_size(come) < MASKING_MEMBERS && !ids_have(members, id_in(id)) &&
+            !node_is_down(exam->nodes, id_in(id)))
+            json_array_append(come, id);
+    if (count < MASKING_MEMBERS && count + json_array_size(come) == MASKING_MEMBERS) {
+        const char *name = figure_text(group, "name");
+        struct advice advice = {exam, finding_add(exam, FINDING_UNFINISHED_CHANGE, id_in(json_array_get(members, 0)),
+                                                  "group %s is only on %s, so it tolerates no failure\nThe balancer "
+                                                  "adds new nodes only to default and the shards. `lockstep member "
+                                                  "list` shows whether your own groups need them too.",
+                                                  name, tally_nodes(members).text)};
+        remedy_begin(advice, "To give it three members");
+        step_lockstep(advice, phrase_of("member add %s --group %s", tally_ids(come, " ").text, name).text);
+    }
+    json_decref(come);
 }
 
 static void look_at_plans(const struct exam *exam, const json_t *intent)
@@ -298,6 +339,8 @@ void findings_of_members(const struct exam *exam)
     if (intent != NULL)
         add_intent(exam, intent);
     look_at_plans(exam, intent);
+    FOR_EACH (group, intent == NULL && is_sharded(exam) ? exam->groups : NULL)
+        look_at_growth(exam, group);
     FOR_EACH (node, exam->nodes) {
         if (figure_at(node, "foreign") != NULL)
             look_at_foreign(exam, node);

@@ -300,6 +300,26 @@ static void a_dead_follower_is_replaced_if_a_group_needs_it(void **state)
     json_decref(nodes);
 }
 
+static void a_service_must_grow_with_a_sharded_cluster(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(4, "[1,2,3,4]");
+    add_group(nodes, 1, "[2]");
+    json_t *group = figure_find(figure_at(json_array_get(nodes, 1), "groups"), "group", 1);
+    tell(nodes, 1, "{\"shards\": []}");
+    assert_false(advises(nodes, "member add")); /* an operator has chosen its members */
+    json_object_set_new(group, "name", json_string("names"));
+    json_object_set_new(group, "service", json_string("names"));
+    assert_true(advises(nodes, "member add 1 3 --group names"));
+    take_down(nodes, 3);
+    json_object_set_new(group, "name", json_string("mqtt"));
+    json_object_set_new(group, "service", json_string("broker"));
+    assert_true(advises(nodes, "member add 1 4 --group mqtt"));
+    json_object_set_new(group, "member_ids", json_pack("[iii]", 1, 2, 3));
+    assert_false(advises(nodes, "member add"));
+    json_decref(nodes);
+}
+
 static void only_a_node_that_can_hand_over_is_taken_over(void **state)
 {
     (void)state;
@@ -493,6 +513,7 @@ int main(void)
         cmocka_unit_test(a_rebuilt_node_leaves_its_mirror_behind),
         cmocka_unit_test(a_gateway_that_is_gone_can_be_expelled),
         cmocka_unit_test(a_dead_follower_is_replaced_if_a_group_needs_it),
+        cmocka_unit_test(a_service_must_grow_with_a_sharded_cluster),
         cmocka_unit_test(only_a_node_that_can_hand_over_is_taken_over),
         cmocka_unit_test(only_the_change_in_question_is_cancelled),
         cmocka_unit_test(an_unknown_directory_is_not_emptied),
