@@ -224,6 +224,18 @@ def groups_apart(cluster):
     until("it is dropped", lambda: ask(cluster.nodes[2].port, "GROUP.DROP", "solo") == "OK")
 
 
+def a_sharded_node_grows(cluster):
+    """The balancer has given both new nodes a vote before the first one is added."""
+    cluster.found(1)
+    cluster.create("side")
+    cluster.do("shard", "split", "--into", 2)
+    cluster.join(2)
+    until("they vote", lambda: cluster.group()["members"] == [1, 2, 3])
+    cluster.do("member", "add", 3)
+    cluster.do("member", "add", 2)
+    cluster.expect([1, 2, 3], 1, "side")
+
+
 def refusals(cluster):
     cluster.found(3, gateway=True)
     cluster.refuses("gateway 4 compares the answers of 3 members", "member", "remove", 3, "--k", 0)
@@ -352,7 +364,7 @@ def up_copes(cluster):
 
 TESTS = {one_to_seven_and_back: "raft paxos", four_to_seven_and_back: "pbft", all_exchanged: "raft paxos pbft",
          dead_machines: "raft paxos pbft", killed_in_the_middle: "raft paxos pbft", groups_apart: "raft",
-         the_new_machine_dies_too: "raft paxos pbft",
+         the_new_machine_dies_too: "raft paxos pbft", a_sharded_node_grows: "raft",
          refusals: "raft", a_leader_steps_down: "raft paxos", probes_and_a_new_process: "raft",
          with_tls_and_a_password: "raft", with_users: "raft", up_copes: "raft"}
 

@@ -12,7 +12,7 @@
 
 enum verb { LIST, CANCEL, ADD, REMOVE, REPLACE, VERBS };
 static const char *const verbs[VERBS] = {"list", "cancel", "add", "remove", "replace"};
-enum { ARRIVAL_S = 3 };
+enum { ARRIVAL_S = 3, BALANCED_VOTERS = 3 };
 
 struct wish {
     enum verb verb;
@@ -88,10 +88,41 @@ static bool takes_part(const struct listed_group *group, uint32_t node)
     return node_set_has(&group->members, node) || node_set_has(&group->planned, node);
 }
 
+static bool has_shards(const struct pursuit *pursuit)
+{
+    const struct member_view *view = census_directory(&pursuit->census);
+    for (uint32_t i = 0; i < view->group_count; i++)
+        if (view->groups[i].shard)
+            return true;
+    return false;
+}
+
+/* Is the node in a group whose members the balancer does not choose? */
+static bool has_other_group(const struct pursuit *pursuit, uint32_t node)
+{
+    const struct listed_group *group;
+    for (uint32_t i = 0; (group = pursuit_group(pursuit, i)) != NULL; i++)
+        if (group->number != 0 && !group->shard && takes_part(group, node))
+            return true;
+    return false;
+}
+
+/* When a small sharded cluster grows, the balancer gives the new nodes their votes before anybody has added them. */
+static struct node_set added_voters(const struct pursuit *pursuit, const struct node_set *voters)
+{
+    struct node_set added = {0};
+    for (uint32_t i = 0; i < voters->count; i++)
+        if (has_other_group(pursuit, voters->nodes[i]))
+            node_set_add(&added, voters->nodes[i]);
+    return added;
+}
+
 /* Such a group grows with the cluster. A shard does not: the balancer gives it its number of copies. */
 static bool is_on_all(const struct pursuit *pursuit, const struct wish *wish, const struct listed_group *group)
 {
     struct node_set before = node_set_without(&census_group(&pursuit->census, 0)->members, &wish->come);
+    if (!group->shard && group->members.count < BALANCED_VOTERS && has_shards(pursuit))
+        before = added_voters(pursuit, &before);
     return !group->shard && before.count > 0 && node_set_without(&before, &group->members).count == 0 &&
            listed_group_can_change(group);
 }
@@ -148,15 +179,6 @@ static void set_goals(struct pursuit *pursuit, const struct wish *wish)
 }
 
 /* ---- those that go ---- */
-
-static bool has_shards(const struct pursuit *pursuit)
-{
-    const struct member_view *view = census_directory(&pursuit->census);
-    for (uint32_t i = 0; i < view->group_count; i++)
-        if (view->groups[i].shard)
-            return true;
-    return false;
-}
 
 static bool keeps_no_shard(struct pursuit *pursuit, uint32_t node)
 {
