@@ -304,6 +304,32 @@ static bool see_off(struct pursuit *pursuit, const struct wish *wish)
 
 /* ---- the command ---- */
 
+static bool has_place(const struct pursuit *pursuit, uint32_t node)
+{
+    return takes_part(census_group(&pursuit->census, 0), node) || has_other_group(pursuit, node);
+}
+
+/* An old node has no place either when an interrupted replacement is repeated, or when the balancer has passed on the
+ * vote of a dead one. So this is a slip only if the node that would go is up, and has joined after the other. */
+static bool check_order(const struct pursuit *pursuit, const struct wish *wish)
+{
+    const struct census *census = &pursuit->census;
+    if (wish->verb != REPLACE || (pursuit->group != NULL && strcmp(pursuit->group, "default") != 0))
+        return true;
+    for (uint32_t i = 0; i < wish->count; i += 2) {
+        uint32_t first = wish->named[i], second = wish->named[i + 1];
+        if (first > second && census_is_up(census, first) && !node_set_has(&census_group(census, 0)->leaving, first) &&
+            !has_place(pursuit, first) && has_place(pursuit, second))
+            return pursuit_fail(
+                pursuit,
+                "node %u is a member already, so this would only remove the newer node %u\n"
+                "Nothing was changed. Name the old node first, as in `lockstep member replace %u %u%s`, "
+                "or use `lockstep member remove %u` if that node is to go.",
+                second, first, second, first, pursuit->group != NULL ? " --group default" : "", first);
+    }
+    return true;
+}
+
 /* Leaves a note at the nodes, from which `lockstep doctor` learns of an interruption (front/members/member_intent.h).
  * The change does not depend on it, and nodes of an older release refuse it. */
 static void announce(struct pursuit *pursuit, const struct wish *wish)
@@ -356,7 +382,7 @@ static int member(int argc, char **argv)
     if (count == 2 && (strcmp(argv[1], "drain") == 0 || strcmp(argv[1], "undrain") == 0))
         return drain(pursuit, argv[2], argv[1][0] == 'u') ? CLI_OK : CLI_FAILED;
     struct wish wish = read_wish(pursuit, count, argv);
-    if (!pursuit_begin(pursuit) || !find_nodes(pursuit, &wish))
+    if (!pursuit_begin(pursuit) || !find_nodes(pursuit, &wish) || !check_order(pursuit, &wish))
         return CLI_FAILED;
     if (wish.verb == LIST) {
         member_table_print(pursuit);
