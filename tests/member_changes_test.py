@@ -231,15 +231,22 @@ def a_sharded_node_grows(cluster):
     cluster.do("shard", "split", "--into", 2)
     cluster.join(2)
     until("they vote", lambda: cluster.group()["members"] == [1, 2, 3])
+    cluster.do("shard", "pause")  # so that it moves no leader meanwhile
+    until("all is calm", lambda: not any(group["planned"] for group in cluster.listed()["groups"]))
     cluster.do("member", "add", 3)
     cluster.do("member", "add", 2)
     cluster.expect([1, 2, 3], 1, "side")
+    follower, = cluster.join()
+    until("it follows", lambda: "follower" in cluster.do("member", "list"))
+    assert "added to no group" in cluster.do("member", "add", follower)
 
 
 def refusals(cluster):
     cluster.found(3, gateway=True)
     cluster.refuses("gateway 4 compares the answers of 3 members", "member", "remove", 3, "--k", 0)
+    cluster.refuses("4 is a gateway", "member", "remove", 4)
     cluster.gateway.kill()
+    cluster.do("member", "drain", 3, "--group", "default", status=2)
     for words in ["add"], ["add", "x"], ["replace", 1], ["remove", 1, 1], ["list", "--k", 1], ["grow"]:
         cluster.do("member", *words, status=2)
     cluster.refuses("no node 9", "member", "remove", 9)
@@ -263,6 +270,8 @@ def refusals(cluster):
     cluster.refuses("`lockstep member replace 3 5 --group default`", "member", "replace", 5, 3, "--group", "default")
     cluster.do("member", "remove", 5)
     cluster.see_end(5)
+    until("it is not listed", lambda: len(cluster.listed()["nodes"]) == 3)
+    cluster.refuses("cannot be used again", "member", "add", 5)
     assert "used again" in refused(*cluster.newcomer("--id", "5").arguments)
     cluster.nodes[3].kill()
     until("it is missed", lambda: not cluster.listed()["nodes"][2]["up"])

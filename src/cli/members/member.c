@@ -53,6 +53,36 @@ static struct wish read_wish(const struct pursuit *pursuit, int count, char **ar
     return wish;
 }
 
+static bool is_gateway(const struct member_view *view, uint32_t id)
+{
+    for (uint32_t i = 0; i < view->gateway_count; i++)
+        if (view->gateways[i].node == id)
+            return true;
+    return false;
+}
+
+/* Refuses the ids under which no node can ever join. */
+static bool check_ids(const struct pursuit *pursuit, const struct wish *wish)
+{
+    const struct member_view *view = census_witness(&pursuit->census, 0);
+    for (uint32_t i = 0; i < wish->count; i++) {
+        uint32_t id = wish->named[i];
+        if (member_view_node(view, id) != NULL || id == view->node) /* it may not have heard of its own admission */
+            continue;
+        if (is_gateway(view, id))
+            return pursuit_fail(pursuit,
+                                "%u is a gateway, which is a member of no group; to remove it, stop it and send "
+                                "`GROUP.EXPEL %u`, or take it out of --gateways",
+                                id, id);
+        if (node_set_has(&wish->come, id) && id < view->next)
+            return pursuit_fail(pursuit,
+                                "the cluster has no node %u, and that number cannot be used again; start a new node "
+                                "with an empty directory and --join, and name the number that it gets",
+                                id);
+    }
+    return true;
+}
+
 /* One that was started a moment ago gets that moment; of one that stays away the check of the goals tells. */
 static bool find_nodes(struct pursuit *pursuit, const struct wish *wish)
 {
@@ -361,6 +391,9 @@ static bool change(struct pursuit *pursuit, const struct wish *wish)
         return false;
     if (all_groups)
         census_tell_all(&pursuit->census, (const char *const[]){"MEMBER.INTEND", "NONE", NULL});
+    for (uint32_t i = 0; all_groups && wish->verb == ADD && i < wish->count; i++)
+        if (census_is_follower(&pursuit->census, wish->named[i]))
+            printf("node %u is a follower, so it was added to no group; --group NAME adds it to one\n", wish->named[i]);
     return true;
 }
 
@@ -368,6 +401,9 @@ static bool drain(const struct pursuit *pursuit, const char *node, bool undo)
 {
     struct shard_client client = {"member", addresses_of_process(), .timeout_ns = pursuit->timeout_ns};
     uint32_t id = pursuit_node(pursuit, node);
+    if (pursuit->group != NULL || pursuit->k != NULL)
+        subcommand_refuse(&cli_member, "drain and undrain are for all shards of a node, and take neither --group nor "
+                                       "--k; `lockstep shard move` moves a single shard");
     if (!shard_tell(&client, (const char *const[]){"SHARD.DRAIN", node, undo ? "UNDO" : NULL, NULL}) ||
         (!undo && !(shard_await(&client) && shard_is_drained(&client, id))))
         return false;
@@ -382,7 +418,8 @@ static int member(int argc, char **argv)
     if (count == 2 && (strcmp(argv[1], "drain") == 0 || strcmp(argv[1], "undrain") == 0))
         return drain(pursuit, argv[2], argv[1][0] == 'u') ? CLI_OK : CLI_FAILED;
     struct wish wish = read_wish(pursuit, count, argv);
-    if (!pursuit_begin(pursuit) || !find_nodes(pursuit, &wish) || !check_order(pursuit, &wish))
+    if (!pursuit_begin(pursuit) || !check_ids(pursuit, &wish) || !find_nodes(pursuit, &wish) ||
+        !check_order(pursuit, &wish))
         return CLI_FAILED;
     if (wish.verb == LIST) {
         member_table_print(pursuit);
