@@ -312,6 +312,19 @@ class OneNode(Case):
         self.assertGreater(self.client.info()["tls_failed_handshakes"], 400)
         self.assertLess(text("log").count("no TLS"), 10)
 
+    def test_a_node_joins_with_an_encrypted_key_and_a_directory_of_cas(self):
+        pathlib.Path("locked.key").write_text(run("openssl", "pkey", "-in", "tls/node-2.key", "-aes128", "-passout",
+                                                  "pass:hush"))
+        os.mkdir("cas")
+        shutil.copy("tls/ca.crt", "cas")
+        run("openssl", "rehash", "cas")
+        joining = self.spawn("joining.log", PROGRAM, "server", *flags(
+            "join", f"127.0.0.1:{self.port}", "data", "second", "log-size", "16mb", "listen", f"127.0.0.1:{self.spare}",
+            "port", 0, "tls-port", self.spare, "tls-cert-file", "tls/node-2.crt", "tls-key-file", "locked.key",
+            "tls-ca-cert-dir", "cas"), LOCKSTEP_TLS_KEY_FILE_PASS="hush")
+        until(lambda: joining.poll() is not None or secure(self.spare).get("ready") == b"1")
+        self.assertIsNone(joining.poll(), text("joining.log"))
+
     def test_import_from_a_redis_of_another_ca_and_export(self):
         self.spawn("redis.log", "redis-server", *flags("port", 0, "bind", "127.0.0.1", "tls-port", self.spare,
                    "save", "", "repl-diskless-sync-delay", 0, *files("other/node-1", "other/ca.crt")))

@@ -58,7 +58,8 @@ static const char *shake(struct tls_stream *stream, int fd, int timeout_ms)
 static bool load_context(struct reach *reach, char *why, size_t why_size)
 {
     static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-    struct tls_files files = {reach->cert, reach->key, .authorities = reach->cacert, .or_the_systems = true};
+    struct tls_files files = {reach->cert, reach->key, reach->passphrase, reach->cacert, reach->cacert_directory,
+                              .or_the_systems = true};
     pthread_mutex_lock(&mutex);
     if (reach->context == NULL)
         reach->context = tls_context_load(&files, why, why_size);

@@ -10,6 +10,7 @@
 struct reach {
     bool tls; /* any of the next four means it too */
     const char *cacert, *cert, *key, *sni;
+    const char *cacert_directory, *passphrase; /* of a node that joins with its own files */
     const char *user;
     char prefix[8];   /* of these options' names, for sentences */
     SSL_CTX *context; /* from the first connection on */

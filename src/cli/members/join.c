@@ -209,11 +209,13 @@ void join_prepare(struct host_options *options)
         return;
     if (cluster_login_of_process(0).password == NULL && options->password != NULL)
         setenv("REDISCLI_AUTH", options->password, 1);
+    reach->passphrase = tls[TLS_KEY_FILE_PASS];
     if (reach_has_tls(reach) || getenv("LOCKSTEP_CLI_TLS") != NULL || !tls_given(tls[TLS_PORT]) ||
         strcmp(tls[TLS_PORT], "0") == 0)
         return;
     bool apart = tls_given(tls[TLS_CLIENT_CERT_FILE]);
     reach->cacert = tls[TLS_CA_CERT_FILE];
+    reach->cacert_directory = tls[TLS_CA_CERT_DIR];
     reach->cert = tls[apart ? TLS_CLIENT_CERT_FILE : TLS_CERT_FILE];
     reach->key = tls[apart ? TLS_CLIENT_KEY_FILE : TLS_KEY_FILE];
 }
