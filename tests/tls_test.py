@@ -325,6 +325,18 @@ class OneNode(Case):
         until(lambda: joining.poll() is not None or secure(self.spare).get("ready") == b"1")
         self.assertIsNone(joining.poll(), text("joining.log"))
 
+    def test_a_following_backup_outlives_its_ca(self):
+        saving = self.spawn("save.log", PROGRAM, "backup", "save", "saved", "--follow", "-p", self.port, *CLIENT)
+        until(lambda: "saved up to" in text("save.log"))
+        configure(self.client, *files("other/node-1", "other/ca.crt"))
+        for name in "ca.crt", "client.crt", "client.key":
+            shutil.copy(f"other/{name}", "tls")
+        self.client.client_kill_filter(_type="normal", skipme=True)
+        until(lambda: len(self.client.client_list()) > 1 or "no TLS" in text("save.log"))
+        self.assertNotIn("no TLS", text("save.log"))
+        saving.terminate()
+        self.assertEqual(saving.wait(), 0, text("save.log"))
+
     def test_import_from_a_redis_of_another_ca_and_export(self):
         self.spawn("redis.log", "redis-server", *flags("port", 0, "bind", "127.0.0.1", "tls-port", self.spare,
                    "save", "", "repl-diskless-sync-delay", 0, *files("other/node-1", "other/ca.crt")))

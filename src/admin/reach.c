@@ -8,9 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <openssl/ssl.h>
+
 #include "base/error.h"
 #include "host/real/socket.h"
 #include "host/real/tls/tls_context.h"
+#include "host/real/tls/tls_stamp.h"
 
 static const char *variable(const char *name)
 {
@@ -54,16 +57,33 @@ static const char *shake(struct tls_stream *stream, int fd, int timeout_ms)
     return NULL;
 }
 
-/* A survey connects on several threads at once, and any of them may be the first. */
-static bool load_context(struct reach *reach, char *why, size_t why_size)
+/* A process may outlive its certificates, so changed files are read again. If they cannot be used, as when the key is
+ * new and the certificate is not yet, the former ones stay. */
+static void refresh_context(struct reach *reach, char *why, size_t why_size)
+{
+    struct tls_files files = {
+        reach->cert, reach->key, reach->passphrase, reach->cacert, reach->cacert_directory, .or_the_systems = true};
+    uint64_t stamp = tls_context_stamp(&files) | 1;
+    if (reach->context != NULL && (reach->stamp == 0 || reach->stamp == stamp))
+        return;
+    SSL_CTX *context = tls_context_load(&files, why, why_size);
+    if (context == NULL)
+        return;
+    SSL_CTX_free(reach->context);
+    reach->context = context;
+    reach->stamp = stamp;
+}
+
+/* False with a sentence if there are no usable files. A survey connects on several threads at once, and any of them
+ * may replace the context. */
+static bool open_stream(struct reach *reach, int fd, const char *name, struct tls_stream **out, char *why,
+                        size_t why_size)
 {
     static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-    struct tls_files files = {reach->cert, reach->key, reach->passphrase, reach->cacert, reach->cacert_directory,
-                              .or_the_systems = true};
     pthread_mutex_lock(&mutex);
-    if (reach->context == NULL)
-        reach->context = tls_context_load(&files, why, why_size);
+    refresh_context(reach, why, why_size);
     bool loaded = reach->context != NULL;
+    *out = loaded ? tls_stream_open(reach->context, fd, true, TLS_DEMAND_HOST, name) : NULL;
     pthread_mutex_unlock(&mutex);
     return loaded;
 }
@@ -72,10 +92,12 @@ int reach_secure(struct reach *reach, int fd, const char *address, int timeout_m
                  size_t why_size)
 {
     char host[SOCKET_HOST_SIZE_MAX], port[SOCKET_PORT_SIZE_MAX];
-    if (!load_context(reach, why, why_size) || socket_address_split(address, host, port, why, why_size) != OK)
+    if (socket_address_split(address, host, port, why, why_size) != OK)
         return ERROR_PERMISSION;
     const char *name = reach->sni != NULL ? reach->sni : host;
-    struct tls_stream *stream = tls_stream_open(reach->context, fd, true, TLS_DEMAND_HOST, name);
+    struct tls_stream *stream;
+    if (!open_stream(reach, fd, name, &stream, why, why_size))
+        return ERROR_PERMISSION;
     const char *failure = stream != NULL ? shake(stream, fd, timeout_ms) : "it cannot be begun with that name";
     if (failure == NULL) {
         *out = stream;

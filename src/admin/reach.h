@@ -14,6 +14,7 @@ struct reach {
     const char *user;
     char prefix[8];   /* of these options' names, for sentences */
     SSL_CTX *context; /* from the first connection on */
+    uint64_t stamp;   /* of the files when they were read; 0 if the context is the caller's, which is never replaced */
 };
 
 /* What options and environment have said. */

@@ -12,7 +12,7 @@
 static uint64_t file_stamp(int directory, const char *path)
 {
     struct stat status;
-    if (path[0] == '\0' || fstatat(directory, path, &status, 0) != 0)
+    if (!tls_given(path) || fstatat(directory, path, &status, 0) != 0)
         return 0;
     uint64_t changed_ns = (uint64_t)status.st_ctim.tv_sec * NS_PER_S + (uint64_t)status.st_ctim.tv_nsec;
     return hash_mix(hash_mix(status.st_dev, status.st_ino), hash_mix((uint64_t)status.st_size, changed_ns));
@@ -20,7 +20,7 @@ static uint64_t file_stamp(int directory, const char *path)
 
 static uint64_t directory_stamp(const char *path)
 {
-    DIR *directory = path[0] != '\0' ? opendir(path) : NULL;
+    DIR *directory = tls_given(path) ? opendir(path) : NULL;
     if (directory == NULL)
         return 0;
     uint64_t stamp = 0;
@@ -39,4 +39,10 @@ uint64_t tls_files_stamp(const struct tls_settings *settings)
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
         stamp = hash_mix(stamp, file_stamp(AT_FDCWD, settings->texts[files[i]]));
     return stamp;
+}
+
+uint64_t tls_context_stamp(const struct tls_files *files)
+{
+    return hash_mix(hash_mix(file_stamp(AT_FDCWD, files->certificate), file_stamp(AT_FDCWD, files->key)),
+                    hash_mix(file_stamp(AT_FDCWD, files->authorities), directory_stamp(files->authorities_directory)));
 }
