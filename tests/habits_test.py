@@ -162,6 +162,7 @@ def check_password(folder):
         assert "REDISCLI_AUTH" in (said := run({}, *ask).stdout), said
         assert "--user" in said and "is a node running" not in said, said
         assert "another password" in (said := run({"REDISCLI_AUTH": "x"}, *ask).stdout), said
+        assert "LOCKSTEP_CLI_USER" in said, said
         assert " errors=0 " in (said := run({"REDISCLI_AUTH": word}, *load).stdout), said
         assert " errors=0 " in (said := run({"REDISCLI_AUTH": word}, *load, "--failover", "-s", "0.2").stdout), said
         server.client(password=word).config_set("requirepass", "")

@@ -151,7 +151,9 @@ static enum cluster_outcome log_in(struct cluster_link *link)
     if (named)
         return fail(link, outcome, "%s has no enabled user %s with the password in REDISCLI_AUTH", link->address,
                     login->user);
-    return fail(link, outcome, "%s has another password than REDISCLI_AUTH or LOCKSTEP_REQUIREPASS says",
+    return fail(link, outcome,
+                "%s has another password than REDISCLI_AUTH or LOCKSTEP_REQUIREPASS says, or its user default is off; "
+                "LOCKSTEP_CLI_USER names another user",
                 link->address);
 }
 
