@@ -337,6 +337,19 @@ class OneNode(Case):
         saving.terminate()
         self.assertEqual(saving.wait(), 0, text("save.log"))
 
+    def test_export_and_import_need_the_permissions_that_the_manual_names(self):
+        common = "+@read +select +config|get +lockstep|status +group.list +group.info"
+        for user, rules in ("none", ""), ("out", f"%R~* +function|dump {common}"), \
+                           ("in", f"~* +@write +@transaction {common}"):
+            self.client.execute_command("ACL", "SETUSER", user, "on", "nopass", *rules.split())
+        self.client.execute_command("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() end)")
+        self.client.set("brief", 1, ex=900)
+        said = run(PROGRAM, "export", "out.rdb", "-p", self.port, *CLIENT, "--user", "none", status=1)
+        self.assertIn("NOPERM", said)
+        self.assertNotIn("must name nodes", said)
+        run(PROGRAM, "export", "out.rdb", "-p", self.port, *CLIENT, "--user", "out")
+        run(PROGRAM, "import", "out.rdb", "--replace", "-p", self.port, *CLIENT, "--user", "in")
+
     def test_import_from_a_redis_of_another_ca_and_export(self):
         self.spawn("redis.log", "redis-server", *flags("port", 0, "bind", "127.0.0.1", "tls-port", self.spare,
                    "save", "", "repl-diskless-sync-delay", 0, *files("other/node-1", "other/ca.crt")))

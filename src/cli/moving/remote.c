@@ -84,11 +84,17 @@ void remote_pause(struct remote *remote, uint64_t *since_ns)
     uv_sleep(PAUSE_MS);
 }
 
-struct resp_value remote_ask(struct remote *remote)
+static struct resp_value exchange_patiently(struct remote *remote)
 {
     struct resp_value answers;
     for (uint64_t since_ns = 0; !exchange(remote, &answers);)
         remote_pause(remote, &since_ns);
+    return answers;
+}
+
+struct resp_value remote_ask(struct remote *remote)
+{
+    struct resp_value answers = exchange_patiently(remote);
     remote_refuse_errors(&remote->requests, answers.items, answers.count);
     requests_clear(&remote->requests);
     return answers;
@@ -123,7 +129,11 @@ void remote_open(struct remote *remote)
             moving_fail("%s; is a node running there? -p PORT or -a HOST:PORT names another", remote->why);
     requests_add(&remote->requests, "LOCKSTEP STATUS");
     moving_leaves("-p and -a must name nodes of lockstep");
-    struct resp_value answers = remote_ask(remote);
+    struct resp_value answers = exchange_patiently(remote);
+    if (cluster_error_is(&remote->link, "NOPERM"))
+        moving_leaves(NULL);
+    remote_refuse_errors(&remote->requests, answers.items, answers.count);
+    requests_clear(&remote->requests);
     resp_value_free(&answers);
     moving_leaves(NULL);
 }
