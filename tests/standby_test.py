@@ -233,6 +233,8 @@ def check_promotion(cluster, survivor):
     check_stopped(cluster.nodes[:2])
     cluster.nodes[2].start()
     check_stopped(cluster.nodes)
+    reply = ask(cluster.nodes[2].port, "GROUP.DIRECTORY")  # it has started too late to have its users confirmed
+    assert "this cluster is superseded" in str(reply), reply
     successor.end()
     first.end()
     as_standby = ["server", "--data", first.data, "--listen", f"127.0.0.1:{first.port}", "--join",

@@ -6,6 +6,7 @@
 #include "front/front_internal.h"
 #include "front/front_text.h"
 #include "front/front_wrapper.h"
+#include "front/members/membership.h"
 #include "service/directory/directory_borders.h"
 
 /* ---- before the users are confirmed ---- */
@@ -68,10 +69,18 @@ static bool reads_users(const struct front_call *call)
     return op == OP_ACL_LIST || op == OP_ACL_USERS || op == OP_ACL_GETUSER || op == OP_ACL_DRYRUN || op == OP_ACL_SAVE;
 }
 
+/* A superseded node will never have its users confirmed, and refuses most commands whoever sends them. */
+static const char *superseded_refusal(const struct front_call *call)
+{
+    return call->front->superseded ? front_send_away(call) : NULL;
+}
+
 bool rights_waits(struct front_call *call)
 {
     struct front *front = call->front;
     int64_t patience_ns = front->options.users_patience_ns;
+    if (superseded_refusal(call) != NULL)
+        return false;
     if (!can_be_judged(call))
         return rights_await(call->connection, patience_ns) ||
                (outage_call_waits(call) && rights_await_cluster(call->connection));
@@ -186,7 +195,8 @@ bool rights_allow(struct front_call *call, struct buffer *reply)
 {
     struct connection *connection = call->connection;
     if (!can_be_judged(call)) {
-        (void)reply_error(reply, RIGHTS_UNCONFIRMED);
+        const char *refusal = superseded_refusal(call);
+        (void)reply_error(reply, refusal != NULL ? refusal : RIGHTS_UNCONFIRMED);
         return false;
     }
     if (!limits_allow(call, reply))
