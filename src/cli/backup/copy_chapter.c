@@ -188,6 +188,20 @@ static bool is_later(const struct point *found, const struct point *best, bool i
     return in_file ? found->groups[0].index > best->groups[0].index : found->time_ns > best->time_ns;
 }
 
+/* Where a group's copy is missing or begins too late, the first group's log may still reach back to before that group
+ * was created, however long ago that was. Only a standby may go back there: it keeps its last point, so it has merely
+ * not caught up with the new group. */
+static bool is_outdated(struct copied_point *point, struct node *const *nodes, uint32_t count)
+{
+    if (point->survey.last.count == 0 || !point->survey.precedes_group)
+        return false;
+    point->survey.first = survey_revive(point->chapter, &point->survey, 0);
+    for (uint32_t i = 0; i < count; i++)
+        if (revival_has_standby(point->survey.first, node_id(nodes[i])))
+            return false;
+    return true;
+}
+
 /* Replaces `best` if those nodes have a later point in their streams, or else the one node in its file. */
 static void look_for_point(struct copied_point *best, struct node *const *nodes, uint32_t count,
                            const struct salvage *salvage, bool in_file)
@@ -210,7 +224,7 @@ static void look_for_point(struct copied_point *best, struct node *const *nodes,
     }
     if (!has_deliveries && found.survey.first != NULL && revival_status(found.survey.first).keyspace_ns != 0)
         found.survey.last.time_ns = revival_status(found.survey.first).keyspace_ns;
-    if (!is_later(&found.survey.last, &best->survey.last, in_file)) {
+    if (!is_later(&found.survey.last, &best->survey.last, in_file) || (!in_file && is_outdated(&found, nodes, count))) {
         copied_point_free(&found);
         return;
     }

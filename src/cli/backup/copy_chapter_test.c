@@ -518,22 +518,61 @@ static void drop_without_rounds(struct world *world)
     }
 }
 
-static void the_file_counts_although_the_streams_have_an_older_point(void **state)
+static void run_steps(uint32_t node_count, void (*steps)(struct world *world))
 {
     struct world_options options = sites_calm();
-    (void)state;
     memset(&run, 0, sizeof run);
     options.time_ns = 20 * NS_PER_S;
     options.service = &kv_groups_service;
     options.groups_max = GROUPS_MAX;
-    options.node_count = STANDBY;
+    options.node_count = node_count;
     options.founders = VOTERS;
     options.followers = true;
     heap = heap_create_system(64 << 20);
-    const struct sites_plot plot = {.serve = carry_only, .attend = drop_without_rounds, .is_alone = true};
+    const struct sites_plot plot = {.serve = carry_only, .attend = steps, .is_alone = true};
     sites_expect_sound("copy_chapter_test", options.seed, sites_run(options, plot));
     heap_destroy_system(heap);
     assert_true(run.healed_ns != 0);
+}
+
+static void the_file_counts_although_the_streams_have_an_older_point(void **state)
+{
+    (void)state;
+    run_steps(STANDBY, drop_without_rounds);
+}
+
+/* ---- a node that lacks a group ---- */
+
+/* One step in each second. The log of the first group still begins at the time when that group was alone. */
+static void create_group_without_node(struct world *world)
+{
+    struct node *lacking = world->processes[0].node, *member = world->processes[2].node;
+    struct copied_point point;
+    sites.keeps_lines = true;
+    if (world->now_ns < run.again_ns + NS_PER_S)
+        return;
+    run.again_ns += NS_PER_S;
+    switch (run.again_ns / NS_PER_S) {
+    case 2:
+        line_say(sites.list[0].lines, "GROUP.CREATE other PROTOCOL raft MEMBERS 3\n");
+        break;
+    case 4:
+        line_say(sites.list[0].lines, "SET kept 1\n");
+        break;
+    case 7:
+        assert_false(copied_point_find(&point, &lacking, 1, NULL));
+        assert_true(copied_point_find(&point, &member, 1, NULL));
+        assert_int_equal(point.survey.last.count, 2);
+        copied_point_free(&point);
+        run.healed_ns = world->now_ns;
+        world_stop(world);
+    }
+}
+
+static void a_node_that_lacks_a_group_does_not_go_back_to_before_it(void **state)
+{
+    (void)state;
+    run_steps(VOTERS, create_group_without_node);
 }
 
 /* ---- several voters ---- */
@@ -568,6 +607,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(the_ends_of_the_copies_are_no_point),
         cmocka_unit_test(parts_in_doubt_must_be_settled),
         cmocka_unit_test(the_file_counts_although_the_streams_have_an_older_point),
+        cmocka_unit_test(a_node_that_lacks_a_group_does_not_go_back_to_before_it),
         cmocka_unit_test(the_point_is_not_taken_from_a_deposed_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

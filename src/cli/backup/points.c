@@ -246,17 +246,29 @@ static void add_period(struct survey *survey, int64_t from_ns, int64_t to_ns)
                                            &survey->period_capacity, (struct period){from_ns, to_ns}));
 }
 
+/* Groups get ascending numbers. */
+static uint32_t youngest_group(const struct point *point)
+{
+    uint32_t youngest = 0;
+    for (uint32_t i = 0; i < point->count; i++)
+        youngest = point->groups[i].group > youngest ? point->groups[i].group : youngest;
+    return youngest;
+}
+
 /* A write is followed by a round (marker_interval_ns). So a point stands until the next one, whenever that is. */
 static void choose(const struct candidates *all, int64_t saved_ns, int64_t until_ns, struct survey *out)
 {
     for (uint32_t i = 0; i < all->count; i++) {
         const struct candidate *candidate = &all->list[i];
+        if (candidate->point.groups[0].index > 0 && youngest_group(&candidate->point) > youngest_group(&out->last))
+            out->precedes_group = true;
         if (candidate->missing > 0 || candidate->point.time_ns > until_ns ||
             candidate->point.time_ns < candidate->from_ns)
             continue;
         int64_t to_ns = i + 1 < all->count ? candidate[1].from_ns + STALE_NS_MAX : saved_ns;
         to_ns = to_ns < saved_ns ? to_ns : saved_ns;
         out->last = candidate->point;
+        out->precedes_group = false;
         add_period(out, candidate->alone || candidate->timed ? candidate->from_ns : out->last.time_ns,
                    to_ns > out->last.time_ns ? to_ns : out->last.time_ns);
     }

@@ -33,6 +33,7 @@ struct period {
 
 struct survey {
     struct point last;
+    bool precedes_group;    /* the first group has ended a later round, with a group that `last` does not have */
     struct period *periods; /* ascending */
     uint32_t period_count, period_capacity;
     struct revival *first; /* at `last`, if it happens to stand there; else NULL */

@@ -271,6 +271,15 @@ uint32_t revival_follower_count(const struct revival *revival)
     return count;
 }
 
+bool revival_has_standby(const struct revival *revival, uint32_t node)
+{
+    const struct followers *followers = revival->member->instance.followers;
+    for (uint32_t i = 0; followers != NULL && i < followers->replica_count; i++)
+        if (followers->replicas[i].node == node)
+            return followers->replicas[i].groups[0] == '\0';
+    return false;
+}
+
 void revival_roster(const struct revival *revival, struct roster *out)
 {
     const struct group_spec *spec = revival->member->spec;

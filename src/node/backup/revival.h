@@ -71,6 +71,8 @@ uint64_t revival_items(const struct revival *revival);
 bool revival_read(struct revival *revival, struct span command, struct buffer *reply);
 /* Without the replicas. */
 uint32_t revival_follower_count(const struct revival *revival);
+/* Whether that node is a replica of all groups. */
+bool revival_has_standby(const struct revival *revival, uint32_t node);
 void revival_roster(const struct revival *revival, struct roster *out);
 
 /* ---- the new cluster ---- */
