@@ -26,6 +26,7 @@ struct errand {
     bool gives_up; /* on a group that does not answer, even if its client waits through outages */
     bool default_waits; /* `default` gets the change only when all others have taken it (shards/all_shards.h) */
     bool has_changed;   /* some groups have answered the change */
+    bool shown;         /* monitors have seen the client's command */
     front_control *then;
     front_control *afterwards; /* for `then` to know */
     front_control *at_last;    /* the same, where all_shards_ask takes `afterwards` */

@@ -64,8 +64,10 @@ static bool begin(struct connection *connection, struct span command)
         span_wait_free(connection);
         return false;
     }
-    if (!connection->held)
+    if (!connection->held) {
         connection->held_ns = front_clock_ns(front, front->now_ns);
+        listen_show_spanning(connection, command, true);
+    }
     wait->deadline_ns = wait->words.timeout_ns == INT64_MAX ? INT64_MAX : connection->held_ns + wait->words.timeout_ns;
     connection_slot(connection, wait->sequence)->awaits = true; /* so that defer_hears gets its answers */
     go_to(wait, wait->words.malformed ? TO_TAKE : TO_LOOK);

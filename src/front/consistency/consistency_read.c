@@ -29,7 +29,10 @@ static bool allows(struct connection *connection, uint32_t group, uint64_t *inde
 static bool execute(struct connection *connection, uint32_t group, uint64_t index, struct span command,
                     struct buffer *reply)
 {
-    if (!node_read_local(connection->front->node, group, command, reply) || await_is_deferred(buffer_span(reply)))
+    connection->front->listening.reader = connection;
+    bool done = node_read_local(connection->front->node, group, command, reply);
+    connection->front->listening.reader = NULL;
+    if (!done || await_is_deferred(buffer_span(reply)))
         return false;
     if (read_session_tracks(connection, group))
         read_session_raise(connection, group, index);
@@ -50,11 +53,8 @@ static bool answer_here(struct front_call *call, uint32_t group, uint64_t index)
     struct connection *connection = call->connection;
     buffer_clear(&front->other);
     buffer_clear(&front->value);
-    front->listening.reader = connection;
-    bool done = front_encode_call(&front->other, call) &&
-                execute(connection, group, index, buffer_span(&front->other), &front->value);
-    front->listening.reader = NULL;
-    if (!done)
+    if (!front_encode_call(&front->other, call) ||
+        !execute(connection, group, index, buffer_span(&front->other), &front->value))
         return false;
     call->reply_size = (uint32_t)front->value.size;
     connection_answer_new(connection, buffer_span(&front->value));

@@ -4,9 +4,11 @@
 
 #include "base/time.h"
 #include "front/cluster/cluster.h"
+#include "front/front_errand.h"
 #include "front/front_group.h"
 #include "front/front_text.h"
 #include "front/front_wrapper.h"
+#include "service/kv/script/library_trial.h"
 
 enum front_outcome front_monitor(struct front_call *call)
 {
@@ -111,6 +113,26 @@ static bool shows_capitals(const struct connection *asker)
     return asker != NULL && asker->last_upper && cluster_speaks_for_itself(asker);
 }
 
+/* Is it a front's own question, or a copy of a command that another group has already told of? */
+static bool is_auxiliary(const struct command *command, const struct connection *asker, bool from_here)
+{
+    struct span rest = command->arguments, first;
+    if (command->op == OP_FUNCTION_LOAD && argument_next(&rest, &first) &&
+        span_equal(first, span_string(LIBRARY_TRIAL)))
+        return true;
+    if (asker == NULL)
+        return from_here && command->op == OP_SCRIPT_EXISTS; /* before an EVALSHA (shards/shard_scripts.c) */
+    struct errand *errand = asker->errand;
+    bool for_all_groups = command->op == OP_SCRIPT_SHOW ||
+                          (command_by_op(command->op)->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) != 0;
+    if (errand == NULL || !for_all_groups)
+        return false;
+    if (errand->shown || command->op != asker->last_op)
+        return true;
+    errand->shown = true;
+    return false;
+}
+
 void listen_show_delivered(struct front *front, struct span notices, const struct connection *asker, uint32_t origin)
 {
     char node[32]; /* programs expect a host and a port */
@@ -124,7 +146,7 @@ void listen_show_delivered(struct front *front, struct span notices, const struc
             continue;
         db = command.flags & KV_FLAG_DATABASE;
         transaction |= command.op == OP_EXEC;
-        if (!is_shown(&command))
+        if (!is_shown(&command) || is_auxiliary(&command, asker, origin == node_id(front->node)))
             continue;
         if (transaction && !opened)
             show(front, db, who, OP_MULTI, (struct span){0}, upper);

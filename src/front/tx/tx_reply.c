@@ -15,7 +15,8 @@ static void end_job(struct coordinator *coordinator, struct buffer *value)
         .unnoticed = true,
         .taken_ns = coordinator->patience.since_ns < front->now_ns ? coordinator->patience.since_ns : front->now_ns,
         .now_ns = front->now_ns};
-    if (coordinator->connection->stretch == 0) /* a batch has the commands of several connections */
+    /* A batch has the commands of several connections, and a blocking command was shown when it came. */
+    if (coordinator->connection->stretch == 0 && coordinator->connection->span_wait == NULL)
         listen_show_spanning(coordinator->connection, buffer_span(&coordinator->whole),
                              coordinator->outcome == TX_COMMIT);
     coordinator->connection->caller.group = coordinator->parties[coordinator->home].group;

@@ -1,0 +1,90 @@
+/* What a monitor shows of the commands that its node hands to several shards. */
+#include "front/listen/listen_nodes_test.h"
+
+#define SHA "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
+
+static struct connection *monitor;
+
+/* The keys a and b are in different shards. */
+static void monitor_two_shards(void)
+{
+    split_first();
+    pass(3000);
+    send_to(writer, "SHARD.SPLIT shard-1");
+    pass(3000);
+    hears(writer, "*");
+    monitor = connect_to(1);
+    ask(monitor, "MONITOR", "+OK");
+}
+
+/* The lines since the last call, without their times, addresses and quotes. Each ends with a semicolon. */
+static void shows(const char *expected)
+{
+    char text[1024];
+    size_t size = 0;
+    bool in_words = false;
+    pass(100);
+    struct span lines = connection_output(monitor);
+    for (size_t i = 0; i < lines.size && size + 1 < sizeof text; i++) {
+        char letter = (char)lines.data[i];
+        in_words = letter != '\n' && (in_words || letter == '"');
+        if (in_words && letter != '"')
+            text[size++] = letter == '\r' ? ';' : letter;
+    }
+    text[size] = '\0';
+    assert_string_equal(text, expected);
+    hears(monitor, "*");
+}
+
+static void a_command_for_all_shards_is_shown_once(void **state)
+{
+    (void)state;
+    monitor_two_shards();
+    ask(writer, "SCRIPT EXISTS 0;DBSIZE;DBSIZE;KEYS k;SCAN 0;SCRIPT LOAD \"return 1\"", "*" SHA);
+    shows("script EXISTS 0;dbsize;dbsize;keys k;scan 0;script LOAD return 1;");
+    ask(writer, "CLIENT CONSISTENCY eventual;DBSIZE", "+OK :0");
+    shows("CLIENT CONSISTENCY eventual;dbsize;");
+}
+
+static void the_search_for_a_script_is_not_shown(void **state)
+{
+    (void)state;
+    monitor_two_shards();
+    ask(writer, "EVAL \"return 1\" 1 a;EVALSHA " SHA " 1 a", ":1 :1");
+    ask(writer, "EVALSHA " SHA " 1 b", ":1");
+    shows("eval return 1 1 a;evalsha " SHA " 1 a;evalsha " SHA " 1 b;");
+}
+
+static void the_trial_of_a_library_is_not_shown(void **state)
+{
+    (void)state;
+    monitor_two_shards();
+    struct connection *other = connect_to(2);
+    send_to(other, "FUNCTION LOAD x");
+    pass(1000);
+    hears(other, "-ERR*");
+    shows("");
+}
+
+static void a_blocking_command_over_shards_is_shown_as_it_was_sent(void **state)
+{
+    (void)state;
+    monitor_two_shards();
+    struct connection *waiter = connect_to(1);
+    ask(waiter, "BLPOP a b 0", "");
+    shows("blpop a b 0;");
+    ask(writer, "RPUSH b x", ":1");
+    shows("rpush b x;");
+    hears(waiter, "?2 $1 b $1 x");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_command_for_all_shards_is_shown_once),
+        TEST(the_search_for_a_script_is_not_shown),
+        TEST(the_trial_of_a_library_is_not_shown),
+        TEST(a_blocking_command_over_shards_is_shown_as_it_was_sent),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
