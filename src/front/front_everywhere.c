@@ -248,8 +248,10 @@ static enum front_outcome change(struct front_call *call)
     bool is_transaction = changes_atomically(call);
     /* A transaction chooses its groups anew, from what the node has learnt meanwhile. */
     if (misses_new_group(call, is_transaction ? node_directory(call->front->node)->next_number : errand->next_group,
-                         is_transaction || errand->sharded))
+                         is_transaction || errand->sharded)) {
+        node_directory_is_outdated(call->front->node);
         return front_refuse(call, "TRYAGAIN a group has just been created; nothing was executed, send it again");
+    }
     if (call->spec->op != OP_FUNCTION_LOAD)
         return hand_in_change(call);
     encode_for_groups(call);

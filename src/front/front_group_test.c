@@ -424,6 +424,22 @@ static void test_a_gateway_is_not_counted(void **state)
     end(&f);
 }
 
+/* Otherwise it would refuse every retry until it next asks for the groups, up to a second later. */
+static void test_a_gateway_that_misses_a_group_asks_for_it(void **state)
+{
+    (void)state;
+    struct fixture f = begin_gateway();
+    (void)client_answer(&f.w, f.c, "SCRIPT FLUSH\r\n"); /* from now on it knows the level */
+    assert_false(f.w.node->directory_outdated);
+    f.w.node->hold[1] = true;
+    ASK("SCRIPT FLUSH", "");
+    add(&f.w.node->directory, "new", "n:", 1);
+    f.w.node->hold[1] = false;
+    assert_has(client_answer(&f.w, f.c, ""), "-TRYAGAIN a group has just been created");
+    assert_true(f.w.node->directory_outdated);
+    end(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -444,6 +460,7 @@ int main(void)
         cmocka_unit_test(test_a_gateway_says_what_it_cannot_ask),
         cmocka_unit_test(test_a_gateway_names_its_limit_on_answers),
         cmocka_unit_test(test_a_gateway_is_not_counted),
+        cmocka_unit_test(test_a_gateway_that_misses_a_group_asks_for_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -42,5 +42,7 @@ bool node_notices_flow(const struct node *node);
 /* A shard has refused a key and named that heir (shard_refusal_heir). The node routes the heir's slots to it from now
  * on, if it can reach it. A door may call this. */
 void node_follow_heir(struct node *node, uint32_t heir);
+/* A front has seen a newer directory than the node's. A gateway then asks for it soon. A door may call this. */
+void node_directory_is_outdated(struct node *node);
 
 #endif

@@ -156,6 +156,11 @@ void node_follow_heir(struct node *node, uint32_t heir)
     (void)node, (void)heir;
 }
 
+void node_directory_is_outdated(struct node *node)
+{
+    node->directory_outdated = true;
+}
+
 bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, uint64_t cookie, char why[NODE_WHY_SIZE])
 {
     (void)node, (void)parent, (void)first_slot, (void)cookie;

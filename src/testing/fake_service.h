@@ -59,7 +59,7 @@ struct node {
     bool hold[2];     /* answer nothing of that lane */
     bool hold_counts;
     bool updating; /* what is executed came through the log */
-    bool no_local_reads, leaderless, follower;
+    bool no_local_reads, leaderless, follower, directory_outdated;
     struct directory directory;
     uint32_t leaves, let_go; /* bits of groups */
     struct member_plan plan; /* the last that was asked for */

@@ -14,6 +14,7 @@
 #include "contract/reply_read.h"
 #include "node/gateway/gateway_internal.h"
 #include "node/node_members.h"
+#include "node/node_shards.h"
 #include "protocol/registry.h"
 #include "service/commands.h"
 #include "service/kv/shard/kv_shard_state.h"
@@ -87,7 +88,13 @@ void node_learn_hint(struct node *node, const struct answer *answer)
     size_t size = sizeof again - 1;
     bool changed = answer->kind == ANSWER_VALUE && answer->bytes.size > size && memcmp(answer->bytes.data, again, size) == 0;
     changed |= answer->kind == ANSWER_VALUE && shard_is_refusal(answer->bytes);
-    if (!changed || !node_learns_directory(node) || learning_of(node)->asked)
+    if (changed)
+        node_directory_is_outdated(node);
+}
+
+void node_directory_is_outdated(struct node *node)
+{
+    if (!node_learns_directory(node) || learning_of(node)->asked)
         return;
     int64_t soon_ns = node->now_ns + hurry_ns;
     if (soon_ns < learning_of(node)->next_ns)
