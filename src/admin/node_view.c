@@ -97,7 +97,8 @@ void node_view_read(struct node_view *out, const json_t *root)
     build_read(root, out);
     text_of(root, "waits", out->waits, sizeof out->waits);
     text_of(root, "trouble", out->trouble, sizeof out->trouble);
-    out->clock_error_ms = integer_of(root, "clock_error_ms");
+    if (!json_is_true(json_object_get(root, "gateway"))) /* one of level 6 may report the time since 1970 */
+        out->clock_error_ms = integer_of(root, "clock_error_ms");
     const json_t *sync = json_object_get(root, "last_fsync_us");
     out->last_fsync_us = json_is_number(sync) ? (int64_t)json_number_value(sync) : -1;
     const json_t *groups = json_object_get(root, "groups");

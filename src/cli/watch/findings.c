@@ -56,7 +56,8 @@ static bool differs_from_most(const json_t *node)
 
 static void look_at_clock(const struct exam *exam, const json_t *node, uint32_t id)
 {
-    double error_ms = figure(node, "clock_error_ms");
+    /* A gateway has no majority to compare its clock with. One of level 6 may report the time since 1970. */
+    double error_ms = figure_holds(node, "gateway") ? 0 : figure(node, "clock_error_ms");
     double drift_ppm = figure(node, "clock.drift_ppb") / 1000;
     struct phrase what = {"differs from most others by over a second, and no majority agrees"};
     if (fabs(error_ms) > 0)

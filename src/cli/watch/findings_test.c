@@ -67,6 +67,16 @@ static void a_node_of_a_sharded_cluster_needs_no_vote(void **state)
     json_decref(node);
 }
 
+static void a_gateway_cannot_judge_its_own_clock(void **state)
+{
+    (void)state;
+    json_t *node = json_pack("{s:i, s:f}", "node", 101, "clock_error_ms", 1798572696500.0);
+    assert_true(finds(node, "wrong-clock"));
+    json_object_set_new(node, "gateway", json_true());
+    assert_false(finds(node, "wrong-clock"));
+    json_decref(node);
+}
+
 static void slow_round_trips_of_a_closed_connection_are_forgotten(void **state)
 {
     (void)state;
@@ -500,6 +510,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_shard_may_change_its_leader_unless_reads_fail),
         cmocka_unit_test(a_node_of_a_sharded_cluster_needs_no_vote),
+        cmocka_unit_test(a_gateway_cannot_judge_its_own_clock),
         cmocka_unit_test(slow_round_trips_of_a_closed_connection_are_forgotten),
         cmocka_unit_test(a_short_table_has_the_changing_and_the_busiest_shards),
         cmocka_unit_test(a_node_keeps_data_that_the_others_cannot_give_back),
