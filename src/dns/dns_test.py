@@ -731,6 +731,13 @@ class Failures(unittest.TestCase):
         ask(port, "GROUP.CREATE", "names", "PROTOCOL", "raft", "SERVICE", "names", "MEMBERS", "1")
         until("it warns", lambda: "no node of this cluster answers DNS" in self.first_complaint(port))
 
+    def test_a_group_that_has_taken_the_name_is_named(self):
+        port = free_ports(1)
+        self.start_node(port)
+        until("it serves", lambda: ask(port, "SET", "k", "v") == "OK", despite=OSError)
+        self.assertEqual(ask(port, "GROUP.CREATE", "names", "PROTOCOL", "raft", "PREFIX", "name:"), "OK")
+        self.assertIn("the group names runs another service", self.first_complaint(port))
+
     def first_complaint(self, port):
         process = self.enterContext(subprocess.Popen([PROGRAM, "name", "-p", str(port), "register", "late", "--port",
                                                       "83"], stderr=subprocess.PIPE, text=True))

@@ -199,6 +199,9 @@ enum front_outcome front_name(struct front_call *call)
     if (error != NULL)
         return front_group_error(call, error);
     uint32_t group = service_group_find(&names_group_kind, call->front->node);
+    if (group == 0 && directory_find(node_directory(call->front->node), span_string(NAMES_GROUP)) != NULL)
+        return front_group_error(call, "ERR the cluster has no name service, because the group names runs another "
+                                       "service; move its keys away, and drop it with GROUP.DROP");
     if (group == 0)
         return front_group_error(call, "TRYAGAIN the cluster has no name service yet; start a node with --dns-port "
                                        "or --etcd-port, which begins one as soon as there is a quorum");
