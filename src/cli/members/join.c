@@ -98,6 +98,9 @@ static enum asked admit(struct census *census, const struct join_wish *wish, con
     if (wish->replica && !is_promoted(seated))
         memcpy(words + 5 + replace, as_replica, sizeof as_replica);
     enum asked asked = census_command(census, census_group(census, 0), words);
+    if (asked == ASKED_REFUSED && wish->replica && strstr(census->why, "syntax error") == census->why)
+        snprintf(census->why, sizeof census->why,
+                 "a member runs a release that has no replicas; upgrade all nodes first, and let the level rise to 10");
     return asked == ASKED_DONE ? ASKED_AGAIN : asked; /* the next look shows it */
 }
 

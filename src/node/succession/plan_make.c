@@ -54,7 +54,9 @@ static bool takes_followers(const struct member *member, char *why)
         return refuse(why, "ERR a cluster that runs %s has no followers or replicas; make the node a member",
                       member->protocol->name);
     return member_level(member) >= LEVEL_SHARDS ||
-           refuse(why, "ERR the cluster is at level %u, and has followers from level %u on; upgrade all nodes first",
+           refuse(why,
+                  "ERR the cluster is at level %u, and has followers from level %u on; upgrade all nodes, and run "
+                  "`lockstep level raise` if one of them holds the level back",
                   member_level(member), LEVEL_SHARDS);
 }
 
