@@ -575,6 +575,51 @@ static void a_node_that_lacks_a_group_does_not_go_back_to_before_it(void **state
     run_steps(VOTERS, create_group_without_node);
 }
 
+/* ---- a group that has had only markers of late ---- */
+
+static void expect_no_gap(struct world *world)
+{
+    struct survivors survivors;
+    struct history_period early, late;
+    struct refounding refounding = {.commits.heap = heap, .histories = {.clues.heap = heap, .periods.heap = heap}};
+    survivors_open(&survivors, world, place_set_below(1));
+    for (uint32_t group = 0; group < 2; group++)
+        assert_true(revival_note_commits(salvage_of_group(&survivors.salvage, group)->revival, &refounding));
+    assert_false(histories_have_gap(&refounding.histories, &early, &late));
+    assert_true(late.began_ms > 0);
+    survivors_close(&survivors);
+}
+
+static void save_only_busy_group(struct world *world)
+{
+    sites.keeps_lines = true;
+    if (world->now_ns < run.again_ns + NS_PER_S)
+        return;
+    run.again_ns += NS_PER_S;
+    switch (run.again_ns / NS_PER_S) {
+    case 2:
+        line_say(sites.list[0].lines, "GROUP.CREATE quiet PROTOCOL raft\n");
+        break;
+    case 6:
+        line_say(sites.list[0].lines, "SET busy 1\n");
+        break;
+    case 9:
+        node_checkpoint_ask(world->processes[0].node, 0);
+        process_wake(&world->processes[0], world->now_ns);
+        break;
+    case 11:
+        expect_no_gap(world);
+        run.healed_ns = world->now_ns;
+        world_stop(world);
+    }
+}
+
+static void a_quiet_group_does_not_end_at_its_last_write(void **state)
+{
+    (void)state;
+    run_steps(VOTERS, save_only_busy_group);
+}
+
 /* ---- several voters ---- */
 
 static void judge_point_of_voters(const struct survivors *survivors)
@@ -608,6 +653,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(parts_in_doubt_must_be_settled),
         cmocka_unit_test(the_file_counts_although_the_streams_have_an_older_point),
         cmocka_unit_test(a_node_that_lacks_a_group_does_not_go_back_to_before_it),
+        cmocka_unit_test(a_quiet_group_does_not_end_at_its_last_write),
         cmocka_unit_test(the_point_is_not_taken_from_a_deposed_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

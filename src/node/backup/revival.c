@@ -291,8 +291,13 @@ void revival_roster(const struct revival *revival, struct roster *out)
 static bool note_history(struct revival *revival, struct kv *kv, struct refounding *refounding)
 {
     size_t count;
-    bool whole = tx_history_end(kv) &&
-                 histories_add(&refounding->histories, revival->member->spec->group, &revival->history);
+    const struct marker marker = revival_status(revival).marker;
+    bool whole = tx_history_end(kv);
+    /* The keyspace's clock stands still in a group without writes. The marker of a whole round was committed, so the
+     * copy lacks nothing from before it. That is not true of any last entry, which may be a deposed leader's. */
+    if (marker_is_whole(&marker) && marker.time_ns / NS_PER_MS > revival->history.ended_ms)
+        revival->history.ended_ms = marker.time_ns / NS_PER_MS;
+    whole = whole && histories_add(&refounding->histories, revival->member->spec->group, &revival->history);
     const struct tx_clue *clues = tx_clues(&revival->history.clues, &count);
     for (size_t i = 0; i < count && whole; i++)
         whole = clues[i].kind != TX_CLUE_COMMITTED || buffer_append(&refounding->commits, clues[i].id, TX_ID_SIZE);
