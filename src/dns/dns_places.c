@@ -15,6 +15,7 @@
 #include "node/node_leadership.h"
 #include "node/node_members.h"
 #include "node/node_ports.h"
+#include "node/node_topics.h"
 
 static const char DIGITS[] = "0123456789abcdef";
 
@@ -146,8 +147,14 @@ static void find_leader(struct dns_search *search, struct span group_name)
     const struct directory_group *group = group_of_label(node_directory(node), group_name);
     struct node_leadership leadership;
     search->entries.exists = group != NULL || is(group_name, "default");
-    if (search->entries.exists && node_leadership(node, group != NULL ? group->number : 0, &leadership))
+    if (!search->entries.exists)
+        return;
+    uint32_t number = group != NULL ? group->number : 0;
+    struct view_now view;
+    if (node_leadership(node, number, &leadership))
         add_node(search, leadership.leader, false);
+    else if (number == 0 && node_view_now(node, 0, &view)) /* it follows `default`, and is no member */
+        add_node(search, view.orderer, true);
 }
 
 /* False: the name is not one of those that the node makes itself. */

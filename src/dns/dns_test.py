@@ -722,6 +722,19 @@ class Failures(unittest.TestCase):
             self.assertEqual(until("it answers", lambda: dig(port + 1, "db.lockstep").data), [host])
             self.assertEqual(ask(port, "GROUP.DROP", "names"), "OK")
 
+    def test_a_read_replica_names_the_leader(self):
+        port, copy = free_ports(2), free_ports(2)
+        self.start_node(port, "--dns-port", str(port + 1))
+        until("it answers", lambda: dig(port + 1, "leader.lockstep", "+tcp").data, despite=ConnectionError)
+        root = self.enterContext(tempfile.TemporaryDirectory())
+        self.addCleanup(end, subprocess.Popen(
+            [PROGRAM, "server", "--data", root, "--listen", f"{HOST}:{copy}", "--log-size", "16mb", "--replica",
+             "--join", f"{HOST}:{port}", "--dns-port", str(copy + 1)], stderr=subprocess.DEVNULL))
+        until("the replica writes", lambda: ask(copy, "SET", "k", "v") == "OK", despite=OSError)
+        until("the replica answers", lambda: dig(copy + 1, "1.node.lockstep", "+tcp").data, despite=ConnectionError)
+        self.assertEqual(until("it names a leader", lambda: dig(copy + 1, "leader.lockstep", "SRV").data),
+                         [f"10 100 {port} 1.node.lockstep."])
+
     def test_a_forgotten_port_is_named(self):
         port = free_ports(1)
         self.start_node(port)
