@@ -239,7 +239,7 @@ class OneNode(Case):
     def test_the_command_line_says_what_is_wrong(self):
         for options, why in (([], "takes TLS only"), (["--tls"], "not trusted"), (CLIENT[:3], "certificate required"),
                              ([*CLIENT, "--sni", "db"], "not for db"), ([*CLIENT, "-p", self.plain], "its tls-port"),
-                             ([*CLIENT, "--key", "tls/ca.key"], "does not belong")):
+                             ([*CLIENT, "--key", "tls/ca.key"], "does not belong"), (CLIENT[:5], "needs --key")):
             self.assertIn(why, run(PROGRAM, "status", "-p", self.port, *options, status=1))
         configure(self.client, "requirepass", "secret")
         for password, status in ("secret", 0), ("wrong", 1):

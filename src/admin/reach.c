@@ -57,6 +57,16 @@ static const char *shake(struct tls_stream *stream, int fd, int timeout_ms)
     return NULL;
 }
 
+/* Without --key the key is looked for in the file of --cert, which its user may not know. */
+static void name_key_option(const struct reach *reach, char *why, size_t why_size)
+{
+    char cause[512];
+    if (reach != reach_of_process() || tls_given(reach->key) || strstr(why, "cannot read a private key") != why)
+        return;
+    snprintf(cause, sizeof cause, "%s", why);
+    snprintf(why, why_size, "--cert needs --key, unless its file has the key too: %s", cause);
+}
+
 /* A process may outlive its certificates, so changed files are read again. If they cannot be used, as when the key is
  * new and the certificate is not yet, the former ones stay. */
 static void refresh_context(struct reach *reach, char *why, size_t why_size)
@@ -67,8 +77,10 @@ static void refresh_context(struct reach *reach, char *why, size_t why_size)
     if (reach->context != NULL && (reach->stamp == 0 || reach->stamp == stamp))
         return;
     SSL_CTX *context = tls_context_load(&files, why, why_size);
-    if (context == NULL)
+    if (context == NULL) {
+        name_key_option(reach, why, why_size);
         return;
+    }
     SSL_CTX_free(reach->context);
     reach->context = context;
     reach->stamp = stamp;
