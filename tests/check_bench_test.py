@@ -188,6 +188,8 @@ class Handler(socketserver.StreamRequestHandler):
                 return
             if self.server.mode == "errors" and answered % 2 == 0:
                 self.wfile.write(b"-CLUSTERDOWN no leader\r\n")
+            elif self.server.mode == "refuse":
+                self.wfile.write(b"-NOPERM not for you\r\n")
             elif words[0] == b"CLUSTER":
                 self.wfile.write(b"*%d\r\n" % len(self.server.ranges) + b"".join(
                     b"*3\r\n:%d\r\n:%d\r\n*2\r\n$0\r\n\r\n:%d\r\n" % each for each in self.server.ranges))
@@ -284,6 +286,11 @@ class Bench(unittest.TestCase):
         self.server.mode = "errors"
         figures = self.bench("-n", "100", "-c", "1", "-t", "incr")
         self.assertEqual((figures["replies"], figures["errors"]), (100, 50))
+
+    def test_only_errors_are_a_failure(self):
+        self.server.mode = "refuse"
+        self.assertEqual(self.bench("-n", "10", "-c", "2", status=1)["errors"], 10)
+        self.assertIn("NOPERM", run("bench", "-p", self.port, "-q", "-n", "1", "-c", "1").stderr)
 
     def test_an_interrupted_run_reports(self):
         with subprocess.Popen([PROGRAM, "bench", "-p", self.port, "-q", "-c", "1", "-s", "600"], stdout=subprocess.PIPE,

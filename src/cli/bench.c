@@ -176,4 +176,4 @@ const struct subcommand cli_bench = {
     .about =
         "Loads a server that speaks RESP (lockstep, Redis) from one thread: each connection sends a batch of requests,\n"
         "waits for all replies, and sends the next. Prints throughput and latencies, also after Ctrl-C. The exit status\n"
-        "is 1 when nothing could be measured."};
+        "is 1 when nothing could be measured, as when every reply was an error."};

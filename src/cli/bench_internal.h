@@ -43,7 +43,8 @@ struct bench_result {
 
 extern volatile sig_atomic_t bench_interrupted; /* by Ctrl-C, which ends a run early */
 
-/* Runs to the end. False, with a sentence in result->error, when it could not even begin or lost everything. */
+/* Runs to the end. False, with a sentence in result->error, when it could not even begin, lost everything, or got only
+ * errors. */
 bool bench_load_run(const struct bench_options *options, struct bench_result *result);
 bool bench_failover_run(const struct bench_options *options, struct bench_result *result);
 

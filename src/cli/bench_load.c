@@ -337,7 +337,7 @@ bool bench_load_run(const struct bench_options *options, struct bench_result *re
     } else if (result->error[0] == '\0') {
         snprintf(result->error, BENCH_ERROR_SIZE, "connecting failed: %s", strerror(errno));
     }
-    bool any = ready && load.open_count > 0;
+    bool any = ready && load.open_count > 0 && (result->errors == 0 || result->errors < result->replies);
     load_free(&load);
     return any;
 }
