@@ -203,6 +203,9 @@ def groups_apart(cluster):
     cluster.expect([1, 2, 3, 4], 1, "all")
     cluster.refuses("no member left", "member", "remove", 2)
     cluster.expect([1, 2, 3, 4], 1, "all")
+    cluster.refuses("node 1 is no member of group solo", "member", "replace", 1, 4, "--group", "solo")
+    cluster.do("member", "replace", 4, 2, "--group", "solo")  # as when it is repeated
+    cluster.expect([2], 0, "solo")
     for old, new in (2, 4), (4, 2):
         counter = cluster.count_at(cluster.nodes[old], "solo:")
         cluster.do("member", "replace", old, new, "--group", "solo")

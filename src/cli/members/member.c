@@ -360,6 +360,25 @@ static bool check_order(const struct pursuit *pursuit, const struct wish *wish)
     return true;
 }
 
+/* In a replacement that is repeated, the new node has the place. `default` also stands for the cluster, in which the
+ * old node may have no vote to pass on. */
+static bool check_places(const struct pursuit *pursuit, const struct wish *wish)
+{
+    const struct listed_group *group = pursuit_group(pursuit, 0);
+    if (wish->verb != REPLACE || pursuit->group == NULL || group == NULL || group->number == 0)
+        return true;
+    for (uint32_t i = 0; i < wish->count; i += 2) {
+        uint32_t old = wish->named[i], new = wish->named[i + 1];
+        if (!takes_part(group, old) && !takes_part(group, new))
+            return pursuit_fail(pursuit,
+                                "node %u is no member of group %s, so it has no place to pass on\n"
+                                "Nothing was changed. `lockstep member list` shows the members, and `lockstep member "
+                                "add %u --group %s` adds the new node.",
+                                old, group->name, new, group->name);
+    }
+    return true;
+}
+
 /* Leaves a note at the nodes, from which `lockstep doctor` learns of an interruption (front/members/member_intent.h).
  * The change does not depend on it, and nodes of an older release refuse it. */
 static void announce(struct pursuit *pursuit, const struct wish *wish)
@@ -419,7 +438,7 @@ static int member(int argc, char **argv)
         return drain(pursuit, argv[2], argv[1][0] == 'u') ? CLI_OK : CLI_FAILED;
     struct wish wish = read_wish(pursuit, count, argv);
     if (!pursuit_begin(pursuit) || !check_ids(pursuit, &wish) || !find_nodes(pursuit, &wish) ||
-        !check_order(pursuit, &wish))
+        !check_order(pursuit, &wish) || !check_places(pursuit, &wish))
         return CLI_FAILED;
     if (wish.verb == LIST) {
         member_table_print(pursuit);
