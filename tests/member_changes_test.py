@@ -244,6 +244,15 @@ def a_sharded_node_grows(cluster):
     assert "added to no group" in cluster.do("member", "add", follower)
 
 
+def a_sharded_cluster_shrinks(cluster):
+    cluster.found(2)
+    cluster.do("shard", "set", "copies", 1)
+    cluster.do("shard", "split", "--into", 2)
+    assert "default: needs a node" in cluster.do("member", "drain", 2)
+    assert "needs a node" not in (said := cluster.do("member", "remove", 2)), said
+    cluster.expect([1], 0)
+
+
 def refusals(cluster):
     cluster.found(3, gateway=True)
     cluster.refuses("gateway 4 compares the answers of 3 members", "member", "remove", 3, "--k", 0)
@@ -379,7 +388,7 @@ def up_copes(cluster):
 
 TESTS = {one_to_seven_and_back: "raft paxos", four_to_seven_and_back: "pbft", all_exchanged: "raft paxos pbft",
          dead_machines: "raft paxos pbft", killed_in_the_middle: "raft paxos pbft", groups_apart: "raft",
-         the_new_machine_dies_too: "raft paxos pbft", a_sharded_node_grows: "raft",
+         the_new_machine_dies_too: "raft paxos pbft", a_sharded_node_grows: "raft", a_sharded_cluster_shrinks: "raft",
          refusals: "raft", a_leader_steps_down: "raft paxos", probes_and_a_new_process: "raft",
          with_tls_and_a_password: "raft", with_users: "raft", up_copes: "raft"}
 

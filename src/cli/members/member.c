@@ -265,7 +265,8 @@ static bool other_groups_accept(struct pursuit *pursuit, const struct wish *wish
  */
 static bool drain_leavers(struct pursuit *pursuit, const struct wish *wish)
 {
-    struct shard_client client = {"member", addresses_of_process(), .timeout_ns = pursuit->timeout_ns};
+    struct shard_client client = {"member", addresses_of_process(), .timeout_ns = pursuit->timeout_ns,
+                                  .changes_voters = true};
     const struct node_set *nodes = &wish->go;
     struct census *census = &pursuit->census;
     for (uint32_t i = 0; i < wish->come.count; i++)

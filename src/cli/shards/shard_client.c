@@ -114,12 +114,22 @@ static void find_others(struct shard_client *client)
     json_decref(reply);
 }
 
-static size_t print_all(const struct shard_client *client, const json_t *status, const char *name)
+static size_t print_failures(const struct shard_client *client, const json_t *status)
 {
-    const json_t *list = json_object_get(status, name);
+    const json_t *list = json_object_get(status, "failures");
     for (size_t i = 0; i < json_array_size(list); i++)
         fprintf(stderr, "lockstep %s: %s\n", client->command, json_string_value(json_array_get(list, i)));
     return json_array_size(list);
+}
+
+static void print_obstacles(const struct shard_client *client, const json_t *status)
+{
+    const json_t *list = json_object_get(status, "obstacles");
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *text = json_string_value(json_array_get(list, i));
+        if (text != NULL && !(client->changes_voters && strstr(text, "default: ") == text))
+            fprintf(stderr, "lockstep %s: %s\n", client->command, text);
+    }
 }
 
 long long shard_number(const json_t *object, const char *name)
@@ -171,8 +181,8 @@ bool shard_await(struct shard_client *client)
             tell_ns = now_ns + TELL_MS * NS_PER_MS;
         }
         if (calm == CALM_LOOKS)
-            (void)print_all(client, status, "obstacles");
-        bool failed = calm == CALM_LOOKS && print_all(client, status, "failures") > 0;
+            print_obstacles(client, status);
+        bool failed = calm == CALM_LOOKS && print_failures(client, status) > 0;
         json_decref(status);
         if (calm == CALM_LOOKS)
             return !failed;

@@ -11,6 +11,7 @@ struct shard_client {
     const char *addresses; /* admin/addresses.h */
     int64_t timeout_ns;    /* of shard_await */
     bool quiet;            /* standard output is for a program, so progress goes to standard error */
+    bool changes_voters;   /* the command does that itself afterwards, so the obstacles of `default` are not told */
     char others[2048];     /* more nodes to ask, which shard_await finds */
 };
 
