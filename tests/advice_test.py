@@ -24,6 +24,7 @@ import tempfile
 import time
 import traceback
 
+from advice_ports import PORT_CASES
 from advice_site import PATIENCE_S, Site, followed
 from support.program import PROGRAM
 from support.resp import Client, ask, talk
@@ -32,7 +33,7 @@ from support.waiting import until
 from watching_cluster import Network, lockstep
 
 SOURCE = pathlib.Path(__file__).resolve().parent.parent
-CASES = []
+CASES = [*PORT_CASES]
 
 
 def case(function):

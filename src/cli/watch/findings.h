@@ -21,6 +21,7 @@
     X(NO_QUORUM, "no-quorum", "no-leader", "critical")                                                                 \
     X(NO_LEADER, "no-leader", "no-leader", "critical")                                                                 \
     X(NO_READ, "no-read", "no-read", "critical")                                                                       \
+    X(OLD_GATEWAY, "old-gateway", "old-gateway", "critical") \
     X(PAUSED, "paused", "paused", "critical")                                                                          \
     X(MEMORY_FULL, "memory-full", "setting", "critical")                                                               \
     X(WRONG_ANSWERS, "wrong-answers", "wrong-answers", "critical")                                                     \

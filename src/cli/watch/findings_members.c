@@ -6,6 +6,7 @@
 #include "cli/watch/remedies.h"
 #include "cli/watch/survey.h"
 #include "cli/watch/tally.h"
+#include "contract/level.h"
 #include "contract/protocol.h"
 #include "protocol/registry.h"
 #include "service/broker/broker.h"
@@ -331,6 +332,19 @@ static void look_at_votes(const struct exam *exam, const json_t *intent, const j
     json_decref(mute);
 }
 
+/* The cluster's level does not wait for gateways. The first release tells no level. */
+static void look_at_gateway(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    if (!survey_answered(node) || figure(node, "level_newest") >= LEVEL_SHARDS || !is_sharded(exam))
+        return;
+    struct advice advice = {exam, finding_add(exam, FINDING_OLD_GATEWAY, id,
+                                              "gateway %u runs a release without shards, so its requests for their "
+                                              "keys hang or get TRYAGAIN\nUpgrade it, or send its clients elsewhere.",
+                                              id)};
+    remedy_begin(advice, "When this release is installed on its machine");
+    step_restart(advice, node, NULL);
+}
+
 void findings_of_members(const struct exam *exam)
 {
     if (cluster_is_unformed(exam->nodes))
@@ -344,7 +358,9 @@ void findings_of_members(const struct exam *exam)
     FOR_EACH (node, exam->nodes) {
         if (figure_at(node, "foreign") != NULL)
             look_at_foreign(exam, node);
-        else if (!figure_holds(node, "gateway") && !node_is_cut_off(exam->nodes, node))
+        else if (figure_holds(node, "gateway"))
+            look_at_gateway(exam, node, figure_id(node, "node"));
+        else if (!node_is_cut_off(exam->nodes, node))
             look_at_votes(exam, intent, node, figure_id(node, "node"));
     }
 }

@@ -192,6 +192,22 @@ static void no_command_has_an_unknown_directory_or_process(void **state)
     json_decref(nodes);
 }
 
+static void a_gateway_must_know_shards_once_there_are_some(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(4, "[1,2,3]");
+    tell(nodes, 4, "{\"gateway\":true,\"level_newest\":6}");
+    assert_false(advises(nodes, "old-gateway"));
+    tell(nodes, 1, "{\"shards\":[]}");
+    assert_true(advises(nodes, "gateway 4 runs a release without shards"));
+    tell(nodes, 4, "{\"level_newest\":10}");
+    assert_false(advises(nodes, "old-gateway"));
+    take_down(nodes, 4);
+    tell(nodes, 4, "{\"gateway\":true}");
+    assert_false(advises(nodes, "old-gateway"));
+    json_decref(nodes);
+}
+
 static void a_gateway_is_not_ended_by_stopping_the_service(void **state)
 {
     (void)state;
@@ -515,6 +531,7 @@ int main(void)
         cmocka_unit_test(a_short_table_has_the_changing_and_the_busiest_shards),
         cmocka_unit_test(a_node_keeps_data_that_the_others_cannot_give_back),
         cmocka_unit_test(no_command_has_an_unknown_directory_or_process),
+        cmocka_unit_test(a_gateway_must_know_shards_once_there_are_some),
         cmocka_unit_test(a_gateway_is_not_ended_by_stopping_the_service),
         cmocka_unit_test(more_room_for_one_node_takes_none_from_another),
         cmocka_unit_test(a_maxmemory_below_the_data_is_advised_with_its_price),
