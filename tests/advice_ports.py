@@ -22,4 +22,21 @@ def a_gateway_is_older_than_shards(site):
     site.follow("old-gateway", "is installed")
 
 
-PORT_CASES = [a_gateway_is_older_than_shards]
+def groups_have_the_names_of_services(site):
+    one, = site.start(1)
+    for name in "names", "mqtt":
+        one.create_group(name, "PREFIX", f"{name}:")
+    one.kill()
+    one.start(f"--etcd-port {site[2].port} --dns-port {site[3].port} --mqtt-port {site[4].port}")
+    site.await_only("group-name-taken", "group-name-taken")
+    status = lockstep("status", "-a", one.address).stdout
+    log = one.folder / "log"
+    for front in "etcd", "dns", "mqtt":
+        assert f"cannot serve {front}" in status and f"serves {front}" not in status, status
+        until("it is logged once", lambda front=front: log.read_text().count(f"cannot serve {front}") == 1, PATIENCE_S)
+    for name in "names", "mqtt":
+        site.follow("group-name-taken", f"group {name} may be deleted")
+    until("it serves", lambda: "serves mqtt" in lockstep("status", "-a", one.address).stdout, PATIENCE_S)
+
+
+PORT_CASES = [a_gateway_is_older_than_shards, groups_have_the_names_of_services]

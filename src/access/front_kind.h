@@ -83,6 +83,7 @@ struct front_tls_port {
 /* `front` is what `create` has returned, and `connection` what `accept` has. */
 struct front_kind {
     const char *name;
+    const char *group, *service; /* the group that it creates, and what that must run (service_group.h); may be NULL */
     /* The option that opens its port, on the host of --listen. Without that option the front does not run. */
     struct front_option port;
     struct front_tls_port tls;

@@ -153,6 +153,11 @@ static void print_fronts(const struct cluster *cluster)
     FOR_EACH (node, cluster->figures)
         FOR_EACH (front, figure_at(node, "fronts")) {
             uint32_t port = figure_id(front, "port"), tls_port = figure_id(front, "tls_port");
+            if (figure_at(front, "name_taken") != NULL) {
+                printf("node %" PRIu32 " cannot serve %s, because the group %s runs another service\n",
+                       figure_id(node, "node"), figure_text(front, "name"), figure_text(front, "name_taken"));
+                continue;
+            }
             printf("node %" PRIu32 " serves %s on", figure_id(node, "node"), figure_text(front, "name"));
             if (port != 0)
                 printf(" port %" PRIu32 "%s", port, tls_port != 0 ? " and" : "");

@@ -6,6 +6,7 @@
 
 #include "base/number.h"
 #include "base/time.h"
+#include "service/names/names.h"
 
 /* A connection's next query waits while it has so many unanswered, or more bytes than these unsent. */
 enum { CONNECTION_LOOKUPS_MAX = 16, CONNECTION_OUTPUT_MAX = 16384 };
@@ -294,6 +295,8 @@ static void destroy(void *front)
 
 const struct front_kind dns_front_kind = {
     .name = "dns",
+    .group = NAMES_GROUP,
+    .service = NAMES_SERVICE,
     .port = {"dns-port", "PORT", NULL, "the port for DNS queries over UDP and TCP, on the host of --listen"},
     .options = {[DNS_OPTION_DOMAIN] = {"dns-domain", "NAME,...", "lockstep",
                                        "the zones for which the node answers; the first has the names of nodes and "

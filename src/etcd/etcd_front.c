@@ -366,6 +366,8 @@ static void figures(const void *state, struct front_figure out[FRONT_FIGURES_MAX
 
 const struct front_kind etcd_front_kind = {
     .name = "etcd",
+    .group = NAMES_GROUP,
+    .service = NAMES_SERVICE,
     .port = {"etcd-port", "PORT", NULL, "the port for etcd's v3 API, on the host of --listen"},
     /* Clients of gRPC offer only h2, so one that offers both wants JSON. */
     .tls = {.port = {"etcd-tls-port", "PORT", NULL,

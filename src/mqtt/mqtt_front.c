@@ -154,6 +154,8 @@ _Static_assert(9 + BROKER_DROP_COUNT <= FRONT_FIGURES_MAX, "there is room for al
 
 const struct front_kind mqtt_front_kind = {
     .name = "mqtt",
+    .group = BROKER_GROUP,
+    .service = BROKER_SERVICE,
     .port = {"mqtt-port", "PORT", NULL, "the port for MQTT 3.1.1 and 5, on the host of --listen"},
     .tls = {.port = {"mqtt-tls-port", "PORT", NULL,
                      "the port for MQTT with TLS; a client's certificate names its user"},

@@ -21,7 +21,7 @@
     X(NO_QUORUM, "no-quorum", "no-leader", "critical")                                                                 \
     X(NO_LEADER, "no-leader", "no-leader", "critical")                                                                 \
     X(NO_READ, "no-read", "no-read", "critical")                                                                       \
-    X(OLD_GATEWAY, "old-gateway", "old-gateway", "critical") \
+    X(OLD_GATEWAY, "old-gateway", "old-gateway", "critical")                                                           \
     X(PAUSED, "paused", "paused", "critical")                                                                          \
     X(MEMORY_FULL, "memory-full", "setting", "critical")                                                               \
     X(WRONG_ANSWERS, "wrong-answers", "wrong-answers", "critical")                                                     \
@@ -49,6 +49,7 @@
     X(MAXMEMORY_DIFFERS, "maxmemory-differs", "setting", "warning")                                                    \
     X(MEMORY_NEARLY_FULL, "memory-nearly-full", "setting", "warning")                                                  \
     X(MAXCLIENTS, "maxclients-nearly-used", "setting", "warning")                                                      \
+    X(NAME_TAKEN, "group-name-taken", "setting", "warning")                                                            \
     X(RECORDING, "recording", "setting", "warning")                                                                    \
     X(TMPFS, "data-on-tmpfs", "setting", "warning")
 #define FINDING_ENUM(id, name, kind, severity) FINDING_##id,

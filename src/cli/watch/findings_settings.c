@@ -207,8 +207,27 @@ static void look_at_recording(const struct exam *exam, const json_t *node, uint3
     step_restart(advice, node, SETTINGS("record", ""));
 }
 
+/* One finding for each group, however many nodes and fronts need its name. */
+static void look_at_fronts(const struct exam *exam, const json_t *node, uint32_t id, json_t *told)
+{
+    FOR_EACH (front, figure_at(node, "fronts")) {
+        const char *group = figure_text(front, "name_taken");
+        if (group[0] == '\0' || json_object_get(told, group) != NULL)
+            continue;
+        json_object_set_new(told, group, json_true());
+        struct advice advice = {
+            exam, finding_add(exam, FINDING_NAME_TAKEN, id,
+                              "node %u cannot serve %s, because the group %s runs another service\n"
+                              "Move that group's keys away and drop it. The node then creates the right group.",
+                              id, figure_text(front, "name"), group)};
+        remedy_begin(advice, "If all data that is still in the group %s may be deleted", group);
+        step_redis(advice, node, phrase_of("GROUP.DROP %s", shell_word(group).text).text);
+    }
+}
+
 void findings_of_settings(const struct exam *exam)
 {
+    json_t *told = json_object();
     FOR_EACH (node, exam->nodes) {
         uint32_t id = figure_id(node, "node");
         if (json_array_size(figure_at(node, "peers")) > 0) {
@@ -221,6 +240,8 @@ void findings_of_settings(const struct exam *exam)
             look_at_memory_of_others(exam, node, id);
         }
         look_at_clients(exam, node, id);
+        look_at_fronts(exam, node, id, told);
         look_at_recording(exam, node, id);
     }
+    json_decref(told);
 }

@@ -211,6 +211,20 @@ static void tell_level(struct real_host *host)
            levels.spoken, levels.holder);
 }
 
+static void taken_names(struct real_host *host)
+{
+    for (uint32_t i = 1; i < host->front_count; i++) {
+        const struct front_kind *kind = host->fronts[i].kind;
+        bool taken = host_front_name_is_taken(host, kind);
+        if (taken && !host->sockets[i].name_taken)
+            report(&host->report, REPORT_WARNING,
+                   "this node cannot serve %s, because the group %s runs another service; move its keys away, and "
+                   "drop it with GROUP.DROP",
+                   kind->name, kind->group);
+        host->sockets[i].name_taken = taken;
+    }
+}
+
 void host_complain(struct real_host *host)
 {
     struct node_peer_status peer;
@@ -225,6 +239,7 @@ void host_complain(struct real_host *host)
     clients_log_turn(&host->clients_log, &host->report, now_ns);
     waits(host, now_ns);
     tell_level(host);
+    taken_names(host);
     http(host, now_ns);
     if (!host->options.gateway && !lacks_descriptors(host, now_ns)) {
         full(host, now_ns);

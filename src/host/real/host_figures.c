@@ -123,6 +123,8 @@ static void print_fronts(const struct real_host *host, struct buffer *out)
         front_print(out, "%s{\"name\":\"%s\",\"port\":%" PRIu32 ",\"tls_port\":%" PRIu32 ",\"memory_bytes\":%zu",
                     i == 1 ? ",\"fronts\":[" : ",", kind->name, host->options.fronts[place].port,
                     host->options.fronts[place].tls_port, heap_used(host->sockets[i].heap));
+        if (host_front_name_is_taken(host, kind))
+            print_text(out, "name_taken", kind->group);
         if (kind->figures != NULL)
             kind->figures(host->fronts[i].state, figures);
         for (uint32_t j = 0; j < FRONT_FIGURES_MAX && figures[j].name != NULL; j++)

@@ -209,6 +209,14 @@ void host_fronts_secure(struct real_host *host)
             clients_secure(host->sockets[i].clients, host->tls);
 }
 
+bool host_front_name_is_taken(const struct real_host *host, const struct front_kind *kind)
+{
+    if (kind->group == NULL)
+        return false;
+    const struct directory_group *listed = directory_find(node_directory(host->node), span_string(kind->group));
+    return listed != NULL && strcmp(listed->service, kind->service) != 0;
+}
+
 /* ---- turns ---- */
 
 void host_fronts_receive(struct real_host *host)

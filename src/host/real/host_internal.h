@@ -76,6 +76,7 @@ struct front_sockets {
     struct clients *clients;
     struct datagram_port *datagrams;
     struct heap *heap;
+    bool name_taken; /* the name of its group, when the log was last told */
 };
 
 struct real_host {
@@ -196,6 +197,8 @@ static inline const struct users *host_guard(const struct real_host *host)
 const char *host_fronts_tls_option(const struct host_options *options);
 /* Gives them the host's present settings of TLS. */
 void host_fronts_secure(struct real_host *host);
+/* Does a group that runs another service have the name that this front needs for its own? */
+bool host_front_name_is_taken(const struct real_host *host, const struct front_kind *kind);
 /* The others are for all fronts, RESP included. After the poll: reads the connections that it has found ready. */
 void host_fronts_receive(struct real_host *host);
 /* Once a turn: sends what is ready, and returns for how many clients. */
