@@ -57,6 +57,11 @@ int posix_fadvise(int fd, off_t offset, off_t size, int advice)
     return syscall(SYS_fadvise64, fd, offset, size, advice) == 0 ? 0 : errno;
 }
 
+int listen(int fd, int backlog)
+{
+    return fails("listen", fd) ? -1 : (int)syscall(SYS_listen, fd, backlog);
+}
+
 int accept4(int fd, __SOCKADDR_ARG address, socklen_t *size, int flags)
 {
     int accepted = (int)syscall(SYS_accept4, fd, address.__sockaddr__, size, flags), error = errno;

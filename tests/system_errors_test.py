@@ -168,6 +168,16 @@ def listeners_pause_while_there_is_no_descriptor(machine):
         assert "peers' port: the process has no file descriptor left" in text_of(machine.log)
 
 
+def a_port_listens_only_when_it_stays_open(machine):
+    """A client that connected to a port while it was only being checked would have its connection reset."""
+    Path(f"{machine.folder}/made").write_bytes(b"")
+    with machine.server(f"{machine.folder}/starting", "--mqtt-port", str(machine.port + 1)) as client:
+        assert client("PING") == "PONG"
+        listening = {line.split()[1] for line in machine.calls() if line.startswith("listen")}
+        held = {os.path.basename(os.path.realpath(path)) for path in glob.glob(f"/proc/{machine.process.pid}/fd/*")}
+        assert len(listening) >= 2 and listening <= held, (listening, held)
+
+
 def the_log_waits_while_there_is_no_descriptor(machine):
     data, value = f"{machine.folder}/waiting", "v" * 50000
     with machine.server(data) as client:
@@ -188,7 +198,7 @@ def main():
         for test in (a_checkpoint_with_a_failed_write_is_given_up, the_name_of_a_new_data_directory_is_synced,
                      replacing_a_file_reports_each_failed_sync, tools_report_each_failed_sync,
                      output_that_is_cut_short_is_a_failure, listeners_pause_while_there_is_no_descriptor,
-                     the_log_waits_while_there_is_no_descriptor):
+                     a_port_listens_only_when_it_stays_open, the_log_waits_while_there_is_no_descriptor):
             test(machine)
     print("system_errors_test: well")
 

@@ -206,10 +206,10 @@ static int free_http_port(const struct up_cluster *cluster, const struct up_node
     if (cluster->http_port == 0 || is_port_of_cluster(cluster, port) ||
         socket_address_parse(text, &address, why, sizeof why) != OK)
         return 0;
-    int listener = socket_listen(&address);
-    if (listener < 0)
+    int probe = socket_bind(&address);
+    if (probe < 0)
         return 0;
-    close(listener);
+    close(probe);
     return port;
 }
 

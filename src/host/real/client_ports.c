@@ -78,7 +78,7 @@ static struct client_port *port_open(struct client_ports *ports, struct socket_a
     char text[SOCKET_ADDRESS_TEXT_SIZE_MAX];
     socket_address_set_port(&address, number);
     socket_address_print(&address, text, sizeof text);
-    int fd = parcel_listen(ports->parcel, &address);
+    int fd = parcel_port(ports->parcel, &address, socket_listen);
     struct client_port *port = fd >= 0 ? port_make(ports, fd, number) : NULL;
     int error = errno;
     if (port == NULL && error == EADDRINUSE)

@@ -55,7 +55,7 @@ static int check_port(const struct real_host *host, const struct socket_address 
 {
     if (host->only_checks)
         return OK;
-    int probe = parcel_listen(host->options.parcel, where), port = socket_address_port(where);
+    int probe = parcel_port(host->options.parcel, where, socket_bind), port = socket_address_port(where);
     if (probe < 0 && errno == EADDRINUSE) {
         char text[SOCKET_ADDRESS_TEXT_SIZE_MAX];
         socket_address_print(where, text, sizeof text);

@@ -56,7 +56,7 @@ static int check_port(const struct real_host *host, const struct front_option *o
     if (port == 0)
         return OK;
     int status = address_of(host, port, &address, why, why_size);
-    if (status == OK && streams && !close_if_open(socket_listen(&address)))
+    if (status == OK && streams && !close_if_open(socket_bind(&address)))
         status = port_failed(option, &address, "TCP", why, why_size);
     if (status == OK && datagrams && !close_if_open(datagram_bind(&address)))
         status = port_failed(option, &address, "UDP", why, why_size);

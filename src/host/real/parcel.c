@@ -124,7 +124,8 @@ ssize_t parcel_receive(struct parcel *parcel, int fd, void *out, size_t size, in
     return -1;
 }
 
-int parcel_listen(const struct parcel *parcel, const struct socket_address *address)
+int parcel_port(const struct parcel *parcel, const struct socket_address *address,
+                int (*open_port)(const struct socket_address *address))
 {
     int activated, rival = -1; /* which has the port at another address, such as 0.0.0.0 */
     if (activation_take(address, SOCK_STREAM, &activated))
@@ -140,11 +141,11 @@ int parcel_listen(const struct parcel *parcel, const struct socket_address *addr
         if (socket_address_port(&there) == socket_address_port(address))
             rival = fd;
     }
-    int fd = socket_listen(address);
+    int fd = open_port(address);
     /* Closing would not free the port: others hold that socket too. A superserver's is not ours to end. */
     if (fd < 0 && errno == EADDRINUSE && rival >= 0 && !activation_blocks(address, SOCK_STREAM) &&
         shutdown(rival, SHUT_RDWR) == 0)
-        fd = socket_listen(address);
+        fd = open_port(address);
     return fd;
 }
 

@@ -33,8 +33,10 @@ bool parcel_send(const struct parcel *parcel, size_t first, int fd, char byte);
 /* recv, which adds the message's descriptors; EMFILE if they find no room, as they do without a parcel. */
 ssize_t parcel_receive(struct parcel *parcel, int fd, void *out, size_t size, int flags);
 
-/* socket_listen, or a copy of the socket that listens there already. The parcel may be NULL. */
-int parcel_listen(const struct parcel *parcel, const struct socket_address *address);
+/* A copy of the socket that listens there already, or else what `open_port` returns, which is socket_listen or
+ * socket_bind. The parcel may be NULL. */
+int parcel_port(const struct parcel *parcel, const struct socket_address *address,
+                int (*open_port)(const struct socket_address *address));
 /* The state, from malloc, which nobody gets again; NULL: there is none, or it is spent. */
 uint8_t *parcel_spend(struct parcel *parcel, size_t *size);
 /* After that: the connection of that name, which is the caller's; -1: there is none. */

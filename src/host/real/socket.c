@@ -184,7 +184,7 @@ static int close_keeping_errno(int fd)
     return -1;
 }
 
-int socket_listen(const struct socket_address *address)
+static int open_port(const struct socket_address *address, bool listens)
 {
     int fd;
     if (activation_take(address, SOCK_STREAM, &fd))
@@ -196,10 +196,21 @@ int socket_listen(const struct socket_address *address)
     set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1);
     if (address->storage.ss_family == AF_INET6 && address->v6_only)
         set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, 1);
-    if (bind(fd, (const struct sockaddr *)&address->storage, address->size) == 0 && listen(fd, BACKLOG) == 0)
+    if (bind(fd, (const struct sockaddr *)&address->storage, address->size) == 0 &&
+        (!listens || listen(fd, BACKLOG) == 0))
         return fd;
     (void)activation_blocks(address, SOCK_STREAM);
     return close_keeping_errno(fd);
+}
+
+int socket_listen(const struct socket_address *address)
+{
+    return open_port(address, true);
+}
+
+int socket_bind(const struct socket_address *address)
+{
+    return open_port(address, false);
 }
 
 int socket_accept(int listener, struct socket_address *from)

@@ -39,6 +39,8 @@ void socket_address_set_port(struct socket_address *address, uint16_t port);
 
 /* A listening socket. No SO_REUSEPORT: two nodes on one port must collide. */
 int socket_listen(const struct socket_address *address);
+/* To find out whether socket_listen would succeed. It takes no connections, which closing it would reset. */
+int socket_bind(const struct socket_address *address);
 /* The next waiting connection, with TCP_NODELAY; -1 and EAGAIN when there is none. */
 int socket_accept(int listener, struct socket_address *from);
 /* Begins to connect; the socket becomes writable when that is decided, and socket_error() tells how. */
