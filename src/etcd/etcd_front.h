@@ -48,20 +48,20 @@ struct etcd_hold {
 struct etcd_connection {
     struct etcd_front *front;
     void *host_data;
-    const struct etcd_wire *wire;     /* NULL: not known yet, or the connection was aborted */
-    void *state;                      /* the wire's */
-    struct buffer output;             /* wires only append to it */
-    size_t output_sent;               /* of these bytes */
-    size_t unframed;                  /* bytes of responses that its wire has not put there yet */
-    size_t unfinished;                /* memory of the requests whose rest its wire waits for */
-    struct etcd_place *places;        /* one for each user that has made a call on it */
-    struct span certified;            /* the name in the client's certificate; empty: none */
-    bool secure;                      /* it has come by TLS */
-    uint8_t name[USER_NAME_SIZE_MAX]; /* the bytes of `certified` */
-    char address[64];                 /* the client's */
-    bool closing;                     /* once its output has left */
-    bool paused;                      /* see etcd_connection_pause */
-    uint8_t first[3], first_size;     /* bytes that have come before the wire is known */
+    const struct etcd_wire *wire;      /* NULL: not known yet, or the connection was aborted */
+    void *state;                       /* the wire's */
+    struct buffer output;              /* wires only append to it */
+    size_t output_sent;                /* of these bytes */
+    size_t unframed;                   /* bytes of responses that its wire has not put there yet */
+    size_t unfinished;                 /* memory of the requests whose rest its wire waits for */
+    struct etcd_place *places;         /* one for each user that has made a call on it */
+    struct span certified;             /* the name in the client's certificate; empty: none */
+    bool secure;                       /* it has come by TLS */
+    uint8_t name[USER_NAME_SIZE_MAX];  /* the bytes of `certified` */
+    char address[64];                  /* the client's */
+    bool closing;                      /* once its output has left */
+    bool paused;                       /* see etcd_connection_pause */
+    uint8_t first[3], first_size;      /* bytes that have come before the wire is known */
     struct etcd_hold reading, sending; /* by the client */
     int64_t silent_since_ns;
     struct link ready, resumed, silent;

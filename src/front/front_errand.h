@@ -22,8 +22,8 @@ struct errand {
     uint64_t answer_bytes; /* of the large answers that its parts have got; they count in the reserve */
     struct buffer command;
     bool read, sent;
-    bool sharded;  /* the node knew of shards when it began */
-    bool gives_up; /* on a group that does not answer, even if its client waits through outages */
+    bool sharded;       /* the node knew of shards when it began */
+    bool gives_up;      /* on a group that does not answer, even if its client waits through outages */
     bool default_waits; /* `default` gets the change only when all others have taken it (shards/all_shards.h) */
     bool has_changed;   /* some groups have answered the change */
     bool shown;         /* monitors have seen the client's command */
