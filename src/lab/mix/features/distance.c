@@ -5,7 +5,7 @@
 enum { CLIENT_ROUND_TRIPS = 10 }; /* that the world's own clients wait longer */
 /* A leader may send this much in a round trip. With less than these many clients write, commands would wait in its log
  * for ever longer, which looks as if the group's time stood still. */
-enum { INFLIGHT_BYTES_MIN = 8 << 10 };
+enum { INFLIGHT_BYTES_MIN = 32 << 10 };
 
 static void start(struct mix *mix)
 {
