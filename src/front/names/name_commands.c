@@ -181,7 +181,7 @@ static const char *check(const struct front_call *call, int64_t *seconds)
     if (call->words.count > (op == OP_NAME_PUT ? 4U : 3U))
         return "ERR syntax error";
     if (!is_under_root(key, op == OP_NAME_LIST) || key.size > KEY_SIZE_MAX)
-        return "ERR a key of DNS is /skydns/ and a name, and has at most 512 bytes; NAME.LIST /skydns lists all";
+        return "ERR a key of DNS begins with /skydns/, has a name after that, and has at most 512 bytes";
     if (op != OP_NAME_LIST && !user_may_use_key(call->connection->caller.user->selectors, call->spec, MAY_WRITE, key))
         return "NOPERM this user may not write that key of the name service";
     if (op == OP_NAME_PUT && call_argument(call, 2).size > VALUE_SIZE_MAX)
