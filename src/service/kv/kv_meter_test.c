@@ -135,6 +135,10 @@ static void copies_of_what_is_overwritten_in_place_are_counted(void **state)
         {"r('xadd','s',i,'f','v')r('xreadgroup','group','g',i%1000,'streams','s','>')",
          "XTRIM s MAXLEN 19990 DELREF",
          {"XTRIM s MAXLEN 19000 DELREF", "XTRIM s MINID 1000 DELREF", "XADD s DELREF MAXLEN 19000 * f v"}},
+        {"if\ti<=100\tthen\tr('xadd','s',i,'f','v')elseif\ti<=400\tthen\t"
+         "r('xgroup','create','s',i,0)r('xreadgroup','group',i,'a','streams','s','>')end",
+         "XDELEX s KEEPREF IDS 2 1 2",
+         {"XDELEX s DELREF IDS 2 5 95", "XACKDEL s 101 DELREF IDS 2 5 95"}},
         {"r('queue.put','q',1e13..1e13,'delay',i*1000)",
          "QUEUE.POLL q",
          {SCATTERED("'queue.put','q','','delay',i*1000")}},

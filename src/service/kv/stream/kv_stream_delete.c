@@ -187,6 +187,23 @@ static bool deletion_read(struct kv_call *call, struct deletion *deletion)
     return deletion->ids.count > 0 || !kv_call_failed(call, "ERR IDS option is required");
 }
 
+/* Asks the meter for the references that DELREF erases. Each lies in its group and in its consumer. */
+static bool may_erase_references(struct kv_call *call, const struct deletion *deletion)
+{
+    if (deletion->policy != STREAM_DELREF || !kv_meter_counts_rewrites(call->kv))
+        return true;
+    const struct items *row = &deletion->stream.items;
+    struct stream_walk groups = kv_stream_groups(row);
+    uint64_t references = 0;
+    for (struct stream_group group; kv_stream_next_group(&groups, &group);) {
+        struct stream_pending pending;
+        struct stream_id id;
+        for (struct span rest = deletion->ids.words, word; argument_next(&rest, &word);)
+            references += kv_stream_id_parse(word, 0, &id) && kv_stream_pending_find(row, group.number, id, &pending);
+    }
+    return kv_meter_allows_scattered(call, deletion->stream.spot.entry, 2 * references);
+}
+
 /* Begins the reply, unless there is an error. False also if the key or the group is absent: then the reply is whole. */
 static bool deletion_begin(struct kv_call *call, struct deletion *deletion, bool absent)
 {
@@ -195,7 +212,8 @@ static bool deletion_begin(struct kv_call *call, struct deletion *deletion, bool
     uint64_t groups = deletion->policy > STREAM_KEEPREF ? kv_stream_groups(row).count : 0;
     call->rest = deletion->ids.words;
     if (!absent &&
-        (!kv_stream_ids_check(call) || !kv_meter_allows_work(call, STEPS_A_GROUP * groups * deletion->ids.count)))
+        (!kv_stream_ids_check(call) || !kv_meter_allows_work(call, STEPS_A_GROUP * groups * deletion->ids.count) ||
+         !may_erase_references(call, deletion)))
         return false;
     kv_call_array(call, deletion->ids.count);
     for (uint64_t i = 0; absent && i < deletion->ids.count; i++)
