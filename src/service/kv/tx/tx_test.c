@@ -592,6 +592,27 @@ static void test_a_step_is_charged_only_for_the_leaves_that_it_copies(void **sta
     expect(home.test, "SCARD s", ":14000|");
 }
 
+/* The copies of each fit into the scratch memory, but they stay until it ends. */
+static void test_many_removals_cannot_pass_the_bound_together(void **state)
+{
+    (void)state;
+    enum { SETS = 20 };
+    char line[64];
+    expect(home.test, "EVAL for\ti=0,19999\tdo\tredis.call('sadd','s'..i%20,i..('x'):rep(80))end 0", "_|");
+    assert_in_range(home.test->kv->bytes, BOUND * 7 / 8, BOUND);
+    bound_memory();
+    uint32_t id = 0;
+    do {
+        group_pass(&home, 100);
+        snprintf(line, sizeof line, "SPOP s%u 40", id++);
+    } while (id < SETS && run_step(&home, (struct step){.id = id, .flags = TX_FIRST}, line)[0] == '*');
+    assert_in_range(kv_bytes(home.test->kv), BOUND, BOUND * 5 / 4);
+    expect_error(kv_test_text(home.test), "-OOM");
+    assert_int_equal(run_step(&home, (struct step){.id = id, .flags = TX_FIRST | TX_DECIDE}, line)[0], '*');
+    tell(&home, 1, TX_ABORT);
+    assert_int_equal(run_step(&home, (struct step){.id = id + 1, .flags = TX_FIRST}, "SPOP s0 40")[0], '*');
+}
+
 static void test_an_open_transaction_cannot_pass_the_bound_by_reading(void **state)
 {
     (void)state;
@@ -773,6 +794,7 @@ int main(void)
         TEST(test_locks_do_not_fill_the_heap),
         TEST(test_what_a_draft_no_longer_shares_is_counted),
         TEST(test_a_step_is_charged_only_for_the_leaves_that_it_copies),
+        TEST(test_many_removals_cannot_pass_the_bound_together),
         TEST(test_an_open_transaction_cannot_pass_the_bound_by_reading),
         TEST(test_reports_go_on_behind_the_last_of_an_answer),
         TEST(test_malformed_words_get_errors),

@@ -369,12 +369,15 @@ static bool has_room_to_keep(struct kv_call *call, uint64_t bytes_before)
                           kv_call_room(call, bytes));
 }
 
-/* Each step fits into the scratch memory, but a transaction that stays open keeps what all of them take. */
+/* Each step fits into the scratch memory, but a transaction that stays open keeps what all of them take. So do several
+ * transactions together, whose drafts keep the leaves that they have copied. */
 static bool may_hold_more(struct kv_call *call, const struct tx_part *part, uint64_t data_bytes)
 {
     struct kv *kv = call->kv;
-    bool asks = (kv->level == 0 || kv->level >= LEVEL_SHARDS) && part->seniority != 0 && part->keys > 0 &&
-                items_count(&kv->tx.workspace->touched) > 0;
+    const struct workspace *space = kv->tx.workspace;
+    bool adds_step = part->seniority != 0 && part->keys > 0 && items_count(&space->touched) > 0;
+    bool adds_copies = space->meter.rewritten > 0 && kv->tx.parts > 0 && (space->step->head.flags & TX_DECIDE) == 0;
+    bool asks = (kv->level == 0 || kv->level >= LEVEL_SHARDS) && (adds_step || adds_copies);
     return !asks || kv_meter_allows(kv, data_bytes, KEY_ROOM, 0) || !kv_call_failed(call, KV_ERROR_MEMORY);
 }
 
