@@ -142,11 +142,8 @@ static void join_answers(const struct front_call *call, struct buffer *out)
     struct span answers[FRONT_GROUPS_MAX];
     for (uint32_t i = 0; i < errand->count; i++)
         answers[i] = buffer_span(&errand->parts[i].answer);
-    if (call->spec->op == OP_SCRIPT_EXISTS)
-        join_truths(answers, errand->count, '0', out);
-    else
-        join_from_groups(call->spec->op, answers, errand->count,
-                         hash_mix(front->options.seed, front->counters.commands), out);
+    uint64_t random = hash_mix(front->options.seed, front->counters.commands);
+    join_from_groups(call->spec->op, answers, errand->count, random, out);
 }
 
 /* ---- changing ---- */

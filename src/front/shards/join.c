@@ -62,14 +62,15 @@ static struct span choose_key(const struct span *answers, uint32_t count, uint64
     return answers[chosen];
 }
 
-void join_truths(const struct span *answers, uint32_t count, uint8_t prevailing, struct buffer *out)
+/* Of arrays of 0 and 1. A place has 1 only if all answers have it there. */
+static void join_truths(const struct span *answers, uint32_t count, struct buffer *out)
 {
     size_t begin = out->size;
     (void)reply_append(out, answers[0]);
     for (uint32_t i = 1; i < count; i++)
         for (size_t at = 0; begin + at < out->size && at < answers[i].size; at++)
-            if (answers[i].data[at] == prevailing)
-                out->data[begin + at] = prevailing;
+            if (answers[i].data[at] == '0')
+                out->data[begin + at] = '0';
 }
 
 bool join_is_failure(uint16_t op, struct span answer)
@@ -100,7 +101,7 @@ void join_from_groups(uint16_t op, const struct span *answers, uint32_t count, u
     else if (op == OP_KEYS)
         join_keys(op, answers, count, out);
     else if (op == OP_SCRIPT_EXISTS)
-        join_truths(answers, count, '1', out);
+        join_truths(answers, count, out);
     else if (op == OP_SCAN)
         join_scans(answers, count, out);
     else

@@ -9,8 +9,6 @@ bool join_is_failure(uint16_t op, struct span answer);
 /* Appends the answer, which is the first failure if there is one. `count` is not 0. A SCAN gets all keys and the least
  * cursor, so the groups that went further will name some keys again. */
 void join_from_groups(uint16_t op, const struct span *answers, uint32_t count, uint64_t random, struct buffer *out);
-/* Appends an array of 0 and 1, as of SCRIPT EXISTS. A place has the digit `prevailing` if any answer has it there. */
-void join_truths(const struct span *answers, uint32_t count, uint8_t prevailing, struct buffer *out);
 
 /* The keys in an answer to SCAN, as values one after the other. After an error there are none, and the cursor is 0. */
 struct span join_scan_keys(struct span answer, uint64_t *cursor);

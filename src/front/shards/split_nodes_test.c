@@ -455,7 +455,9 @@ static void a_script_that_a_shard_has_missed_does_not_exist(void **state)
     crash_before_heir_has(connect_to(3), "SCRIPT LOAD \"return 1\"");
     ask(writer, "EVAL \"return 2\" 0;EVALSHA " SHA " 1 b;EVALSHA " SHA " 1 a", ":2 :1 -NOSCRIPT *");
     ask(writer, "SCRIPT EXISTS " OTHER_SHA " " SHA " 0 " SHA, "\\*4 :1 :0 :0 :0");
+    ask(writer, "MULTI;SCRIPT EXISTS " SHA ";EXEC", "+OK +QUEUED \\*1 \\*1 :0");
     ask(writer, "SCRIPT LOAD \"return 1\";SCRIPT EXISTS " SHA, "$40 " SHA " \\*1 :1");
+    ask(writer, "MULTI;SCRIPT EXISTS " SHA " 0;EXEC", "+OK +QUEUED \\*1 \\*2 :1 :0");
     ask(writer, "EVALSHA " SHA " 1 a;EVALSHA " OTHER_SHA " 1 a", ":1 :2");
 }
 
