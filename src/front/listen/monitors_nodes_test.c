@@ -46,6 +46,17 @@ static void a_command_for_all_shards_is_shown_once(void **state)
     shows("CLIENT CONSISTENCY eventual;dbsize;");
 }
 
+static void a_change_of_scripts_at_another_node_is_shown_once(void **state)
+{
+    (void)state;
+    monitor_two_shards();
+    struct connection *other = connect_to(2);
+    send_to(other, "SCRIPT LOAD \"return 1\";SCRIPT FLUSH");
+    pass(1000);
+    hears(other, "$40 " SHA " +OK");
+    shows("script LOAD return 1;script FLUSH;");
+}
+
 static void the_search_for_a_script_is_not_shown(void **state)
 {
     (void)state;
@@ -82,6 +93,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_command_for_all_shards_is_shown_once),
+        TEST(a_change_of_scripts_at_another_node_is_shown_once),
         TEST(the_search_for_a_script_is_not_shown),
         TEST(the_trial_of_a_library_is_not_shown),
         TEST(a_blocking_command_over_shards_is_shown_as_it_was_sent),

@@ -108,10 +108,17 @@ void kv_notice_found(struct kv *kv, struct spot spot)
 
 /* ---- commands ---- */
 
+/* A change of scripts or functions goes to all groups. `default`, which every node has, tells of it for them. */
+static bool is_told_by_default(const struct kv_call *call)
+{
+    return call->kv->spec->group != 0 && call->spec->kind == COMMAND_UPDATE &&
+           (call->spec->key_flags & KEYS_OF_GROUPS_HERE) != 0;
+}
+
 static void tell_command(const struct kv_call *call)
 {
     struct kv *kv = call->kv;
-    if ((kv->telling.wanted & WANTS_COMMANDS) != 0)
+    if ((kv->telling.wanted & WANTS_COMMANDS) != 0 && !is_told_by_default(call))
         kv_notice(kv, NOTICE_COMMAND, kv->telling.scripted, call->command->whole, (struct span){0});
 }
 
