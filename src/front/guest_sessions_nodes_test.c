@@ -30,6 +30,8 @@ static void a_denial_in_a_guests_script_is_logged_at_the_clients_node(void **sta
     ask(guest, "AUTH shop any;CLIENT SETNAME till", "+OK +OK");
     ask(guest, "EVAL \"return redis.call('GET', 'a:secret')\" 1 a:k", "-ERR ACL failure*");
     ask(guest, "ACL LOG", "?1 *reason $3 key *object $8 a:secret $8 username $4 shop *name=till*");
+    ask(guest, "EVAL \"return redis.call('SPUBLISH', 'a:news', 1)\" 1 a:k", "-ERR ACL failure*");
+    ask(guest, "ACL LOG", "?2 *reason $7 channel *object $6 a:news *");
     ask(host, "ACL LOG", "?0");
 }
 

@@ -60,6 +60,6 @@ void remote_hears_denial(struct node *node, const struct line_record *record)
 {
     struct span object = record->bytes;
     const uint8_t *user = span_take(&object, record->value);
-    if (user != NULL && record->who <= DENIED_SORT && own(node)->denied != NULL)
+    if (user != NULL && record->who <= DENIED_CHANNEL && own(node)->denied != NULL)
         own(node)->denied(own(node)->context, span_of(user, record->value), record->who, object);
 }
