@@ -154,6 +154,48 @@ static void no_group_is_dropped_without_the_memory_for_all_reports(void **state)
     ask(admin, "TX.RESOLVE 1-9-2 COMMIT", ":1");
 }
 
+/* The phase is set by hand, and is one in which the member only waits. */
+static void set_adopting(uint32_t group, bool adopts)
+{
+    struct adopting *adopting = &node_member_of(node_at(1), group)->adopting;
+    adopting->phase = adopts ? ADOPT_REST : ADOPT_NONE;
+    adopting->retry_at_ns = INT64_MAX;
+}
+
+static bool is_not_of_default(struct bench *network, const struct header *header)
+{
+    (void)network;
+    return header->group == GROUP || header->group == GROUP + 1;
+}
+
+static void a_copy_that_adopts_a_checkpoint_is_not_taken_for_empty(void **state)
+{
+    (void)state;
+    create();
+    struct connection *admin = connect_to(1);
+    ask(admin, "GROUP.CREATE b PROTOCOL raft PREFIX b:", "+OK");
+    pass(2000);
+    take_leader_from(leader_at(1) % NODES + 1);
+    begin_in_default(1, TX_FIRST, 0);
+    pass(100);
+    begin_in_default(2, TX_FIRST | TX_PREPARE, GROUP);
+    bench->lose = is_not_of_default;
+    pass(100);
+    set_adopting(GROUP + 1, true);
+    ask(admin, "TX.RESOLVE 1-9-2 COMMIT", "-TRYAGAIN * group b*");
+    set_adopting(GROUP + 1, false);
+    ask(admin, "TX.RESOLVE 1-9-2 COMMIT", ":1");
+    set_adopting(GROUP + 1, true);
+    send_to(admin, "GROUP.DROP a");
+    pass(node_request_timeout_ns(node_at(1)) / NS_PER_MS + 500);
+    hears(admin, "-TRYAGAIN * group b*");
+    set_adopting(GROUP + 1, false);
+    set_adopting(GROUP, true); /* which does not keep that group from going */
+    send_to(admin, "GROUP.DROP a");
+    pass(node_request_timeout_ns(node_at(1)) / NS_PER_MS + 500);
+    hears(admin, "+OK");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -162,6 +204,7 @@ int main(void)
         cmocka_unit_test_teardown(a_guest_drops_a_group_that_never_answers, tear_down),
         cmocka_unit_test_teardown(a_transaction_is_found_behind_a_thousand_others, tear_down),
         cmocka_unit_test_teardown(no_group_is_dropped_without_the_memory_for_all_reports, tear_down),
+        cmocka_unit_test_teardown(a_copy_that_adopts_a_checkpoint_is_not_taken_for_empty, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

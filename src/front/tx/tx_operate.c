@@ -74,6 +74,28 @@ static bool reports_next(struct reports *reports)
     return true;
 }
 
+/* Why the reports, which have all been read, are no ground for a decision; or NULL. The copy of the group `spared` does
+ * not count. */
+static const char *reports_gap(const struct reports *reports, uint32_t spared)
+{
+    struct front *front = reports->front;
+    if (reports->incomplete)
+        return unseen;
+    for (uint32_t i = 0; i < reports->count; i++) {
+        struct node_group_status status;
+        uint32_t group = reports->groups[i];
+        if (group == spared || !node_group_status(front->node, group, &status) || !status.adopting)
+            continue;
+        buffer_clear(&front->text);
+        front_print(&front->text,
+                    "TRYAGAIN this node is receiving a copy of the group %s, and cannot see its transactions; nothing "
+                    "was changed, so wait or ask another node",
+                    front_name_of_group(front, group));
+        return front_error_text(front);
+    }
+    return NULL;
+}
+
 /* ---- TX.LIST ---- */
 
 static void reply_text(struct buffer *out, const char *name, const char *text)
@@ -245,8 +267,9 @@ enum front_outcome front_tx_resolve(struct front_call *call)
         if (count < FRONT_GROUPS_MAX &&
             (reports.report.state == TX_PREPARED || (reports.report.state < TX_PREPARED && letter.word == TX_ABORT)))
             groups[count++] = reports.group;
-    if (reports.incomplete)
-        return front_group_error(call, unseen);
+    const char *gap = reports_gap(&reports, UINT32_MAX);
+    if (gap != NULL)
+        return front_group_error(call, gap);
     if (count == 0)
         return front_group_error(call, "ERR no group of this node has that transaction in doubt, or open; see TX.LIST");
     if (!errand_begin(call->connection, groups, count))
@@ -270,8 +293,10 @@ static enum front_outcome drop_unasked(struct front_call *call, uint32_t group, 
     for (reports_begin_for(&reports, call->front, span_of(home, sizeof home)); reports_next(&reports);)
         if (text.length == 0)
             tx_id_print(&text, reports.report.id);
-    if (text.length == 0)
-        return reports.incomplete ? front_group_error(call, unseen) : drop(call);
+    if (text.length == 0) {
+        const char *gap = reports_gap(&reports, group);
+        return gap != NULL ? front_group_error(call, gap) : drop(call);
+    }
     buffer_clear(value);
     front_print(value,
                 "-ERR transaction %s is in doubt, and only that group knows its outcome; bring the group back, or "
