@@ -200,14 +200,16 @@ static void add_cut_off(const struct exam *exam, const json_t *node, uint32_t id
 /* Twice the timeout that these round trips need, so that the finding does not return with the next slower one. */
 static void remedy_longer_timeouts(struct advice advice, double round_trip_us)
 {
-    double election_ms = ceil(2 * ROUND_TRIPS_A_TIMEOUT * round_trip_us / 1000);
+    double needed_ms = ceil(2 * ROUND_TRIPS_A_TIMEOUT * round_trip_us / 1000);
     remedy_begin(advice, "If the distance is the reason, give all nodes longer timeouts");
     FOR_EACH (node, advice.exam->nodes) {
         if (!survey_answered(node))
             continue;
+        double election_ms = fmax(needed_ms, figure(node, "settings.election_timeout_us") / 1000);
+        double request_ms = fmax(4 * election_ms, figure(node, "settings.request_timeout_us") / 1000);
         step_restart(advice, node,
                      SETTINGS("election-timeout", phrase_of("%.0fms", election_ms).text, "request-timeout",
-                              phrase_of("%.0fms", 4 * election_ms).text));
+                              phrase_of("%.0fms", request_ms).text));
         step_lockstep(advice, "status --wait 10m");
     }
 }

@@ -162,6 +162,21 @@ static bool advises(const json_t *nodes, const char *words)
     return found;
 }
 
+static void longer_timeouts_shorten_none(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    for (uint32_t id = 1; id <= 3; id++)
+        tell(nodes, id, "{\"settings\": {\"election_timeout_us\": 200000, \"request_timeout_us\": 20000000}}");
+    tell(nodes, 3, "{\"settings\": {\"election_timeout_us\": 900000, \"request_timeout_us\": 2000000}}");
+    json_t *peer = json_array_get(figure_at(json_array_get(nodes, 0), "peers"), 0);
+    json_object_set_new(peer, "last_heard_ms", json_integer(0));
+    json_object_set_new(peer, "round_trips", json_pack("{s:i, s:i}", "count", 9, "usual_us", 60000));
+    assert_true(advises(nodes, "--election-timeout 480ms --request-timeout 20000ms"));
+    assert_true(advises(nodes, "--election-timeout 900ms --request-timeout 3600ms"));
+    json_decref(nodes);
+}
+
 static void a_node_keeps_data_that_the_others_cannot_give_back(void **state)
 {
     (void)state;
@@ -529,6 +544,7 @@ int main(void)
         cmocka_unit_test(a_gateway_cannot_judge_its_own_clock),
         cmocka_unit_test(slow_round_trips_of_a_closed_connection_are_forgotten),
         cmocka_unit_test(a_short_table_has_the_changing_and_the_busiest_shards),
+        cmocka_unit_test(longer_timeouts_shorten_none),
         cmocka_unit_test(a_node_keeps_data_that_the_others_cannot_give_back),
         cmocka_unit_test(no_command_has_an_unknown_directory_or_process),
         cmocka_unit_test(a_gateway_must_know_shards_once_there_are_some),
