@@ -169,6 +169,12 @@ class OneNode(Case):
         self.client = secure(self.port)
         until(lambda: self.client.set("ready", 1))
 
+    def restart(self, **environment):
+        self.server.kill()
+        self.server.wait()
+        self.server = self.spawn("log", PROGRAM, "server", "--config", "conf", **environment)
+        until(plain(self.plain).ping)
+
     def test_large_values_pipelines_and_messages(self):
         value = random.randbytes(12 << 20)
         sizes = [*range(16300, 16400), *range(49100, 49200), len(value)]
@@ -245,6 +251,17 @@ class OneNode(Case):
         for password, status in ("secret", 0), ("wrong", 1):
             run(PROGRAM, "status", "-p", self.port, "--user", "default", status=status, REDISCLI_AUTH=password,
                 LOCKSTEP_CLI_CACERT="tls/ca.crt", LOCKSTEP_CLI_CERT="tls/client.crt", LOCKSTEP_CLI_KEY="tls/client.key")
+
+    def test_the_advice_names_the_side_whose_certificate_is_wrong(self):
+        issue("expired", NODE_NAME, days=-1)
+        moving = [PROGRAM, "import", "--replace", "-p", self.plain, "--from", f"rediss://127.0.0.1:{self.port}",
+                  "--from-cacert", "tls/ca.crt", "--from-cert", "expired.crt"]
+        self.assertIn("--from-cert needs --from-key", run(*moving, status=1))
+        configure(self.client, "tls-protocols", "TLSv1.2")  # which refuses a client within the handshake
+        self.assertIn("expired); check --from-cert", run(*moving, "--from-key", "expired.key", status=1))
+        self.restart(LOCKSTEP_TLS_CERT_FILE="expired.crt", LOCKSTEP_TLS_KEY_FILE="expired.key")
+        self.assertIn("renew that certificate",
+                      run(PROGRAM, "status", "-p", self.port, *CLIENT, "--sni", "lockstep-node", status=1))
 
     def test_a_mistake_changes_nothing(self):
         issue("expired", NODE_NAME, days=-1)

@@ -61,10 +61,12 @@ static const char *shake(struct tls_stream *stream, int fd, int timeout_ms)
 static void name_key_option(const struct reach *reach, char *why, size_t why_size)
 {
     char cause[512];
-    if (reach != reach_of_process() || tls_given(reach->key) || strstr(why, "cannot read a private key") != why)
+    bool has_options = reach == reach_of_process() || reach->prefix[0] != '\0';
+    if (!has_options || tls_given(reach->key) || strstr(why, "cannot read a private key") != why)
         return;
     snprintf(cause, sizeof cause, "%s", why);
-    snprintf(why, why_size, "--cert needs --key, unless its file has the key too: %s", cause);
+    snprintf(why, why_size, "--%scert needs --%skey, unless its file has the key too: %s", reach->prefix, reach->prefix,
+             cause);
 }
 
 /* A process may outlive its certificates, so changed files are read again. If they cannot be used, as when the key is
@@ -116,7 +118,12 @@ int reach_secure(struct reach *reach, int fd, const char *address, int timeout_m
         return OK;
     }
     bool distrust = strstr(failure, "certificate") != NULL;
-    if (distrust)
+    if (distrust && strstr(failure, "it refuses this side") == failure)
+        snprintf(why, why_size, "no TLS with %s: %s; check --%scert", address, failure, reach->prefix);
+    else if (strstr(failure, "certificate has expired") != NULL)
+        snprintf(why, why_size, "no TLS with %s: %s; renew that certificate or its CA, or set this machine's clock",
+                 address, failure);
+    else if (distrust)
         snprintf(why, why_size, "no TLS with %s: %s; check --%scacert and --%ssni", address, failure, reach->prefix,
                  reach->prefix);
     else if (tls_stream_was_closed(stream))
