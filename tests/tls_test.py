@@ -263,6 +263,23 @@ class OneNode(Case):
         self.assertIn("renew that certificate",
                       run(PROGRAM, "status", "-p", self.port, *CLIENT, "--sni", "lockstep-node", status=1))
 
+    def test_an_import_from_etcd_reads_renewed_files(self):
+        self.restart(LOCKSTEP_ETCD_TLS_PORT=str(self.spare))
+        for suffix in "crt", "key":
+            shutil.copy(f"other/client.{suffix}", f"own.{suffix}")
+        first = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        first.settimeout(PATIENCE_S)
+        moving = self.spawn("import.log", PROGRAM, "import", *CLIENT[:3], *flags(
+            "address", f"127.0.0.1:{first.getsockname()[1]},127.0.0.1:{self.spare}", "cert", "own.crt", "key",
+            "own.key", "from", f"etcds://127.0.0.1:{self.spare}", "from-cacert", "tls/ca.crt", "from-cert",
+            "tls/client.crt", "from-key", "tls/client.key"))
+        with first.accept()[0] as connection:
+            connection.recv(1)  # so the files have been read
+            for suffix in "crt", "key":
+                os.replace(shutil.copy(f"tls/client.{suffix}", "new"), f"own.{suffix}")
+        moving.wait(PATIENCE_S)
+        self.assertIn("belongs to the source itself", text("import.log"))
+
     def test_a_mistake_changes_nothing(self):
         issue("expired", NODE_NAME, days=-1)
         issue("web", "subjectAltName=DNS:localhost")

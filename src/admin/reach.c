@@ -83,6 +83,11 @@ static void refresh_context(struct reach *reach, char *why, size_t why_size)
         name_key_option(reach, why, why_size);
         return;
     }
+    if (reach->http2 && SSL_CTX_set_alpn_protos(context, (const uint8_t *)"\2h2", 3) != 0) {
+        snprintf(why, why_size, "OpenSSL cannot offer HTTP/2: %s", tls_library_error());
+        SSL_CTX_free(context);
+        return;
+    }
     SSL_CTX_free(reach->context);
     reach->context = context;
     reach->stamp = stamp;

@@ -12,6 +12,7 @@ struct reach {
     const char *cacert, *cert, *key, *sni;
     const char *cacert_directory, *passphrase; /* of a node that joins with its own files */
     const char *user;
+    bool http2;       /* is offered in the handshake; set before the first connection */
     char prefix[8];   /* of these options' names, for sentences */
     SSL_CTX *context; /* from the first connection on */
     uint64_t stamp;   /* of the files when they were read; 0 if the context is the caller's, which is never replaced */

@@ -4,7 +4,6 @@
 #include <ctype.h>
 #include <errno.h>
 #include <nghttp2/nghttp2.h>
-#include <openssl/ssl.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -14,7 +13,6 @@
 #include "base/number.h"
 #include "cli/moving/moving.h"
 #include "host/real/socket.h"
-#include "host/real/tls/tls_context.h"
 
 enum { CONNECT_MS = 5000, PREFIX_SIZE = 5, WINDOW_BYTES = 16 << 20, READ_BYTES = 256 << 10 };
 
@@ -193,10 +191,7 @@ static bool dial(struct grpc_client *client, struct grpc_status *status)
 
 static bool secure(struct grpc_client *client, struct reach *reach, struct grpc_status *status)
 {
-    struct tls_files files = {reach->cert, reach->key, .authorities = reach->cacert, .or_the_systems = true};
-    if (reach->context == NULL && (reach->context = tls_context_load(&files, status->text, GRPC_TEXT_SIZE)) == NULL)
-        moving_fail("%s", status->text);
-    moving_require_memory(SSL_CTX_set_alpn_protos(reach->context, (const uint8_t *)"\2h2", 3) == 0);
+    reach->http2 = true;
     int error = reach_secure(reach, client->fd, client->address, CONNECT_MS, &client->tls, status->text,
                              GRPC_TEXT_SIZE);
     status->code = error == ERROR_PERMISSION ? GRPC_FAILED_PRECONDITION : GRPC_UNAVAILABLE;
