@@ -263,7 +263,7 @@ class OneNode(Case):
         self.assertIn("renew that certificate",
                       run(PROGRAM, "status", "-p", self.port, *CLIENT, "--sni", "lockstep-node", status=1))
 
-    def test_an_import_from_etcd_reads_renewed_files(self):
+    def test_an_import_from_etcd_reads_renewed_files_and_says_that_they_are_refused(self):
         self.restart(LOCKSTEP_ETCD_TLS_PORT=str(self.spare))
         for suffix in "crt", "key":
             shutil.copy(f"other/client.{suffix}", f"own.{suffix}")
@@ -279,6 +279,9 @@ class OneNode(Case):
                 os.replace(shutil.copy(f"tls/client.{suffix}", "new"), f"own.{suffix}")
         moving.wait(PATIENCE_S)
         self.assertIn("belongs to the source itself", text("import.log"))
+        said = run(PROGRAM, "import", "-p", self.spare, *flags("from", f"etcds://127.0.0.1:{self.spare}", "from-cacert",
+                   "tls/ca.crt", "from-cert", "other/client.crt", "from-key", "other/client.key"), status=1)
+        self.assertTrue(said.endswith("unknown ca); check --from-cert\n"), said)
 
     def test_a_mistake_changes_nothing(self):
         issue("expired", NODE_NAME, days=-1)

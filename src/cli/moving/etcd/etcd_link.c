@@ -89,6 +89,8 @@ void etcd_link_open(struct etcd_link *link)
             moving_fail("%s", link->status.text);
         if (link->has_connected)
             (void)etcd_link_recover(link);
+        else if (link->untried[0] == '\0' && says(link, GRPC_REFUSED))
+            moving_fail("%s at %s: %s", link->name, link->address, link->status.text);
         else if (link->untried[0] == '\0')
             moving_fail("%s at %s: %s; %s", link->name, link->address, link->status.text, link->where_hint);
     }

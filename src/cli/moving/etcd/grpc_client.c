@@ -198,7 +198,7 @@ static bool secure(struct grpc_client *client, struct reach *reach, struct grpc_
     return error == OK;
 }
 
-static bool greet(struct grpc_client *client, struct grpc_status *status)
+static bool greet(struct grpc_client *client, const struct reach *reach, struct grpc_status *status)
 {
     nghttp2_session_callbacks *callbacks;
     moving_require_memory(nghttp2_session_callbacks_new(&callbacks) == 0);
@@ -213,10 +213,16 @@ static bool greet(struct grpc_client *client, struct grpc_status *status)
     nghttp2_session_callbacks_del(callbacks);
     while (!client->greeted && !client->broken && exchange(client, CONNECT_MS))
         continue;
+    /* Under TLS 1.3 a server refuses our certificate after the handshake. Sending may fail before its alert is read. */
+    if (!client->greeted && client->tls != NULL)
+        (void)tls_stream_receive(client->tls, client->input, sizeof client->input);
     const char *failure = client->stranger != NULL ? client->stranger : tls_stream_failure(client->tls);
     status->code = GRPC_UNAVAILABLE;
-    snprintf(status->text, sizeof status->text, "it does not answer in gRPC%s%s", failure != NULL ? ": " : "",
-             failure != NULL ? failure : "");
+    if (failure != NULL && strstr(failure, GRPC_REFUSED) == failure)
+        snprintf(status->text, sizeof status->text, "%s; check --%scert", failure, reach->prefix);
+    else
+        snprintf(status->text, sizeof status->text, "it does not answer in gRPC%s%s", failure != NULL ? ": " : "",
+                 failure != NULL ? failure : "");
     return client->greeted;
 }
 
@@ -227,7 +233,8 @@ struct grpc_client *grpc_connect(const char *address, struct reach *reach, struc
     snprintf(client->address, sizeof client->address, "%s", address);
     buffer_init(&client->request, moving_heap());
     buffer_init(&client->responses, moving_heap());
-    if (dial(client, status) && (!reach_has_tls(reach) || secure(client, reach, status)) && greet(client, status))
+    if (dial(client, status) && (!reach_has_tls(reach) || secure(client, reach, status)) &&
+        greet(client, reach, status))
         return client;
     grpc_close(client);
     return NULL;

@@ -7,6 +7,8 @@
 
 enum { GRPC_TEXT_SIZE = 512 };
 
+#define GRPC_REFUSED "it refuses this side" /* begins the text of a status if the server has sent an alert of TLS */
+
 struct grpc_client;
 
 /* How a call has ended. A connection that breaks gives GRPC_UNAVAILABLE. */
