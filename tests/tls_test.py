@@ -509,6 +509,17 @@ class Certificates(Case):
         os.remove("tls/ca.key")
         self.assertIn("where the set was made", run(PROGRAM, "certificates", "node-4", status=1))
 
+    def test_a_renewal_makes_no_ca_and_tells_of_a_new_key(self):
+        self.assertNotIn("new key", run(PROGRAM, "certificates", "--renew", "node-1"))
+        os.remove("tls/node-1.key")
+        self.assertIn("new key", run(PROGRAM, "certificates", "--renew", "node-1"))
+        os.remove("tls/ca.crt")
+        before = {path: text(path) for path in pathlib.Path("tls").iterdir()}
+        for folder in "tls", "typo":
+            self.assertIn("without", run(PROGRAM, "certificates", "--renew", "node-1", "--dir", folder, status=1))
+        self.assertEqual({path: text(path) for path in pathlib.Path("tls").iterdir()}, before)
+        self.assertFalse(os.path.exists("typo"))
+
 
 if __name__ == "__main__":
     unittest.main(warnings="ignore")

@@ -1,5 +1,8 @@
 /* lockstep certificates: a CA, and certificates of nodes and clients. */
+#include <errno.h>
+#include <limits.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "cli/authority.h"
 #include "cli/cli.h"
@@ -30,6 +33,13 @@ static void check(const struct wish *wish)
         subcommand_refuse(&cli_certificates, "--hosts is for names such as node-4 or gateway-101; others are clients");
 }
 
+static bool is_missing(const struct wish *wish, const char *name, const char *suffix)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s.%s", wish->directory, name, suffix);
+    return access(path, F_OK) != 0 && errno == ENOENT;
+}
+
 static bool issue_all(struct authority *authority, const struct wish *wish)
 {
     if (authority->is_new)
@@ -44,10 +54,14 @@ static bool issue_all(struct authority *authority, const struct wish *wish)
     }
     for (int i = 0; i < wish->count; i++) {
         const char *name = wish->names[i];
+        bool rekeys = wish->renew && is_missing(wish, name, "key");
         if (!authority_issue(authority, name, wish->hosts, wish->days))
             return false;
         printf("%s/%s.crt, %s.key: for a %s, %u days\n", wish->directory, name, name,
                authority_is_node(name) ? "node or gateway" : "client", wish->days);
+        if (rekeys)
+            printf("%s/%s.key was missing, so this is a new key: install it together with %s.crt\n", wish->directory,
+                   name, name);
     }
     return true;
 }
@@ -60,6 +74,13 @@ static int certificates(int argc, char **argv)
     wish.names = count > 0 ? (const char *const *)argv + 1 : usual;
     wish.count = count > 0 ? count : (int)(sizeof usual / sizeof usual[0]);
     check(&wish);
+    if (wish.renew && is_missing(&wish, "ca", "crt")) {
+        fprintf(stderr,
+                "lockstep certificates: cannot renew without %s/ca.crt; run this where the set was made, or check "
+                "--dir\n",
+                wish.directory);
+        return CLI_FAILED;
+    }
     struct authority authority;
     bool done = authority_open(&authority, wish.directory) && issue_all(&authority, &wish);
     if (!done)
