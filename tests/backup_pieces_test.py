@@ -51,6 +51,7 @@ def pieces(site):
     files, others = ([pathlib.Path(site.folder(), "backup") for _ in range(6)] for _ in range(2))
     key = "--key-file", site.root + "/key"
     run("backup", "key", key[1])
+    assert "not to standard output" in refused("backup", "key", "-")
     assert "not overwritten" in refused("backup", "key", key[1]) and os.stat(key[1]).st_mode & 0o777 == 0o600
     save = "backup", "save", "-p", str(port), "--pieces", "4+2"
     create_group(port, "a", "raft")

@@ -44,6 +44,8 @@ static int backup(int argc, char **argv)
     int count = subcommand_read(&cli_backup, &wish, argc, argv);
     enum verb verb = verb_of(count, argv);
     refuse_misfits(&wish, verb, (uint32_t)count - 1);
+    if (verb == KEY && strcmp(argv[2], "-") == 0)
+        subcommand_refuse(&cli_backup, "`key` writes to a new file, not to standard output");
     moving_begin_small("backup");
     if (verb == KEY) {
         secret_write_key(argv[2]);
