@@ -358,6 +358,7 @@ def a_lost_majority(site):
     before = files()
     assert "knows of node 3" in refused(*recover, "1,2")
     assert "--empty far" in refused(*recover, "1,2,3")
+    assert "no group" in refused(*recover, "1,2,3", "--empty", "far,fra")
     assert "is lost" in run(*recover, "1,2,3", "--empty", "far") and files() == before
 
     for node in (stale, survivor):
