@@ -19,6 +19,7 @@
 #include "cli/backup/predecessor.h"
 #include "cli/backup/skipping.h"
 #include "cli/cli.h"
+#include "contract/text.h"
 #include "host/real/clock.h"
 #include "host/real/disk_home.h"
 #include "host/real/host_internal.h"
@@ -27,9 +28,15 @@
 #include "service/directory/kv_groups.h"
 #include "storage/mirror/mirror.h"
 
+enum { LIST_TEXT_SIZE = 11 * ROSTER_MEMBERS_MAX };
+
+struct former_nodes {
+    uint32_t count, ids[ROSTER_NODES_MAX];
+};
+
 struct wish {
     struct new_cluster_wish cluster;
-    struct roster former;
+    struct former_nodes former;
     uint64_t memory_bytes_max;
     const char *empty;
     struct skip_wish skip;
@@ -107,6 +114,28 @@ static struct disk *open_copy(const char *path, uint32_t number)
     return check_side(new_cluster_disk(copy), path);
 }
 
+static bool is_among(const uint32_t *ids, uint32_t count, uint32_t node)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (ids[i] == node)
+            return true;
+    return false;
+}
+
+/* A log is executed with the members that it began with, whoever they became later. A founder has recorded them, unless
+ * its directory is from an earlier release. */
+static uint32_t list_founders(const struct identity *identity, const struct former_nodes *former,
+                              uint32_t out[ROSTER_MEMBERS_MAX])
+{
+    bool recorded = is_among(identity->founders.ids, identity->founders.count, identity->node);
+    const uint32_t *ids = recorded ? identity->founders.ids : former->ids;
+    uint32_t count = recorded ? identity->founders.count : former->count;
+    struct roster roster = {0};
+    for (uint32_t i = 0; i < count && roster.seat_count < ROSTER_MEMBERS_MAX; i++) /* more nodes are in a roster */
+        roster_seat(&roster, ids[i])->flags = SEAT_MEMBER;
+    return roster_list(&roster, SEAT_MEMBER, out);
+}
+
 /* As host/real/host_node.c makes it from a server's options. */
 static void describe(struct survivor *survivor, const struct wish *wish, struct disk *disk)
 {
@@ -120,7 +149,7 @@ static void describe(struct survivor *survivor, const struct wish *wish, struct 
                                     .service = &kv_groups_service};
     if (origin->protocol == NULL)
         moving_fail("%s does not say which protocol wrote it; start its node once with this build", survivor->path);
-    origin->founder_count = roster_list(&wish->former, SEAT_MEMBER, origin->founders);
+    origin->founder_count = list_founders(identity, &wish->former, origin->founders);
     origin->k = (origin->founder_count - 1) / (origin->protocol->members_for_k == MEMBERS_3K_PLUS_1 ? 3 : 2);
     survivor->spec = origin_spec(origin, identity->node);
     if (wish->cluster.former_command_bytes_max != 0)
@@ -193,6 +222,41 @@ static void open_survivor(struct recovery *recovery, const char *path)
     moving_require_memory(learner_checkpoints_add(&recovery->copies.salvage.learners, survivor->node, moving_heap()));
 }
 
+static _Noreturn void refuse_former(const struct survivor *survivor, const struct roster *roster, const char *knows,
+                                    uint32_t node, const char *list_does)
+{
+    char list[LIST_TEXT_SIZE];
+    struct text text = text_begin(list, sizeof list);
+    uint32_t voters[ROSTER_MEMBERS_MAX], count = roster_list(roster, SEAT_MEMBER, voters);
+    for (uint32_t i = 0; i < count; i++) {
+        text_add(&text, i > 0 ? "," : "");
+        text_add_u64(&text, voters[i]);
+    }
+    moving_fail("%s %s node %" PRIu32 ", which --former-nodes %s. If the members changed after this node stopped, add "
+                "a later directory; if you have none, or the list is mistaken, give --former-nodes %s",
+                survivor->path, knows, node, list_does, list);
+}
+
+/* A list that contradicts the latest members is mistaken, or shows that the directories are older than the operator
+ * thinks. It may name former members, and leave out nodes that have no vote. */
+static void compare_former(const struct recovery *recovery)
+{
+    const struct former_nodes *former = &recovery->wish.former;
+    const struct survivor *best = recovery->survivors;
+    struct roster roster;
+    for (const struct survivor *each = best; each < recovery->survivors + recovery->count; each++)
+        if (node_roster_version(each->node, 0) > node_roster_version(best->node, 0))
+            best = each;
+    if (!node_roster(best->node, 0, &roster))
+        return;
+    for (const struct seat *seat = roster.seats; seat < roster.seats + roster.seat_count; seat++)
+        if ((seat->flags & SEAT_MEMBER) != 0 && !is_among(former->ids, former->count, seat->node))
+            refuse_former(best, &roster, "knows of", seat->node, "lacks");
+    for (const uint32_t *id = former->ids; id < former->ids + former->count; id++)
+        if (roster.version > 0 ? *id > roster.highest : roster_place(&roster, *id) < 0)
+            refuse_former(best, &roster, "knows of no", *id, "lists");
+}
+
 /* ---- --at-point ---- */
 
 static struct revival *state_at_point(void *context, const struct directory_group *group)
@@ -251,7 +315,7 @@ static int recover(int argc, char **argv)
     static struct recovery recovery;
     struct wish *wish = &recovery.wish;
     int count = subcommand_read(&cli_recover, wish, argc, argv);
-    if (count < 1 || count > ROSTER_NODES_MAX || wish->cluster.data == NULL || wish->former.seat_count == 0)
+    if (count < 1 || count > ROSTER_NODES_MAX || wish->cluster.data == NULL || wish->former.count == 0)
         subcommand_refuse(&cli_recover, "name 1 to 160 data directories, their cluster's --former-nodes, and a new "
                                         "directory with --data");
     if (wish->cluster.at_one_point && (wish->latest || leaves_out(wish)))
@@ -271,6 +335,7 @@ static int recover(int argc, char **argv)
         open_survivor(&recovery, argv[i]);
     for (uint32_t i = 0; i < recovery.count; i++)
         copies_add(&recovery.copies, recovery.nodes[i], recovery.survivors[i].path);
+    compare_former(&recovery);
     if (wish->promote)
         prepare_promotion(&recovery);
     if (wish->cluster.at_one_point)
@@ -283,14 +348,15 @@ static int recover(int argc, char **argv)
 
 static const char *take_nodes(void *field, const struct option *option, const char *value)
 {
-    struct roster *roster = field;
+    struct former_nodes *former = field;
     (void)option;
     for (char *end;; value = end + 1) {
         unsigned long node = strtoul(value, &end, 10);
         if (node == 0 || node > DIRECTORY_CLIENT_NODE_MAX || (*end != ',' && *end != '\0'))
             return "numbers of nodes, such as 1,2,3";
-        if (roster->seat_count < ROSTER_MEMBERS_MAX) /* a cluster with more has recorded its nodes */
-            roster_seat(roster, (uint32_t)node)->flags = SEAT_MEMBER;
+        if (former->count == ROSTER_NODES_MAX)
+            return "at most 160 nodes";
+        former->ids[former->count++] = (uint32_t)node;
         if (*end == '\0')
             return NULL;
     }
