@@ -247,6 +247,7 @@ class OneNode(Case):
                              ([*CLIENT, "--sni", "db"], "not for db"), ([*CLIENT, "-p", self.plain], "its tls-port"),
                              ([*CLIENT, "--key", "tls/ca.key"], "does not belong"), (CLIENT[:5], "needs --key")):
             self.assertIn(why, run(PROGRAM, "status", "-p", self.port, *options, status=1))
+        self.assertIn("takes TLS only", run(PROGRAM, "doctor", "-p", self.port, status=1))
         configure(self.client, "requirepass", "secret")
         for password, status in ("secret", 0), ("wrong", 1):
             run(PROGRAM, "status", "-p", self.port, "--user", "default", status=status, REDISCLI_AUTH=password,

@@ -131,7 +131,7 @@ enum cluster_outcome survey_member(struct cluster_link *link, json_t **out)
     enum cluster_outcome outcome = cluster_ask(link, (const char *const[]){"LOCKSTEP", "PROBE", "START", NULL},
                                                &answer);
     resp_value_free(&answer);
-    if (link->client == NULL)
+    if (link->client == NULL || outcome == CLUSTER_BAD_TLS) /* the node has hung up after that answer */
         return outcome;
     json_t *reads = outcome == CLUSTER_OK ? await_reads(link) : NULL;
     outcome = cluster_status(link, out);
