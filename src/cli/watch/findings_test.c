@@ -341,6 +341,18 @@ static void a_dead_follower_is_replaced_if_a_group_needs_it(void **state)
     json_decref(nodes);
 }
 
+static void a_replica_is_replaced_by_a_replica(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(4, "[1,2,3]");
+    tell(nodes, 4, "{\"replica\": true, \"site\": \"east\", \"follows\": \"\"}");
+    json_object_del(figure_find(figure_at(json_array_get(nodes, 0), "peers"), "node", 4), "connected");
+    json_object_del(figure_find(figure_at(json_array_get(nodes, 3), "peers"), "node", 1), "connected");
+    assert_false(advises(nodes, "member replace 4"));
+    assert_true(advises(nodes, "--id 5 --replica yes --site east &") && advises(nodes, "member remove 4"));
+    json_decref(nodes);
+}
+
 static void a_service_must_grow_with_a_sharded_cluster(void **state)
 {
     (void)state;
@@ -557,6 +569,7 @@ int main(void)
         cmocka_unit_test(a_rebuilt_node_leaves_its_mirror_behind),
         cmocka_unit_test(a_gateway_that_is_gone_can_be_expelled),
         cmocka_unit_test(a_dead_follower_is_replaced_if_a_group_needs_it),
+        cmocka_unit_test(a_replica_is_replaced_by_a_replica),
         cmocka_unit_test(a_service_must_grow_with_a_sharded_cluster),
         cmocka_unit_test(only_a_node_that_can_hand_over_is_taken_over),
         cmocka_unit_test(only_the_change_in_question_is_cancelled),

@@ -367,6 +367,17 @@ static uint32_t unused_id(const json_t *nodes)
     return id;
 }
 
+/* What the node says of itself, or else what another node says of it. NULL: it is no replica. */
+static const json_t *replica_figures(const json_t *nodes, uint32_t id)
+{
+    const json_t *told = figure_find(nodes, "node", id);
+    FOR_EACH (node, survey_answered(told) ? NULL : nodes)
+        if (!figure_holds(told, "replica"))
+            told = figure_find(figure_at(node, "peers"), "node", id);
+    return figure_holds(told, "replica") ? told : NULL;
+}
+
+/* A replica has no place to pass on, so its successor joins as a replica too. */
 void remedy_replace(struct advice advice, uint32_t node, const char *when)
 {
     if (!others_can_refill(advice.exam, node))
@@ -374,10 +385,26 @@ void remedy_replace(struct advice advice, uint32_t node, const char *when)
     const json_t *nodes = advice.exam->nodes;
     uint32_t fresh = unused_id(nodes);
     remedy_begin(advice, "%s, replace it with a new machine, which becomes node %u", when, fresh);
-    step_start(advice, fresh, SETTINGS("join", live_addresses(nodes, node).text, "id", amount_of_count(fresh).text));
+    const json_t *replica = replica_figures(nodes, node);
+    struct phrase addresses = live_addresses(nodes, node);
+    struct amount id = amount_of_count(fresh);
+    const char *settings[11] = {"join", addresses.text, "id", id.text};
+    const char *const inherited[][2] = {{"replica", replica != NULL ? "yes" : ""},
+                                        {"site", figure_text(replica, "site")},
+                                        {"replica-groups", figure_text(replica, "follows")}};
+    for (size_t i = 0, count = 4; i < sizeof inherited / sizeof inherited[0]; i++) {
+        if (inherited[i][1][0] == '\0')
+            continue;
+        settings[count++] = inherited[i][0];
+        settings[count++] = inherited[i][1];
+    }
+    step_start(advice, fresh, settings);
     remedy_step(advice, 0, "until %s | grep -q '^%u .* yes$'; do sleep 1; done",
                 lockstep_command(nodes, "member list").text, fresh);
-    step_lockstep(advice, phrase_of("member replace %u %u", node, fresh).text);
+    if (replica != NULL)
+        step_lockstep(advice, phrase_of("member remove %u", node).text);
+    else
+        step_lockstep(advice, phrase_of("member replace %u %u", node, fresh).text);
 }
 
 /* The packaged service may write only to the directories that its unit names. */
