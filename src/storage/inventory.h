@@ -43,6 +43,8 @@ struct inventory_loss {
 struct inventory {
     uint64_t log_end;     /* all records of the log with a lower sequence were durable; 0: not known */
     uint32_t birth_level; /* a copy of the identity's; 0: not known */
+    uint32_t node;        /* whose it is, so that a mirror can tell it from another's; 0: not known */
+    uint64_t tag;         /* as in the identity */
     uint32_t group_count, group_capacity, loss_count, loss_capacity;
     struct inventory_group *groups;
     struct inventory_loss *losses;

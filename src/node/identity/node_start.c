@@ -382,6 +382,8 @@ static int write_inventory(struct opening *opening)
     }
     node_keep_hosted(node);
     node_kept_refresh(node);
+    node->inventory.node = node->options->id;
+    node->inventory.tag = node->options->cluster;
     if (!node->arriving)
         node->inventory.birth_level = node->identity.birth_level;
     int error = inventory_open(&node->inventory_file, node->disk, node->heap, &node->inventory);

@@ -43,12 +43,54 @@ static uint64_t sealed_number(const char *magic, const uint8_t *bytes, uint64_t 
     return sealed_size(magic, bytes, left) > 0 ? load_u64(bytes + 16) : 0;
 }
 
+/* Whose a whole copy says it is. An inventory of an older build names node 0. */
+static struct note_owner sealed_owner(const char *magic, const uint8_t *copy)
+{
+    if (magic == inventory_magic)
+        return (struct note_owner){load_u64(copy + 40), load_u32(copy + 36)};
+    uint64_t tag = load_u64(copy + 48);
+    return (struct note_owner){tag != 0 ? tag : load_u64(copy + 24), load_u32(copy + 40)};
+}
+
+static bool owners_are_same(struct note_owner one, struct note_owner other)
+{
+    return one.cluster == other.cluster && one.node == other.node;
+}
+
+/* Does the note "groups" name another owner, and on neither side this one? */
+static bool is_stranger(const struct mirror *mirror, struct note_owner owner)
+{
+    struct buffer note = {.heap = mirror->heap};
+    bool denied = false, confirmed = owner.node == 0;
+    for (unsigned side = 0; side < MIRROR_SIDES && !confirmed; side++) {
+        if (!mirror_is_current(mirror, side))
+            continue;
+        int result = note_read(mirror->sides[side].disk, "groups", owner.cluster, owner.node, &note);
+        denied |= result == ERROR_WRONG_CLUSTER || result == ERROR_WRONG_NODE;
+        confirmed = result == OK;
+    }
+    buffer_free(&note);
+    return denied && !confirmed;
+}
+
+/* The later one is better, unless it is another node's: their numbers say nothing about each other. */
+static bool copy_is_better(const struct mirror *mirror, const char *magic, const uint8_t *copy, const uint8_t *other,
+                           uint64_t left)
+{
+    uint64_t number = sealed_number(magic, copy, left), other_number = sealed_number(magic, other, left);
+    struct note_owner owner = sealed_owner(magic, copy), other_owner = sealed_owner(magic, other);
+    if (number == 0 || other_number == 0 || owners_are_same(owner, other_owner))
+        return number > other_number;
+    bool other_is_strange = is_stranger(mirror, other_owner);
+    return is_stranger(mirror, owner) != other_is_strange ? other_is_strange : number > other_number;
+}
+
 static bool merge_copies(const char *magic, const struct mirror_extent *extent, uint8_t *merged)
 {
     for (uint64_t at = 0; at < extent->size;) {
         uint64_t left = extent->size - at;
         const uint8_t *second = extent->copies[1] + at;
-        if (sealed_number(magic, second, left) > sealed_number(magic, merged + at, left))
+        if (copy_is_better(extent->mirror, magic, second, merged + at, left))
             memcpy(merged + at, second, (size_t)sealed_size(magic, second, left));
         uint64_t size = sealed_size(magic, merged + at, left);
         at += size > 0 ? size : MIRROR_BLOCK;
@@ -71,10 +113,12 @@ static uint64_t identity_number(const uint8_t *blocks, size_t copy)
     return sealed_number(identity_magic, blocks + copy * MIRROR_BLOCK, MIRROR_BLOCK);
 }
 
-bool mirror_identity_is_ahead(const uint8_t *one, const uint8_t *other)
+bool mirror_identity_is_ahead(const struct mirror *mirror, const uint8_t *one, const uint8_t *other)
 {
     uint64_t first = identity_number(other, 0), second = identity_number(other, 1);
-    return first > 0 && first == second && identity_number(one, 0) > first && identity_number(one, 1) > first;
+    return first > 0 && first == second && identity_number(one, 0) > first && identity_number(one, 1) > first &&
+           copy_is_better(mirror, identity_magic, one, other, MIRROR_BLOCK) &&
+           copy_is_better(mirror, identity_magic, one + MIRROR_BLOCK, other + MIRROR_BLOCK, MIRROR_BLOCK);
 }
 
 /* Whose the directory's files are. */
@@ -131,11 +175,6 @@ static bool take_whole(const struct mirror_extent *extent, uint8_t *merged, bool
     if (!first_is_whole && second_is_whole)
         memcpy(merged, extent->copies[1], (size_t)extent->size);
     return first_is_whole || second_is_whole;
-}
-
-static bool owners_are_same(struct note_owner one, struct note_owner other)
-{
-    return one.cluster == other.cluster && one.node == other.node;
 }
 
 /* A note does not hold its name, but "joined" has no owner, and "groups" has the directory's. */

@@ -177,8 +177,8 @@ struct mirror_extent {
 void mirror_extent_at(struct mirror_extent *extent, uint64_t offset, uint64_t file_size);
 /* `merged` holds the first copy, and gets what is better in the second. False: neither is known to be right. */
 bool mirror_merge(const struct mirror_extent *extent, uint8_t *merged);
-/* Of two blocks of the file identity each: were both of `one` written later than any of `other`? */
-bool mirror_identity_is_ahead(const uint8_t *one, const uint8_t *other);
+/* Of two blocks of the file identity each: did this node write both of `one` later than any of `other`? */
+bool mirror_identity_is_ahead(const struct mirror *mirror, const uint8_t *one, const uint8_t *other);
 
 /* ---- mirror_repair.c ---- */
 /* The door's read, of a file that is open on two current sides. */

@@ -127,7 +127,7 @@ static void take_both(struct mirror *mirror)
     if (!identity_load(mirror->sides[0].disk, identities[0]) || !identity_load(mirror->sides[1].disk, identities[1]))
         return;
     for (unsigned side = 0; side < MIRROR_SIDES; side++) {
-        if (mirror_identity_is_ahead(identities[side], identities[1 - side])) {
+        if (mirror_identity_is_ahead(mirror, identities[side], identities[1 - side])) {
             (void)mirror_lose(mirror, 1 - side, "the node has run without it");
             return;
         }

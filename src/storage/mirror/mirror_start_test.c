@@ -491,6 +491,56 @@ static void a_block_of_another_small_file_replaces_no_good_one(void **state)
     }
 }
 
+static void write_as(struct disk *disk, uint64_t tag, uint32_t node)
+{
+    struct inventory_file file;
+    assert_int_equal(identity_write(disk, heap, &(struct identity){.tag = tag, .node = node}), OK);
+    assert_int_equal(inventory_open(&file, disk, heap, &(struct inventory){.tag = tag, .node = node}), OK);
+    inventory_close(&file);
+}
+
+/* One side gets one or both blocks from a node with another number or of another cluster, which has written more. */
+static void a_block_of_another_node_replaces_no_good_one(void **state)
+{
+    uint8_t good[2 * DISK_ALIGNMENT];
+    void *memory;
+    for (unsigned i = 0; i < 16; i++) {
+        const char *name = i & 2 ? "identity" : "inventory";
+        uint32_t handle;
+        assert_int_equal(tear_down(state), 0);
+        assert_int_equal(set_up(state), 0);
+        for (unsigned side = 0; side < MIRROR_SIDES; side++)
+            write_as(&disks[side].door, 1, 1);
+        for (int start = 0; start < 3; start++)
+            write_as(&disks[2].door, i & 4 ? 2 : 1, i & 4 ? 1 : 2);
+        uint8_t *bytes = disk_testing_file(&disks[i % 2], name)->seen;
+        memcpy(good, bytes, sizeof good);
+        memcpy(bytes, disk_testing_file(&disks[2], name)->seen, i & 8 ? sizeof good : DISK_ALIGNMENT);
+
+        assert_int_equal(open_with(&disks[0], &disks[1]), OK);
+        states_are(MIRROR_CURRENT, MIRROR_CURRENT);
+        struct disk *door = mirror_door(mirror);
+        assert_int_equal(door->open(door, name, false, &handle), OK);
+        assert_int_equal(door->read(door, handle, 0, disk_memory(heap, sizeof good, &memory), sizeof good), OK);
+        for (unsigned side = 0; side < MIRROR_SIDES; side++)
+            assert_true(memcmp(disk_testing_file(&disks[side], name)->seen, good, sizeof good) == 0);
+    }
+}
+
+static void the_mirror_of_another_node_is_refused(void **state)
+{
+    (void)state;
+    static struct disk_testing other;
+    disk_testing_init(&other, heap, 3);
+    assert_int_equal(open_with(&disks[2], &other), OK);
+    write_as(mirror_door(mirror), 1, 2);
+    assert_int_equal(mirror_begin(mirror), OK);
+    assert_true(mirror_attach(mirror, 1, &other.door));
+    mirror_close(mirror, true);
+    assert_int_equal(open_with(&disks[0], &other), ERROR_EXISTS);
+    assert_int_equal(open_with(&disks[2], &disks[1]), ERROR_EXISTS);
+}
+
 static int open_fails(struct disk *disk, const char *name, bool create, uint32_t *handle)
 {
     (void)disk;
@@ -686,6 +736,8 @@ int main(void)
         TEST(a_copy_is_not_overwritten_by_one_that_is_damaged_too),
         TEST(the_head_of_another_checkpoint_replaces_no_good_one),
         TEST(a_block_of_another_small_file_replaces_no_good_one),
+        TEST(a_block_of_another_node_replaces_no_good_one),
+        TEST(the_mirror_of_another_node_is_refused),
         TEST(a_removed_file_is_not_found_whichever_side_fails),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
