@@ -5,7 +5,7 @@
  *   copy: 0 u32 crc of bytes 4 to 4095    4 u16 version    6 u16 count of groups    8 u64 magic "LKINVENT"
  *        16 u64 number of the writing    24 u64 end of the log    32 u16 count of losses
  *        34 u8 level at which the cluster began    35 u8 zero    36 u32 node    40 u64 tag
- *        48 zeros
+ *        48 u64 round of a standby's point    56 zeros
  *        64 groups, each u32 group, u32 zero, u64 checkpoint, u64 found, u64 missed from, u64 stored
  *        then losses, each u32 group, u32 zero, u64 first, u64 end; then zeros
  *
@@ -80,6 +80,7 @@ static void copy_encode(const struct inventory *inventory, uint64_t number, uint
     out[34] = (uint8_t)inventory->birth_level;
     store_u32(out + 36, inventory->node);
     store_u64(out + 40, inventory->tag);
+    store_u64(out + 48, inventory->point_round);
     uint8_t *at = out + LISTS_OFFSET;
     for (uint32_t i = 0; i < inventory->group_count; i++, at += GROUP_SIZE) {
         store_u32(at, inventory->groups[i].group);
@@ -106,6 +107,7 @@ static bool copy_decode(const uint8_t *in, struct heap *heap, struct inventory *
     out->birth_level = in[34];
     out->node = load_u32(in + 36);
     out->tag = load_u64(in + 40);
+    out->point_round = load_u64(in + 48);
     out->group_count = groups;
     out->loss_count = losses;
     const uint8_t *at = in + LISTS_OFFSET;

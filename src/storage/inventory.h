@@ -45,6 +45,7 @@ struct inventory {
     uint32_t birth_level; /* a copy of the identity's; 0: not known */
     uint32_t node;        /* whose it is, so that a mirror can tell it from another's; 0: not known */
     uint64_t tag;         /* as in the identity */
+    uint64_t point_round; /* the latest round of markers that a standby has had as its point; 0: none is known */
     uint32_t group_count, group_capacity, loss_count, loss_capacity;
     struct inventory_group *groups;
     struct inventory_loss *losses;

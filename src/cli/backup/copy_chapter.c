@@ -189,15 +189,18 @@ static bool is_later(const struct point *found, const struct point *best, bool i
 }
 
 /* Where a group's copy is missing or begins too late, the first group's log may still reach back to before that group
- * was created, however long ago that was. Only a standby may go back there: it keeps its last point, so it has merely
- * not caught up with the new group. */
-static bool is_outdated(struct copied_point *point, struct node *const *nodes, uint32_t count)
+ * was created, however long ago that was. Only a standby that never had a later point may go back there: it has merely
+ * not caught up with the new group. Only standbys write the file, but one that has lost it may write another. */
+static bool is_outdated(struct copied_point *point, struct node *const *nodes, uint32_t count, bool in_file)
 {
     if (point->survey.last.count == 0 || !point->survey.precedes_group)
         return false;
+    if (in_file)
+        return node_point_round(nodes[0]) > point->survey.round;
     point->survey.first = survey_revive(point->chapter, &point->survey, 0);
     for (uint32_t i = 0; i < count; i++)
-        if (revival_has_standby(point->survey.first, node_id(nodes[i])))
+        if (revival_has_standby(point->survey.first, node_id(nodes[i])) &&
+            node_point_round(nodes[i]) <= point->survey.round)
             return false;
     return true;
 }
@@ -224,7 +227,7 @@ static void look_for_point(struct copied_point *best, struct node *const *nodes,
     }
     if (!has_deliveries && found.survey.first != NULL && revival_status(found.survey.first).keyspace_ns != 0)
         found.survey.last.time_ns = revival_status(found.survey.first).keyspace_ns;
-    if (!is_later(&found.survey.last, &best->survey.last, in_file) || (!in_file && is_outdated(&found, nodes, count))) {
+    if (!is_later(&found.survey.last, &best->survey.last, in_file) || is_outdated(&found, nodes, count, in_file)) {
         copied_point_free(&found);
         return;
     }

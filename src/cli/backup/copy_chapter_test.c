@@ -17,6 +17,8 @@
 #include "service/commands.h"
 #include "service/directory/directory_shards.h"
 #include "service/directory/kv_groups.h"
+#include "storage/checkpoint.h"
+#include "storage/checkpoint_point.h"
 
 #include "cli/backup/copy_chapter.c"
 #include "cli/backup/points.c"
@@ -518,6 +520,26 @@ static void drop_without_rounds(struct world *world)
     }
 }
 
+/* The standby had later points than those that are left in its streams. */
+static void drop_and_lose_file(struct world *world)
+{
+    struct process *standby = &world->processes[STANDBY - 1];
+    struct copied_point point;
+    if (world->now_ns < 17 * NS_PER_S) {
+        drop_without_rounds(world);
+    } else if (run.again_ns < 17 * NS_PER_S) {
+        assert_true(has_file(standby->node));
+        assert_int_equal(checkpoint_remove_all(&standby->disk.door, CHECKPOINT_POINT_GROUP), OK);
+        world_do(world, &(struct plan_item){.kind = PLAN_CRASH, .node = STANDBY, .duration_ns = NS_PER_MS});
+        run.again_ns = 17 * NS_PER_S;
+    } else if (world->now_ns >= 18 * NS_PER_S) {
+        assert_false(has_file(standby->node));
+        assert_false(copied_point_find(&point, &standby->node, 1, NULL));
+        run.healed_ns = world->now_ns;
+        world_stop(world);
+    }
+}
+
 static void run_steps(uint32_t node_count, void (*steps)(struct world *world))
 {
     struct world_options options = sites_calm();
@@ -539,6 +561,12 @@ static void the_file_counts_although_the_streams_have_an_older_point(void **stat
 {
     (void)state;
     run_steps(STANDBY, drop_without_rounds);
+}
+
+static void without_its_file_a_standby_does_not_go_back_to_before_a_group(void **state)
+{
+    (void)state;
+    run_steps(STANDBY, drop_and_lose_file);
 }
 
 /* ---- a node that lacks a group ---- */
@@ -652,6 +680,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(the_ends_of_the_copies_are_no_point),
         cmocka_unit_test(parts_in_doubt_must_be_settled),
         cmocka_unit_test(the_file_counts_although_the_streams_have_an_older_point),
+        cmocka_unit_test(without_its_file_a_standby_does_not_go_back_to_before_a_group),
         cmocka_unit_test(a_node_that_lacks_a_group_does_not_go_back_to_before_it),
         cmocka_unit_test(a_quiet_group_does_not_end_at_its_last_write),
         cmocka_unit_test(the_point_is_not_taken_from_a_deposed_leader),

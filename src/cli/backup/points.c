@@ -268,6 +268,7 @@ static void choose(const struct candidates *all, int64_t saved_ns, int64_t until
         int64_t to_ns = i + 1 < all->count ? candidate[1].from_ns + STALE_NS_MAX : saved_ns;
         to_ns = to_ns < saved_ns ? to_ns : saved_ns;
         out->last = candidate->point;
+        out->round = candidate->round;
         out->precedes_group = false;
         add_period(out, candidate->alone || candidate->timed ? candidate->from_ns : out->last.time_ns,
                    to_ns > out->last.time_ns ? to_ns : out->last.time_ns);

@@ -33,6 +33,7 @@ struct period {
 
 struct survey {
     struct point last;
+    uint64_t round;         /* of `last`, or the one before it */
     bool precedes_group;    /* the first group has ended a later round, with a group that `last` does not have */
     struct period *periods; /* ascending */
     uint32_t period_count, period_capacity;

@@ -48,20 +48,21 @@ static void intersect(struct whole_rounds *common, const struct node *node, uint
     common->lost = own->lost > common->lost ? own->lost : common->lost;
 }
 
-static bool has_round_after(const struct node *node, uint64_t round)
+/* 0: there is none. */
+static uint64_t latest_round(const struct node *node)
 {
     const struct directory *directory = directory_of(node->members[0]);
     struct whole_rounds common = marking_of(node->members[0])->rounds;
     if (directory == NULL || directory->version != common.directory_version)
-        return false;
+        return 0;
     intersect(&common, node, 0);
     for (uint32_t i = 0; i < directory->count && common.bits != 0; i++)
         if (group_is_in_points(&directory->groups[i]))
             intersect(&common, node, directory->groups[i].number);
     if (common.bits == 0)
-        return false;
+        return 0;
     uint64_t latest = common.newest - (uint64_t)__builtin_ctzll(common.bits);
-    return latest > common.lost && latest > round;
+    return latest > common.lost ? latest : 0;
 }
 
 /* While the first group is alone, each of its states is a point. */
@@ -80,7 +81,7 @@ static bool is_durably_alone(struct member *first)
 
 static bool has_point_after(struct node *node, uint64_t round)
 {
-    return is_durably_alone(node->members[0]) || has_round_after(node, round);
+    return is_durably_alone(node->members[0]) || latest_round(node) > round;
 }
 
 void member_standby_save_begun(struct member *member)
@@ -132,6 +133,20 @@ static void find_place(struct node *node)
         remove_file(node, node->members[0]->state_index > 0 ? POINT_IN_STREAMS : POINT_NOWHERE);
 }
 
+/* The round reaches the disk with the next inventory, which any loss of a stream brings about. While the file is there,
+ * the streams' points are not kept, so they do not count. */
+static void note_point(struct node *node)
+{
+    uint64_t round = backups_of(node)->standby.place == POINT_IN_STREAMS ? latest_round(node) : 0;
+    if (round > node->inventory.point_round)
+        node->inventory.point_round = round;
+}
+
+uint64_t node_point_round(const struct node *node)
+{
+    return node->inventory.point_round;
+}
+
 static void drive_copy(struct node *node)
 {
     int result = point_copy_turn(node);
@@ -169,6 +184,7 @@ void node_standby_turn(struct node *node)
     } else if (standby->place == POINT_IN_FILE && wal_is_short(node->wal)) { /* or it would never get another point */
         give_up(node, ERROR_NO_SPACE);
     }
+    note_point(node);
 }
 
 /* ---- waiting ---- */
@@ -207,6 +223,7 @@ static bool must_wait(struct member *member, enum stream_loss loss)
     find_place(node);
     if (standby->place == POINT_NOWHERE && !adoption_is_due(node) && has_point_after(node, 0)) /* since the last look */
         standby->place = POINT_IN_STREAMS;
+    note_point(node);
     /* Otherwise checkpoints that come more often than rounds could keep it from ever having a point. */
     if (standby->place == POINT_NOWHERE)
         return loss == STREAM_CUT && waits_for_round(member);
