@@ -220,6 +220,17 @@ static void small_files_are_written_again(void **state)
     }
 }
 
+/* Its checksum is right. The next start would refuse the directory. */
+static void an_identity_of_another_node_is_replaced(void **state)
+{
+    (void)state;
+    struct identity other = machine->node->identity;
+    other.node++;
+    assert_int_equal(identity_write(machine->node->disk, machine->heap, &other), OK);
+    scrub();
+    has_repaired_and_restarts(1);
+}
+
 /* ---- a slow disk ---- */
 
 static void no_piece_is_read_before_the_disk_has_fetched_it(void **state)
@@ -317,6 +328,7 @@ int main(void)
         TEST(a_segment_that_is_recycled_during_the_pass_is_read_under_its_new_name),
         TEST(a_segment_that_is_recycled_while_it_is_read_is_read_to_its_end),
         TEST(small_files_are_written_again),
+        TEST(an_identity_of_another_node_is_replaced),
         TEST(no_piece_is_read_before_the_disk_has_fetched_it),
         TEST(a_repair_on_a_full_disk_keeps_the_sound_checkpoint),
         TEST(a_backup_lets_go_of_a_damaged_checkpoint),

@@ -212,12 +212,23 @@ static int check_note(struct node *node, const struct scrub_file *file)
     return result == OK || result == ERROR_NO_MEMORY || result == ERROR_BUSY ? result : ERROR_CORRUPT;
 }
 
+/* Another node's identity has right checksums too. */
+static int check_identity(struct node *node)
+{
+    struct identity found;
+    int result = identity_check(node->disk, node->heap);
+    if (result == OK)
+        result = identity_read(node->disk, node->heap, &found);
+    return result == OK && (found.node != node->identity.node || found.tag != node->identity.tag) ? ERROR_CORRUPT
+                                                                                                  : result;
+}
+
 static int check_piece(struct node *node, const struct scrub_file *file)
 {
     struct reading *reading = reading_of(node);
     struct file_check *check = &reading->check;
     if (file->kind == FILE_IDENTITY)
-        return identity_check(node->disk, node->heap);
+        return check_identity(node);
     if (file->kind == FILE_INVENTORY)
         return inventory_check(&node->inventory_file, reading->handle);
     if (is_small(file))
