@@ -27,6 +27,7 @@ usage: old_data_test.py [--only PROTOCOL] [--make ARCHIVE] [--make-shards ARCHIV
 from __future__ import annotations
 
 import argparse
+import contextlib
 import hashlib
 import json
 import os
@@ -34,6 +35,7 @@ import shlex
 import shutil
 import signal
 import socket
+import socketserver
 import struct
 import subprocess
 import sys
@@ -573,6 +575,34 @@ def count_in_both_groups(stop: threading.Event, acknowledged: list[int]) -> None
         acknowledged[0] += 1
 
 
+class RefusesReads(socketserver.BaseRequestHandler):
+    """Answers as the first node does, but names no other nodes, and refuses reads of keys."""
+
+    def handle(self) -> None:
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", PORT)) as node:
+            threading.Thread(target=self.answer, args=[node], daemon=True).start()
+            while request := self.request.recv(65536):
+                if b"EXISTS" in request or b"STATUS" in request:
+                    self.request.sendall(b"-NOPERM no reads\r\n")
+                else:
+                    node.sendall(request)
+            node.shutdown(socket.SHUT_RDWR)
+
+    def answer(self, node: socket.socket) -> None:
+        with contextlib.suppress(OSError):
+            while answer := node.recv(65536):
+                self.request.sendall(answer)
+
+
+def is_not_saved_from_a_node_that_may_lag(backup: str) -> None:
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), RefusesReads) as server:
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+        result = subprocess.run([PROGRAM, "backup", "save", backup, "-p", str(server.server_address[1])],
+                                capture_output=True, text=True, check=False)
+        server.shutdown()
+    assert result.returncode != 0 and "no reads" in result.stderr, result
+
+
 def is_saved_before_the_level_rises(root: str, protocol: str, _version: int) -> None:
     """At level 1 there are neither markers for a backup nor DUMP for an export."""
     backup, stop, acknowledged = os.path.join(root, "held.backup"), threading.Event(), [0]
@@ -587,6 +617,7 @@ def is_saved_before_the_level_rises(root: str, protocol: str, _version: int) -> 
             until("both groups are written to", lambda count=wanted: acknowledged[0] >= count)
             before = acknowledged[0]
             subprocess.run([PROGRAM, "backup", "save", backup, "-p", str(PORT)], check=True)
+        is_not_saved_from_a_node_that_may_lag(backup + ".lagging")
         assert not has_types(PORT)
     finally:
         stop.set()

@@ -323,7 +323,7 @@ static bool prepare(struct saving *saving)
 static bool pass(struct saving *saving, bool exact)
 {
     struct offers *offers = &saving->offers;
-    if (!donors_look(saving->donors, offers) || !prepare(saving))
+    if (!donors_look(saving->donors, exact, offers) || !prepare(saving))
         return false;
     bool timed = offers->count > 1 && offers->list[0].lacks_markers;
     bool marked = directory_needs_markers(&offers->directory) && !timed &&

@@ -326,17 +326,32 @@ static bool look_at_first(struct donors *donors, struct offers *out)
 }
 
 /* A member that has answered a read has executed all that its group had acknowledged. With markers this is not needed.
- * Nodes that are no members refuse the read, so the answers do not matter. */
-static void catch_up(struct donors *donors, struct donor_set asked, const struct directory_group *group)
+ * Returns those that have answered. Another error counts too: it is that of a service which lacks the command, or of a
+ * node that is no member, and offers nothing. */
+static struct donor_set catch_up(struct donors *donors, struct donor_set asked, const struct directory_group *group)
 {
     char key[sizeof group->prefix + 1];
+    struct donor_set current = nobody;
+    uint32_t denied = 0;
     snprintf(key, sizeof key, "%.*s", (int)group->prefix_size, (const char *)group->prefix);
     for (EACH(i, asked)) {
         struct cluster_link *link = &donors->list[i].link;
         struct resp_value answer;
-        if (link->client != NULL && cluster_ask(link, (const char *[]){"EXISTS", key, NULL}, &answer) == CLUSTER_OK)
+        if (link->client == NULL)
+            continue;
+        enum cluster_outcome outcome = cluster_ask(link, (const char *[]){"EXISTS", key, NULL}, &answer);
+        if (outcome == CLUSTER_OK)
             resp_value_free(&answer);
+        denied += outcome == CLUSTER_DENIED;
+        if (outcome == CLUSTER_DENIED || cluster_may_pass(outcome))
+            snprintf(donors->why, sizeof donors->why, "group %s may have writes that no node offers: %.400s",
+                     group->name, link->why);
+        else
+            current = with(current, i);
     }
+    if (denied == count_of(asked))
+        moving_fail("%s", donors->why);
+    return current;
 }
 
 /* A large cluster has many shards, and few nodes have each. `former` is from the last look. False: ask all. */
@@ -352,7 +367,7 @@ static bool gather_from_former_hosts(struct donors *donors, const struct directo
     return count_of(tally->from) > 0;
 }
 
-bool donors_look(struct donors *donors, struct offers *out)
+bool donors_look(struct donors *donors, bool exact, struct offers *out)
 {
     out->count = 1;
     if (!look_at_first(donors, out))
@@ -363,10 +378,12 @@ bool donors_look(struct donors *donors, struct offers *out)
         if (!group_is_in_points(group))
             continue;
         struct offer *offer = &out->list[out->count++];
-        if (out->list[0].lacks_markers)
-            catch_up(donors, out->list[0].hosts, group);
+        struct donor_set asked = out->list[0].hosts;
+        struct donor_set current = out->list[0].lacks_markers ? catch_up(donors, asked, group) : asked;
+        if (exact && count_of(current) == 0)
+            return false;
         if (!gather_from_former_hosts(donors, group, offer, &tally))
-            gather_offers(donors, out->list[0].hosts, group->number, &tally);
+            gather_offers(donors, exact ? current : asked, group->number, &tally);
         bool raised = reached(&tally, AT_LIARS, 1) > group->k; /* the directory has the k of its founders */
         uint32_t most = protocol_find(group->protocol)->masks > MASKS_TIMING ? (raised ? DONORS_MAX : 2 * group->k + 1)
                                                                              : 1;

@@ -49,8 +49,9 @@ struct offers {
 
 /* From "HOST:PORT,...". */
 void donors_name(struct donors *donors, const char *addresses);
-/* The first group's offer covers all that was acknowledged before the call. False: see `why`. */
-bool donors_look(struct donors *donors, struct offers *out);
+/* The first group's offer covers all that was acknowledged before the call. Where there are no markers, `exact`
+ * demands the same of all groups. False: see `why`. */
+bool donors_look(struct donors *donors, bool exact, struct offers *out);
 
 /* Asks for BACKUP.STATE or BACKUP.LOG, which the caller frees. 0; ERROR_NOT_FOUND: it is gone; ERROR_BUSY. */
 int donors_fetch(struct donors *donors, const struct offer *offer, const char *command, uint64_t first, uint64_t second,
