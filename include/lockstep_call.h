@@ -205,7 +205,7 @@ struct lockstep_gather {
  * is what each call ended with. Calls that are still open then go on for `patience_ms` if they are LOCKSTEP_RUN_ON,
  * and else are killed. It is polled and forgotten like any call, counts once for each station towards
  * LOCKSTEP_CALLS_MAX, and returns what lockstep_call does. Without `stations` it is also LOCKSTEP_ERROR_BUSY while this
- * station is still joining its set. */
+ * station is still joining its set. A `gather` of NULL is LOCKSTEP_ERROR_INVALID. */
 int lockstep_call_group(struct lockstep_calls *calls, const char *procedure, const void *data, size_t size,
                         const struct lockstep_call_options *options, const struct lockstep_gather *gather,
                         uint64_t *call);

@@ -55,9 +55,9 @@
         LOCKSTEP_STUB_EACH(LOCKSTEP_STUB_LETTER_A result);                                                             \
     typedef char name##_has_a_name_that_fits                                                                           \
         [sizeof name##_signature <= LOCKSTEP_PROCEDURE_NAME_BYTES_MAX + 1 ? 1 : -1];                                   \
-    LOCKSTEP_STUB_INLINE int name##_call_group(struct lockstep_calls *calls_, const struct name##_arguments *in_,      \
-                                               const struct lockstep_call_options *options_,                           \
-                                               const struct lockstep_gather *gather_, uint64_t *call_)                 \
+    LOCKSTEP_STUB_INLINE int name##_begin_(struct lockstep_calls *calls_, const struct name##_arguments *in_,          \
+                                           const struct lockstep_call_options *options_,                               \
+                                           const struct lockstep_gather *gather_, uint64_t *call_)                     \
     {                                                                                                                  \
         struct lockstep_value values_[name##_arguments_count + 1];                                                     \
         name##_arguments_put(in_, values_);                                                                            \
@@ -67,7 +67,13 @@
     LOCKSTEP_STUB_INLINE int name##_call(struct lockstep_calls *calls_, const struct name##_arguments *in_,            \
                                          const struct lockstep_call_options *options_, uint64_t *call_)                \
     {                                                                                                                  \
-        return name##_call_group(calls_, in_, options_, NULL, call_);                                                  \
+        return name##_begin_(calls_, in_, options_, NULL, call_);                                                      \
+    }                                                                                                                  \
+    LOCKSTEP_STUB_INLINE int name##_call_group(struct lockstep_calls *calls_, const struct name##_arguments *in_,      \
+                                               const struct lockstep_call_options *options_,                           \
+                                               const struct lockstep_gather *gather_, uint64_t *call_)                 \
+    {                                                                                                                  \
+        return gather_ != NULL ? name##_begin_(calls_, in_, options_, gather_, call_) : LOCKSTEP_ERROR_INVALID;        \
     }                                                                                                                  \
     LOCKSTEP_STUB_INLINE int name##_read(const void *data_, size_t size_, struct name##_result *out_)                  \
     {                                                                                                                  \

@@ -427,6 +427,7 @@ static void every_kind_goes_there_and_back(void **state)
     assert_int_equal(ping_call_group(CALLER, NULL, NULL, GATHER(.wanted = LOCKSTEP_ALL_ANSWERS), &call), LOCKSTEP_OK);
     trio_run(&trio, 2);
     assert_int_equal(ping_poll(CALLER, call, NULL), LOCKSTEP_OK);
+    assert_int_equal(ping_call_group(CALLER, NULL, NULL, NULL, &call), LOCKSTEP_ERROR_INVALID);
     in.blob.size = LOCKSTEP_CALL_BYTES_MAX;
     assert_int_equal(mirror_call(CALLER, &in, NULL, NULL), LOCKSTEP_ERROR_TOO_LARGE);
     assert_int_equal(mirror_call(CALLER, &(struct mirror_arguments){0}, NULL, NULL), LOCKSTEP_ERROR_INVALID);
