@@ -84,7 +84,9 @@ static void call_back(struct lockstep_connection *own, struct call call, int sta
     if (call.callback == NULL)
         return;
     own->owner->called++;
+    own->owner->calling++;
     call.callback(call.context, status, (const char *)reply.data, reply.size);
+    own->owner->calling--;
 }
 
 static void answer(struct lockstep_connection *own, int status, struct span reply)

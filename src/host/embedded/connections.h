@@ -21,7 +21,8 @@ struct connections {
     LIST_HEAD(, lockstep_connection) all;
     TAILQ_HEAD(, lockstep_connection) due; /* that have commands for the front, or that the program has let go of */
     size_t unanswered;
-    int called; /* callbacks, since the host last set this to 0 */
+    int called;  /* callbacks, since the host last set this to 0 */
+    int calling; /* callbacks that have not returned */
     bool closing;
 };
 

@@ -10,6 +10,7 @@
 #include "host/real/clock.h"
 #include "host/real/host.h"
 #include "host/real/library_options.h"
+#include "host/real/report.h"
 #include "lockstep_call.h"
 
 struct lockstep {
@@ -18,6 +19,7 @@ struct lockstep {
     struct lockstep_connection *shared; /* of lockstep_execute */
     void (*log)(void *context, enum lockstep_log_level level, const char *sentence);
     void *log_context;
+    bool misuse_told;
 };
 
 const char *lockstep_strerror(int error)
@@ -59,6 +61,28 @@ size_t lockstep_unanswered(const struct lockstep *node)
 
 /* ---- working ---- */
 
+/* Only once, since the program may do it in a loop, or from the callback of the log. */
+static int refuse(struct lockstep *node, int error, const char *sentence)
+{
+    if (node->misuse_told)
+        return error;
+    node->misuse_told = true;
+    if (node->log != NULL)
+        node->log(node->log_context, LOCKSTEP_LOG_ERROR, sentence);
+    else
+        report(&(struct report){0}, REPORT_ERROR, "%s", sentence);
+    return error;
+}
+
+/* A turn within a callback would give the reply that is being read to the next command too. */
+static int check_caller(struct lockstep *node)
+{
+    if (node->connections.calling > 0)
+        return refuse(node, LOCKSTEP_ERROR_INVALID,
+                      "lockstep_poll and lockstep_close do nothing in a callback; call them when it has returned");
+    return LOCKSTEP_OK;
+}
+
 static int poll_until(struct lockstep *node, int timeout_ms)
 {
     int64_t end_ns = clock_monotone_ns() + (timeout_ms > 0 ? timeout_ms : 0) * NS_PER_MS;
@@ -78,7 +102,10 @@ static int poll_until(struct lockstep *node, int timeout_ms)
 
 int lockstep_poll(struct lockstep *node, int timeout_ms)
 {
-    int result = poll_until(node, timeout_ms);
+    int result = check_caller(node);
+    if (result != LOCKSTEP_OK)
+        return result;
+    result = poll_until(node, timeout_ms);
     if (connections_can_feed(&node->connections)) /* a callback handed something in, or there is room for it now */
         real_host_wake(node->host);
     return result;
@@ -111,9 +138,11 @@ void lockstep_status(const struct lockstep *node, struct lockstep_status *out)
 
 static void on_log(void *context, enum report_level level, const char *sentence)
 {
-    const struct lockstep *node = context;
+    struct lockstep *node = context;
     static const enum lockstep_log_level levels[] = {LOCKSTEP_LOG_NOTICE, LOCKSTEP_LOG_WARNING, LOCKSTEP_LOG_ERROR};
+    node->connections.calling++;
     node->log(node->log_context, levels[level], sentence);
+    node->connections.calling--;
 }
 
 static void direct_log(struct host_options *out, struct lockstep *node, const struct lockstep_options *options)
@@ -183,7 +212,7 @@ static void await_answers(struct lockstep *node)
 
 void lockstep_close(struct lockstep *node)
 {
-    if (node == NULL)
+    if (node == NULL || check_caller(node) != LOCKSTEP_OK)
         return;
     if (node->shared != NULL) {
         connections_finish(&node->connections);

@@ -410,6 +410,29 @@ static void status_shows_the_only_node_as_leader(void **state)
     assert_int_equal(status.peers, 0);
 }
 
+static void polls_and_closes(void *context, int status, const char *reply, size_t size)
+{
+    struct fixture *fixture = context;
+    assert_int_equal(lockstep_poll(fixture->node, 0), LOCKSTEP_ERROR_INVALID);
+    lockstep_close(fixture->node);
+    answered(context, status, reply, size);
+}
+
+static void a_callback_can_neither_poll_nor_close(void **state)
+{
+    struct fixture *fixture = *state;
+    const char *echo[] = {"ECHO", "a"};
+    struct lockstep_connection *connection;
+    assert_int_equal(lockstep_execute(fixture->node, 2, echo, NULL, polls_and_closes, fixture), LOCKSTEP_OK);
+    assert_int_equal(execute(fixture, "ECHO", "b", NULL), LOCKSTEP_OK);
+    wait_for(fixture, 2);
+    assert_string_equal(fixture->replies[1], "$1\r\nb\r\n");
+    assert_int_equal(lockstep_connect(fixture->node, NULL, NULL, &connection), LOCKSTEP_OK);
+    assert_int_equal(lockstep_connection_execute(connection, 2, echo, NULL, polls_and_closes, fixture), LOCKSTEP_OK);
+    lockstep_disconnect(connection);
+    assert_int_equal(fixture->closed, 1);
+}
+
 #define LIBRARY_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -431,6 +454,7 @@ int main(void)
         cmocka_unit_test(errors_name_the_fields_of_the_options),
         LIBRARY_TEST(the_directory_of_a_lone_node_takes_no_peers),
         LIBRARY_TEST(status_shows_the_only_node_as_leader),
+        LIBRARY_TEST(a_callback_can_neither_poll_nor_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
