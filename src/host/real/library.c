@@ -4,6 +4,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/error.h"
 #include "host/embedded/connections.h"
@@ -19,6 +20,7 @@ struct lockstep {
     struct lockstep_connection *shared; /* of lockstep_execute */
     void (*log)(void *context, enum lockstep_log_level level, const char *sentence);
     void *log_context;
+    pid_t process; /* that has opened it */
     bool misuse_told;
 };
 
@@ -74,9 +76,12 @@ static int refuse(struct lockstep *node, int error, const char *sentence)
     return error;
 }
 
-/* A turn within a callback would give the reply that is being read to the next command too. */
+/* The child of a fork has the parent's files and sockets, but none of the threads for the disk. A turn within a
+ * callback would give the reply that is being read to the next command too. */
 static int check_caller(struct lockstep *node)
 {
+    if (node->process != getpid())
+        return refuse(node, LOCKSTEP_ERROR_CLOSED, "a node does not survive fork; call lockstep_open after the fork");
     if (node->connections.calling > 0)
         return refuse(node, LOCKSTEP_ERROR_INVALID,
                       "lockstep_poll and lockstep_close do nothing in a callback; call them when it has returned");
@@ -180,6 +185,7 @@ int lockstep_open(const struct lockstep_options *given, struct lockstep **out, c
         snprintf(why, why_size, "there is no memory for a node");
         return LOCKSTEP_ERROR_MEMORY;
     }
+    node->process = getpid();
     struct lockstep_options options;
     struct host_options host_options;
     int status = library_options_read(&options, given, why, why_size);

@@ -11,6 +11,7 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 
 #include <cmocka.h>
 
@@ -433,6 +434,24 @@ static void a_callback_can_neither_poll_nor_close(void **state)
     assert_int_equal(fixture->closed, 1);
 }
 
+static void the_child_of_a_fork_leaves_the_node_alone(void **state)
+{
+    struct fixture *fixture = *state;
+    assert_int_equal(execute(fixture, "INCR", "a", NULL), LOCKSTEP_OK);
+    pid_t child = fork();
+    if (child == 0) {
+        if (lockstep_poll(fixture->node, 0) != LOCKSTEP_ERROR_CLOSED)
+            _exit(1);
+        lockstep_close(fixture->node);
+        _exit(fixture->called + fixture->closed);
+    }
+    int status = -1;
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+    wait_for(fixture, 1);
+    assert_string_equal(fixture->replies[0], ":1\r\n");
+}
+
 #define LIBRARY_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -455,6 +474,7 @@ int main(void)
         LIBRARY_TEST(the_directory_of_a_lone_node_takes_no_peers),
         LIBRARY_TEST(status_shows_the_only_node_as_leader),
         LIBRARY_TEST(a_callback_can_neither_poll_nor_close),
+        LIBRARY_TEST(the_child_of_a_fork_leaves_the_node_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
