@@ -1,6 +1,7 @@
 /* A loop within another one (descriptor.h). */
 #include "host/real/descriptor.h"
 
+#include <fcntl.h>
 #include <sys/epoll.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
@@ -10,6 +11,16 @@
 #include "base/time.h"
 
 static const uint64_t AT_ONCE = 0, NEVER = UINT64_MAX;
+
+int descriptor_init_loop(uv_loop_t *loop)
+{
+    int file;
+    while ((file = open("/dev/null", O_RDWR | O_CLOEXEC)) >= 0 && file <= STDERR_FILENO)
+        continue;
+    if (file >= 0)
+        close(file);
+    return uv_loop_init(loop);
+}
 
 static void set_timer(struct descriptor *descriptor, uint64_t due_ms, uint64_t wait_ms)
 {

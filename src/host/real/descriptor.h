@@ -13,6 +13,10 @@ struct descriptor {
     uint64_t due_ms; /* what the timer is set to, in the loop's time */
 };
 
+/* As uv_loop_init, but first opens /dev/null as each of the three standard descriptors that is closed. Or ours would
+ * take their numbers: libuv refuses to close those, and the log would be written into one. */
+int descriptor_init_loop(uv_loop_t *loop);
+
 /* 0, or a negative error. It is readable from the start. */
 int descriptor_open(struct descriptor *descriptor, const uv_loop_t *loop);
 /* Readable at once, until the next descriptor_wait. */

@@ -485,7 +485,7 @@ int real_host_check(const struct host_options *options, char *why, size_t why_si
 int real_host_create(struct real_host **out, const struct host_options *options, char *why, size_t why_size)
 {
     struct real_host *host = calloc(1, sizeof *host);
-    if (host == NULL || uv_loop_init(&host->loop) != 0) {
+    if (host == NULL || descriptor_init_loop(&host->loop) != 0) {
         free(host);
         snprintf(why, why_size, "there is no memory or no file descriptor for a node");
         return ERROR_NO_MEMORY;

@@ -16,6 +16,7 @@
 #include <cmocka.h>
 
 #include "lockstep.h"
+#include "lockstep_group.h"
 
 enum { REPLIES_MAX = 64 };
 
@@ -452,6 +453,23 @@ static void the_child_of_a_fork_leaves_the_node_alone(void **state)
     assert_string_equal(fixture->replies[0], ":1\r\n");
 }
 
+/* libuv stops the process when it is to close a descriptor below 3. */
+static void standard_input_may_be_closed(void **state)
+{
+    struct fixture *fixture = *state;
+    struct lockstep_station_options options;
+    struct lockstep_station *station;
+    lockstep_close(fixture->node);
+    close(STDIN_FILENO);
+    open_node(fixture);
+    lockstep_close(fixture->node);
+    fixture->node = NULL;
+    close(STDIN_FILENO);
+    lockstep_station_options_init(&options);
+    assert_int_equal(lockstep_station_open(&options, &station, NULL, 0), LOCKSTEP_OK);
+    lockstep_station_close(station);
+}
+
 #define LIBRARY_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -475,6 +493,7 @@ int main(void)
         LIBRARY_TEST(status_shows_the_only_node_as_leader),
         LIBRARY_TEST(a_callback_can_neither_poll_nor_close),
         LIBRARY_TEST(the_child_of_a_fork_leaves_the_node_alone),
+        LIBRARY_TEST(standard_input_may_be_closed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

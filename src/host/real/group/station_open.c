@@ -128,7 +128,7 @@ int lockstep_station_open(const struct lockstep_station_options *options, struct
     }
     *station = NULL;
     struct station_host *host = calloc(1, sizeof *host);
-    if (host == NULL || uv_loop_init(&host->loop) != 0) {
+    if (host == NULL || descriptor_init_loop(&host->loop) != 0) {
         free(host);
         snprintf(why, why_size, "there is no memory or no file descriptor for a station");
         return ERROR_NO_MEMORY;
