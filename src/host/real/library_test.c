@@ -470,6 +470,19 @@ static void standard_input_may_be_closed(void **state)
     lockstep_station_close(station);
 }
 
+static void the_program_may_change_its_directory(void **state)
+{
+    struct fixture *fixture = *state;
+    assert_int_equal(chdir(fixture->data), 0);
+    assert_int_equal(execute(fixture, "ACL", "SETUSER", "ann"), LOCKSTEP_OK);
+    wait_for(fixture, 1);
+    lockstep_close(fixture->node);
+    fixture->node = NULL;
+    int kept = access("users", F_OK);
+    assert_int_equal(chdir(".."), 0);
+    assert_int_equal(kept, 0);
+}
+
 #define LIBRARY_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -494,6 +507,7 @@ int main(void)
         LIBRARY_TEST(a_callback_can_neither_poll_nor_close),
         LIBRARY_TEST(the_child_of_a_fork_leaves_the_node_alone),
         LIBRARY_TEST(standard_input_may_be_closed),
+        LIBRARY_TEST(the_program_may_change_its_directory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
