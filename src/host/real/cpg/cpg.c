@@ -62,6 +62,7 @@ static cs_error_t error_of(int status)
            : status == LOCKSTEP_ERROR_BUSY      ? CS_ERR_TRY_AGAIN
            : status == LOCKSTEP_ERROR_MEMORY    ? CS_ERR_NO_MEMORY
            : status == LOCKSTEP_ERROR_TOO_LARGE ? CS_ERR_TOO_BIG
+           : status == LOCKSTEP_ERROR_INVALID   ? CS_ERR_INVALID_PARAM
                                                 : CS_ERR_LIBRARY;
 }
 

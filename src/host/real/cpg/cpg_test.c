@@ -155,6 +155,7 @@ static void mistakes_get_their_errors(void **state)
     uint32_t most;
     assert_true(cpg_max_atomic_msgsize_get(handle, &most) == CS_OK && most == 16 << 20);
     assert_int_equal(cpg_zcb_mcast_joined(handle, CPG_TYPE_AGREED, &most, (64 << 20) + 1), CS_ERR_TOO_BIG);
+    assert_int_equal(cpg_zcb_mcast_joined(handle, CPG_TYPE_AGREED, NULL, 1), CS_ERR_INVALID_PARAM);
     assert_int_equal(cpg_finalize(other), CS_OK);
     cpg_handle_t successor = joined(&shorter);
     void *context;
