@@ -1,6 +1,8 @@
 /* Lines for people: what was expected, and what was seen. */
 #include <string.h>
 
+#include <lauxlib.h>
+
 #include "base/time.h"
 #include "lab/scenario/scenario_stage.h"
 #include "lab/search/mutants.h"
@@ -84,6 +86,18 @@ void stage_tell_strike(const struct stage *stage, const struct plan_item *fate, 
 }
 
 /* ---- expectations ---- */
+
+void stage_print_cut_short(struct stage *stage)
+{
+    const struct stage_story *script = &stage->stories[0];
+    lua_Debug call;
+    char line[80];
+    bool waits = script->wait == STORY_SIGHTS || script->wait == STORY_ANSWER || script->wait == STORY_TIME;
+    if (!waits || lua_getstack(script->thread, 1, &call) == 0 || lua_getinfo(script->thread, "l", &call) == 0)
+        return;
+    snprintf(line, sizeof line, "the script ends here, while it waits in line %d", call.currentline);
+    print_line(stage, "", line, "whatever follows is not checked");
+}
 
 void stage_judge_shown(struct stage *stage, bool so, const char *expected, const char *saw)
 {

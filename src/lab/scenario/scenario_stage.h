@@ -222,6 +222,8 @@ void stage_tell_open(const struct stage *stage, const struct stage_ask *ask);
 void stage_tell_strike(const struct stage *stage, const struct plan_item *fate, const char *type, bool again);
 /* Only the first call prints it. */
 void stage_print_title(struct stage *stage);
+/* The violation that the script wants has ended the run: says so if the script was still waiting for something else. */
+void stage_print_cut_short(struct stage *stage);
 /* A line of the script's own. */
 void stage_say(void *stage, const char *text, size_t size);
 

@@ -242,6 +242,24 @@ static void runs_follow_one_another(void **state)
              "this request belongs to a run that is over");
 }
 
+static void a_script_that_a_violation_cuts_short_is_told_so(void **state)
+{
+    (void)state;
+    char *text = NULL;
+    size_t size;
+    agrees("group { protocol = 'two-phase-commit', breaks = { 'decide-alone' } } wait '100ms' violates 'AC1'\n"
+           "lose 'P1 sends GLOBAL_COMMIT' ask(1, 'OPEN a 1')\n"
+           "wait '5s'\n"
+           "expect '3 crashes'");
+    struct scenario_options options = {.path = path, .out = open_memstream(&text, &size)};
+    struct scenario_report report;
+    assert_non_null(options.out);
+    scenario_run(&options, &report);
+    fclose(options.out);
+    assert_non_null(strstr(text, "the script ends here, while it waits in line 3"));
+    free(text);
+}
+
 static void errors_say_where(void **state)
 {
     (void)state;
@@ -441,6 +459,7 @@ int main(void)
         cmocka_unit_test(answers_are_compared),
         cmocka_unit_test(violations_are_judged),
         cmocka_unit_test(runs_follow_one_another),
+        cmocka_unit_test(a_script_that_a_violation_cuts_short_is_told_so),
         cmocka_unit_test(errors_say_where),
         cmocka_unit_test(pictures_are_checked),
         cmocka_unit_test(plans_are_checked),

@@ -364,6 +364,8 @@ static void judge_violation(struct stage *stage, const struct world_result *resu
         snprintf(expected, sizeof expected, "no property breaks");
     snprintf(saw, sizeof saw, "%s: %s", result->property, result->sentence);
     stage_judge_shown(stage, wanted, expected, saw);
+    if (wanted)
+        stage_print_cut_short(stage);
 }
 
 static void judge_quiet_run(struct stage *stage, const struct campaign_result *result)
