@@ -159,8 +159,6 @@ static void take_with(lua_State *state, struct world_options *options)
 static void take_setting(lua_State *state, struct stage *stage, const char *name)
 {
     struct world_options *options = &stage->next;
-    if (strcmp(name, "protocol") == 0 || strcmp(name, "nodes") == 0)
-        return; /* read before the others, which depend on them */
     if (strcmp(name, "title") == 0)
         snprintf(stage->next_title, sizeof stage->next_title, "%s", luaL_checkstring(state, -1));
     else if (strcmp(name, "service") == 0)
@@ -240,18 +238,35 @@ static void add_breaks_of_options(lua_State *state, struct stage *stage)
         take_break(state, &stage->next, *name);
 }
 
+/* What later settings depend on, or override. They are read in this order, behind protocol and nodes, since the order
+ * of lua_next differs from process to process. */
+static const char *const early_settings[] = {"drawn", "with", "service", "breaks", NULL};
+
+static bool is_read_early(const char *name)
+{
+    for (const char *const *early = early_settings; *early != NULL; early++)
+        if (strcmp(name, *early) == 0)
+            return true;
+    return strcmp(name, "protocol") == 0 || strcmp(name, "nodes") == 0;
+}
+
 /* Reads the table of group{}, which is the only value on the stack. */
 static void take_settings(lua_State *state, struct stage *stage)
 {
     stage->next_title[0] = '\0';
     take_first_settings(state, &stage->next);
-    if (lua_getfield(state, 1, "drawn") != LUA_TNIL && lua_toboolean(state, -1))
+    for (const char *const *name = early_settings; *name != NULL; name++) {
+        if (lua_getfield(state, 1, *name) != LUA_TNIL)
+            take_setting(state, stage, *name);
+        lua_pop(state, 1);
+    }
+    if (!stage->next.calm)
         stage->next.heal_at_ns = 0;
-    lua_pop(state, 1);
     for (lua_pushnil(state); lua_next(state, 1) != 0; lua_pop(state, 1)) {
         if (lua_type(state, -2) != LUA_TSTRING)
             luaL_error(state, "group takes names and values: group { protocol = \"raft\", nodes = 3 }");
-        take_setting(state, stage, lua_tostring(state, -2));
+        if (!is_read_early(lua_tostring(state, -2)))
+            take_setting(state, stage, lua_tostring(state, -2));
     }
     add_breaks_of_options(state, stage);
     stage->next.reconnects_at_once = stage->next.calm;

@@ -260,6 +260,20 @@ static void a_script_that_a_violation_cuts_short_is_told_so(void **state)
     free(text);
 }
 
+/* Lua walks a table in an order that changes with the table's size, and from process to process. */
+static void settings_are_read_in_one_order(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 12; i++) {
+        char script[300];
+        snprintf(script, sizeof script,
+                 "local t = { protocol = 'raft', nodes = 1, service = 'kv', workload = 'transactions' }\n"
+                 "for i = 1, %d do t['k' .. i] = 1 end for i = 1, 999 do t['k' .. i] = nil end group(t)",
+                 1 << i % 10);
+        agrees(script);
+    }
+}
+
 static void errors_say_where(void **state)
 {
     (void)state;
@@ -460,6 +474,7 @@ int main(void)
         cmocka_unit_test(violations_are_judged),
         cmocka_unit_test(runs_follow_one_another),
         cmocka_unit_test(a_script_that_a_violation_cuts_short_is_told_so),
+        cmocka_unit_test(settings_are_read_in_one_order),
         cmocka_unit_test(errors_say_where),
         cmocka_unit_test(pictures_are_checked),
         cmocka_unit_test(plans_are_checked),
