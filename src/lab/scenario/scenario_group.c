@@ -64,12 +64,21 @@ static void take_break(lua_State *state, struct world_options *options, const ch
 
 static void take_breaks(lua_State *state, struct world_options *options)
 {
-    luaL_checktype(state, -1, LUA_TTABLE);
+    if (!lua_istable(state, -1))
+        luaL_error(state, "breaks is a list of rules: { \"vote-not-stored\" }");
     for (lua_Integer i = 1; lua_rawgeti(state, -1, i) != LUA_TNIL; i++) {
         take_break(state, options, luaL_checkstring(state, -1));
         lua_pop(state, 1);
     }
     lua_pop(state, 1);
+}
+
+static int64_t take_positive_time(lua_State *state, const char *name)
+{
+    int64_t time_ns = stage_take_time(state, -1);
+    if (time_ns <= 0 || time_ns > 24 * 3600 * NS_PER_S)
+        luaL_error(state, "%s must be more than nothing and at most a day", name);
+    return time_ns;
 }
 
 static void take_elections(lua_State *state, struct stage *stage)
@@ -80,7 +89,7 @@ static void take_elections(lua_State *state, struct stage *stage)
         lua_Integer node = lua_isinteger(state, -2) ? lua_tointeger(state, -2) : 0;
         if (node < 1 || node > (lua_Integer)stage->next.node_count)
             luaL_error(state, "elections gives each node its time: { \"100ms\", \"300ms\" } or { [3] = \"100ms\" }");
-        stage->next_elections_ns[node - 1] = stage_take_time(state, -1);
+        stage->next_elections_ns[node - 1] = take_positive_time(state, "an election timeout");
     }
     stage->next.election_timeouts_ns = stage->elections_ns;
 }
@@ -93,12 +102,11 @@ static uint32_t take_count(lua_State *state, const char *name, lua_Integer least
     return (uint32_t)value;
 }
 
-static int64_t take_positive_time(lua_State *state, const char *name)
+static bool take_switch(lua_State *state, const char *name)
 {
-    int64_t time_ns = stage_take_time(state, -1);
-    if (time_ns <= 0 || time_ns > 24 * 3600 * NS_PER_S)
-        luaL_error(state, "%s must be more than nothing and at most a day", name);
-    return time_ns;
+    if (!lua_isboolean(state, -1))
+        luaL_error(state, "%s must be true or false, without quotes", name);
+    return lua_toboolean(state, -1);
 }
 
 static void take_service(lua_State *state, struct world_options *options)
@@ -168,7 +176,7 @@ static void take_setting(lua_State *state, struct stage *stage, const char *name
     else if (strcmp(name, "workload") == 0)
         take_workload(state, options);
     else if (strcmp(name, "increments") == 0)
-        options->increments = lua_toboolean(state, -1);
+        options->increments = take_switch(state, name);
     else if (strcmp(name, "scrub") == 0)
         options->scrub = (enum world_scrub)luaL_checkoption(state, -1, NULL,
                                                             (const char *const[]){"no", "yes", "rot", NULL});
@@ -181,7 +189,7 @@ static void take_setting(lua_State *state, struct stage *stage, const char *name
     else if (strcmp(name, "dead") == 0)
         options->dead = take_count(state, name, 0, WORLD_MEMBERS_MAX);
     else if (strcmp(name, "mirror") == 0)
-        options->mirrored = lua_toboolean(state, -1);
+        options->mirrored = take_switch(state, name);
     else if (strcmp(name, "detector") == 0)
         take_detector(state, options);
     else if (strcmp(name, "with") == 0)
@@ -205,7 +213,7 @@ static void take_setting(lua_State *state, struct stage *stage, const char *name
     else if (strcmp(name, "checkpoint_bytes") == 0)
         options->checkpoint_log_bytes = take_count(state, name, 1024, 128 << 10);
     else if (strcmp(name, "drawn") == 0)
-        options->calm = !lua_toboolean(state, -1);
+        options->calm = !take_switch(state, name);
     else
         luaL_error(
             state,
@@ -270,6 +278,8 @@ static void take_settings(lua_State *state, struct stage *stage)
     }
     add_breaks_of_options(state, stage);
     stage->next.reconnects_at_once = stage->next.calm;
+    if (stage->next.dead > world_process_count(&stage->next))
+        luaL_error(state, "group: dead is more than there are nodes");
     char why[320];
     if (!world_gateways_fit(&stage->next, why, sizeof why) || !world_fronts_fit(&stage->next, why, sizeof why))
         luaL_error(state, "group: %s", why);

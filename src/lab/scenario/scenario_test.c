@@ -274,6 +274,18 @@ static void settings_are_read_in_one_order(void **state)
     }
 }
 
+static void settings_that_cannot_be_meant_are_refused(void **state)
+{
+    (void)state;
+    comes_to(SCENARIO_ERROR, "group { protocol = 'raft', mirror = 'no' }", "mirror must be true or false");
+    comes_to(SCENARIO_ERROR, "group { protocol = 'raft', increments = 0 }", "increments must be true or false");
+    comes_to(SCENARIO_ERROR, "group { protocol = 'raft', drawn = 'false' }", "drawn must be true or false");
+    comes_to(SCENARIO_ERROR, "group { protocol = 'raft', dead = 4 }", "dead is more than there are nodes");
+    comes_to(SCENARIO_ERROR, "group { protocol = 'raft', elections = { '0s' } }", "more than nothing");
+    comes_to(SCENARIO_ERROR, "group { protocol = 'raft', elections = { '1441m' } }", "at most a day");
+    comes_to(SCENARIO_ERROR, "group { protocol = 'raft', breaks = 'vote-any-log' }", "breaks is a list");
+}
+
 static void errors_say_where(void **state)
 {
     (void)state;
@@ -475,6 +487,7 @@ int main(void)
         cmocka_unit_test(runs_follow_one_another),
         cmocka_unit_test(a_script_that_a_violation_cuts_short_is_told_so),
         cmocka_unit_test(settings_are_read_in_one_order),
+        cmocka_unit_test(settings_that_cannot_be_meant_are_refused),
         cmocka_unit_test(errors_say_where),
         cmocka_unit_test(pictures_are_checked),
         cmocka_unit_test(plans_are_checked),

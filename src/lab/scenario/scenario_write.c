@@ -95,7 +95,7 @@ static void write_group(FILE *out, const char *protocol, const struct world_opti
         write_u64(out, "gateways", options->gateways);
     if (options->founders > 0)
         write_u64(out, "founders", options->founders);
-    if (options->dead > 0)
+    if (options->dead > 0 && options->dead <= world_process_count(options)) /* with more, nobody dies */
         write_u64(out, "dead", options->dead);
     if (options->mirrored)
         fputs(", mirror = true", out);
