@@ -34,10 +34,13 @@ static int add_fate_rule(lua_State *state, enum plan_kind kind)
     struct plan_item fate = {.kind = kind};
     uint64_t left = UINT64_MAX;
     for (int i = 2; i <= lua_gettop(state); i++) {
-        if (lua_isinteger(state, i))
+        if (!lua_isinteger(state, i))
+            fate.duration_ns = stage_take_time_of_run(state, i, false);
+        else if (lua_tointeger(state, i) >= 0)
             left = (uint64_t)lua_tointeger(state, i);
         else
-            fate.duration_ns = stage_take_time_of_run(state, i, false);
+            return luaL_error(state, "%s cannot strike %I messages", plan_kind_name(kind),
+                              (LUAI_UACINT)lua_tointeger(state, i));
     }
     if (kind == PLAN_DELAY && fate.duration_ns == 0)
         return luaL_error(state, "delay wants how late: delay(\"1 sends APPEND to 3\", \"20ms\")");

@@ -286,6 +286,15 @@ static void settings_that_cannot_be_meant_are_refused(void **state)
     comes_to(SCENARIO_ERROR, "group { protocol = 'raft', breaks = 'vote-any-log' }", "breaks is a list");
 }
 
+static void counts_are_not_ignored(void **state)
+{
+    (void)state;
+    comes_to(SCENARIO_ERROR, RAFT3 "expect('1 is up', 0)", "is a state, not something that happens");
+    comes_to(SCENARIO_ERROR, RAFT3 "wait '1 leads' expect('1 leads', -1)", "cannot happen -1 times");
+    comes_to(SCENARIO_ERROR, RAFT3 "lose('1 sends VOTE', -1)", "cannot strike -1 messages");
+    comes_to(SCENARIO_ERROR, RAFT3 "wait('1 leads', 4294967297)", "how often something must be seen");
+}
+
 static void errors_say_where(void **state)
 {
     (void)state;
@@ -488,6 +497,7 @@ int main(void)
         cmocka_unit_test(a_script_that_a_violation_cuts_short_is_told_so),
         cmocka_unit_test(settings_are_read_in_one_order),
         cmocka_unit_test(settings_that_cannot_be_meant_are_refused),
+        cmocka_unit_test(counts_are_not_ignored),
         cmocka_unit_test(errors_say_where),
         cmocka_unit_test(pictures_are_checked),
         cmocka_unit_test(plans_are_checked),

@@ -143,7 +143,7 @@ static int word_wait(lua_State *state)
     for (int i = 2; i <= lua_gettop(state); i++) {
         if (!lua_isinteger(state, i))
             within_ns = stage_take_time(state, i);
-        else if (story->sentence_count > 1 || lua_tointeger(state, i) < 1 ||
+        else if (story->sentence_count > 1 || lua_tointeger(state, i) < 1 || lua_tointeger(state, i) > UINT32_MAX ||
                  story->sentences[0].pattern.kind == SIGHT_STATE)
             luaL_error(state, "how often something must be seen is a positive number, and for one sentence that is no "
                        "state");
@@ -216,6 +216,15 @@ static void expect_sights(struct stage *stage, const struct stage_sentence *sent
     stage_judge(stage, so, expected, saw);
 }
 
+static lua_Integer take_times(lua_State *state, const struct stage_sentence *sentence)
+{
+    refuse_state(state, sentence);
+    lua_Integer times = luaL_checkinteger(state, 2);
+    if (times < 0)
+        luaL_error(state, "\"%s\" cannot happen %I times", sentence->text, (LUAI_UACINT)times);
+    return times;
+}
+
 /* expect "1 has term=2"; expect("any sends VOTE", 4); expect(a == b, "they are equal") */
 static int word_expect(lua_State *state)
 {
@@ -226,10 +235,12 @@ static int word_expect(lua_State *state)
         stage_judge(stage, so, luaL_checkstring(state, 2), so ? "it is so" : "it is not so");
     } else {
         stage_take_sentence(state, 1, &sentence);
-        if (sentence.pattern.kind == SIGHT_STATE)
+        if (!lua_isnoneornil(state, 2))
+            expect_sights(stage, &sentence, take_times(state, &sentence));
+        else if (sentence.pattern.kind == SIGHT_STATE)
             expect_state(stage, &sentence);
         else
-            expect_sights(stage, &sentence, lua_isnoneornil(state, 2) ? -1 : luaL_checkinteger(state, 2));
+            expect_sights(stage, &sentence, -1);
     }
     return stage->over ? lua_yield(state, 0) : 0;
 }
