@@ -42,6 +42,8 @@ static int add_fate_rule(lua_State *state, enum plan_kind kind)
             return luaL_error(state, "%s cannot strike %I messages", plan_kind_name(kind),
                               (LUAI_UACINT)lua_tointeger(state, i));
     }
+    if (fate.duration_ns != 0 && !stage_kind_has(kind, "duration"))
+        return luaL_error(state, "%s takes no time; it lasts until :stop() or heal()", plan_kind_name(kind));
     if (kind == PLAN_DELAY && fate.duration_ns == 0)
         return luaL_error(state, "delay wants how late: delay(\"1 sends APPEND to 3\", \"20ms\")");
     struct stage_rule *rule = stage_new_rule(state, RULE_FATE, &number);
@@ -57,6 +59,18 @@ static bool is_sentence(lua_State *state, int at)
     return lua_type(state, at) == LUA_TSTRING && strchr(lua_tostring(state, at), ' ') != NULL;
 }
 
+/* The world passes over what its nodes are not made for, and the script would agree without having shown anything. */
+static void want_setting(lua_State *state, enum plan_kind kind)
+{
+    const struct world_options *options = &stage_of(state)->world_options;
+    bool of_mirror = kind == PLAN_SIDE_FAIL || kind == PLAN_SIDE_ROT || kind == PLAN_SIDE_FULL ||
+                     kind == PLAN_POWER_CUT;
+    if (of_mirror && !options->mirrored)
+        luaL_error(state, "%s needs `mirror = true` in group", plan_kind_name(kind));
+    if ((kind == PLAN_ADMIT || kind == PLAN_MEMBERS) && options->founders == 0)
+        luaL_error(state, "%s needs `founders` in group", plan_kind_name(kind));
+}
+
 /* Upvalue: the kind. */
 static int deed(lua_State *state)
 {
@@ -64,6 +78,7 @@ static int deed(lua_State *state)
     enum plan_kind kind = (enum plan_kind)lua_tointeger(state, lua_upvalueindex(1));
     struct plan_item item;
     stage_want_world(state);
+    want_setting(state, kind);
     if (plan_kind_is_fate(kind) && is_sentence(state, 1))
         return add_fate_rule(state, kind);
     stage_take_arguments(state, kind, 1, world_process_count(&stage->world_options), &item);

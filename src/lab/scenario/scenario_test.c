@@ -295,6 +295,18 @@ static void counts_are_not_ignored(void **state)
     comes_to(SCENARIO_ERROR, RAFT3 "wait('1 leads', 4294967297)", "how often something must be seen");
 }
 
+static void faults_that_could_do_nothing_are_refused(void **state)
+{
+    (void)state;
+    comes_to(SCENARIO_ERROR, RAFT3 "members({ 1, 2 }, 2)", "members needs `founders`");
+    comes_to(SCENARIO_ERROR, RAFT3 "admit(3)", "admit needs `founders`");
+    comes_to(SCENARIO_ERROR, RAFT3 "side_fail(1, 2, '1s')", "side-fail needs `mirror = true`");
+    comes_to(SCENARIO_ERROR, RAFT3 "power_cut(1, '1s', 20)", "power-cut needs `mirror = true`");
+    comes_to(SCENARIO_ERROR, RAFT3 "lose('1 sends VOTE', '1s')", "lose takes no time");
+    agrees("group { protocol = 'raft', mirror = true } side_fail(1, 2, '1s')");
+    agrees("group { protocol = 'raft', founders = 2 } admit(3)");
+}
+
 static void errors_say_where(void **state)
 {
     (void)state;
@@ -498,6 +510,7 @@ int main(void)
         cmocka_unit_test(settings_are_read_in_one_order),
         cmocka_unit_test(settings_that_cannot_be_meant_are_refused),
         cmocka_unit_test(counts_are_not_ignored),
+        cmocka_unit_test(faults_that_could_do_nothing_are_refused),
         cmocka_unit_test(errors_say_where),
         cmocka_unit_test(pictures_are_checked),
         cmocka_unit_test(plans_are_checked),
