@@ -134,6 +134,8 @@ def errors_say_where(folder):
     refuses("there is no option '--fast'", "--fast", "good.lua")
     refuses("a value is missing after '--break'", "good.lua", "--break")
     refuses("raft has no rule 'gravity' to switch off; it has", "--break", "gravity", "good.lua")
+    refuses("raft has no rule 'gravity'", "--break", "gravity", "--break", "vote-any-log", "good.lua")
+    refuses("fewer rules", "--break", "vote-any-log," * 16 + "gravity", "good.lua")
     refuses("--all runs every scenario", "--all", "good.lua")
     refuses("a picture shows one scenario", "--diagram", "x.svg", "good.lua", "bad.lua")
     refuses("--run takes a number", "--run", "0", "good.lua")

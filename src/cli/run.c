@@ -22,8 +22,9 @@ struct arguments {
     uint32_t run; /* that pictures show, from 1 */
     uint64_t seed;
     bool seed_given;
-    char breaks_text[512];
-    const char *breaks[BREAKS_MAX + 1]; /* into breaks_text */
+    char break_names[BREAKS_MAX][80];
+    const char *breaks[BREAKS_MAX + 1]; /* into break_names */
+    int break_count;
     struct pictures pictures;
 };
 
@@ -79,16 +80,13 @@ static void add_all(struct arguments *arguments)
 static const char *take_breaks(void *field, const struct option *option, const char *value)
 {
     struct arguments *arguments = field;
-    int count = 0;
     (void)option;
-    if ((size_t)snprintf(arguments->breaks_text, sizeof arguments->breaks_text, "%s", value) >=
-        sizeof arguments->breaks_text)
-        return "fewer rules";
-    for (char *at = arguments->breaks_text; *at != '\0' && count < BREAKS_MAX;) {
-        arguments->breaks[count++] = at;
-        at += strcspn(at, ",");
-        if (*at == ',')
-            *at++ = '\0';
+    while (*value != '\0') {
+        if (arguments->break_count == BREAKS_MAX)
+            return "fewer rules";
+        char *name = arguments->break_names[arguments->break_count];
+        words_next(&value, name, sizeof arguments->break_names[0]);
+        arguments->breaks[arguments->break_count++] = name;
     }
     return NULL;
 }
