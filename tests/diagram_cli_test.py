@@ -113,6 +113,10 @@ def check_stored(folder):
     lockstep(*RUN, "--trace", paths["txt"])
     text = read(paths["txt"]).decode()
     check(" MESSAGE VOTE " in text and "  SEND to n" in text and "** CLIENT client" in text, "the text lacks something")
+    lockstep("diagram", paths["jsonl"], "--trace", os.path.join(folder, "copy.txt"))
+    copied = read(os.path.join(folder, "copy.txt")).decode()
+    check(all(copied.count(words) == text.count(words) for words in (" MESSAGE VOTE ", "  SEND to n", "** CLIENT ")),
+          "the stored trace gives another text")
     lockstep("diagram", paths["jsonl"], "-o", copies["svg"], "--from", "1.0", "--to", "1.2", "--vectors")
     window = ElementTree.parse(copies["svg"]).getroot()
     times = [float(at.text) for at in window.iter(SVG + "text") if at.get("class") == "time"]

@@ -85,7 +85,7 @@ static int try_file(const char *who, const char *path)
     return CLI_OK;
 }
 
-enum form { FORM_STORED, FORM_SVG, FORM_HTML, FORM_SHIVIZ, FORM_PAGE };
+enum form { FORM_STORED, FORM_TEXT, FORM_SVG, FORM_HTML, FORM_SHIVIZ, FORM_PAGE };
 
 /* OK, no memory, or not written: 0, 1, 2, as the enums of the three writers count. */
 static int write_form(enum form form, const struct pictures *pictures, const struct trace *trace, FILE *out)
@@ -93,6 +93,8 @@ static int write_form(enum form form, const struct pictures *pictures, const str
     switch (form) {
     case FORM_STORED:
         return trace_write(trace, out) ? 0 : 2;
+    case FORM_TEXT:
+        return trace_write_text(trace, out) ? 0 : 2;
     case FORM_SVG:
         return (int)(pictures->run_count == 0 ? diagram_write_svg(trace, &pictures->diagram, out)
                                               : diagram_write_runs((const struct trace *const *)pictures->runs,
@@ -187,6 +189,7 @@ static int end_text(const char *who, struct pictures *pictures)
 int pictures_draw(const char *who, const struct pictures *pictures, struct trace *trace)
 {
     bool stored = pictures->trace_path != NULL && words_end_with(pictures->trace_path, ".jsonl");
+    bool streamed = !stored && pictures->tracers[1].event != NULL; /* the text was written as the run went */
     if (trace->cut)
         fprintf(stderr, "lockstep %s: the run was too long to keep whole: the trace ends after %u items\n", who,
                 trace->item_count);
@@ -196,7 +199,8 @@ int pictures_draw(const char *who, const struct pictures *pictures, struct trace
         if (!pictures->runs[i]->finished && !trace_finish(pictures->runs[i]))
             return no_memory(who, "the trace");
     int worst = CLI_OK;
-    if (write_file(who, pictures, trace, stored ? pictures->trace_path : NULL, FORM_STORED) != CLI_OK ||
+    const char *trace_path = streamed ? NULL : pictures->trace_path;
+    if (write_file(who, pictures, trace, trace_path, stored ? FORM_STORED : FORM_TEXT) != CLI_OK ||
         write_file(who, pictures, trace, pictures->diagram_path, FORM_SVG) != CLI_OK ||
         write_file(who, pictures, trace, pictures->html_path, FORM_HTML) != CLI_OK ||
         write_file(who, pictures, trace, pictures->shiviz_path, FORM_SHIVIZ) != CLI_OK)

@@ -12,6 +12,7 @@
 
 #include "base/heap.h"
 #include "host/world/world.h"
+#include "lab/trace/trace.h"
 
 struct trace_text {
     FILE *out;         /* borrowed; who closes it sees whether writing went well */
@@ -19,5 +20,7 @@ struct trace_text {
 };
 
 struct world_tracer trace_text_tracer(struct trace_text *text);
+/* The same of a trace that is there already, which does not know the senders' incarnations. False: not written. */
+bool trace_write_text(const struct trace *trace, FILE *out);
 
 #endif
