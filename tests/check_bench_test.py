@@ -143,6 +143,13 @@ class Check(unittest.TestCase):
             with open(path, encoding="utf-8") as file:
                 self.assertEqual(file.read(), '1\tprocess 0: set "x" "1" -> "OK"\n3\tprocess 1: get "x" -> "1"\n')
 
+    def test_witness_spares_the_history(self):
+        with tempfile.NamedTemporaryFile("w+", encoding="utf-8") as file:
+            file.write("\n")
+            file.flush()
+            self.assertEqual(run("check", file.name, "--witness", file.name).returncode, 2)
+            self.assertEqual(os.path.getsize(file.name), 1)
+
     def test_bounds(self):
         events = [(process, "invoke", "write", 0, process % 7) for process in range(40)]
         events += [(process, "ok", "write", 0, process % 7) for process in range(40)]

@@ -138,6 +138,8 @@ def errors_say_where(folder):
     refuses("fewer rules", "--break", "vote-any-log," * 16 + "gravity", "good.lua")
     refuses("--all runs every scenario", "--all", "good.lua")
     refuses("a picture shows one scenario", "--diagram", "x.svg", "good.lua", "bad.lua")
+    refuses("writing ./good.lua would destroy good.lua", "--trace", "./good.lua", "good.lua")
+    refuses("two outputs would go to x", "--diagram", "x", "--html", "x", "good.lua")
     refuses("--run takes a number", "--run", "0", "good.lua")
     write("attack.lua", "group { protocol = 'pbft', nodes = 4 }\nattack(1, 'bribe')\n")
     refuses("attack.lua:2: nobody knows the attack 'bribe' on pbft; there is equivocate,", "attack.lua")

@@ -66,6 +66,7 @@ refuses "missing after '--break'" raft --break=
 refuses "none stands alone" raft --faults crash,none
 refuses "do not go with --resume" raft --resume "$work/j" --trace "$work/trace"
 refuses "draws nothing" raft --shrink "$work/x.lua" --html "$work/x.html"
+refuses "two outputs would go to" raft --time 100ms --trace "$work/x.jsonl" --history "$work/x.jsonl"
 refuses "--from is later than --to" raft --from 5 --to 2 --diagram "$work/x.svg"
 "$LOCKSTEP_PROGRAM" sim raft --help | grep -q '^usage: lockstep sim' || fail "--help behind the protocol is not understood"
 

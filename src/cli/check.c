@@ -162,6 +162,7 @@ static int check(int argc, char **argv)
         subcommand_refuse(&cli_check, "%s", why);
     if (count == 0)
         subcommand_refuse(&cli_check, "name at least one file");
+    subcommand_spare_files(&cli_check, argv[1], &options.witness, 1);
     if (options.independent)
         options.reading.keys = READ_KEYS_IN_VALUES;
     if (options.promise != NULL)

@@ -56,6 +56,8 @@ static int parse(struct arguments *arguments, int argc, char **argv)
         status = take_input(arguments, argv[i]);
     if (status == CLI_OK && arguments->trace_path == NULL && arguments->recordings.count == 0)
         subcommand_refuse(&cli_diagram, "a trace is missing");
+    const char *outputs[] = {PICTURE_PATHS(arguments->pictures)};
+    subcommand_spare_files(&cli_diagram, arguments->trace_path, outputs, sizeof outputs / sizeof outputs[0]);
     return status;
 }
 

@@ -8,6 +8,7 @@
 #include "cli/picture_options.h"
 #include "cli/words.h"
 #include "lab/exhibit/exhibit.h"
+#include "lab/own/own.h"
 #include "lab/search/mutants.h"
 #include "node/node_rules.h"
 
@@ -324,6 +325,8 @@ void explore_options_read(struct explore_options *out, int argc, char **argv)
     out->deviations = (struct deviations_bounds){.count = 1, .kinds = (1u << DEVIATION_KINDS) - 1};
     if (subcommand_read(&cli_explore, out, argc, argv) > 1)
         subcommand_refuse(&cli_explore, "unexpected argument '%s'", argv[2]);
+    const char *outputs[] = {PICTURE_PATHS(out->pictures)};
+    subcommand_spare_files(&cli_explore, own_path(out->config.protocol), outputs, sizeof outputs / sizeof outputs[0]);
     settle_plot(out);
     exhibit_explore_settle(&out->config);
 }

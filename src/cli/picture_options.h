@@ -30,6 +30,10 @@
      .help = "show vector timestamps in the diagram"}
 /* clang-format on */
 
+/* The files that those options name, as elements of a list for subcommand_spare_files. */
+#define PICTURE_PATHS(pictures)                                                                                        \
+    (pictures).trace_path, (pictures).diagram_path, (pictures).html_path, (pictures).shiviz_path
+
 const char *picture_take(void *pictures, const struct option *option, const char *value);
 
 #endif

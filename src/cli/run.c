@@ -114,6 +114,8 @@ static void read_arguments(struct arguments *arguments, int argc, char **argv)
         subcommand_refuse(&cli_run, "a file is missing; --all runs every scenario");
     if (pictures_wanted(&arguments->pictures) && arguments->file_count != 1)
         subcommand_refuse(&cli_run, "a picture shows one scenario, not several: '%s'", arguments->files[1]);
+    const char *outputs[] = {PICTURE_PATHS(arguments->pictures)};
+    subcommand_spare_files(&cli_run, arguments->files[0], outputs, sizeof outputs / sizeof outputs[0]);
 }
 
 /* ---- running ---- */

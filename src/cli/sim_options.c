@@ -326,6 +326,8 @@ void sim_options_read(struct sim_options *options, int argc, char **argv)
     if (mix_is_chosen(options->campaign.features))
         check_features(options);
     check_together(options);
+    const char *outputs[] = {PICTURE_PATHS(options->pictures), options->history.path, options->shrink_path};
+    subcommand_spare_files(&cli_sim, own_path(protocol), outputs, sizeof outputs / sizeof outputs[0]);
 }
 
 const struct subcommand cli_sim = {

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/cli.h"
@@ -214,6 +215,29 @@ int subcommand_read(const struct subcommand *command, void *into, int argc, char
     if (!subcommand_parse(command, into, argc, argv, &count, why, sizeof why))
         subcommand_refuse(command, "%s", why);
     return count;
+}
+
+/* Devices and pipes, such as /dev/null, take any number of writers. */
+static bool is_one_file(const char *a, const char *b)
+{
+    struct stat first, second;
+    if (a == NULL || b == NULL)
+        return false;
+    if (stat(a, &first) != 0 || stat(b, &second) != 0)
+        return strcmp(a, b) == 0;
+    return S_ISREG(first.st_mode) && first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+}
+
+void subcommand_spare_files(const struct subcommand *command, const char *input, const char *const *outputs,
+                            size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (is_one_file(outputs[i], input))
+            subcommand_refuse(command, "writing %s would destroy %s, which is to be read", outputs[i], input);
+        for (size_t before = 0; before < i; before++)
+            if (is_one_file(outputs[before], outputs[i]))
+                subcommand_refuse(command, "two outputs would go to %s", outputs[i]);
+    }
 }
 
 static const struct protocol *load_protocol(const struct subcommand *command, const char *path)

@@ -32,6 +32,9 @@ struct subcommand {
 /* Reads all options into the fields of `into`. Moves the arguments that are none to argv[1] and on, and returns their
  * number. --help is answered and a mistake is reported here: then the process ends. */
 int subcommand_read(const struct subcommand *command, void *into, int argc, char **argv);
+/* Refuses a command line on which an output is the input, or two outputs are one file. Each path may be NULL. */
+void subcommand_spare_files(const struct subcommand *command, const char *input, const char *const *outputs,
+                            size_t count);
 /* The protocol that argv[1] names, for who must know it before the options; another mistake that ends the process.
  * Where only help is asked for it is any. */
 const struct protocol *subcommand_protocol(const struct subcommand *command, int argc, char **argv);
