@@ -150,6 +150,10 @@ class Check(unittest.TestCase):
             self.assertEqual(run("check", file.name, "--witness", file.name).returncode, 2)
             self.assertEqual(os.path.getsize(file.name), 1)
 
+    def test_witness_is_of_one_history(self):
+        for more in ([os.devnull], ["--promise", "all"]):
+            self.assertEqual(run("check", os.devnull, *more, "--witness", os.devnull).returncode, 2)
+
     def test_bounds(self):
         events = [(process, "invoke", "write", 0, process % 7) for process in range(40)]
         events += [(process, "ok", "write", 0, process % 7) for process in range(40)]

@@ -162,6 +162,8 @@ static int check(int argc, char **argv)
         subcommand_refuse(&cli_check, "%s", why);
     if (count == 0)
         subcommand_refuse(&cli_check, "name at least one file");
+    if (options.witness != NULL && (count > 1 || options.promise != NULL))
+        subcommand_refuse(&cli_check, "--witness is of one history, so it goes with neither more files nor --promise");
     subcommand_spare_files(&cli_check, argv[1], &options.witness, 1);
     if (options.independent)
         options.reading.keys = READ_KEYS_IN_VALUES;
