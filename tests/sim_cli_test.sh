@@ -76,6 +76,10 @@ echo "$out" | grep -q 'outside the contract' || fail "three faulty of three are 
 out=$("$LOCKSTEP_PROGRAM" sim raft --nodes 3 --faults timing --seeds 1..5) || fail "timing faults violate something"
 echo "$out" | grep -q 'outside the contract' && fail "what Raft masks is called outside the contract: $out"
 
+out=$("$LOCKSTEP_PROGRAM" sim raft --nodes 3 --dead 3 --faults none --time 100ms) || true
+echo "$out" | grep -q 'outside the contract' || fail "three dead of three are not outside the contract: $out"
+echo "$out" | grep -q 'with no fault but --dead' || fail "the dead are said to be no fault: $out"
+
 # A stall comes with the transition after which it was inevitable.
 status=0
 seed=$("$LOCKSTEP_PROGRAM" sim raft --break election-timer-not-rearmed --seeds 1..200 --jobs 2 | grep -m1 '^seed' |

@@ -119,8 +119,8 @@ void sim_explain_stall(const struct sim_options *options, const volatile sig_ato
         return;
     }
     if (cause.from_start) {
-        printf("  inevitable from the start: it stalls without any fault too (%llu runs)\n",
-               (unsigned long long)cause.runs);
+        printf("  inevitable from the start: it stalls %s too (%llu runs)\n",
+               world.dead > 0 ? "with no fault but --dead" : "without any fault", (unsigned long long)cause.runs);
         return;
     }
     printf("  inevitable since %lld.%09lld s, ", (long long)(cause.at_ns / NS_PER_S),

@@ -229,7 +229,8 @@ static void look_for_power_failure(struct world *world)
     place_set gone = 0;
     for (uint32_t i = 0; i < world->member_count; i++) {
         const struct process *process = &world->processes[i];
-        if (process->up || process->life == 0)
+        bool for_good = world->healed && (world->acts.dead >> i & 1) != 0;
+        if (process->up || process->life == 0 || for_good)
             return;
         if (process->died_at_ns == world->now_ns)
             gone |= place_set_of(i);
