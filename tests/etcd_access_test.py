@@ -331,7 +331,7 @@ def check_limits(port, admin, redis_port):
     admin("ACL SETUSER few on >f ~* +@all maxconnections=2 maxoutput=2kb")
     one, redis = Gateway(port, log_in(port, "few", "f")["token"]), Client(redis_port)
     assert "header" in one("kv/put", keys("big", value=b64("x" * 3000))) and redis("AUTH few f") == "OK"
-    assert one("kv/range", keys("big"))[:2] == (429, 8) and "maxoutput=2048" in one("kv/range", keys("big"))[2]
+    assert one("kv/range", keys("big"))[:2] == (500, 8) and "maxoutput=2048" in one("kv/range", keys("big"))[2]
     admin("ACL SETUSER few maxoutput=4kb")  # a new copy of the users has the same counts
     assert one("kv/range", keys("big"))["count"] == "1"
     another = one.other()

@@ -32,11 +32,15 @@ static const struct {
 };
 static const char no_leader[] = "etcdserver: no leader";
 
-static void finish_in_own_words(struct etcd_call *call, enum grpc_code code, struct span why)
-{
+struct own_words {
     char text[512];
-    snprintf(text, sizeof text, "lockstep: %.*s", (int)why.size, (const char *)why.data);
-    etcd_call_finish(call, code, text);
+};
+
+static struct own_words in_own_words(struct span why)
+{
+    struct own_words words;
+    snprintf(words.text, sizeof words.text, "lockstep: %.*s", (int)why.size, (const char *)why.data);
+    return words;
 }
 
 void etcd_call_fail(struct etcd_call *call, enum names_error error)
@@ -44,12 +48,12 @@ void etcd_call_fail(struct etcd_call *call, enum names_error error)
     if (errors[error].text != NULL)
         etcd_call_finish(call, errors[error].code, errors[error].text);
     else
-        finish_in_own_words(call, GRPC_INVALID_ARGUMENT, span_string(names_error_text(error)));
+        etcd_call_finish(call, GRPC_INVALID_ARGUMENT, in_own_words(span_string(names_error_text(error))).text);
 }
 
 void etcd_call_unavailable(struct etcd_call *call, struct span why)
 {
-    finish_in_own_words(call, GRPC_UNAVAILABLE, why);
+    etcd_call_finish(call, GRPC_UNAVAILABLE, in_own_words(why).text);
 }
 
 void etcd_call_misanswered(struct etcd_call *call)
@@ -76,7 +80,10 @@ static void take_value(struct etcd_call *call, struct span bytes, etcd_answered 
         else
             etcd_call_fail(call, answer.error);
     } else if (resp_token_read(bytes, &token) > 0 && token.type == '-') {
-        finish_in_own_words(call, service_left_unbuilt(bytes) ? GRPC_RESOURCE_EXHAUSTED : GRPC_UNAVAILABLE, token.text);
+        if (service_left_unbuilt(bytes))
+            etcd_call_drop(call, in_own_words(token.text).text);
+        else
+            etcd_call_unavailable(call, token.text);
     } else {
         etcd_call_misanswered(call);
     }

@@ -51,12 +51,17 @@ void etcd_call_lacks_memory(struct etcd_call *call)
                      "lockstep: this node has no memory left for etcd's clients; ask for less at once");
 }
 
+void etcd_call_drop(struct etcd_call *call, const char *text)
+{
+    call->dropped |= !etcd_call_is_over(call);
+    etcd_call_finish(call, GRPC_RESOURCE_EXHAUSTED, text);
+}
+
 /* A client that took this for a refusal would repeat its write. */
 static void drop_response(struct etcd_call *call)
 {
-    etcd_call_finish(call, GRPC_RESOURCE_EXHAUSTED,
-                     "lockstep: the request was executed, but its response was dropped: this node has no memory left "
-                     "for etcd's clients; ask for less at once");
+    etcd_call_drop(call, "lockstep: the request was executed, but its response was dropped: this node has no memory "
+                         "left for etcd's clients; ask for less at once");
 }
 
 void etcd_call_send_bytes(struct etcd_call *call, struct span response)

@@ -76,6 +76,7 @@ struct etcd_call {
 
     /* The rest is etcd_call.c's. */
     bool taken, input_over, finished, closed, holds;
+    bool dropped;       /* it was finished by etcd_call_drop */
     uint32_t asks;      /* that are unanswered */
     struct buffer held; /* a request that waits for the group or for its admission */
     int64_t held_since_ns, wake_at_ns;
@@ -104,6 +105,8 @@ void etcd_call_close(struct etcd_call *call);
 void etcd_call_send(struct etcd_call *call, const ProtobufCMessage *response);
 void etcd_call_send_bytes(struct etcd_call *call, struct span response);
 void etcd_call_finish(struct etcd_call *call, enum grpc_code code, const char *text);
+/* Finishes it with ResourceExhausted in the place of a response, after the request has been executed. */
+void etcd_call_drop(struct etcd_call *call, const char *text);
 /* With etcd's code and text for an error of the service. */
 void etcd_call_fail(struct etcd_call *call, enum names_error error);
 void etcd_call_lacks_memory(struct etcd_call *call);

@@ -373,6 +373,7 @@ static void a_write_whose_response_is_dropped_is_said_to_be_executed(void **stat
     snprintf(text, sizeof text, "%.*s", (int)response.size, (const char *)response.data);
     assert_non_null(strstr(text, "no memory"));
     assert_non_null(strstr(text, "the request was executed"));
+    assert_non_null(strstr(text, "HTTP/1.1 500 "));
 }
 
 /* It is the output that ends the pause, after the host has asked which connections may be read again. */

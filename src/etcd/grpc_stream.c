@@ -155,9 +155,8 @@ static bool send_response(struct etcd_call *call, struct span response)
 {
     struct grpc_stream *stream = call->owner;
     if (must_drop(call, response.size)) {
-        etcd_call_finish(call, GRPC_RESOURCE_EXHAUSTED,
-                         "lockstep: this connection is over its limit of unread responses (256 MiB, or 4 MiB while "
-                         "memory is short), so this one was dropped; ask for less at once");
+        etcd_call_drop(call, "lockstep: this connection is over its limit of unread responses (256 MiB, or 4 MiB while "
+                             "memory is short), so this one was dropped; ask for less at once");
         return true;
     }
     uint8_t *at = buffer_grow(&stream->output, GRPC_PREFIX_SIZE + response.size);

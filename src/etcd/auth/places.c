@@ -16,7 +16,10 @@ static bool refuse(struct etcd_call *call, const char *outcome, const struct kno
     char text[256];
     snprintf(text, sizeof text, "lockstep: %s: this user is limited to %s=%llu %s", outcome, user_limit_name(limit),
              (unsigned long long)user->limits[limit], advice);
-    etcd_call_finish(call, GRPC_RESOURCE_EXHAUSTED, text);
+    if (limit == USER_OUTPUT)
+        etcd_call_drop(call, text);
+    else
+        etcd_call_finish(call, GRPC_RESOURCE_EXHAUSTED, text);
     return false;
 }
 

@@ -158,7 +158,9 @@ static void finish(struct etcd_call *call, enum grpc_code code, const char *text
     struct gateway *gateway = call->owner;
     if (gateway->answered)
         return;
-    if (code != GRPC_OK)
+    if (call->dropped) /* 429 would say that nothing was executed, and HTTP clients would repeat the request */
+        respond_with_error(gateway, HTTP_STATUS_INTERNAL_SERVER_ERROR, code, text);
+    else if (code != GRPC_OK)
         respond_with_error(gateway, status_of(code), code, text);
     else
         respond_in_pieces(gateway, HTTP_STATUS_OK, span_string(""));
