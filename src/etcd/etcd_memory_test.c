@@ -376,6 +376,30 @@ static void a_write_whose_response_is_dropped_is_said_to_be_executed(void **stat
     assert_non_null(strstr(text, "HTTP/1.1 500 "));
 }
 
+/* Asks for a lock whose name is so long that the response can be dropped. Returns what the client has got by then. */
+static const char *lock_by_json(struct client *client)
+{
+    enum { NAME_DIGITS = 2000 };
+    static char text[2 * NAME_DIGITS];
+    snprintf(text, sizeof text, "POST /v3/lock/lock HTTP/1.1\r\nContent-Length: %d\r\n\r\n{\"name\":\"%0*d\"}",
+             NAME_DIGITS + 11, NAME_DIGITS, 0);
+    kind->receive(client->connection, span_string(text));
+    pass_a_second();
+    struct span response = kind->output(client->connection);
+    snprintf(text, sizeof text, "%.*s", (int)response.size, response.size > 0 ? (const char *)response.data : "");
+    return text;
+}
+
+static void a_lock_whose_response_is_dropped_is_released(void **state)
+{
+    (void)state;
+    void *block = heap_alloc(heap, HEAP_BYTES / 8 * 7);
+    assert_non_null(strstr(lock_by_json(&clients[0]), "no memory"));
+    heap_free(heap, block);
+    assert_non_null(strstr(lock_by_json(&clients[1]), "HTTP/1.1 200 "));
+    assert_string_equal(lock_by_json(&clients[2]), "");
+}
+
 /* It is the output that ends the pause, after the host has asked which connections may be read again. */
 static void a_paused_connection_is_read_again_at_once(void **state)
 {
@@ -448,6 +472,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(requests_by_grpc_that_stop_make_way, set_up, tear_down),
         cmocka_unit_test_setup_teardown(requests_in_json_that_stop_make_way, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_write_whose_response_is_dropped_is_said_to_be_executed, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_lock_whose_response_is_dropped_is_released, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_paused_connection_is_read_again_at_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_request_in_json_that_finds_no_memory_may_be_sent_again, set_up, tear_down)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -150,7 +150,7 @@ static bool send_response(struct etcd_call *call, struct span encoded)
         (streams ? respond_in_pieces : respond)(gateway, HTTP_STATUS_OK, buffer_span(&body));
     buffer_free(&body);
     gateway->lacked_room |= etcd_connection_unsent(gateway->connection) >= ETCD_ROOM_BYTES;
-    return !writer.failed;
+    return !writer.failed && (streams || !gateway->connection->closing); /* else `put` has left it out */
 }
 
 static void finish(struct etcd_call *call, enum grpc_code code, const char *text)

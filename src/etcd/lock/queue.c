@@ -141,8 +141,9 @@ static struct visitor *answered(struct etcd_call *call)
 
 static void tell_turn(struct visitor *visitor, const struct names_kv *own, int64_t revision)
 {
-    visitor->holds = etcd_is_still_admitted(visitor->call);
+    bool admitted = etcd_is_still_admitted(visitor->call);
     visitor->told(visitor->call, name_of(visitor), own, revision);
+    visitor->holds = admitted && !visitor->call->dropped;
 }
 
 static void granted(struct etcd_call *call, struct names_answer *answer)
