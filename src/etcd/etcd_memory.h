@@ -4,7 +4,7 @@
  * limits for each connection cannot bound what thousands hold together. Instead the last eighth of the heap is kept for
  * requests and tiny responses, and memory is won back by closing the connections that have stopped reading.
  * Requests are treated alike: the last sixteenth is kept from large ones that are not whole yet, and connections that
- * have stopped in the middle of them are closed. */
+ * have stopped in the middle of them are closed. A stream that has sent only headers counts as such a request. */
 #ifndef LOCKSTEP_ETCD_ETCD_MEMORY_H
 #define LOCKSTEP_ETCD_ETCD_MEMORY_H
 

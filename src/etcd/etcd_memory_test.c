@@ -400,6 +400,33 @@ static void a_lock_whose_response_is_dropped_is_released(void **state)
     assert_string_equal(lock_by_json(&clients[2]), "");
 }
 
+static void streams_without_a_request_make_way(void **state)
+{
+    (void)state;
+    enum { BURSTS = 8, BURST_STREAMS = 50 };
+    struct client *reader = &clients[0], *modest = &clients[1];
+    put("k", LARGE_BYTES);
+    all_read(true);
+    for (struct client *client = modest; client < clients + CLIENTS; client++)
+        greet_by_grpc(client, WIDE_WINDOW_BYTES);
+    for (struct client *client = modest; client < clients + CLIENTS; client++) {
+        for (uint32_t i = 0; i < (client == modest ? STREAMS : BURSTS * BURST_STREAMS); i++) {
+            send_frame(client, NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, 2 * i + 1,
+                       BYTES("\x83\x0f\x10\020application/grpc\x04\026/etcdserverpb.KV/Range"));
+            if (i % BURST_STREAMS == 0)
+                settle();
+        }
+    }
+    assert_int_equal(heap_refused(heap), 0);
+    pass_a_second();
+    pass_a_second();
+    range_by_json(reader);
+    pass_a_second();
+    assert_true(reader->heard > LARGE_BYTES);
+    assert_true(clients[2].closed);
+    assert_false(modest->closed);
+}
+
 /* It is the output that ends the pause, after the host has asked which connections may be read again. */
 static void a_paused_connection_is_read_again_at_once(void **state)
 {
@@ -473,6 +500,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(requests_in_json_that_stop_make_way, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_write_whose_response_is_dropped_is_said_to_be_executed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_lock_whose_response_is_dropped_is_released, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(streams_without_a_request_make_way, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_paused_connection_is_read_again_at_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_request_in_json_that_finds_no_memory_may_be_sent_again, set_up, tear_down)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,6 +11,7 @@ enum {
     SESSION_MODEST_BYTES = 4 << 20,       /* a connection that holds no more is never held back */
     HEAP_TIGHT_BYTES = 512 << 20,         /* from then on that is the limit of all */
     HEADER_OVERHEAD_BYTES = 32,           /* as HTTP/2 counts */
+    STREAM_BYTES = 1 << 10,               /* about what a stream takes, with its call and nghttp2's part */
     PATH_QUOTED_MAX = 200,
 };
 
@@ -204,6 +205,12 @@ static void take_messages(struct grpc_stream *stream, struct span *rest)
     }
 }
 
+/* Until its first request has come, the stream itself is memory that waits for the client. */
+static size_t opening_bytes(const struct grpc_stream *stream)
+{
+    return stream->call != NULL && stream->call->taken ? 0 : STREAM_BYTES + stream->token.capacity;
+}
+
 static void set_unfinished(struct grpc_stream *stream, size_t bytes)
 {
     struct etcd_connection *connection = stream->session->connection;
@@ -226,7 +233,7 @@ static void take_input(struct grpc_stream *stream)
         shorten(&stream->input, &stream->input_taken);
     }
     bool wants = etcd_call_wants_request(call);
-    set_unfinished(stream, wants ? stream->input.capacity : 0); /* else it is the client that waits */
+    set_unfinished(stream, wants ? opening_bytes(stream) + stream->input.capacity : 0); /* else the client waits */
     if (stream->input_over && rest.size == 0 && !call->input_over) {
         etcd_call_input_over(call);
     } else if (stream->input_over && rest.size > 0 && wants) {
@@ -323,6 +330,7 @@ bool grpc_stream_header(struct grpc_stream *stream, struct span name, struct spa
 void grpc_stream_begin(struct grpc_stream *stream)
 {
     struct etcd_connection *connection = stream->session->connection;
+    set_unfinished(stream, opening_bytes(stream));
     if (stream->header_bytes > GRPC_HEADER_BYTES_MAX) {
         stream->is_post = stream->is_grpc = true; /* those headers may have been passed over */
         finish_stream(stream, GRPC_RESOURCE_EXHAUSTED, "lockstep: the call's headers are over the limit of 16 KiB");
@@ -334,7 +342,8 @@ void grpc_stream_begin(struct grpc_stream *stream)
         snprintf(text, sizeof text, "unknown method %.*s", (int)stream->unknown_path.size,
                  stream->unknown_path.size > 0 ? (const char *)stream->unknown_path.data : "");
         finish_stream(stream, GRPC_UNIMPLEMENTED, text);
-    } else if ((stream->call = etcd_call_open(connection->front, stream->method, &transport, stream)) == NULL) {
+    } else if (!etcd_memory_admits_more(connection) ||
+               (stream->call = etcd_call_open(connection->front, stream->method, &transport, stream)) == NULL) {
         finish_stream(stream, GRPC_RESOURCE_EXHAUSTED, "lockstep: this node has no memory left for another call");
     } else {
         stream->call->token = buffer_span(&stream->token);
