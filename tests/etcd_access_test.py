@@ -104,6 +104,17 @@ def check_members(ports):
     assert "lockstep backup save" in Gateway(ports[0]).stream("maintenance/snapshot", {})()["error"]["message"]
 
 
+def check_term(port, redis_port):
+    """Patroni shuns a node whose term is below one that it has seen."""
+    def status():
+        assert "header" in Gateway(port)("kv/put", keys("term"))
+        return Gateway(port)("maintenance/status", {})
+    before = status()
+    run([PROGRAM, "leader", "transfer", str(int(before["leader"]) % 3 + 1), "--group", "names", "-p", str(redis_port)])
+    after = until("the node votes again", lambda: "raftTerm" in (now := status()) and now)
+    assert int(after["header"]["raft_term"]) == int(after["raftTerm"]) > int(before["raftTerm"]), (before, after)
+
+
 def check_json(ports):
     ask = Gateway(ports[0])
     assert json.loads(run(["curl", "-sS", f"http://127.0.0.1:{ports[0]}/version"]))["etcdcluster"] == "3.5.0"
@@ -434,6 +445,7 @@ def main():
             for port in ports:
                 until("the port serves", lambda: isinstance(Gateway(port)("kv/put", keys("a")), dict))
             check_members(ports)
+            check_term(ports[0], cluster.ports[0])
             check_json(ports)
             check_locks(ports)
             check_elections(ports)

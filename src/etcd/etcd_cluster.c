@@ -99,7 +99,7 @@ static void status_answered(struct etcd_call *call, struct names_answer *answer)
     response.dbsize = response.dbsizeinuse = (int64_t)status.bytes;
     response.leader = group.member.orderer;
     response.raftindex = group.member.commit_index;
-    response.raftterm = group.member.term;
+    response.raftterm = header.raft_term;
     response.raftappliedindex = group.state_index;
     response.islearner = is_learner(front, node_id(front->access.node));
     response.errors = (char *[]){no_leader};

@@ -214,6 +214,15 @@ static bool hears_leader(const struct node *node, uint32_t group)
     return node_knows_orderer(node, group) && !(node_copy(node, group, &copy) && copy.lag_ns > CUT_OFF_NS);
 }
 
+/* Clients such as Patroni shun a node whose term is below one that they have seen, but pass over a term of 0. The
+ * protocol's terms begin anew with each instance. A gateway's own is not the group's, and a learner has none. */
+static uint64_t term_for_clients(const struct node_group_status *status)
+{
+    if (status->spec->served_by != NULL || status->member.term == 0)
+        return 0;
+    return ((uint64_t)status->spec->instance << 32) + status->member.term;
+}
+
 /* A node without a copy hears of the group's leader only while it asks the group, which its watches do all the time. */
 static void look_at_group(struct etcd_front *front)
 {
@@ -221,7 +230,7 @@ static void look_at_group(struct etcd_front *front)
     struct node_group_status status;
     bool hosted = front->group.exists && node_group_status(node, front->group.number, &status);
     front->cluster_id = node_cluster_number(node);
-    front->term = hosted ? status.member.term : 0;
+    front->term = hosted ? term_for_clients(&status) : 0;
     uint64_t index;
     front->copy_caught_up &= etcd_copy_index(front, &index);
     if ((!hosted && front->feed->watcher_count == 0) || hears_leader(node, front->group.number))
