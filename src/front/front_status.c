@@ -114,6 +114,8 @@ static void configuration_json(const struct front *front, uint32_t group, struct
     name_number(out, "k", roster.k);
     name_seats(out, "member_ids", &roster, SEAT_MEMBER);
     name_seats(out, "planned_ids", &roster, SEAT_PLANNED);
+    if (group == 0)
+        name_seats(out, "leaving_ids", &roster, SEAT_LEAVES);
 }
 
 static void group_json(const struct front *front, uint32_t group, const struct node_group_status *status,

@@ -252,11 +252,23 @@ static void add_not_asked(const struct exam *exam, const json_t *node, uint32_t 
     step_redis(advice, node, "CLIENT UNPAUSE");
 }
 
+/* A removed node keeps its seat in `default` for a while after it has fallen silent. */
+static bool is_gone_for_good(const struct exam *exam, uint32_t id)
+{
+    bool leaves = false;
+    FOR_EACH (node, exam->nodes)
+        leaves |= ids_have(figure_at(figure_find(figure_at(node, "groups"), "group", 0), "leaving_ids"), id);
+    FOR_EACH (group, leaves ? exam->groups : NULL)
+        if (ids_have(figure_at(group, "member_ids"), id) || ids_have(figure_at(group, "planned_ids"), id))
+            return false;
+    return leaves && !survey_answered(figure_find(exam->nodes, "node", id));
+}
+
 static void look_at_standing(const struct exam *exam, const json_t *node)
 {
     uint32_t id = figure_id(node, "node");
     struct standing standing = standing_of(exam->nodes, node);
-    if (figure_at(node, "foreign") != NULL)
+    if (figure_at(node, "foreign") != NULL || is_gone_for_good(exam, id))
         return;
     if (node_is_down(exam->nodes, id))
         add_down(exam, node, id);
@@ -276,7 +288,8 @@ static void look_at_link(const struct exam *exam, const json_t *node, const json
     const json_t *back = figure_find(figure_at(other, "peers"), "node", id);
     struct link_fault fault = link_fault(node, peer);
     bool told_by_other = peer_id < id && back != NULL && link_fault(other, back).text[0] != '\0';
-    if (fault.text[0] == '\0' || told_by_other || is_blamed(nodes, node) || is_blamed(nodes, other))
+    if (fault.text[0] == '\0' || told_by_other || is_blamed(nodes, node) || is_blamed(nodes, other) ||
+        is_gone_for_good(exam, peer_id))
         return;
     /* The last failure to connect says nothing about a connection that exists. */
     const char *trouble = figure_holds(peer, "connected") ? "" : figure_text(peer, "trouble");

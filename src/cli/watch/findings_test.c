@@ -512,6 +512,20 @@ static bool can_stop(const json_t *nodes, uint32_t id)
     return can;
 }
 
+/* It keeps its seat for ten election timeouts, in case it still has clients. */
+static void a_removed_node_may_be_down(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(4, "[1,2,3]");
+    take_down(nodes, 4);
+    assert_true(advises(nodes, "node 4 is down"));
+    tell_group(nodes, 1, 0, "{\"leaving_ids\": [4]}");
+    assert_false(advises(nodes, "severity"));
+    add_group(nodes, 1, "[1,2,4]");
+    assert_true(advises(nodes, "node 4 is down"));
+    json_decref(nodes);
+}
+
 /* The first release tells no "instance", and tries no reads. */
 static void a_member_of_the_first_release_must_catch_up_too(void **state)
 {
@@ -579,6 +593,7 @@ int main(void)
         cmocka_unit_test(a_recovery_names_the_running_nodes_that_it_leaves_out),
         cmocka_unit_test(the_commands_for_a_large_cluster_are_whole),
         cmocka_unit_test(redis_cli_gets_the_password_that_doctor_used),
+        cmocka_unit_test(a_removed_node_may_be_down),
         cmocka_unit_test(a_member_of_the_first_release_must_catch_up_too),
         cmocka_unit_test(a_former_member_stays_until_its_successors_have_begun),
     };
