@@ -10,6 +10,7 @@
 #include "front/shards/shard_status.h"
 #include "front/tx/tx.h"
 #include "node/node_leadership.h"
+#include "node/node_links.h"
 #include "node/node_members.h"
 
 void front_time(struct front_call *call, struct buffer *reply)
@@ -222,6 +223,8 @@ static void peers_json(const struct front_call *call, struct buffer *out)
         if (!gateway)
             name_boolean(out, "suspected", peer.suspicion > 0);
         name_boolean(out, "cut_off", peer.cut_off);
+        if (node_peer_is_dormant(front->node, peer.node))
+            name_boolean(out, "dormant", true);
         if (gateway)
             name_number(out, "wrong_answers", peer.suspicion);
         /* A peer that was never heard has no time; -1 says so. */

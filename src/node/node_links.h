@@ -14,6 +14,8 @@ bool node_has_peer(const struct node *node, uint32_t id);
 bool node_peer_is_wanted(const struct node *node, uint32_t id);
 /* Is it connected only while it is needed? */
 bool node_peer_is_on_demand(const struct node *node, uint32_t id);
+/* Does it count as connected only because it is believed to be running? That belief can be 12 seconds old. */
+bool node_peer_is_dormant(const struct node *node, uint32_t id);
 /* Rises whenever a peer without a connection has become wanted, or an idle connection is to be closed. */
 uint64_t node_link_changes(const struct node *node);
 /* Makes a connection to that peer if there is none, and keeps it for the next few seconds. */

@@ -6,6 +6,7 @@
 
 #include "base/heap_system.h"
 #include "node/node_leadership.h"
+#include "node/node_links.h"
 #include "node/node_copy.h"
 #include "node/node_clocks.h"
 #include "node/node_scrub.h"
@@ -203,6 +204,12 @@ bool node_member_progress(const struct node *node, uint32_t group, uint32_t plac
         return false;
     *out = (struct member_progress){.node = place + 2, .stored_index = node->index};
     return true;
+}
+
+bool node_peer_is_dormant(const struct node *node, uint32_t id)
+{
+    (void)node, (void)id;
+    return false;
 }
 
 bool node_peer_status(const struct node *node, uint32_t place, struct node_peer_status *out)

@@ -526,6 +526,21 @@ static void a_removed_node_may_be_down(void **state)
     json_decref(nodes);
 }
 
+static void hearsay_does_not_keep_a_dead_node_connected(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(5, "[1,2,3]");
+    take_down(nodes, 4);
+    take_down(nodes, 5);
+    json_t *peers = figure_at(json_array_get(nodes, 0), "peers");
+    json_object_update_new(figure_find(peers, "node", 5), json_pack("{s:b, s:b}", "connected", true, "dormant", true));
+    json_object_set_new(figure_find(peers, "node", 4), "connected", json_true());
+    assert_true(advises(nodes, "node 5 is connected to the others")); /* it may be to node 4 */
+    take_down(nodes, 4);
+    assert_true(advises(nodes, "node 5 is down"));
+    json_decref(nodes);
+}
+
 /* The first release tells no "instance", and tries no reads. */
 static void a_member_of_the_first_release_must_catch_up_too(void **state)
 {
@@ -594,6 +609,7 @@ int main(void)
         cmocka_unit_test(the_commands_for_a_large_cluster_are_whole),
         cmocka_unit_test(redis_cli_gets_the_password_that_doctor_used),
         cmocka_unit_test(a_removed_node_may_be_down),
+        cmocka_unit_test(hearsay_does_not_keep_a_dead_node_connected),
         cmocka_unit_test(a_member_of_the_first_release_must_catch_up_too),
         cmocka_unit_test(a_former_member_stays_until_its_successors_have_begun),
     };

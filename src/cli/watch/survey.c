@@ -157,8 +157,28 @@ static json_t *members_by_claim(const json_t *nodes, const json_t *group)
     return ids;
 }
 
+/* A node calls a dormant peer connected because others have lately told that it is up. If no node that was examined has
+ * a real connection to any that was not, such news is outdated. */
+static void drop_hearsay(const json_t *nodes)
+{
+    json_t *told = json_array();
+    bool may_be_true = false;
+    FOR_EACH (node, nodes)
+        FOR_EACH (peer, figure_at(node, "peers")) {
+            const json_t *other = figure_find(nodes, "node", figure_id(peer, "node")); /* NULL: it was not asked */
+            if (!figure_holds(peer, "connected") || figure_holds(peer, "gateway") || survey_answered(other))
+                continue;
+            may_be_true |= other == NULL || !figure_holds(peer, "dormant");
+            json_array_append(told, peer);
+        }
+    FOR_EACH (peer, may_be_true ? NULL : told)
+        json_object_set_new(peer, "connected", json_false());
+    json_decref(told);
+}
+
 void survey_complete(const json_t *nodes)
 {
+    drop_hearsay(nodes);
     FOR_EACH (node, nodes)
         FOR_EACH (group, figure_at(node, "groups"))
             if (figure_at(group, "member_ids") == NULL)

@@ -11,7 +11,8 @@ enum { SURVEY_TIMEOUT_MS = 1500 };
  * read has not succeeded within a second gets a sentence in "read_failure". The node gets "reads_tried" unless it is
  * too old for that, or the user lacks the permission. */
 enum cluster_outcome survey_member(struct cluster_link *link, json_t **out);
-/* Gives each group "member_ids" where a node did not tell them, from the nodes that say that they are members. */
+/* Gives each group "member_ids" where a node did not tell them, from the nodes that say that they are members.
+ * Clears "connected" of the dormant peers that do not answer, if the survey shows that nobody can hear them. */
 void survey_complete(const json_t *nodes);
 
 /* A cluster_reader: the same as survey_member, with the node's "info", its "slow" commands and its "queues". */

@@ -29,6 +29,12 @@ bool node_peer_is_on_demand(const struct node *node, uint32_t id)
     return peer != NULL && peer->on_demand;
 }
 
+bool node_peer_is_dormant(const struct node *node, uint32_t id)
+{
+    const struct peer *peer = node_peer_of(node, id);
+    return peer != NULL && peer_is_dormant(peer);
+}
+
 uint64_t node_link_changes(const struct node *node)
 {
     return node->link_changes;
