@@ -207,6 +207,25 @@ static void no_command_has_an_unknown_directory_or_process(void **state)
     json_decref(nodes);
 }
 
+static void a_relative_directory_is_in_no_command(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    tell(nodes, 1, "{\"disk\": {\"directory\": \"data\", \"path\": \"/a/data\", \"in_memory\": true}}");
+    assert_true(advises(nodes, "data of node 1 is /a/data,") && advises(nodes, "cp -a /a/data/. "));
+    tell(nodes, 1, "{\"disk\": {\"directory\": \"data\", \"in_memory\": true}}"); /* an older release */
+    assert_true(advises(nodes, "data of node 1 is data,") && advises(nodes, "cp -a \\\"${DATA_DIRECTORY:?}\\\"/. "));
+    assert_true(advises(nodes, "\"DATA_DIRECTORY\": "));
+    take_down(nodes, 2);
+    take_down(nodes, 3);
+    assert_false(advises(nodes, "--former-nodes"));
+    tell(nodes, 1, "{\"disk\": {\"directory\": \"/data\"}}");
+    assert_true(advises(nodes, "lockstep recover /data"));
+    tell(nodes, 3, "{\"foreign\": {\"disk\": {\"directory\": \"data\"}}}");
+    assert_false(advises(nodes, "mv "));
+    json_decref(nodes);
+}
+
 static void a_gateway_must_know_shards_once_there_are_some(void **state)
 {
     (void)state;
@@ -588,6 +607,7 @@ int main(void)
         cmocka_unit_test(longer_timeouts_shorten_none),
         cmocka_unit_test(a_node_keeps_data_that_the_others_cannot_give_back),
         cmocka_unit_test(no_command_has_an_unknown_directory_or_process),
+        cmocka_unit_test(a_relative_directory_is_in_no_command),
         cmocka_unit_test(a_gateway_must_know_shards_once_there_are_some),
         cmocka_unit_test(a_gateway_is_not_ended_by_stopping_the_service),
         cmocka_unit_test(more_room_for_one_node_takes_none_from_another),

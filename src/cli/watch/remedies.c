@@ -22,6 +22,7 @@ static const struct {
 } variables[] = {
     {"OPTIONS", "the options with which that node is usually started; a new node needs no --id and no --peers"},
     {"PID", "the id of that node's process"},
+    {"DATA_DIRECTORY", "the absolute path of that node's data directory"},
     {"NEW_DIRECTORY", "the absolute path of an empty directory on a good disk with enough space"},
     {"ADDRESS", "the HOST:PORT at which clients reach that node"},
     {"CA_DIRECTORY", "the directory that `lockstep certificates` made; if it is on another machine, run that command "
@@ -64,7 +65,8 @@ void remedy_step(struct advice advice, uint32_t node, const char *command, ...)
     json_array_append_new(figure_at(last_remedy(advice), "steps"),
                           json_pack("{s:I, s:o}", "node", (json_int_t)node, "command", printable(text, strlen(text))));
     for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
-        if (strstr(text, phrase_of("$%s", variables[i].name).text) != NULL)
+        if (strstr(text, phrase_of("$%s", variables[i].name).text) != NULL ||
+            strstr(text, phrase_of("${%s", variables[i].name).text) != NULL)
             json_object_set_new(figure_at(advice.finding, "variables"), variables[i].name,
                                 json_string(variables[i].meaning));
 }
@@ -431,7 +433,9 @@ void remedy_move(struct advice advice, const json_t *node, const char *when)
         remedy_note(advice, phrase_of("This does not help if the fault is in the disk of the mirror"));
     warn_of_stop(advice, id);
     step_stop(advice, node);
-    remedy_step(advice, id, "cp -a %s/. \"$NEW_DIRECTORY\"", shell_word(data_path(node)).text);
+    /* An empty variable must not copy the root directory. */
+    remedy_step(advice, id, "cp -a %s/. \"$NEW_DIRECTORY\"",
+                data_path(node)[0] != '\0' ? shell_word(data_path(node)).text : "\"${DATA_DIRECTORY:?}\"");
     allow_new_directory(advice, node);
     step_start(advice, id, SETTINGS("data", "$NEW_DIRECTORY"));
 }

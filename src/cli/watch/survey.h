@@ -18,10 +18,17 @@ void survey_complete(const json_t *nodes);
 /* A cluster_reader: the same as survey_member, with the node's "info", its "slow" commands and its "queues". */
 enum cluster_outcome survey_node(struct cluster_link *link, json_t **out);
 
-/* The node's data directory, as an absolute path unless the node is of an older release. */
+/* The directory of a node's "disk" or of a side of its "mirror". An older release tells it only as it was given. */
+static inline const char *directory_of(const json_t *disk)
+{
+    return figure_text(disk, figure_at(disk, "path") != NULL ? "path" : "directory");
+}
+
+/* The node's data directory, for commands; "" unless its absolute path is known, since they run in another place. */
 static inline const char *data_path(const json_t *node)
 {
-    return figure_text(node, figure_at(node, "disk.path") != NULL ? "disk.path" : "disk.directory");
+    const char *path = directory_of(figure_at(node, "disk"));
+    return path[0] == '/' ? path : "";
 }
 
 static inline bool survey_answered(const json_t *node)

@@ -71,10 +71,8 @@ static void print_disk(const struct real_host *host, struct buffer *out)
                 host->full_told ? "true" : "false");
     front_print(out, ",\"written_bytes\":%" PRIu64 ",\"waiting_us\":%" PRId64, node_wal_counters(host->node)->bytes,
                 awaited_ns != 0 ? (now_ns - awaited_ns) / NS_PER_US : 0);
-    if (awaited != host->home) {
-        front_print(out, ",\"waiting_directory\":");
-        front_print_json(out, span_string(awaited));
-    }
+    if (awaited != host->home)
+        host_print_path(out, "waiting_directory", awaited);
     front_print(out, ",\"log_room_bytes\":%" PRIu64, node_log_room(host->node));
     front_print_durations(out, "writes", &counters->writes, now_ns);
     front_print(out, "}");
