@@ -17,6 +17,13 @@ bool node_goal_at(const struct node *node, uint64_t place, struct goal_entry *ou
     return kv != NULL && kv_goal_at(kv, place, out);
 }
 
+uint64_t balance_goals_version(const struct node *node)
+{
+    const struct member *first = node->members[0];
+    const struct kv *kv = kv_groups_keyspace(first->service, first->service_self);
+    return kv != NULL ? kv_goals_version(kv) : 0;
+}
+
 uint64_t node_balance_setting(const struct node *node, enum balance_setting setting)
 {
     struct goal_entry goal;

@@ -107,15 +107,21 @@ static bool delete_reached(const struct node *node, const struct placement_clust
     return good;
 }
 
+/* An operator's request may be ordered before these changes, which would then delete it unseen. So they apply only to
+ * the goals that they were made for. Otherwise the next round decides again. */
 static void change_goals(struct node *node, struct span changes)
 {
     struct lane *lane = &node->members[0]->lanes[0];
     if (changes.size == 0 || !lane_has_passed(lane, balance_of(node)->goals_end) || !node_request_room(node, 0, false))
         return;
-    if (goals_command(node_request_begin(node, 0, false), changes))
+    struct buffer list = {.heap = node->heap};
+    struct buffer *out = node_request_begin(node, 0, false);
+    if (goal_append_condition(&list, balance_goals_version(node)) && buffer_append(&list, changes.data, changes.size) &&
+        goals_command(out, buffer_span(&list)))
         node_request_commit(node, 0, false, NODE_COOKIE_OWN);
     else
         node_request_abandon(node, 0, false);
+    buffer_free(&list);
     balance_of(node)->goals_end = lane->next_number;
 }
 

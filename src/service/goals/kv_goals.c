@@ -3,7 +3,7 @@
 
 #include "service/kv/kv_row.h"
 
-enum { HEAD_SIZE = 6 };
+enum { HEAD_SIZE = 6, CONDITION = 255 };
 static const char row[] = "goals";
 
 bool goal_append(struct buffer *list, struct goal_entry goal)
@@ -11,6 +11,18 @@ bool goal_append(struct buffer *list, struct goal_entry goal)
     uint8_t head[HEAD_SIZE] = {goal.kind, [5] = (uint8_t)goal.value.size};
     store_u32(head + 1, goal.number);
     return buffer_append(list, head, sizeof head) && (head[5] == 0 || buffer_append(list, goal.value.data, head[5]));
+}
+
+bool goal_append_condition(struct buffer *list, uint64_t version)
+{
+    uint8_t bytes[8];
+    store_u64(bytes, version);
+    return goal_append(list, (struct goal_entry){CONDITION, 0, span_of(bytes, sizeof bytes)});
+}
+
+uint64_t kv_goals_version(const struct kv *kv)
+{
+    return kv_store_version(kv, KV_OWN, span_string(row));
 }
 
 bool kv_goal_at(struct kv *kv, uint64_t place, struct goal_entry *out)
@@ -31,10 +43,14 @@ void kv_goals_set(struct kv_call *call)
         struct item_key key = {0};
         item_key_add(&key, head[0], 1);
         item_key_add(&key, load_u32(head + 1), 4);
-        if (head[5] > 0)
+        if (head[0] == CONDITION) {
+            if (head[5] != 8 || load_u64(head + HEAD_SIZE) != kv_goals_version(call->kv))
+                break;
+        } else if (head[5] > 0) {
             kv_row_put(call->kv, row, key, span_of(head + HEAD_SIZE, head[5]));
-        else
+        } else {
             (void)kv_row_remove(call->kv, row, key);
+        }
     }
     kv_call_ok(call);
 }

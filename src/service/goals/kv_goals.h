@@ -4,7 +4,9 @@
  * balancer can change without changing what old entries of the log do.
  *
  *     goal = u8 kind, u32 number, u8 size, that many bytes
- *     OP_GOALS_SET  a list of goals, which are stored in their order; one without bytes is deleted */
+ *     OP_GOALS_SET  a list of goals, which are stored in their order; one without bytes is deleted
+ *
+ * A *condition* in that list has the kind 255 and a u64. It ends the list unless that is the version of the goals. */
 #ifndef LOCKSTEP_SERVICE_GOALS_KV_GOALS_H
 #define LOCKSTEP_SERVICE_GOALS_KV_GOALS_H
 
@@ -21,6 +23,9 @@ struct goal_entry {
 
 /* False when the heap is full. */
 bool goal_append(struct buffer *list, struct goal_entry goal);
+/* What is appended after this takes effect only if no goal has been stored or deleted since that version. */
+bool goal_append_condition(struct buffer *list, uint64_t version);
+uint64_t kv_goals_version(const struct kv *kv);
 /* The place-th goal in the order of kinds and numbers, valid until the service's next step. False behind the last. */
 bool kv_goal_at(struct kv *kv, uint64_t place, struct goal_entry *out);
 

@@ -1,0 +1,83 @@
+/* Requests to the balancer that are ordered while it finds an earlier one fulfilled, at three whole nodes. */
+#include "front/groups_nodes_test.h"
+#include "node/node_members.h"
+
+enum { SHARD = 1, HOPS_MAX = 1000 };
+
+static uint32_t balancer;
+
+static struct connection *found_paused(void)
+{
+    found();
+    make_shard();
+    struct connection *admin = connect_to(1);
+    ask(admin, "SHARD.PAUSE", "+OK");
+    pass(1000);
+    balancer = node_group_leader(node_at(1), 0);
+    return connect_to(balancer);
+}
+
+/* The balancer has its next round when the request is in the log, but not committed. */
+static void request_before_next_round(struct connection *admin, const char *request)
+{
+    send_to(admin, request);
+    for (int i = 0; i < 12; i++) {
+        turn_at(balancer);
+        bench->now_ns += 10 * NS_PER_MS;
+    }
+    for (int hops = 0; connection_output(admin).size == 0; hops++) {
+        assert_true(hops < HOPS_MAX);
+        hop(0);
+    }
+    hears(admin, "+OK");
+}
+
+static bool has_moved_to(uint32_t id)
+{
+    struct roster roster;
+    return node_roster(node_at(balancer), SHARD, &roster) && roster_has(&roster, id, SEAT_MEMBER) &&
+           roster_list(&roster, SEAT_PLANNED, NULL) == 0;
+}
+
+static void a_move_that_follows_another_closely_is_not_lost(void **state)
+{
+    (void)state;
+    struct connection *admin = found_paused();
+    ask(admin, "MEMBER.PLAN shard-1 1 K 0", "*");
+    pass(2000);
+    send_to(admin, "SHARD.MOVE shard-1 2");
+    for (int hops = 0; !has_moved_to(2); hops++) {
+        assert_true(hops < HOPS_MAX);
+        hop(0);
+    }
+    hears(admin, "+OK");
+    request_before_next_round(admin, "SHARD.MOVE shard-1 3");
+    pass(4000);
+    assert_true(has_moved_to(3));
+    ask(admin, "SHARD.STATUS", "*pending :0 *");
+}
+
+static bool rebalances(void)
+{
+    return node_balance_setting(node_at(balancer), BALANCE_THOROUGH) != 0;
+}
+
+static void nor_is_a_rebalancing(void **state)
+{
+    (void)state;
+    struct connection *admin = found_paused();
+    request_before_next_round(admin, "SHARD.REBALANCE");
+    request_before_next_round(admin, "SHARD.REBALANCE");
+    assert_true(rebalances());
+    pass(1000);
+    assert_false(rebalances());
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_move_that_follows_another_closely_is_not_lost, tear_down),
+        cmocka_unit_test_teardown(nor_is_a_rebalancing, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
