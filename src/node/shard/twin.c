@@ -140,11 +140,11 @@ static enum piece catch_up(struct member *twin, struct member *parent, uint64_t 
 }
 
 /* The room for a twin is judged by the parent's data since its checkpoint. The log before that may still be there, and
- * lead through as much data as a node can hold. */
+ * lead through as much data as a node can hold. A node with room avoids it too, since it would send it to the others.
+ */
 static bool fears_old_log(const struct member *twin, const struct member *parent)
 {
-    uint64_t memory = twin->node->options->memory_bytes;
-    return memory != 0 && node_data_bytes(twin->node) > memory / 8 * 3 && can_copy_checkpoint(twin, parent);
+    return twin->node->options->memory_bytes != 0 && can_copy_checkpoint(twin, parent);
 }
 
 /* The twin takes PACE commands for each that the parent has executed since the last turn, unless they are more work

@@ -256,15 +256,20 @@ static void a_twin_takes_expensive_commands_a_few_at_a_time(void **state)
     bench_free(bench);
 }
 
-/* Makes a value of about that size. */
+/* Makes a value of about that size, or deletes it if the size is NULL. */
+static void begin_change(uint32_t group, const char *key, const char *size)
+{
+    struct buffer *out = node_request_begin(node_at(1), group, false);
+    size_t at = size != NULL ? command_begin(out, OP_SETRANGE, 0, 3) : command_begin(out, OP_DEL, 0, 1);
+    assert_true(command_argument(out, span_string(key)));
+    assert_true(size == NULL || (command_argument(out, span_string(size)) && command_argument(out, span_string("x"))));
+    command_end(out, at);
+    node_request_commit(node_at(1), group, false, ++cookie);
+}
+
 static void begin_write(const char *key, const char *size)
 {
-    struct buffer *out = node_request_begin(node_at(1), PARENT, false);
-    size_t at = command_begin(out, OP_SETRANGE, 0, 3);
-    assert_true(command_argument(out, span_string(key)) && command_argument(out, span_string(size)) &&
-                command_argument(out, span_string("x")));
-    command_end(out, at);
-    node_request_commit(node_at(1), PARENT, false, ++cookie);
+    begin_change(PARENT, key, size);
 }
 
 static void write_large(const char *key)
@@ -496,6 +501,42 @@ static void a_young_shard_waits_for_an_older_one_before_memory_is_short(void **s
     bench_free(bench);
 }
 
+/* Asks again while the command is deferred for a larger grant. */
+static void change_value(uint32_t group, const char *key, const char *size)
+{
+    const struct bench_answer *answer = NULL;
+    for (int i = 0; i < 400 && (answer == NULL || answer->text[0] == '?'); i++) {
+        begin_change(group, key, size);
+        bench_advance(bench, NS_PER_MS);
+        answer = machine_answer(bench_machine(bench, 1), cookie);
+    }
+    assert_true(answer != NULL && answer->text[0] == ':');
+}
+
+/* The parent's log is still held for the first twin. Node 3 has no room for the deleted value beside the new one. */
+static void other_nodes_send_no_value_that_the_parent_deleted_before_the_split(void **state)
+{
+    (void)state;
+    found_shard_with_memory(4 * SMALL_BYTES);
+    split(PARENT, HEIR_SLOT);
+    pass(2000);
+    change_value(PARENT, "b", "1900000");
+    change_value(PARENT, "b", NULL);
+    node_checkpoint_ask(node_at(3), PARENT);
+    pass(100);
+    change_value(HEIR, "a", "1950000");
+    pass(500);
+    machine_stop(bench_machine(bench, 3));
+    pass(3000);
+    split(PARENT, 1);
+    pass(3000);
+    start(3, false);
+    pass(100);
+    pass_within_small_memory(1000);
+    assert_int_equal(node_shard(node_at(3), HEIR + 1)->group, HEIR + 1);
+    bench_free(bench);
+}
+
 static bool lose_heir(struct bench *lossy, const struct header *header)
 {
     (void)lossy;
@@ -646,6 +687,7 @@ int main(void)
         cmocka_unit_test(nor_do_other_nodes_fill_it_beyond_that_room),
         cmocka_unit_test(nor_ahead_of_a_parent_that_has_yet_to_grow),
         cmocka_unit_test(a_young_shard_waits_for_an_older_one_before_memory_is_short),
+        cmocka_unit_test(other_nodes_send_no_value_that_the_parent_deleted_before_the_split),
         cmocka_unit_test(an_heir_that_needs_a_twin_without_room_waits_for_more_memory),
         cmocka_unit_test(it_does_not_wait_for_a_node_that_is_lost_after_the_keys_are_dropped),
         cmocka_unit_test(a_member_that_sheds_keys_can_load_a_checkpoint),
