@@ -278,6 +278,19 @@ static void two_phases_block(void **state)
     found(&config, "AC5");
 }
 
+/* Two candidates use up the elections that are allowed. A third one would succeed. */
+static void the_limit_of_a_timer_is_no_blocking(void **state)
+{
+    (void)state;
+    struct explore_config config = config_of(&raft_protocol);
+    config.nodes = 2;
+    config.fifo = config.synchronous = config.progress = true;
+    limit(&config, 2, 0, 0);
+    struct explore_result result = run(&config);
+    assert_int_equal(result.verdict, EXPLORE_BOUNDED);
+    assert_non_null(strstr(result.bound, "progress undecided"));
+}
+
 /* ---- the audit ---- */
 
 static void (*whole)(const void *self, struct canon *out);
@@ -391,6 +404,7 @@ int main(void)
         cmocka_unit_test(ablations_of_two_phase_commit_are_found),
         cmocka_unit_test(ablations_of_raft_are_found),
         cmocka_unit_test(two_phases_block),
+        cmocka_unit_test(the_limit_of_a_timer_is_no_blocking),
         cmocka_unit_test(audit_accepts_what_is_whole),
         cmocka_unit_test(audit_rejects_what_leaves_something_out),
         cmocka_unit_test(audit_accepts_what_is_whole_through_crashes),
