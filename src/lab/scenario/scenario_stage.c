@@ -246,7 +246,7 @@ static void tell_met(struct stage *stage, const struct stage_sentence *sentence,
         sight_print(&stage->sights[sight], stage->world_options.protocol, saw, sizeof saw);
     else
         stage_print_words(stage, &sentence->pattern, node, saw, sizeof saw);
-    if (sentence->pattern.kind == SIGHT_BREAKS)
+    if (sentence->pattern.kind == SIGHT_BREAKS && stage->violates[0] == '\0')
         snprintf(stage->violates, sizeof stage->violates, "%.31s", sentence->pattern.text);
     stage_judge(stage, true, expected, saw);
 }

@@ -307,6 +307,17 @@ static void faults_that_could_do_nothing_are_refused(void **state)
     agrees("group { protocol = 'raft', founders = 2 } admit(3)");
 }
 
+static void an_expected_violation_is_not_replaced(void **state)
+{
+    (void)state;
+#define ALONE                                                                                                          \
+    "group { protocol = 'two-phase-commit', breaks = { 'decide-alone' } } wait '100ms'\n"                              \
+    "lose 'P1 sends GLOBAL_COMMIT' ask(1, 'OPEN a 1')\n"
+    comes_to(SCENARIO_ERROR, ALONE "violates 'AC2' violates 'AC1'", "already expects AC2");
+    comes_to(SCENARIO_DISAGREES, ALONE "violates 'AC2' wait 'AC1 breaks'", "AC2 breaks, and nothing else");
+    agrees(ALONE "violates 'AC1' violates 'AC1' wait 'AC1 breaks'\n" ALONE "violates 'AC1'");
+}
+
 static void errors_say_where(void **state)
 {
     (void)state;
@@ -511,6 +522,7 @@ int main(void)
         cmocka_unit_test(settings_that_cannot_be_meant_are_refused),
         cmocka_unit_test(counts_are_not_ignored),
         cmocka_unit_test(faults_that_could_do_nothing_are_refused),
+        cmocka_unit_test(an_expected_violation_is_not_replaced),
         cmocka_unit_test(errors_say_where),
         cmocka_unit_test(pictures_are_checked),
         cmocka_unit_test(plans_are_checked),

@@ -79,7 +79,10 @@ static int word_violates(lua_State *state)
 {
     struct stage *stage = stage_of(state);
     stage_want_world(state);
-    snprintf(stage->violates, sizeof stage->violates, "%.31s", luaL_checkstring(state, 1));
+    const char *property = luaL_checkstring(state, 1);
+    if (stage->violates[0] != '\0' && strncmp(stage->violates, property, sizeof stage->violates - 1) != 0)
+        return luaL_error(state, "a run ends at its first violation, and this one already expects %s", stage->violates);
+    snprintf(stage->violates, sizeof stage->violates, "%.31s", property);
     return 0;
 }
 
