@@ -1,5 +1,7 @@
 /* How simulated clients read the answers, in RESP2 or RESP3, as they asked for. */
+#include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/number.h"
 #include "base/panic.h"
@@ -293,6 +295,52 @@ static bool take_push(struct world *world, struct client *client, struct span wh
     return true;
 }
 
+/* Whether it is the first confirmation of what the client asked next: [kind, channel, count]. */
+static bool confirms_next(const struct client *client, const struct answer_value *parts)
+{
+    const struct expectations *waiting = &client->waiting;
+    struct words asked;
+    char kind[sizeof "punsubscribe"];
+    snprintf(kind, sizeof kind, "%.*s", (int)parts[0].text.size, (const char *)parts[0].text.data);
+    return waiting->first < waiting->count && words_split(waiting->list[waiting->first].request, &asked) &&
+           asked.list[0].size == strlen(kind) &&
+           strncasecmp((const char *)asked.list[0].data, kind, strlen(kind)) == 0 &&
+           (asked.count == 1 || !client->subscribed || span_equal(asked.list[1], parts[1].text));
+}
+
+static bool is_among(struct span word, const char *const *list)
+{
+    while (*list != NULL && !span_equal(word, span_string(*list)))
+        list++;
+    return *list != NULL;
+}
+
+/* A script's client may subscribe. Its messages, and the confirmations of further channels, answer no request. */
+static bool is_unasked(struct client *client, struct span whole)
+{
+    static const char *const messages[] = {"message", "pmessage", "smessage", NULL};
+    static const char *const confirmations[] = {"subscribe",    "psubscribe",   "ssubscribe", "unsubscribe",
+                                                "punsubscribe", "sunsubscribe", NULL};
+    struct answer_value list = {0}, parts[3] = {0};
+    size_t at = (size_t)read_value(whole, &list);
+    if ((list.kind != '*' && list.kind != '>') || list.integer < 3)
+        return false;
+    for (size_t i = 0; i < 3; i++)
+        at += (size_t)read_value(span_of(whole.data + at, whole.size - at), &parts[i]);
+    bool confirmation = is_among(parts[0].text, confirmations) && parts[2].kind == ':';
+    bool asked = confirmation && confirms_next(client, parts);
+    if (!asked && !client->subscribed)
+        return false;
+    if (confirmation) {
+        client->subscribed = true;
+        client->listens = parts[2].integer > 0;
+        return !asked;
+    }
+    /* In RESP2, a client that no longer listens may read a list that looks like a message. */
+    return is_among(parts[0].text, messages) &&
+           (list.kind == '>' || (client->listens && !client->resp3) || client->waiting.first == client->waiting.count);
+}
+
 static void tell_dialogue(struct world *world, struct client *client, const struct expected *expected,
                           struct span answer)
 {
@@ -307,6 +355,8 @@ static bool take_value(struct world *world, struct client *client, struct span w
     if (world->desk != NULL && whole.data[0] == '>')
         return take_push(world, client, whole);
     if (world->options.workload == WORKLOAD_ALL && begins(whole, ">3\r\n$7\r\nmessage\r\n"))
+        return true;
+    if (world->options.ear.answered != NULL && is_unasked(client, whole))
         return true;
     if (waiting->first == waiting->count)
         return false;
@@ -366,5 +416,5 @@ void reply_abandon(struct world *world, struct client *client)
         dialogue->left(world, client);
     client->waiting.first = client->waiting.count = 0;
     client->queued.first = client->queued.count = 0;
-    client->transaction = false;
+    client->transaction = client->subscribed = client->listens = false;
 }

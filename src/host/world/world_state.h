@@ -242,6 +242,7 @@ struct client {
     uint64_t epoch; /* rises when what was scheduled for it no longer applies */
     bool readonly;  /* its reads may be stale, so they are not recorded */
     bool resp3;
+    bool subscribed, listens; /* for a script, on this connection: at some time; now */
     struct buffer in, out;
     bool flushes;                       /* a WORLD_CLIENT_FLUSH is scheduled */
     bool transaction;                   /* between MULTI and EXEC */

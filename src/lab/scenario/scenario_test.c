@@ -318,6 +318,16 @@ static void an_expected_violation_is_not_replaced(void **state)
     agrees(ALONE "violates 'AC1' violates 'AC1' wait 'AC1 breaks'\n" ALONE "violates 'AC1'");
 }
 
+static void a_subscriber_gets_the_answers_to_its_requests(void **state)
+{
+    (void)state;
+    agrees(RAFT3 "wait '1 leads' ask(1, 'SUBSCRIBE a b', 0):answers '[subscribe, a, 1]'\n"
+                 "ask(1, 'GET x', 0):fails 'ERR' ask(1, 'PUBLISH a hi', 1):answers '1' wait '10ms'\n"
+                 "ask(1, 'PUBLISH b ho', 1) for i = 1, 5 do ask(1, 'PING x', 0):answers '[pong, x]' end\n"
+                 "ask(1, 'unsubscribe a b c', 0):answers '[unsubscribe, a, 1]'\n"
+                 "ask(1, 'RPUSH l message a hi', 0):answers '3' ask(1, 'LRANGE l 0 -1', 0):answers '[message, a, hi]'");
+}
+
 static void errors_say_where(void **state)
 {
     (void)state;
@@ -523,6 +533,7 @@ int main(void)
         cmocka_unit_test(counts_are_not_ignored),
         cmocka_unit_test(faults_that_could_do_nothing_are_refused),
         cmocka_unit_test(an_expected_violation_is_not_replaced),
+        cmocka_unit_test(a_subscriber_gets_the_answers_to_its_requests),
         cmocka_unit_test(errors_say_where),
         cmocka_unit_test(pictures_are_checked),
         cmocka_unit_test(plans_are_checked),
