@@ -73,14 +73,6 @@ static void take_breaks(lua_State *state, struct world_options *options)
     lua_pop(state, 1);
 }
 
-static int64_t take_positive_time(lua_State *state, const char *name)
-{
-    int64_t time_ns = stage_take_time(state, -1);
-    if (time_ns <= 0 || time_ns > 24 * 3600 * NS_PER_S)
-        luaL_error(state, "%s must be more than nothing and at most a day", name);
-    return time_ns;
-}
-
 static void take_elections(lua_State *state, struct stage *stage)
 {
     luaL_checktype(state, -1, LUA_TTABLE);
@@ -89,7 +81,9 @@ static void take_elections(lua_State *state, struct stage *stage)
         lua_Integer node = lua_isinteger(state, -2) ? lua_tointeger(state, -2) : 0;
         if (node < 1 || node > (lua_Integer)stage->next.node_count)
             luaL_error(state, "elections gives each node its time: { \"100ms\", \"300ms\" } or { [3] = \"100ms\" }");
-        stage->next_elections_ns[node - 1] = take_positive_time(state, "an election timeout");
+        stage->next_elections_ns[node - 1] = stage_take_time(state, -1);
+        if (stage->next_elections_ns[node - 1] > NS_PER_S * 3600 * 24 * 365 * 10)
+            luaL_error(state, "an election timeout is at most ten years");
     }
     stage->next.election_timeouts_ns = stage->elections_ns;
 }
@@ -102,9 +96,20 @@ static uint32_t take_count(lua_State *state, const char *name, lua_Integer least
     return (uint32_t)value;
 }
 
+static int64_t take_positive_time(lua_State *state, const char *name)
+{
+    int64_t time_ns = stage_take_time(state, -1);
+    if (time_ns <= 0 || time_ns > 24 * 3600 * NS_PER_S)
+        luaL_error(state, "%s must be more than nothing and at most a day", name);
+    return time_ns;
+}
+
+/* To Lua, 0 and "no" are true. */
 static bool take_switch(lua_State *state, const char *name)
 {
-    if (!lua_isboolean(state, -1))
+    const char *text = lua_type(state, -1) == LUA_TSTRING ? lua_tostring(state, -1) : "";
+    bool says_yes = lua_tointeger(state, -1) == 1 || strcmp(text, "true") == 0 || strcmp(text, "yes") == 0;
+    if (!lua_isboolean(state, -1) && !says_yes)
         luaL_error(state, "%s must be true or false, without quotes", name);
     return lua_toboolean(state, -1);
 }

@@ -238,12 +238,12 @@ static int word_expect(lua_State *state)
         stage_judge(stage, so, luaL_checkstring(state, 2), so ? "it is so" : "it is not so");
     } else {
         stage_take_sentence(state, 1, &sentence);
-        if (!lua_isnoneornil(state, 2))
-            expect_sights(stage, &sentence, take_times(state, &sentence));
-        else if (sentence.pattern.kind == SIGHT_STATE)
+        /* A state may come with a remark, or with a count of 1. */
+        bool counts = lua_isnumber(state, 2) && lua_tointeger(state, 2) != 1;
+        if (sentence.pattern.kind == SIGHT_STATE && !counts)
             expect_state(stage, &sentence);
         else
-            expect_sights(stage, &sentence, -1);
+            expect_sights(stage, &sentence, lua_isnoneornil(state, 2) ? -1 : take_times(state, &sentence));
     }
     return stage->over ? lua_yield(state, 0) : 0;
 }
