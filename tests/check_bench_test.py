@@ -151,8 +151,13 @@ class Check(unittest.TestCase):
             self.assertEqual(os.path.getsize(file.name), 1)
 
     def test_witness_is_of_one_history(self):
-        for more in ([os.devnull], ["--promise", "all"]):
-            self.assertEqual(run("check", os.devnull, *more, "--witness", os.devnull).returncode, 2)
+        with tempfile.NamedTemporaryFile() as file:
+            for more in ([os.devnull], ["--promise", "all"]):
+                self.assertEqual(run("check", os.devnull, *more, "--witness", file.name).returncode, 2)
+
+    def test_a_stream_takes_several_witnesses(self):
+        for stream in (os.devnull, "/dev/stdout"):
+            self.assertEqual(run("check", os.devnull, os.devnull, "--witness", stream).returncode, 0)
 
     def test_bounds(self):
         events = [(process, "invoke", "write", 0, process % 7) for process in range(40)]

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #include "base/address_space.h"
@@ -152,6 +153,13 @@ static const char *take_format(void *field, const struct option *option, const c
     return read_format_find(value, field) ? NULL : "jsonl, json or edn";
 }
 
+/* In a device or a pipe, one witness follows the other. */
+static bool is_stream(const char *path)
+{
+    struct stat status;
+    return stat(path, &status) == 0 && !S_ISREG(status.st_mode);
+}
+
 static int check(int argc, char **argv)
 {
     char why[LIST_SIZE];
@@ -162,9 +170,11 @@ static int check(int argc, char **argv)
         subcommand_refuse(&cli_check, "%s", why);
     if (count == 0)
         subcommand_refuse(&cli_check, "name at least one file");
-    if (options.witness != NULL && (count > 1 || options.promise != NULL))
+    if (options.witness != NULL && (count > 1 || options.promise != NULL) && !is_stream(options.witness))
         subcommand_refuse(&cli_check, "--witness is of one history, so it goes with neither more files nor --promise");
-    subcommand_spare_files(&cli_check, argv[1], &options.witness, 1);
+    subcommand_spare_files(&cli_check, strcmp(argv[1], "-") == 0 ? NULL : argv[1], &options.witness, 1);
+    if (options.witness != NULL && options.promise != NULL)
+        fputs("lockstep check: a promise has no witness, so none is written\n", stderr);
     if (options.independent)
         options.reading.keys = READ_KEYS_IN_VALUES;
     if (options.promise != NULL)
