@@ -108,6 +108,12 @@ def check_stored(folder):
     for ending, path in copies.items():
         lockstep("diagram", paths["jsonl"], "-o", path, "--rows", "2000")
         check(read(path) == read(paths[ending]), f"the stored trace gives another {ending}")
+    lockstep("diagram", copies["jsonl"], "-o", copies["jsonl"])
+    check(read(copies["jsonl"]) == read(paths["jsonl"]), "a trace that is stored in its own place changes")
+    recording = os.path.join(folder, "node.rec")
+    with open(recording, "wb"):
+        lockstep("diagram", folder, "--trace", recording, status=2)
+    os.remove(recording)
     drawn, _ = lockstep("diagram", "-", "--rows", "2000", input_bytes=read(paths["jsonl"]))
     check(drawn == read(paths["svg"]), "the standard input gives another picture")
     lockstep(*RUN, "--trace", paths["txt"])

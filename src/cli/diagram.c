@@ -57,7 +57,13 @@ static int parse(struct arguments *arguments, int argc, char **argv)
     if (status == CLI_OK && arguments->trace_path == NULL && arguments->recordings.count == 0)
         subcommand_refuse(&cli_diagram, "a trace is missing");
     const char *outputs[] = {PICTURE_PATHS(arguments->pictures)};
-    subcommand_spare_files(&cli_diagram, arguments->trace_path, outputs, sizeof outputs / sizeof outputs[0]);
+    size_t output_count = sizeof outputs / sizeof outputs[0];
+    /* A trace is read whole, and stored again as it was. So that output, which is the first, may be the input. */
+    size_t stored = outputs[0] != NULL && words_end_with(outputs[0], ".jsonl");
+    subcommand_spare_files(&cli_diagram, NULL, outputs, output_count);
+    subcommand_spare_files(&cli_diagram, arguments->trace_path, outputs + stored, output_count - stored);
+    for (uint32_t i = 0; i < arguments->recordings.count; i++)
+        subcommand_spare_files(&cli_diagram, arguments->recordings.list[i].name, outputs, output_count);
     return status;
 }
 
