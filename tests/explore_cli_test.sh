@@ -67,6 +67,7 @@ says 0 "bound that was hit (states)" raft --states 1000
 says 0 "bound that was hit (depth)" raft --depth 5
 says 0 "bound that was hit (memory)" raft --crashes 1 --memory 20
 says 0 "complete: no violation" raft --requests 0 --timers election=1 --losses 1 --duplicates 1
+says 0 "progress is not checked" chandy-lamport --nodes 2 --requests 0 --progress
 says 1 "AC5 blocked" two-phase-commit --nodes 2 --request-at 1 --crashes 1 --channel doubling --progress --no-restart
 
 for rule in vote-before-ready-stored decide-alone init-answers-abort-without-moving send-before-decision-stored \

@@ -109,6 +109,8 @@ int explore_main(int argc, char **argv)
     struct explore_result result;
     explore_run(explorer, &result);
     print_counts(config, &result, seconds_since(&start));
+    if (config->progress && (config->property == NULL || config->property->stuck == NULL))
+        puts("progress is not checked: this protocol states no goal");
     int status = print_verdict(explorer, config, &result);
     if (result.verdict == EXPLORE_VIOLATED)
         explore_draw(explorer, config, &result, &options.pictures, "lockstep explore: the shortest violation");
