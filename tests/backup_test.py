@@ -357,7 +357,8 @@ def a_lost_majority(site):
         return {path: path.read_bytes() for path in pathlib.Path(survivor.data).iterdir() if path.is_file()}
     before = files()
     assert "knows of node 3" in refused(*recover, "1,2")
-    assert "knows of no node 4" in refused(*recover, "1,2,3,4", "--empty", "far")
+    said = run("recover", survivor.data, "--data", site.folder(), "--former-nodes", "1,2,3,4", "--empty", "far")
+    assert "knows of no node 4" in said and "--nodes 3" in said, said
     assert "--empty far" in refused(*recover, "1,2,3")
     assert "no group" in refused(*recover, "1,2,3", "--empty", "far,fra")
     assert "is lost" in run(*recover, "1,2,3", "--empty", "far") and files() == before
@@ -411,7 +412,7 @@ def members_change(site):
     assert digest(site.restored(1)) == before
 
     survivor, data = data + "/node-2", site.folder()
-    assert "give --former-nodes 2" in refused("recover", survivor, "--former-nodes", "1", "--data", data)
+    assert "voters that it knows are 2." in run("recover", survivor, "--former-nodes", "1", "--data", site.folder())
     run("recover", survivor, "--former-nodes", "2", "--data", data, "--protocol", "paxos")
     begin("--protocol", "paxos")
     move_on()

@@ -173,26 +173,25 @@ static void describe(struct survivor *survivor, const struct wish *wish, struct 
     options->wall_ns = clock_wall_ns();
 }
 
-static void require_listed(const struct survivor *survivor, const struct roster *roster, uint32_t node)
+static void require_listed(const struct survivor *survivor, const struct former_nodes *former, uint32_t node)
 {
-    if (roster_place(roster, node) < 0)
+    if (!is_among(former->ids, former->count, node))
         moving_fail("%s knows of node %" PRIu32 ", which --former-nodes lacks; list the lost ones too", survivor->path,
                     node);
 }
 
 /* What commands did depends on who the members were, and before their first change only the options said so. */
-static void check_former(const struct survivor *survivor)
+static void check_former(const struct survivor *survivor, const struct former_nodes *former)
 {
     const struct directory *directory = node_directory(survivor->node);
-    struct roster roster;
-    if (!node_roster(survivor->node, 0, &roster) || roster.version > 0)
+    if (node_roster_version(survivor->node, 0) > 0)
         return;
-    require_listed(survivor, &roster, survivor->identity.node);
+    require_listed(survivor, former, survivor->identity.node);
     for (uint32_t i = 0; i < survivor->identity.life_count; i++)
-        require_listed(survivor, &roster, survivor->identity.lives[i].node);
+        require_listed(survivor, former, survivor->identity.lives[i].node);
     for (uint32_t place = 0; place < directory->count; place++)
         for (uint32_t i = 0; i < directory->groups[place].member_count; i++)
-            require_listed(survivor, &roster, directory->groups[place].members[i]);
+            require_listed(survivor, former, directory->groups[place].members[i]);
 }
 
 static void open_survivor(struct recovery *recovery, const char *path)
@@ -216,14 +215,14 @@ static void open_survivor(struct recovery *recovery, const char *path)
     if (error != OK)
         moving_fail("cannot open %s with these --former-nodes: %s", path, why[0] != '\0' ? why : error_text(error));
     recovery->nodes[recovery->count - 1] = survivor->node;
-    check_former(survivor);
+    check_former(survivor, &recovery->wish.former);
     for (uint32_t i = 0; node_finding(survivor->node, i) != NULL; i++)
         moving_say("%s: %s", path, node_finding(survivor->node, i));
     moving_require_memory(learner_checkpoints_add(&recovery->copies.salvage.learners, survivor->node, moving_heap()));
 }
 
-static _Noreturn void refuse_former(const struct survivor *survivor, const struct roster *roster, const char *knows,
-                                    uint32_t node, const char *list_does)
+static void warn_of_former(const struct survivor *survivor, const struct roster *roster, const char *knows,
+                           uint32_t node, const char *list_does)
 {
     char list[LIST_TEXT_SIZE];
     struct text text = text_begin(list, sizeof list);
@@ -232,13 +231,14 @@ static _Noreturn void refuse_former(const struct survivor *survivor, const struc
         text_add(&text, i > 0 ? "," : "");
         text_add_u64(&text, voters[i]);
     }
-    moving_fail("%s %s node %" PRIu32 ", which --former-nodes %s. If the members changed after this node stopped, add "
-                "a later directory; if you have none, or the list is mistaken, give --former-nodes %s",
-                survivor->path, knows, node, list_does, list);
+    moving_say("warning: %s %s node %" PRIu32 ", which --former-nodes %s; the voters that it knows are %s. If the "
+               "members changed after this node stopped, a later directory has more of the writes",
+               survivor->path, knows, node, list_does, list);
 }
 
-/* A list that contradicts the latest members is mistaken, or shows that the directories are older than the operator
- * thinks. It may name former members, and leave out nodes that have no vote. */
+/* A list that contradicts the latest members is mistaken or out of date, or shows that the directories are older than
+ * the operator thinks. These may be all that is left, so it is no reason to refuse them. The list may name former
+ * members, and leave out nodes that have no vote. */
 static void compare_former(const struct recovery *recovery)
 {
     const struct former_nodes *former = &recovery->wish.former;
@@ -251,10 +251,10 @@ static void compare_former(const struct recovery *recovery)
         return;
     for (const struct seat *seat = roster.seats; seat < roster.seats + roster.seat_count; seat++)
         if ((seat->flags & SEAT_MEMBER) != 0 && !is_among(former->ids, former->count, seat->node))
-            refuse_former(best, &roster, "knows of", seat->node, "lacks");
+            warn_of_former(best, &roster, "knows of", seat->node, "lacks");
     for (const uint32_t *id = former->ids; id < former->ids + former->count; id++)
         if (roster.version > 0 ? *id > roster.highest : roster_place(&roster, *id) < 0)
-            refuse_former(best, &roster, "knows of no", *id, "lists");
+            warn_of_former(best, &roster, "knows of no", *id, "lists");
 }
 
 /* ---- --at-point ---- */
