@@ -360,8 +360,9 @@ def a_lost_majority(site):
     said = run("recover", survivor.data, "--data", site.folder(), "--former-nodes", "1,2,3,4", "--empty", "far")
     assert "knows of no node 4" in said and "--nodes 3" in said, said
     assert "--empty far" in refused(*recover, "1,2,3")
-    assert "no group" in refused(*recover, "1,2,3", "--empty", "far,fra")
-    assert "is lost" in run(*recover, "1,2,3", "--empty", "far") and files() == before
+    said = run(*recover, "1,2,3", "--empty", "far,gone,default")
+    assert "is lost" in said and 'no group "gone"' in said and "default keeps its data" in said, said
+    assert files() == before
 
     for node in (stale, survivor):
         node.data = f"{data}/node-{node.number}"

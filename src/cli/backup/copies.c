@@ -23,16 +23,17 @@ static struct revival *take(const struct salvaged_copy *copy, const char *name)
     return copy->revival;
 }
 
-static void check_empty(const struct copies *copies, const struct directory *directory)
+/* A wrong name loses nothing, since a group without a copy is refused until it is named. It may also be that of a group
+ * which was dropped, or created after the survivors had stopped. */
+static void warn_of_empty(const struct copies *copies, const struct directory *directory)
 {
     for (const char *at = copies->empty; at != NULL && *at != '\0'; at += strspn(at, ",")) {
         struct span name = span_of(at, strcspn(at, ","));
         if (span_equal(name, span_string("default")))
-            moving_fail("--empty: group default cannot begin empty, since it lists the other groups");
-        if (name.size > 0 && directory_find(directory, name) == NULL)
-            moving_fail("--empty: these directories know of no group %s; without --empty, the command names a group "
-                        "that they lack",
-                        moving_quoted(name));
+            moving_say("warning: --empty: group default keeps its data, since it lists the other groups");
+        else if (name.size > 0 && directory_find(directory, name) == NULL)
+            moving_say("warning: --empty: these directories know of no group %s, so the new cluster has none",
+                       moving_quoted(name));
         at += name.size;
     }
 }
@@ -42,7 +43,7 @@ struct revival *copies_choose_first(const struct copies *copies)
     const struct salvaged_copy *best = salvage_of_group(&copies->salvage, 0);
     if (best == NULL)
         moving_fail("these directories have nothing of group default; take another node's, or restore a backup");
-    check_empty(copies, best->status.directory);
+    warn_of_empty(copies, best->status.directory);
     return take(best, "default");
 }
 

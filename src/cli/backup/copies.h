@@ -13,7 +13,7 @@ struct copies {
 
 /* Executes the logs of all groups of that node. `path` is borrowed. */
 void copies_add(struct copies *copies, struct node *node, const char *path);
-/* The copy of `default`. Ends the program if there is none, or if it lacks a group that `empty` names. */
+/* The copy of `default`. Ends the program if there is none. */
 struct revival *copies_choose_first(const struct copies *copies);
 /* For the other groups. It ends the program if one of them has no copy and is not named in `empty`. */
 struct group_source copies_source(struct copies *copies);
