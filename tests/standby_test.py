@@ -80,6 +80,8 @@ def check_refusal(node, site, words):
 def check_lost_disk(node):
     """It was promoted, and its command line still says --replica."""
     node.kill()
+    status, text = recover(node.data, node.data + ".promoted", "--promote")
+    assert status == 1 and "not the directory of a replica" in text, text
     node.lose_disk()
     node.start()
     until("it is back", node.is_ready)

@@ -298,10 +298,18 @@ static bool leaves_out(const struct wish *wish)
 
 /* ---- --promote ---- */
 
+/* A switch of sites leaves its replicas listed. One that it has not given a vote yet may still be promoted. */
+static bool is_standby(const struct survivor *survivor)
+{
+    struct roster roster;
+    return node_replica(survivor->node, survivor->identity.node) != NULL && node_roster(survivor->node, 0, &roster) &&
+           !roster_has(&roster, survivor->identity.node, SEAT_MEMBER);
+}
+
 static void prepare_promotion(struct recovery *recovery)
 {
     for (const struct survivor *each = recovery->survivors; each < recovery->survivors + recovery->count; each++)
-        if (node_replica(each->node, each->identity.node) == NULL)
+        if (!is_standby(each))
             moving_fail("%s is not the directory of a replica; name those of the standby site, or leave --promote out",
                         each->path);
     recovery->wish.cluster.predecessor = predecessor_describe(recovery->nodes, recovery->count,
