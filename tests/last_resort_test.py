@@ -205,6 +205,8 @@ def recovery_skips(cluster, entry):
     numbered = re.search(r"add --skip-entry (\d+:\d+)", said)[1]
     status, said = recover(cluster, f"{cluster.folder}/numbered", "--skip-entry", numbered)
     assert status == 0 and f"entry {entry} (set far:bad) is skipped" in said, said
+    status, said = recover(cluster, f"{cluster.folder}/mistyped", "--skip-entry", f"{entry},fra:7")
+    assert status == 1 and "--skip-entry fra:7" in said and not os.listdir(f"{cluster.folder}/mistyped"), said
     status, said = recover(cluster, f"{cluster.folder}/malformed", "--skip-entry", "far")
     assert status == 1 and "such as default:1234" in said, said
     status, said = recover(cluster, f"{cluster.folder}/new", "--skip")

@@ -343,6 +343,7 @@ static int recover(int argc, char **argv)
         open_survivor(&recovery, argv[i]);
     for (uint32_t i = 0; i < recovery.count; i++)
         copies_add(&recovery.copies, recovery.nodes[i], recovery.survivors[i].path);
+    skipping_check(&wish->skip);
     compare_former(&recovery);
     if (wish->promote)
         prepare_promotion(&recovery);

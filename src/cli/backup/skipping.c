@@ -10,7 +10,8 @@
 
 static struct {
     struct crash_file crashes;
-    struct buffer wanted, skipped; /* lists of entries, each followed by a comma; the text ends with a zero */
+    /* Lists of entries, each followed by a comma; the text ends with a zero. `skipped` has both names of each. */
+    struct buffer wanted, skipped;
 } skipping;
 
 static const char *text_of(const struct buffer *list)
@@ -52,7 +53,10 @@ static void has_skipped(void *context, const struct suspect_entry *entry)
     (void)context;
     if (entry_list_has(text_of(&skipping.skipped), entry->name))
         return;
+    char numbered[ENTRY_NAME_SIZE];
+    snprintf(numbered, sizeof numbered, "%" PRIu32 ":%" PRIu64, entry->group, entry->index);
     add(&skipping.skipped, entry->name);
+    add(&skipping.skipped, numbered);
     moving_say("entry %s (%s) is skipped", entry->name, entry->command);
 }
 
@@ -85,6 +89,20 @@ struct last_resort *skipping_begin(const struct skip_wish *wish, char *const *di
     moving_require_memory(crash_file_open(&skipping.crashes, NULL));
     crash_file_watch(name_own_crash);
     return &skipping.crashes.resort;
+}
+
+void skipping_check(const struct skip_wish *wish)
+{
+    for (const char *at = wish->entries; at != NULL && *at != '\0'; at += strspn(at, ",")) {
+        char name[ENTRY_NAME_SIZE];
+        size_t size = strcspn(at, ",");
+        snprintf(name, sizeof name, "%.*s", (int)size, at);
+        if (size > 0 && !entry_list_has(text_of(&skipping.skipped), name))
+            moving_fail("--skip-entry %s: these directories have no such command after their checkpoints; correct the "
+                        "entry, or leave it out",
+                        name);
+        at += size;
+    }
 }
 
 void skipping_end(void)

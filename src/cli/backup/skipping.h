@@ -12,6 +12,8 @@ struct skip_wish {
 /* Finds out what is to be skipped in these data directories, and returns what their nodes are to be opened with. If
  * this process crashes in another entry from then on, it names that one. */
 struct last_resort *skipping_begin(const struct skip_wish *wish, char *const *directories, int count);
+/* After all logs have been executed. Ends the program if one of the wish's `entries` was in none of them. */
+void skipping_check(const struct skip_wish *wish);
 /* Says what follows for the new cluster. */
 void skipping_end(void);
 
