@@ -9,6 +9,8 @@
  *        64 groups, each u32 group, u32 zero, u64 checkpoint, u64 found, u64 missed from, u64 stored
  *        then losses, each u32 group, u32 zero, u64 first, u64 end; then zeros
  *
+ * Older builds ignore bytes 34 to 63 and write zeros there, so a zero in these fields means that it is not known.
+ *
  * Lists that are too long for a block make a *long* copy, of version 2, whose checksum covers all its blocks. It goes
  * to one of two places behind the first two blocks. Of all four the one with the highest number counts. */
 #include "storage/inventory.h"
