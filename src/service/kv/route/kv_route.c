@@ -137,8 +137,12 @@ static const char *check_ends(const struct route *route)
     if (route->source.kind == ROUTE_CHANNEL &&
         (begins_with(route->source.name, "__keyspace@") || begins_with(route->source.name, "__keyevent@")))
         return "ERR keyspace notifications cannot be a source: a route causes them itself, and might never end";
-    if (route->target.kind == ROUTE_STREAM && begins_with(topic, ROUTE_OUTBOX_PREFIX))
-        return "ERR streams whose names begin with " ROUTE_OUTBOX_PREFIX " belong to routes; choose another target";
+    bool to_stream = route->target.kind == ROUTE_STREAM;
+    if ((to_stream || route->target.kind == ROUTE_QUEUE) && begins_with(topic, ROUTE_OUTBOX_PREFIX))
+        return "ERR keys whose names begin with " ROUTE_OUTBOX_PREFIX " belong to routes; choose another target";
+    if (to_stream && begins_with(topic, ROUTE_INBOX_PREFIX))
+        return "ERR keys whose names begin with " ROUTE_INBOX_PREFIX
+               " belong to routes and are queues; choose another target";
     if (route->source.kind == ROUTE_MQTT &&
         (!mqtt_is_string(filter) || !mqtt_is_filter(filter) || mqtt_filter_is_shared(filter, &group, &inner)))
         return "ERR the source must be an MQTT topic filter that is not shared, such as sensors/+/temperature";

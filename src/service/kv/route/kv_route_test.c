@@ -37,6 +37,8 @@ static void test_bad_routes_are_refused(void **state)
     expect_error(t, "ROUTE.SET r FROM MQTT $share/g/a TO QUEUE b", "not shared");
     expect_error(t, "ROUTE.SET r FROM QUEUE a TO MQTT a/+", "no wildcard");
     expect_error(t, "ROUTE.SET r FROM MQTT a TO STREAM route-out:other", "belong to routes");
+    expect_error(t, "ROUTE.SET r FROM MQTT a TO QUEUE route-out:other", "belong to routes");
+    expect_error(t, "ROUTE.SET r FROM MQTT a TO STREAM route:other", "belong to routes");
     expect_error(t, "ROUTE.SET r FROM MQTT a/+ TO MQTT a/b", "cycle");
     snprintf(line, sizeof line, "ROUTE.SET r FROM QUEUE %0257d TO QUEUE b", 0);
     expect_error(t, line, "1 to 256 bytes");
