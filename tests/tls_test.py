@@ -429,6 +429,14 @@ class Clusters(Case):
         self.assertEqual([bool(answer(cluster.peer_ports[0], f"{folder}/node-2")) for folder in ("tls", "other")],
                          [False, True])
 
+    def test_the_command_line_recognises_a_port_of_etcd(self):
+        first = free_ports(2)
+        self.spawn("etcd.log", PROGRAM, "server", *flags("listen", f"127.0.0.1:{first}", "data", "etcd", "log-size",
+                   "16mb", "etcd-tls-port", first + 1, *files("tls/node-1")))
+        until(lambda: plain(first).ping())
+        for options in [], CLIENT:
+            self.assertIn("not in Redis' protocol", run(PROGRAM, "status", "-p", first + 1, *options, status=1))
+
     def test_switched_on_and_ca_replaced_under_load(self):
         self.switch_on_and_replace_the_ca("raft")
 

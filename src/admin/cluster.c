@@ -123,8 +123,9 @@ static enum cluster_outcome exchange(struct cluster_link *link, const char *cons
     if (status != OK) {
         link->error[0] = '\0';
         cluster_close(link);
-        return fail(link, status == ERROR_TIMEOUT ? CLUSTER_TIMEOUT : CLUSTER_UNREACHABLE, "%s does not answer: %s",
-                    link->address, error_text(status));
+        resp_client_explain(link->address, status, link->why, sizeof link->why);
+        make_printable(link->why);
+        return status == ERROR_TIMEOUT ? CLUSTER_TIMEOUT : CLUSTER_UNREACHABLE;
     }
     enum cluster_outcome outcome = cluster_judge(link, out);
     if (outcome != CLUSTER_OK)

@@ -82,6 +82,15 @@ bool resp_value_is_peer_port(const struct resp_value *value)
     return resp_value_is_error(value) && strncmp(value->text, beginning, sizeof beginning - 1) == 0;
 }
 
+void resp_client_explain(const char *address, int status, char *why, size_t why_size)
+{
+    if (status == ERROR_INVALID)
+        snprintf(why, why_size, "%s answers, but not in Redis' protocol, so it may be a port for etcd or HTTP",
+                 address);
+    else
+        snprintf(why, why_size, "%s does not answer: %s", address, error_text(status));
+}
+
 /* Only an answer shows that the server has accepted our certificate. HELLO is open to who has not logged in. */
 static int secure(struct resp_client *client, struct reach *reach, const char *address, char *why, size_t why_size)
 {
@@ -102,7 +111,7 @@ static int secure(struct resp_client *client, struct reach *reach, const char *a
     if (failure != NULL)
         snprintf(why, why_size, "no TLS with %s: %s; check --%scert", address, failure, reach->prefix);
     else if (status != OK)
-        snprintf(why, why_size, "%s does not answer: %s", address, error_text(status));
+        resp_client_explain(address, status, why, why_size);
     return failure != NULL ? ERROR_PERMISSION : status;
 }
 
