@@ -508,6 +508,13 @@ class Clusters(Case):
 
 
 class Certificates(Case):
+    def test_a_closed_directory_of_authorities_is_refused(self):
+        os.mkdir("closed", 0o600)
+        unprivileged = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] if os.geteuid() == 0 else []
+        self.assertIn("from closed: Permission denied", run(*unprivileged, PROGRAM, "server", *flags(
+            "listen", f"127.0.0.1:{free_ports(1)}", "tls-cluster", "yes", *files("tls/node-1"), "tls-ca-cert-dir",
+            "closed", "data", "data"), status=1))
+
     def test_nothing_is_overwritten_or_open_to_others(self):
         before = {path: text(path) for path in pathlib.Path("tls").iterdir()}
         self.assertEqual({path.stat().st_mode & 0o77 for path in before if path.suffix == ".key"}, {0})

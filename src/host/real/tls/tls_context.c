@@ -2,10 +2,12 @@
 #include "host/real/tls/tls_context.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -81,7 +83,8 @@ static bool load(SSL_CTX *context, int (*reader)(SSL_CTX *, const char *), mode_
     struct stat status;
     if (!tls_given(path))
         return true;
-    if (stat(path, &status) != 0)
+    /* OpenSSL looks into a directory only during a handshake. */
+    if (stat(path, &status) != 0 || (S_ISDIR(status.st_mode) && faccessat(AT_FDCWD, path, X_OK, AT_EACCESS) != 0))
         snprintf(why, why_size, "cannot read %s from %s: %s", what, path, strerror(errno));
     else if ((status.st_mode & S_IFMT) != type)
         snprintf(why, why_size, "cannot read %s from %s: it is no %s", what, path,
