@@ -25,6 +25,8 @@
 #include "host/real/disk_file.h"
 #include "host/real/durable.h"
 
+#define GIVE_IT "give it to this user, with all its files, or choose another --data"
+
 enum { SYSTEM_SIZE = 64, TRIED_SIZE = 2 * DISK_ALIGNMENT };
 
 /* ---- what it is ---- */
@@ -102,7 +104,7 @@ static int lock_directory(struct disk_home *home, const char *path, char *why, s
     if (home->lock < 0) {
         bool full = disk_error_from_errno(errno) == ERROR_NO_SPACE;
         snprintf(why, why_size, "cannot write in data directory %s: %s; %s", path, strerror(errno),
-                 full ? "make room there" : "give it to this user, with all its files, or choose another --data");
+                 full ? "make room there" : GIVE_IT);
         return full ? ERROR_NO_SPACE : ERROR_PERMISSION;
     }
     bool locked = flock(home->lock, LOCK_EX | LOCK_NB) == 0;
@@ -172,6 +174,10 @@ static int try_system(const struct disk_home *home, const char *path, char *why,
     (void)unlinkat(home->directory, DISK_TRIED_NAME, 0); /* it is tried again under the same name */
     if (status == OK || status == ERROR_NO_SPACE)
         return OK;
+    if (status == ERROR_PERMISSION) {
+        snprintf(why, why_size, "cannot write in data directory %s: %s; " GIVE_IT, path, error_text(status));
+        return status;
+    }
     char system[SYSTEM_SIZE];
     system_name(home->directory, system);
     snprintf(why, why_size,

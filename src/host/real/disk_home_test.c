@@ -138,6 +138,9 @@ static void a_file_system_that_cannot_write_is_named(void **state)
     assert_non_null(strstr(why, path));
     assert_non_null(strstr(why, "which cannot"));
     assert_non_null(strstr(why, "choose a --data on a local disk"));
+    lacks.write = EACCES;
+    assert_int_equal(open_home(&home), ERROR_PERMISSION);
+    assert_non_null(strstr(why, "give it to this user"));
 }
 
 static void a_full_disk_is_no_fault_of_its_file_system(void **state)
