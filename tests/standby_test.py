@@ -297,6 +297,24 @@ def check_promotion_after_checkpoint(cluster, replica):
     until("the announcements end", lambda: "no longer announced" in log_of(successor))
 
 
+def check_one_failure_is_no_warning(folder):
+    """A node that another one has just stopped closes a connection without an answer."""
+    data, log = pathlib.Path(folder, "announcing"), pathlib.Path(folder, "announcing.log")
+    data.mkdir()
+    with socket.create_server(("127.0.0.1", 0)) as former, log.open("w") as out:
+        former.settimeout(60)
+        (data / "predecessor").write_text(f"1 1\n127.0.0.1:{former.getsockname()[1]}\n")
+        with subprocess.Popen([PROGRAM, "server", "--data", data, "--listen", f"127.0.0.1:{free_ports(1)}",
+                               "--log-size", "16mb"], stdout=out, stderr=out) as node:
+            try:
+                former.accept()[0].close()
+                with former.accept()[0]:
+                    assert "cannot stop" not in log.read_text()
+                until("a warning", lambda: "cannot stop" in log.read_text())
+            finally:
+                node.kill()
+
+
 def main():
     make_nodes_patient()
     with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster:
@@ -314,6 +332,7 @@ def main():
         check_promotion(cluster, east[-1])
     with tempfile.TemporaryDirectory() as folder:
         check_refusals(folder)
+        check_one_failure_is_no_warning(folder)
 
 
 if __name__ == "__main__":

@@ -33,6 +33,7 @@ struct former_node {
     int fd; /* negative: none */
     struct tls_stream *tls;
     size_t sent;
+    bool failed; /* the last attempt has reached a process, and has not stopped it */
     bool complained;
 };
 
@@ -62,18 +63,22 @@ static void hang_up(struct former_node *node)
         close(node->fd);
     node->fd = -1;
     node->stage = STAGE_IDLE;
+    node->failed = false;
 }
 
-/* A node that is down is what one expects. One that is there and goes on running is worth a warning. */
+/* A node that is down is what one expects. One that is there and goes on running is worth a warning. One failure does
+ * not show that: a node that another one has just stopped closes all its connections. */
 static void give_up(struct former_node *node, const char *why)
 {
-    if (node->stage > STAGE_CONNECTING && !node->complained) {
+    bool reached = node->stage > STAGE_CONNECTING;
+    if (reached && node->failed && !node->complained) {
         report(&node->announcer->host->report, REPORT_WARNING,
                "cannot stop the former cluster's node at %s: %s. If that node runs, stop it by hand", node->address,
                why);
         node->complained = true;
     }
     hang_up(node);
+    node->failed = reached;
 }
 
 static void dial(struct former_node *node, const struct socket_address *address)
