@@ -103,6 +103,9 @@ def check(root):
     refused = subprocess.run([PROGRAM, "up", "--nodes", "5", "--port", str(port), "--data", os.path.join(root, "data")],
                              capture_output=True, text=True, check=False, timeout=20)
     assert refused.returncode == 1 and "holds a cluster of 3 nodes" in refused.stderr, refused.stderr
+    refused = subprocess.run([PROGRAM, "up", "--port", str(port), "--data", PROGRAM], capture_output=True, text=True,
+                             check=False, timeout=20)
+    assert refused.returncode == 1 and "/cluster: Not a directory" in refused.stderr, refused.stderr
     cluster = Cluster(root, port)
     until("the data", lambda: ask(port, "GET", "a") == "2")
 

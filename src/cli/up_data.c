@@ -61,7 +61,8 @@ static void remove_mirrors(const char *root)
     }
 }
 
-/* The number of nodes that the root was made for; 0: it is new; -1: it cannot be read. */
+/* The number of nodes that the root was made for; 0: it is new; -1: it cannot be read, and errno is 0 if
+ * its text is the reason. */
 static int marker_read(const char *root, enum up_root *state)
 {
     *state = UP_ROOT_NEW;
@@ -76,6 +77,7 @@ static int marker_read(const char *root, enum up_root *state)
         nodes = -1;
     *state = strcmp(word, "new") == 0 ? UP_ROOT_NEW : strcmp(word, "restored") == 0 ? UP_ROOT_RESTORED : UP_ROOT_USED;
     fclose(file);
+    errno = 0;
     return nodes;
 }
 
@@ -118,6 +120,11 @@ bool up_data_prepare(struct up_cluster *cluster, bool fresh)
     enum up_root state;
     int nodes = marker_read(cluster->data, &state);
     bool unused = state != UP_ROOT_USED;
+    if (nodes < 0) {
+        fprintf(stderr, "lockstep up: cannot read %s/cluster: %s; mend that, or choose another --data\n", cluster->data,
+                errno != 0 ? strerror(errno) : "`lockstep up` has not written this file");
+        return false;
+    }
     if (nodes != 0 && nodes != cluster->count) {
         fprintf(stderr,
                 "lockstep up: %s holds a cluster of %d nodes, not %d; give --nodes %d, another --data, or --fresh to "
