@@ -222,6 +222,29 @@ def wrong_starts(site):
     assert ask(port, "GET", "late") is None and beside.said("has none of its data")
 
 
+def an_interrupted_restore(site):
+    whole = pathlib.Path(SOURCE, "fuzz", "corpus", "archive", "format-1")
+    data, port = site.folder(), free_ports(3)
+    unread, full = os.pipe()
+    os.set_blocking(full, False)
+    with contextlib.suppress(BlockingIOError):
+        while True:
+            os.write(full, bytes(4096))
+    os.set_blocking(full, True)
+    with subprocess.Popen([PROGRAM, "restore", whole, "--data", data], stdout=full, stderr=full) as stuck:
+        try:
+            until("it has begun", lambda: os.path.exists(data + "/unfinished/new-cluster"))
+        finally:
+            stuck.kill()
+    os.close(unread)
+    os.close(full)
+    server = ("server", "--listen", f"127.0.0.1:{port}", *SMALL, "--data")
+    for words in (("restore", whole, "--data", data), ("up", "--data", data, "--port", str(port)), (*server, data),
+                  (*server, data + "/node-1"), (*server, data + "/unfinished/node-1")):
+        assert "has not finished" in refused(*words)
+    assert os.listdir(data) == ["unfinished"]
+
+
 class Relay(threading.Thread):
     """Writes 1, 2, ... to one group after the other, each at another node."""
 
@@ -471,7 +494,7 @@ def tried(test):
 
 TESTS = [one_point_over_groups, going_back, bad_files, stored_format, a_liar_is_outvoted, a_lost_majority,
          members_change, rights, a_follower_without_points, wrong_starts, a_group_keeps_its_nodes,
-         the_time_of_a_checkpoint]
+         the_time_of_a_checkpoint, an_interrupted_restore]
 
 if __name__ == "__main__":
     with concurrent.futures.ThreadPoolExecutor(2) as pool:

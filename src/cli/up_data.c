@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -89,12 +90,44 @@ bool up_data_mark(const char *root, int nodes, enum up_root state)
     return durable_replace(path, span_string(text), 0666);
 }
 
+bool up_data_is_unfinished(const char *root)
+{
+    char path[PATH_SIZE];
+    enum up_root state;
+    return snprintf(path, sizeof path, "%s/" UP_UNFINISHED_MARK, root) < PATH_SIZE && access(path, F_OK) == 0 &&
+           marker_read(root, &state) == 0;
+}
+
+static bool refuse_unfinished(const char *command, const char *root)
+{
+    if (!up_data_is_unfinished(root))
+        return false;
+    fprintf(stderr, "lockstep %s: %s " UP_UNFINISHED_TEXT "\n", command, root);
+    return true;
+}
+
+/* It may be the root itself, ROOT/node-N or ROOT/unfinished/node-N, and need not exist. */
+static bool refuse_below_unfinished(const char *command, const char *data)
+{
+    char path[PATH_SIZE];
+    snprintf(path, sizeof path, "%s", data);
+    char *root = path;
+    for (int above = 0; above <= 2; above++, root = dirname(root))
+        if (refuse_unfinished(command, root))
+            return true;
+    return false;
+}
+
 bool up_data_suits_node(const char *command, const char *data)
 {
     char path[PATH_SIZE];
     enum up_root state = UP_ROOT_NEW;
     snprintf(path, sizeof path, "%s/identity", data);
-    int nodes = access(path, F_OK) == 0 ? 0 : marker_read(data, &state);
+    if (access(path, F_OK) == 0)
+        return true;
+    if (refuse_below_unfinished(command, data))
+        return false;
+    int nodes = marker_read(data, &state);
     if (nodes <= 0)
         return true;
     bool restored = state == UP_ROOT_RESTORED;
@@ -113,6 +146,8 @@ bool up_data_prepare(struct up_cluster *cluster, bool fresh)
                 strerror(errno));
         return false;
     }
+    if (refuse_unfinished("up", cluster->data))
+        return false;
     if (fresh)
         remove_data(cluster->data);
     if (fresh && cluster->mirror != NULL)

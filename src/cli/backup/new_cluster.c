@@ -84,12 +84,18 @@ void new_cluster_begin(const struct new_cluster_wish *wish)
     if (wish->protocol != NULL && (protocol == NULL || protocol->undelivered == NULL))
         moving_fail("--protocol %s: expected raft, paxos or pbft", wish->protocol);
     survey_set_command_limit(wish->former_command_bytes_max);
+    if (up_data_is_unfinished(wish->data))
+        moving_fail("%s " UP_UNFINISHED_TEXT, wish->data);
     require_empty(wish->data);
-    join_path(unfinished, wish->data, "unfinished");
+    join_path(unfinished, wish->data, UP_UNFINISHED);
     if (mkdir(unfinished, 0700) != 0)
         moving_fail("cannot make %s: %s", unfinished, strerror(errno));
     atexit(remove_unfinished);
     signal(SIGXFSZ, SIG_IGN);
+    char mark[PATH_MAX];
+    join_path(mark, wish->data, UP_UNFINISHED_MARK);
+    if (!durable_replace(mark, span_string(""), 0600) || !durable_sync_name(unfinished))
+        moving_fail("cannot write %s: %s", mark, strerror(errno));
 }
 
 void new_cluster_path(char out[PATH_MAX], const char *kind, uint32_t number)
@@ -384,8 +390,6 @@ static void finish(const struct new_cluster *cluster, const char *data)
     char from[PATH_MAX], to[PATH_MAX], quoted[2 * PATH_MAX];
     for (uint32_t node = 1; node <= cluster->count; node++)
         require_written(refounding_write(&cluster->refounding, moving_heap(), cluster->disks[node - 1], node), node);
-    if (!up_data_mark(data, (int)cluster->count, UP_ROOT_RESTORED))
-        moving_fail("cannot write in %s: %s", data, strerror(errno));
     for (uint32_t node = 1; node <= cluster->count; node++) {
         new_cluster_path(from, "node", node);
         join_path(to, data, strrchr(from, '/') + 1);
@@ -393,6 +397,8 @@ static void finish(const struct new_cluster *cluster, const char *data)
             moving_fail("cannot make %s: %s", to, strerror(errno));
     }
     backup_sync_name(unfinished);
+    if (!up_data_mark(data, (int)cluster->count, UP_ROOT_RESTORED))
+        moving_fail("cannot write in %s: %s", data, strerror(errno));
     backup_sync_name(data);
     moving_say("%s/node-N is the data directory for `lockstep server --id N --protocol %s%s`", data,
                cluster->refounding.protocol->name, cluster->count > 1 ? " --peers ..." : "");
