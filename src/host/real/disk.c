@@ -529,6 +529,20 @@ void real_disk_await_writes(struct real_disk *disk)
         disk_worker_await(disk->log_worker);
 }
 
+void real_disk_pause(struct real_disk *disk)
+{
+    if (disk->worker == NULL)
+        return;
+    disk_worker_pause(disk->log_worker);
+    disk_worker_pause(disk->worker);
+}
+
+bool real_disk_resume(struct real_disk *disk, bool forked)
+{
+    return disk->worker == NULL ||
+           (disk_worker_resume(disk->log_worker, forked) && disk_worker_resume(disk->worker, forked));
+}
+
 static void end_worker(struct real_disk *disk, struct disk_worker **worker)
 {
     struct disk_worker *ended = *worker;

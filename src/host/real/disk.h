@@ -58,6 +58,9 @@ struct real_disk_space real_disk_space(const struct real_disk *disk);
 uint32_t real_disk_pending(const struct real_disk *disk);
 /* Returns when the durable writes that were submitted are done. Their completions follow from the loop, as usual. */
 void real_disk_await_writes(struct real_disk *disk);
+/* Around a fork, as disk_worker_pause and disk_worker_resume. Any thread may pause while the loop does not run. */
+void real_disk_pause(struct real_disk *disk);
+bool real_disk_resume(struct real_disk *disk, bool forked);
 /* From now on every durable write goes to the thread: who calls from its own event loop must not wait for a disk. */
 void real_disk_leave_loop(struct real_disk *disk);
 /* The same for as long as it is on: the loop has other work. */

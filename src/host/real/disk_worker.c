@@ -19,7 +19,7 @@ struct disk_worker {
     pthread_mutex_t lock;
     pthread_cond_t wake, idle;
     struct queue waiting, done;
-    bool running, stopping;
+    bool running, stopping, paused;
     void (*notify)(void *context);
     void *context;
 };
@@ -58,7 +58,7 @@ static void *work(void *argument)
     struct disk_worker *worker = argument;
     pthread_mutex_lock(&worker->lock);
     for (;;) {
-        while (worker->waiting.first == NULL && !worker->stopping)
+        while ((worker->waiting.first == NULL || worker->paused) && !worker->stopping)
             pthread_cond_wait(&worker->wake, &worker->lock);
         if (worker->stopping)
             break;
@@ -72,9 +72,9 @@ static void *work(void *argument)
         pthread_mutex_lock(&worker->lock);
         queue_put(job->remains ? &worker->waiting : &worker->done, job);
         worker->running = false;
+        pthread_cond_signal(&worker->idle);
         if (job->remains)
             continue;
-        pthread_cond_signal(&worker->idle);
         /* Without the lock, which whoever wakes wants at once. */
         pthread_mutex_unlock(&worker->lock);
         worker->notify(worker->context);
@@ -89,6 +89,14 @@ static void *work(void *argument)
     return NULL;
 }
 
+static bool start_thread(struct disk_worker *worker)
+{
+    pthread_mutex_init(&worker->lock, NULL);
+    pthread_cond_init(&worker->wake, NULL);
+    pthread_cond_init(&worker->idle, NULL);
+    return thread_start_deaf(&worker->thread, work, worker);
+}
+
 int disk_worker_start(struct disk_worker **out, void (*notify)(void *context), void *context)
 {
     struct disk_worker *worker = calloc(1, sizeof *worker);
@@ -98,10 +106,7 @@ int disk_worker_start(struct disk_worker **out, void (*notify)(void *context), v
     queue_init(&worker->done);
     worker->notify = notify;
     worker->context = context;
-    pthread_mutex_init(&worker->lock, NULL);
-    pthread_cond_init(&worker->wake, NULL);
-    pthread_cond_init(&worker->idle, NULL);
-    if (!thread_start_deaf(&worker->thread, work, worker)) {
+    if (!start_thread(worker)) {
         disk_worker_free(worker);
         return ERROR_NO_MEMORY;
     }
@@ -124,6 +129,27 @@ void disk_worker_free(struct disk_worker *worker)
     pthread_cond_destroy(&worker->idle);
     pthread_mutex_destroy(&worker->lock);
     free(worker);
+}
+
+void disk_worker_pause(struct disk_worker *worker)
+{
+    pthread_mutex_lock(&worker->lock);
+    worker->paused = true;
+    while (worker->running)
+        pthread_cond_wait(&worker->idle, &worker->lock);
+    pthread_mutex_unlock(&worker->lock);
+    worker->notify(worker->context); /* so that an owner who sleeps comes to resume it */
+}
+
+bool disk_worker_resume(struct disk_worker *worker, bool forked)
+{
+    if (forked && !start_thread(worker))
+        return false;
+    pthread_mutex_lock(&worker->lock);
+    worker->paused = false;
+    pthread_mutex_unlock(&worker->lock);
+    pthread_cond_signal(&worker->wake);
+    return true;
 }
 
 void disk_worker_give(struct disk_worker *worker, struct disk_job *job)

@@ -15,6 +15,11 @@ int disk_worker_start(struct disk_worker **out, void (*notify)(void *context), v
 void disk_worker_stop(struct disk_worker *worker);
 void disk_worker_free(struct disk_worker *worker);
 
+/* Returns when the job or piece that runs is done, and has notified. No other begins until disk_worker_resume. */
+void disk_worker_pause(struct disk_worker *worker);
+/* `forked`: this is the child of a fork during the pause, which needs a new thread. False: the system has none. */
+bool disk_worker_resume(struct disk_worker *worker, bool forked);
+
 void disk_worker_give(struct disk_worker *worker, struct disk_job *job);
 /* Returns when all jobs that were given are done. */
 void disk_worker_await(struct disk_worker *worker);

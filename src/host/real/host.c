@@ -588,6 +588,11 @@ const struct host_options *real_host_options(const struct real_host *host)
     return &host->options;
 }
 
+struct real_disk *real_host_disk(const struct real_host *host)
+{
+    return host->disk;
+}
+
 const char *real_host_home(const struct real_host *host)
 {
     return host->home;

@@ -195,6 +195,7 @@ void real_host_wake(struct real_host *host);
 const struct host_options *real_host_options(const struct real_host *host);
 struct node *real_host_node(const struct real_host *host);
 struct front *real_host_front(const struct real_host *host);
+struct real_disk *real_host_disk(const struct real_host *host); /* of the home */
 struct report *real_host_report(struct real_host *host);
 /* Until the next turn. */
 const struct tls_settings *real_host_tls(const struct real_host *host);

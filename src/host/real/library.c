@@ -12,6 +12,7 @@
 #include "base/error.h"
 #include "host/embedded/connections.h"
 #include "host/real/clock.h"
+#include "host/real/fork_guard.h"
 #include "host/real/host.h"
 #include "host/real/library_options.h"
 #include "host/real/report.h"
@@ -23,7 +24,7 @@ struct lockstep {
     struct lockstep_connection *shared; /* of lockstep_execute */
     void (*log)(void *context, enum lockstep_log_level level, const char *sentence);
     void *log_context;
-    pid_t process; /* that has opened it */
+    struct fork_guard *guard;
     bool misuse_told;
 };
 
@@ -79,15 +80,16 @@ static int refuse(struct lockstep *node, int error, const char *sentence)
     return error;
 }
 
-/* The child of a fork has the parent's files and sockets, but none of the threads for the disk. A turn within a
- * callback would give the reply that is being read to the next command too. */
-static int check_caller(struct lockstep *node)
+/* A turn within a callback would give the reply that is being read to the next command too. */
+static int enter(struct lockstep *node)
 {
-    if (node->process != getpid())
-        return refuse(node, LOCKSTEP_ERROR_CLOSED, "a node does not survive fork; call lockstep_open after the fork");
     if (node->connections.calling > 0)
         return refuse(node, LOCKSTEP_ERROR_INVALID,
                       "lockstep_poll and lockstep_close do nothing in a callback; call them when it has returned");
+    if (!fork_guard_enter(node->guard))
+        return refuse(node, LOCKSTEP_ERROR_CLOSED,
+                      "this process has lost the node in a fork: only the first one to poll it goes on, and no child "
+                      "that was forked during lockstep_poll");
     return LOCKSTEP_OK;
 }
 
@@ -110,12 +112,13 @@ static int poll_until(struct lockstep *node, int timeout_ms)
 
 int lockstep_poll(struct lockstep *node, int timeout_ms)
 {
-    int result = check_caller(node);
+    int result = enter(node);
     if (result != LOCKSTEP_OK)
         return result;
     result = poll_until(node, timeout_ms);
     if (connections_can_feed(&node->connections)) /* a callback handed something in, or there is room for it now */
         real_host_wake(node->host);
+    fork_guard_leave(node->guard);
     return result;
 }
 
@@ -201,7 +204,6 @@ int lockstep_open(const struct lockstep_options *given, struct lockstep **out, c
         snprintf(why, why_size, "there is no memory for a node");
         return LOCKSTEP_ERROR_MEMORY;
     }
-    node->process = getpid();
     struct lockstep_options options;
     struct host_options host_options;
     int status = library_options_read(&options, given, why, why_size);
@@ -215,6 +217,8 @@ int lockstep_open(const struct lockstep_options *given, struct lockstep **out, c
     }
     if (status == OK)
         status = connect_within(node);
+    if (status == OK && (node->guard = fork_guard_open(real_host_disk(node->host))) == NULL)
+        status = LOCKSTEP_ERROR_MEMORY;
     if (status != OK) {
         lockstep_close(node);
         return status;
@@ -236,7 +240,8 @@ static void await_answers(struct lockstep *node)
 
 void lockstep_close(struct lockstep *node)
 {
-    if (node == NULL || check_caller(node) != LOCKSTEP_OK)
+    /* A child that has not polled may only be running the parent's exit handlers. */
+    if (node == NULL || (node->guard != NULL && (fork_guard_is_inherited(node->guard) || enter(node) != LOCKSTEP_OK)))
         return;
     if (node->shared != NULL) {
         connections_finish(&node->connections);
@@ -249,5 +254,7 @@ void lockstep_close(struct lockstep *node)
     }
     if (node->host != NULL)
         real_host_destroy(node->host);
+    if (node->guard != NULL)
+        fork_guard_close(node->guard);
     free(node);
 }

@@ -435,22 +435,61 @@ static void a_callback_can_neither_poll_nor_close(void **state)
     assert_int_equal(fixture->closed, 1);
 }
 
-static void the_child_of_a_fork_leaves_the_node_alone(void **state)
+static void expect_success(pid_t child)
 {
-    struct fixture *fixture = *state;
-    assert_int_equal(execute(fixture, "INCR", "a", NULL), LOCKSTEP_OK);
-    pid_t child = fork();
-    if (child == 0) {
-        if (lockstep_poll(fixture->node, 0) != LOCKSTEP_ERROR_CLOSED)
-            _exit(1);
-        lockstep_close(fixture->node);
-        _exit(fixture->called + fixture->closed);
-    }
     int status = -1;
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_int_equal(status, 0);
+}
+
+static void the_child_of_a_fork_leaves_the_node_alone(void **state)
+{
+    struct fixture *fixture = *state;
+    int go[2];
+    assert_int_equal(pipe(go), 0);
+    assert_int_equal(execute(fixture, "INCR", "a", NULL), LOCKSTEP_OK);
+    pid_t child = fork();
+    if (child == 0) {
+        lockstep_close(fixture->node);
+        close(go[1]);
+        if (read(go[0], &(char){0}, 1) != 0 || lockstep_poll(fixture->node, 0) != LOCKSTEP_ERROR_CLOSED)
+            _exit(1);
+        _exit(fixture->called + fixture->closed);
+    }
     wait_for(fixture, 1);
+    close(go[0]);
+    close(go[1]);
+    expect_success(child);
     assert_string_equal(fixture->replies[0], ":1\r\n");
+}
+
+/* With a descriptor, every write needs a thread. */
+static void the_child_of_a_fork_may_take_the_node_over(void **state)
+{
+    struct fixture *fixture = *state;
+    lockstep_close(fixture->node);
+    pid_t parent = fork(); /* which cannot release the directory until it exits */
+    if (parent == 0) {
+        open_node(fixture);
+        if (lockstep_fd(fixture->node) < 0 || execute(fixture, "INCR", "a", NULL) != LOCKSTEP_OK ||
+            lockstep_poll(fixture->node, 0) < 0)
+            _exit(1);
+        pid_t child = fork();
+        if (child == 0) {
+            int called = lockstep_poll(fixture->node, 20000);
+            lockstep_close(fixture->node);
+            _exit(called != 1);
+        }
+        int status = -1;
+        _exit(waitpid(child, &status, 0) != child || status != 0 ||
+              lockstep_poll(fixture->node, 0) != LOCKSTEP_ERROR_CLOSED);
+    }
+    fixture->node = NULL;
+    expect_success(parent);
+    open_node(fixture);
+    assert_int_equal(execute(fixture, "GET", "a", NULL), LOCKSTEP_OK);
+    wait_for(fixture, 1);
+    assert_string_equal(fixture->replies[0], "$1\r\n1\r\n");
 }
 
 /* libuv stops the process when it is to close a descriptor below 3. */
@@ -506,6 +545,7 @@ int main(void)
         LIBRARY_TEST(status_shows_the_only_node_as_leader),
         LIBRARY_TEST(a_callback_can_neither_poll_nor_close),
         LIBRARY_TEST(the_child_of_a_fork_leaves_the_node_alone),
+        LIBRARY_TEST(the_child_of_a_fork_may_take_the_node_over),
         LIBRARY_TEST(standard_input_may_be_closed),
         LIBRARY_TEST(the_program_may_change_its_directory),
     };
