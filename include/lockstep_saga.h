@@ -136,7 +136,7 @@ struct lockstep_sagas_options {
 int lockstep_sagas_open(const char *name, const struct lockstep_sagas_options *options, struct lockstep_sagas **sagas,
                         char *why, size_t why_size);
 
-/* Must not be called from a callback. `sagas` may be NULL. */
+/* In a callback it does nothing, and the log says so. `sagas` may be NULL. */
 void lockstep_sagas_close(struct lockstep_sagas *sagas);
 
 /* A sentence about the handle's last error. */

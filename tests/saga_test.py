@@ -298,6 +298,9 @@ def bad_input(client):
         sagas.plan = [step]
         assert sagas.start(f"s{number}") == 0 and words in sagas.settle(f"s{number}")[1]
 
+    sagas = started("closed", [lambda own: library.lockstep_sagas_close(own.handle), "a"])
+    assert sagas.settle()[0] == FINISHED and "does nothing in a callback" in sagas.logged[0]
+
     sagas = started("damaged", ["a", 1, "b"])
     assert sagas.work(40_000) == 1 and client("HDEL saga:{damaged}:id:s 1") == 1
     assert sagas.settle() == (STUCK, b"entry 1 of its journal is missing or unreadable")

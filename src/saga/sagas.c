@@ -28,6 +28,7 @@ struct lockstep_sagas {
     struct saga_record last_read;
     bool working;   /* within lockstep_sagas_work */
     bool found_one; /* at the last take, so the next is worth a write without looking first */
+    bool misuse_told;
 };
 
 /* ---- opening ---- */
@@ -140,6 +141,14 @@ void lockstep_sagas_close(struct lockstep_sagas *sagas)
 {
     if (sagas == NULL)
         return;
+    if (sagas->working) {
+        bool told = sagas->misuse_told;
+        sagas->misuse_told = true; /* first, since the callback of the log may be the one that closes */
+        if (!told)
+            sagas->options.log(sagas->options.context, LOCKSTEP_LOG_ERROR,
+                               "lockstep_sagas_close does nothing in a callback; call it after lockstep_sagas_work");
+        return;
+    }
     saga_link_close(&sagas->link);
     SSL_CTX_free(sagas->reach.context);
     saga_record_free(&sagas->last_read);
