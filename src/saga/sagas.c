@@ -1,5 +1,4 @@
 /* The handle of lockstep_saga.h: its options, a worker's loop, and what other programs ask about sagas. */
-#include <limits.h>
 #include <openssl/ssl.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -8,7 +7,6 @@
 #include <unistd.h>
 
 #include "base/error.h"
-#include "host/real/anchor.h"
 #include "host/real/clock.h"
 #include "saga/saga_run.h"
 
@@ -67,13 +65,9 @@ static int copy_texts(struct lockstep_sagas *sagas)
     struct lockstep_sagas_options *options = &sagas->options;
     const char **texts[TEXTS] = {&sagas->store.name, &options->addresses, &options->user, &options->password,
                                  &options->cacert,   &options->cert,      &options->key,  &options->sni};
-    for (int i = 0; i < TEXTS; i++) {
-        char whole[PATH_MAX]; /* files are read again, and the program may change its directory */
-        bool is_file = texts[i] == &options->cacert || texts[i] == &options->cert || texts[i] == &options->key;
-        const char *text = is_file ? anchor_path(*texts[i], whole, sizeof whole) : *texts[i];
-        if (text != NULL && (*texts[i] = sagas->texts[i] = strdup(text)) == NULL)
+    for (int i = 0; i < TEXTS; i++)
+        if (*texts[i] != NULL && (*texts[i] = sagas->texts[i] = strdup(*texts[i])) == NULL)
             return saga_link_fail(&sagas->link, ERROR_NO_MEMORY, "no memory for the options");
-    }
     return OK;
 }
 

@@ -1,14 +1,16 @@
 /* The C library (include/lockstep.h): a real host, with connections that have no socket (host/embedded/). */
 #include "lockstep.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "base/error.h"
 #include "host/embedded/connections.h"
-#include "host/real/anchor.h"
 #include "host/real/clock.h"
 #include "host/real/fork_guard.h"
 #include "host/real/host.h"
@@ -176,17 +178,17 @@ static int connect_within(struct lockstep *node)
                                                                                      : LOCKSTEP_ERROR_MEMORY;
 }
 
-/* The host opens some files by their paths later on, and the program may change its directory. */
-static int create_host(struct lockstep *node, struct host_options options, char *why, size_t why_size)
+/* The host writes some files by their paths, and the program may change its directory. The path stays as it is if the
+ * whole one would be of no use: it is too long, or leads through a directory that the process may not enter. */
+static const char *anchor(const char *path, char whole[PATH_MAX])
 {
     enum { FILE_NAME_SIZE_MAX = 64 };
-    static const enum tls_setting files[] = {TLS_CERT_FILE,       TLS_KEY_FILE,     TLS_CLIENT_CERT_FILE,
-                                             TLS_CLIENT_KEY_FILE, TLS_CA_CERT_FILE, TLS_CA_CERT_DIR};
-    char data[PATH_MAX - FILE_NAME_SIZE_MAX], paths[sizeof files / sizeof files[0]][TLS_TEXT_SIZE];
-    options.data = anchor_path(options.data, data, sizeof data);
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
-        options.tls[files[i]] = anchor_path(options.tls[files[i]], paths[i], sizeof paths[i]);
-    return real_host_create(&node->host, &options, why, why_size);
+    if (path == NULL || path[0] == '\0' || path[0] == '/' || getcwd(whole, PATH_MAX) == NULL ||
+        faccessat(AT_FDCWD, whole, X_OK, AT_EACCESS) != 0)
+        return path;
+    size_t used = strlen(whole);
+    int size = snprintf(whole + used, PATH_MAX - used, "%s%s", used > 1 ? "/" : "", path);
+    return used + (size_t)size + FILE_NAME_SIZE_MAX < PATH_MAX ? whole : path;
 }
 
 int lockstep_open(const struct lockstep_options *given, struct lockstep **out, char *why, size_t why_size)
@@ -208,8 +210,10 @@ int lockstep_open(const struct lockstep_options *given, struct lockstep **out, c
     if (status == LOCKSTEP_OK)
         status = library_options_apply(&host_options, &options, why, why_size);
     if (status == LOCKSTEP_OK) {
+        char data[PATH_MAX];
+        host_options.data = anchor(options.data, data);
         direct_log(&host_options, node, &options);
-        status = create_host(node, host_options, why, why_size);
+        status = real_host_create(&node->host, &host_options, why, why_size);
     }
     if (status == OK)
         status = connect_within(node);

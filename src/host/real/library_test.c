@@ -26,7 +26,6 @@ struct fixture {
     int called, closed;
     char replies[REPLIES_MAX][128];
     int nested; /* commands that the callback still hands in itself */
-    const char *const *tls;
 };
 
 static void answered(void *context, int status, const char *reply, size_t size)
@@ -62,7 +61,6 @@ static void open_node(struct fixture *fixture)
     lockstep_options_init(&options);
     options.data = fixture->data;
     options.log = quiet;
-    options.tls = fixture->tls;
     if (lockstep_open(&options, &fixture->node, why, sizeof why) != LOCKSTEP_OK)
         fail_msg("%s", why);
 }
@@ -524,17 +522,6 @@ static void the_program_may_change_its_directory(void **state)
     assert_int_equal(kept, 0);
 }
 
-static void the_files_of_tls_are_kept_by_their_whole_paths(void **state)
-{
-    struct fixture *fixture = *state;
-    lockstep_close(fixture->node);
-    fixture->tls = (const char *const[]){"tls-ca-cert-file", "ca.crt", NULL};
-    open_node(fixture);
-    assert_int_equal(execute(fixture, "CONFIG", "GET", "tls-ca-cert-file"), LOCKSTEP_OK);
-    wait_for(fixture, 1);
-    assert_non_null(strstr(fixture->replies[0], "\r\n/"));
-}
-
 #define LIBRARY_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -561,7 +548,6 @@ int main(void)
         LIBRARY_TEST(the_child_of_a_fork_may_take_the_node_over),
         LIBRARY_TEST(standard_input_may_be_closed),
         LIBRARY_TEST(the_program_may_change_its_directory),
-        LIBRARY_TEST(the_files_of_tls_are_kept_by_their_whole_paths),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
