@@ -3,6 +3,7 @@
 #include "host/real/host.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -491,6 +492,8 @@ int real_host_create(struct real_host **out, const struct host_options *options,
         return ERROR_NO_MEMORY;
     }
     host->options = *options;
+    if (getcwd(host->first_directory, sizeof host->first_directory) == NULL)
+        host->first_directory[0] = '\0';
     host->record.file = host->descriptor.file = host->descriptor.timer = -1;
     host->report = (struct report){.write = options->log,
                                    .context = options->log_context,
@@ -596,6 +599,21 @@ struct real_disk *real_host_disk(const struct real_host *host)
 const char *real_host_home(const struct real_host *host)
 {
     return host->home;
+}
+
+/* A program that embeds the node may have changed its directory, so a relative home is first sought where it was at the
+ * start. After chroot, or with fewer privileges, only the relative path may still lead there. */
+const char *host_home_file(const struct real_host *host, const char *name, char path[HOST_PATH_SIZE])
+{
+    if (host->home[0] != '/' && host->first_directory[0] != '\0') {
+        int size = snprintf(path, HOST_PATH_SIZE, "%s/%s", host->first_directory, host->home);
+        if (size < HOST_PATH_SIZE / 2 && faccessat(AT_FDCWD, path, X_OK, AT_EACCESS) == 0) {
+            snprintf(path + size, HOST_PATH_SIZE / 2, "/%s", name);
+            return path;
+        }
+    }
+    snprintf(path, HOST_PATH_SIZE, "%s/%s", host->home, name);
+    return path;
 }
 
 void real_host_follow_home(struct real_host *host, void (*moved)(void *context), void *context)

@@ -12,16 +12,10 @@
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"
 
-static const char *path_of(const struct real_host *host, char path[HOST_PATH_SIZE])
-{
-    snprintf(path, HOST_PATH_SIZE, "%s/last-backup", host->home);
-    return path;
-}
-
 void host_backup_recall(struct real_host *host)
 {
     char path[HOST_PATH_SIZE], text[32];
-    FILE *file = fopen(path_of(host, path), "re");
+    FILE *file = fopen(host_home_file(host, "last-backup", path), "re");
     if (file == NULL && errno == ENOENT)
         return;
     size_t size = file != NULL ? fread(text, 1, sizeof text, file) : 0;
@@ -41,7 +35,7 @@ bool host_backup_saved(void *context, char *why, size_t why_size)
     char path[HOST_PATH_SIZE], text[32];
     host->backup_wall_ns = clock_wall_ns();
     snprintf(text, sizeof text, "%" PRId64 "\n", host->backup_wall_ns);
-    if (durable_replace(path_of(host, path), span_string(text), 0600)) {
+    if (durable_replace(host_home_file(host, "last-backup", path), span_string(text), 0600)) {
         host_mirror_share(host, "last-backup");
         return true;
     }

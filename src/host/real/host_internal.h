@@ -127,6 +127,7 @@ struct real_host {
     struct host_mirror *mirror; /* NULL: there is one directory */
     struct real_disk *disk;     /* of the directory that is `home` */
     const char *home;           /* where the host keeps its own files: --data, or --mirror while that is away */
+    char first_directory[HOST_PATH_SIZE]; /* the working directory at the start; empty: not known */
     void (*moved)(void *context);
     void *moved_context;
     struct node *node;
@@ -169,6 +170,11 @@ struct real_host {
     enum stop_step { STOP_NONE, STOP_LEAD, STOP_ANSWERS, STOP_OUTPUT } stopping;
     bool hands_over, signalled, stopped, failed;
 };
+
+/* ---- host.c ---- */
+
+/* Returns `path`, which it fills with the path of one of the host's own files. */
+const char *host_home_file(const struct real_host *host, const char *name, char path[HOST_PATH_SIZE]);
 
 /* ---- host_address.c ---- */
 

@@ -55,12 +55,6 @@ static const char *file_write(const char *path, struct span bytes)
 
 /* ---- the kept copy ---- */
 
-static const char *kept_path(const struct real_host *host, char path[PATH_MAX])
-{
-    snprintf(path, PATH_MAX, "%s/users", host->home);
-    return path;
-}
-
 static const char *write_kept(const char *path, struct span table)
 {
     if (load_u64(table.data) == 0)
@@ -78,8 +72,8 @@ static const char *write_kept(const char *path, struct span table)
 static bool keep(void *context, struct span table)
 {
     struct real_host *host = context;
-    char path[PATH_MAX];
-    const char *why = write_kept(kept_path(host, path), table);
+    char path[HOST_PATH_SIZE];
+    const char *why = write_kept(host_home_file(host, "users", path), table);
     if (why != NULL)
         report(&host->report, REPORT_WARNING,
                "cannot write %s: %s. Until it can, a restart without a quorum would go by older users", path, why);
@@ -90,8 +84,8 @@ static bool keep(void *context, struct span table)
 
 static void recall(struct real_host *host)
 {
-    char path[PATH_MAX];
-    if (access(kept_path(host, path), F_OK) != 0 && errno == ENOENT) {
+    char path[HOST_PATH_SIZE];
+    if (access(host_home_file(host, "users", path), F_OK) != 0 && errno == ENOENT) {
         front_users_recall(host->front, (struct span){0});
         return;
     }

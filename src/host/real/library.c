@@ -1,13 +1,9 @@
 /* The C library (include/lockstep.h): a real host, with connections that have no socket (host/embedded/). */
 #include "lockstep.h"
 
-#include <fcntl.h>
-#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "base/error.h"
 #include "host/embedded/connections.h"
@@ -178,19 +174,6 @@ static int connect_within(struct lockstep *node)
                                                                                      : LOCKSTEP_ERROR_MEMORY;
 }
 
-/* The host writes some files by their paths, and the program may change its directory. The path stays as it is if the
- * whole one would be of no use: it is too long, or leads through a directory that the process may not enter. */
-static const char *anchor(const char *path, char whole[PATH_MAX])
-{
-    enum { FILE_NAME_SIZE_MAX = 64 };
-    if (path == NULL || path[0] == '\0' || path[0] == '/' || getcwd(whole, PATH_MAX) == NULL ||
-        faccessat(AT_FDCWD, whole, X_OK, AT_EACCESS) != 0)
-        return path;
-    size_t used = strlen(whole);
-    int size = snprintf(whole + used, PATH_MAX - used, "%s%s", used > 1 ? "/" : "", path);
-    return used + (size_t)size + FILE_NAME_SIZE_MAX < PATH_MAX ? whole : path;
-}
-
 int lockstep_open(const struct lockstep_options *given, struct lockstep **out, char *why, size_t why_size)
 {
     char sentence[LOCKSTEP_WHY_SIZE] = "";
@@ -210,8 +193,6 @@ int lockstep_open(const struct lockstep_options *given, struct lockstep **out, c
     if (status == LOCKSTEP_OK)
         status = library_options_apply(&host_options, &options, why, why_size);
     if (status == LOCKSTEP_OK) {
-        char data[PATH_MAX];
-        host_options.data = anchor(options.data, data);
         direct_log(&host_options, node, &options);
         status = real_host_create(&node->host, &host_options, why, why_size);
     }

@@ -11,6 +11,7 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 
 #include <cmocka.h>
@@ -509,6 +510,21 @@ static void standard_input_may_be_closed(void **state)
     lockstep_station_close(station);
 }
 
+/* As it does by chroot. */
+static void the_working_directory_may_lose_its_path(void **state)
+{
+    struct fixture *fixture = *state, inner = {.data = "inner"};
+    assert_true(chdir(fixture->data) == 0 && mkdir("before", 0700) == 0 && chdir("before") == 0);
+    open_node(&inner);
+    assert_int_equal(rename("../before", "../after"), 0);
+    assert_int_equal(execute(&inner, "ACL", "SETUSER", "ann"), LOCKSTEP_OK);
+    wait_for(&inner, 1);
+    lockstep_close(inner.node);
+    int kept = access("inner/users", F_OK);
+    assert_int_equal(chdir("../.."), 0);
+    assert_int_equal(kept, 0);
+}
+
 static void the_program_may_change_its_directory(void **state)
 {
     struct fixture *fixture = *state;
@@ -548,6 +564,7 @@ int main(void)
         LIBRARY_TEST(the_child_of_a_fork_may_take_the_node_over),
         LIBRARY_TEST(standard_input_may_be_closed),
         LIBRARY_TEST(the_program_may_change_its_directory),
+        LIBRARY_TEST(the_working_directory_may_lose_its_path),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

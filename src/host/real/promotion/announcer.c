@@ -47,12 +47,6 @@ struct announcer {
     struct former_node nodes[ROSTER_NODES_MAX];
 };
 
-static const char *path_of(const struct real_host *host, char path[HOST_PATH_SIZE])
-{
-    snprintf(path, HOST_PATH_SIZE, "%s/" PREDECESSOR_FILE, host->home);
-    return path;
-}
-
 /* ---- one attempt ---- */
 
 static void hang_up(struct former_node *node)
@@ -200,7 +194,7 @@ static void on_tick(uv_timer_t *timer)
 {
     struct announcer *announcer = timer->data;
     char path[HOST_PATH_SIZE];
-    bool deleted = access(path_of(announcer->host, path), F_OK) != 0 && errno == ENOENT;
+    bool deleted = access(host_home_file(announcer->host, PREDECESSOR_FILE, path), F_OK) != 0 && errno == ENOENT;
     announcer->missing_ticks = deleted ? announcer->missing_ticks + 1 : 0;
     if (deleted && announcer->missing_ticks <= MISSING_TICKS_MAX)
         return;
@@ -248,7 +242,7 @@ static const char *read_predecessor(struct announcer *announcer, FILE *file)
 struct announcer *announcer_open(struct real_host *host)
 {
     char path[HOST_PATH_SIZE];
-    FILE *file = fopen(path_of(host, path), "re");
+    FILE *file = fopen(host_home_file(host, PREDECESSOR_FILE, path), "re");
     if (file == NULL && errno == ENOENT)
         return NULL;
     struct announcer *announcer = file != NULL ? calloc(1, sizeof *announcer) : NULL;

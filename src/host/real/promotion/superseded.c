@@ -40,7 +40,7 @@ bool superseded_is_marked(const struct host_options *options, char *why, size_t 
 static void mark(struct real_host *host, const char *from)
 {
     char path[HOST_PATH_SIZE], text[256];
-    snprintf(path, sizeof path, "%s/" SUPERSEDED_FILE, host->home);
+    host_home_file(host, SUPERSEDED_FILE, path);
     snprintf(text, sizeof text, "A node at %s has announced that a standby site of this cluster was promoted.\n", from);
     if (durable_replace(path, span_string(text), 0600))
         host_mirror_share(host, SUPERSEDED_FILE);
