@@ -11,6 +11,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <signal.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -71,6 +73,28 @@ struct real_disk {
 static struct real_disk *real(struct disk *door)
 {
     return (struct real_disk *)door;
+}
+
+/* ---- pauses of the process ---- */
+
+static _Atomic int64_t continued_ns; /* when the last one ended */
+
+static void on_continue(int number)
+{
+    (void)number;
+    continued_ns = clock_monotone_ns();
+}
+
+/* Not through the loop, which might hear of the end of a write first. */
+int real_disk_notice_pauses(void)
+{
+    return sigaction(SIGCONT, &(struct sigaction){.sa_handler = on_continue, .sa_flags = SA_RESTART}, NULL);
+}
+
+int64_t real_disk_awaited_ns(const struct real_disk *disk)
+{
+    int64_t since_ns = disk->counters.awaited_ns, pause_end_ns = continued_ns;
+    return since_ns != 0 && since_ns < pause_end_ns ? pause_end_ns : since_ns;
 }
 
 /* ---- files ---- */
@@ -281,7 +305,7 @@ static int job_fill(struct real_disk *disk, struct disk_job *job, const struct d
 
 static void measure(struct real_disk *disk, const struct disk_job *job)
 {
-    if (job->op != DISK_WRITE_DURABLE || job->status != OK)
+    if (job->op != DISK_WRITE_DURABLE || job->status != OK || job->begun_ns < continued_ns)
         return;
     struct real_disk_counters *counters = &disk->counters;
     counters->average_ns += (job->elapsed_ns - counters->average_ns) >> AVERAGE_SHIFT;

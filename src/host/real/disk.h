@@ -45,6 +45,10 @@ int real_disk_open(struct real_disk **out, uv_loop_t *loop, const struct real_di
                    size_t why_size);
 struct disk *real_disk_door(struct real_disk *disk);
 const struct real_disk_counters *real_disk_counters(const struct real_disk *disk);
+/* Handles SIGCONT, so that the time for which the process was stopped is not held against its disks. 0 on success. */
+int real_disk_notice_pauses(void);
+/* The counters' `awaited_ns`, or the end of a later pause. */
+int64_t real_disk_awaited_ns(const struct real_disk *disk);
 /* What its owner should know of the file system, as a sentence; NULL: nothing. */
 const char *real_disk_caution(const struct real_disk *disk);
 /* Bytes of the whole file system; 0 if it does not say. */

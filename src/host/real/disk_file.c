@@ -377,9 +377,9 @@ static int run(struct disk_job *job)
 
 void disk_job_run(struct disk_job *job)
 {
-    int64_t begin_ns = clock_monotone_ns();
+    job->begun_ns = clock_monotone_ns();
     do
         job->status = run(job);
     while (job->remains && !job->gradual);
-    job->elapsed_ns = clock_monotone_ns() - begin_ns;
+    job->elapsed_ns = clock_monotone_ns() - job->begun_ns;
 }

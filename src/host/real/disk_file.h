@@ -27,10 +27,11 @@ struct disk_job {
     bool remains; /* the file `remains_fd` is still to be written from `offset` on, or to be freed of `size` bytes */
     int remains_fd;
     int status;           /* the result */
+    int64_t begun_ns;     /* when it began */
     int64_t elapsed_ns;   /* how long it took */
 };
 
-/* Runs the operation and fills in status and elapsed_ns. While something remains, it is run again or given up. */
+/* Runs the operation and fills in status and times. While something remains, it is run again or given up. */
 void disk_job_run(struct disk_job *job);
 void disk_job_give_up(struct disk_job *job);
 

@@ -1,6 +1,7 @@
 /* The real disk, in a directory of its own below the working directory. */
 #include <fcntl.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -391,6 +392,27 @@ static void a_fetched_piece_of_the_log_is_read_without_the_disk(void **state)
     door->close(door, handle);
 }
 
+static void a_write_that_spans_a_pause_of_the_process_is_not_measured(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct real_disk_counters *counters = real_disk_counters(fixture->disk);
+    struct disk_request request = {.op = DISK_WRITE_DURABLE, .data = fixture->memory, .size = LARGE};
+    allocate(fixture, "log-1", LARGE);
+    assert_int_equal(fixture->door->open(fixture->door, "log-1", false, &request.handle), OK);
+    assert_int_equal(real_disk_notice_pauses(), 0);
+    assert_int_equal(submit(fixture, request), DISK_PENDING);
+    real_disk_await_writes(fixture->disk);
+    assert_int_equal(raise(SIGCONT), 0);
+    assert_true(real_disk_awaited_ns(fixture->disk) > counters->awaited_ns);
+    wait_for(fixture, 2);
+    assert_int_equal(counters->writes.count, 0);
+    assert_int_equal(real_disk_awaited_ns(fixture->disk), 0);
+    assert_int_equal(submit(fixture, request), DISK_PENDING);
+    wait_for(fixture, 3);
+    assert_int_equal(counters->writes.count, 1);
+    fixture->door->close(fixture->door, request.handle);
+}
+
 #define DISK_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -399,6 +421,7 @@ int main(void)
         DISK_TEST(an_allocated_file_is_zero_from_end_to_end),
         DISK_TEST(an_allocation_goes_in_pieces_and_can_be_given_up),
         DISK_TEST(a_small_durable_write_is_done_at_once),
+        DISK_TEST(a_write_that_spans_a_pause_of_the_process_is_not_measured),
         DISK_TEST(a_large_durable_write_goes_to_the_thread_and_is_not_overtaken),
         DISK_TEST(a_small_durable_write_goes_to_the_thread_while_the_loop_is_spared),
         DISK_TEST(a_small_write_gathers_until_the_one_under_way_is_complete_or_overdue),

@@ -266,7 +266,7 @@ int real_host_handle_signals(struct real_host *host)
             return 1;
     }
     host->signals_open = true;
-    return host_tls_handle_signal(host);
+    return real_disk_notice_pauses() != 0 || host_tls_handle_signal(host) != 0;
 }
 
 int real_host_run(struct real_host *host)

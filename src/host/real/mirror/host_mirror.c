@@ -534,12 +534,12 @@ const char *host_disks_fullest(const struct real_host *host)
 
 int64_t host_disks_awaited_ns(const struct real_host *host, const char **directory)
 {
-    int64_t oldest_ns = real_disk_counters(host->disk)->awaited_ns;
+    int64_t oldest_ns = real_disk_awaited_ns(host->disk);
     *directory = host->home;
     for (unsigned place = 0; host->mirror != NULL && place < MIRROR_SIDES; place++) {
         const struct side *side = &host->mirror->sides[place];
         bool counts = status_of(side)->state != MIRROR_AWAY || mirror_awaits(host->mirror->mirror, place);
-        int64_t since_ns = counts ? real_disk_counters(side->disk)->awaited_ns : 0;
+        int64_t since_ns = counts ? real_disk_awaited_ns(side->disk) : 0;
         if (since_ns != 0 && (oldest_ns == 0 || since_ns < oldest_ns)) {
             oldest_ns = since_ns;
             *directory = side->path;
