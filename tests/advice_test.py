@@ -11,7 +11,6 @@ usage: advice_test.py [CASE]...
 import concurrent.futures
 import contextlib
 import fcntl
-import itertools
 import os
 import pathlib
 import re
@@ -24,6 +23,7 @@ import tempfile
 import time
 import traceback
 
+from advice_pbft import PBFT_CASES
 from advice_ports import PORT_CASES
 from advice_site import PATIENCE_S, Site, followed
 from support.program import PROGRAM
@@ -33,7 +33,7 @@ from support.waiting import until
 from watching_cluster import Network, lockstep
 
 SOURCE = pathlib.Path(__file__).resolve().parent.parent
-CASES = [*PORT_CASES]
+CASES = [*PORT_CASES, *PBFT_CASES]
 
 
 def case(function):
@@ -138,23 +138,6 @@ def a_service_loses_its_disk(site):
     one.lose_disk()
     site.follow("down", "disk is lost")
     assert "systemctl start lockstep" in site.said
-
-
-@case
-def a_byzantine_member_loses_its_disk(site):
-    """The node's key is lost with the disk, so it comes back with a new one."""
-    nodes = site.prepare(4, init="yes", protocol="pbft")
-    for node in nodes:
-        assert lockstep("keys", "new", "--dir", node.data / "keys", "--id", node.number).returncode == 0
-    for node, other in itertools.permutations(nodes, 2):
-        shutil.copy(node.data / f"keys/node-{node.number}", other.data / "keys")
-    for node in nodes:
-        node.start()
-    site.store()
-    site.check_mended()
-    nodes[1].kill()
-    nodes[1].lose_disk()
-    site.follow("down", "disk is lost")
 
 
 @case

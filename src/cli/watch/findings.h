@@ -20,6 +20,7 @@
     X(NOT_FORMED, "not-formed", "no-leader", "critical")                                                               \
     X(NO_QUORUM, "no-quorum", "no-leader", "critical")                                                                 \
     X(NO_LEADER, "no-leader", "no-leader", "critical")                                                                 \
+    X(WRONG_KEYS, "wrong-keys", "no-read", "critical")                                                                 \
     X(NO_READ, "no-read", "no-read", "critical")                                                                       \
     X(OLD_GATEWAY, "old-gateway", "old-gateway", "critical")                                                           \
     X(PAUSED, "paused", "paused", "critical")                                                                          \

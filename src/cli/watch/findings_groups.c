@@ -191,6 +191,60 @@ static void look_at_quorums(const struct exam *exam)
     json_decref(all);
 }
 
+/* The nodes whose messages this one drops for lack of a valid proof, and those that drop its messages. */
+static json_t *at_odds_with(const json_t *nodes, uint32_t id)
+{
+    json_t *own = figure_at(figure_find(nodes, "node", id), "unproven_ids");
+    json_t *ids = json_is_array(own) ? json_copy(own) : json_array();
+    FOR_EACH (other, nodes)
+        if (ids_have(figure_at(other, "unproven_ids"), id) && !ids_have(ids, figure_id(other, "node")))
+            json_array_append(ids, figure_at(other, "node"));
+    return ids;
+}
+
+static size_t count_at_odds(const json_t *nodes, uint32_t id)
+{
+    json_t *ids = at_odds_with(nodes, id);
+    size_t count = json_array_size(ids);
+    json_decref(ids);
+    return count;
+}
+
+static void remedy_keys(struct advice advice, uint32_t id)
+{
+    const json_t *node = figure_find(advice.exam->nodes, "node", id);
+    if (!survey_answered(node))
+        return;
+    remedy_begin(advice, "When you have corrected the keys of node %u", id);
+    step_restart(advice, node, NULL);
+}
+
+/* A wrong secret spoils the MACs in both directions. So of two nodes, the one that is at odds with more is named. */
+static void look_at_keys(const struct exam *exam, uint32_t id)
+{
+    json_t *ids = at_odds_with(exam->nodes, id), *others = json_array();
+    FOR_EACH (other, ids) {
+        size_t own = json_array_size(ids), theirs = count_at_odds(exam->nodes, id_in(other));
+        if (own > theirs || (own == theirs && id < id_in(other)) ||
+            figure_find(exam->nodes, "node", id_in(other)) == NULL)
+            json_array_append(others, other);
+    }
+    if (json_array_size(others) > 0) {
+        struct advice advice = {exam,
+                                finding_add(exam, FINDING_WRONG_KEYS, id,
+                                            "messages between node %u and %s are dropped, because they bear no "
+                                            "valid proof\nCompare their --keys and --signatures. Each secret must "
+                                            "belong to the public key that the others have in a file, or have "
+                                            "recorded. If all that is right, one of them is lying.",
+                                            id, tally_nodes(others).text)};
+        remedy_keys(advice, id);
+        if (json_array_size(others) == 1)
+            remedy_keys(advice, id_in(json_array_get(others, 0)));
+    }
+    json_decref(others);
+    json_decref(ids);
+}
+
 /* Does another finding explain why this member cannot serve? */
 static bool is_explained(const struct exam *exam, const json_t *node, const json_t *own)
 {
@@ -198,6 +252,7 @@ static bool is_explained(const struct exam *exam, const json_t *node, const json
     if (group != NULL && !group_has_quorum(exam->nodes, group))
         return true;
     if (node_is_cut_off(exam->nodes, node) || figure_holds(node, "leaves") ||
+        count_at_odds(exam->nodes, figure_id(node, "node")) > 0 ||
         (!figure_holds(node, "gateway") && member_defect(node, own) != NULL))
         return true;
     FOR_EACH (other, exam->nodes) {
@@ -294,6 +349,7 @@ void findings_of_groups(const struct exam *exam)
     }
     look_at_quorums(exam);
     FOR_EACH (node, exam->nodes) {
+        look_at_keys(exam, figure_id(node, "node"));
         look_at_service(exam, node);
         look_at_pause(exam, node);
     }

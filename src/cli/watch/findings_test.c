@@ -596,6 +596,21 @@ static void a_former_member_stays_until_its_successors_have_begun(void **state)
     json_decref(nodes);
 }
 
+static void wrong_keys_are_named_as_the_cause(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    tell_group(nodes, 3, 0, "{\"read_failure\": \"no reply within 1 s\"}");
+    assert_true(advises(nodes, "a read through node 3 fails"));
+    tell(nodes, 1, "{\"unproven_ids\": [3]}");
+    assert_true(advises(nodes, "the keys of node 1") && advises(nodes, "the keys of node 3"));
+    tell(nodes, 2, "{\"unproven_ids\": [3]}");
+    tell(nodes, 3, "{\"unproven_ids\": [1, 2]}");
+    assert_true(advises(nodes, "messages between node 3 and"));
+    assert_false(advises(nodes, "the keys of node 1") || advises(nodes, "a read through node 3 fails"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -632,6 +647,7 @@ int main(void)
         cmocka_unit_test(hearsay_does_not_keep_a_dead_node_connected),
         cmocka_unit_test(a_member_of_the_first_release_must_catch_up_too),
         cmocka_unit_test(a_former_member_stays_until_its_successors_have_begun),
+        cmocka_unit_test(wrong_keys_are_named_as_the_cause),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,7 +13,7 @@
 #include "host/real/host_internal.h"
 #include "node/node_maxmemory.h"
 
-enum { INTERVAL_S = 10, LOOK_MS = 100, SILENT_S = 3, FULL_S = 2, WRONG_CLOCK_S = 2 };
+enum { INTERVAL_S = 10, LOOK_MS = 100, SILENT_S = 3, FULL_S = 2, WRONG_CLOCK_S = 2, RUN_S = 1, RUN_GAP_S = 5 };
 
 static bool due(struct complaint *complaint, uint32_t node, uint64_t count, int64_t now_ns)
 {
@@ -34,6 +34,27 @@ static void wrong_answers(struct real_host *host, uint32_t place, const struct n
         report(&host->report, REPORT_WARNING,
                "node %" PRIu32 " gave a wrong answer to %" PRIu32 " requests; others outvoted it", peer->node,
                peer->suspicion);
+}
+
+static bool goes_on(const struct unproven_run *run, const struct node_peer_status *peer, int64_t now_ns)
+{
+    return run->node == peer->node && peer->connected && run->first_ns >= peer->connected_ns &&
+           now_ns - run->last_ns < RUN_GAP_S * NS_PER_S;
+}
+
+static void follow_run(struct unproven_run *run, const struct node_peer_status *peer, int64_t now_ns)
+{
+    if (run->node == peer->node && run->count == peer->unproven)
+        return;
+    *run = (struct unproven_run){peer->node, peer->unproven, goes_on(run, peer, now_ns) ? run->first_ns : now_ns,
+                                 now_ns};
+}
+
+/* A few such messages may come while a new key is being recorded. */
+bool host_doubts_keys(const struct real_host *host, uint32_t place, const struct node_peer_status *peer)
+{
+    const struct unproven_run *run = &host->unproven_runs[place];
+    return goes_on(run, peer, clock_monotone_ns()) && run->last_ns - run->first_ns >= RUN_S * NS_PER_S;
 }
 
 static void unproven(struct real_host *host, uint32_t place, const struct node_peer_status *peer, int64_t now_ns)
@@ -249,6 +270,7 @@ void host_complain(struct real_host *host)
     wrong_clock(host, &host->own_clock, host->options.id, now_ns);
     for (uint32_t place = 0; place < PEERS_MAX && node_peer_status(host->node, place, &peer); place++) {
         unproven(host, place, &peer, now_ns);
+        follow_run(&host->unproven_runs[place], &peer, now_ns);
         if (!peer.client && (peer.connected || host->clocks[place].told == 0))
             wrong_clock(host, &host->clocks[place], peer.node, now_ns);
         if (host->options.gateway)

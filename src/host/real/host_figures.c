@@ -110,6 +110,16 @@ static void print_backup(const struct real_host *host, struct buffer *out)
     front_print(out, "}");
 }
 
+static void print_unproven(const struct real_host *host, struct buffer *out)
+{
+    struct node_peer_status peer;
+    front_print(out, ",\"unproven_ids\":[");
+    for (uint32_t place = 0, count = 0; place < PEERS_MAX && node_peer_status(host->node, place, &peer); place++)
+        if (host_doubts_keys(host, place, &peer))
+            front_print(out, "%s%" PRIu32, count++ > 0 ? "," : "", peer.node);
+    front_print(out, "]");
+}
+
 /* Those beside RESP. */
 static void print_fronts(const struct real_host *host, struct buffer *out)
 {
@@ -139,6 +149,7 @@ void host_print_figures(void *context, struct buffer *out)
     host_mirror_print_figures(host, out);
     print_way(host, out);
     print_tls(host, out);
+    print_unproven(host, out);
     print_fronts(host, out);
     if (!options->gateway) {
         print_backup(host, out);

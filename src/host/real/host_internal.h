@@ -40,6 +40,13 @@ struct complaint {
     int64_t told_ns;
 };
 
+/* A peer's latest run of messages without a valid proof, on one connection. */
+struct unproven_run {
+    uint32_t node;
+    uint64_t count; /* the peer's `unproven` at the last look */
+    int64_t first_ns, last_ns;
+};
+
 struct rosters_followed {
     bool known, planned; /* planned: in any group here */
     uint64_t changes;    /* node_roster_changes */
@@ -149,6 +156,7 @@ struct real_host {
     struct groups_log groups_log;
     int64_t backup_wall_ns; /* when the last backup was saved; 0: none is known */
     /* By place of the peer; wrong answers and silence are a gateway's. */
+    struct unproven_run unproven_runs[PEERS_MAX];
     struct complaint wrong_answers[PEERS_MAX], unproven[PEERS_MAX], silent[PEERS_MAX], clocks[PEERS_MAX];
     struct complaint own_clock, http;
     int64_t complain_at_ns;
@@ -315,6 +323,8 @@ void host_pack(struct real_host *host);
 
 /* Once a turn: tells the log what is new about others, a few times a second at most. */
 void host_complain(struct real_host *host);
+/* Does that peer keep sending messages without a valid proof? `place` is that of node_peer_status. */
+bool host_doubts_keys(const struct real_host *host, uint32_t place, const struct node_peer_status *peer);
 /* What is new about the own data directory. */
 void host_tell_findings(struct real_host *host);
 
