@@ -29,6 +29,8 @@ static const char *unfitness(const struct question *question, const json_t *grou
         return NULL;
     if (figure_id(own, "leader") == 0)
         return "knows no leader";
+    if (member_awaits_view(own) && figure_id(own, "leader") != question->node) /* else the stop ends this view anyway */
+        return "votes only from the next view on (see `lockstep doctor`)";
     if (figure_holds(own, "adopting") || figure(own, "instance") < figure(group, "instance") ||
         figure(own, "applied") < figure(before, "commit"))
         return "has not caught up";

@@ -12,6 +12,7 @@
 #include "service/broker/broker.h"
 #include "service/names/names.h"
 
+enum { TRANSFERS_MAX = 20 };
 enum { MASKING_MEMBERS = 3 }; /* the fewest that tolerate a failure */
 
 static const json_t *default_members(const struct exam *exam)
@@ -332,6 +333,28 @@ static void look_at_votes(const struct exam *exam, const json_t *intent, const j
     json_decref(mute);
 }
 
+/* Not for the probes: such a node serves its clients, and the view may last for ever. */
+static void look_at_views(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    json_t *groups = json_array();
+    FOR_EACH (own, sees_others(exam) ? figure_at(node, "groups") : NULL)
+        if (member_awaits_view(own))
+            json_array_append(groups, own);
+    if (json_array_size(groups) > 0) {
+        struct advice advice = {exam, finding_add(exam, FINDING_NO_VOTE, id,
+                                                  "node %u has been refilled, but votes in %s only from the next view "
+                                                  "on\nIf its vote is needed before that, writes wait for a change of "
+                                                  "view.",
+                                                  id, tally_groups(groups).text)};
+        remedy_begin(advice, "To begin a new view now");
+        for (size_t i = 0; i < json_array_size(groups) && i < TRANSFERS_MAX; i++) {
+            struct phrase name = shell_word(figure_text(json_array_get(groups, i), "name"));
+            step_lockstep(advice, phrase_of("leader transfer --group %s", name.text).text);
+        }
+    }
+    json_decref(groups);
+}
+
 /* The cluster's level does not wait for gateways. The first release tells no level. */
 static void look_at_gateway(const struct exam *exam, const json_t *node, uint32_t id)
 {
@@ -362,5 +385,6 @@ void findings_of_members(const struct exam *exam)
             look_at_gateway(exam, node, figure_id(node, "node"));
         else if (!node_is_cut_off(exam->nodes, node))
             look_at_votes(exam, intent, node, figure_id(node, "node"));
+        look_at_views(exam, node, figure_id(node, "node"));
     }
 }

@@ -611,6 +611,21 @@ static void wrong_keys_are_named_as_the_cause(void **state)
     json_decref(nodes);
 }
 
+static void a_refilled_member_has_no_vote_in_this_view(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    assert_true(can_stop(nodes, 2));
+    tell_group(nodes, 3, 0, "{\"role\": \"refilled\"}");
+    assert_true(advises(nodes, "leader transfer --group g0"));
+    assert_false(can_stop(nodes, 2));
+    assert_true(can_stop(nodes, 1) && can_stop(nodes, 3));
+    assert_false(finds(figure_find(nodes, "node", 3), "no-vote")); /* it is ready */
+    take_down(nodes, 2);
+    assert_false(advises(nodes, "no-quorum"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -648,6 +663,7 @@ int main(void)
         cmocka_unit_test(a_member_of_the_first_release_must_catch_up_too),
         cmocka_unit_test(a_former_member_stays_until_its_successors_have_begun),
         cmocka_unit_test(wrong_keys_are_named_as_the_cause),
+        cmocka_unit_test(a_refilled_member_has_no_vote_in_this_view),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

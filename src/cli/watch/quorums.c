@@ -71,6 +71,11 @@ const char *member_defect(const json_t *node, const json_t *group)
     return NULL;
 }
 
+bool member_awaits_view(const json_t *own)
+{
+    return strcmp(figure_text(own, "role"), "refilled") == 0;
+}
+
 bool node_is_empty(const json_t *node)
 {
     return strcmp(figure_text(json_array_get(figure_at(node, "groups"), 0), "role"), "waiting") == 0;

@@ -29,6 +29,10 @@ uint32_t group_quorum(const json_t *group);
  * NULL for a member that the survey did not find. */
 const char *member_defect(const json_t *node, const json_t *group);
 
+/* Is this a PBFT member that has all its data again, but votes only from the next view on? It is no defect, since the
+ * group changes its view when it needs that vote. */
+bool member_awaits_view(const json_t *own);
+
 /* The node has started with an empty directory, and has not found its cluster yet. */
 bool node_is_empty(const json_t *node);
 

@@ -429,10 +429,11 @@ static void status(const void *member, struct member_status *out)
 {
     const struct pbft *self = member;
     *out = (struct member_status){
-        .role = self->forgot       ? "forgot"
-                : !self->active    ? "changing view"
-                : pbft_leads(self) ? "primary"
-                                   : "backup",
+        .role = self->forgot        ? "forgot"
+                : !self->active     ? "changing view"
+                : !pbft_votes(self) ? "refilled"
+                : pbft_leads(self)  ? "primary"
+                                    : "backup",
         .term = self->view,
         .orderer = self->peers[pbft_primary_place(self, working_view(self))].node,
         .commit_index = self->index + lag(self),

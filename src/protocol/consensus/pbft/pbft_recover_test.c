@@ -99,6 +99,9 @@ static void who_forgot_votes_again_in_a_later_view(void **state)
         driver_advance(driver, 20 * NS_PER_MS);
     }
     assert_int_equal(votes_of_3[1], 0);
+    struct member_status status;
+    pbft_protocol.status(pbft_of(3), &status);
+    assert_string_equal(status.role, "refilled"); /* `lockstep doctor` relies on it */
     /* And now it is needed. */
     silent = 1;
     ask(31, "b");
