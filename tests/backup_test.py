@@ -467,6 +467,22 @@ def the_time_of_a_checkpoint(site):
     assert before < datetime.datetime.fromisoformat(re.search("point, of (.*);", text)[1]).timestamp() < after, text
 
 
+def a_survivor_without_its_list_of_groups(site):
+    """Group a has a checkpoint and a log, and group b only a log."""
+    data = site.folder()
+    port = site.serve(data)
+    create_group(port, "a", "raft")
+    ask(port, "SET", "a:saved", 1)
+    ask(port, "SAVE")
+    create_group(port, "b", "paxos")
+    ask(port, "SET", "a:logged", 2)
+    ask(port, "SET", "b:logged", 3)
+    site.servers[0].kill()
+    os.remove(data + "/node-1/groups")
+    text = run("recover", data + "/node-1", "--former-nodes", "1", "--data", site.folder())
+    assert "group a: 2 keys" in text and "group b: 1 key" in text, text
+
+
 def rights(site):
     port = site.serve(site.folder())
     needed = re.search(r"`(\+group.*)`", pathlib.Path(SOURCE, "docs", "operating", "backup.md").read_text())[1].split()
@@ -494,7 +510,7 @@ def tried(test):
 
 TESTS = [one_point_over_groups, going_back, bad_files, stored_format, a_liar_is_outvoted, a_lost_majority,
          members_change, rights, a_follower_without_points, wrong_starts, a_group_keeps_its_nodes,
-         the_time_of_a_checkpoint, an_interrupted_restore]
+         the_time_of_a_checkpoint, an_interrupted_restore, a_survivor_without_its_list_of_groups]
 
 if __name__ == "__main__":
     with concurrent.futures.ThreadPoolExecutor(2) as pool:

@@ -4,12 +4,35 @@
 #include "cli/backup/backup_time.h"
 #include "service/directory/directory_shards.h"
 
-void copies_add(struct copies *copies, struct node *node, const char *path)
+static void require(bool done, const struct node *node, const char *path)
 {
-    bool added = salvage_add(&copies->salvage, node, path, moving_heap());
     if (node_failure(node) != NULL)
         moving_fail("%s: %s", path, node_failure(node));
-    moving_require_memory(added);
+    moving_require_memory(done);
+}
+
+static void find_groups(struct salvage *salvage, struct node *node, const char *path)
+{
+    uint32_t said = 0;
+    while (node_finding(node, said) != NULL)
+        said++;
+    bool found = salvage_find_groups(salvage, node);
+    for (; node_finding(node, said) != NULL; said++)
+        moving_say("%s: %s", path, node_finding(node, said));
+    if (node_begins_anew(node))
+        moving_fail("%s has lost the file groups, and data of a group too; start its node, which names that loss",
+                    path);
+    require(found && learner_checkpoints_add(&salvage->learners, node, moving_heap()), node, path);
+}
+
+void copies_add(struct copies *copies, struct node *const *nodes, char *const *paths, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        require(salvage_add_first(&copies->salvage, nodes[i], paths[i], moving_heap()), nodes[i], paths[i]);
+    for (uint32_t i = 0; i < count; i++)
+        find_groups(&copies->salvage, nodes[i], paths[i]);
+    for (uint32_t i = 0; i < count; i++)
+        require(salvage_add(&copies->salvage, nodes[i], paths[i], moving_heap()), nodes[i], paths[i]);
 }
 
 static struct revival *take(const struct salvaged_copy *copy, const char *name)

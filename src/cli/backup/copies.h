@@ -11,8 +11,8 @@ struct copies {
     struct salvage salvage;
 };
 
-/* Executes the logs of all groups of that node. `path` is borrowed. */
-void copies_add(struct copies *copies, struct node *node, const char *path);
+/* Executes the logs of all groups of those nodes. Their `paths` are borrowed. */
+void copies_add(struct copies *copies, struct node *const *nodes, char *const *paths, uint32_t count);
 /* The copy of `default`. Ends the program if there is none. */
 struct revival *copies_choose_first(const struct copies *copies);
 /* For the other groups. It ends the program if one of them has no copy and is not named in `empty`. */

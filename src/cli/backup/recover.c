@@ -218,7 +218,6 @@ static void open_survivor(struct recovery *recovery, const char *path)
     check_former(survivor, &recovery->wish.former);
     for (uint32_t i = 0; node_finding(survivor->node, i) != NULL; i++)
         moving_say("%s: %s", path, node_finding(survivor->node, i));
-    moving_require_memory(learner_checkpoints_add(&recovery->copies.salvage.learners, survivor->node, moving_heap()));
 }
 
 static void warn_of_former(const struct survivor *survivor, const struct roster *roster, const char *knows,
@@ -341,8 +340,7 @@ static int recover(int argc, char **argv)
     recovery.copies.empty = wish->empty;
     for (int i = 1; i <= count; i++)
         open_survivor(&recovery, argv[i]);
-    for (uint32_t i = 0; i < recovery.count; i++)
-        copies_add(&recovery.copies, recovery.nodes[i], recovery.survivors[i].path);
+    copies_add(&recovery.copies, recovery.nodes, argv + 1, recovery.count);
     skipping_check(&wish->skip);
     compare_former(&recovery);
     if (wish->promote)

@@ -2,20 +2,44 @@
 #include "node/backup/salvage.h"
 
 #include "base/array.h"
+#include "node/directory/directory.h"
+
+static bool has_copy(const struct salvage *salvage, const struct node *node, uint32_t group)
+{
+    for (uint32_t i = 0; i < salvage->count; i++)
+        if (salvage->list[i].node == node && salvage->list[i].status.origin->group == group)
+            return true;
+    return false;
+}
+
+static bool add_copy(struct salvage *salvage, struct node *node, uint32_t group, const char *source, struct heap *heap)
+{
+    struct salvaged_copy copy = {.node = node, .source = source};
+    copy.revival = revival_salvage(node, group, &salvage->learners, heap, &copy.tail);
+    if (node_failure(node) != NULL)
+        return false;
+    if (copy.revival == NULL)
+        return true;
+    copy.status = revival_status(copy.revival);
+    return array_append(heap, &salvage->list, &salvage->count, &salvage->capacity, copy);
+}
+
+bool salvage_add_first(struct salvage *salvage, struct node *node, const char *source, struct heap *heap)
+{
+    return add_copy(salvage, node, 0, source, heap);
+}
+
+bool salvage_find_groups(const struct salvage *salvage, struct node *node)
+{
+    const struct salvaged_copy *first = salvage_of_group(salvage, 0);
+    return first == NULL || node_groups_salvage(node, first->status.directory);
+}
 
 bool salvage_add(struct salvage *salvage, struct node *node, const char *source, struct heap *heap)
 {
-    for (uint32_t place = 0, group; node_group_number(node, place, &group); place++) {
-        struct salvaged_copy copy = {.node = node, .source = source};
-        copy.revival = revival_salvage(node, group, &salvage->learners, heap, &copy.tail);
-        if (node_failure(node) != NULL)
+    for (uint32_t place = 0, group; node_group_number(node, place, &group); place++)
+        if (!has_copy(salvage, node, group) && !add_copy(salvage, node, group, source, heap))
             return false;
-        if (copy.revival == NULL)
-            continue;
-        copy.status = revival_status(copy.revival);
-        if (!array_append(heap, &salvage->list, &salvage->count, &salvage->capacity, copy))
-            return false;
-    }
     return true;
 }
 

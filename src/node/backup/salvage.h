@@ -27,6 +27,13 @@ struct salvage {
  * What it takes of `heap` is never freed. Returns false if memory is lacking or the node has failed. */
 bool salvage_add(struct salvage *salvage, struct node *node, const char *source, struct heap *heap);
 
+/* A node that has lost its file "groups" hosts only `default`. To get its other groups, call the first of these for all
+ * nodes and then the second, before their learners' checkpoints are added. The first is salvage_add for `default`
+ * alone; the second restores what the node has of the groups that the best copy lists. Both fail as salvage_add does.
+ */
+bool salvage_add_first(struct salvage *salvage, struct node *node, const char *source, struct heap *heap);
+bool salvage_find_groups(const struct salvage *salvage, struct node *node);
+
 /* Both return NULL if there is none. A copy that has executed nothing does not count. */
 const struct salvaged_copy *salvage_of_group(const struct salvage *salvage, uint32_t group);
 const struct salvaged_copy *salvage_of_slots(const struct salvage *salvage, const struct directory_shard *slots);

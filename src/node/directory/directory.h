@@ -6,6 +6,9 @@
 
 /* The note was lost, and these groups have something on the disk; more of them may be told. */
 void node_groups_lost(struct node *node, const uint32_t *groups, uint32_t count);
+/* For a node that is salvaged, and so has no turns: restores those of these groups that the directory lists. Returns
+ * false if memory is lacking or the node has failed. */
+bool node_groups_salvage(struct node *node, const struct directory *directory);
 /* Does the first group's state here hold the directory? */
 bool node_has_directory(const struct node *node);
 /* Reads the note; 0, or the error of note_read. */

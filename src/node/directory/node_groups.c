@@ -317,6 +317,21 @@ static bool add_group(struct node *node, const struct directory_group *group)
     return true;
 }
 
+bool node_groups_salvage(struct node *node, const struct directory *directory)
+{
+    if (node->undecided_count == 0)
+        return true;
+    if (!directory_copy(&node->directory, directory))
+        return false;
+    for (uint32_t i = 0; i < node->directory.count && !node->failed; i++) {
+        const struct directory_group *group = &node->directory.groups[i];
+        if (node_is_undecided(node, group->number) && !add_group(node, group))
+            node_fail(node, "group %s cannot be restored: this build lacks its protocol or service, or memory is short",
+                      group->name, OK);
+    }
+    return !node->failed;
+}
+
 /* ---- dropping ---- */
 
 static bool disk_holds(const struct member *member)
