@@ -150,6 +150,14 @@ def a_foreign_cluster_is_not_its_own(root):
         assert status == 1 and "ready:" not in text, text
         assert f"does not come up: port {port} of 127.0.0.1:{port} is in use" in text, text
         shutil.rmtree(os.path.join(root, "refused"))
+    status, text = up(root, port, "--nodes", "1", "--fresh", "--data", os.path.join(root, "data"))
+    assert os.path.exists(os.path.join(root, "data", "node-1", "identity")), "--fresh removed the data of a running node"
+    assert status == 1 and "is in use by another `lockstep up`" in text, text
+    os.mkdir(os.path.join(root, "refused"))  # no `up` has this root, as if the node were started by hand
+    os.symlink(os.path.join(root, "data", "node-1"), os.path.join(root, "refused", "node-1"))
+    status, text = up(root, port, "--nodes", "1", "--fresh")
+    assert status == 1 and "node-1 is in use by a running node" in text, text
+    shutil.rmtree(os.path.join(root, "refused"))
     assert ask(port, "SET", "a", "1") == "+OK"
     other.stop()
     shutil.rmtree(os.path.join(root, "data"))

@@ -7,14 +7,16 @@
 #include <libgen.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/up_keys.h"
+#include "host/real/disk_home.h"
 #include "host/real/durable.h"
 #include "host/real/mirror/side_files.h"
 
-enum { PATH_SIZE = 4096 };
+enum { PATH_SIZE = 4096, LOCK_TRIES = 25, LOCK_PAUSE_US = 10000 };
 
 static const char *const endings[] = {[UP_ROOT_USED] = "", [UP_ROOT_NEW] = " new", [UP_ROOT_RESTORED] = " restored"};
 
@@ -139,6 +141,52 @@ bool up_data_suits_node(const char *command, const char *data)
     return !restored;
 }
 
+/* Waits a moment for a process that is just ending. A file that cannot be locked counts as free. */
+static bool is_held(int file, int how)
+{
+    for (int i = 0; i < LOCK_TRIES; i++, usleep(LOCK_PAUSE_US))
+        if (flock(file, how | LOCK_NB) == 0 || errno != EWOULDBLOCK)
+            return false;
+    return true;
+}
+
+/* The root stays locked until this process ends. False after a complaint. One that cannot be opened fails later. */
+static bool take_root(const char *root)
+{
+    int directory = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0 || !is_held(directory, LOCK_EX))
+        return true;
+    close(directory);
+    fprintf(stderr,
+            "lockstep up: %s is in use by another `lockstep up`; stop that first, or choose another --data and "
+            "--port\n",
+            root);
+    return false;
+}
+
+/* Nodes may have been started by hand, or have their mirrors there. False after a complaint. */
+static bool nothing_runs_in(const char *root)
+{
+    static const char *const kinds[] = {"node", "gateway"};
+    for (int id = 1; id <= UP_NODES_MAX + 1; id++)
+        for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+            char path[PATH_SIZE];
+            snprintf(path, sizeof path, "%s/%s-%d/" DISK_LOCK_NAME, root, kinds[i], id);
+            int lock = open(path, O_RDONLY | O_CLOEXEC);
+            if (lock < 0)
+                continue;
+            bool held = is_held(lock, LOCK_SH);
+            close(lock);
+            if (held) {
+                fprintf(stderr,
+                        "lockstep up: %s/%s-%d is in use by a running %s, so --fresh removes nothing; stop it first\n",
+                        root, kinds[i], id, kinds[i]);
+                return false;
+            }
+        }
+    return true;
+}
+
 bool up_data_prepare(struct up_cluster *cluster, bool fresh)
 {
     if (mkdir(cluster->data, 0750) == 0 ? !durable_sync_name(cluster->data) : errno != EEXIST) {
@@ -147,6 +195,10 @@ bool up_data_prepare(struct up_cluster *cluster, bool fresh)
         return false;
     }
     if (refuse_unfinished("up", cluster->data))
+        return false;
+    if (!take_root(cluster->data))
+        return false;
+    if (fresh && (!nothing_runs_in(cluster->data) || (cluster->mirror != NULL && !nothing_runs_in(cluster->mirror))))
         return false;
     if (fresh)
         remove_data(cluster->data);

@@ -19,8 +19,8 @@
 
 enum up_root { UP_ROOT_USED, UP_ROOT_NEW, UP_ROOT_RESTORED };
 
-/* Makes the root, empties it if `fresh`, and says whether its nodes are new ones (cluster->init). False, with a sentence on
- * standard error: it cannot be used. */
+/* Makes and locks the root, empties it if `fresh`, and says whether its nodes are new ones (cluster->init). False, with
+ * a sentence on standard error: it cannot be used. */
 bool up_data_prepare(struct up_cluster *cluster, bool fresh);
 /* Writes the marker. */
 bool up_data_mark(const char *root, int nodes, enum up_root state);
