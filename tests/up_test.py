@@ -149,6 +149,7 @@ def a_foreign_cluster_is_not_its_own(root):
         status, text = up(root, first, "--nodes", nodes)
         assert status == 1 and "ready:" not in text, text
         assert f"does not come up: port {port} of 127.0.0.1:{port} is in use" in text, text
+        assert "another --port" in text, text
         shutil.rmtree(os.path.join(root, "refused"))
     status, text = up(root, port, "--nodes", "1", "--fresh", "--data", os.path.join(root, "data"))
     assert os.path.exists(os.path.join(root, "data", "node-1", "identity")), "--fresh removed the data of a running node"
@@ -161,6 +162,14 @@ def a_foreign_cluster_is_not_its_own(root):
     assert ask(port, "SET", "a", "1") == "+OK"
     other.stop()
     shutil.rmtree(os.path.join(root, "data"))
+
+
+def advice_is_true(root):
+    port = free_ports(2)
+    with socket.create_server(("127.0.0.1", port + 1)):
+        status, text = up(root, port, "--nodes", "1", "--dns-port", str(port + 1), "--no-restart")
+    assert status == 1 and "another --dns-port" in text and "another --port" not in text, text
+    shutil.rmtree(os.path.join(root, "refused"))
 
 
 def many_nodes_follow_five(root):
@@ -187,6 +196,7 @@ def main():
     try:
         nonsense_is_refused_at_once(root, free_ports(3))
         a_foreign_cluster_is_not_its_own(root)
+        advice_is_true(root)
         many_nodes_follow_five(root)
         check(root)
     except BaseException:

@@ -313,8 +313,11 @@ static bool failed_at_start(struct up *up)
         if (node->pid == 0 && !node->waits && !node->removed && (node->starts > 1 || !up->cluster.restart)) {
             char last[1024];
             up_node_last_words(&up->cluster, node, last, sizeof last);
+            bool by_port = strstr(last, " is in use") != NULL &&
+                           (strstr(last, "-listen") != NULL || strstr(last, "--peers") != NULL ||
+                            strstr(last, "--tls-port") != NULL);
             fprintf(stderr, "lockstep up: %s %u does not come up: %s%s\n", up_process_kind(&up->cluster, node), node->id,
-                    last, strstr(last, " is in use") != NULL ? " (of `lockstep up`: another --port)" : "");
+                    last, by_port ? " (of `lockstep up`: another --port)" : "");
             return true;
         }
     }
