@@ -172,6 +172,17 @@ def advice_is_true(root):
     shutil.rmtree(os.path.join(root, "refused"))
 
 
+def a_signal_ends_the_wait_for_shards(root):
+    data = os.path.join(root, "data")
+    with subprocess.Popen([PROGRAM, "up", "--port", str(free_ports(1)), "--data", data, "--nodes", "1", "--shards", "64"],
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+        assert any("steps pending" in line for line in process.stdout)
+        process.terminate()
+        text = process.stdout.read()
+    assert process.returncode == 0 and "stopping:" in text and "ready:" not in text, text
+    shutil.rmtree(data)
+
+
 def many_nodes_follow_five(root):
     port = free_ports(17)
     for value in "1", "2":  # the second time it starts on its data
@@ -197,6 +208,7 @@ def main():
         nonsense_is_refused_at_once(root, free_ports(3))
         a_foreign_cluster_is_not_its_own(root)
         advice_is_true(root)
+        a_signal_ends_the_wait_for_shards(root)
         many_nodes_follow_five(root)
         check(root)
     except BaseException:

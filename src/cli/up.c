@@ -316,8 +316,8 @@ static bool failed_at_start(struct up *up)
             bool by_port = strstr(last, " is in use") != NULL &&
                            (strstr(last, "-listen") != NULL || strstr(last, "--peers") != NULL ||
                             strstr(last, "--tls-port") != NULL);
-            fprintf(stderr, "lockstep up: %s %u does not come up: %s%s\n", up_process_kind(&up->cluster, node), node->id,
-                    last, by_port ? " (of `lockstep up`: another --port)" : "");
+            fprintf(stderr, "lockstep up: %s %u does not come up: %s%s\n", up_process_kind(&up->cluster, node),
+                    node->id, last, by_port ? " (of `lockstep up`: another --port)" : "");
             return true;
         }
     }
@@ -351,13 +351,28 @@ static void say_dashboard(const struct up_cluster *cluster)
         printf("no dashboard: the ports from %d on are not free; --http-port names others\n", cluster->http_port);
 }
 
+static bool is_told_to_stop(void)
+{
+    sigset_t pending;
+    return sigpending(&pending) == 0 && (sigismember(&pending, SIGINT) == 1 || sigismember(&pending, SIGTERM) == 1);
+}
+
+/* Splitting may take minutes, and needs the nodes. */
+static bool tend_nodes(void *cluster)
+{
+    up_nodes_reap(cluster, false);
+    up_nodes_restart(cluster);
+    return !is_told_to_stop();
+}
+
 /* A cluster that has more shards from an earlier run keeps them. */
-static bool make_shards(const struct up *up)
+static bool make_shards(struct up *up)
 {
     char address[32], count[16];
     snprintf(address, sizeof address, "127.0.0.1:%d", first_process(&up->cluster)->port);
     snprintf(count, sizeof count, "%" PRIu32, up->shards);
-    struct shard_client client = {"up", address, SHARDS_S * NS_PER_S, .quiet = true};
+    struct shard_client client = {
+        "up", address, SHARDS_S * NS_PER_S, .quiet = true, .goes_on = tend_nodes, .context = &up->cluster};
     json_t *shards = shard_ask(&client, (const char *const[]){"SHARD.LIST", NULL});
     bool enough = json_array_size(shards) >= up->shards;
     json_decref(shards);
@@ -392,7 +407,10 @@ static int watch(struct up *up, const sigset_t *signals)
             if (up->cluster.init && !up_data_mark(up->cluster.data, up->cluster.count, UP_ROOT_USED))
                 fprintf(stderr, "lockstep up: cannot write in %s: %s\n", up->cluster.data, strerror(errno));
             up->cluster.init = false;
-            if (up->shards > 0 && !make_shards(up))
+            bool sharded = up->shards == 0 || make_shards(up);
+            if (is_told_to_stop())
+                continue;
+            if (!sharded)
                 return CLI_FAILED;
             printf("ready: redis-cli -p %d", first_process(&up->cluster)->port);
             up_tls_print_options(&up->cluster);

@@ -186,6 +186,8 @@ bool shard_await(struct shard_client *client)
         json_decref(status);
         if (calm == CALM_LOOKS)
             return !failed;
+        if (client->goes_on != NULL && !client->goes_on(client->context))
+            return false;
         if (now_ns - begun_ns > client->timeout_ns) {
             fprintf(stderr, "lockstep %s: --timeout is over\n", client->command);
             break;
