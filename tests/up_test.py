@@ -152,7 +152,7 @@ def a_foreign_cluster_is_not_its_own(root):
         assert "another --port" in text, text
         shutil.rmtree(os.path.join(root, "refused"))
     status, text = up(root, port, "--nodes", "1", "--fresh", "--data", os.path.join(root, "data"))
-    assert os.path.exists(os.path.join(root, "data", "node-1", "identity")), "--fresh removed the data of a running node"
+    assert os.path.exists(os.path.join(root, "data", "node-1", "identity")), "--fresh removed a running node"
     assert status == 1 and "is in use by another `lockstep up`" in text, text
     os.mkdir(os.path.join(root, "refused"))  # no `up` has this root, as if the node were started by hand
     os.symlink(os.path.join(root, "data", "node-1"), os.path.join(root, "refused", "node-1"))
@@ -166,16 +166,19 @@ def a_foreign_cluster_is_not_its_own(root):
 
 def advice_is_true(root):
     port = free_ports(2)
-    with socket.create_server(("127.0.0.1", port + 1)):
+    os.mkdir(os.path.join(root, "refused"))
+    identity = os.path.join(root, "refused", "identity")
+    with open(identity, "w", encoding="utf-8"), socket.create_server(("127.0.0.1", port + 1)):
         status, text = up(root, port, "--nodes", "1", "--dns-port", str(port + 1), "--no-restart")
     assert status == 1 and "another --dns-port" in text and "another --port" not in text, text
+    assert "is the data directory of a single node" in text, text
     shutil.rmtree(os.path.join(root, "refused"))
 
 
 def a_signal_ends_the_wait_for_shards(root):
     data = os.path.join(root, "data")
-    with subprocess.Popen([PROGRAM, "up", "--port", str(free_ports(1)), "--data", data, "--nodes", "1", "--shards", "64"],
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+    command = [PROGRAM, "up", "--port", str(free_ports(1)), "--data", data, "--nodes", "1", "--shards", "64"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
         assert any("steps pending" in line for line in process.stdout)
         process.terminate()
         text = process.stdout.read()

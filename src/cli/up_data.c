@@ -219,6 +219,13 @@ bool up_data_prepare(struct up_cluster *cluster, bool fresh)
                 cluster->data, nodes, cluster->count, nodes);
         return false;
     }
+    char path[PATH_SIZE];
+    snprintf(path, sizeof path, "%s/identity", cluster->data);
+    if (access(path, F_OK) == 0)
+        fprintf(stderr,
+                "lockstep up: warning: %s is the data directory of a single node, and this cluster has none of its "
+                "data; start that node with `lockstep server --data %s`\n",
+                cluster->data, cluster->data);
     cluster->init = unused;
     if (nodes == 0 && !up_data_mark(cluster->data, cluster->count, UP_ROOT_NEW)) {
         fprintf(stderr, "lockstep up: cannot write in %s: %s\n", cluster->data, strerror(errno));
