@@ -493,7 +493,7 @@ def a_disk_stalls(site):
     (three.folder / "second").rename(three.folder / "second.unmounted")
     until("the mirror is away", lambda: "mirror_status:away" in str(ask(three.port, "INFO")), PATIENCE_S)
     assert three.status()["disk"]["waiting_us"] > 0, "the write still waits for it"
-    site.follow("stalled-disk", "does not recover", "for a write to second")
+    site.follow("stalled-disk", "does not recover", f"for a write to {(three.folder / 'second').resolve()}")
     assert "mirror" not in until("node 3 answers", three.status, PATIENCE_S)
 
 
