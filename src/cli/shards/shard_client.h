@@ -14,7 +14,7 @@ struct shard_client {
     bool changes_voters;   /* the command does that itself afterwards, so the obstacles of `default` are not told */
     bool (*goes_on)(void *context); /* NULL, or called at each look of shard_await, which fails silently on false */
     void *context;
-    char others[2048];     /* more nodes to ask, which shard_await finds */
+    char others[2048]; /* more nodes to ask, which shard_await finds */
 };
 
 /* Sends words that end with NULL. Returns the reply, which the caller frees, or NULL. */
