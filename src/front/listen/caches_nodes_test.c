@@ -2,6 +2,8 @@
  * show a new value before the old one is invalidated. */
 #include "front/listen/listen_nodes_test.h"
 
+enum { SLOT_OF_A = 15495 };
+
 static struct connection *connect_cache(void)
 {
     struct connection *cache = connect_to(3);
@@ -158,6 +160,32 @@ static void an_heir_is_ahead_of_its_parent(void **state)
     pass(3000);
 }
 
+static bool is_of_group_for_third(struct bench *network, const struct header *header)
+{
+    return network->receiver == 3 && header->group == network->word;
+}
+
+/* Node 3 has a copy of neither shard. The heir knows it from the parent, so its journal has all since its birth. */
+static void a_line_to_an_heir_overtakes_the_line_to_its_parent(void **state)
+{
+    (void)state;
+    make_third_follow();
+    split_first();
+    pass(3000);
+    struct connection *cache = connect_cache();
+    ask(cache, "GET a", "_");
+    uint32_t parent = directory_slot_owner(node_directory(node_at(3)), 0);
+    assert_int_equal(directory_slot_owner(node_directory(node_at(3)), SLOT_OF_A), parent);
+    bench->word = parent;
+    bench->lose = is_of_group_for_third;
+    ask(writer, "SET a new", "+OK");
+    send_to(writer, "SHARD.SPLIT shard-1");
+    pass(1000);
+    assert_int_not_equal(directory_slot_owner(node_directory(node_at(3)), SLOT_OF_A), parent);
+    ask(cache, "GET a", ALL_INVALIDATED " $3 new");
+    bench->lose = NULL;
+}
+
 /* The answer is on its way from one node while the other one tells that the key has a new group. */
 static void a_key_changes_its_group_while_it_is_read(void **state)
 {
@@ -202,6 +230,7 @@ int main(void)
         TEST(tracking_begins_while_a_new_copy_catches_up),
         TEST(an_heir_is_born_with_a_write_that_its_parent_has_not_told),
         TEST(an_heir_is_ahead_of_its_parent),
+        TEST(a_line_to_an_heir_overtakes_the_line_to_its_parent),
         TEST(a_key_changes_its_group_while_it_is_read),
         TEST(a_read_waits_for_a_transaction),
     };

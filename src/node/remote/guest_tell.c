@@ -105,6 +105,12 @@ static bool has_kept_messages(const struct guest *guest)
            guest->came_untied && (guest->after == 0 || (guest->wants & WANTS_COMMANDS) == 0);
 }
 
+/* A node's first line to a shard may show writes from before the split, which the parent has yet to tell that node. */
+static bool may_overtake_parent(const struct guest *guest)
+{
+    return guest->resumes && guest->after == 0 && guest->member->spec->is_shard;
+}
+
 static void tell_flushed(struct guest *guest)
 {
     uint8_t flushed[COMMAND_HEADER_SIZE] = {0};
@@ -123,7 +129,7 @@ void guest_open(struct guest *guest)
         guest_refuse(guest, REFUSE_LACKS);
         return;
     }
-    if (lacks && (guest->wants & WANTS_KEYS) != 0)
+    if ((lacks || may_overtake_parent(guest)) && (guest->wants & WANTS_KEYS) != 0)
         tell_flushed(guest);
     struct line_record record;
     struct span rest = buffer_span(&guests->journal);

@@ -273,7 +273,7 @@ static void be_born(struct member *twin, uint32_t leader, struct span starts, in
         return;
     member_take_role(twin);
     if ((twin->node->notices_wanted & WANTS_KEYS) != 0 && has_untold_writes(twin))
-        member_notices_dropped(twin);
+        member_notices_dropped(twin->node->members[0]); /* a twin with a stand-in would keep it to itself */
     member_know_roster(twin);
     node_follow_heir(twin->node, twin->spec->group);
 }
