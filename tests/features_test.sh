@@ -37,6 +37,10 @@ done
 "$program" sim raft --features shards,followers,moves,members,replicas,etcd,threads,distance,topics,consistency \
     --seed 18247 >"$folder/distant" || fail "$(cat "$folder/distant")"
 
+# A step of a transaction waits for a remote group that is below the level of shards, and then its node gets a copy.
+mixed=transactions,commands,shards,followers,moves,replicas,queues,etcd,mqtt,upgrade,consistency,large,sentinels
+"$program" sim raft --features "$mixed" --seed 194048 >"$folder/level" || fail "$(cat "$folder/level")"
+
 # The first failing seed, by its replay command.
 "$program" sim raft --features all --break owner-not-checked --seeds 1..4 --hash --resume "$folder/journal" \
     >"$folder/broken" && fail "a shard that serves the keys of others is not noticed"

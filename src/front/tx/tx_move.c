@@ -98,15 +98,13 @@ static const char *hand_in_move(struct coordinator *coordinator, uint32_t group,
     return ask_once(&coordinator->front->access, &ask, &coordinator->patience);
 }
 
-/* Each group raises its level by itself, so after an upgrade one with a prefix may lag behind the shards. */
-static bool lacks_level(struct coordinator *coordinator, const struct move *move)
+bool coordinator_needs_level(const struct coordinator *coordinator, const struct move *move)
 {
     const struct directory *directory = node_directory(coordinator->front->node);
     const struct directory_group *group = directory_find_number(directory, coordinator->parties[move->party].group);
     uint32_t of_shards = TX_MAY_KEEP | TX_KEEPS | TX_EXCLUSIVE | TX_GUARDED | TX_MAY_WANT;
     return directory_is_sharded(directory) && group != NULL && !directory_is_shard(group) &&
-           (head_of(coordinator, move).flags & of_shards) != 0 &&
-           !known_group_has_level(&coordinator->front->access, group->number, LEVEL_SHARDS);
+           (head_of(coordinator, move).flags & of_shards) != 0;
 }
 
 static void make_move(struct coordinator *coordinator)
@@ -117,8 +115,9 @@ static void make_move(struct coordinator *coordinator)
     struct buffer step = {.heap = front->heap};
     const char *error = !node_reach_group(front->node, group)
                             ? "TRYAGAIN a group of the transaction is no longer on this node; nothing was executed"
-                        : lacks_level(coordinator, move)
-                            ? "TRYAGAIN a group of the transaction has not reached level 10 yet; nothing was executed"
+                        : coordinator_needs_level(coordinator, move) &&
+                                !known_group_has_level(&front->access, group, LEVEL_SHARDS)
+                            ? COORDINATOR_ERROR_LEVEL
                         : !encode(coordinator, move, &step) ? "OOM no memory left to hold the request"
                                                             : hand_in_move(coordinator, group, &step);
     buffer_free(&step);

@@ -31,8 +31,6 @@
 #define TX_DETAINED "tx detained"
 #define TX_MARKS "tx marks"
 
-#define TX_ERROR_MALFORMED "ERR malformed transaction"
-
 struct tx_part {
     struct tx_id id;
     uint32_t home;
