@@ -140,8 +140,8 @@ static enum piece catch_up(struct member *twin, struct member *parent, uint64_t 
 }
 
 /* The room for a twin is judged by the parent's data since its checkpoint. The log before that may still be there, and
- * lead through as much data as a node can hold. A node with room avoids it too, since it would send it to the others.
- */
+ * lead through as much data as a node can hold. A node with room avoids that log too, because it would pass it on to
+ * the nodes that it fills. */
 static bool fears_old_log(const struct member *twin, const struct member *parent)
 {
     return twin->node->options->memory_bytes != 0 && can_copy_checkpoint(twin, parent);
@@ -272,8 +272,9 @@ static void be_born(struct member *twin, uint32_t leader, struct span starts, in
     if (splitting_of(twin)->shard->group != twin->spec->group)
         return;
     member_take_role(twin);
+    /* The first group's member tells the caches, because a member with a stand-in tells them nothing. */
     if ((twin->node->notices_wanted & WANTS_KEYS) != 0 && has_untold_writes(twin))
-        member_notices_dropped(twin->node->members[0]); /* a twin with a stand-in would keep it to itself */
+        member_notices_dropped(twin->node->members[0]);
     member_know_roster(twin);
     node_follow_heir(twin->node, twin->spec->group);
 }
