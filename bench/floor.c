@@ -6,10 +6,10 @@
  * redis-benchmark have. The followers dial LEADER_PORT, which is PORT or a relay to it. The first follower serves
  * clients at PORT + 1, and passes their requests on to the leader.
  *
- * A batch goes to both followers and to three disks, and is answered when two have it; reads wait for one round to a
- * follower. The log is one file that is written round and round, the data an array, and what to do on the loop and when
- * to sleep is decided as in a node. There are no checksums, sessions, elections or checkpoints, and nothing is ever
- * read back. */
+ * A batch goes to both followers and to three disks, and is answered when two have it; reads wait for one round trip
+ * to another node. The log is one file that is written round and round, the data an array, and what to do on the loop
+ * and when to sleep is decided as in a node. There are no checksums, sessions, elections or checkpoints, and nothing is
+ * ever read back. */
 #include <err.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -366,7 +366,7 @@ static void take_passed_on(int follower, const struct head *head, const char *re
     if (head->sets > 0)
         add(enqueue(&sets, follower, out.head.batch + 1), &(struct head){.sets = head->sets}, sizeof *head);
     if (head->gets > 0)
-        add(enqueue(&gets, follower, out.head.round + 1), &(struct head){.gets = head->gets}, sizeof *head);
+        (void)send(follower, &(struct head){.gets = head->gets}, sizeof *head, 0);
 }
 
 static void send_batch(void)

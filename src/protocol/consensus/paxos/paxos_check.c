@@ -47,6 +47,8 @@ static const char *check_role(const struct paxos *self)
         return "PAX-5 a member uses a ballot that is not its own";
     if (self->role == PAXOS_LEADER && self->leader != self->peers.self_node)
         return "PAX-5 a leader does not follow itself";
+    if (self->leader != 0 && self->leader != self->promised.node)
+        return "MPX-4 a member would ask the leader of a lower ballot about its reads";
     const struct paxos_cell *top = paxos_window_at(&self->window, self->window.top);
     if (self->role == PAXOS_LEADER && self->window.top > self->commit &&
         !paxos_ballot_same(top->ballot, self->promised))

@@ -48,6 +48,8 @@ static const char *check_state(const struct raft *self)
         return "RAFT-1 a leader does not follow itself";
     if (self->role == RAFT_LEADER && raft_log_last_term(&self->log) != self->term)
         return "RAFT-2 a leader's log does not end in its term";
+    if (self->leader != 0 && self->view_term != self->term)
+        return "RAFT-8 a member would ask the leader of an earlier term about its reads";
     if (self->disk.stored > self->disk.written)
         return "RAFT-LOG more is on disk than was stored";
     return NULL;

@@ -97,8 +97,9 @@ static void read_waits_for_the_no_op(void **state)
     driver_pump(&driver);
     assert_int_equal(replica_raft(&driver, 1)->role, RAFT_LEADER);
     replica_read(&driver, 1, 1);
+    replica_read(&driver, 2, 1);
     driver_pump(&driver);
-    assert_int_equal(driver.members[1].reads_done, 0);
+    assert_int_equal(driver.members[1].reads_done + driver.members[2].reads_done, 0);
     for (uint32_t i = 0; i < 3; i++)
         driver.members[i].auto_store = true;
     driver_pump(&driver);
@@ -120,6 +121,42 @@ static void follower_serves_reads(void **state)
     driver_pump(&driver);
     assert_int_equal(driver.members[2].reads_done, 4);
     assert_int_equal(driver.members[2].index, 6);
+    end();
+}
+
+static void question_confirms_the_leader_only_where_two_are_a_majority(void **state)
+{
+    (void)state;
+    for (uint32_t count = 2; count <= 5; count++) {
+        begin(count, 0);
+        uint64_t round = replica_raft(&driver, 0)->peers.beat;
+        replica_read(&driver, 1, 1);
+        driver_pump(&driver);
+        assert_int_equal(driver.members[1].reads_done, 1);
+        assert_int_equal(replica_raft(&driver, 0)->peers.beat, round + (count > 3));
+        end();
+    }
+}
+
+/* It has elected the new leader, has lost its disk, and now hears only from the old one. */
+static void question_of_a_member_that_forgot_confirms_nothing(void **state)
+{
+    (void)state;
+    begin(3, 0);
+    replica_isolate(&driver, 0, true);
+    replica_elect(&driver, 1);
+    replica_update(&driver, 1, 1);
+    driver_pump(&driver);
+    replica_wipe(&driver, 2);
+    replica_isolate(&driver, 0, false);
+    replica_isolate(&driver, 1, true);
+    replica_start(&driver, 2, START_AMNESIAC);
+    driver_run(&driver, 45);
+    replica_read(&driver, 2, 1);
+    assert_int_equal(replica_raft(&driver, 0)->role, RAFT_LEADER);
+    assert_int_equal(replica_waiting(&driver, 0, RAFT_READ), 1);
+    driver_run(&driver, 400);
+    assert_int_equal(driver.members[2].reads_done, 0);
     end();
 }
 
@@ -191,6 +228,8 @@ int main(void)
         cmocka_unit_test(earlier_round_does_not_confirm),
         cmocka_unit_test(read_waits_for_the_no_op),
         cmocka_unit_test(follower_serves_reads),
+        cmocka_unit_test(question_confirms_the_leader_only_where_two_are_a_majority),
+        cmocka_unit_test(question_of_a_member_that_forgot_confirms_nothing),
         cmocka_unit_test(repeated_question_has_a_new_number),
         cmocka_unit_test(reads_survive_a_change_of_leader),
         cmocka_unit_test(lists_are_bounded),

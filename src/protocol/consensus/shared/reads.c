@@ -89,6 +89,15 @@ void reads_on_question(struct reads *reads, struct peer *peer, const struct lead
     peer->read_gathered = number;
 }
 
+static void answer(const struct reads *reads, struct peers *peers, const struct peer *peer,
+                   const struct leader_read_ack *ack, struct effects *out)
+{
+    const struct leader_wire *wire = reads->wire;
+    effect_send_one(out, wire->table, wire->slot, wire->read_ack, ack, peer->node)->to_incarnation = peer->incarnation;
+    if (peer->commit_sent < ack->mark) /* else its reads would wait for the next heartbeat */
+        peers_tell(peers, peer->node);
+}
+
 /* A majority has answered: everything in this flight may be served. */
 static void confirm(struct reads *reads, struct peers *peers, int64_t time_ns, struct effects *out)
 {
@@ -100,13 +109,23 @@ static void confirm(struct reads *reads, struct peers *peers, int64_t time_ns, s
         struct peer *peer = &peers->list[i];
         if (peer->read_flying == 0)
             continue;
-        const struct leader_read_ack ack = {.number = peer->read_flying, .mark = reads->mark, .time = time_ns};
-        const struct leader_wire *wire = reads->wire;
-        effect_send_one(out, wire->table, wire->slot, wire->read_ack, &ack, peer->node)->to_incarnation =
-            peer->incarnation;
+        answer(reads, peers, peer, &(struct leader_read_ack){peer->read_flying, reads->mark, time_ns}, out);
         peer->read_flying = 0;
-        if (peer->commit_sent < reads->mark) /* else its reads would wait for the next heartbeat */
-            peers_tell(peers, peer->node);
+    }
+}
+
+/* For groups in which the leader and the member that asks are a majority. */
+static void answer_voters(struct reads *reads, struct peers *peers, const struct reads_leader *leader,
+                          struct effects *out)
+{
+    for (uint32_t i = 0; reads->remote_gathered > 0 && i < peers->count; i++) {
+        struct peer *peer = &peers->list[i];
+        if (peer->read_gathered == 0 || !peer->voter)
+            continue;
+        const struct leader_read_ack ack = {peer->read_gathered, leader->commit, leader->time_ns};
+        answer(reads, peers, peer, &ack, out);
+        peer->read_gathered = 0;
+        reads->remote_gathered--;
     }
 }
 
@@ -149,6 +168,8 @@ void reads_lead_turn(struct reads *reads, struct peers *peers, const struct read
     if (reads->out && !reads->confirmed && (sure || peers_beaten(peers) >= reads->beat))
         confirm(reads, peers, leader->time_ns, out);
     land(reads);
+    if (peers->majority == 2 && leader->current)
+        answer_voters(reads, peers, leader, out);
     bool waiting = reads->gathered.count > 0 || reads->remote_gathered > 0;
     if (reads->out || !waiting || !(leader->current || leader->trust))
         return;

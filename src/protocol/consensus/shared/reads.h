@@ -10,6 +10,11 @@
  * however late it comes; an answer to an earlier one does not, so that no read is served by a mark from before it came.
  * With no leader in sight, reads that are not ready go back to node/ with REPLY_AGAIN.
  *
+ * A question is as good as its sender's answer to a beat. A member asks only the leader of the highest term that it
+ * knows, and asks after its reads came. So when they came, neither of the two had helped to elect a later leader. In a
+ * group of two or three they are a majority, and the leader answers without a beat. That does not hold for a member
+ * that may have forgotten a vote, which the leader assumes after each restart until the member says otherwise.
+ *
  * A leader that holds a lease (lease.h) needs no beat, for its own reads or for those of its followers.
  *
  * When a leader knows enough to answer is the protocol's matter: it says when its commit mark counts. */

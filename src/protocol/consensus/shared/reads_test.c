@@ -87,7 +87,10 @@ static void a_leader_that_may_be_behind_serves_none(void **state)
 {
     (void)state;
     reads_request(&reads, 3, 1, 1, &group.out);
+    group.peers.majority = 2;
+    reads_on_question(&reads, peer(5), &six);
     lead_turn(8, false);
+    assert_int_equal(group_effects(&group, EFFECT_SEND, NULL), 0);
     assert_int_equal(group.peers.beat, 0);
     lead_turn(8, true);
     assert_int_equal(group.peers.beat, 1);
