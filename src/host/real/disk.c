@@ -3,8 +3,9 @@
  * A handle is a place in a table of open files. A file that is closed while an operation on it is under way stays open
  * until that is done: its descriptor would else be given to another file, which the operation would then write to.
  *
- * A fetch usually leaves its bytes in the page cache. The log's files bypass that, so their bytes are kept with the
- * handle until its next read. A fetch's failure is kept too, since a bad sector may take seconds to fail again. */
+ * A fetch usually leaves its bytes in the page cache. The log's files and temporary ones bypass that, so their bytes
+ * are kept with the handle until they have been read. Other files cannot, because another handle may overwrite them
+ * meanwhile. A fetch's failure is kept too, since a bad sector may take seconds to fail again. */
 #include "host/real/disk.h"
 
 #include <dirent.h>
@@ -47,7 +48,7 @@ struct fetched {
 
 struct file {
     int fd; /* -1: the place is free */
-    bool synced;
+    bool synced, temporary;
     bool closing;
     uint32_t pending;
     struct fetched fetched;
@@ -64,6 +65,7 @@ struct real_disk {
     int bell; /* an eventfd, which the threads ring */
     struct disk_job *free_jobs;
     uint32_t pending, log_pending;
+    uint64_t unawaited_bytes; /* of removed files that the thread is still freeing */
     bool spares_loop;
     struct real_disk_counters counters;
     uint64_t room;
@@ -116,22 +118,33 @@ static struct disk_job *job_take(struct real_disk *disk)
 
 static uint64_t door_room(struct disk *door);
 
-/* The last close of a removed file frees its blocks, which for a large one takes too long for the loop. On a disk that
- * is nearly full the node needs that room at once. */
+/* On a disk that is nearly full, the node needs the room of a removed file before it goes on. */
+static bool has_room_beside(struct real_disk *disk, uint64_t size)
+{
+    return door_room(&disk->door) > 2 * size + NEARLY_FULL_BYTES;
+}
+
+/* Has the thread free and close an abandoned file, and tells nobody when that is done. False: there is no memory. */
+static bool free_later(struct real_disk *disk, int fd, uint64_t size)
+{
+    struct disk_job *job = job_take(disk);
+    if (job == NULL)
+        return false;
+    *job = (struct disk_job){
+        .op = DISK_REMOVE, .fd = -1, .size = size, .remains = true, .remains_fd = fd, .unawaited_bytes = size};
+    disk->pending++;
+    disk->unawaited_bytes += size;
+    disk_worker_give(disk->worker, job);
+    return true;
+}
+
+/* The last close of a removed file frees its blocks, which for a large one takes too long for the loop. */
 static void close_descriptor(struct real_disk *disk, int fd)
 {
     uint64_t size;
-    bool is_large = disk->worker != NULL && disk_file_is_abandoned(fd, &size) && size > FREED_AT_ONCE_MAX &&
-                    door_room(&disk->door) > 2 * size + NEARLY_FULL_BYTES;
-    struct disk_job *job = is_large ? job_take(disk) : NULL;
-    if (job == NULL) {
+    bool is_large = disk->worker != NULL && disk_file_is_abandoned(fd, &size) && size > FREED_AT_ONCE_MAX;
+    if (!is_large || !has_room_beside(disk, size) || !free_later(disk, fd, size))
         close(fd);
-        return;
-    }
-    *job = (struct disk_job){
-        .op = DISK_REMOVE, .fd = -1, .size = size, .remains = true, .remains_fd = fd, .is_unawaited = true};
-    disk->pending++;
-    disk_worker_give(disk->worker, job);
 }
 
 static void forget_fetched(struct file *file)
@@ -165,7 +178,7 @@ static int door_open(struct disk *door, const char *name, bool create, uint32_t 
         return fd;
     if (place == disk->file_count)
         disk->file_count++;
-    disk->files[place] = (struct file){.fd = fd, .synced = synced};
+    disk->files[place] = (struct file){.fd = fd, .synced = synced, .temporary = disk_name_is_temporary(name)};
     *handle = place;
     return OK;
 }
@@ -190,11 +203,15 @@ static int door_read(struct disk *door, uint32_t handle, uint64_t offset, void *
 {
     struct file *file = file_of(real(door), handle);
     const struct fetched *fetched = &file->fetched;
-    bool is_kept = size > 0 && fetched->offset == offset && fetched->size == size;
+    uint64_t end = fetched->offset + fetched->size;
+    bool is_within = size > 0 && offset >= fetched->offset && offset + size <= end;
+    /* A part of what failed may be readable, and a part of a log may have been written since. */
+    bool is_kept = is_within && (size == fetched->size || (fetched->status == OK && file->temporary));
     int status = is_kept ? fetched->status : disk_file_read(file->fd, offset, data, size);
     if (is_kept && status == OK)
-        memcpy(data, fetched->bytes, size);
-    forget_fetched(file);
+        memcpy(data, (const uint8_t *)fetched->bytes + (offset - fetched->offset), size);
+    if (!is_kept || offset + size == end)
+        forget_fetched(file);
     return status;
 }
 
@@ -293,6 +310,8 @@ static int job_fill(struct real_disk *disk, struct disk_job *job, const struct d
         job->handle = request->handle;
         job->fd = file->fd;
         job->synced = file->synced;
+        if (file->temporary)
+            forget_fetched(file); /* this may overwrite it */
         return OK;
     }
     if (!disk_name_is_valid(request->name) || (request->op == DISK_RENAME && !disk_name_is_valid(request->name_to)))
@@ -361,7 +380,7 @@ static int submit_to_thread(struct real_disk *disk, const struct disk_request *r
     if (job == NULL)
         return ERROR_NO_MEMORY;
     int status = job_fill(disk, job, request);
-    if (status == OK && job->op == DISK_FETCH && job->synced &&
+    if (status == OK && job->op == DISK_FETCH && (job->synced || disk->files[job->handle].temporary) &&
         posix_memalign(&job->fetched, DISK_ALIGNMENT, request->size) != 0)
         status = ERROR_NO_MEMORY;
     if (status != OK) {
@@ -399,8 +418,26 @@ static void keep_fetched(struct file *file, const struct disk_job *job)
         file->fetched = (struct fetched){job->offset, job->size, job->status, job->fetched};
 }
 
+/* The file's name is gone. Freeing a large one takes seconds, and a checkpoint that waited for it would keep the log
+ * from being cut for so long. So the removal counts as complete, unless room is short or such files would pile up. */
+static bool removal_is_complete(struct real_disk *disk, struct disk_job *job)
+{
+    if (disk->worker == NULL) {
+        disk_job_give_up(job);
+        return true;
+    }
+    if (disk->unawaited_bytes <= job->size / 2 && has_room_beside(disk, job->size) &&
+        free_later(disk, job->remains_fd, job->size))
+        return true;
+    disk_worker_give(disk->worker, job);
+    return false;
+}
+
 static void finish(struct real_disk *disk, struct disk_job *job, bool tell)
 {
+    if (job->remains && !removal_is_complete(disk, job))
+        return;
+    disk->unawaited_bytes -= job->unawaited_bytes;
     measure(disk, job);
     disk->pending--;
     if (disk_op_creates(job->op) || job->op == DISK_REMOVE)
@@ -418,7 +455,7 @@ static void finish(struct real_disk *disk, struct disk_job *job, bool tell)
     int status = job->status;
     job->next = disk->free_jobs;
     disk->free_jobs = job;
-    if (tell && !job->is_unawaited)
+    if (tell && job->unawaited_bytes == 0)
         disk->options.complete(disk->options.context, token, status);
 }
 

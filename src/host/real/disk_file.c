@@ -60,7 +60,7 @@ bool disk_name_is_valid(const char *name)
     return size > 0 && size < DISK_NAME_SIZE_MAX && name[0] != '.' && strchr(name, '/') == NULL;
 }
 
-static bool is_temporary(const char *name)
+bool disk_name_is_temporary(const char *name)
 {
     size_t length = strlen(name);
     return length > 4 && strcmp(name + length - 4, ".tmp") == 0;
@@ -120,7 +120,7 @@ int disk_file_open(int directory, const char *name, bool create, bool *synced)
     if (fd < 0)
         return open_error();
     /* The door promises that a created file's name is durable when open returns; a temporary one is renamed later. */
-    int status = create && !is_temporary(name) ? sync_directory(directory) : OK;
+    int status = create && !disk_name_is_temporary(name) ? sync_directory(directory) : OK;
     /* Without O_DIRECT, the cache may still show a write of the log that failed and ended the previous process. */
     if (status == OK && *synced)
         status = drop_cache(fd);
@@ -293,6 +293,7 @@ void disk_job_give_up(struct disk_job *job)
         (void)allocate_end(job, ERROR_CLOSED);
     else if (job->remains)
         close(job->remains_fd);
+    job->remains = false;
     job->status = ERROR_CLOSED;
 }
 
@@ -338,14 +339,24 @@ static int write_durably(const struct disk_job *job)
     return status != OK ? status : dropped;
 }
 
-/* Brings the range from the disk into the cache, so that the event loop does not wait when it reads it. The cache is
+/* Filling the cache would cost a copy and fresh pages, and push out what other programs need. */
+static int fetch_directly(const struct disk_job *job)
+{
+    bool direct = !job->synced && direct_begun(job->fd);
+    int status = disk_file_read(job->fd, job->offset, job->fetched, (size_t)job->size);
+    if (direct)
+        (void)direct_ended(job->fd);
+    return status;
+}
+
+/* Brings the range from the disk into memory, so that the event loop does not wait when it reads it. The cache is
  * dropped once for the whole file, because Linux keeps a large page that lies only partly in a range. */
 static int fetch(const struct disk_job *job)
 {
     uint8_t unused[FETCHED_SIZE];
     int status = job->offset == 0 ? drop_cache(job->fd) : OK;
     if (status == OK && job->fetched != NULL)
-        return disk_file_read(job->fd, job->offset, job->fetched, (size_t)job->size);
+        return fetch_directly(job);
     for (uint64_t done = 0; status == OK && done < job->size; done += sizeof unused) {
         size_t size = job->size - done < sizeof unused ? (size_t)(job->size - done) : sizeof unused;
         status = disk_file_read(job->fd, job->offset + done, unused, size);

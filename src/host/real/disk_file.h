@@ -22,8 +22,8 @@ struct disk_job {
     uint64_t size;
     char name[DISK_NAME_SIZE_MAX], name_to[DISK_NAME_SIZE_MAX];
     uint64_t token;
-    bool is_unawaited; /* the disk has made it for itself, and tells nobody of its end */
-    bool gradual;      /* ALLOCATE, RESERVE, REMOVE: may leave `remains` */
+    uint64_t unawaited_bytes; /* not 0: it frees a file of that size, and nobody is told of its end */
+    bool gradual;             /* ALLOCATE, RESERVE, REMOVE: may leave `remains` */
     bool remains; /* the file `remains_fd` is still to be written from `offset` on, or to be freed of `size` bytes */
     int remains_fd;
     int status;           /* the result */
@@ -52,5 +52,7 @@ int disk_file_read(int fd, uint64_t offset, void *data, size_t size);
 
 /* True for a name that the door may use: short, flat, not hidden. */
 bool disk_name_is_valid(const char *name);
+/* Such a file is known only to its writer, who renames it when it is complete. */
+bool disk_name_is_temporary(const char *name);
 
 #endif

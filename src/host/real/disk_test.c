@@ -343,6 +343,33 @@ static void a_large_file_is_freed_by_the_thread(void **state)
     assert_int_equal(fixture->completed, 0);
 }
 
+static void a_removal_is_complete_before_the_file_is_freed(void **state)
+{
+    struct fixture *fixture = *state;
+    struct disk *door = fixture->door;
+    assert_int_equal(door->now(door, &(struct disk_request){.op = DISK_RESERVE, .name = "a", .size = 8 << 20}), OK);
+    remove_and_wait(fixture, "a");
+    assert_int_equal(real_disk_pending(fixture->disk), 1);
+    while (real_disk_pending(fixture->disk) > 0)
+        uv_run(&fixture->loop, UV_RUN_ONCE);
+    assert_int_equal(fixture->completed, 1);
+}
+
+static void removed_files_do_not_pile_up(void **state)
+{
+    static const char *const names[] = {"a", "b", "c", "d", "e", "f"};
+    enum { COUNT = sizeof names / sizeof names[0] };
+    struct fixture *fixture = *state;
+    for (int i = 0; i < COUNT; i++) {
+        const struct disk_request request = {.op = DISK_RESERVE, .name = names[i], .size = 16 << 20};
+        assert_int_equal(fixture->door->now(fixture->door, &request), OK);
+    }
+    for (int i = 0; i < COUNT; i++)
+        assert_int_equal(submit(fixture, (struct disk_request){.op = DISK_REMOVE, .name = names[i]}), DISK_PENDING);
+    wait_for(fixture, COUNT);
+    assert_in_range(real_disk_pending(fixture->disk), 0, 1);
+}
+
 /* A write of the log waits for the zeros that went to the disk before it. */
 static void an_allocation_goes_in_pieces_and_can_be_given_up(void **state)
 {
@@ -392,6 +419,50 @@ static void a_fetched_piece_of_the_log_is_read_without_the_disk(void **state)
     door->close(door, handle);
 }
 
+static void a_fetch_of_a_temporary_file_is_kept_until_it_is_read_or_overwritten(void **state)
+{
+    struct fixture *fixture = *state;
+    struct disk *door = fixture->door;
+    char path[128];
+    uint32_t handle;
+    allocate(fixture, "a.tmp", 2 * LARGE);
+    assert_int_equal(door->open(door, "a.tmp", false, &handle), OK);
+    const struct disk_request fetch = {.op = DISK_FETCH, .handle = handle, .size = 2 * LARGE};
+    assert_int_equal(submit(fixture, fetch), DISK_PENDING);
+    wait_for(fixture, 2);
+    struct disk_request write = {.op = DISK_WRITE, .handle = handle, .data = fixture->memory, .size = LARGE};
+    for (; write.offset < 2 * LARGE; write.offset += LARGE)
+        assert_int_equal(door->now(door, &write), OK);
+    check_written(fixture, handle, 0, LARGE);
+
+    assert_int_equal(submit(fixture, fetch), DISK_PENDING);
+    wait_for(fixture, 3);
+    snprintf(path, sizeof path, "%s/a.tmp", fixture->path);
+    assert_int_equal(truncate(path, 0), 0);
+    check_written(fixture, handle, 0, PAGE);
+    check_written(fixture, handle, LARGE, LARGE);
+    assert_int_equal(door->read(door, handle, 0, fixture->memory, PAGE), ERROR_INVALID);
+    door->close(door, handle);
+}
+
+/* As when the node writes its inventory while that is being scrubbed. */
+static void a_fetch_hides_no_write_through_another_handle(void **state)
+{
+    struct fixture *fixture = *state;
+    struct disk *door = fixture->door;
+    struct disk_request fetch = {.op = DISK_FETCH, .size = 4 * LARGE};
+    struct disk_request write = {.op = DISK_WRITE_DURABLE, .data = fixture->memory, .size = LARGE};
+    allocate(fixture, "a", fetch.size);
+    assert_int_equal(door->open(door, "a", false, &fetch.handle), OK);
+    assert_int_equal(door->open(door, "a", false, &write.handle), OK);
+    assert_int_equal(submit(fixture, fetch), DISK_PENDING);
+    wait_for(fixture, 2);
+    assert_int_equal(door->now(door, &write), OK);
+    check_written(fixture, fetch.handle, 0, LARGE);
+    door->close(door, fetch.handle);
+    door->close(door, write.handle);
+}
+
 static void a_write_that_spans_a_pause_of_the_process_is_not_measured(void **state)
 {
     struct fixture *fixture = *state;
@@ -428,6 +499,10 @@ int main(void)
         DISK_TEST(files_are_listed_renamed_and_removed),
         DISK_TEST(removing_spares_what_others_hold),
         DISK_TEST(a_large_file_is_freed_by_the_thread),
+        DISK_TEST(a_removal_is_complete_before_the_file_is_freed),
+        DISK_TEST(removed_files_do_not_pile_up),
+        DISK_TEST(a_fetch_of_a_temporary_file_is_kept_until_it_is_read_or_overwritten),
+        DISK_TEST(a_fetch_hides_no_write_through_another_handle),
         DISK_TEST(a_fetched_piece_of_the_log_is_read_without_the_disk),
         DISK_TEST(awaited_writes_are_done_and_complete_later),
         DISK_TEST(a_directory_has_one_user),

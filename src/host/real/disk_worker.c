@@ -1,4 +1,4 @@
-/* A thread for the disk (disk_worker.h): two queues under one lock. */
+/* A thread for the disk (disk_worker.h): three queues under one lock. */
 #include "host/real/disk_worker.h"
 
 #include <pthread.h>
@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "base/error.h"
+#include "host/real/clock.h"
 #include "host/real/thread.h"
 
 enum { REST_FACTOR = 3, REST_NS_MAX = 3000000 };
@@ -18,7 +19,8 @@ struct disk_worker {
     pthread_t thread;
     pthread_mutex_t lock;
     pthread_cond_t wake, idle;
-    struct queue waiting, done;
+    struct queue waiting, resting, done; /* `resting`: jobs that have more pieces */
+    int64_t rest_until_ns;
     bool running, stopping, paused;
     void (*notify)(void *context);
     void *context;
@@ -46,45 +48,78 @@ static struct disk_job *queue_take(struct queue *queue)
     return job;
 }
 
-/* Between the pieces of a job the disk is left to the log for most of the time. */
-static void rest_after(const struct disk_job *job)
+/* Between two pieces the disk is left to the log, and to the other jobs, for most of the time. */
+static void rest_after(struct disk_worker *worker, struct disk_job *job)
 {
     int64_t rest_ns = REST_FACTOR * job->elapsed_ns;
-    (void)nanosleep(&(struct timespec){.tv_nsec = rest_ns < REST_NS_MAX ? rest_ns : REST_NS_MAX}, NULL);
+    worker->rest_until_ns = job->begun_ns + job->elapsed_ns + (rest_ns < REST_NS_MAX ? rest_ns : REST_NS_MAX);
+    queue_put(&worker->resting, job);
+}
+
+static void wait_at_most(struct disk_worker *worker, int64_t wait_ns)
+{
+    struct timespec until;
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec += (until.tv_nsec + wait_ns) / NS_PER_S;
+    until.tv_nsec = (until.tv_nsec + wait_ns) % NS_PER_S;
+    pthread_cond_timedwait(&worker->wake, &worker->lock, &until);
+}
+
+/* Waits until a job may run. NULL: the thread is to end. */
+static struct disk_job *next_job(struct disk_worker *worker, bool follows_piece)
+{
+    while (!worker->stopping) {
+        bool rests = worker->resting.first != NULL && !worker->paused;
+        bool waits = worker->waiting.first != NULL && !worker->paused;
+        int64_t rest_ns = rests ? worker->rest_until_ns - clock_monotone_ns() : INT64_MAX;
+        if (waits && (rest_ns > 0 || follows_piece))
+            return queue_take(&worker->waiting);
+        if (rest_ns <= 0)
+            return queue_take(&worker->resting);
+        if (rests)
+            wait_at_most(worker, rest_ns);
+        else
+            pthread_cond_wait(&worker->wake, &worker->lock);
+    }
+    return NULL;
+}
+
+static void give_up_all(struct disk_worker *worker, struct queue *queue)
+{
+    while (queue->first != NULL) {
+        struct disk_job *job = queue_take(queue);
+        disk_job_give_up(job);
+        queue_put(&worker->done, job);
+    }
 }
 
 static void *work(void *argument)
 {
     struct disk_worker *worker = argument;
+    bool goes_on = false;
     pthread_mutex_lock(&worker->lock);
-    for (;;) {
-        while ((worker->waiting.first == NULL || worker->paused) && !worker->stopping)
-            pthread_cond_wait(&worker->wake, &worker->lock);
-        if (worker->stopping)
-            break;
-        struct disk_job *job = queue_take(&worker->waiting);
+    for (struct disk_job *job; (job = next_job(worker, goes_on)) != NULL;) {
         worker->running = true;
         pthread_mutex_unlock(&worker->lock);
+        bool unlinks = job->op == DISK_REMOVE && !job->remains;
         job->gradual = true;
         disk_job_run(job);
-        if (job->remains)
-            rest_after(job);
+        goes_on = job->remains && !unlinks;
         pthread_mutex_lock(&worker->lock);
-        queue_put(job->remains ? &worker->waiting : &worker->done, job);
         worker->running = false;
         pthread_cond_signal(&worker->idle);
-        if (job->remains)
+        if (goes_on) {
+            rest_after(worker, job);
             continue;
+        }
+        queue_put(&worker->done, job);
         /* Without the lock, which whoever wakes wants at once. */
         pthread_mutex_unlock(&worker->lock);
         worker->notify(worker->context);
         pthread_mutex_lock(&worker->lock);
     }
-    while (worker->waiting.first != NULL) {
-        struct disk_job *job = queue_take(&worker->waiting);
-        disk_job_give_up(job);
-        queue_put(&worker->done, job);
-    }
+    give_up_all(worker, &worker->resting);
+    give_up_all(worker, &worker->waiting);
     pthread_mutex_unlock(&worker->lock);
     return NULL;
 }
@@ -92,7 +127,11 @@ static void *work(void *argument)
 static bool start_thread(struct disk_worker *worker)
 {
     pthread_mutex_init(&worker->lock, NULL);
-    pthread_cond_init(&worker->wake, NULL);
+    pthread_condattr_t monotone;
+    pthread_condattr_init(&monotone);
+    pthread_condattr_setclock(&monotone, CLOCK_MONOTONIC);
+    pthread_cond_init(&worker->wake, &monotone);
+    pthread_condattr_destroy(&monotone);
     pthread_cond_init(&worker->idle, NULL);
     return thread_start_deaf(&worker->thread, work, worker);
 }
@@ -103,6 +142,7 @@ int disk_worker_start(struct disk_worker **out, void (*notify)(void *context), v
     if (worker == NULL)
         return ERROR_NO_MEMORY;
     queue_init(&worker->waiting);
+    queue_init(&worker->resting);
     queue_init(&worker->done);
     worker->notify = notify;
     worker->context = context;
@@ -163,7 +203,7 @@ void disk_worker_give(struct disk_worker *worker, struct disk_job *job)
 void disk_worker_await(struct disk_worker *worker)
 {
     pthread_mutex_lock(&worker->lock);
-    while (worker->running || worker->waiting.first != NULL)
+    while (worker->running || worker->waiting.first != NULL || worker->resting.first != NULL)
         pthread_cond_wait(&worker->idle, &worker->lock);
     pthread_mutex_unlock(&worker->lock);
 }

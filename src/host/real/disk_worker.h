@@ -1,5 +1,6 @@
 /* A thread that runs disk operations one after the other, in the order given; an allocation or a removal is done in
- * pieces with rests between them, and goes to the back again after each. Jobs are the caller's memory. */
+ * pieces with rests between them, in which other jobs run. A removal comes back as soon as the name is gone, and must
+ * be given again if something `remains`. Jobs are the caller's memory. */
 #ifndef LOCKSTEP_HOST_REAL_DISK_WORKER_H
 #define LOCKSTEP_HOST_REAL_DISK_WORKER_H
 
