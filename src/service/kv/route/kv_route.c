@@ -5,6 +5,7 @@
 #include "service/kv/kv_row.h"
 #include "service/kv/queue/kv_queue.h"
 #include "service/kv/stream/kv_stream.h"
+#include "service/topic/kv_topics.h"
 
 enum { RECORD_HEAD_SIZE = 3, RECORD_SIZE_MAX = RECORD_HEAD_SIZE + 3 * (ARGUMENT_HEADER_SIZE + ROUTE_WORD_SIZE_MAX) };
 
@@ -104,6 +105,8 @@ static bool has_endless_cycle(const struct route *routes, uint32_t count)
 
 static const char *objection_to(struct kv *kv, const struct route *added)
 {
+    if (added->target.kind == ROUTE_CHANNEL && kv_topic_of(kv, added->target.name, &(struct topic){0}))
+        return "ERR the target channel belongs to a topic, to which a route cannot publish; choose another channel";
     struct route routes[ROUTES_MAX + 1] = {*added};
     uint32_t count = 1;
     for (uint64_t rank = 0; count <= ROUTES_MAX && kv_route_at(kv, rank, &routes[count]); rank++)

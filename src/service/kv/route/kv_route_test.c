@@ -1,6 +1,7 @@
 /* The rules of routes. tests/queues_test.py and world_queues_test.c run them. */
 #include "service/kv/route/kv_route.h"
 
+#include "service/directory/directory.h"
 #include "service/kv/kv_test.h"
 
 #define expect_error(test, line, part) assert_non_null(strstr(kv_test_run(test, line), part))
@@ -40,6 +41,10 @@ static void test_bad_routes_are_refused(void **state)
     expect_error(t, "ROUTE.SET r FROM MQTT a TO QUEUE route-out:other", "belong to routes");
     expect_error(t, "ROUTE.SET r FROM MQTT a TO STREAM route:other", "belong to routes");
     expect_error(t, "ROUTE.SET r FROM MQTT a/+ TO MQTT a/b", "cycle");
+    static struct directory directory; /* only the group that has one keeps topics */
+    t->kv->directory = &directory;
+    expect(t, "topic_create news news. \x01", "+OK|");
+    expect_error(t, "ROUTE.SET r FROM QUEUE a TO CHANNEL news.sport", "belongs to a topic");
     snprintf(line, sizeof line, "ROUTE.SET r FROM QUEUE %0257d TO QUEUE b", 0);
     expect_error(t, line, "1 to 256 bytes");
     for (int i = 0; i <= ROUTES_MAX; i++) {
