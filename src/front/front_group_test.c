@@ -90,6 +90,8 @@ static void test_groups_do_not_mix(void **state)
                                            "MGET a:1 f:1\r\n", "RENAME a:1 b:1\r\n"};
     for (size_t i = 0; i < sizeof crossing / sizeof crossing[0]; i++)
         assert_has(client_answer(&f.w, f.c, crossing[i]), "-CROSSGROUP keys of group ");
+    assert_has(client_answer(&f.w, f.c, crossing[0]), "executed: it works between MULTI and EXEC");
+    assert_has(client_answer(&f.w, f.c, "GUARD a:lock 1 SET b:1 x\r\n"), "without GUARD it works");
     assert_int_equal(f.w.node->executed_updates + f.w.node->executed_reads, 0);
     end(&f);
 }

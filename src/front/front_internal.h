@@ -441,8 +441,6 @@ const char *front_moved(struct connection *asker, uint32_t group, struct span ke
 struct span front_member_address(const struct connection *asker, uint32_t group);
 /* front->text as such an error. */
 const char *front_error_text(struct front *front);
-/* The error for keys of two groups. */
-const char *front_crossing(struct front *front, uint32_t one, uint32_t other);
 const char *front_name_of_group(const struct front *front, uint32_t number);
 
 /* front_info.c, front_debug.c */

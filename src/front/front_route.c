@@ -25,13 +25,14 @@ const char *front_name_of_group(const struct front *front, uint32_t number)
     return group != NULL ? group->name : "default";
 }
 
-const char *front_crossing(struct front *front, uint32_t one, uint32_t other)
+static const char *crossing(struct front *front, const struct key_owner *owner)
 {
     buffer_clear(&front->text);
     front_print(&front->text,
                 "CROSSGROUP keys of group '%s' and of group '%s' in one command; nothing was executed: "
-                "without GUARD it works between MULTI and EXEC",
-                front_name_of_group(front, one), front_name_of_group(front, other));
+                "%sit works between MULTI and EXEC",
+                front_name_of_group(front, owner->group), front_name_of_group(front, owner->other),
+                owner->is_guarded ? "without GUARD " : "");
     return front_error_text(front);
 }
 
@@ -140,7 +141,9 @@ struct key_owner front_owner(const struct directory *directory, const struct com
     if (directory->count == 0)
         return owner;
     struct resp_command layer = *words;
+    bool is_guarded = false;
     do {
+        is_guarded |= spec->op == OP_GUARD;
         struct command_keys keys = command_keys_begin(spec, layer.count - 1);
         bool keyed = command_has_keys(spec) && (spec->key_flags & KEY_NOT_KEY) == 0;
         for (uint32_t place = 1; keyed && place < layer.count; place++) {
@@ -149,9 +152,9 @@ struct key_owner front_owner(const struct directory *directory, const struct com
                 continue;
             uint32_t group = route_group_of_key(directory, word);
             if (owner.key.data == NULL)
-                owner = (struct key_owner){group, group, word};
+                owner = (struct key_owner){.group = group, .other = group, .key = word};
             else if (group != owner.group)
-                return (struct key_owner){owner.group, group, owner.key};
+                return (struct key_owner){owner.group, group, owner.key, is_guarded};
         }
     } while (command_wraps(spec->op) && front_unwrap(&spec, &layer));
     return owner;
@@ -160,8 +163,7 @@ struct key_owner front_owner(const struct directory *directory, const struct com
 const char *front_route_to(struct connection *asker, const struct key_owner *owner, uint32_t *group)
 {
     *group = owner->group;
-    return owner->other != owner->group ? front_crossing(asker->front, owner->group, owner->other)
-                                        : front_reach(asker, owner->group, owner->key);
+    return owner->other != owner->group ? crossing(asker->front, owner) : front_reach(asker, owner->group, owner->key);
 }
 
 const char *front_route(struct connection *asker, const struct command_spec *spec, const struct resp_command *words,

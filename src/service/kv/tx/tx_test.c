@@ -346,6 +346,17 @@ static void test_readers_wait_while_tokens_are_checked(void **state)
     expect(away.test, "DBSIZE", SERVICE_DEFERRED);
 }
 
+static void test_a_refused_command_has_the_name_that_the_client_knows(void **state)
+{
+    (void)state;
+    const char *line = "users_set allchannels ann on";
+    assert_non_null(
+        strstr(run_step(&away, (struct step){.id = 1, .flags = TX_FIRST | TX_PREPARE}, line), "'acl|setuser' cannot"));
+    away.test->level = LEVEL_SHARDS - 1;
+    assert_non_null(
+        strstr(run_step(&away, (struct step){.id = 2, .flags = TX_FIRST | TX_PREPARE}, line), "'users_set' cannot"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -362,6 +373,7 @@ int main(void)
         TEST(test_reports_in_the_log_take_an_argument_from_level_10_on),
         TEST(test_an_aborted_child_leaves_no_trace),
         TEST(test_a_committed_child_depends_on_its_parent),
+        TEST(test_a_refused_command_has_the_name_that_the_client_knows),
         TEST(test_malformed_words_get_errors),
         TEST(test_a_refusal_for_a_limit_that_no_grant_states_is_noted),
         TEST(test_a_script_with_a_key_of_a_new_group_does_nothing),

@@ -303,6 +303,16 @@ static void pack_guests(struct kv *kv, struct buffer *answer)
 
 /* ---- running ---- */
 
+/* The front has turned some commands into internal ones. Below LEVEL_SHARDS, members of an older build must give the
+ * same reply. */
+static struct span name_for_clients(const struct kv_call *call)
+{
+    uint16_t op = call->spec->op;
+    if (call->kv->level == 0 || call->kv->level >= LEVEL_SHARDS)
+        op = op == OP_USERS_SET ? OP_ACL_SETUSER : op == OP_USERS_DELETE ? OP_ACL_DELUSER : op;
+    return span_string(op == call->spec->op ? call->spec->name : command_by_op(op)->name);
+}
+
 bool tx_step_admits(struct kv_call *call)
 {
     const struct command_spec *spec = call->spec;
@@ -320,7 +330,8 @@ bool tx_step_admits(struct kv_call *call)
         !kv_shard_owns(&call->kv->shard, lock))
         call->kv->tx.workspace->error = TX_ERROR_STRAYS;
     if (!admitted)
-        kv_call_error_named(call, "ERR '", "' cannot be part of a transaction that stays open or spans groups");
+        kv_call_error_with(call, "ERR '", name_for_clients(call),
+                           "' cannot be part of a transaction that stays open or spans groups");
     return admitted && excerpts_admit(&call->kv->tx.workspace->excerpts, call);
 }
 
