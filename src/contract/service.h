@@ -135,7 +135,7 @@ struct service_figures {
     struct database_figures databases[SERVICE_DATABASES_MAX];
 };
 
-enum { SERVICE_FORESEEN = 16 };
+enum { SERVICE_FORESEEN = 64 };
 
 /* A place in a service's state, which means the same on all members. All zeros is the beginning. */
 struct service_place {

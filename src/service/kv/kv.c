@@ -304,7 +304,7 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     kv->audit.origin = delivery->origin;
     kv_notices_begin(kv, out);
     kv->voice = out->voice;
-    kv_foresee_step(&kv->foreseen);
+    kv_foresee_step(kv);
     if (!delivery->read)
         advance(kv, delivery);
     prepare_answers(kv, delivery->level, out);

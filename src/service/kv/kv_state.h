@@ -179,12 +179,14 @@ struct kv_removals {
     uint64_t any, by_hash[KV_REMOVAL_PLACES];
 };
 
-/* The entries that the next commands are likely to use (kv_foresee.c). */
-enum { KV_FORESEEN_KEYS_MAX = 4 * SERVICE_FORESEEN };
+/* The keys that the next commands are likely to use (kv_foresee.c). */
+enum { KV_FORESEEN_KEYS_MAX = 2 * SERVICE_FORESEEN };
 struct kv_foreseen {
-    uint32_t count, fetched;
-    uint32_t step;                            /* so many more are fetched with each command */
-    const void *blocks[KV_FORESEEN_KEYS_MAX]; /* never read: they may have been freed */
+    uint32_t db, count;
+    uint32_t slots, entries; /* of so many keys they have been fetched */
+    uint32_t step;           /* so many more are fetched with each command */
+    bool writes;
+    uint64_t hashes[KV_FORESEEN_KEYS_MAX];
 };
 
 struct kv {
@@ -337,12 +339,13 @@ bool kv_compact(struct kv *kv);
 /* --- kv_foresee.c --- */
 
 void kv_foresee(const void *self, struct span commands);
+void kv_fetch_foreseen(struct kv *kv, uint32_t more);
 
 /* Before each command. */
-static inline void kv_foresee_step(struct kv_foreseen *foreseen)
+static inline void kv_foresee_step(struct kv *kv)
 {
-    for (uint32_t left = foreseen->step; foreseen->fetched < foreseen->count && left > 0; left--)
-        kv_table_fetch(foreseen->blocks[foreseen->fetched++]);
+    if (kv->foreseen.entries < kv->foreseen.count)
+        kv_fetch_foreseen(kv, kv->foreseen.step);
 }
 
 /* --- kv_slice.c --- */

@@ -131,25 +131,20 @@ static inline const uint64_t *probe(const uint64_t *home, uint64_t tag)
     return at;
 }
 
-/* Each loop does nothing else, so that the processor translates many addresses at the same time. */
-void kv_table_foresee(const struct table *table, const uint64_t *hashes, size_t count, const void **blocks)
+const void *kv_table_slot_of(const struct table *table, uint64_t hash)
 {
     uint64_t tag;
-    for (size_t i = 0; i < count; i++) {
-        const uint64_t *home = home_slot(table, hashes[i], &tag);
-        __builtin_prefetch(home);
-        __builtin_prefetch(home + 4);
-    }
-    for (size_t i = 0; i < count; i++) {
-        const uint64_t *home = home_slot(table, hashes[i], &tag);
-        uint64_t slot = *probe(home, tag);
-        if (slot != 0 && slot_tag(slot) == tag)
-            blocks[i] = slot_entry(table->heap, slot);
-        else /* an insertion may follow, which reads the segment's header */
-            blocks[i] = segment_of(table, hashes[i]);
-    }
-    for (size_t i = 0; i < count; i++)
-        __builtin_prefetch(blocks[i]);
+    return home_slot(table, hash, &tag);
+}
+
+const void *kv_table_block_of(const struct table *table, uint64_t hash)
+{
+    uint64_t tag;
+    const uint64_t *home = home_slot(table, hash, &tag);
+    uint64_t slot = *probe(home, tag);
+    if (slot != 0 && slot_tag(slot) == tag)
+        return slot_entry(table->heap, slot);
+    return segment_of(table, hash); /* an insertion may follow, which reads the segment's header */
 }
 
 struct entry *kv_table_find(const struct table *table, uint64_t hash, struct span key)

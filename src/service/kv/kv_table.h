@@ -58,9 +58,10 @@ static inline uint64_t kv_table_hash(const struct table *table, struct span key)
 /* The entry of that key, or NULL. */
 struct entry *kv_table_find(const struct table *table, uint64_t hash, struct span key);
 
-/* Begins to fetch the first bytes of what finding or inserting these hashes will read, so that their misses of the
- * cache overlap. `blocks` gets the addresses, which are good only for kv_table_fetch. */
-void kv_table_foresee(const struct table *table, const uint64_t *hashes, size_t count, const void **blocks);
+/* What finding or inserting that hash will read: first its slot, and then a block. These addresses are good only for
+ * prefetching. The second function reads the slot. */
+const void *kv_table_slot_of(const struct table *table, uint64_t hash);
+const void *kv_table_block_of(const struct table *table, uint64_t hash);
 
 /* Begins to fetch the first lines of an entry at once, instead of one after the other. It may have been freed. Inlined
  * by force: gcc takes a function that only prefetches for one without effect, and may drop its calls. */

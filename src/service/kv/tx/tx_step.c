@@ -5,8 +5,6 @@
 #include "service/kv/tx/tx_ablation.h"
 #include "service/kv/tx/tx_internal.h"
 
-enum { STEP_ARGUMENTS = 4 };
-
 #define OTHER_ENDS                                                                                                     \
     "its node was given up, a key of it was evicted, or TX.RESOLVE ended it; nothing of it has taken effect"
 static const char ended[] = TX_ERROR_ENDED ": its lease is over, a shard of it was split, " OTHER_ENDS;
@@ -20,7 +18,7 @@ bool step_open(const struct command *command, struct tx_step *out)
 {
     struct span head = {0};
     out->commands = command->arguments;
-    out->count = command->argc - STEP_ARGUMENTS;
+    out->count = command->argc - TX_STEP_ARGUMENTS;
     return command->op == OP_TX_STEP && argument_next(&out->commands, &head) && tx_head_load(head, &out->head) &&
            argument_next(&out->commands, &out->others) && argument_next(&out->commands, &out->watched) &&
            argument_next(&out->commands, &out->parcel);

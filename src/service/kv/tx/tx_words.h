@@ -21,6 +21,7 @@
 #include "contract/text.h"
 
 enum {
+    TX_STEP_ARGUMENTS = 4, /* before its commands */
     TX_ID_SIZE = 20,
     TX_ID_TEXT_SIZE = 56,
     TX_HEAD_SIZE = TX_ID_SIZE + 28,
