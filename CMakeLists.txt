@@ -48,8 +48,9 @@ add_compile_options(
 # Nobody replaces our functions at load time, so position-independent code may inline them too.
 add_compile_options(-fno-semantic-interposition)
 # On x86 gcc clears a structure of a hundred bytes with `rep stos`, which takes longer to begin than memset to finish.
+# With a profile it copies short values with `rep movs` too.
 if(CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
-  add_compile_options(-mmemset-strategy=libcall:-1:noalign)
+  add_compile_options(-mmemset-strategy=libcall:-1:noalign -mmemcpy-strategy=libcall:-1:noalign)
 endif()
 # Strict C17 hides POSIX; the hosts need it. The cores are kept from using it by tests/purity_test.py.
 add_compile_definitions(_DEFAULT_SOURCE)
