@@ -188,22 +188,29 @@ static void a_cache_is_not_filled_from_before_a_restart(void **state)
 }
 
 /* The third node is cut off until the others have dropped the log that it lacks. */
-static struct world_result run_past(unsigned judged, const char *rule_off)
+static struct world_result run_past(uint64_t seed, unsigned judged, const char *rule_off)
 {
     static const struct plan_item cut = {
         .kind = PLAN_CUT, .at_ns = 2 * NS_PER_S, .duration_ns = 3 * NS_PER_S, .set = 1 << 2, .amount = 3};
     struct world_options options = sites_calm();
+    options.seed = seed;
     options.checkpoint_log_bytes = 2048;
     options.rules_off[0] = rule_off;
     return run_with(options, (struct sites_plot){.item = &cut}, judged);
 }
 
+/* A cache goes stale only if it happens to hold a value when the node is cut off. */
 static void a_node_that_hides_what_it_went_past_is_found(void **state)
 {
     (void)state;
-    assert_string_equal(run_past(ALL_JUDGED, 0).sentence, "");
-    assert_string_equal(run_past(1 << CACHES, ABLATION_MISSED_PUSH_IGNORED).property, "CACHE");
-    assert_string_equal(run_past(1 << SUBSCRIBES, ABLATION_MISSED_PUSH_IGNORED).property, "MESSAGE");
+    uint32_t stale = 0;
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        assert_string_equal(run_past(seed, ALL_JUDGED, 0).sentence, "");
+        stale += strcmp(run_past(seed, 1 << CACHES, ABLATION_MISSED_PUSH_IGNORED).property, "CACHE") == 0;
+        assert_string_equal(run_past(seed, 1 << SUBSCRIBES, ABLATION_MISSED_PUSH_IGNORED).property, "MESSAGE");
+    }
+    print_message("%u of the caches were stale\n", stale);
+    assert_true(stale > 0);
 }
 
 static void a_restart_that_forgets_how_far_listeners_were_is_found(void **state)
