@@ -22,6 +22,8 @@ from support.waiting import make_nodes_patient, until
 TTL_S = 20  # the least that Patroni takes
 PATIENCE_S = 180
 USER = "postgres" if os.getuid() == 0 else None
+# Popen's option `user` would call fork() instead of vfork(), and gRPC's thread pool can abort in its handler for that.
+AS_USER = ["setpriv", "--reuid", USER] if USER else []
 
 
 class Patroni:
@@ -45,7 +47,7 @@ class Patroni:
         with open(f"{self.folder}/patroni.yml", "w", encoding="ascii") as file:
             json.dump(settings, file)
         with open(f"{self.folder}.log", "w", encoding="utf-8") as log:
-            self.process = subprocess.Popen(["patroni", "patroni.yml"], cwd=self.folder, user=USER, stdout=log,
+            self.process = subprocess.Popen([*AS_USER, "patroni", "patroni.yml"], cwd=self.folder, stdout=log,
                                             stderr=log, env={"PATH": os.defpath, "HOME": self.folder})
         stack.callback(self.crash)
 
