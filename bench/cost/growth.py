@@ -104,11 +104,16 @@ def idle_messages(bench: Bench, system: System) -> float:
         nodes = [json.loads(Client(port).ask("LOCKSTEP STATUS")) for port in system.ports]
         return sum(node["counters"]["messages_out"] for node in nodes), time.monotonic()
 
+    def rate() -> float:
+        first, begin = sent()
+        time.sleep(bench.options.seconds / 3)
+        last, end = sent()
+        return (last - first) / (end - begin)
+
     time.sleep(SETTLE_S)
-    first, begin = sent()
-    time.sleep(bench.options.seconds / 3)
-    last, end = sent()
-    return (last - first) / (end - begin)
+    rates = [rate() for _ in range(7)]
+    bench.say(f"growth: idle messages per second: {', '.join(f'{each:.0f}' for each in rates)}")
+    return statistics.median(rates)
 
 
 def more_groups(bench: Bench, system: System, least: System) -> None:
@@ -130,7 +135,7 @@ def more_groups(bench: Bench, system: System, least: System) -> None:
         "More groups",
         f"{METHOD} The load goes to `default`. The other groups run Raft, hold one key each, and are idle. The last "
         "two columns show what each of them adds: resident memory at one node, and messages per second among all "
-        "nodes.",
+        "nodes (the median of seven intervals).",
         ["idle groups", *HEAD, "KiB", "messages"], rows)
 
 
