@@ -57,7 +57,9 @@ def keys_and_history(ctl):
     assert ctl("get", "fruit/apple", "--rev", str(first)) == ["fruit/apple", "red"]
     assert hear(watch, 8) == ["PUT", "fruit/apple", "red", "fruit/apple", "green", "PUT", "fruit/pear", "ripe"]
     assert ctl("compaction", str(first + 1)) == ["compacted", "revision", str(first + 1)]
-    ctl("get", "fruit/apple", "--rev", str(first), fails="required revision has been compacted")
+    # A watch uses its node's own copy, which has the compaction for certain only after a linearizable read there.
+    for port in ctl.ports:
+        Etcdctl(ctl.stack, [port])("get", "fruit/apple", "--rev", str(first), fails="revision has been compacted")
     ctl("watch", "fruit/apple", "--rev", str(first), fails="required revision has been compacted")
     return watch
 
