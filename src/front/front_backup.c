@@ -1,7 +1,7 @@
 /* What `lockstep backup save` asks of a node (node/backup/node_backup.h).
  *
  *     BACKUP.OFFER group               origin; node, liars, checkpoint, index, time, last round, its end if whole,
- *                                      changes of rosters, level, end of its slots
+ *                                      changes of rosters, level, end of its slots, the last whole rounds as bits
  *     BACKUP.STATE group index offset  a piece
  *     BACKUP.LOG group after last      deliveries; those behind them are kept for a while
  *     BACKUP.MARK round milliseconds   OK, whether that round comes about or not
@@ -36,9 +36,17 @@ static void offer(struct node *node, uint32_t group, struct buffer *reply)
         refuse(reply, error);
         return;
     }
-    const uint64_t numbers[] = {node_id(node),          found.liars,        found.checkpoint_index, found.index,
-                                (uint64_t)found.now_ns, found.marker.round, marker_is_whole(&found.marker) ? found.marker.end : 0, node_roster_changes(node),
-                                found.level, found.slots_end};
+    const uint64_t numbers[] = {node_id(node),
+                                found.liars,
+                                found.checkpoint_index,
+                                found.index,
+                                (uint64_t)found.now_ns,
+                                found.marker.round,
+                                marker_is_whole(&found.marker) ? found.marker.end : 0,
+                                node_roster_changes(node),
+                                found.level,
+                                found.slots_end,
+                                found.whole_rounds & INT64_MAX};
     (void)reply_array(reply, 1 + sizeof numbers / sizeof *numbers);
     (void)reply_bulk(reply, origin_encode(&found.origin, origin));
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)

@@ -34,10 +34,12 @@ struct saving {
     uint64_t kept_ns;    /* when the donors were told what to keep */
     uint64_t round_min;  /* the first that begins after this save and its checkpoints; 0: not known */
     uint64_t version;    /* of the directory then */
+    uint64_t round_seen; /* the last that had begun in an earlier pass */
+    uint64_t followed;   /* the last that a follower has found whole in all groups */
     uint64_t mark_ns;    /* a later round is asked for no earlier */
     int64_t cut_ns;      /* without markers: the time up to which this save reaches; 0: not chosen yet */
     uint64_t failing_ns; /* since when passes fail; 0: the last one did not */
-    uint64_t pointless;  /* saves in a row that found the last round no point */
+    uint64_t pointless;  /* saves in a row that found neither the last round whole, nor a new one */
 };
 
 static volatile sig_atomic_t interrupted;
@@ -193,6 +195,16 @@ static const struct offer *late_group(const struct offers *offers)
     return late;
 }
 
+/* The last round up to `limit` that is whole in all groups, or 0. The groups are asked one after the other, so over a
+ * slow link their last rounds may never be the same. */
+static uint64_t common_round(const struct offers *offers, uint64_t limit)
+{
+    uint64_t common = UINT64_MAX;
+    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++)
+        common &= rounds_seen_from(limit, offer->round, offer->whole_rounds);
+    return common != 0 ? limit - (uint64_t)__builtin_ctzll(common) : 0;
+}
+
 /* A group that has given slots to a shard which the directory does not list yet, or NULL. */
 static const struct offer *splitting_group(const struct offers *offers)
 {
@@ -219,6 +231,10 @@ static bool has_point(struct saving *saving)
     }
     if (late == NULL && first->round >= saving->round_min)
         return true;
+    /* Such a round began before this pass read the directory, so it has no group that the offers lack. */
+    if (common_round(offers, saving->round_seen) >= saving->round_min)
+        return true;
+    saving->round_seen = first->round;
     uint32_t hold_ms = (uint32_t)(saving->wish->hold_ns / NS_PER_MS);
     if (first->round < saving->round_min || saving->mark_ns <= uv_hrtime()) {
         donors_mark(saving->donors, first, hold_ms);
@@ -330,9 +346,10 @@ static bool pass(struct saving *saving, bool exact)
                   (exact || saving->writer.place.saved_ns == 0);
     /* While it waits, the nodes are relieved of what they keep. */
     bool waits = timed ? !has_reached_cut(saving) : marked && !has_point(saving);
+    bool ends_with_round = marked && !waits && late_group(offers) == NULL;
     int64_t now_ns = saving->writer.place.saved_ns;
     for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
-        if (!copy_deliveries(saving, offer, marked && !waits ? offer->whole_end : offer->index))
+        if (!copy_deliveries(saving, offer, ends_with_round ? offer->whole_end : offer->index))
             return false;
         now_ns = offer->now_ns > now_ns ? offer->now_ns : now_ns;
     }
@@ -389,8 +406,10 @@ static void watch_points(struct saving *saving)
 {
     const struct offers *offers = &saving->offers;
     const struct offer *late = offers->count > 1 && !offers->list[0].lacks_markers ? late_group(offers) : NULL;
-    if (late == NULL)
+    uint64_t common = common_round(offers, offers->list[0].round);
+    if (late == NULL || common > saving->followed)
         late = splitting_group(offers);
+    saving->followed = common;
     if (late == NULL && saving->pointless >= POINTLESS_SAVES)
         fputs("lockstep backup: there are points again\n", stderr);
     saving->pointless = late != NULL ? saving->pointless + 1 : 0;

@@ -24,7 +24,8 @@ enum offer_field {
     AT_CHANGES,
     AT_COUNT,
     AT_LEVEL = AT_COUNT, /* older builds do not send it, nor what follows */
-    AT_SLOTS_END
+    AT_SLOTS_END,
+    AT_WHOLE_ROUNDS
 };
 
 /* Answers to one question, by donor. */
@@ -218,6 +219,23 @@ static uint64_t whole_end(const struct tally *tally, const struct offer *offer)
     return 0;
 }
 
+/* A donor that is ahead of the believed index is no witness, since its rounds may end behind what is copied. */
+static uint64_t whole_rounds(const struct tally *tally, const struct offer *offer)
+{
+    uint32_t witnesses[64] = {0};
+    uint64_t believed = 0;
+    for (EACH(i, tally->from)) {
+        if (tally->answers[i].count <= AT_WHOLE_ROUNDS || number_of(tally, i, AT_INDEX) > offer->index)
+            continue;
+        uint64_t own = number_of(tally, i, AT_WHOLE_ROUNDS);
+        uint64_t rounds = rounds_seen_from(offer->round, number_of(tally, i, AT_ROUND), own);
+        for (uint32_t age = 0; age < 64; age++)
+            if ((rounds >> age & 1) != 0 && ++witnesses[age] == offer->witnesses)
+                believed |= UINT64_C(1) << age;
+    }
+    return believed;
+}
+
 static bool lacks_markers(const struct tally *tally, uint32_t witnesses)
 {
     uint32_t able = 0;
@@ -268,6 +286,7 @@ static bool believe_offer(struct donors *donors, struct tally *tally, const char
     offer->now_ns = (int64_t)reached(tally, AT_TIME, offer->witnesses);
     offer->round = reached(tally, AT_ROUND, offer->witnesses);
     offer->whole_end = whole_end(tally, offer);
+    offer->whole_rounds = whole_rounds(tally, offer);
     offer->slots_end = slots_end(tally, offer->witnesses);
     offer->lacks_markers = lacks_markers(tally, offer->witnesses);
     bool enough = count_of(tally->from) >= needed;

@@ -36,8 +36,9 @@ struct offer {
     struct donor_set hosts; /* that have it */
     uint32_t witnesses;
     uint64_t checkpoint, index, round;
-    uint64_t whole_end; /* of that round; 0: it is not whole */
-    uint32_t slots_end; /* the lowest that a host has (directory_slots_end) */
+    uint64_t whole_end;    /* of that round; 0: it is not whole */
+    uint64_t whole_rounds; /* bit i: round `round` - i is whole, and has ended by `index` */
+    uint32_t slots_end;    /* the lowest that a host has (directory_slots_end) */
     int64_t now_ns;
     bool lacks_markers; /* its level is too low for them */
 };

@@ -115,6 +115,7 @@ void member_marker_execute(struct member *member, const struct delivery *deliver
         return;
     uint64_t writes = marker_writes_until(member, delivery->index);
     marking->futile = writes == marking->writes_marked && !marker_is_whole(&marking->last) ? marking->futile + 1 : 0;
+    marking->whole_before = rounds_seen_from(word.round, marking->last.round, marking_whole_rounds(marking));
     marking->last = (struct marker){MARKER_OPEN, word.hold_ms, word.round, .time_ns = delivery->time_ns,
                                     .trial_ms = word.trial_ms};
     marking->writes_marked = writes;

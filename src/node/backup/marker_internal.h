@@ -61,6 +61,7 @@ struct marking {
     bool news;                     /* followers may be waiting for what was just committed */
     uint64_t words;                /* that were executed */
     uint64_t writes_marked;        /* marker_writes_until the last marker */
+    uint64_t whole_before;         /* bit i: round last.round - i is known to have been whole; bit 0 is clear */
     uint32_t futile;               /* rounds in a row that were no point, with no write in between */
     struct buffer ready;           /* u64 by place in the directory: a bit for each member that said so */
     uint64_t spoken[MARKER_NUDGE]; /* by kind: the last round for which this node has */
@@ -81,6 +82,11 @@ struct backups {
 static inline struct marking *marking_of(const struct member *member)
 {
     return member->parts[PART_backup];
+}
+
+static inline uint64_t marking_whole_rounds(const struct marking *marking)
+{
+    return marking->whole_before | marker_is_whole(&marking->last);
 }
 
 /* Repeated commands do not count, or the words that a slow round repeats would call for the next round. */

@@ -40,7 +40,8 @@ int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *ou
                                  .index = member->state_index,
                                  .now_ns = member_time_ns(member),
                                  .slots_end = member_slots_end(member),
-                                 .marker = marking_of(member)->last};
+                                 .marker = marking_of(member)->last,
+                                 .whole_rounds = marking_whole_rounds(marking_of(member))};
     memcpy(out->origin.founders, roster.founders, sizeof roster.founders);
     snprintf(out->origin.name, sizeof out->origin.name, "%s", spec->name);
     return OK;

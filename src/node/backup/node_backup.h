@@ -27,6 +27,14 @@ static inline bool marker_is_whole(const struct marker *marker)
     return marker->phase == MARKER_ENDED && marker->hold_ms > 0;
 }
 
+/* Takes a set of rounds in which bit i stands for round `newest` - i, and lets bit i stand for `round` - i. */
+static inline uint64_t rounds_seen_from(uint64_t round, uint64_t newest, uint64_t bits)
+{
+    if (round >= newest)
+        return round - newest < 64 ? bits << (round - newest) : 0;
+    return newest - round < 64 ? bits >> (newest - round) : 0;
+}
+
 /* Only such groups have markers, and are in backups. */
 bool group_has_stream(const struct directory_group *group);
 /* A point has a state of each such group, except for a shard that is only reserved. */
@@ -73,6 +81,7 @@ struct backup_offer {
     int64_t now_ns;            /* the group's time */
     uint32_t slots_end;        /* as directory_slots_end, but by the group's own state */
     struct marker marker;
+    uint64_t whole_rounds; /* bit i: round marker.round - i is known to be whole in this group */
 };
 /* 0; ERROR_NOT_FOUND: no whole copy is here; ERROR_INVALID: it has no stream. */
 int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *out);

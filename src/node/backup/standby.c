@@ -5,7 +5,7 @@
 #include "node/backup/standby_point.h"
 #include "storage/checkpoint_point.h"
 
-enum { ROUNDS_NOTED = 64, PATIENCE_INTERVALS = 3, LOOK_MS = 100, LONG_LOGS = 4 };
+enum { PATIENCE_INTERVALS = 3, LOOK_MS = 100, LONG_LOGS = 4 };
 
 static const struct directory *directory_of(const struct member *member)
 {
@@ -19,12 +19,12 @@ static const struct directory *directory_of(const struct member *member)
 void member_note_whole_round(struct member *member)
 {
     struct whole_rounds *rounds = &marking_of(member)->rounds;
-    uint64_t round = marking_of(member)->last.round, passed = round - rounds->newest;
+    uint64_t round = marking_of(member)->last.round;
     if (!member->has_stream || !member_learns(member) || !member->role->holds_copy)
         return;
     uint64_t version = member->spec->group == 0 && directory_of(member) != NULL ? directory_of(member)->version : 0;
     bool alike = version == rounds->directory_version && member_slots_end(member) == rounds->slots_end;
-    rounds->bits = (alike && passed < ROUNDS_NOTED ? rounds->bits << passed : 0) | 1;
+    rounds->bits = (alike ? rounds_seen_from(round, rounds->newest, rounds->bits) : 0) | 1;
     rounds->newest = round;
     rounds->position = wal_next_position(member->node->wal, member->spec->group) - 1;
     rounds->directory_version = version;
@@ -42,8 +42,8 @@ static void intersect(struct whole_rounds *common, const struct node *node, uint
         return;
     }
     uint64_t newest = own->newest < common->newest ? own->newest : common->newest;
-    common->bits = common->newest - newest < ROUNDS_NOTED ? common->bits >> (common->newest - newest) : 0;
-    common->bits &= own->newest - newest < ROUNDS_NOTED ? own->bits >> (own->newest - newest) : 0;
+    common->bits = rounds_seen_from(newest, common->newest, common->bits);
+    common->bits &= rounds_seen_from(newest, own->newest, own->bits);
     common->newest = newest;
     common->lost = own->lost > common->lost ? own->lost : common->lost;
 }
