@@ -389,33 +389,6 @@ def a_liar_is_outvoted(site):
     assert [ask(gateway.port, "GET", key) for key in ("word", "a:word")] == [b"honest"] * 2
 
 
-def over_a_slow_link(site):
-    """A new round of markers always begins between the backup's questions about one group and about the next."""
-    port, passes = site.serve(site.folder()), []
-    create_group(port, "a", "raft")
-
-    def let_a_round_begin(request):
-        if request.endswith(b"BACKUP.OFFER\r\n$1\r\n1\r\n"):
-            following = ask(port, "BACKUP.OFFER", 0)[6] + 1
-            until("a round begins",
-                  lambda: ask(port, "BACKUP.MARK", following, 1000) and ask(port, "BACKUP.OFFER", 1)[6] >= following)
-            passes.append(following)
-        return request
-
-    slow = relay(site, port, let_a_round_begin)
-    for value in (b"full", b"added"):
-        for key in ("word", "a:word"):
-            ask(port, "SET", key, value)
-        site.save(slow, "--hold", "1s", "--patience", "20")
-        restored = site.restored(1)
-        assert [ask(restored, "GET", key) for key in ("word", "a:word")] == [value] * 2
-    follower = site.start("backup", "save", site.file, "-p", str(slow), "--follow")
-    until("it follows", lambda: follower.said("following"))
-    passes.clear()
-    until("it has had time to warn", lambda: len(passes) > 6)
-    assert not follower.said("cannot be restored")
-
-
 def a_lost_majority(site):
     cluster = site.cluster("raft")
     stale, survivor, _ = cluster.nodes
@@ -637,7 +610,7 @@ def tried(test):
 TESTS = [one_point_over_groups, going_back, bad_files, stored_format, a_liar_is_outvoted, a_lost_majority,
          members_change, rights, a_follower_without_points, wrong_starts, a_group_keeps_its_nodes,
          the_time_of_a_checkpoint, an_interrupted_restore, a_survivor_without_its_list_of_groups,
-         a_survivor_without_its_identity, a_wrong_former_protocol, a_survivor_that_has_left_a_group, over_a_slow_link]
+         a_survivor_without_its_identity, a_wrong_former_protocol, a_survivor_that_has_left_a_group]
 
 if __name__ == "__main__":
     with concurrent.futures.ThreadPoolExecutor(2) as pool:

@@ -113,6 +113,15 @@ static int command(struct resp_client *client, int count, const char *const *wor
     return status == OK ? resp_client_read(client, out) : status;
 }
 
+enum cluster_outcome cluster_break_off(struct cluster_link *link, int status)
+{
+    link->error[0] = '\0';
+    resp_client_explain(link->client, link->address, status, link->why, sizeof link->why);
+    cluster_close(link);
+    make_printable(link->why);
+    return status == ERROR_TIMEOUT ? CLUSTER_TIMEOUT : CLUSTER_UNREACHABLE;
+}
+
 static enum cluster_outcome exchange(struct cluster_link *link, const char *const *words, const size_t *sizes,
                                      struct resp_value *out)
 {
@@ -120,13 +129,8 @@ static enum cluster_outcome exchange(struct cluster_link *link, const char *cons
     while (words[count] != NULL)
         count++;
     int status = command(link->client, count, words, sizes, out);
-    if (status != OK) {
-        link->error[0] = '\0';
-        resp_client_explain(link->client, link->address, status, link->why, sizeof link->why);
-        cluster_close(link);
-        make_printable(link->why);
-        return status == ERROR_TIMEOUT ? CLUSTER_TIMEOUT : CLUSTER_UNREACHABLE;
-    }
+    if (status != OK)
+        return cluster_break_off(link, status);
     enum cluster_outcome outcome = cluster_judge(link, out);
     if (outcome != CLUSTER_OK)
         resp_value_free(out);

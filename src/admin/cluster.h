@@ -73,6 +73,8 @@ enum cluster_outcome cluster_ask_sized(struct cluster_link *link, const char *co
                                        struct resp_value *out);
 /* Sorts an answer as cluster_ask does, for a caller that pipelines on `link->client`. */
 enum cluster_outcome cluster_judge(struct cluster_link *link, const struct resp_value *answer);
+/* For such a caller, when `link->client` has failed with that status: closes the link, and says why. */
+enum cluster_outcome cluster_break_off(struct cluster_link *link, int status);
 bool cluster_error_is(const struct cluster_link *link, const char *beginning);
 
 /* The address of a node in the reply to CLUSTER SLOTS, which has at least a host and a port. A node whose host is

@@ -34,8 +34,7 @@ struct saving {
     uint64_t kept_ns;    /* when the donors were told what to keep */
     uint64_t round_min;  /* the first that begins after this save and its checkpoints; 0: not known */
     uint64_t version;    /* of the directory then */
-    uint64_t round_seen; /* the last that had begun in an earlier pass */
-    uint64_t followed;   /* the last that a follower has found whole in all groups */
+    uint64_t followed;   /* the last round that a follower has found whole in all groups */
     uint64_t mark_ns;    /* a later round is asked for no earlier */
     int64_t cut_ns;      /* without markers: the time up to which this save reaches; 0: not chosen yet */
     uint64_t failing_ns; /* since when passes fail; 0: the last one did not */
@@ -61,9 +60,7 @@ static void keep_streams(struct saving *saving)
 {
     if (uv_hrtime() - saving->kept_ns < KEEP_S * NS_PER_S)
         return;
-    for (const struct offer *offer = saving->offers.list; offer < saving->offers.list + saving->offers.count; offer++)
-        if (archived(saving, offer) != NULL)
-            donors_keep(saving->donors, offer, archived(saving, offer)->index);
+    donors_keep(saving->donors, saving->offers.list, saving->offers.count, &saving->writer.place);
     if (saving->former != NULL)
         save(saving->former, false);
     saving->kept_ns = uv_hrtime();
@@ -89,7 +86,7 @@ static void write_base(struct saving *saving, const struct offer *offer, const s
     if (saving->writer.place.group_count == 0)
         backup_write(&saving->writer, ARCHIVE_CHAPTER, 0, (struct span){0});
     backup_write(&saving->writer, ARCHIVE_GROUP, base->origin.group, archive_base_encode(base, bytes));
-    donors_keep(saving->donors, offer, base->index);
+    donors_keep(saving->donors, offer, 1, &saving->writer.place);
     keep_streams(saving);
 }
 
@@ -117,6 +114,16 @@ static bool copy_piece(struct saving *saving, const struct offer *offer, uint64_
     return fits;
 }
 
+/* The group may have made a new checkpoint, and cut its log, while other groups were copied. */
+static bool is_outdated(struct saving *saving, const struct offer *offer)
+{
+    struct resp_value empty;
+    int error = donors_fetch(saving->donors, offer, "BACKUP.LOG", offer->checkpoint, offer->checkpoint, &empty);
+    if (error == OK)
+        resp_value_free(&empty);
+    return error == ERROR_NOT_FOUND;
+}
+
 static bool copy_state(struct saving *saving, const struct offer *offer)
 {
     uint8_t head[STATE_PIECE_HEAD_SIZE];
@@ -127,6 +134,8 @@ static bool copy_state(struct saving *saving, const struct offer *offer)
         return begin_anew(saving, offer,
                           crowded ? "is one more than the 2,048 that can follow one full save"
                                   : "is one more than the 64 that can follow one full save");
+    if (is_outdated(saving, offer))
+        return false;
     if (offer->checkpoint == 0)
         write_base(saving, offer, &(struct archive_base){.origin = offer->origin});
     else if (!copy_piece(saving, offer, 0, head))
@@ -195,14 +204,14 @@ static const struct offer *late_group(const struct offers *offers)
     return late;
 }
 
-/* The last round up to `limit` that is whole in all groups, or 0. The groups are asked one after the other, so over a
- * slow link their last rounds may never be the same. */
-static uint64_t common_round(const struct offers *offers, uint64_t limit)
+/* The last round that is whole in all groups, or 0. The first group is asked before the others, so over a slow link
+ * their last rounds may never be the same. */
+static uint64_t common_round(const struct offers *offers)
 {
-    uint64_t common = UINT64_MAX;
+    uint64_t last = offers->list[0].round, common = UINT64_MAX;
     for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++)
-        common &= rounds_seen_from(limit, offer->round, offer->whole_rounds);
-    return common != 0 ? limit - (uint64_t)__builtin_ctzll(common) : 0;
+        common &= rounds_seen_from(last, offer->round, offer->whole_rounds);
+    return common != 0 ? last - (uint64_t)__builtin_ctzll(common) : 0;
 }
 
 /* A group that has given slots to a shard which the directory does not list yet, or NULL. */
@@ -229,12 +238,8 @@ static bool has_point(struct saving *saving)
                  splitting->origin.name);
         return false;
     }
-    if (late == NULL && first->round >= saving->round_min)
-        return true;
-    /* Such a round began before this pass read the directory, so it has no group that the offers lack. */
-    if (common_round(offers, saving->round_seen) >= saving->round_min)
-        return true;
-    saving->round_seen = first->round;
+    if ((late == NULL ? first->round : common_round(offers)) >= saving->round_min)
+        return donors_confirm_directory(saving->donors, offers);
     uint32_t hold_ms = (uint32_t)(saving->wish->hold_ns / NS_PER_MS);
     if (first->round < saving->round_min || saving->mark_ns <= uv_hrtime()) {
         donors_mark(saving->donors, first, hold_ms);
@@ -406,7 +411,7 @@ static void watch_points(struct saving *saving)
 {
     const struct offers *offers = &saving->offers;
     const struct offer *late = offers->count > 1 && !offers->list[0].lacks_markers ? late_group(offers) : NULL;
-    uint64_t common = common_round(offers, offers->list[0].round);
+    uint64_t common = common_round(offers);
     if (late == NULL || common > saving->followed)
         late = splitting_group(offers);
     saving->followed = common;

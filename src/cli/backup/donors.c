@@ -3,15 +3,14 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <uv.h>
 
 #include "admin/node_view.h"
 #include "base/key_slot.h"
+#include "cli/backup/donors_ask.h"
 #include "cli/moving/remote.h"
 #include "contract/level.h"
 #include "protocol/registry.h"
 
-enum { TIMEOUT_MS = 3000, REST_S = 5, NUMBERS_MAX = 3 };
 enum offer_field {
     AT_ORIGIN,
     AT_NODE,
@@ -27,132 +26,6 @@ enum offer_field {
     AT_SLOTS_END,
     AT_WHOLE_ROUNDS
 };
-
-/* Answers to one question, by donor. */
-struct tally {
-    struct donor_set from;
-    struct resp_value answers[DONORS_MAX];
-};
-
-/* ---- sets of donors ---- */
-
-static const struct donor_set nobody;
-
-static bool has(struct donor_set set, uint32_t place)
-{
-    return (set.words[place / 64] >> place % 64 & 1) != 0;
-}
-
-static struct donor_set with(struct donor_set set, uint32_t place)
-{
-    set.words[place / 64] |= UINT64_C(1) << place % 64;
-    return set;
-}
-
-static struct donor_set without(struct donor_set set, uint32_t place)
-{
-    set.words[place / 64] &= ~(UINT64_C(1) << place % 64);
-    return set;
-}
-
-/* The first place in the set from `from` on, or DONORS_MAX. */
-static uint32_t next_of(struct donor_set set, uint32_t from)
-{
-    while (from < DONORS_MAX && !has(set, from))
-        from++;
-    return from;
-}
-
-#define EACH(i, set)                                                                                                   \
-    uint32_t i = next_of(set, 0);                                                                                      \
-    i < DONORS_MAX;                                                                                                    \
-    i = next_of(set, i + 1)
-
-static uint32_t count_of(struct donor_set set)
-{
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < DONORS_MAX / 64; i++)
-        count += (uint32_t)__builtin_popcountll(set.words[i]);
-    return count;
-}
-
-/* ---- one donor ---- */
-
-static void add(struct donors *donors, const char *address, size_t size)
-{
-    if (size == 0 || donors->count == DONORS_MAX)
-        return;
-    struct donor *new = &donors->list[donors->count];
-    char text[CLUSTER_ADDRESS_SIZE];
-    snprintf(text, sizeof text, "%.*s", (int)size, address);
-    cluster_link_init(&new->link, cluster_login_of_process(TIMEOUT_MS), text);
-    for (const struct donor *known = donors->list; known < new; known++)
-        if (strcmp(known->link.address, text) == 0)
-            return;
-    donors->count++;
-}
-
-void donors_name(struct donors *donors, const char *addresses)
-{
-    for (char address[CLUSTER_ADDRESS_SIZE]; addresses_next(&addresses, address, sizeof address);)
-        add(donors, address, strlen(address));
-    donors->named = donors->count;
-    donors->witnesses = 1;
-    snprintf(donors->why, sizeof donors->why, "--address names no node");
-}
-
-static enum cluster_outcome connect_to(struct donors *donors, struct donor *donor)
-{
-    bool was_closed = donor->link.client == NULL;
-    enum cluster_outcome outcome = cluster_open(&donor->link);
-    donors->connections += was_closed && outcome == CLUSTER_OK;
-    return outcome;
-}
-
-void donors_let_go(struct donors *donors)
-{
-    for (struct donor *donor = donors->list; donor < donors->list + donors->count; donor++) {
-        if (donor->may_leave)
-            cluster_close(&donor->link);
-        donor->may_leave = false;
-    }
-}
-
-static int note_failure(struct donors *donors, const struct cluster_link *link, enum cluster_outcome outcome)
-{
-    snprintf(donors->why, sizeof donors->why, "%s", link->why);
-    donors->hopeful |= outcome == CLUSTER_BUSY || outcome == CLUSTER_TIMEOUT;
-    if (link->client == NULL)
-        return outcome == CLUSTER_TIMEOUT ? ERROR_TIMEOUT : ERROR_IO;
-    return cluster_error_is(link, "GONE") ? ERROR_NOT_FOUND : outcome == CLUSTER_BUSY ? ERROR_BUSY : ERROR_INVALID;
-}
-
-/* 0, and the answer is in the tally; ERROR_IO; ERROR_TIMEOUT; ERROR_NOT_FOUND; ERROR_BUSY; ERROR_INVALID: refused for
- * good. */
-static int ask(struct donors *donors, uint32_t place, struct tally *tally, const char *command, int count,
-               const uint64_t *numbers)
-{
-    struct donor *donor = &donors->list[place];
-    struct resp_value *answer = &tally->answers[place];
-    char texts[NUMBERS_MAX][24];
-    const char *words[1 + NUMBERS_MAX + 1] = {command};
-    uint64_t began_ns = uv_hrtime();
-    if (donor->rest_until_ns > began_ns)
-        return ERROR_IO;
-    for (int i = 0; i < count; i++) {
-        snprintf(texts[i], sizeof texts[i], "%" PRIu64, numbers[i]);
-        words[1 + i] = texts[i];
-    }
-    enum cluster_outcome outcome = connect_to(donors, donor);
-    if (outcome == CLUSTER_OK)
-        outcome = cluster_ask(&donor->link, words, answer);
-    int error = outcome == CLUSTER_OK ? OK : note_failure(donors, &donor->link, outcome);
-    if (error == OK)
-        tally->from = with(tally->from, place);
-    else if (uv_hrtime() - began_ns > NS_PER_S)
-        donor->rest_until_ns = uv_hrtime() + REST_S * NS_PER_S;
-    return error;
-}
 
 /* ---- believing ---- */
 
@@ -257,23 +130,36 @@ static uint32_t slots_end(const struct tally *tally, uint32_t witnesses)
 
 /* ---- looking ---- */
 
-/* A node that is known under two addresses counts once. */
-static void gather_offers(struct donors *donors, struct donor_set asked, uint64_t group, struct tally *tally)
+static struct question offer_question(struct donor_set asked, uint32_t group, struct tally *tally)
 {
-    for (EACH(i, asked)) {
-        if (ask(donors, i, tally, "BACKUP.OFFER", 1, &group) != OK)
+    return (struct question){asked, "BACKUP.OFFER", 1, {group}, tally};
+}
+
+/* Drops malformed offers. A node that is known under two addresses counts once, under the first. */
+static void check_offers(struct donors *donors, const struct question *question)
+{
+    struct tally *tally = question->tally;
+    for (EACH(i, question->asked)) {
+        if (!has(tally->from, i))
             continue;
         bool counts = tally->answers[i].count >= AT_COUNT;
         if (counts && number_of(tally, i, AT_CHANGES) != donors->list[i].roster_changes) {
             donors->list[i].roster_changes = number_of(tally, i, AT_CHANGES);
             donors->list[i].may_leave = true;
         }
-        for (EACH(j, without(tally->from, i)))
-            counts = counts && number_of(tally, j, AT_NODE) != number_of(tally, i, AT_NODE);
+        for (EACH(j, tally->from))
+            counts = counts && (j >= i || number_of(tally, j, AT_NODE) != number_of(tally, i, AT_NODE));
         if (!counts)
             keep_only(tally, without(tally->from, i));
         donors->hopeful |= counts;
     }
+}
+
+static void gather_offers(struct donors *donors, struct donor_set asked, uint32_t group, struct tally *tally)
+{
+    const struct question question = offer_question(asked, group, tally);
+    (void)donors_ask_together(donors, &question, 1);
+    check_offers(donors, &question);
 }
 
 static bool believe_offer(struct donors *donors, struct tally *tally, const char *name, uint32_t needed,
@@ -315,7 +201,7 @@ static uint64_t find_others(struct donors *donors, uint32_t place)
     static struct node_view view;
     struct donor *donor = &donors->list[place];
     json_t *status;
-    if ((donors->witnesses > 1 && donors->named > 1) || connect_to(donors, donor) != CLUSTER_OK ||
+    if ((donors->witnesses > 1 && donors->named > 1) || donors_connect(donors, donor) != CLUSTER_OK ||
         cluster_status(&donor->link, &status) != CLUSTER_OK)
         return 0;
     node_view_read(&view, status);
@@ -323,7 +209,7 @@ static uint64_t find_others(struct donors *donors, uint32_t place)
     uint64_t cluster = id != NULL ? strtoull(id, NULL, 16) : 0;
     json_decref(status);
     for (uint32_t i = 0; i < view.peer_count; i++)
-        add(donors, view.peers[i].address, strlen(view.peers[i].address));
+        donors_add(donors, view.peers[i].address, strlen(view.peers[i].address));
     return cluster;
 }
 
@@ -343,7 +229,7 @@ static bool look_at_first(struct donors *donors, struct offers *out)
 {
     struct tally directories = {0}, offers = {0};
     for (uint32_t i = 0; i < donors->count; i++) {
-        int error = ask(donors, i, &directories, "GROUP.DIRECTORY", 0, NULL);
+        int error = donors_ask(donors, i, &directories, "GROUP.DIRECTORY", 0, NULL);
         if (error == OK)
             gather_offers(donors, with(nobody, i), 0, &offers);
         else if (error == ERROR_BUSY || error == ERROR_TIMEOUT)
@@ -398,44 +284,89 @@ static struct donor_set catch_up(struct donors *donors, struct donor_set asked, 
     return current;
 }
 
-/* A large cluster has many shards, and few nodes have each. `former` is from the last look. False: ask all. */
-static bool gather_from_former_hosts(struct donors *donors, const struct directory_group *group,
-                                     const struct offer *former, struct tally *tally)
+/* The look at one group other than the first. */
+struct group_look {
+    const struct directory_group *group;
+    struct offer *offer;
+    struct donor_set eligible;
+    bool asks_former_hosts;
+    struct tally tally;
+};
+
+/* A large cluster has many shards, and few nodes have each. The offer is still that of the last look. */
+static struct question first_question(struct group_look *look)
 {
-    uint32_t count = count_of(former->hosts);
-    if (!former->origin.is_shard || former->origin.group != group->number || count < group->member_count)
-        return false;
-    gather_offers(donors, former->hosts, group->number, tally);
-    if (count_of(tally->from) < count)
+    const struct offer *former = look->offer;
+    look->asks_former_hosts = former->origin.is_shard && former->origin.group == look->group->number &&
+                              count_of(former->hosts) > 0 && count_of(former->hosts) >= look->group->member_count;
+    return offer_question(look->asks_former_hosts ? former->hosts : look->eligible, look->group->number, &look->tally);
+}
+
+static bool finish_look(struct donors *donors, struct group_look *look, const struct question *question)
+{
+    const struct directory_group *group = look->group;
+    struct tally *tally = &look->tally;
+    check_offers(donors, question);
+    if (look->asks_former_hosts && count_of(tally->from) < count_of(question->asked)) {
         keep_only(tally, nobody);
-    return count_of(tally->from) > 0;
+        gather_offers(donors, look->eligible, group->number, tally);
+    }
+    bool raised = reached(tally, AT_LIARS, 1) > group->k; /* the directory has the k of its founders */
+    uint32_t most = protocol_find(group->protocol)->masks > MASKS_TIMING ? (raised ? DONORS_MAX : 2 * group->k + 1) : 1;
+    look->offer->witnesses = donors->witnesses < most ? donors->witnesses : most;
+    return believe_offer(donors, tally, group->name, look->offer->witnesses, look->offer);
+}
+
+/* Looks at up to PIPELINE_MAX groups, from that place in the directory on. */
+static bool look_at_others(struct donors *donors, bool exact, uint32_t from, struct offers *out)
+{
+    static struct group_look looks[PIPELINE_MAX];
+    struct question questions[PIPELINE_MAX] = {0};
+    uint32_t count = 0;
+    for (uint32_t i = from; i < from + PIPELINE_MAX && i < out->directory.count; i++) {
+        const struct directory_group *group = &out->directory.groups[i];
+        if (!group_is_in_points(group))
+            continue;
+        struct donor_set asked = out->list[0].hosts;
+        struct donor_set current = out->list[0].lacks_markers ? catch_up(donors, asked, group) : asked;
+        if (exact && count_of(current) == 0)
+            return false;
+        looks[count] = (struct group_look){group, &out->list[out->count++], .eligible = exact ? current : asked};
+        questions[count] = first_question(&looks[count]);
+        count++;
+    }
+    (void)donors_ask_together(donors, questions, count);
+    bool believed = true;
+    for (uint32_t i = 0; i < count; i++) {
+        believed = believed && finish_look(donors, &looks[i], &questions[i]);
+        keep_only(&looks[i].tally, nobody);
+    }
+    return believed;
 }
 
 bool donors_look(struct donors *donors, bool exact, struct offers *out)
 {
     out->count = 1;
-    if (!look_at_first(donors, out))
-        return false;
-    for (uint32_t i = 0; i < out->directory.count; i++) {
-        const struct directory_group *group = &out->directory.groups[i];
-        struct tally tally = {0};
-        if (!group_is_in_points(group))
-            continue;
-        struct offer *offer = &out->list[out->count++];
-        struct donor_set asked = out->list[0].hosts;
-        struct donor_set current = out->list[0].lacks_markers ? catch_up(donors, asked, group) : asked;
-        if (exact && count_of(current) == 0)
-            return false;
-        if (!gather_from_former_hosts(donors, group, offer, &tally))
-            gather_offers(donors, exact ? current : asked, group->number, &tally);
-        bool raised = reached(&tally, AT_LIARS, 1) > group->k; /* the directory has the k of its founders */
-        uint32_t most = protocol_find(group->protocol)->masks > MASKS_TIMING ? (raised ? DONORS_MAX : 2 * group->k + 1)
-                                                                             : 1;
-        offer->witnesses = donors->witnesses < most ? donors->witnesses : most;
-        if (!believe_offer(donors, &tally, group->name, offer->witnesses, offer))
-            return false;
-    }
-    return true;
+    bool believed = look_at_first(donors, out);
+    for (uint32_t from = 0; believed && from < out->directory.count; from += PIPELINE_MAX)
+        believed = look_at_others(donors, exact, from, out);
+    return believed;
+}
+
+bool donors_confirm_directory(struct donors *donors, const struct offers *offers)
+{
+    struct directory present;
+    struct tally tally = {0};
+    uint32_t witnesses = 0;
+    directory_init(&present, moving_heap());
+    snprintf(donors->why, sizeof donors->why, "the groups keep changing. See `lockstep status`");
+    for (EACH(i, offers->list[0].hosts))
+        if (witnesses < donors->witnesses && donors_ask(donors, i, &tally, "GROUP.DIRECTORY", 0, NULL) == OK)
+            witnesses += directory_decode(bytes_of(&tally.answers[i]), &present) &&
+                         present.version == offers->directory.version;
+    keep_only(&tally, nobody);
+    directory_free(&present);
+    return witnesses == donors->witnesses;
 }
 
 /* ---- fetching ---- */
@@ -446,7 +377,7 @@ int donors_fetch(struct donors *donors, const struct offer *offer, const char *c
     struct tally tally = {0};
     uint32_t gone = 0, behind = 0;
     for (EACH(i, offer->hosts)) {
-        int error = ask(donors, i, &tally, command, 3, (uint64_t[]){offer->origin.group, first, second});
+        int error = donors_ask(donors, i, &tally, command, 3, (uint64_t[]){offer->origin.group, first, second});
         gone += error == ERROR_NOT_FOUND;
         behind += error == ERROR_BUSY;
         if (error == OK && count_of(agreeing(&tally)) >= offer->witnesses) {
@@ -462,23 +393,26 @@ int donors_fetch(struct donors *donors, const struct offer *offer, const char *c
     return gone >= offer->witnesses && gone > behind ? ERROR_NOT_FOUND : ERROR_BUSY;
 }
 
-void donors_keep(struct donors *donors, const struct offer *offer, uint64_t after)
+void donors_keep(struct donors *donors, const struct offer *offers, uint32_t count, struct archive_place *place)
 {
-    struct tally tally = {0};
-    for (EACH(i, offer->hosts))
-        (void)ask(donors, i, &tally, "BACKUP.LOG", 3, (uint64_t[]){offer->origin.group, after, after});
-    keep_only(&tally, nobody);
+    for (const struct offer *offer = offers; offer < offers + count;) {
+        struct question questions[PIPELINE_MAX] = {0};
+        uint32_t used = 0;
+        for (; offer < offers + count && used < PIPELINE_MAX; offer++) {
+            const struct archive_group *group = archive_group_of(place, offer->origin.group);
+            if (group != NULL)
+                questions[used++] =
+                    (struct question){offer->hosts, "BACKUP.LOG", 3, {group->group, group->index, group->index}, NULL};
+        }
+        (void)donors_ask_together(donors, questions, used);
+    }
 }
 
 void donors_mark(struct donors *donors, const struct offer *first, uint32_t hold_ms)
 {
-    struct tally tally = {0};
-    uint32_t refused = 0;
-    for (EACH(i, first->hosts))
-        refused += ask(donors, i, &tally, "BACKUP.MARK", 2, (uint64_t[]){first->round + 1, hold_ms}) == ERROR_INVALID;
-    if (refused == count_of(first->hosts))
+    const struct question question = {first->hosts, "BACKUP.MARK", 2, {first->round + 1, hold_ms}, NULL};
+    if (donors_ask_together(donors, &question, 1) == count_of(first->hosts))
         moving_fail("%s", donors->why);
-    keep_only(&tally, nobody);
 }
 
 void donors_tell_saved(struct donors *donors, const struct offer *first)

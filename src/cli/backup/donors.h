@@ -54,12 +54,14 @@ void donors_name(struct donors *donors, const char *addresses);
 /* The first group's offer covers all that was acknowledged before the call. Where there are no markers, `exact`
  * demands the same of all groups. False: see `why`. */
 bool donors_look(struct donors *donors, bool exact, struct offers *out);
+/* Is the directory still that of the look? If not, a round in the offers may include a group that they lack. */
+bool donors_confirm_directory(struct donors *donors, const struct offers *offers);
 
 /* Asks for BACKUP.STATE or BACKUP.LOG, which the caller frees. 0; ERROR_NOT_FOUND: it is gone; ERROR_BUSY. */
 int donors_fetch(struct donors *donors, const struct offer *offer, const char *command, uint64_t first, uint64_t second,
                  struct resp_value *out);
-/* All hosts are to keep what follows that index, since any may be needed next. */
-void donors_keep(struct donors *donors, const struct offer *offer, uint64_t after);
+/* All hosts of these groups are to keep what follows the archive's end, since any may be needed next. */
+void donors_keep(struct donors *donors, const struct offer *offers, uint32_t count, struct archive_place *place);
 void donors_mark(struct donors *donors, const struct offer *first, uint32_t hold_ms);
 /* Tells the nodes that a backup has been saved. Those of an older release refuse that, which does no harm. */
 void donors_tell_saved(struct donors *donors, const struct offer *first);

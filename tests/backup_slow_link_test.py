@@ -1,0 +1,109 @@
+#!/usr/bin/python3
+# test: long
+"""Backups over a slow link: a relay lets things happen in the cluster between one question of a save and the next."""
+import sys
+
+from backup_test import ask, create_group, relay, tried
+from support.waiting import until
+
+HOLD = ("--hold", "1s")
+
+
+def asks(request, command, group):
+    return f"{command}\r\n$1\r\n{group}\r\n".encode() in request
+
+
+def make_round(port, groups):
+    """Returns when a new round of markers is whole in so many groups."""
+    before = ask(port, "BACKUP.OFFER", 0)[6]
+
+    def is_whole():
+        rounds, ends = zip(*(ask(port, "BACKUP.OFFER", group)[6:8] for group in range(groups)))
+        if min(rounds) == max(rounds) > before and all(ends):
+            return True
+        ask(port, "BACKUP.MARK", rounds[0] + 1, 1000)
+        return False
+
+    until("a round is whole", is_whole)
+
+
+def two_groups(site):
+    port = site.serve(site.folder())
+    create_group(port, "a", "raft")
+    return port
+
+
+def write(port, value):
+    for key in ("word", "a:word"):
+        ask(port, "SET", key, value)
+
+
+def check_restored(site, value):
+    port = site.restored(1)
+    assert [ask(port, "GET", key) for key in ("word", "a:word")] == [value] * 2
+
+
+def the_last_rounds_never_agree(site):
+    port, passes = two_groups(site), []
+
+    def meanwhile(request):
+        if asks(request, "BACKUP.OFFER", 1):
+            make_round(port, 2)
+            passes.append(request)
+        return request
+
+    slow = relay(site, port, meanwhile)
+    for value in (b"full", b"added"):
+        write(port, value)
+        site.save(slow, *HOLD)
+        check_restored(site, value)
+    follower = site.start("backup", "save", site.file, "-p", str(slow), "--follow")
+    until("it follows", lambda: follower.said("following"))
+    passes.clear()
+    until("it has had time to warn", lambda: len(passes) > 6)
+    assert not follower.said("cannot be restored")
+
+
+def a_group_is_created_before_the_round(site):
+    """The save's first request for a round has no effect, as when it comes too soon after another."""
+    port, events = two_groups(site), []
+
+    def meanwhile(request):
+        if b"BACKUP.MARK" in request and not events:
+            events.append("ignored")
+            return b"PING\r\n"
+        if asks(request, "BACKUP.OFFER", 0) and events == ["ignored"]:
+            events.append("created")
+            create_group(port, "b", "raft")
+            make_round(port, 3)
+        return request
+
+    make_round(port, 2)
+    write(port, b"acknowledged")
+    site.save(relay(site, port, meanwhile), *HOLD)
+    assert "created" in events
+    check_restored(site, b"acknowledged")
+
+
+def a_checkpoint_is_replaced_while_another_is_copied(site):
+    port, copies = two_groups(site), []
+
+    def meanwhile(request):
+        if asks(request, "BACKUP.STATE", 0):
+            copies.append(request)
+            write(port, b"late")
+            ask(port, "SAVE")
+        return request
+
+    write(port, b"early")
+    ask(port, "SAVE")
+    site.save(relay(site, port, meanwhile), *HOLD)
+    assert len(copies) == 1
+    check_restored(site, b"late")
+
+
+if __name__ == "__main__":
+    for test in (the_last_rounds_never_agree, a_group_is_created_before_the_round,
+                 a_checkpoint_is_replaced_while_another_is_copied):
+        if test.__name__ in sys.argv or len(sys.argv) == 1:
+            tried(test)
