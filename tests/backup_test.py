@@ -471,6 +471,24 @@ def members_change(site):
     assert digest(port + 1) == before
 
 
+def a_learner_leads_a_group(site):
+    """The node has joined, but was never added to `default`, whose only member has no copy of that group."""
+    port, other = site.serve(site.folder()), free_ports(1)
+    create_group(port, "a", "raft")
+    site.start("server", "--listen", f"127.0.0.1:{other}", "--data", site.folder(), *SMALL,
+               "--join", f"127.0.0.1:{port}")
+    ask(other, "GET", "anything")
+    run("member", "replace", "1", "2", "--group", "a", "-p", str(port))
+    assert "learner" in run("member", "list", "-p", str(port))
+    ask(other, "SET", "a:word", "saved")
+    site.save(port, "--hold", "1s", "--patience", "20")
+    assert ask(site.restored(1), "GET", "a:word") == b"saved"
+    for count in range(3):
+        before = ask(other, "BACKUP.OFFER", 1)[6]
+        ask(other, "SET", "a:word", count)
+        until("a write is followed by a round", lambda before=before: ask(other, "BACKUP.OFFER", 1)[6] > before)
+
+
 def a_group_keeps_its_nodes(site):
     """It has as many members as `default` has voters, but those are not all nodes. It is saved through a node that
     has fallen behind."""
@@ -610,7 +628,8 @@ def tried(test):
 TESTS = [one_point_over_groups, going_back, bad_files, stored_format, a_liar_is_outvoted, a_lost_majority,
          members_change, rights, a_follower_without_points, wrong_starts, a_group_keeps_its_nodes,
          the_time_of_a_checkpoint, an_interrupted_restore, a_survivor_without_its_list_of_groups,
-         a_survivor_without_its_identity, a_wrong_former_protocol, a_survivor_that_has_left_a_group]
+         a_survivor_without_its_identity, a_wrong_former_protocol, a_survivor_that_has_left_a_group,
+         a_learner_leads_a_group]
 
 if __name__ == "__main__":
     with concurrent.futures.ThreadPoolExecutor(2) as pool:

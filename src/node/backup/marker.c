@@ -29,12 +29,15 @@ int member_marker_place(const struct member *member, uint32_t node)
     return place < 0 && followers_place(member->instance.followers, node) >= 0 ? MARKER_FOLLOWERS_PLACE : place;
 }
 
-static bool read_word(const struct member *member, uint32_t origin, uint32_t level, const struct command *command,
-                      struct marker_word *out)
+static bool has_place(const struct member *member, uint32_t node)
+{
+    return (uint32_t)member_marker_place(member, node) < MARKER_MEMBERS_MAX;
+}
+
+static bool read_word(uint32_t level, const struct command *command, struct marker_word *out)
 {
     struct span rest = command->arguments, bytes;
-    if (command->op != OP_MARKER || (uint32_t)member_marker_place(member, origin) >= MARKER_MEMBERS_MAX ||
-        !argument_next(&rest, &bytes) || bytes.size != WORD_SIZE)
+    if (command->op != OP_MARKER || !argument_next(&rest, &bytes) || bytes.size != WORD_SIZE)
         return false;
     uint64_t packed = load_u64(bytes.data);
     uint32_t time = (uint32_t)(packed & 0xffff) >> 2, time_ms = time & ~(uint32_t)WORD_TRIAL;
@@ -110,8 +113,14 @@ void member_marker_execute(struct member *member, const struct delivery *deliver
     marking->words++;
     buffer_clear(&member->reply);
     invariant(buffer_append(&member->reply, "+OK\r\n", 5), "an answer has room in the node's heap");
-    if (!read_word(member, delivery->origin, delivery->level, &delivery->command, &word) || word.kind != MARKER_BEGIN ||
-        !may_begin(member, delivery, &word))
+    if (!read_word(delivery->level, &delivery->command, &word) || word.kind != MARKER_BEGIN)
+        return;
+    if (!has_place(member, delivery->origin)) {
+        if (member->spec->group == 0 && word.round > marking->last.round)
+            marking->words--; /* it counts as a write, for which a member begins the round */
+        return;
+    }
+    if (!may_begin(member, delivery, &word))
         return;
     uint64_t writes = marker_writes_until(member, delivery->index);
     marking->futile = writes == marking->writes_marked && !marker_is_whole(&marking->last) ? marking->futile + 1 : 0;
@@ -167,7 +176,8 @@ static void note_ready(struct member *member, uint32_t origin, uint32_t number)
     while (ready->size <= at)
         if (!buffer_append(ready, &(uint64_t){0}, 8))
             return; /* as if the word were lost */
-    store_u64(ready->data + at, load_u64(ready->data + at) | UINT64_C(1) << member_marker_place(member, origin));
+    int place = has_place(member, origin) ? member_marker_place(member, origin) : MARKER_FOLLOWERS_PLACE;
+    store_u64(ready->data + at, load_u64(ready->data + at) | UINT64_C(1) << place);
 }
 
 /* A change of members, or a split, must take effect where it is delivered. */
@@ -184,12 +194,11 @@ static enum marker_phase look_into(struct member *member, const struct bundle *b
     for (struct span rest = bundle->commands; command_next(&rest, &command);) {
         if (cannot_wait(command.op) && member_seats(member, bundle->node))
             return MARKER_GIVEN_UP;
-        if (!read_word(member, bundle->node, bundle->level, &command, &word) ||
-            word.round != marking_of(member)->last.round)
+        if (!read_word(bundle->level, &command, &word) || word.round != marking_of(member)->last.round)
             continue;
-        if (word.kind == MARKER_READY)
+        if (word.kind == MARKER_READY && member_seats(member, bundle->node))
             note_ready(member, bundle->node, word.group);
-        if (word.kind == MARKER_END && believes(member, bundle->node, &word))
+        if (word.kind == MARKER_END && has_place(member, bundle->node) && believes(member, bundle->node, &word))
             return MARKER_ENDED;
     }
     return MARKER_OPEN;

@@ -20,8 +20,12 @@
  * fail, since each round wakes all groups. Where lies are masked, k+1 members must say a word; but anybody may begin a
  * round in the first group, since the others end it.
  *
- * A follower of the first group may lead another group, so its words count in the first group too. A shard that is only
- * reserved is not awaited. If it has taken its slots already, the round is no point (directory_slots_end).
+ * A follower of the first group may lead another group, so its words count in the first group too. So may a
+ * learner. But released builds ignore a learner's words, so these must not change the replicated state: its READY is
+ * only noted, like any other, and its BEGIN only prompts a member to begin a round.
+ *
+ * A shard that is only reserved is not awaited. If it has taken its slots already, the round is no point
+ * (directory_slots_end).
  *
  * Between distant nodes a round takes several round trips. It is given that much more time, and the nodes' own rounds
  * come less often, so that clients are not held up for most of the time. */
@@ -36,7 +40,7 @@
 #include "node/succession/succession.h"
 
 enum { MARKER_MEMBERS_MAX = 64 };
-/* All followers of the first group share this place. They exist only where nobody lies, so one witness is enough. */
+/* Followers and learners of the first group share this place. It counts only where nobody lies, as one witness. */
 enum { MARKER_FOLLOWERS_PLACE = MARKER_MEMBERS_MAX - 1 };
 
 enum marker_kind { MARKER_BEGIN, MARKER_READY, MARKER_END, MARKER_NUDGE };

@@ -35,11 +35,17 @@ bool directory_needs_markers(const struct directory *directory)
     return false;
 }
 
-static bool takes_part(const struct member *member)
+/* True for a learner too. */
+static bool sees_rounds(const struct member *member)
 {
     return member->orderer != 0 && member->adopting.phase == ADOPT_NONE && member_takes_words(member) &&
            member->role->holds_copy && member_level_written(member) >= LEVEL_OPERATED &&
-           member_marker_place(member, member->spec->self) >= 0;
+           member_seats(member, member->spec->self);
+}
+
+static bool takes_part(const struct member *member)
+{
+    return sees_rounds(member) && member_marker_place(member, member->spec->self) >= 0;
 }
 
 int64_t marker_interval_ns(uint32_t groups)
@@ -216,7 +222,7 @@ static void put_off_round(struct member *first, uint32_t overdue_groups)
 
 static bool wants_round(const struct member *member, const struct member *first)
 {
-    return lacks_point(member) && takes_part(first) && marking_of(first)->last.phase != MARKER_OPEN;
+    return lacks_point(member) && sees_rounds(first) && marking_of(first)->last.phase != MARKER_OPEN;
 }
 
 bool member_marker_is_due(const struct member *member)
@@ -243,7 +249,7 @@ int64_t node_markers_turn(struct node *node)
         return next_ns;
     if (marking_of(first)->last.phase == MARKER_OPEN)
         wake_for_round(node, marking_of(first)->last.round);
-    bool all_marked = takes_part(first) && all_have_marked(first);
+    bool all_marked = sees_rounds(first) && all_have_marked(first);
     uint32_t overdue_groups = 0;
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         if (!takes_part(member) || !member_is_speaker(member))
@@ -251,7 +257,7 @@ int64_t node_markers_turn(struct node *node)
         int64_t at_ns = INT64_MAX;
         overdue_groups += costly_wait_since_ns(member) < node->now_ns - member_patience_ns(member);
         member->lanes[0].reserved = node->options->window / RESERVED_SHARE;
-        if (takes_part(first))
+        if (sees_rounds(first))
             speak(member, first, all_marked);
         spread_news(member);
         if (marking_of(member)->last.phase == MARKER_OPEN)
