@@ -68,6 +68,9 @@ bool node_admit(struct node *node, const struct seat *seat, uint64_t cookie, cha
 /* The same for a replica. A node that has seats keeps them until it is planned away, and then its copies. */
 bool node_admit_replica(struct node *node, const struct seat *seat, const struct replica *replica, uint64_t cookie,
                         char why[NODE_WHY_SIZE]);
+/* Makes a follower of one learner of the first group, if a node that joined now would become one and no plan is under
+ * way. False: nothing was handed in. */
+bool node_let_learner_follow(struct node *node);
 /* Makes one leave that was admitted and is no member of any group. */
 bool node_dismiss(struct node *node, uint32_t id, uint64_t cookie, char why[NODE_WHY_SIZE]);
 

@@ -65,7 +65,7 @@ struct balance {
     uint32_t report_digest, reported_to, repeats_left;
     uint32_t sent_digest; /* of the last table, without its sizes and loads */
     uint64_t planned_for; /* a sum over the inputs of placement when it last found nothing to do */
-    uint64_t goals_end;   /* the number behind this node's last change of the goals */
+    uint64_t goals_end;   /* the number behind this node's last change of the goals, or of a learner */
     /* The table, in ascending order. */
     uint32_t digest, node_count, node_capacity, group_count, group_capacity;
     struct node_figures *nodes;

@@ -147,6 +147,15 @@ static bool take_steps(struct node *node, struct placement_cluster *cluster, str
     return !busy;
 }
 
+/* A node that joined before there were shards gets shards too. As a learner it would be missing from the map of slots,
+ * and would get no messages of topics. */
+static void settle_learners(struct node *node)
+{
+    const struct lane *lane = &node->members[0]->lanes[0];
+    if (lane_has_passed(lane, balance_of(node)->goals_end) && node_let_learner_follow(node))
+        balance_of(node)->goals_end = lane->next_number;
+}
+
 void balance_plan(struct node *node)
 {
     struct balance *balance = balance_of(node);
@@ -159,6 +168,7 @@ void balance_plan(struct node *node)
     struct placement_step *steps = heap_alloc(node->heap, cluster.group_count * sizeof *steps);
     balance->planned_for = known && steps != NULL && take_steps(node, &cluster, steps) ? inputs : 0;
     balance->planned_ns = node->now_ns;
+    settle_learners(node);
     heap_free(node->heap, steps);
     heap_free(node->heap, cluster.groups);
     heap_free(node->heap, cluster.nodes);

@@ -87,6 +87,22 @@ bool node_admit(struct node *node, const struct seat *seat, uint64_t cookie, cha
     return node_admit_replica(node, seat, NULL, cookie, why);
 }
 
+bool node_let_learner_follow(struct node *node)
+{
+    struct roster roster;
+    char why[NODE_WHY_SIZE];
+    if (!node_roster(node, 0, &roster) || !new_nodes_follow(node, &roster) ||
+        roster_list(&roster, SEAT_PLANNED, NULL) > 0)
+        return false;
+    for (struct seat *seat = roster.seats; seat < roster.seats + roster.seat_count; seat++) {
+        if (seat->flags != 0)
+            continue;
+        seat->flags = SEAT_FOLLOWS;
+        return node_admit(node, seat, NODE_COOKIE_OWN, why);
+    }
+    return false;
+}
+
 bool node_admit_replica(struct node *node, const struct seat *seat, const struct replica *replica, uint64_t cookie,
                         char why[NODE_WHY_SIZE])
 {
