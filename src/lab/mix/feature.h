@@ -28,6 +28,7 @@ struct mix {
     bool is_sequel;               /* this run goes on from what an earlier one has left (feature.has_sequel) */
     struct world_options options; /* `configure` may change these, */
     uint32_t followers, replicas; /* and how many nodes join; one that is to leave counts no more */
+    bool joins_plainly;           /* as with --join alone, which makes a learner while there are no shards */
     struct workload workload;     /* of the world's own clients */
     struct world *world;          /* from `start` on */
 };

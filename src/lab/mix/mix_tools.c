@@ -63,7 +63,8 @@ void mix_admit(struct mix *mix, uint32_t first, uint32_t last, const struct repl
     if (voter == NULL || !node_roster(voter->node, WORLD_GROUP, &roster) || roster.highest + 1 < first ||
         roster.highest >= last)
         return;
-    const struct seat seat = {.node = roster.highest + 1, .flags = SEAT_FOLLOWS};
+    bool asks_to_follow = replica != NULL || !mix->joins_plainly;
+    const struct seat seat = {.node = roster.highest + 1, .flags = asks_to_follow ? SEAT_FOLLOWS : 0};
     struct replica own = replica != NULL ? *replica : (struct replica){0};
     own.node = seat.node;
     (void)node_admit_replica(voter->node, &seat, replica != NULL ? &own : NULL, MIX_UNHEARD, why);

@@ -1,10 +1,12 @@
 /* A backup follows every group through the faults (host/world/sites/backup.h). At the end one of its points is
  * restored, by the steps of `lockstep restore`, and the sequel runs the new cluster.
  *
+ *     POINT    once all has healed, a round of markers becomes whole in all groups
  *     ATOMIC   the restored state has each transaction whole or not at all
  *     PREFIX   with a transaction it has all that were acknowledged before that one began
  *     RESTORE  the new cluster keeps that state */
 #include "base/crc32c.h"
+#include "base/error.h"
 #include "base/panic.h"
 #include "host/world/sites/backup.h"
 #include "lab/mix/feature.h"
@@ -41,6 +43,30 @@ static void act(struct mix *mix)
     const struct process *process = &mix->world->processes[draw(mix->world->node_count)];
     if (!mix->is_sequel && mix_is_due(60))
         backup_follow(process);
+}
+
+/* Like `lockstep backup save --hold 1s`, it asks for rounds while there is no point. */
+static bool has_converged(struct mix *mix)
+{
+    const struct process *voter = draw_member(mix->world, WORLD_GROUP);
+    struct backup_offer first, other;
+    if (voter == NULL || node_backup_offer(voter->node, WORLD_GROUP, &first) != OK)
+        return UNSETTLED("POINT a member of default offers no backup");
+    const struct directory *directory = node_directory(voter->node);
+    for (uint32_t i = 0; i < directory->count; i++) {
+        const struct directory_group *group = &directory->groups[i];
+        if (!group_is_in_points(group))
+            continue;
+        const struct process *member = draw_member(mix->world, group->number);
+        if (member != NULL && node_backup_offer(member->node, group->number, &other) == OK &&
+            other.marker.round == first.marker.round && marker_is_whole(&first.marker) &&
+            marker_is_whole(&other.marker))
+            continue;
+        if (mix_is_due(MARKER_INTERVAL_MS))
+            (void)node_marker_ask(voter->node, first.marker.round + 1, MARKER_HOLD_MS_MAX);
+        return UNSETTLED("POINT no round of markers is whole in both default and %s", group->name);
+    }
+    return true;
 }
 
 /* ---- restoring ---- */
@@ -204,5 +230,6 @@ const struct feature backups_feature = {.name = "backups",
                                         .start = start,
                                         .act = act,
                                         .has_occurred = has_occurred,
+                                        .has_converged = has_converged,
                                         .judge = judge,
                                         .has_sequel = has_sequel};

@@ -1,9 +1,10 @@
-/* One or two more nodes join as followers of `default`, and serve clients like all others. */
+/* One or two more nodes join as followers or learners of `default`, and serve clients like all others. */
 #include "lab/mix/feature.h"
 
 static void configure(struct mix *mix)
 {
     mix->followers = 1 + mix_setting(mix, FEATURE_followers, MIX_FOLLOWERS_MAX);
+    mix->joins_plainly = mix_setting(mix, FEATURE_followers, 3) == 0;
 }
 
 static void act(struct mix *mix)

@@ -21,6 +21,15 @@ static bool has_occurred(const struct mix *mix)
     return !mix->world->healed && subscribers.heard[HEARS_SAFE] > 0;
 }
 
+/* A learner gets no messages of topics. Where there are shards, it must become a follower. */
+static bool stays_learner(const struct process *process)
+{
+    struct roster roster;
+    return process->up && !directory_is_sharded(node_directory(process->node)) &&
+           node_roster(process->node, WORLD_GROUP, &roster) && roster_place(&roster, process->id) >= 0 &&
+           roster.seats[roster_place(&roster, process->id)].flags == 0;
+}
+
 /* The publishers rest so that the copies can become level. A node may join after that, and then they go on. */
 static bool has_settled(struct mix *mix)
 {
@@ -28,7 +37,8 @@ static bool has_settled(struct mix *mix)
     for (uint32_t place = 0; place < mix->world->node_count; place++)
         for (uint32_t role = HEARS_SAFE; role < SUBSCRIBER_ROLES; role++)
             if ((subscribers.served[role] & place_set_of(place)) == 0 &&
-                !process_is_shunned(&mix->world->processes[place]))
+                !process_is_shunned(&mix->world->processes[place]) &&
+                (role == HEARS_LOG || !stays_learner(&mix->world->processes[place])))
                 return UNSETTLED("PROGRESS subscriber %u of node %u hears no message", role, place + 1);
     subscribers.publishers_rest = true;
     return true;
