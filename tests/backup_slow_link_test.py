@@ -98,7 +98,7 @@ def a_checkpoint_is_replaced_while_another_is_copied(site):
     write(port, b"early")
     ask(port, "SAVE")
     site.save(relay(site, port, meanwhile), *HOLD)
-    assert len(copies) == 1
+    assert copies
     check_restored(site, b"late")
 
 

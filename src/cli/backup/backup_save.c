@@ -66,6 +66,13 @@ static void keep_streams(struct saving *saving)
     saving->kept_ns = uv_hrtime();
 }
 
+/* The time since then was spent on work, and does not count as failing. */
+static void spare_patience(struct saving *saving, uint64_t began_ns)
+{
+    if (saving->failing_ns != 0)
+        saving->failing_ns += uv_hrtime() - began_ns;
+}
+
 /* Always false: the pass is over. */
 static bool begin_anew(struct saving *saving, const struct offer *offer, const char *reason)
 {
@@ -187,8 +194,7 @@ static bool copy_deliveries(struct saving *saving, const struct offer *offer, ui
         if (group->index < last && uv_hrtime() - began_ns > NS_PER_S && moving_progress_due())
             moving_say("group %s: %" PRIu64 " commands to go", offer->origin.name, last - group->index);
     }
-    if (saving->failing_ns != 0)
-        saving->failing_ns += uv_hrtime() - began_ns; /* work takes no patience */
+    spare_patience(saving, began_ns);
     return true;
 }
 
@@ -331,8 +337,10 @@ static bool prepare(struct saving *saving)
         bool known = archived(saving, offer) != NULL;
         if (known && saving->compared != saving->donors->connections && has_gone_back(saving, offer))
             return begin_anew(saving, offer, "has gone back, and lacks what the backup has");
+        uint64_t began_ns = uv_hrtime();
         if (!known && !copy_state(saving, offer))
             return false;
+        spare_patience(saving, began_ns);
         complete = complete && known;
     }
     saving->compared = saving->donors->connections;
