@@ -168,7 +168,8 @@ void balance_plan(struct node *node)
     struct placement_step *steps = heap_alloc(node->heap, cluster.group_count * sizeof *steps);
     balance->planned_for = known && steps != NULL && take_steps(node, &cluster, steps) ? inputs : 0;
     balance->planned_ns = node->now_ns;
-    settle_learners(node);
+    if (directory_is_sharded(&node->directory))
+        settle_learners(node);
     heap_free(node->heap, steps);
     heap_free(node->heap, cluster.groups);
     heap_free(node->heap, cluster.nodes);
