@@ -1,7 +1,7 @@
 /* A backup follows every group through the faults (host/world/sites/backup.h). At the end one of its points is
  * restored, by the steps of `lockstep restore`, and the sequel runs the new cluster.
  *
- *     POINT    once all has healed, a round of markers becomes whole in all groups
+ *     POINT    once all has healed, a new round of markers becomes whole in all groups
  *     ATOMIC   the restored state has each transaction whole or not at all
  *     PREFIX   with a transaction it has all that were acknowledged before that one began
  *     RESTORE  the new cluster keeps that state */
@@ -16,6 +16,7 @@ static struct {
     struct refounding refounding;
     struct revival *revivals[BACKUP_GROUPS_MAX]; /* by the number of the group */
     bool has_point;
+    uint64_t round_min;            /* the first that begins after all has settled; 0: not known yet */
     uint32_t last_keys[SLOTS_MAX]; /* of the former cluster */
     uint32_t checksum;             /* of their values */
 } restore;
@@ -30,6 +31,7 @@ static void forget_revivals(void)
 
 static void configure(struct mix *mix)
 {
+    restore.round_min = 0;
     if (mix->is_sequel)
         return;
     forget_revivals();
@@ -52,19 +54,21 @@ static bool has_converged(struct mix *mix)
     struct backup_offer first, other;
     if (voter == NULL || node_backup_offer(voter->node, WORLD_GROUP, &first) != OK)
         return UNSETTLED("POINT a member of default offers no backup");
+    if (restore.round_min == 0)
+        restore.round_min = first.marker.round + 1;
+    bool is_new = first.marker.round >= restore.round_min && marker_is_whole(&first.marker);
     const struct directory *directory = node_directory(voter->node);
     for (uint32_t i = 0; i < directory->count; i++) {
         const struct directory_group *group = &directory->groups[i];
         if (!group_is_in_points(group))
             continue;
         const struct process *member = draw_member(mix->world, group->number);
-        if (member != NULL && node_backup_offer(member->node, group->number, &other) == OK &&
-            other.marker.round == first.marker.round && marker_is_whole(&first.marker) &&
-            marker_is_whole(&other.marker))
+        if (is_new && member != NULL && node_backup_offer(member->node, group->number, &other) == OK &&
+            other.marker.round == first.marker.round && marker_is_whole(&other.marker))
             continue;
         if (mix_is_due(MARKER_INTERVAL_MS))
             (void)node_marker_ask(voter->node, first.marker.round + 1, MARKER_HOLD_MS_MAX);
-        return UNSETTLED("POINT no round of markers is whole in both default and %s", group->name);
+        return UNSETTLED("POINT no new round of markers is whole in both default and %s", group->name);
     }
     return true;
 }

@@ -11,16 +11,6 @@ static void configure(struct mix *mix)
     subscribers_begin((struct subscribers_plot){.uses_log = true, .one_in = PUBLISHES_ONE_IN});
 }
 
-static void talk(struct mix *mix, struct line *line, uint32_t which)
-{
-    subscribers_serve(mix->world, line, which);
-}
-
-static bool has_occurred(const struct mix *mix)
-{
-    return !mix->world->healed && subscribers.heard[HEARS_SAFE] > 0;
-}
-
 /* A learner gets no messages of topics. Where there are shards, it must become a follower. */
 static bool stays_learner(const struct process *process)
 {
@@ -28,6 +18,19 @@ static bool stays_learner(const struct process *process)
     return process->up && !directory_is_sharded(node_directory(process->node)) &&
            node_roster(process->node, WORLD_GROUP, &roster) && roster_place(&roster, process->id) >= 0 &&
            roster.seats[roster_place(&roster, process->id)].flags == 0;
+}
+
+/* A learner closes the subscribers of topics. They give up in the end, since each attempt writes to the log. */
+static void talk(struct mix *mix, struct line *line, uint32_t which)
+{
+    bool is_futile = which != PUBLISHES && which != HEARS_LOG && stays_learner(line->site->process);
+    if (!is_futile || !mix->world->healed)
+        subscribers_serve(mix->world, line, which);
+}
+
+static bool has_occurred(const struct mix *mix)
+{
+    return !mix->world->healed && subscribers.heard[HEARS_SAFE] > 0;
 }
 
 /* The publishers rest so that the copies can become level. A node may join after that, and then they go on. */
