@@ -52,13 +52,24 @@ static void give_order(struct node *node, const struct placement_group *group, c
                                              span_of(members, (size_t)4 * step->members.count)});
 }
 
-/* A step that was ordered a moment ago does not show yet. Returns true if any group is busy or has to wait. */
+/* A step that was ordered a moment ago does not show yet. A new leader shows even later than the new roster. If the
+ * former leader were counted until then, it would lose a second group, and the two would go back and forth for ever. */
+static bool is_pending(const struct node *node, const struct placement_group *group, const struct watch *watch)
+{
+    const struct placement_step *step = &watch->step;
+    if (watch->version == version_of(node, group))
+        return watch->quiet_ns > node->now_ns;
+    return watch->quiet_ns + node_travel_ns(node) > node->now_ns && step->action == PLACEMENT_LEAD &&
+           group->leader == step->node && group->planned.count == 0 && placement_same(&group->members, &step->members);
+}
+
+/* Returns true if any group is busy or has to wait. */
 static bool add_recent_orders(struct node *node, struct placement_cluster *cluster)
 {
     bool busy = false;
     for (struct placement_group *group = cluster->groups; group < cluster->groups + cluster->group_count; group++) {
         const struct watch *watch = balance_watch(node, group->number);
-        bool pending = watch != NULL && watch->quiet_ns > node->now_ns && watch->version == version_of(node, group);
+        bool pending = watch != NULL && is_pending(node, group, watch);
         group->fresh = watch != NULL && node->now_ns - watch->led_ns < FRESH_MS * NS_PER_MS;
         if (pending && watch->step.action == PLACEMENT_SPLIT) {
             group->splitting = true;
