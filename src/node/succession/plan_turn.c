@@ -122,6 +122,15 @@ static struct word word_due(const struct member *member, uint8_t starts[UNTOLD_S
     return (struct word){.op = member_life_is_untold(member) || unheard ? OP_READY : 0};
 }
 
+/* Clients can keep a learner's requests overdue for as long as it is no member. So one READY may wait behind them. */
+static void queue_ready(struct member *member, const struct word *ready)
+{
+    const struct lane *lane = &member->lanes[0];
+    if (node_log_room(member->node) > 0 && lane_has_passed(lane, succession_of(member)->ready_end) &&
+        member_say_anyway(member, ready, NODE_COOKIE_OWN))
+        succession_of(member)->ready_end = lane->next_number;
+}
+
 void member_plan_turn(struct member *member)
 {
     struct succession *state = succession_of(member);
@@ -131,8 +140,10 @@ void member_plan_turn(struct member *member)
         return;
     uint8_t starts[UNTOLD_STARTS_BYTES_MAX];
     struct word word = word_due(member, starts);
-    if (word.op != 0 && !member_has_said(member, &word) && member_repeats(member, &state->say_ns))
-        (void)member_say(member, &word, NODE_COOKIE_OWN);
+    if (word.op == 0 || member_has_said(member, &word) || !member_repeats(member, &state->say_ns))
+        return;
+    if (!member_say(member, &word, NODE_COOKIE_OWN) && word.op == OP_READY && member_learns(member))
+        queue_ready(member, &word);
 }
 
 void node_let_go(struct node *node, uint32_t group)

@@ -91,6 +91,7 @@ struct succession {
     struct trail trail;
     int64_t next_ns; /* of its next turn */
     int64_t say_ns, planned_ns;
+    uint64_t ready_end; /* the number behind the last READY that was queued behind overdue requests */
     bool let_go, steps_down;
     bool began_alone; /* in a cluster of one, whose start has refused every loss that was not accepted */
     bool is_founding; /* its state is not yet in a checkpoint (instance_alone.c) */
