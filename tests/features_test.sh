@@ -26,6 +26,18 @@ mixed=transactions,shards,followers,moves,members,leases,upgrade,threads,scrub,r
 mixed=transactions,shards,followers,replicas,leases,mirrors,handover,threads,distance,sentinels
 "$program" sim paxos --features "$mixed" --seed 287762 >"$folder/latecomer" || fail "$(cat "$folder/latecomer")"
 
+# The balancer hears of a distant group's new roster well before it hears of the new leader.
+mixed=commands,shards,followers,moves,members,etcd,backups,threads,distance
+"$program" sim raft --features "$mixed" --seed 467011 >"$folder/leaders" || fail "$(cat "$folder/leaders")"
+
+# A learner is to become a voter while its clients keep its requests overdue.
+mixed=transactions,shards,followers,members,mqtt,increments,topics,stops
+"$program" sim paxos --features "$mixed" --seed 468888 >"$folder/overdue" || fail "$(cat "$folder/overdue")"
+
+# A node that got its threads from the campaign needs their memory in eight groups.
+mixed=transactions,shards,queues,etcd,threads,slips,increments,large,stops
+"$program" sim raft --features "$mixed" --seed 461077 >"$folder/crew" || fail "$(cat "$folder/crew")"
+
 # New copies of restored shards, at nodes that also have their former parents.
 "$program" sim raft --features shards,moves,replicas,backups --faults crash --seeds 1..5 >"$folder/restored" ||
     fail "$(cat "$folder/restored")"

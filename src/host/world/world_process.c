@@ -263,7 +263,10 @@ static void options_fill(struct process *process)
 
 static size_t region_size(const struct node_options *options)
 {
-    return (node_heap_size(options) + FRONT_BYTES + 4095) & ~(size_t)4095;
+    struct node_options largest = *options;
+    if (options->groups_max > 0 && options->groups[0].served_by == NULL)
+        largest.crew.run = run_backwards; /* a campaign may give it a crew later, whose jobs need memory */
+    return (node_heap_size(&largest) + FRONT_BYTES + 4095) & ~(size_t)4095;
 }
 
 size_t process_region_size(const struct world_options *options, uint32_t place)
