@@ -131,6 +131,10 @@ def disks(root):
             folders.append(folder)
         cluster = Servers(root, 4, "pbft", "--poll-time", "0")
         use_small_disks(cluster, folders)
+    except AssertionError:
+        subprocess.run(["df", *folders], check=False)
+        subprocess.run(["tail", "-n", "12", *(process.log for process in cluster.nodes.values())], check=False)
+        raise
     finally:
         if cluster is not None:
             cluster.end()
