@@ -142,9 +142,9 @@ void wal_forget(struct wal *wal, uint32_t group);
 uint64_t wal_room(const struct wal *wal);
 /* The disk is full, and the log is short of segments: it had better be rid of some. */
 bool wal_is_short(const struct wal *wal);
-/* So much of the disk's room is not for the log but for the checkpoint that lets it be cut. 0 at first. `awaited`: that
- * checkpoint waits for the log, so records that are appended already may take of it. */
-void wal_leave_room(struct wal *wal, uint64_t bytes, bool awaited);
+/* So many `bytes` of the disk's room are not for the log but for the checkpoint that lets it be cut: wal_room does not
+ * count them. Records that are appended nevertheless may take all but `least` of them. Both are 0 at first. */
+void wal_leave_room(struct wal *wal, uint64_t bytes, uint64_t least);
 /* When the segments from the group's first record on take more than `bytes_max` on the disk: the first position that
  * may be kept so that they take `bytes_kept` at most, or one segment. 0: they do not, or nothing would be gained. */
 uint64_t wal_cut(const struct wal *wal, uint32_t group, uint64_t bytes_max, uint64_t bytes_kept);

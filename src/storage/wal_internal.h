@@ -165,7 +165,7 @@ struct wal {
     bool writes_are_large;  /* those that filled the last segment */
     bool disk_full;         /* an allocation was refused */
     uint64_t leave_bytes;   /* of the disk's room, to others */
-    bool awaited;           /* by them: a segment that has records may take of it */
+    uint64_t leave_least;   /* of those, even if a record must wait for it */
     uint32_t unfiled_count; /* segments without a file: nothing is written until they have one */
     uint32_t waiting_count; /* requests that found no room */
     bool retry; /* retry_at_ns is set */

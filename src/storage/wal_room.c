@@ -17,10 +17,10 @@
 
 /* ---- room ---- */
 
-void wal_leave_room(struct wal *wal, uint64_t bytes, bool awaited)
+void wal_leave_room(struct wal *wal, uint64_t bytes, uint64_t least)
 {
     wal->leave_bytes = bytes;
-    wal->awaited = awaited;
+    wal->leave_least = least;
 }
 
 uint64_t wal_disk_room(const struct wal *wal)

@@ -363,6 +363,34 @@ static void test_spares_do_not_stay_beside_large_records(void **state)
     assert_true(disk_testing_bytes(&f.disk) <= f.options.bytes_max);
 }
 
+/* The log may not grow, but it may take all but 2 MiB of the disk for records that are appended nevertheless. */
+static void leave_all_room(void)
+{
+    assert_int_equal(put(GROUP, SEGMENT + 1), 1); /* its segment overtakes the spares */
+    f.disk.capacity = disk_testing_bytes(&f.disk) + (4 << 20);
+    wal_leave_room(f.wal, 4 << 20, 2 << 20);
+}
+
+static void test_a_large_record_uses_up_the_room_that_spares_promise(void **state)
+{
+    (void)state;
+    leave_all_room();
+    while (wal_room(f.wal) > 0)
+        assert_int_equal(put(GROUP, SEGMENT + 1), 1);
+    assert_int_equal(wal_stored_position(f.wal, GROUP), last(GROUP));
+    assert_in_range(f.disk.capacity - disk_testing_bytes(&f.disk), (3 << 20) + SEGMENT, (4 << 20) - 1);
+}
+
+static void test_no_record_takes_the_room_of_the_checkpoint(void **state)
+{
+    (void)state;
+    leave_all_room();
+    for (int i = 0; i < 80; i++)
+        assert_true(put(GROUP, SEGMENT + 1) >= 0);
+    assert_in_range(f.disk.capacity - disk_testing_bytes(&f.disk), 2 << 20, 3 << 20);
+    assert_true(wal_stored_position(f.wal, GROUP) < last(GROUP));
+}
+
 static int (*disk_submit)(struct disk *disk, const struct disk_request *request);
 static int renames_to_refuse;
 
@@ -454,6 +482,8 @@ int main(void)
         TEST(test_segments_are_kept_for_reuse),
         TEST(test_spares_give_way_to_a_large_record),
         TEST(test_spares_do_not_stay_beside_large_records),
+        TEST(test_a_large_record_uses_up_the_room_that_spares_promise),
+        TEST(test_no_record_takes_the_room_of_the_checkpoint),
         TEST(test_a_spare_that_gets_no_name_is_tried_again_after_a_pause),
         TEST(test_a_large_segment_that_gets_no_name_takes_no_room),
         TEST(test_a_release_without_memory_leaves_no_hole),

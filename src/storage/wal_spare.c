@@ -284,16 +284,19 @@ static int spare_remove_last(struct wal *wal)
     return remove_submit(wal, "log", spare.number, false);
 }
 
-/* Spares count as room for the log, but a record that needs a larger segment cannot use them. If the disk has room for
- * that segment only without some of them, they are removed. Nothing else could become durable before it anyway. */
+/* Spares count as room for the log, but a record that needs a larger segment cannot use them. So if that segment would
+ * take of the room that is left to others, spares are removed in exchange. Otherwise they would promise the same room to
+ * one large record after the other. They stay if the segment does not fit even without them. */
 static int spares_give_way(struct wal *wal, uint64_t size)
 {
-    uint64_t needed = size + (wal->awaited ? 0 : wal->leave_bytes), segment = wal->options.segment_bytes;
-    uint64_t room = wal->spare_count > 0 ? wal->disk->room(wal->disk) : needed;
-    if (room >= needed || needed - room > wal->spare_count * segment)
+    if (wal->spare_count == 0)
+        return OK;
+    uint64_t room = wal->disk->room(wal->disk), segment = wal->options.segment_bytes;
+    uint64_t needed = size + wal->leave_least, wanted = size + (room < wal->leave_bytes ? room : wal->leave_bytes);
+    if (room < needed && needed - room > wal->spare_count * segment)
         return OK;
     int result = OK;
-    for (; result == OK && room < needed; room += segment)
+    for (; result == OK && wal->spare_count > 0 && (room < needed || room < wanted); room += segment)
         result = spare_remove_last(wal);
     return result;
 }
@@ -316,7 +319,7 @@ static int make_now(struct wal *wal, uint64_t size, uint32_t number, uint32_t *h
         result = spares_give_way(wal, size);
     if (result != OK)
         return result;
-    bool left = wal->leave_bytes > 0 && !wal->awaited && wal_disk_room(wal) < size; /* a checkpoint needs it more */
+    bool left = wal->leave_least > 0 && wal->disk->room(wal->disk) < wal->leave_least + size;
     result = left ? ERROR_NO_SPACE : busy_as_full(allocate_now(wal, size, number, handle));
     if (result == ERROR_NO_SPACE) {
         wal->disk_full = true;
@@ -329,7 +332,8 @@ static int make_now(struct wal *wal, uint64_t size, uint32_t number, uint32_t *h
 
 int wal_spare_take(struct wal *wal, uint64_t size, uint32_t *number, uint32_t *handle)
 {
-    int result = overtaken_rename(wal);
+    /* A larger segment would overtake them again, and spares that are being renamed cannot give way to it. */
+    int result = size == wal->options.segment_bytes ? overtaken_rename(wal) : OK;
     if (result != OK)
         return result;
     if (size == wal->options.segment_bytes && wal->spare_count > 0) {

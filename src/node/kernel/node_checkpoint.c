@@ -285,8 +285,8 @@ void node_leave_room(struct node *node)
     else if (node->leaves_room)
         room = files;
     /* That keeps new requests out. Votes may take of it, since nothing is executed or cut without them. */
-    uint64_t needed = (fetched > data ? fetched : data) + CHECKPOINT_OVERHEAD + segment;
-    wal_leave_room(node->wal, room, awaited || (proven && room > 0 && node->disk->room(node->disk) >= needed));
+    uint64_t least = proven && room > 0 ? (fetched > data ? fetched : data) + CHECKPOINT_OVERHEAD : room;
+    wal_leave_room(node->wal, room, awaited ? 0 : least);
 }
 
 void member_make_room(struct member *member)
