@@ -400,16 +400,49 @@ static void print_verdict(const struct cluster *cluster)
             printf("node %" PRIu32 " knows no leader of one or more groups; `lockstep doctor` says why\n", node->node);
 }
 
-/* A member that is cut off knows nothing of what it has missed, so its lag is measured against the other members. */
+/* A member that is cut off knows nothing of what it has missed, so its lag is measured against the other members.
+ * True: in some group, that is more than the node has reported. */
+static bool measure_lag(const json_t *node, const json_t *groups)
+{
+    bool is_more = false;
+    FOR_EACH (own, figure_at(node, "groups")) {
+        double lag = figure(figure_find(groups, "group", figure_id(own, "group")), "commit") - figure(own, "applied");
+        if (figure_holds(own, "ordered") && lag > figure(own, "lag")) {
+            json_object_set_new(own, "lag", json_real(lag));
+            is_more = true;
+        }
+    }
+    return is_more;
+}
+
+static void read_groups_again(json_t *node)
+{
+    struct cluster_link link;
+    json_t *again = NULL;
+    cluster_link_init(&link, cluster_login_of_process(TIMEOUT_MS), figure_text(node, "address"));
+    if (cluster_status(&link, &again) == CLUSTER_OK && figure(again, "node") == figure(node, "node"))
+        json_object_set(node, "groups", json_object_get(again, "groups"));
+    cluster_close(&link);
+    json_decref(again);
+}
+
+static bool was_asked_first(const json_t *node)
+{
+    const char *addresses = addresses_of_process();
+    for (char address[CLUSTER_ADDRESS_SIZE]; addresses_next(&addresses, address, sizeof address);)
+        if (strcmp(address, figure_text(node, "address")) == 0)
+            return true;
+    return false;
+}
+
+/* The answer that named the other nodes is older than theirs. What was committed in between is no lag. */
 static void measure_lags(const json_t *nodes)
 {
     json_t *groups = groups_of(nodes);
     FOR_EACH (node, nodes)
-        FOR_EACH (own, figure_at(node, "groups")) {
-            double lag = figure(figure_find(groups, "group", figure_id(own, "group")), "commit") -
-                         figure(own, "applied");
-            if (figure_holds(own, "ordered") && lag > figure(own, "lag"))
-                json_object_set_new(own, "lag", json_real(lag));
+        if (measure_lag(node, groups) && was_asked_first(node)) {
+            read_groups_again(node);
+            (void)measure_lag(node, groups);
         }
     json_decref(groups);
 }
