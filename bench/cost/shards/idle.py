@@ -11,7 +11,6 @@ from .common import Kind, shard
 
 SETTLE_S, MEASURE_S = 30, 5  # the load averages must decay before idle connections are closed
 ROUND_S = 1.5
-PEERS_ABOVE = 10000
 ESTABLISHED = "01"
 
 
@@ -21,7 +20,7 @@ def peer_connections(system: System, pid: int) -> int:
     with open(f"{folder}/net/tcp", encoding="ascii") as table:
         rows = [line.split() for line in table]
     return sum(row[3] == ESTABLISHED and f"socket:[{row[9]}]" in own and
-               any(int(end.partition(":")[2], 16) - PEERS_ABOVE in system.ports for end in row[1:3]) for row in rows)
+               not any(int(end.partition(":")[2], 16) in system.ports for end in row[1:3]) for row in rows)
 
 
 def statuses(clients: list[Client]) -> dict[int, tuple[int, int, float]]:
