@@ -161,7 +161,7 @@ int wal_open(struct wal **out, struct heap *heap, struct disk *disk, const struc
     if (result == OK && *condition == WAL_NEW)
         result = log_create(wal);
     /* A log beyond its size takes nothing ahead before it can have been told what room to leave. */
-    if (result == OK && (options->bytes_max == 0 || wal->segment_count * options->segment_bytes <= options->bytes_max))
+    if (result == OK && (options->bytes_max == 0 || wal->counters.segment_bytes <= options->bytes_max))
         result = wal_spares_ahead(wal);
     if (result == OK && wal->failed < 0)
         result = wal->failed;

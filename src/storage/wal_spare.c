@@ -212,12 +212,30 @@ static bool spares_enough(const struct wal *wal)
            (count >= wal->options.segments_ahead + 2 && bytes_of_files(wal) >= wal->options.bytes_max);
 }
 
+/* Spares that the current segment has overtaken, which only happens when one was allocated at once, are renamed. */
+static int overtaken_rename(struct wal *wal)
+{
+    const struct wal_segment *current = wal_current(wal);
+    while (current != NULL && wal->spare_count > 0 && wal->spares[0].number < current->number) {
+        struct wal_spare spare = wal->spares[0];
+        spare_drop(wal, 0);
+        wal->disk->close(wal->disk, spare.handle);
+        int result = rename_submit(wal, "log", spare.number, false);
+        if (result != OK)
+            return result;
+    }
+    return OK;
+}
+
 int wal_spare_recycle(struct wal *wal, uint32_t number, uint32_t handle, uint64_t size)
 {
     wal->disk->close(wal->disk, handle);
-    if (size == wal->options.segment_bytes && !spares_enough(wal))
-        return rename_submit(wal, "log", number, true);
-    return remove_submit(wal, "log", number, true);
+    bool is_kept = size == wal->options.segment_bytes && !spares_enough(wal);
+    int result = is_kept ? rename_submit(wal, "log", number, true) : remove_submit(wal, "log", number, true);
+    /* If the first file of the log were a spare, damage to it would look like the loss of the oldest records. */
+    bool spare_is_first = wal->spare_count > 0 && wal->segment_count > 0 &&
+                          wal->spares[0].number < wal->segments[0]->number;
+    return result == OK && spare_is_first ? overtaken_rename(wal) : result;
 }
 
 int wal_spare_recycle_now(struct wal *wal, uint32_t number, uint32_t handle, uint64_t size)
@@ -260,21 +278,6 @@ static int allocate_now(struct wal *wal, uint64_t size, uint32_t number, uint32_
     request = (struct disk_request){.op = DISK_REMOVE, .name = name_to};
     result = wal->disk->now(wal->disk, &request);
     return result == OK ? ERROR_BUSY : result;
-}
-
-/* Spares that the current segment has overtaken, which only happens when one was allocated at once, are renamed. */
-static int overtaken_rename(struct wal *wal)
-{
-    const struct wal_segment *current = wal_current(wal);
-    while (current != NULL && wal->spare_count > 0 && wal->spares[0].number < current->number) {
-        struct wal_spare spare = wal->spares[0];
-        spare_drop(wal, 0);
-        wal->disk->close(wal->disk, spare.handle);
-        int result = rename_submit(wal, "log", spare.number, false);
-        if (result != OK)
-            return result;
-    }
-    return OK;
 }
 
 static int spare_remove_last(struct wal *wal)

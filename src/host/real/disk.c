@@ -292,6 +292,12 @@ static uint64_t door_room(struct disk *door)
     return disk->room;
 }
 
+static void note_room_change(struct real_disk *disk, const struct disk_job *job)
+{
+    if (disk_op_creates(job->op) || job->op == DISK_REMOVE)
+        disk->room_read_ns = 0;
+}
+
 /* ---- operations ---- */
 
 static int job_fill(struct real_disk *disk, struct disk_job *job, const struct disk_request *request)
@@ -344,6 +350,7 @@ static int door_now(struct disk *door, const struct disk_request *request)
     disk_job_run(&job);
     if (removed >= 0)
         close_descriptor(disk, removed);
+    note_room_change(disk, &job);
     measure(disk, &job);
     return job.status;
 }
@@ -440,8 +447,7 @@ static void finish(struct real_disk *disk, struct disk_job *job, bool tell)
     disk->unawaited_bytes -= job->unawaited_bytes;
     measure(disk, job);
     disk->pending--;
-    if (disk_op_creates(job->op) || job->op == DISK_REMOVE)
-        disk->room_read_ns = 0;
+    note_room_change(disk, job);
     if (job->op == DISK_WRITE_DURABLE)
         disk->counters.awaited_ns = --disk->log_pending > 0 ? clock_monotone_ns() : 0;
     if (job->fd >= 0) {

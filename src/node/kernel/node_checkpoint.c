@@ -208,6 +208,13 @@ static bool is_stuck_after_failure(const struct member *member)
                member->spec->tuning.log_entries_max / 4 * 3;
 }
 
+/* What cannot be removed is in the way of nothing but room. */
+static void remove_older_checkpoints(struct member *member)
+{
+    if (member->checkpoint_index > 0)
+        (void)checkpoint_remove_others(member->node->disk, &member->checkpoint_head);
+}
+
 static uint64_t cut_due(struct member *member)
 {
     const struct node *node = member->node;
@@ -236,6 +243,10 @@ static uint64_t cut_due(struct member *member)
     uint64_t data = member->service->bytes_used(member->service_self);
     if (!wal_is_short(node->wal) && wal_cut(node->wal, member->spec->group, data, 0) == 0)
         return 0;
+    /* The last wish has freed nothing. A member may have to store more before it can drop anything. */
+    if (cut == member->cutting.told && member->cutting.failures == 0 && !member->checkpoint_is_damaged &&
+        wal_room(node->wal) == 0)
+        remove_older_checkpoints(member);
     return tell_cut(member, cut);
 }
 
@@ -295,9 +306,8 @@ void member_make_room(struct member *member)
     node->leaves_room = true;
     node_leave_room(node);
     member->cutting.told_ns = node->now_ns;
-    /* What cannot be removed is in the way of nothing but room. */
-    if (++member->cutting.failures > 1 && member->checkpoint_index > 0)
-        (void)checkpoint_remove_others(node->disk, &member->checkpoint_head);
+    if (++member->cutting.failures > 1)
+        remove_older_checkpoints(member);
 }
 
 /* ---- the tables ---- */

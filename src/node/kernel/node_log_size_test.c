@@ -277,6 +277,22 @@ static void a_checkpoint_takes_the_place_of_an_old_one(void **state)
     assert_null(node_failure(machine->node));
 }
 
+static void a_log_that_cannot_be_cut_takes_the_place_of_an_old_checkpoint(void **state)
+{
+    struct machine *machine = bench_machine(*state, 1);
+    grow(machine, 4 * SEGMENT);
+    while (node_counters(machine->node)->checkpoints < 2)
+        assert_true(add(machine));
+    obedient = false;
+    machine->disk.capacity = disk_testing_bytes(&machine->disk);
+    while (add(machine))
+        ;
+    let_pass(machine, 9000);
+    assert_false(add(machine));
+    let_pass(machine, 2000);
+    assert_true(add(machine));
+}
+
 /* What a member must store it stores, full as the disk may be: it takes time. */
 static void nothing_ends_a_node_without_room(void **state)
 {
@@ -432,6 +448,7 @@ int main(void)
         TEST(a_full_disk_is_made_room_on),
         TEST(a_checkpoint_without_room_is_tried_again),
         TEST(a_checkpoint_takes_the_place_of_an_old_one),
+        TEST(a_log_that_cannot_be_cut_takes_the_place_of_an_old_checkpoint),
         TEST(nothing_ends_a_node_without_room),
         TEST(a_start_on_a_full_disk_is_told),
         TEST(an_adoption_without_room_rests),
