@@ -159,6 +159,14 @@ static void judge(struct node *node, struct peer *peer, struct suspicion suspici
         node_tell_members(node, peer->id, suspected ? PEER_LOST : PEER_CONNECTED);
 }
 
+/* The detector would take that peer's distance for a crash, so the peer is judged as without a detector. */
+static void excuse(struct node *node, struct peer *peer)
+{
+    if (peer->watched)
+        judge(node, peer, (struct suspicion){0});
+    unwatch(peer);
+}
+
 void node_detector_receive(struct node *node, struct peer *from, const struct header *header, struct span body)
 {
     struct detecting *self = companions_of(node)->detecting;
@@ -184,7 +192,11 @@ void node_detector_turn(struct node *node)
     companion_turn(companion);
     for (uint32_t place = 0; place < companion->spec.member_count; place++) {
         struct peer *peer = node_peer_of(node, companion->members[place]);
-        if (peer != NULL && is_shared(node, peer))
+        if (peer == NULL || !is_shared(node, peer))
+            continue;
+        if (detector->times_answers && peer->round_trip_ns > companion->spec.tuning.election_timeout_ns / 4 * 3)
+            excuse(node, peer);
+        else
             judge(node, peer, detector->suspicion(companion->runner.core, place, node->now_ns));
     }
 }

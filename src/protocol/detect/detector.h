@@ -42,6 +42,7 @@ struct detector {
     void (*init)(void *self, const struct group_spec *spec, uint32_t ablations, uint64_t seed);
     /* Of another member. */
     struct suspicion (*suspicion)(const void *self, uint32_t place, int64_t now_ns);
+    bool times_answers; /* it suspects a member for as long as the round trip to it exceeds D */
 
     /* Each of the following may be NULL. */
 

@@ -111,6 +111,7 @@ const struct detector ping_detector = {
     .size = size,
     .init = init,
     .suspicion = suspicion,
+    .times_answers = true,
     .step = step,
     .canonical = canonical,
 };
