@@ -43,6 +43,11 @@ fi
 "$program" sim raft --nodes 5 --founders 3 --scrub yes --time 20s --seeds 1..4 --jobs "$jobs"
 "$program" sim paxos --nodes 3 --scrub rot --time 20s --seeds 1..8 --jobs "$jobs"
 "$program" sim pbft --nodes 4 --scrub rot --time 20s --seeds 1..3 --jobs "$jobs"
+for seed in 68 247 289; do # the round trip is longer than the time that a ping is given
+    "$program" sim raft --detector ping --seed "$seed"
+done
+out=$("$program" sim raft --nodes 3 --gateways 1 --vote 3 --faults value --seed 1088) && exit 1
+echo "$out" | grep -q 'outside the contract: node 3 adopted' || { echo "campaign: $out" >&2 && exit 1; }
 for rule in any-index damage-kept; do # scrub_verdict_test.c has the two that take more seeds
     "$program" mutants raft --nodes 3 --rule "scrub:$rule" --campaigns 1 --seeds 100 --jobs "$jobs"
 done

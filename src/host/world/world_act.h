@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "contract/effect.h"
 #include "host/world/world_plan.h"
 
 struct world;
@@ -62,6 +63,7 @@ uint32_t contract_k(const struct world *world);
 void contract_judge(struct world *world);
 /* A member is about to lose its disk. */
 void contract_amnesia(struct world *world, const struct process *process);
+void contract_adoption(struct world *world, const struct process *process, const struct effect_adopt *adopt);
 /* Something of these classes (enum world_fault) was drawn or planned. */
 void contract_classes(struct world *world, uint32_t classes);
 /* The item was done. If it concerns a clock, is that still as good as the group needs? */

@@ -262,3 +262,14 @@ void contract_amnesia(struct world *world, const struct process *process)
         outside(world, "node %u lost its disk, and those of %u of %u members are whole", process->id, others,
                 world->member_count);
 }
+
+/* A checkpoint keeps replies for repeated requests. Unless others vouch for it, wrong ones spread to who adopts it. */
+void contract_adoption(struct world *world, const struct process *process, const struct effect_adopt *adopt)
+{
+    for (uint32_t i = 0; i < adopt->holder_count && adopt->seal.size == 0 && !process->turned; i++) {
+        uint32_t holder = adopt->holders[i];
+        if (holder - 1 < world->node_count && world->processes[holder - 1].member_faults.answers_changed > 0)
+            outside(world, "node %u adopted the state of node %u, which had computed wrong replies", process->id,
+                    holder);
+    }
+}

@@ -167,6 +167,8 @@ static void on_effect(void *context, uint32_t group, const struct effect *effect
         return;
     if (effect->kind == EFFECT_STORE && world->faults.hunted != 0)
         faults_stored(process);
+    if (effect->kind == EFFECT_ADOPT)
+        contract_adoption(world, process, &effect->adopt);
     if (effect->kind == EFFECT_VIEW && effect->view.orderer == process->id && !process_is_gateway(process) &&
         effect->view.number > process->orderer_seen) {
         process->orderer_seen = effect->view.number;
