@@ -43,6 +43,7 @@ fi
 "$program" sim raft --nodes 5 --founders 3 --scrub yes --time 20s --seeds 1..4 --jobs "$jobs"
 "$program" sim paxos --nodes 3 --scrub rot --time 20s --seeds 1..8 --jobs "$jobs"
 "$program" sim pbft --nodes 4 --scrub rot --time 20s --seeds 1..3 --jobs "$jobs"
+"$program" sim raft --time 20s --mirror yes --increments --scrub rot --workload all --seed 513047 # a distant follower
 for seed in 68 247 289; do # the round trip is longer than the time that a ping is given
     "$program" sim raft --detector ping --seed "$seed"
 done
