@@ -82,9 +82,20 @@ static bool replay_records(struct member *member, uint64_t after, uint64_t last)
     return fits;
 }
 
+/* What commands do depends on who the members were. A founder that has lost its rosters, and is started to join, knows
+ * only whom to ask. It learns those commands again from the others. */
+static bool lacks_founders(const struct member *member)
+{
+    const struct group_spec *spec = member->spec;
+    return member == member->node->members[0] && succession_of(member)->plan.roster.version == 0 &&
+           node_known_roster(member->node, spec->group) == NULL && spec_member_place(spec, spec->self) < 0;
+}
+
 bool member_replay(struct member *member)
 {
     uint64_t begin_position = member->instance.begin_position;
+    if (lacks_founders(member))
+        buffer_clear(&succession_of(member)->replay);
     if (succession_of(member)->replay.size == 0)
         return true;
     void *core = member->runner.core;
