@@ -43,7 +43,11 @@ fi
 "$program" sim raft --nodes 5 --founders 3 --scrub yes --time 20s --seeds 1..4 --jobs "$jobs"
 "$program" sim paxos --nodes 3 --scrub rot --time 20s --seeds 1..8 --jobs "$jobs"
 "$program" sim pbft --nodes 4 --scrub rot --time 20s --seeds 1..3 --jobs "$jobs"
-"$program" sim raft --time 20s --mirror yes --increments --scrub rot --workload all --seed 513047 # a distant follower
+# A distant follower; a founder that loses its rosters as its instance ends; a flipped bit behind a large value.
+"$program" sim raft --time 20s --workload all --scrub yes --detector ping --with lease=300 --seed 63153
+"$program" sim raft --time 20s --workload all --nodes 7 --founders 5 --seed 233523
+"$program" sim raft --time 20s --workload all --nodes 7 --founders 5 --scrub rot --seed 233520
+"$program" sim paxos --time 20s --workload locks --scrub rot --detector swim --seed 950085 # a last write after a renewal
 for seed in 68 247 289; do # the round trip is longer than the time that a ping is given
     "$program" sim raft --detector ping --seed "$seed"
 done

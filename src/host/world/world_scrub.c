@@ -17,7 +17,9 @@ void scrub_equip(struct process *process)
     if (options->scrub == SCRUB_NEVER || process_is_gateway(process))
         return;
     process->options.scrub_interval_ns = options->calm ? NS_PER_S : random_between(&dice, 100, 1500) * NS_PER_MS;
-    process->options.scrub_slice_bytes = options->calm ? 0 : UINT32_C(128) << random_below(&dice, 7);
+    /* In small slices, a pass over that workload's megabytes would not reach a flipped bit before the run ends. */
+    bool hurries = options->calm || (options->scrub == SCRUB_ROT && options->workload == WORKLOAD_ALL);
+    process->options.scrub_slice_bytes = hurries ? 0 : UINT32_C(128) << random_below(&dice, 7);
     process->options.scrub_rate_bytes = RATE_BYTES;
 }
 

@@ -57,13 +57,14 @@ static bool ask(struct world *world, struct client *client, uint32_t node)
                  (unsigned long long)(client->value_number += worker->step == ACQUIRES) % 1000);
     else
         snprintf(name, sizeof name, "%s", names[lock]);
+    int ttl_ms = lock == OWN ? 5 * TTL_MS : TTL_MS;
     if (worker->step == ACQUIRES)
-        snprintf(text, sizeof text, "LOCK.ACQUIRE %s TTL %d WAIT %d%s", name, lock == OWN ? 5 * TTL_MS : TTL_MS,
-                 WAIT_MS, lock == BOUND ? "" : " DETACHED");
+        snprintf(text, sizeof text, "LOCK.ACQUIRE %s TTL %d WAIT %d%s", name, ttl_ms, WAIT_MS,
+                 lock == BOUND ? "" : " DETACHED");
     else if (worker->step == RELEASES)
         snprintf(text, sizeof text, "LOCK.RELEASE %s $token", name);
     else if (drawn == 1)
-        snprintf(text, sizeof text, "LOCK.RENEW %s $token TTL %d", name, TTL_MS);
+        snprintf(text, sizeof text, "LOCK.RENEW %s $token TTL %d", name, ttl_ms);
     else
         snprintf(text, sizeof text, "GUARD %s $token INCR %s:count", name, name);
     workload_say(world, client, node, text);
