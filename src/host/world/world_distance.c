@@ -3,9 +3,10 @@
 
 #include "base/time.h"
 #include "protocol/consensus/shared/pacing.h"
+#include "service/broker/broker.h"
 
 enum { DISTANT_INFLIGHT_BYTES_MIN = 1024, ROUND_TRIP_MS_MAX = 300 };
-enum { ALL_COMMANDS_INFLIGHT_BYTES_MIN = 8192 }; /* that workload writes about 4 KiB in the longest round trip */
+enum { BUSY_INFLIGHT_BYTES_MIN = 8192 }; /* in the longest round trip, all commands write about 4 KiB, MQTT over 2 */
 
 void distance_widen(struct tuning *tuning, uint64_t bytes_min)
 {
@@ -27,8 +28,8 @@ void distance_spread(struct world *world, struct random *random)
     world->tuning.heartbeat_ns = usual.heartbeat_ns;
     /* A link that carries less in a round trip than the clients write in that time could never let a follower catch up.
      */
-    bool writes_more = world->options.workload == WORKLOAD_ALL;
-    distance_widen(&world->tuning, writes_more ? ALL_COMMANDS_INFLIGHT_BYTES_MIN : DISTANT_INFLIGHT_BYTES_MIN);
+    bool writes_more = world->options.workload == WORKLOAD_ALL || world->options.service == &broker_service;
+    distance_widen(&world->tuning, writes_more ? BUSY_INFLIGHT_BYTES_MIN : DISTANT_INFLIGHT_BYTES_MIN);
     uint64_t layout = random_below(random, 4), far = random_below(random, world->node_count);
     for (uint32_t place = 0; place < world->node_count; place++)
         network->sites[place] = (uint8_t)(layout == 0 ? place == far : layout == 1 ? place % 2 : place);
