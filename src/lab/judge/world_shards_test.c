@@ -231,13 +231,15 @@ static bool calm_run_fails(unsigned long long seed)
 
 /* For one seed in eight. With seed 41 a split moves a key while it is lent. With seed 297 one moves a lock between two
  * stages of its GUARD, while a FLUSHDB takes all shards. With seeds 10 and 11 a learner loses its seat while its
- * requests are on their way. */
+ * requests are on their way. With seeds 260 and 329 a split wakes a client at a node without a copy, and that node
+ * reads from the parent before its next entry. */
 static void without_faults_splits_and_moves_cause_no_error(void **state)
 {
     uint32_t violations = 0;
     (void)state;
     if (!has_seeds)
-        violations = (uint32_t)calm_run_fails(10) + calm_run_fails(11) + calm_run_fails(41) + calm_run_fails(297);
+        violations = (uint32_t)calm_run_fails(10) + calm_run_fails(11) + calm_run_fails(41) + calm_run_fails(297) +
+                     calm_run_fails(260) + calm_run_fails(329);
     for (unsigned long long seed = first_seed; has_seeds && seed <= last_seed; seed++)
         violations += (seed % 16 == 4 || seed % 16 == 9) && calm_run_fails(seed);
     assert_int_equal(violations, 0);
