@@ -49,6 +49,7 @@ fi
 "$program" sim raft --time 20s --workload all --nodes 7 --founders 5 --scrub rot --seed 233520
 "$program" sim paxos --time 20s --workload locks --scrub rot --detector swim --seed 950085 # a last write after a renewal
 "$program" sim paxos --time 20s --workload mqtt --nodes 7 --founders 5 --detector adaptive-heartbeat --seed 55803
+"$program" sim raft --time 20s --workload mqtt --nodes 3 --detector heartbeat --seed 828389 # updates are given back
 for seed in 68 247 289; do # the round trip is longer than the time that a ping is given
     "$program" sim raft --detector ping --seed "$seed"
 done

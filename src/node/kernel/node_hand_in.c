@@ -164,6 +164,10 @@ void lane_hand_in(struct member *member, struct lane *lane)
     if (!hands_in(member, lane))
         return;
     lane->hand_in = false;
+    /* Updates that were given back go first, or the session would skip the new ones, which then wait for a retry. */
+    uint64_t first_new = lane->bundles_looked;
+    if (!lane->read && lane->again_at_ns != INT64_MAX)
+        lane->bundles_looked = lane->bundles_head;
     while (!lane->hand_in) {
         /* A step may answer, and so free, bundles that were not looked at yet. */
         if (lane->bundles_looked < lane->bundles_head)
@@ -174,9 +178,15 @@ void lane_hand_in(struct member *member, struct lane *lane)
             lane->hand_in = true;
             break;
         }
-        struct outgoing *outgoing = lane_bundle(lane, lane->bundles_looked++);
-        if (!outgoing->with_member && (outgoing->ticks == outgoing->count || has_unanswered(lane, outgoing)))
-            hand_in_one(member, lane, outgoing);
+        uint64_t place = lane->bundles_looked++;
+        struct outgoing *outgoing = lane_bundle(lane, place);
+        if (outgoing->with_member || (outgoing->ticks != outgoing->count && !has_unanswered(lane, outgoing)))
+            continue;
+        hand_in_one(member, lane, outgoing);
+        /* There is still no room. The new ones are offered all the same, since a full disk refuses them at once. */
+        if (place < first_new && place >= lane->bundles_head && !lane->hand_in &&
+            !lane_bundle(lane, place)->with_member)
+            lane->bundles_looked = first_new;
     }
     if (lane->retry_at_ns == INT64_MAX && lane->bundles_head != lane->bundles_tail) {
         lane->retry_delay_ns = member_patience_ns(member);
