@@ -227,6 +227,13 @@ static void each_task_executes_once(void **state)
     assert_true(tasks > 0 && repetitions > 0 && misuses > 0 && acknowledgements > 0);
 }
 
+/* The gateway begins to stop before everything heals, and ends a second afterwards. */
+static void clients_go_on_after_a_late_restart(void **state)
+{
+    (void)state;
+    expect_sound(99, false);
+}
+
 static void records_last_while_the_members_change(void **state)
 {
     uint32_t successions = 0;
@@ -322,6 +329,7 @@ int main(int argc, char **argv)
     sites_take_seeds(argc, argv);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_task_executes_once),
+        cmocka_unit_test(clients_go_on_after_a_late_restart),
         cmocka_unit_test(records_last_while_the_members_change),
         cmocka_unit_test(each_task_over_several_groups_executes_once),
         cmocka_unit_test(the_home_must_record_the_token),

@@ -2,7 +2,7 @@
  * keeps them.
  *
  * A wire belongs to one life of a process. When the process dies, most clients are told within milliseconds; the others
- * find out by their own patience.
+ * find out by their own patience. Once everything has healed all are told, since the loss of that news is a fault.
  *
  * A wire may also stand for one datagram and its answer. Then nobody is told of its end, and while faults are drawn,
  * each of its letters may get lost or arrive twice. */
@@ -247,7 +247,7 @@ void wire_crash(struct process *process)
         wire->server_gone = true;
         struct random dice =
             world_dice(world->options.seed, KEY_NEWS_OF_CRASH, world_pair(process->place, 128 + i), process->life);
-        if (world->options.calm || random_chance(&dice, 4, 5))
+        if (world->options.calm || random_chance(&dice, 4, 5) || world->healed)
             post(world, wire, false, LETTER_CLOSE, (struct span){0},
                  world->now_ns + random_between(&dice, NS_PER_MS, 5 * NS_PER_MS));
     }
