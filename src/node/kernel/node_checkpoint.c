@@ -215,6 +215,30 @@ static void remove_older_checkpoints(struct member *member)
         (void)checkpoint_remove_others(member->node->disk, &member->checkpoint_head);
 }
 
+static bool adoption_awaits_log(const struct member *member)
+{
+    return member->adopting.phase == ADOPT_SEAL && !member->adopting.finish_called;
+}
+
+/* An adoption ends only when its record is stored, and until then its member may keep the whole log from being cut. So
+ * if that record finds no room for a while, it takes the place of the older checkpoints of all groups. A member whose
+ * next checkpoint may have its name already is left out, since that one would be removed too. */
+static void make_room_for_adoption(const struct member *member)
+{
+    const struct node *node = member->node;
+    int64_t long_ago_ns = node->now_ns - CUT_AGAIN_MS * NS_PER_MS;
+    if (!adoption_awaits_log(member) || !wal_is_short(node->wal) || member->adopting.retry_at_ns > long_ago_ns)
+        return;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        struct member *other = node->members[i];
+        if (adoption_awaits_log(other))
+            other->adopting.retry_at_ns = node->now_ns;
+        bool is_sealing = other->adopting.phase != ADOPT_NONE && other->adopting.finish_called;
+        if (other->checkpointing.writer == NULL && !is_sealing && !other->checkpoint_is_damaged)
+            remove_older_checkpoints(other);
+    }
+}
+
 static uint64_t cut_due(struct member *member)
 {
     const struct node *node = member->node;
@@ -256,6 +280,7 @@ uint64_t member_log_cut(struct member *member)
 {
     struct node *node = member->node;
     note_tight_disk(member);
+    make_room_for_adoption(member);
     if (!directory_is_crowded(&node->directory) || member == node->members[0])
         return cut_due(member);
     if (node->urged_turn != node->counters.turns)
@@ -287,7 +312,7 @@ void node_leave_room(struct node *node)
         data = used > data ? used : data;
         proven |= spec_proven(member->spec);
         fetched += bytes_to_fetch(member);
-        awaited |= member->adopting.phase == ADOPT_SEAL && !member->adopting.finish_called;
+        awaited |= adoption_awaits_log(member);
     }
     /* PBFT stores requests before they are ordered, so all of the log may yet become data. */
     uint64_t own = data + (proven ? log : 0), files = (fetched > own ? fetched : own) + CHECKPOINT_OVERHEAD;

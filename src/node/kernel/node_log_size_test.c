@@ -434,6 +434,31 @@ static void a_log_beyond_its_size_leaves_room_for_an_adoption(void **state)
     assert_int_equal(seen->a, STATE_ADOPTED);
 }
 
+/* The fetched file fits, but the record before ADOPT does not, and only the adoption can cut the log. */
+static void the_record_of_an_adoption_takes_the_place_of_an_old_checkpoint(void **state)
+{
+    struct bench *bench = *state;
+    struct machine *machine = bench_machine(bench, 1);
+    grow(machine, 4 * SEGMENT);
+    while (node_counters(machine->node)->checkpoints < 2) {
+        node_checkpoint_ask(machine->node, BENCH_GROUP);
+        let_pass(machine, 100);
+        assert_true(add(machine));
+    }
+    obedient = false;
+    machine->disk.capacity = disk_testing_bytes(&machine->disk) + SEGMENT / 2;
+    while (add(machine))
+        ;
+    obedient = true;
+    machine_puppet(machine)->script = adopts;
+    offer(bench, SEGMENT / 8);
+    machine_request(machine, true, TALLY_GET, 0, 500);
+    bench_advance(bench, 9 * NS_PER_S);
+    assert_int_equal(puppet_last(machine_puppet(machine), EVENT_STATE)->a, STATE_DURABLE);
+    bench_advance(bench, 2 * NS_PER_S);
+    assert_int_equal(puppet_last(machine_puppet(machine), EVENT_STATE)->a, STATE_ADOPTED);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -454,6 +479,7 @@ int main(void)
         TEST(an_adoption_without_room_rests),
         TEST(a_log_beyond_its_size_leaves_room_for_a_checkpoint),
         TEST(a_log_beyond_its_size_leaves_room_for_an_adoption),
+        TEST(the_record_of_an_adoption_takes_the_place_of_an_old_checkpoint),
         TEST(a_larger_segment_counts_with_its_own_size),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
