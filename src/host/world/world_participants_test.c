@@ -19,7 +19,11 @@
 #include "host/world/world_sites_testing.h"
 
 enum { NAMES = 2, ATTEMPTS_MAX = 4096, AUDITED_AT_ONCE = 200, LATE_MAX = 64, FLAW_SEEDS = 100 };
-static const int64_t HEAL_NS = 14 * NS_PER_S, AUDIT_NS = 22 * NS_PER_S, END_NS = 30 * NS_PER_S;
+
+/* If the leader does not serve a name, each call waits for two election timeouts, and takes 2 s in all on slow links.
+ * The last transaction may ask to commit 3 s after the healing. Its vote and its outcome may each wait behind another
+ * call, which makes four calls. The audit leaves time for a fifth. */
+static const int64_t HEAL_NS = 14 * NS_PER_S, AUDIT_NS = 27 * NS_PER_S, END_NS = 35 * NS_PER_S;
 
 enum row_state { ROW_NONE, ROW_PREPARED, ROW_COMMITTED, ROW_ABORTED };
 enum twin_flaw {
@@ -418,6 +422,15 @@ static void a_row_and_a_key_change_together(void **state)
     assert_true(unconfirmed > 0 && failovers > 0 && switchovers > 0);
 }
 
+/* In these runs the last commit reaches the database about 9 s after the healing. */
+static void a_commit_arrives_although_a_slow_leader_does_not_serve_the_name(void **state)
+{
+    static const uint64_t seeds[] = {712, 1058};
+    (void)state;
+    for (size_t i = 0; i < sizeof seeds / sizeof seeds[0]; i++)
+        sites_expect_sound("world_participants_test", seeds[i], run_with(sites_stormy(seeds[i]), TWIN_SOUND));
+}
+
 /* A flaw shows only when the database's own faults give it a chance, so several seeds are tried. */
 static void expect_found(enum twin_flaw flaw, const char *property)
 {
@@ -455,6 +468,7 @@ int main(int argc, char **argv)
     sites_take_seeds(argc, argv);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_row_and_a_key_change_together),
+        cmocka_unit_test(a_commit_arrives_although_a_slow_leader_does_not_serve_the_name),
         cmocka_unit_test(a_participant_that_breaks_its_word_is_found),
         cmocka_unit_test(a_participant_that_forgets_its_standby_is_found),
     };
