@@ -447,11 +447,12 @@ static int write_log(const struct node_options *options, struct heap *heap)
 
 int refounding_write(const struct refounding *refounding, struct heap *heap, struct disk *disk, uint32_t id)
 {
+    uint64_t segment_bytes = refounding->segment_bytes != 0 ? refounding->segment_bytes : SEGMENT_BYTES;
     const struct node_options options = {.id = id,
                                          .cluster = refounding->tag,
                                          .disk = disk,
                                          .groups_max = DIRECTORY_GROUPS_MAX,
-                                         .wal_segment_bytes = SEGMENT_BYTES,
+                                         .wal_segment_bytes = segment_bytes,
                                          .wal_writes_inflight_max = 1};
     struct identity identity = {.cluster = refounding->cluster,
                                 .tag = refounding->tag,

@@ -92,6 +92,7 @@ struct refounding {
     struct histories histories;   /* of the revivals that kept one, from revival_note_commits */
     uint64_t routed_serial;       /* the last of the broker's numbers that a route has taken, from the same */
     const char *const *rules_off; /* for the laboratory (contract/rules.h) */
+    uint64_t segment_bytes;       /* of the log's first segment; 0: the smallest size that a server can be given */
 };
 
 /* Adds the transactions that this group knows to be committed, and ends its history. A group can be refounded once the

@@ -141,7 +141,8 @@ struct refounding backup_refounding(const struct world *world, bool at_one_point
                                     .at_one_point = at_one_point,
                                     .commits.heap = backup.heap,
                                     .histories = {.clues.heap = backup.heap, .periods.heap = backup.heap},
-                                    .rules_off = world->options.rules_off};
+                                    .rules_off = world->options.rules_off,
+                                    .segment_bytes = world->processes[0].options.wal_segment_bytes};
     directory_init(&refounding.directory, backup.heap);
     return refounding;
 }
