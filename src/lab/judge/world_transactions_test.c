@@ -590,6 +590,13 @@ static void a_read_is_not_repeated_for_what_is_deferred_behind_it(void **state)
     expect_sound_in(READ_BEFORE_DEFERRED, 274);
 }
 
+/* One member of a PBFT group loses its disk while a second is far behind and a third has left the view. */
+static void a_member_that_is_behind_does_not_wait_for_a_silent_one(void **state)
+{
+    (void)state;
+    sites_expect_sound("world_transactions_test", 23, run_anew(23, true, NULL));
+}
+
 int main(int argc, char **argv)
 {
     last_seed = 16;
@@ -603,6 +610,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_new_cluster_must_forget_the_former),
         cmocka_unit_test(a_node_that_does_not_know_its_users_yet_begins_transactions),
         cmocka_unit_test(a_read_is_not_repeated_for_what_is_deferred_behind_it),
+        cmocka_unit_test(a_member_that_is_behind_does_not_wait_for_a_silent_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -320,12 +320,22 @@ void pbft_view_change(struct pbft *self, uint64_t view, struct effects *out)
     pbft_tell_view(self, out);
 }
 
+/* A member that has fallen silent does not count. Without it the others may need a new view before they can reach equal
+ * checkpoints, and so before they can give this member a state. */
+static bool quorum_is_ahead(const struct pbft *self)
+{
+    uint32_t count = 0;
+    for (const struct pbft_peer *peer = self->peers; peer < self->peers + self->member_count; peer++)
+        count += peer->executed > self->executed && peer->silent < PBFT_SILENT_STATUSES;
+    return count >= self->quorum;
+}
+
 /* It executes what others have executed, or it itself before it was restarted: no primary could make that any
  * faster. Or a quorum is ahead of it, so k+1 correct members can give it what it lacks. */
 static bool catches_up(const struct pbft *self)
 {
     bool moves = self->executed > self->executed_awaited && (self->executed < self->resumed || pbft_behind(self) > 0);
-    return self->active && (moves || pbft_executed_by(self, self->quorum) > self->executed);
+    return self->active && (moves || quorum_is_ahead(self));
 }
 
 /* A quorum of others is in the view that this member waits for, so it lacks only their NEW-VIEW, which a node with many
