@@ -113,6 +113,27 @@ static void answer(struct member *member, struct fellow *to)
     node_buffer_give(node, &bytes);
 }
 
+/* Where lies are masked, a learner needs equal checkpoints, and a new core writes none before it has a quorum. That
+ * quorum may need the learner. So all who are still at the STOP save that state as a learner does, without a part. A
+ * core is not told of it, and keeps all its records. */
+static void save_state_at_stop(struct member *member)
+{
+    const struct group_spec *spec = member->spec;
+    uint64_t begin_position = member->instance.begin_position;
+    if (!spec_proven(spec) || member->state_index != spec->before || member->checkpoint_index >= spec->before ||
+        !member_may_save(member))
+        return;
+    member->touched = true;
+    if (member_learns(member)) {
+        member->cutting.asked = true;
+    } else if (member_may_replace_state(member) && begin_position != 0 &&
+               begin_position <= wal_stored_position(member->node->wal, spec->group)) {
+        member_checkpoint_begin(member, &(struct effect_checkpoint){.keep_from = begin_position});
+        member->instance.checkpoint_orphaned = member->checkpointing.writer != NULL;
+        member->state_queued = false; /* nor is it told of a failure */
+    }
+}
+
 void member_hears_ask(struct member *member, struct fellow *from, const struct fill_ask *ask)
 {
     struct succession *state = succession_of(member);
@@ -128,6 +149,8 @@ void member_hears_ask(struct member *member, struct fellow *from, const struct f
         offer_own_keys(member, from);
         return;
     }
+    if (ask->want == WANT_CHECKPOINT)
+        save_state_at_stop(member);
     /* Only the checkpoints of one instance are the same at all its members. */
     if (ask->want == WANT_CHECKPOINT && !member_learns(member) && member->checkpoint_index <= member->spec->before)
         member->cutting.asked = member->touched = true;

@@ -130,6 +130,64 @@ static void one_member_neither_ends_an_instance_nor_makes_a_roster(void **state)
     }
 }
 
+static bool loses_batches(struct bench *unused, const struct header *header)
+{
+    (void)unused;
+    return header->kind == HEADER_NODE && (header->type == FILL_BATCH || header->type == FILL_OFFER);
+}
+
+/* Nodes 1 to 3 have checkpoints at different indexes, so no two of them can tell nodes 4 and 5 the same. */
+static void stop_with_different_checkpoints(void)
+{
+    join(5);
+    machine_stop(bench_machine(bench, 4));
+    bench->lose = loses_batches;
+    for (uint32_t id = 1; id <= 3; id++) {
+        add(1, 1);
+        node_checkpoint_ask(node_at(id), BENCH_GROUP);
+        pass(100);
+    }
+    ask(1, 2, PLAN(MEMBERS(1, 2, 3, 4, 5)));
+    pass(100);
+    const struct word ready = {.op = OP_READY, .number = succession_of(member_at(1))->plan.index};
+    assert_true(member_say(member_at(5), &ready, NODE_COOKIE_OWN));
+    pass(3000);
+    assert_int_equal(member_at(1)->spec->instance, 1);
+    restart_all(); /* which ends the holds on their logs */
+    bench->lose = NULL;
+    start(4, false);
+}
+
+static void a_successor_without_a_quorum_fills_its_members(void **state)
+{
+    set_up(state);
+    stop_with_different_checkpoints();
+    pass(5000);
+    for (uint32_t id = 1; id <= 5; id++)
+        assert_votes(id, 1);
+    add(5, 1);
+    restart_all();
+    for (uint32_t id = 1; id <= 5; id++)
+        assert_votes(id, 1);
+}
+
+static void members_restart_from_the_checkpoint_at_the_stop(void **state)
+{
+    set_up(state);
+    stop_with_different_checkpoints();
+    first_holder = 0;
+    bench->lose = loses_chunks_of_liar;
+    pass(2000);
+    restart_all();
+    for (uint32_t id = 1; id <= 3; id++) {
+        assert_int_equal(member_at(id)->checkpoint_index, member_at(id)->spec->before);
+        assert_votes(id, 1);
+    }
+    bench->lose = NULL;
+    pass(5000);
+    add(5, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -139,6 +197,8 @@ int main(void)
         cmocka_unit_test_teardown(questions_displace_nobody_who_reads_the_stream, tear_down),
         cmocka_unit_test_teardown(what_is_held_for_a_member_takes_a_share_of_memory_at_most, tear_down),
         cmocka_unit_test_teardown(one_member_neither_ends_an_instance_nor_makes_a_roster, tear_down),
+        cmocka_unit_test_teardown(a_successor_without_a_quorum_fills_its_members, tear_down),
+        cmocka_unit_test_teardown(members_restart_from_the_checkpoint_at_the_stop, tear_down),
     };
     protocol_name = "pbft";
     return cmocka_run_group_tests(tests, NULL, NULL);
