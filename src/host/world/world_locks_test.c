@@ -269,6 +269,15 @@ static void hear(struct world *world, struct line *line, struct worker *worker, 
     }
 }
 
+/* Distance does not heal. Before a restarted node answers, there may be an election, a state transfer, the read of the
+ * users and a change of members, each of several round trips. A command that waits is not refused meanwhile. */
+static bool is_overdue(const struct world *world, const struct worker *worker)
+{
+    enum { RECOVERY_ROUND_TRIPS = 20 };
+    int64_t recovered_ns = world->heal_at_ns + RECOVERY_ROUND_TRIPS * 2 * world->network.distance_ns;
+    return world->now_ns - PATIENCE_NS > (worker->since_ns > recovered_ns ? worker->since_ns : recovered_ns);
+}
+
 static void serve(struct world *world, struct line *line)
 {
     struct worker *worker = &run.workers[line->site->process->place * SITE_LINES + line->number];
@@ -290,9 +299,7 @@ static void serve(struct world *world, struct line *line)
     } else if (worker->step == SLEEPS) {
         if (world->now_ns >= worker->wakes_ns)
             ask(world, line, worker, worker->grant.name == MIXED_NAME ? RELEASES : WRITES);
-    } else if (world->healed && !process_is_shunned(line->site->process) &&
-               world->now_ns - PATIENCE_NS >
-                   (worker->since_ns > world->heal_at_ns ? worker->since_ns : world->heal_at_ns)) {
+    } else if (world->healed && !process_is_shunned(line->site->process) && is_overdue(world, worker)) {
         world_fail(world, "ANSWER", "node %u has not answered step %d", line->site->process->id, worker->step);
     }
     if (worker->step == ACQUIRES && worker->grant.queued_ns == 0 && line->connection != NULL && line->connection->held)
@@ -349,6 +356,12 @@ static void locks_last_while_the_members_change(void **state)
     assert_true(successions > 0);
 }
 
+static void a_distant_node_answers_after_its_restart(void **state)
+{
+    (void)state;
+    sites_expect_sound("world_locks_test", 120, run_seed(120, SOUND, false));
+}
+
 static void expect_found(enum flaw flaw, const char *property)
 {
     struct world_result result = {0};
@@ -376,6 +389,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(locks_exclude_fence_and_are_fair),
         cmocka_unit_test(locks_last_while_the_members_change),
+        cmocka_unit_test(a_distant_node_answers_after_its_restart),
         cmocka_unit_test(each_rule_is_needed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
