@@ -1,11 +1,15 @@
 /* Caches and dynamic replication across their members (protocol/replica/caches/ and dynamic/).
  *
  * When a command of a cache begins, the highest version of its key that was acknowledged by then becomes its floor.
+ * In a simulated run "by then" goes by the time of the steps, not by their order: a node that blocks on its disk takes
+ * the steps after the wait at once, ahead of what the others do meanwhile.
  * Under invalidation the simulator also checks the clients' history for linearizability. */
 #include "protocol/replica/caches/caches.h"
 
 #include "base/hash.h"
+#include "base/time.h"
 #include "contract/copies_ops.h"
+#include "host/world/world_clocks.h"
 #include "lab/exhibit/facts_run.h"
 #include "protocol/replica/dynamic/dynamic_replication.h"
 
@@ -17,8 +21,36 @@ static uint64_t hash_of(const struct word *key)
 
 /* ---- caches ---- */
 
-/* Of the first four the number is a command and the part its key; of WRITTEN they are a key and a version. */
-enum { BEGINS, READS, WRITES, FLOOR, WRITTEN, OWNS };
+/* Of the first four the number is a command and the part its key; of WRITTEN they are a key and a version. The
+ * values of WRITTEN and STEPS_AT are times of the world. */
+enum { BEGINS, READS, WRITES, FLOOR, WRITTEN, OWNS, STEPS_AT };
+
+/* In a member's word, and from there in the memo of each of its lives. */
+struct cache_memo {
+    struct world *const *world; /* NULL: the run is not simulated */
+};
+
+static void sees(void *self, struct world *const *world)
+{
+    struct facts_run *run = self;
+    for (uint32_t place = 0; place < run->facts.member_count; place++)
+        *(struct cache_memo *)run->members[place].word = (struct cache_memo){world};
+}
+
+static void started(void *self, uint32_t place, const struct group_spec *spec, void *member, void *service)
+{
+    struct facts_member *own = &((struct facts_run *)self)->members[place];
+    (void)spec, (void)member, (void)service;
+    *(struct cache_memo *)own->view.memo = *(const struct cache_memo *)own->word;
+}
+
+/* The time of the world at which the member's clock shows what its last step saw. */
+static int64_t step_time_ns(const struct world *world, const struct copies *member)
+{
+    const struct world_clock clock = world_clock(world, member->place);
+    double rate = 1 + (double)clock.drift_ppb / NS_PER_S, ahead_ns = (double)(member->now_ns - clock.monotone_ns);
+    return world_now_ns(world) + (ahead_ns > 0 && rate > 0 ? (int64_t)(ahead_ns / rate) : 0);
+}
 
 static uint64_t number_of(uint64_t key_hash)
 {
@@ -26,10 +58,13 @@ static uint64_t number_of(uint64_t key_hash)
 }
 
 /* With leases, a cache may own a key that it can no longer use, so OWNS is stated only without. */
-static void tell_cache(const void *member, struct fact_rows *out)
+static void look_at_cache(const struct explore_view *view, struct fact_rows *out)
 {
-    const struct caches *self = member;
-    const struct copies *copies = member;
+    const struct caches *self = view->self;
+    const struct copies *copies = view->self;
+    const struct cache_memo *memo = view->memo;
+    if (!view->up)
+        return;
     const struct write *command = &copies->request.command, *done = &self->done;
     uint64_t number = done->ticket * COPIES_MEMBERS_MAX + copies->place;
     if (done->kind != WRITE_NONE) { /* a hit begins and ends in one step */
@@ -41,6 +76,17 @@ static void tell_cache(const void *member, struct fact_rows *out)
     for (uint32_t at = 0; self->lease_ms == 0 && at < COPIES_KEYS_MAX; at++)
         if (self->lines[at].owned && !self->lines[at].flushing)
             fact_state(out, OWNS, 0, hash_of(&copies->keys.list[at].key), 0);
+    if (memo->world != NULL)
+        fact_state(out, STEPS_AT, 0, 0, (uint64_t)step_time_ns(*memo->world, copies));
+}
+
+/* When the command's member took its last step. Without a world that is 0, so the order of the steps decides. */
+static uint64_t stated_at_ns(const struct facts *facts, struct fact command)
+{
+    if (facts->sight == FACTS_EXPLORED || facts->sight == FACTS_RECORDED)
+        return 0;
+    const struct fact *step = fact_row(&facts->now[command.number % COPIES_MEMBERS_MAX], STEPS_AT, 0);
+    return step != NULL ? step->value : 0;
 }
 
 /* Recordings of several nodes do not tell what happened first, so their commands get no floor. */
@@ -48,8 +94,11 @@ static const char *begins(struct facts *facts, struct fact command)
 {
     if (facts->sight == FACTS_RECORDED || facts_first(facts, FLOOR, command.number) != NULL)
         return NULL;
-    uint32_t behind = facts_from(facts, number_of(command.part) + 1);
-    bool written = behind > 0 && facts->list[behind - 1].number == number_of(command.part);
+    uint64_t key = number_of(command.part), began_ns = stated_at_ns(facts, command);
+    uint32_t first = facts_from(facts, key), behind = facts_from(facts, key + 1);
+    while (behind > first && facts->list[behind - 1].value > began_ns)
+        behind--;
+    bool written = behind > first;
     return facts_put(
         facts,
         (struct fact){.kind = FLOOR, .number = command.number, .value = written ? facts->list[behind - 1].part : 0});
@@ -65,7 +114,10 @@ static const char *reads(struct facts *facts, struct fact command)
 
 static const char *writes(struct facts *facts, struct fact command)
 {
-    return facts_put(facts, (struct fact){.kind = WRITTEN, .number = number_of(command.part), .part = command.value});
+    return facts_put(facts, (struct fact){.kind = WRITTEN,
+                                          .number = number_of(command.part),
+                                          .part = command.value,
+                                          .value = stated_at_ns(facts, command)});
 }
 
 static const char *owns(struct facts *facts, struct fact fact)
@@ -82,6 +134,7 @@ static const struct fact_kind cache_kinds[] = {[BEGINS] = {.name = "begins", .mo
                                                [FLOOR] = {.name = "has floor"},
                                                [WRITTEN] = {.name = "has written"},
                                                [OWNS] = {.name = "owns", .momentary = true, .rule = owns},
+                                               [STEPS_AT] = {.name = "steps at", .momentary = true},
                                                {0}};
 
 /* ---- dynamic replication ---- */
@@ -144,7 +197,7 @@ static struct explore_command command(uint32_t request)
 }
 
 static const struct explore_property coherence = {
-    .name = "coherence", .kinds = cache_kinds, .tell = tell_cache, .command = command, .by_place = true};
+    .name = "coherence", .kinds = cache_kinds, .look = look_at_cache, .command = command, .by_place = true};
 static const struct explore_property placement = {
     .name = "placement", .kinds = host_kinds, .tell = tell_host, .command = command, .by_place = true};
 
@@ -197,13 +250,14 @@ const struct exhibit cache_invalidation_exhibit = {
     CACHE_EXHIBIT,
     .protocol = &cache_invalidation_protocol,
     .service = "register",
+    .judge = {.watch = {.started = started}, .sees = sees},
 };
 
 const struct exhibit cache_update_exhibit = {
     CACHE_EXHIBIT,
     .protocol = &cache_update_protocol,
     .service = "copies",
-    .judge = {.finish = finish},
+    .judge = {.watch = {.started = started}, .finish = finish, .sees = sees},
 };
 
 const struct exhibit dynamic_replication_exhibit = {
