@@ -5,6 +5,8 @@
 #include "host/world/world_sites_testing.h"
 #include "service/directory/kv_groups.h"
 
+enum { LEASE_ROUND_TRIPS = 4 };
+
 static bool is_brief; /* no seeds were given, so the longest kind of run is made only once */
 
 /* The world knows for its first group alone how small a disk may be, and which one may stay full. */
@@ -14,6 +16,13 @@ static void make_room(struct world *world)
         world->processes[place].disk.capacity_bytes = 64 << 20;
     if (world->healed)
         world_undo(world, PLAN_DISK_FULL, 0);
+}
+
+/* A lease runs while the job travels to its worker and the acknowledgement travels back. */
+static void serve(struct world *world, struct line *line)
+{
+    workers.travel_ms = (int)(LEASE_ROUND_TRIPS * world_round_trip_ns(world) / NS_PER_MS);
+    workers_serve(world, line);
 }
 
 static struct world_result run_seed(uint64_t seed, enum workers_mode mode)
@@ -29,7 +38,7 @@ static struct world_result run_seed(uint64_t seed, enum workers_mode mode)
         options.service = &kv_groups_service;
         options.groups_max = 2;
     }
-    return sites_run(options, (struct sites_plot){.serve = workers_serve,
+    return sites_run(options, (struct sites_plot){.serve = serve,
                                                   .attend = workers.spans ? make_room : NULL,
                                                   .restarts = seed % 5 != 0});
 }
@@ -56,6 +65,15 @@ static void each_job_is_done_once(void **state)
     assert_true(jobs > 0 && redeliveries > 0 && dead_letters > 0 && refusals > 0);
 }
 
+/* With a round trip of 300 ms, PBFT orders an acknowledgement about 600 ms after the lease began. */
+static void distant_workers_acknowledge_within_their_leases(void **state)
+{
+    (void)state;
+    sites_expect_sound("world_queues_test", 11, run_seed(11, ONE_GROUP));
+    assert_true(workers.is_counted);
+    assert_true(workers.travel_ms > 0);
+}
+
 static void the_write_must_be_in_the_transaction_of_the_acknowledgement(void **state)
 {
     uint64_t seed = 1;
@@ -71,6 +89,7 @@ int main(int argc, char **argv)
     sites_take_seeds(argc, argv);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_job_is_done_once),
+        cmocka_unit_test(distant_workers_acknowledge_within_their_leases),
         cmocka_unit_test(the_write_must_be_in_the_transaction_of_the_acknowledgement),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
