@@ -2,11 +2,12 @@
 #include "host/world/world_distance.h"
 
 #include "base/time.h"
+#include "host/world/workload/workload.h"
 #include "protocol/consensus/shared/pacing.h"
-#include "service/broker/broker.h"
 
 enum { DISTANT_INFLIGHT_BYTES_MIN = 1024, ROUND_TRIP_MS_MAX = 300 };
-enum { BUSY_INFLIGHT_BYTES_MIN = 8192 }; /* in the longest round trip, all commands write about 4 KiB, MQTT over 2 */
+/* In the longest round trip, the workload of all commands writes about 4 KiB, and that of MQTT over 2 KiB. */
+enum { BUSY_INFLIGHT_BYTES_MIN = 8192 };
 
 void distance_widen(struct tuning *tuning, uint64_t bytes_min)
 {
@@ -28,7 +29,7 @@ void distance_spread(struct world *world, struct random *random)
     world->tuning.heartbeat_ns = usual.heartbeat_ns;
     /* A link that carries less in a round trip than the clients write in that time could never let a follower catch up.
      */
-    bool writes_more = world->options.workload == WORKLOAD_ALL || world->options.service == &broker_service;
+    bool writes_more = world->options.workload == WORKLOAD_ALL || world->workload->model == MODEL_MESSAGES;
     distance_widen(&world->tuning, writes_more ? BUSY_INFLIGHT_BYTES_MIN : DISTANT_INFLIGHT_BYTES_MIN);
     uint64_t layout = random_below(random, 4), far = random_below(random, world->node_count);
     for (uint32_t place = 0; place < world->node_count; place++)
