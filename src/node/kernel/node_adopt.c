@@ -59,7 +59,6 @@ static void replace_if_damaged(struct member *member, uint64_t index, int error)
     member_forget_base(member);
     if (!is_youngest || !member_may_save(member))
         return;
-    member->cutting.failures = 0; /* else member_make_room would remove the sound ones, and keep this one */
     member->checkpoint_is_damaged = member->cutting.asked = true;
     member_wake(member);
 }

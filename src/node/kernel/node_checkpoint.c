@@ -208,10 +208,10 @@ static bool is_stuck_after_failure(const struct member *member)
                member->spec->tuning.log_entries_max / 4 * 3;
 }
 
-/* What cannot be removed is in the way of nothing but room. */
+/* Unless they are the only sound ones. What cannot be removed is in the way of nothing but room. */
 static void remove_older_checkpoints(struct member *member)
 {
-    if (member->checkpoint_index > 0)
+    if (member->checkpoint_index > 0 && !member->checkpoint_is_damaged)
         (void)checkpoint_remove_others(member->node->disk, &member->checkpoint_head);
 }
 
@@ -234,7 +234,7 @@ static void make_room_for_adoption(const struct member *member)
         if (adoption_awaits_log(other))
             other->adopting.retry_at_ns = node->now_ns;
         bool is_sealing = other->adopting.phase != ADOPT_NONE && other->adopting.finish_called;
-        if (other->checkpointing.writer == NULL && !is_sealing && !other->checkpoint_is_damaged)
+        if (other->checkpointing.writer == NULL && !is_sealing)
             remove_older_checkpoints(other);
     }
 }
@@ -268,8 +268,7 @@ static uint64_t cut_due(struct member *member)
     if (!wal_is_short(node->wal) && wal_cut(node->wal, member->spec->group, data, 0) == 0)
         return 0;
     /* The last wish has freed nothing. A member may have to store more before it can drop anything. */
-    if (cut == member->cutting.told && member->cutting.failures == 0 && !member->checkpoint_is_damaged &&
-        wal_room(node->wal) == 0)
+    if (cut == member->cutting.told && member->cutting.failures == 0 && wal_room(node->wal) == 0)
         remove_older_checkpoints(member);
     return tell_cut(member, cut);
 }

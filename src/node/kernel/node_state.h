@@ -333,7 +333,7 @@ struct member {
     struct checkpointing checkpointing;
     struct increments increments;
     bool checkpoint_is_urgent;  /* another group waits for the memory that it frees */
-    bool checkpoint_is_damaged; /* the youngest one could not be served */
+    bool checkpoint_is_damaged; /* the youngest one; older ones then stay, however full the disk is */
     struct cutting cutting;
     struct adopting adopting;
     struct checkpoint_reader *serving; /* cached for peers that fetch */

@@ -69,8 +69,7 @@ static bool replace_checkpoint(struct node *node, const struct repair *repair)
         return true; /* its files go with it */
     struct member_scrub *state = member_scrub_of(member);
     if (state->save != SAVE_NONE) {
-        if (member_starts_from(member, repair->file.number))
-            member->cutting.failures = 0; /* else member_make_room would remove the sound ones, and keep this one */
+        member->checkpoint_is_damaged |= member_starts_from(member, repair->file.number);
         if (member_may_save(member)) {
             state->save = SAVE_WANTED; /* also after one that failed */
             member_forget_base(member);

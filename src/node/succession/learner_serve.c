@@ -120,8 +120,8 @@ static void save_state_at_stop(struct member *member)
 {
     const struct group_spec *spec = member->spec;
     uint64_t begin_position = member->instance.begin_position;
-    if (!spec_proven(spec) || member->state_index != spec->before || member->checkpoint_index >= spec->before ||
-        !member_may_save(member))
+    bool is_saved = member->checkpoint_index >= spec->before && !member->checkpoint_is_damaged;
+    if (!spec_proven(spec) || member->state_index != spec->before || is_saved || !member_may_save(member))
         return;
     member->touched = true;
     if (member_learns(member)) {
