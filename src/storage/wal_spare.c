@@ -288,8 +288,8 @@ static int spare_remove_last(struct wal *wal)
 }
 
 /* Spares count as room for the log, but a record that needs a larger segment cannot use them. So if that segment would
- * take of the room that is left to others, spares are removed in exchange. Otherwise they would promise the same room to
- * one large record after the other. They stay if the segment does not fit even without them. */
+ * take of the room that is left to others, spares are removed in exchange. Otherwise they would promise the same room
+ * to one large record after the other. They stay if the segment does not fit even without them. */
 static int spares_give_way(struct wal *wal, uint64_t size)
 {
     if (wal->spare_count == 0)

@@ -38,9 +38,9 @@ static struct world_result run_seed(uint64_t seed, enum workers_mode mode)
         options.service = &kv_groups_service;
         options.groups_max = 2;
     }
-    return sites_run(options, (struct sites_plot){.serve = serve,
-                                                  .attend = workers.spans ? make_room : NULL,
-                                                  .restarts = seed % 5 != 0});
+    return sites_run(
+        options,
+        (struct sites_plot){.serve = serve, .attend = workers.spans ? make_room : NULL, .restarts = seed % 5 != 0});
 }
 
 static void each_job_is_done_once(void **state)

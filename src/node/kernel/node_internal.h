@@ -21,6 +21,7 @@
  *     node_distance.c    what long round trips add to timeouts
  *     node_crowd.c       what the view changes of many PBFT groups may cost together
  *     node_checkpoint.c  writing checkpoints
+ *     node_log_size.c    when they are due, and how they share the disk with the log
  *     node_adopt.c       fetching one from another member, and serving them
  *     node_restore.c     restoring members from the data directory
  *     node_kept.c        what that must hold, and what people are told of it */
@@ -246,6 +247,8 @@ void member_checkpoint_drive(struct member *member);
 void member_checkpoint_complete(struct member *member, uint64_t token, int status);
 bool member_checkpoint_busy(const struct member *member);
 int64_t member_checkpoint_next_ns(const struct member *member);
+
+/* node_log_size.c */
 /* Position for EVENT_STORED's `cut`; 0: the member need not be told now. */
 uint64_t member_log_cut(struct member *member);
 /* No checkpoint is being written, and none has failed in the last seconds. */

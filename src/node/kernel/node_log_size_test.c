@@ -1,5 +1,5 @@
 /* How much of the disk the log takes, and what happens when there is no room: members are told when a checkpoint would
- * help, and again when one found no room itself (node_checkpoint.c). The log's own part: storage/wal_room_test.c. */
+ * help, and again when one found no room itself (node_log_size.c). The log's own part: storage/wal_room_test.c. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
