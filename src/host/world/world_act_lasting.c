@@ -182,6 +182,7 @@ static void apply_process(struct world *world, const struct plan_item *item)
         network_omit_receive(&world->network, process->place, (uint32_t)amount, draw);
         break;
     case PLAN_BANDWIDTH:
+        world->network.illness.heals_ns = world->heal_at_ns;
         network_bandwidth(&world->network, process->place, weakest(world, item));
         break;
     case PLAN_DISK_STALL:

@@ -55,6 +55,15 @@ void network_bandwidth(struct network *network, uint32_t place, int64_t bytes_a_
     network->illness.leaves_ns[place] = 0;
 }
 
+/* A packet's time is fixed when it is sent, and all later ones wait for it, so a large one could block a link long
+ * after healing. What remains then may take as long as a full buffer and one more packet of that size. */
+static int64_t limit_after_healing(const struct network_illness *illness, int64_t now_ns, int64_t leaves_ns)
+{
+    const int64_t drain_ns = 2 * (int64_t)BACKLOG_NS_MAX;
+    bool outlasts = now_ns < illness->heals_ns && leaves_ns - drain_ns > illness->heals_ns;
+    return outlasts ? illness->heals_ns + drain_ns : leaves_ns;
+}
+
 int64_t network_leaves_ns(struct network *network, uint32_t from, size_t size, int64_t now_ns)
 {
     struct network_illness *illness = &network->illness;
@@ -67,7 +76,7 @@ int64_t network_leaves_ns(struct network *network, uint32_t from, size_t size, i
     illness->queued += begin_ns > now_ns;
     int64_t bytes = (int64_t)size;
     illness->leaves_ns[from] = begin_ns + bytes / rate * NS_PER_S + bytes % rate * NS_PER_S / rate;
-    return illness->leaves_ns[from];
+    return limit_after_healing(illness, now_ns, illness->leaves_ns[from]);
 }
 
 void network_early(struct network *network, uint32_t from, uint32_t to, bool early)

@@ -146,6 +146,19 @@ static void a_narrow_link_loses_what_its_buffer_does_not_hold(void **state)
     assert_int_equal(network.lost, 9); /* the first leaves at once, and two seconds' worth waits */
 }
 
+static void a_large_packet_does_not_block_a_healed_link(void **state)
+{
+    (void)state;
+    network.manner.latency_tail_ns = 0;
+    network.illness.heals_ns = NS_PER_S;
+    network_bandwidth(&network, 0, 1);
+    send(0, 1, 0, 0);
+    network_well(&network);
+    send(0, 1, 1, NS_PER_S);
+    assert_int_equal(arrived.times[0], 5 * NS_PER_S + network.manner.latency_ns);
+    assert_int_equal(arrived.times[1], arrived.times[0]);
+}
+
 static void early_messages_take_no_time_and_do_not_overtake(void **state)
 {
     (void)state;
@@ -171,6 +184,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_same_draw_omits_the_same_messages, begin, end),
         cmocka_unit_test_setup_teardown(a_narrow_link_lets_bytes_leave_at_its_rate, begin, end),
         cmocka_unit_test_setup_teardown(a_narrow_link_loses_what_its_buffer_does_not_hold, begin, end),
+        cmocka_unit_test_setup_teardown(a_large_packet_does_not_block_a_healed_link, begin, end),
         cmocka_unit_test_setup_teardown(early_messages_take_no_time_and_do_not_overtake, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
