@@ -60,6 +60,10 @@ static void ask_copies(struct world *world, struct client *client, uint32_t node
     }
     bool counts = strchr(habits[habit].actions[1], 'A') != NULL; /* else sums go to keys that are not read */
     char key = "xxy"[random_below(&client->random, 3)];
+    /* A RELEASE can get BUSY or time out, and then the lock rightly stays. These clients do not read their answers, so
+     * after healing they free the other key in any case. An action with a lock frees its own key. */
+    if (world->healed && strchr(habits[habit].actions[1], 'U') != NULL)
+        workload_say(world, client, node, key == 'x' ? "RELEASE y" : "RELEASE x");
     for (const char *letter = habits[habit].actions[random_below(&client->random, 4)]; *letter != '\0'; letter++) {
         char text[WORKLOAD_TEXT_SIZE] = "SYNC";
         unsigned drawn = (unsigned)random_below(&client->random, 840);

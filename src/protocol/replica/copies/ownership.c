@@ -171,6 +171,12 @@ static void acquire(struct copies *self, const struct write *command)
     const struct write *copy = own(self, command);
     if (copy == NULL)
         return;
+    /* The node has given the command up while the key was fetched. Its client would never learn that it has the lock,
+     * and a RELEASE that was sent with it is dropped. */
+    if (self->request.number < self->first_incomplete[self->request.read]) {
+        copies_refuse(self, "CLUSTERDOWN the lock has come too late; the command has not been executed");
+        return;
+    }
     *room = (struct ownership_lock){.key = command->key, .held = true};
     copies_finish(self, copy);
 }

@@ -51,6 +51,21 @@ static void a_write_needs_the_lock_and_a_restart_ends_it(void **state)
     end();
 }
 
+static void an_acquire_that_the_node_has_given_up_takes_no_lock(void **state)
+{
+    (void)state;
+    begin(&entry_consistency_protocol, 2, "");
+    expect(1, ACQUIRE, "x", "OK");
+    expect(2, ACQUIRE, "x", "");
+    driver_step(&group.driver, 2,
+                (struct event){.kind = EVENT_REQUEST,
+                               .request = {.kind = REQUEST_UPDATE, .first_number = 2, .first_incomplete = 2}});
+    expect(1, RELEASE, "x", "OK");
+    expect_in(group.answers[2], "too late");
+    expect(1, ACQUIRE, "x", "OK");
+    end();
+}
+
 static void the_number_of_locks_is_limited(void **state)
 {
     (void)state;
@@ -69,6 +84,7 @@ int main(void)
         cmocka_unit_test(a_lost_transfer_is_repaired_by_the_next_fetch),
         cmocka_unit_test(an_owner_that_is_down_strands_its_key),
         cmocka_unit_test(a_write_needs_the_lock_and_a_restart_ends_it),
+        cmocka_unit_test(an_acquire_that_the_node_has_given_up_takes_no_lock),
         cmocka_unit_test(the_number_of_locks_is_limited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
