@@ -53,9 +53,9 @@ struct network_illness {
     uint64_t omit_send_draw[WORLD_NODES_MAX], omit_receive_draw[WORLD_NODES_MAX];
     int64_t bytes_a_second[WORLD_NODES_MAX];                    /* 0: as fast as can be */
     int64_t leaves_ns[WORLD_NODES_MAX];                         /* when the bytes queued so far have left */
-    int64_t heals_ns; /* when all links become wide again; 0 if that is not known */
-    place_set early[WORLD_NODES_MAX];                           /* bit `to` of early[from] */
-    place_set omitting; /* bit of each node with an omission, so that none costs nothing */
+    int64_t heals_ns;                 /* when all links become wide again; 0 if that is not known */
+    place_set early[WORLD_NODES_MAX]; /* bit `to` of early[from] */
+    place_set omitting;               /* bit of each node with an omission, so that none costs nothing */
     uint64_t send_omitted, receive_omitted, queued, hastened; /* counters */
 };
 
