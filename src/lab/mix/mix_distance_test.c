@@ -7,12 +7,14 @@
 #include <cmocka.h>
 
 #include "host/world/sites/workers.h"
+#include "host/world/workload/workload.h"
 #include "lab/mix/feature.h"
 #include "protocol/consensus/shared/pacing.h"
 
 static void a_leader_may_send_8_kib_however_many_messages_may_be_unanswered(void **state)
 {
-    static struct world world = {.node_count = 1, .member_count = 1};
+    static const struct workload workload = {.model = MODEL_KEYSPACE};
+    static struct world world = {.node_count = 1, .member_count = 1, .workload = &workload};
     static struct process process = {.world = &world, .id = 1};
     struct mix mix = {.world = &world};
     (void)state;
