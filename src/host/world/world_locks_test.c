@@ -270,11 +270,15 @@ static void hear(struct world *world, struct line *line, struct worker *worker, 
 }
 
 /* Distance does not heal. Before a restarted node answers, there may be an election, a state transfer, the read of the
- * users and a change of members, each of several round trips. A command that waits is not refused meanwhile. */
+ * users and a change of members, each of several round trips. A command that waits is not refused meanwhile, and
+ * its WAIT begins only when it stands in line. */
 static bool is_overdue(const struct world *world, const struct worker *worker)
 {
     enum { RECOVERY_ROUND_TRIPS = 20 };
     int64_t recovered_ns = world->heal_at_ns + RECOVERY_ROUND_TRIPS * 2 * world->network.distance_ns;
+    bool has_queued = worker->step == ACQUIRES && worker->grant.queued_ns != 0;
+    if (has_queued && world->now_ns - PATIENCE_NS <= worker->grant.queued_ns)
+        return false;
     return world->now_ns - PATIENCE_NS > (worker->since_ns > recovered_ns ? worker->since_ns : recovered_ns);
 }
 
@@ -362,6 +366,12 @@ static void a_distant_node_answers_after_its_restart(void **state)
     sites_expect_sound("world_locks_test", 120, run_seed(120, SOUND, false));
 }
 
+static void a_wait_begins_when_a_learner_has_caught_up(void **state)
+{
+    (void)state;
+    sites_expect_sound("world_locks_test", 354, run_seed(354, SOUND, true));
+}
+
 static void expect_found(enum flaw flaw, const char *property)
 {
     struct world_result result = {0};
@@ -390,6 +400,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(locks_exclude_fence_and_are_fair),
         cmocka_unit_test(locks_last_while_the_members_change),
         cmocka_unit_test(a_distant_node_answers_after_its_restart),
+        cmocka_unit_test(a_wait_begins_when_a_learner_has_caught_up),
         cmocka_unit_test(each_rule_is_needed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
