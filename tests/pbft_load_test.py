@@ -88,12 +88,19 @@ def write_more_than_a_disk(cluster):
 
 
 def fill(folder):
-    with open(os.path.join(folder, "filler"), "wb", buffering=0) as filler:
+    with open(os.path.join(folder, "filler"), "ab", buffering=0) as filler:
         try:
             while True:
                 filler.write(VALUE)
         except OSError:
             pass
+
+
+def refused_when_full(cluster, folders):
+    """The nodes may live on the room that their own files had, so whatever they free is filled too."""
+    for folder in folders:
+        fill(folder)
+    return not stored(cluster, 2)
 
 
 def use_small_disks(cluster, folders):
@@ -107,9 +114,7 @@ def use_small_disks(cluster, folders):
     until("node 4 is filled and needed", lambda: works(cluster.port + 4))
     cluster.start(1)
 
-    for folder in folders:
-        fill(folder)
-    until("full disks refuse a write", lambda: not stored(cluster, 2))
+    until("full disks refuse a write", lambda: refused_when_full(cluster, folders))
     for folder in folders:
         os.remove(os.path.join(folder, "filler"))
     write_more_than_a_disk(cluster)
