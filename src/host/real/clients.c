@@ -18,6 +18,7 @@
 #include "front/front_tls.h"
 #include "host/real/clock.h"
 #include "host/real/process.h"
+#include "host/real/read_budget.h"
 #include "host/real/socket.h"
 
 enum {
@@ -47,6 +48,7 @@ struct client {
     bool closed;
     bool heard; /* it has sent something */
     bool gathered;
+    struct read_share share;
     struct outside_place place; /* of a front beside RESP */
     char peer[];                /* for that place */
 };
@@ -92,6 +94,7 @@ struct clients {
     struct report *report;
     struct client *first;
     int64_t complained_ns, node_complained_ns, address_complained_ns;
+    struct read_budget budget;
     struct gathering gathering;
     uint8_t buffer[READ_SIZE]; /* of a connection's further reads in a turn */
 };
@@ -254,6 +257,7 @@ static bool client_take(struct client *client, const struct transfer *transfer)
     if (!client->heard && resp != NULL && (refuse_node(client, bytes) || refuse_hello(client, bytes)))
         return false;
     client->heard = true;
+    read_budget_count(&client->clients->budget, &client->share, bytes.size);
     struct gathering *gathering = &client->clients->gathering;
     if (transfer->previews != NULL)
         gathering->previewed += front_receive_previewed(resp, client->connection, bytes, transfer->previews);
@@ -267,6 +271,8 @@ static bool client_take(struct client *client, const struct transfer *transfer)
 static void client_received(struct client *client, struct transfer *transfer)
 {
     for (int reads = 1; client_take(client, transfer) && reads < READS_PER_TURN_MAX; reads++) {
+        if (!read_budget_is_left(&client->clients->budget))
+            break;
         *transfer = receiving(client);
         transfer_do(transfer);
     }
@@ -358,8 +364,11 @@ struct clients_help clients_helped(const struct clients *clients)
 
 void clients_receive(struct clients *clients)
 {
-    if (clients != NULL && clients->gathering.count > 0)
+    if (clients == NULL)
+        return;
+    if (clients->gathering.count > 0)
         transfer_gathered(&clients->gathering, false);
+    read_budget_end_pass(&clients->budget);
 }
 
 /* ---- what the poll and the front tell ---- */
@@ -376,8 +385,15 @@ static void on_poll(uv_poll_t *poll, int status, int events)
     }
     if ((events & UV_WRITABLE) != 0)
         client_send(client);
-    if ((events & UV_READABLE) != 0 && !client->closed)
-        gather(client, false);
+    if ((events & UV_READABLE) == 0 || client->closed || client->gathered)
+        return;
+    /* It may use up the budget, which must be known before the next one is admitted. */
+    bool streams = client->share.bytes >= READ_SIZE;
+    if (!read_budget_admits(&client->clients->budget, &client->share))
+        return;
+    gather(client, false);
+    if (streams && !client->clients->gathering.shared)
+        transfer_gathered(&client->clients->gathering, false);
 }
 
 static void client_ready(struct client_door *door)
