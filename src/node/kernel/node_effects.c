@@ -154,7 +154,9 @@ static void send_alike(struct member *member, const struct effect_send *send)
     if (message.size > 0 && !stored_already(member, send->after)) {
         hold(member, send->after, HELD_SEND, send->to, send->to_count, message);
     } else if (message.size > 0) {
-        for (uint32_t i = 0; i < send->to_count; i++) node_send(node, member, send->to[i], message, blob);
+        bool has_payload = send->tail.size > 0 || send->records_first != 0;
+        for (uint32_t i = 0; i < send->to_count; i++)
+            (has_payload ? node_send_in_order : node_send)(node, member, send->to[i], message, blob);
     }
     node_blob_release(node, blob);
 }

@@ -1,8 +1,9 @@
 /* Messages in and out.
  *
  * Out: each peer has one buffer of whole messages, and a queue of messages that are too large for a frame; those leave
- * in fragments, behind what else there is to say, so that a heartbeat never waits for a 64 MB value. Over its bound a
- * peer's buffer drops: that is loss, which every protocol must stand anyway.
+ * in fragments, behind what else there is to say, so that a heartbeat never waits for a 64 MB value. Only a small
+ * message that continues a large one queues up behind it (node_send_in_order). Over its bound a peer's buffer drops:
+ * that is loss, which every protocol must stand anyway.
  *
  * In: messages are checked (magic, version, length, CRC, sender) where they lie and queued as pointers for the turn.
  * Damage and nonsense are counted by reason and dropped; only a byte stream that has lost its framing ends the
@@ -224,7 +225,7 @@ static bool queue_large(struct node *node, struct peer *peer, struct span messag
 {
     struct large *large = heap_alloc(node->heap, sizeof(struct large));
     if (large == NULL) return false;
-    if (blob == NULL) { /* it waited for the disk, and lies elsewhere */
+    if (blob == NULL) { /* it is small or has waited for the disk, and lies elsewhere */
         blob = node_blob_make(node, message.size);
         if (blob == NULL) {
             heap_free(node->heap, large);
@@ -335,7 +336,7 @@ void member_drop_outdated(struct member *member, uint32_t former_leader)
     }
 }
 
-static void send_to_peer(struct node *node, struct peer *peer, struct span message, struct blob *blob)
+static void send_to_peer(struct node *node, struct peer *peer, struct span message, struct blob *blob, bool queues)
 {
     if (!peer->connected) {
         if (peer->on_demand)
@@ -344,8 +345,7 @@ static void send_to_peer(struct node *node, struct peer *peer, struct span messa
     }
     peer->needed_ns = node->now_ns;
     bool taken = has_room(node, peer, message.size) &&
-                 (message.size > NODE_FRAME_SIZE_MAX ? queue_large(node, peer, message, blob)
-                                                     : buffer_append(&peer->out, message.data, message.size));
+                 (queues ? queue_large(node, peer, message, blob) : buffer_append(&peer->out, message.data, message.size));
     if (!taken) {
         peer->dropped++;
         return;
@@ -362,7 +362,30 @@ void node_send(struct node *node, struct member *member, uint32_t to, struct spa
         return;
     }
     struct peer *peer = node_peer_of(node, to);
-    if (peer != NULL) send_to_peer(node, peer, message, blob);
+    if (peer != NULL)
+        send_to_peer(node, peer, message, blob, message.size > NODE_FRAME_SIZE_MAX);
+}
+
+static bool has_queued_alike(const struct peer *peer, struct span message)
+{
+    struct header header, queued;
+    header_decode(message.data, &header);
+    for (const struct large *large = peer->large_first; large != NULL; large = large->next) {
+        header_decode(large->blob->bytes, &queued);
+        if (queued.kind == header.kind && queued.group == header.group && queued.slot == header.slot &&
+            queued.type == header.type)
+            return true;
+    }
+    return false;
+}
+
+void node_send_in_order(struct node *node, struct member *member, uint32_t to, struct span message, struct blob *blob)
+{
+    struct peer *peer = node_peer_of(node, to);
+    if (peer != NULL && peer->large_first != NULL && has_queued_alike(peer, message))
+        send_to_peer(node, peer, message, blob, true);
+    else
+        node_send(node, member, to, message, blob);
 }
 
 void node_send_own(struct node *node, uint32_t group, uint32_t to, uint16_t type, const struct message_type *layout,
@@ -385,15 +408,16 @@ void node_send_own(struct node *node, uint32_t group, uint32_t to, uint16_t type
     if (kind != PROOF_NONE)
         proof_make(&node->options->proofs, member->spec, kind, &header, span_of(out, size), to, out + size);
     header_seal(0, &header, span_of(out, header.length), (struct span){0}, blob->bytes);
-    node_send(node, member, to, span_of(blob->bytes, blob->size), blob);
+    (tail.size > 0 ? node_send_in_order : node_send)(node, member, to, span_of(blob->bytes, blob->size), blob);
     node_blob_release(node, blob);
 }
 
-/* Lays out the next fragment of the first large message. */
-static void add_fragment(struct node *node, struct peer *peer)
+/* Returns how many bytes of the message it has laid out; 0 if there is no memory. */
+static size_t lay_out_next(struct node *node, struct peer *peer, const struct large *large)
 {
-    struct large *large = peer->large_first;
     const struct blob *blob = large->blob;
+    if (blob->size <= NODE_FRAME_SIZE_MAX)
+        return buffer_append(&peer->out, blob->bytes, blob->size) ? blob->size : 0;
     size_t size = blob->size - large->sent < FRAGMENT_BYTES ? blob->size - large->sent : FRAGMENT_BYTES;
     struct span body = {blob->bytes + large->sent, size};
     struct header header = node_header(node, HEADER_FRAGMENT, 0, 0, 0);
@@ -402,9 +426,19 @@ static void add_fragment(struct node *node, struct peer *peer)
     header.position = large->sent;
     header.synced = blob->size;
     uint8_t *out = buffer_grow(&peer->out, HEADER_SIZE + size);
-    if (out == NULL) return;
+    if (out == NULL)
+        return 0;
     header_seal(0, &header, body, (struct span){0}, out);
     memcpy(out + HEADER_SIZE, body.data, size);
+    return size;
+}
+
+/* Lays out the next fragment of the first queued message. */
+static void add_fragment(struct node *node, struct peer *peer)
+{
+    struct large *large = peer->large_first;
+    const struct blob *blob = large->blob;
+    size_t size = lay_out_next(node, peer, large);
     large->sent += size;
     peer->large_bytes -= size;
     if (large->sent < blob->size) return;

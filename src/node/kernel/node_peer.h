@@ -19,4 +19,8 @@ struct blob *member_queued_copy(const struct member *member, const struct peer *
  * keep them in memory beside the copies of the new term. */
 void member_drop_outdated(struct member *member, uint32_t former_leader);
 
+/* As node_send, but the message does not overtake a large one of its group and type. That is for entries, requests and
+ * chunks: their receiver would see a gap and drop them, and they would be sent again only after a timeout. */
+void node_send_in_order(struct node *node, struct member *member, uint32_t to, struct span message, struct blob *blob);
+
 #endif

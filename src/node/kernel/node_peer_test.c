@@ -32,13 +32,13 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* Sends, at the next read, a large note and a small one to the other node. */
+/* Sends, at the next read, a large note and an empty one, like a heartbeat, to the other node. */
 static void large_then_small(struct puppet *puppet, const struct event *event, struct effects *out)
 {
     if (event->kind != EVENT_REQUEST) return;
     uint32_t other = 3 - puppet->spec->self;
     puppet_send(out, other, 1, LARGE);
-    puppet_send(out, other, 2, 100);
+    puppet_send(out, other, 2, 0);
 }
 
 static void send_both(struct bench *bench, uint32_t from)
@@ -70,10 +70,32 @@ static void large_messages_come_whole_behind_small_ones(void **state)
     bench_settle(bench);
     for (uint32_t id = 1; id <= 2; id++) {
         const struct puppet *puppet = machine_puppet(bench_machine(bench, id));
-        got(puppet_nth(puppet, EVENT_MESSAGE, 0), 2, 100);
+        got(puppet_nth(puppet, EVENT_MESSAGE, 0), 2, 0);
         got(puppet_nth(puppet, EVENT_MESSAGE, 1), 1, LARGE);
         assert_null(puppet_nth(puppet, EVENT_MESSAGE, 2));
     }
+}
+
+static void large_then_payload(struct puppet *puppet, const struct event *event, struct effects *out)
+{
+    (void)puppet;
+    if (event->kind != EVENT_REQUEST)
+        return;
+    puppet_send(out, 2, 1, LARGE);
+    puppet_send(out, 2, 2, 100);
+    puppet_send(out, 2, 3, 0);
+}
+
+static void a_small_payload_does_not_overtake_a_large_one(void **state)
+{
+    struct machine *sender = bench_machine(*state, 1);
+    machine_puppet(sender)->script = large_then_payload;
+    machine_request(sender, true, TALLY_GET, 0, 1);
+    bench_settle(*state);
+    const struct puppet *puppet = machine_puppet(bench_machine(*state, 2));
+    got(puppet_nth(puppet, EVENT_MESSAGE, 0), 3, 0);
+    got(puppet_nth(puppet, EVENT_MESSAGE, 1), 1, LARGE);
+    got(puppet_nth(puppet, EVENT_MESSAGE, 2), 2, 100);
 }
 
 static void bytes_may_be_cut_anywhere(void **state)
@@ -82,7 +104,7 @@ static void bytes_may_be_cut_anywhere(void **state)
     bench->piece_bytes = 1009;
     send_both(bench, 1);
     bench_settle(bench);
-    got(puppet_nth(machine_puppet(bench_machine(bench, 2)), EVENT_MESSAGE, 0), 2, 100);
+    got(puppet_nth(machine_puppet(bench_machine(bench, 2)), EVENT_MESSAGE, 0), 2, 0);
     got(puppet_nth(machine_puppet(bench_machine(bench, 2)), EVENT_MESSAGE, 1), 1, LARGE);
 }
 
@@ -99,7 +121,7 @@ static void a_lost_fragment_loses_its_message_only(void **state)
     bench_settle(bench);
     const struct puppet *puppet = machine_puppet(bench_machine(bench, 2));
     assert_int_equal(bench->lost, 1);
-    got(puppet_nth(puppet, EVENT_MESSAGE, 0), 2, 100);
+    got(puppet_nth(puppet, EVENT_MESSAGE, 0), 2, 0);
     assert_null(puppet_nth(puppet, EVENT_MESSAGE, 1));
     assert_true(rejected(bench, 2, REJECT_FRAGMENT) > 10); /* those behind it fit nothing */
     send_both(bench, 1);
@@ -117,7 +139,7 @@ static void small_ones_interleave_with_fragments(void **state)
     bench_settle(bench);
     const struct puppet *puppet = machine_puppet(bench_machine(bench, 2));
     static const uint64_t values[] = {2, 2, 1, 1};
-    for (uint32_t i = 0; i < 4; i++) got(puppet_nth(puppet, EVENT_MESSAGE, i), values[i], values[i] == 1 ? LARGE : 100);
+    for (uint32_t i = 0; i < 4; i++) got(puppet_nth(puppet, EVENT_MESSAGE, i), values[i], values[i] == 1 ? LARGE : 0);
     struct node_peer_status status;
     assert_true(node_peer_status(sender->node, 0, &status));
     assert_int_equal(status.output_bytes, 0);
@@ -440,6 +462,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(large_messages_come_whole_behind_small_ones),
+        TEST(a_small_payload_does_not_overtake_a_large_one),
         TEST(bytes_may_be_cut_anywhere),
         TEST(a_lost_fragment_loses_its_message_only),
         TEST(small_ones_interleave_with_fragments),
