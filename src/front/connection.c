@@ -82,7 +82,7 @@ enum front_outcome front_stall(struct connection *connection, enum stall stall)
     connection->stall = (uint8_t)stall;
     connection->told_full = true;
     connection_note_stalled(connection);
-    if (stall == STALL_ROOM_READ || stall == STALL_ROOM_UPDATE)
+    if (stall == STALL_ROOM_READ || stall == STALL_ROOM_UPDATE || stall == STALL_ADMISSION)
         connection_list_add(connection, LIST_ROOM);
     return FRONT_STALL;
 }
@@ -99,6 +99,7 @@ void front_unstall(struct connection *connection)
     case STALL_SUBSCRIBERS:
     case STALL_ROOM_READ:
     case STALL_ROOM_UPDATE:
+    case STALL_ADMISSION:
         return;
     case STALL_ORDER:
         free = connection->caller.reads == 0;

@@ -60,7 +60,7 @@ enum connection_list {
     LIST_READY,     /* output to send, or to be closed */
     LIST_RESUMED,   /* may be read again, which the host does not know yet */
     LIST_RUNNABLE,  /* was stopped by its own unanswered requests and can go on */
-    LIST_ROOM,      /* stopped because the node's window is full */
+    LIST_ROOM,      /* stopped because the node's window is full, or until its update is admitted */
     LIST_WAITING,   /* in WAIT */
     LIST_POSTPONED, /* stopped until some time (front_pause.c) */
     LIST_TRIED,     /* has trials that failed (front_trial.h) */
@@ -90,6 +90,7 @@ enum stall {
     STALL_BARRIER,     /* waits until all before it is answered */
     STALL_ROOM_READ,   /* the node's window for reads is full */
     STALL_ROOM_UPDATE, /* that for updates */
+    STALL_ADMISSION,   /* the node has enough bytes of updates for the group (node/node_admission.h) */
     STALL_HANDOVER,    /* it is on its way between two processes */
     STALL_TIME,        /* postponed */
     STALL_USERS,       /* waits for the cluster's users */
@@ -185,7 +186,7 @@ struct connection {
     uint16_t trial_rest;     /* chances for a trial (front_trial.h) that it still lets pass */
     uint16_t last_op;        /* the present command's, while there is one */
     uint32_t pending;        /* cookies out */
-    uint32_t stall_group;    /* whose window is full (STALL_ROOM_…) */
+    uint32_t stall_group;    /* whose window is full (STALL_ROOM_…, STALL_ADMISSION) */
 
     uint8_t stall;  /* enum stall */
     bool barrier;   /* the next command waits until all slots are answered */

@@ -22,6 +22,7 @@
 #include "front/routes/routes.h"
 #include "front/sentinel/sentinel.h"
 #include "front/tx/tx.h"
+#include "node/node_admission.h"
 
 enum {
     SWEEP_PLACES = 16,      /* connections looked at in a turn */
@@ -238,6 +239,8 @@ void front_disconnected(struct front *front, struct connection *connection)
 
 static bool has_room(const struct front *front, const struct connection *connection)
 {
+    if (connection->stall == STALL_ADMISSION)
+        return node_admits_update(front->node, connection->stall_group);
     return node_request_room(front->node, connection->stall_group, connection->stall == STALL_ROOM_READ);
 }
 
@@ -248,6 +251,7 @@ static void resume_all(struct front *front)
     struct connection *connection;
     while ((connection = front->queues[LIST_ROOM].first) != NULL && has_room(front, connection)) {
         connection_list_remove(connection, LIST_ROOM);
+        connection->active_ns = front->now_ns; /* it was not read while it waited */
         front_resume(connection);
     }
     while ((connection = connection_list_take(front, LIST_RUNNABLE)) != NULL) {
@@ -281,7 +285,8 @@ static void sweep(struct front *front)
         int64_t idle_ns = front->now_ns - connection->active_ns;
         if (idle_ns > IDLE_NS)
             connection_shrink(connection);
-        if (front->client_timeout_ns > 0 && idle_ns > front->client_timeout_ns && connection->stall != STALL_TIME &&
+        bool is_held = connection->stall == STALL_TIME || connection_is_in(connection, LIST_ROOM);
+        if (front->client_timeout_ns > 0 && idle_ns > front->client_timeout_ns && !is_held &&
             connection_unanswered(connection) == 0 && !connection->may_get_pushes && !connection->of_route &&
             !connection->embedded && !listener_only_hears(connection))
             connection_end(connection);

@@ -111,6 +111,8 @@ static enum front_outcome submit(struct front_call *call)
     uint64_t size = laid_out.size > 0 ? laid_out.size : front_encoded_size(&call->words, 1);
     if (size > front->access.command_bytes_max)
         return too_large(call);
+    if (!read && !tried && !front_is_admitted(connection, group, size))
+        return FRONT_STALL;
     struct answer_promise promise;
     enum reserve_verdict verdict = reserve_admit(connection, size, &promise);
     if (verdict != RESERVE_GRANTED)

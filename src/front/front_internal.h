@@ -356,6 +356,8 @@ void front_set_follows(uint8_t *command, bool follows);
 uint64_t front_encoded_size(const struct resp_command *words, uint32_t first);
 /* May this connection hand in another request of that kind to that group now? Else `stall` is set. */
 bool front_may_submit(struct connection *connection, uint32_t group, bool read);
+/* May an update of that size be submitted (node/node_admission.h)? If not, the connection stalls. */
+bool front_is_admitted(struct connection *connection, uint32_t group, uint64_t size);
 /* It has handed one in: through the log, or as a read. */
 void front_submitted(struct connection *connection, uint32_t group, bool by_log);
 /* Writes the room for its answer (service/kv/kv_room.h) into an encoded command. */

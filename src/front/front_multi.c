@@ -317,6 +317,8 @@ static enum front_outcome exec_submit(struct front_call *call)
     struct connection *connection = call->connection;
     struct transaction *transaction = connection->transaction;
     uint32_t group = group_of(transaction);
+    if (!front_is_admitted(connection, group, exec_size(transaction)))
+        return FRONT_STALL;
     /* A transaction that was undone for lack of room has changed the versions of its own watched keys, so its second
      * try answers null. When the client sends it again, it must get that room at once. */
     if (transaction->watched.size > 0 && connection->answer_size < kv_room_bytes(connection->exec_room))

@@ -5,6 +5,7 @@
 #include "front/front_trial.h"
 #include "front/front_wrapper.h"
 #include "front/tx/tx.h"
+#include "node/node_admission.h"
 #include "service/kv/kv_room.h"
 
 /* ---- encoding ---- */
@@ -73,6 +74,18 @@ bool front_may_submit(struct connection *connection, uint32_t group, bool read)
         front_stall(connection, wait == CALLER_AWAITS_READ_ROOM ? STALL_ROOM_READ : STALL_ROOM_UPDATE);
         break;
     }
+    return false;
+}
+
+bool front_is_admitted(struct connection *connection, uint32_t group, uint64_t size)
+{
+    if (size <= ADMISSION_EXEMPT_BYTES || node_admits_update(connection->front->node, group))
+        return true;
+    /* It has come to the head of the queue for memory, and could be sent from one queue to the other for ever. */
+    if (connection->front->reserve.served == connection)
+        return true;
+    connection->stall_group = group;
+    front_stall(connection, STALL_ADMISSION);
     return false;
 }
 

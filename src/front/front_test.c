@@ -251,6 +251,30 @@ static void test_no_room(void **state)
     assert_int_equal(fake_world_destroy(&w), 0);
 }
 
+static void test_large_updates_wait_for_admission(void **state)
+{
+    (void)state;
+    struct fake_world w = fake_world_create(NULL);
+    struct connection *large = client_connect(&w), *gone = client_connect(&w), *small = client_connect(&w);
+    char commands[2 * ADMISSION_EXEMPT_BYTES];
+    snprintf(commands, sizeof commands, "SET %0*d 1\r\nINCR n\r\n", ADMISSION_EXEMPT_BYTES, 0);
+    w.node->admits_nothing = true;
+    w.front->client_timeout_ns = 1;
+    client_send(&w, gone, commands);
+    client_send(&w, large, commands);
+    client_send(&w, small, "INCR n\r\n");
+    w.now_ns += 1000;
+    fake_world_turn(&w);
+    client_expect(small, ":1\r\n");
+    assert_false(connection_wants_read(large));
+    assert_false(connection_closing(large)); /* it is not idle */
+    connection_break(gone);
+    w.node->admits_nothing = false;
+    fake_world_turn(&w);
+    client_expect(large, "+OK\r\n:2\r\n");
+    assert_int_equal(fake_world_destroy(&w), 0);
+}
+
 /* How many of these commands go to the node before any is answered, under a limit of a million bytes. */
 static uint32_t handed_in_together(const char *commands)
 {
@@ -651,6 +675,7 @@ int main(void)
         cmocka_unit_test(test_reading_resumes_when_the_reserve_has_space),
         cmocka_unit_test(test_reads_are_ordered),
         cmocka_unit_test(test_no_room),
+        cmocka_unit_test(test_large_updates_wait_for_admission),
         cmocka_unit_test(test_growth_ends_a_pipeline),
         cmocka_unit_test(test_pipeline_max), cmocka_unit_test(test_long_commands_are_handed_in_a_few_at_a_time),
         cmocka_unit_test(test_who_does_not_read_waits),

@@ -5,6 +5,7 @@
 #define LOCKSTEP_TESTING_FAKE_NODE_H
 
 #include "base/heap_system.h"
+#include "node/node_admission.h"
 #include "node/node_leadership.h"
 #include "node/node_links.h"
 #include "node/node_maxmemory.h"
@@ -22,6 +23,12 @@ bool node_request_room(const struct node *node, uint32_t group, bool read)
 {
     (void)group;
     return node->lanes[read].count < node->room[read];
+}
+
+bool node_admits_update(const struct node *node, uint32_t group)
+{
+    (void)group;
+    return !node->admits_nothing;
 }
 
 struct buffer *node_request_begin(struct node *node, uint32_t group, bool read)

@@ -262,6 +262,8 @@ static bool execute_reads(struct ahead *ahead, const struct effect_deliver *deli
     struct lane *lane = &member->lanes[1];
     if (deliver->first_number < ahead->next_read)
         return false; /* some may be answered by then */
+    if (member_has_postponed_reads(member))
+        return false;
     ahead->next_read = deliver->first_number + deliver->count;
     for (uint64_t number = deliver->first_number; number < ahead->next_read;) {
         const struct outgoing *outgoing = lane_find(lane, number);

@@ -48,7 +48,7 @@ static void advance(struct member *member, struct lane *lane)
     }
     /* Only the group's own answers put the next try off. Behind a lost request none executes, and while clients go on
      * asking, one deadline follows the other for ever. */
-    lane->retry_delay_ns = member_patience_ns(member);
+    lane->retry_delay_ns = lane_patience_ns(member, lane);
     int64_t retry_at_ns = member->node->now_ns + lane->retry_delay_ns;
     if (lane->bundles_head == lane->bundles_tail)
         lane->retry_at_ns = INT64_MAX;
@@ -82,6 +82,7 @@ void lane_answer(struct member *member, struct lane *lane, uint64_t number, cons
     struct node *node = member->node;
     struct pending *pending = &lane->ring[number & lane->mask];
     pending->waiting = false;
+    lane->admitted_bytes -= pending->admitted_bytes;
     if (answer->kind == ANSWER_VALUE && lane->answered_ns != node->now_ns) {
         lane->answered_ns = node->now_ns;
         lane->crowd = lane->next_number - lane->first_incomplete;

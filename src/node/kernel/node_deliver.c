@@ -372,11 +372,20 @@ bool member_read(struct member *member, struct span command_bytes, int64_t time_
     return serve_read(member, command_bytes, time_ns, origin, reply, false);
 }
 
-/* Reads by number: the commands lie in the bundles of the own reads' lane. */
-static void deliver_reads(struct member *member, const struct effect_deliver *deliver)
+/* Under consensus every later state is committed too, so a confirmed read is still linearizable if it executes later.
+ * Hundreds of large replies in one turn would keep a leader from its heartbeats. */
+static uint64_t reply_bytes_at_once(const struct member *member)
+{
+    enum { MESSAGES = 4 };
+    bool may_wait = protocol_is_consensus(member->spec->protocol) && !spec_proven(member->spec);
+    return may_wait ? MESSAGES * member->spec->tuning.append_bytes_max : UINT64_MAX;
+}
+
+/* Reads by number: the commands lie in the bundles of the own reads' lane. False: it has stopped before `end`. */
+static bool serve_reads(struct member *member, uint64_t number, uint64_t end, int64_t time_ns)
 {
     struct lane *lane = &member->lanes[1];
-    uint64_t number = deliver->first_number, end = number + deliver->count;
+    uint64_t bytes = 0, bytes_max = reply_bytes_at_once(member);
     while (number < end) {
         struct outgoing *outgoing = lane_find(lane, number);
         if (outgoing == NULL) {
@@ -394,10 +403,13 @@ static void deliver_reads(struct member *member, const struct effect_deliver *de
             if (member->ahead == NULL)
                 member_foresee(member, number - outgoing->first, rest);
             if (!lane_waiting(lane, number)) continue;
+            if (bytes > bytes_max && member->ahead == NULL)
+                return false;
             buffer_clear(&member->reply);
             member->asked_number = number;
-            serve_read(member, command.whole, deliver->time_ns, member->node->options->id, &member->reply,
+            serve_read(member, command.whole, time_ns, member->node->options->id, &member->reply,
                        member->ahead != NULL);
+            bytes += member->reply.size;
             member->asked_number = 0;
             struct answer answer = {.kind = ANSWER_VALUE,
                                     .bytes = {member->reply.data, member->reply.size},
@@ -406,6 +418,31 @@ static void deliver_reads(struct member *member, const struct effect_deliver *de
         }
         number = last;
     }
+    return true;
+}
+
+/* Reads keep their order. What confirms one also confirms all that came before it. */
+static void deliver_reads(struct member *member, const struct effect_deliver *deliver)
+{
+    struct postponed_reads *postponed = &member->lanes[1].postponed;
+    uint64_t end = deliver->first_number + deliver->count;
+    if (!member_has_postponed_reads(member) && serve_reads(member, deliver->first_number, end, deliver->time_ns))
+        return;
+    if (end > postponed->end)
+        *postponed = (struct postponed_reads){.end = end, .index = member->state_index, .time_ns = deliver->time_ns};
+}
+
+bool member_may_resume_reads(const struct member *member)
+{
+    return member_has_postponed_reads(member) && member->adopting.phase == ADOPT_NONE &&
+           member->state_index >= member->lanes[1].postponed.index;
+}
+
+void member_resume_reads(struct member *member)
+{
+    const struct lane *lane = &member->lanes[1];
+    int64_t time_ns = lane->postponed.time_ns > member->state_time_ns ? lane->postponed.time_ns : member->state_time_ns;
+    (void)serve_reads(member, lane->first_incomplete, lane->postponed.end, time_ns);
 }
 
 void member_deliver(struct member *member, const struct effect_deliver *deliver)

@@ -38,6 +38,16 @@ static void write_bundle_header(struct member *member, struct lane *lane, struct
     bundle_header_write(outgoing->bytes.data, &header);
 }
 
+/* A retry puts copies of all bundles in front of the next ones. Without the time for those, they would be late too,
+ * and so on for as long as the load lasts. */
+int64_t lane_patience_ns(const struct member *member, const struct lane *lane)
+{
+    if (lane->admitted_bytes >> 20 == 0 || lane->bundles_tail - lane->bundles_head < 2)
+        return member_patience_ns(member);
+    uint64_t most = member_admission_bytes(member), bytes = lane->admitted_bytes < most ? lane->admitted_bytes : most;
+    return member_patience_ns(member) + 2 * (int64_t)(bytes >> 20) * TRANSIT_NS_A_MIB;
+}
+
 /* Where members may lie, digests and proofs of a large bundle take about as long again as moving it. */
 static void begin_transit(const struct member *member, struct lane *lane, const struct outgoing *outgoing)
 {
@@ -140,10 +150,10 @@ static bool may_order_reads(const struct member *member)
     return member->lanes[1].awaits_order && lane_has_room(member, &member->lanes[0]);
 }
 
-/* Reads can become updates; a bundle is to be closed; or one waits to be handed in, and can be. */
+/* Reads can execute or become updates; a bundle is to be closed; or one waits to be handed in, and can be. */
 bool member_hand_in_due(const struct member *member)
 {
-    if (may_order_reads(member))
+    if (may_order_reads(member) || member_may_resume_reads(member))
         return true;
     if (bundle_complete(member, &member->lanes[0]) || bundle_complete(member, &member->lanes[1]))
         return true;
@@ -189,7 +199,7 @@ void lane_hand_in(struct member *member, struct lane *lane)
             lane->bundles_looked = first_new;
     }
     if (lane->retry_at_ns == INT64_MAX && lane->bundles_head != lane->bundles_tail) {
-        lane->retry_delay_ns = member_patience_ns(member);
+        lane->retry_delay_ns = lane_patience_ns(member, lane);
         lane->retry_at_ns = member->node->now_ns + lane->retry_delay_ns;
     }
 }
@@ -227,6 +237,7 @@ void member_requests_take_back(struct member *member)
 {
     for (struct lane *lane = member->lanes; lane < member->lanes + 2; lane++) {
         lane_orderer_changed(lane);
+        lane->postponed = (struct postponed_reads){0};
         for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++)
             lane_bundle(lane, place)->with_member = false;
     }
@@ -334,6 +345,8 @@ static void hand_in_calls(struct member *member)
 void member_requests_turn(struct member *member)
 {
     hand_in_calls(member);
+    if (member_may_resume_reads(member))
+        member_resume_reads(member);
     if (may_order_reads(member))
         member_order_reads(member);
     member_resume_turn(member);

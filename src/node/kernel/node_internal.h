@@ -152,6 +152,12 @@ void lane_orderer_changed(struct lane *lane);
 bool member_postpones_updates(struct member *member);
 /* Its core is gone with all that it was handed. */
 void member_requests_take_back(struct member *member);
+static inline bool member_has_postponed_reads(const struct member *member)
+{
+    return member->lanes[1].postponed.end > member->lanes[1].first_incomplete;
+}
+bool member_may_resume_reads(const struct member *member);
+void member_resume_reads(struct member *member);
 bool member_hand_in_due(const struct member *member);
 void member_requests_turn(struct member *member);
 void member_requests_expire(struct member *member);

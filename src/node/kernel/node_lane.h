@@ -19,6 +19,11 @@ int64_t node_bundle_timeout_ns(const struct node *node, size_t size);
 /* How many bytes of a lane's large bundles may be under way at a time, unless they are a single request. */
 uint64_t node_under_way_bytes_max(const struct node *node);
 
+/* The admitted bytes from which on clients' updates have to wait (node_admission.c). */
+uint64_t member_admission_bytes(const struct member *member);
+/* How long the lane waits for an answer before it hands its bundles in again. */
+int64_t lane_patience_ns(const struct member *member, const struct lane *lane);
+
 /* Its window has a free place. Reads that await their order have the first claim to it (node_request_room). */
 bool lane_has_room(const struct member *member, const struct lane *lane);
 /* Turns the unanswered reads into updates, oldest first. Those that find no room set `awaits_order`. */

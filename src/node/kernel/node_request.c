@@ -7,6 +7,7 @@
 #include "node/kernel/node_assembly.h"
 #include "node/kernel/node_lane.h"
 #include "node/kernel/node_parts.h"
+#include "node/node_admission.h"
 #include "node/node_stop.h"
 
 enum { RING_FIRST = 4, MIB_A_SECOND = 32 /* at least */ };
@@ -127,12 +128,13 @@ struct buffer *node_request_begin(struct node *node, uint32_t group, bool read)
 }
 
 /* What is under way is copied many times, also at nodes whose data is full. node_request_bytes_max leaves room for one
- * request of each member, so several together must be no more than such nodes would take as one. */
+ * request of each member, so several together must be no more than such nodes would take as one. With
+ * much memory the limit is time: a turn may store or execute all of it, and must end well before an election. */
 uint64_t node_under_way_bytes_max(const struct node *node)
 {
-    enum { MEMORY_PARTS = 32 };
+    enum { MEMORY_PARTS = 32, MOST_BYTES = 32 << 20 };
     uint64_t bytes = node->options->memory_bytes / MEMORY_PARTS;
-    return bytes == 0 ? UINT64_MAX : bytes > BULK_BYTES ? bytes : BULK_BYTES;
+    return bytes == 0 || bytes > MOST_BYTES ? MOST_BYTES : bytes > BULK_BYTES ? bytes : BULK_BYTES;
 }
 
 /* Other nodes reject a bundle that is much larger than the largest command, and would do so again at every try. And
@@ -174,6 +176,11 @@ void node_request_commit(struct node *node, uint32_t group, bool read, uint64_t 
     }
     struct pending *pending = &lane->ring[lane->next_number & lane->mask];
     *pending = (struct pending){.cookie = cookie, .deadline_ns = INT64_MAX, .waiting = true};
+    size_t size = lane->building.size - lane->command_at;
+    if (!read && size > ADMISSION_EXEMPT_BYTES) {
+        pending->admitted_bytes = (uint32_t)size;
+        lane->admitted_bytes += pending->admitted_bytes;
+    }
     lane->next_number++;
     lane->building_count++;
     member->touched = true;

@@ -52,6 +52,7 @@ struct pending {
     uint64_t cookie;
     int64_t deadline_ns;
     int64_t taken_ns; /* the turn that it came in with */
+    uint32_t admitted_bytes; /* its size, unless that is exempt (node_admission.h) */
     bool waiting;
     bool tied;    /* the cookie is the number of a connection (node_tie.c) */
     bool patient; /* it is overdue, but its client waits (node_overdue.c) */
@@ -69,6 +70,12 @@ struct outgoing {
     uint64_t position; /* the next of the group's log when it was last handed in */
 };
 
+/* The protocol has confirmed all reads before `end`, at that index and time, but they are left for later turns. */
+struct postponed_reads {
+    uint64_t end, index;
+    int64_t time_ns;
+};
+
 struct lane {
     int64_t in_transit_until_ns; /* a large bundle is not repeated before this: every copy takes memory at every node */
     int64_t transit_ns, leaving_until_ns; /* the time that it needs once it has left; until when it may be leaving */
@@ -84,6 +91,7 @@ struct lane {
     uint64_t first_incomplete;
     struct pending *ring; /* at number & mask; it grows up to the window */
     uint64_t mask;
+    uint64_t admitted_bytes;  /* the sum of those of the unanswered updates */
     uint32_t preface;         /* a part wants to put so many commands in front of the next update (MEMBER_PREFACE) */
     uint64_t reserved;        /* of the window, for markers: updates that are held must not keep out what ends that */
     struct outgoing *bundles; /* at place & bundles_mask */
@@ -100,6 +108,7 @@ struct lane {
     int64_t took_ns;       /* by the first one that was answered then */
     int64_t review_ns;     /* when to ask again which requests are patient; INT64_MAX: none is */
     uint64_t failed_count; /* failed requests that keep their place in the window behind a patient one */
+    struct postponed_reads postponed;
 };
 
 struct count_request {

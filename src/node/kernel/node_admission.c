@@ -1,0 +1,36 @@
+/* Admission control (node/node_admission.h). */
+#include "node/node_admission.h"
+
+#include "node/kernel/node_lane.h"
+
+enum { WINDOW_MESSAGES = 16 }; /* twice what a leader sends ahead (PACING_FULL_FLIGHTS), so it never runs dry */
+
+/* It is less than what may be under way, so that bundles seldom wait in the lane. A backup's marker could be among
+ * them, while the answers that they wait for are held until that marker arrives. */
+uint64_t member_admission_bytes(const struct member *member)
+{
+    uint64_t bytes = WINDOW_MESSAGES * member->spec->tuning.append_bytes_max;
+    uint64_t most = node_under_way_bytes_max(member->node) / 2;
+    return bytes < most ? bytes : most;
+}
+
+static bool is_being_answered(const struct member *member, const struct lane *lane)
+{
+    const struct pending *oldest = &lane->ring[lane->first_incomplete & lane->mask];
+    if (oldest->deadline_ns == INT64_MAX)
+        return true; /* it has come in this turn */
+    int64_t since_ns = oldest->taken_ns > lane->answered_ns ? oldest->taken_ns : lane->answered_ns;
+    return member->node->now_ns - since_ns < node_request_timeout_ns(member->node) / 2;
+}
+
+/* Only a request in the lane has a deadline. So in an outage all are admitted, a bundle in each turn. */
+bool node_admits_update(const struct node *node, uint32_t group)
+{
+    const struct member *member = node_asker_of(node, group);
+    if (member == NULL)
+        return true;
+    const struct lane *lane = &member->lanes[0];
+    if (lane->building_count > 0 && lane->building.size >= member->spec->tuning.append_bytes_max)
+        return false;
+    return lane->admitted_bytes < member_admission_bytes(member) || !is_being_answered(member, lane);
+}
