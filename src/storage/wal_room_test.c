@@ -363,6 +363,36 @@ static void test_spares_do_not_stay_beside_large_records(void **state)
     assert_true(disk_testing_bytes(&f.disk) <= f.options.bytes_max);
 }
 
+/* It has only two segments, but one of them is large. */
+static void test_a_log_beyond_its_size_allocates_nothing_at_a_start(void **state)
+{
+    (void)state;
+    assert_int_equal(put(GROUP, SMALL), 1);
+    assert_int_equal(put(GROUP, SEGMENT + 1), 1);
+    size_t before = disk_testing_bytes(&f.disk);
+    f.options.segments_ahead = 2;
+    f.options.bytes_max = 8 * SEGMENT;
+    log_reopen();
+    assert_int_equal(disk_testing_bytes(&f.disk), before);
+    f.options.bytes_max = 24 * SEGMENT;
+    log_reopen();
+    assert_int_equal(disk_testing_bytes(&f.disk), before + SEGMENT);
+}
+
+static void test_damage_to_an_overtaken_spare_is_no_loss(void **state)
+{
+    (void)state;
+    assert_int_equal(put(GROUP, SMALL), 1);
+    assert_int_equal(put(GROUP, SEGMENT + 1), 1);
+    wal_release(f.wal, GROUP, last(GROUP));
+    assert_int_equal(wal_counters(f.wal)->segments, 1);
+    for (struct disk_testing_file *file = f.disk.files; file < f.disk.files + DISK_TESTING_FILES_MAX; file++)
+        if (file->size == SEGMENT)
+            file->bad[0] = 1;
+    log_reopen();
+    assert_int_equal(f.found_count, 1);
+}
+
 /* The log may not grow, but it may take all but 2 MiB of the disk for records that are appended nevertheless. */
 static void leave_all_room(void)
 {
@@ -482,6 +512,8 @@ int main(void)
         TEST(test_segments_are_kept_for_reuse),
         TEST(test_spares_give_way_to_a_large_record),
         TEST(test_spares_do_not_stay_beside_large_records),
+        TEST(test_a_log_beyond_its_size_allocates_nothing_at_a_start),
+        TEST(test_damage_to_an_overtaken_spare_is_no_loss),
         TEST(test_a_large_record_uses_up_the_room_that_spares_promise),
         TEST(test_no_record_takes_the_room_of_the_checkpoint),
         TEST(test_a_spare_that_gets_no_name_is_tried_again_after_a_pause),

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -251,6 +252,32 @@ static void files_are_listed_renamed_and_removed(void **state)
     assert_int_equal(door->open(door, "a", false, &handle), ERROR_NOT_FOUND);
     assert_int_equal(door->open(door, "../a", true, &handle), ERROR_INVALID);
     assert_true(door->room(door) > 0);
+}
+
+static uint64_t free_pages = 1 << 24;
+
+/* Replaces the C library's, since other processes change the room of the real file system. */
+int fstatvfs(int fd, struct statvfs *out)
+{
+    (void)fd;
+    *out = (struct statvfs){.f_frsize = PAGE, .f_blocks = 1 << 25, .f_bavail = free_pages};
+    return 0;
+}
+
+static void the_room_is_read_again_when_a_file_comes_or_goes(void **state)
+{
+    struct fixture *fixture = *state;
+    struct disk *door = fixture->door;
+    assert_int_equal(door->room(door), free_pages * PAGE);
+    assert_int_equal(door->now(door, &(struct disk_request){.op = DISK_RESERVE, .name = "a", .size = PAGE}), OK);
+    free_pages--;
+    assert_int_equal(door->room(door), free_pages * PAGE);
+    assert_int_equal(door->now(door, &(struct disk_request){.op = DISK_REMOVE, .name = "a"}), OK);
+    free_pages++;
+    assert_int_equal(door->room(door), free_pages * PAGE);
+    allocate(fixture, "b", PAGE);
+    free_pages--;
+    assert_int_equal(door->room(door), free_pages * PAGE);
 }
 
 static void awaited_writes_are_done_and_complete_later(void **state)
@@ -497,6 +524,7 @@ int main(void)
         DISK_TEST(a_small_durable_write_goes_to_the_thread_while_the_loop_is_spared),
         DISK_TEST(a_small_write_gathers_until_the_one_under_way_is_complete_or_overdue),
         DISK_TEST(files_are_listed_renamed_and_removed),
+        DISK_TEST(the_room_is_read_again_when_a_file_comes_or_goes),
         DISK_TEST(removing_spares_what_others_hold),
         DISK_TEST(a_large_file_is_freed_by_the_thread),
         DISK_TEST(a_removal_is_complete_before_the_file_is_freed),
