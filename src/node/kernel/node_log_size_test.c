@@ -12,6 +12,7 @@
 #include "base/time.h"
 #include "testing/node_testing.h"
 #include "storage/checkpoint.h"
+#include "storage/file_check.h"
 
 enum { SEGMENT = 1 << 16, LOG = 16 * SEGMENT, MUCH = 12 * SEGMENT };
 
@@ -459,6 +460,31 @@ static void the_record_of_an_adoption_takes_the_place_of_an_old_checkpoint(void 
     assert_int_equal(puppet_last(machine_puppet(machine), EVENT_STATE)->a, STATE_ADOPTED);
 }
 
+/* Node 1 fetches once, so node 2 finds the damage only once, but fails to replace the file again and again. */
+static void older_checkpoints_stay_while_the_youngest_is_damaged(void **state)
+{
+    struct bench *bench = *state;
+    struct machine *machine = bench_machine(bench, 1), *holder = bench_machine(bench, 2);
+    char older[DISK_NAME_SIZE_MAX], youngest[DISK_NAME_SIZE_MAX];
+    offer(bench, SEGMENT / 2);
+    checkpoint_file_name(older, BENCH_GROUP, adopt_index);
+    assert_true(add(holder));
+    node_checkpoint_ask(holder->node, BENCH_GROUP);
+    let_pass(holder, 100);
+    adopt_index = machine_puppet(holder)->delivered_index;
+    checkpoint_file_name(youngest, BENCH_GROUP, adopt_index);
+    disk_testing_file(&holder->disk, youngest)->bad[0] = 1;
+    holder->disk.capacity = 0;
+    machine_puppet(machine)->script = adopts;
+    machine_request(machine, true, TALLY_GET, 0, 500);
+    bench_advance(bench, 100 * NS_PER_MS);
+    while (add(holder))
+        ;
+    let_pass(holder, 25000);
+    assert_true(node_counters(holder->node)->checkpoints_failed > 2);
+    assert_non_null(disk_testing_file(&holder->disk, older));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -480,6 +506,7 @@ int main(void)
         TEST(a_log_beyond_its_size_leaves_room_for_a_checkpoint),
         TEST(a_log_beyond_its_size_leaves_room_for_an_adoption),
         TEST(the_record_of_an_adoption_takes_the_place_of_an_old_checkpoint),
+        TEST(older_checkpoints_stay_while_the_youngest_is_damaged),
         TEST(a_larger_segment_counts_with_its_own_size),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
