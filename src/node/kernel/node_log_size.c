@@ -253,6 +253,17 @@ static uint64_t bytes_to_fetch(const struct member *member)
     return state->phase == ADOPT_LEAVE || state->phase == ADOPT_REST ? size : 0;
 }
 
+/* A log of one segment cannot be cut. If that is a large one, the room for its second copy must not deny it another. */
+static uint64_t allow_second_segment(const struct node *node, uint64_t room, uint64_t least)
+{
+    const struct wal_counters *log = wal_counters(node->wal);
+    uint64_t segment = node->options->wal_segment_bytes;
+    if (room == least || log->segments > 1 || log->segment_bytes <= segment)
+        return room;
+    uint64_t available = node->disk->room(node->disk);
+    return available >= least + segment && available < room + segment ? available - segment : room;
+}
+
 void node_leave_room(struct node *node)
 {
     uint64_t segment = node->options->wal_segment_bytes, size = node->options->log_bytes;
@@ -274,7 +285,7 @@ void node_leave_room(struct node *node)
         room = files;
     /* That keeps new requests out. Votes may take of it, since nothing is executed or cut without them. */
     uint64_t least = proven && room > 0 ? (fetched > data ? fetched : data) + CHECKPOINT_OVERHEAD : room;
-    wal_leave_room(node->wal, room, awaited ? 0 : least);
+    wal_leave_room(node->wal, allow_second_segment(node, room, least), awaited ? 0 : least);
 }
 
 void member_make_room(struct member *member)
