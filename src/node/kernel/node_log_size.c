@@ -267,18 +267,23 @@ static uint64_t allow_second_segment(const struct node *node, uint64_t room, uin
 void node_leave_room(struct node *node)
 {
     uint64_t segment = node->options->wal_segment_bytes, size = node->options->log_bytes;
-    uint64_t log = wal_counters(node->wal)->segment_bytes, data = 0, fetched = 0, room = 0;
+    uint64_t log = wal_counters(node->wal)->segment_bytes, data = 0, all_data = 0, fetched = 0, room = 0;
     bool is_long = size > 0 && log > size, awaited = false, proven = false;
     for (uint32_t i = 0; i < node->member_count && (is_long || node->leaves_room); i++) {
         const struct member *member = node->members[i];
         uint64_t used = member->service->bytes_used(member->service_self);
         data = used > data ? used : data;
+        all_data += used;
         proven |= spec_proven(member->spec);
         fetched += bytes_to_fetch(member);
         awaited |= adoption_awaits_log(member);
     }
     /* PBFT stores requests before they are ordered, so all of the log may yet become data. */
-    uint64_t own = data + (proven ? log : 0), files = (fetched > own ? fetched : own) + CHECKPOINT_OVERHEAD;
+    uint64_t own = data + (proven ? log : 0);
+    /* No segment may be free before each group has a new checkpoint, and a group may have no older one to give up. */
+    if (is_long && log - size > all_data && all_data > own)
+        own = all_data;
+    uint64_t files = (fetched > own ? fetched : own) + CHECKPOINT_OVERHEAD;
     if (is_long && log - size > data)
         room = files + segment; /* an adoption begins with a record */
     else if (node->leaves_room)

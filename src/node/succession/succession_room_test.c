@@ -20,6 +20,26 @@ static void begin(const char *protocol, uint32_t nodes, uint64_t segment_bytes, 
     found();
 }
 
+/* Each has a member at every node. */
+static void create_groups(uint32_t count)
+{
+    const struct group_spec *spec = &bench->machines[0].spec;
+    while (group < count) {
+        char name[16];
+        uint8_t numbers[1 + NODES][4];
+        snprintf(name, sizeof name, "g%ux", ++group);
+        struct span words[5 + NODES] = {span_string(name), span_string(protocol_name), span_string("kv"),
+                                        span_string(name)};
+        for (uint32_t i = 0; i <= spec->member_count; i++) {
+            store_u32(numbers[i], i == 0 ? spec->k : i);
+            words[4 + i] = span_of(numbers[i], 4);
+        }
+        submit(1, DEFAULT, OP_GROUP_CREATE, words, 5 + spec->member_count);
+        assert_int_not_equal(answer_at(1)[0], '-');
+    }
+    pass(1000);
+}
+
 static bool set(uint32_t to, uint32_t key)
 {
     static const uint8_t value[VALUE];
@@ -62,11 +82,29 @@ static void growing_data_is_refused_only_without_room_for_three_checkpoints(void
     assert_takes_writes();
 }
 
+/* No checkpoint succeeds until the log takes no more. Then no segment can go before each group has one. */
+static void a_log_beyond_its_size_leaves_room_for_all_groups(void **state)
+{
+    (void)state;
+    begin("raft", 1, SEGMENT, 6 * LOG);
+    create_groups(6);
+    struct disk_testing *disk = &bench_machine(bench, 1)->disk;
+    disk->fail_writes = ERROR_IO;
+    disk->fail_sync_only = true;
+    for (uint32_t i = 0; set(1 + i % 6, i % 120); i++)
+        ;
+    assert_true(wal_counters(node_at(1)->wal)->segment_bytes > 4 * LOG);
+    disk->fail_writes = OK;
+    pass(60000);
+    assert_takes_writes();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_log_of_one_large_segment_gets_another, tear_down),
         cmocka_unit_test_teardown(growing_data_is_refused_only_without_room_for_three_checkpoints, tear_down),
+        cmocka_unit_test_teardown(a_log_beyond_its_size_leaves_room_for_all_groups, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
