@@ -4,6 +4,7 @@
 #include "node/succession/succession_internal.h"
 
 enum { BATCH_BYTES_MAX = 256 << 10, FAR_BATCH_BYTES_MAX = 2 << 20 };
+enum { CROWDED_STOP_OPEN_MAX = 8 }; /* checkpoints; more than cuts of the log open, so that those cannot take all */
 
 /* A learner gets one batch in a round trip, so a far one needs larger batches to catch up with the group's writes. A
  * batch may come to twice this size, and must still fit into a message. */
@@ -115,13 +116,15 @@ static void answer(struct member *member, struct fellow *to)
 
 /* Where lies are masked, a learner needs equal checkpoints, and a new core writes none before it has a quorum. That
  * quorum may need the learner. So all who are still at the STOP save that state as a learner does, without a part. A
- * core is not told of it, and keeps all its records. */
+ * core is not told of it, and keeps all its records. Many groups take turns, since the learner asks again. */
 static void save_state_at_stop(struct member *member)
 {
     const struct group_spec *spec = member->spec;
     uint64_t begin_position = member->instance.begin_position;
     bool is_saved = member->checkpoint_index >= spec->before && !member->checkpoint_is_damaged;
     if (!spec_proven(spec) || member->state_index != spec->before || is_saved || !member_may_save(member))
+        return;
+    if (directory_is_crowded(&member->node->directory) && member->node->checkpoints_open >= CROWDED_STOP_OPEN_MAX)
         return;
     member->touched = true;
     if (member_learns(member)) {

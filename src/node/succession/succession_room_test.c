@@ -99,12 +99,47 @@ static void a_log_beyond_its_size_leaves_room_for_all_groups(void **state)
     assert_takes_writes();
 }
 
+static bool loses_votes_of_successors(struct bench *unused, const struct header *header)
+{
+    (void)unused;
+    const struct member *to = node_member_of(node_at(bench->receiver), header->group);
+    return header->kind != HEADER_NODE && to != NULL && to->spec->instance == 1;
+}
+
+/* Node 2 asks as a learner does whose offers differ, in all groups at once. */
+static void many_groups_take_turns_to_save_the_state_at_their_stop(void **state)
+{
+    (void)state;
+    begin("pbft", 5, 4 * LOG, SIZE_MAX);
+    create_groups(GROUPS_MAX);
+    bench->lose = loses_votes_of_successors;
+    for (group = 1; group <= GROUPS_MAX; group++) {
+        ask(1, 2, &(struct member_plan){.group = group, .k = PLAN_K_KEPT, MEMBERS(1, 2, 3, 4)});
+        pass(200);
+    }
+    for (uint32_t round = 0; round < 3; round++) {
+        for (group = 1; group <= GROUPS_MAX; group++)
+            succession_send(node_at(2), group, 1, FILL_ASK, &(struct fill_ask){.want = WANT_CHECKPOINT});
+        bench_machine(bench, 1)->disk.completes_later = true;
+        machine_turn(bench_machine(bench, 2));
+        assert_true(bench_carry(bench, 2, 1));
+        assert_in_range(node_at(1)->checkpoints_open, 1, 8);
+        pass(100);
+    }
+    for (group = 1; group <= GROUPS_MAX; group++) {
+        const struct member *member = node_member_of(node_at(1), group);
+        assert_int_equal(member->spec->instance, 1);
+        assert_int_equal(member->checkpoint_index, member->spec->before);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_log_of_one_large_segment_gets_another, tear_down),
         cmocka_unit_test_teardown(growing_data_is_refused_only_without_room_for_three_checkpoints, tear_down),
         cmocka_unit_test_teardown(a_log_beyond_its_size_leaves_room_for_all_groups, tear_down),
+        cmocka_unit_test_teardown(many_groups_take_turns_to_save_the_state_at_their_stop, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
