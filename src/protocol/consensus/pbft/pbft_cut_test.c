@@ -192,6 +192,43 @@ static void one_liar_moves_no_mark_and_gives_no_state(void **state)
     assert_null(driver->failed);
 }
 
+static bool lose_commits_of_3_to_2(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->from == 3 && message->to == 2 && (message->type == PBFT_COMMIT || message->type == PBFT_COMMITTED);
+}
+
+static bool lose_3(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->from == 3 || message->to == 3;
+}
+
+/* Member 3 lets only the primary execute number 110, and then does nothing but say that it is ahead. Members 1 and 2
+ * cannot reach equal checkpoints in this view, and only member 4 can help member 2 to end it. */
+static void a_liar_that_claims_to_be_ahead_is_not_waited_for(void **state)
+{
+    (void)state;
+    leave_4_behind();
+    driver_crash(driver, 4);
+    driver->lose = lose_commits_of_3_to_2;
+    write_at(1, 1);
+    driver_drop_all(driver);
+    assert_int_equal(pbft_executed(pbft_of(1)), 110);
+    assert_int_equal(pbft_executed(pbft_of(2)), 109);
+    driver->lose = lose_3;
+    driver_restart(driver, 4, START_RESTARTED);
+    write_at(1, 1);
+    for (uint32_t i = 0; i < 1200; i++) {
+        say(3, 4, PBFT_STATUS, &(struct pbft_status){.view = 1, .active = 1, .executed = 1001});
+        driver_advance(driver, 50 * NS_PER_MS);
+    }
+    assert_int_equal(chain_of(1).count, 111);
+    assert_int_equal(chain_of(2).count, 111);
+    assert_int_equal(chain_of(4).count, 111);
+    assert_null(driver->failed);
+}
+
 static bool lose_commits_to_3(struct driver *of, const struct driver_message *message)
 {
     (void)of;
@@ -388,6 +425,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(it_gets_them_when_the_primary_dies_too, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_adoption_keeps_the_accepted_requests_of_later_numbers, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_liar_moves_no_mark_and_gives_no_state, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_liar_that_claims_to_be_ahead_is_not_waited_for, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_member_alone_in_a_view_change_names_the_primary_of_the_others, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_lying_primary_cannot_replace_what_lies_before_its_view, set_up, tear_down),

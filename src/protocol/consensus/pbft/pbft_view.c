@@ -320,13 +320,18 @@ void pbft_view_change(struct pbft *self, uint64_t view, struct effects *out)
     pbft_tell_view(self, out);
 }
 
-/* A member that has fallen silent does not count. Without it the others may need a new view before they can reach equal
- * checkpoints, and so before they can give this member a state. */
+static bool works_in_view(const struct pbft *self, const struct pbft_peer *peer)
+{
+    return peer->active && peer->view == self->view && peer->silent < PBFT_SILENT_STATUSES;
+}
+
+/* Only those who work in this view count. The others may need a new view before they can reach equal checkpoints, and
+ * so before they can give this member a state. A correct backup then leaves, which ends the wait whatever liars say. */
 static bool quorum_is_ahead(const struct pbft *self)
 {
     uint32_t count = 0;
     for (const struct pbft_peer *peer = self->peers; peer < self->peers + self->member_count; peer++)
-        count += peer->executed > self->executed && peer->silent < PBFT_SILENT_STATUSES;
+        count += peer->executed > self->executed && works_in_view(self, peer);
     return count >= self->quorum;
 }
 
@@ -346,7 +351,7 @@ static bool comes_late(const struct pbft *self)
 {
     uint32_t count = 0;
     for (const struct pbft_peer *peer = self->peers; peer < self->peers + self->member_count; peer++)
-        count += peer->active && peer->view == self->view && peer->silent < PBFT_SILENT_STATUSES;
+        count += works_in_view(self, peer);
     return !self->active && count >= self->quorum && !rule_is_off(self->spec, SAFEGUARD_LATECOMER_WAITS);
 }
 
