@@ -533,7 +533,8 @@ bool connection_wants_read(const struct connection *connection)
         connection->parser.rest.size < connection->limits->query_bytes_max && !connection->unread)
         return !connection->ending;
     /* A SUBSCRIBE that follows a few commands must be seen, so that no later PUBLISH overtakes it. */
-    if ((connection->stall == STALL_ORDER || connection->stall == STALL_BARRIER || connection->stall == STALL_USERS) &&
+    if ((connection->stall == STALL_ORDER || connection->stall == STALL_BARRIER || connection->stall == STALL_USERS ||
+         connection->stall == STALL_ADMISSION) &&
         connection->wait == NULL && resp_parser_kept(&connection->parser) < READ_AHEAD_BYTES)
         return !connection->ending;
     /* Who sends all its commands before it reads must be able to: else both sides wait. */

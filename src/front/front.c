@@ -244,16 +244,31 @@ static bool has_room(const struct front *front, const struct connection *connect
     return node_request_room(front->node, connection->stall_group, connection->stall == STALL_ROOM_READ);
 }
 
-/* Those that found no room go first: they have waited longest. A connection whose kind of request has no room keeps its
- * place, and stops those behind it, so none is overtaken for ever. */
+/* A connection whose kind of request has no room keeps its place, and stops those behind it, so none is overtaken for
+ * ever. One that awaits admission stops nobody: those of its group wait for the same, and the others need not. */
+static void resume_with_room(struct front *front)
+{
+    const struct connection *passed = NULL;
+    for (;;) {
+        bool goes_on = passed != NULL && connection_is_in(passed, LIST_ROOM); /* a command may have killed it */
+        struct connection *connection = goes_on ? passed->links[LIST_ROOM].next : front->queues[LIST_ROOM].first;
+        if (connection != NULL && has_room(front, connection)) {
+            connection_list_remove(connection, LIST_ROOM);
+            connection->active_ns = front->now_ns; /* it was not read while it waited */
+            front_resume(connection);
+        } else if (connection != NULL && connection->stall == STALL_ADMISSION) {
+            passed = connection;
+        } else {
+            return;
+        }
+    }
+}
+
+/* Those that found no room go first: they have waited longest. */
 static void resume_all(struct front *front)
 {
     struct connection *connection;
-    while ((connection = front->queues[LIST_ROOM].first) != NULL && has_room(front, connection)) {
-        connection_list_remove(connection, LIST_ROOM);
-        connection->active_ns = front->now_ns; /* it was not read while it waited */
-        front_resume(connection);
-    }
+    resume_with_room(front);
     while ((connection = connection_list_take(front, LIST_RUNNABLE)) != NULL) {
         if (connection->gone && connection->errand != NULL && connection->errand->alone != NULL)
             errand_go_on_alone(connection);

@@ -262,16 +262,20 @@ static void test_large_updates_wait_for_admission(void **state)
     w.front->client_timeout_ns = 1;
     client_send(&w, gone, commands);
     client_send(&w, large, commands);
+    w.front->now_ns = w.now_ns += 1000;
     client_send(&w, small, "INCR n\r\n");
-    w.now_ns += 1000;
     fake_world_turn(&w);
     client_expect(small, ":1\r\n");
-    assert_false(connection_wants_read(large));
+    w.node->room[0] = 0;
+    client_send(&w, small, "INCR n\r\n");
+    w.node->room[0] = 2;
+    fake_world_turn(&w);
+    client_expect(small, ":2\r\n"); /* it passes them in the list too */
     assert_false(connection_closing(large)); /* it is not idle */
     connection_break(gone);
     w.node->admits_nothing = false;
     fake_world_turn(&w);
-    client_expect(large, "+OK\r\n:2\r\n");
+    client_expect(large, "+OK\r\n:3\r\n");
     assert_int_equal(fake_world_destroy(&w), 0);
 }
 

@@ -373,6 +373,24 @@ void clients_receive(struct clients *clients)
 
 /* ---- what the poll and the front tell ---- */
 
+static void client_readable(struct client *client)
+{
+    struct read_budget *budget = &client->clients->budget;
+    struct gathering *gathering = &client->clients->gathering;
+    int unread = 0;
+    if (!read_budget_allows(budget, &client->share) && ioctl(client->fd, SIOCINQ, &unread) == 0 &&
+        unread > READ_BUDGET_LITTLE_BYTES) {
+        read_budget_skip(budget, &client->share);
+        return;
+    }
+    bool sent_much = client->share.bytes >= READ_SIZE;
+    client->share.bytes = 0;
+    gather(client, false);
+    /* It may use up the budget, which should be known before more are gathered. */
+    if (sent_much && (!gathering->shared || gathering->count >= GATHERED_ALONE_MAX))
+        transfer_gathered(gathering, false);
+}
+
 static void on_poll(uv_poll_t *poll, int status, int events)
 {
     struct client *client = (struct client *)poll;
@@ -385,15 +403,8 @@ static void on_poll(uv_poll_t *poll, int status, int events)
     }
     if ((events & UV_WRITABLE) != 0)
         client_send(client);
-    if ((events & UV_READABLE) == 0 || client->closed || client->gathered)
-        return;
-    /* It may use up the budget, which must be known before the next one is admitted. */
-    bool streams = client->share.bytes >= READ_SIZE;
-    if (!read_budget_admits(&client->clients->budget, &client->share))
-        return;
-    gather(client, false);
-    if (streams && !client->clients->gathering.shared)
-        transfer_gathered(&client->clients->gathering, false);
+    if ((events & UV_READABLE) != 0 && !client->closed && !client->gathered)
+        client_readable(client);
 }
 
 static void client_ready(struct client_door *door)
@@ -529,6 +540,7 @@ static void welcome(void *context, int fd, const struct socket_address *from, st
     client->clients = clients;
     client->fd = fd;
     client->tls = tls;
+    client->share.round = clients->budget.round; /* else new connections could keep a round from ending */
     client->door = (struct client_door){.ready = client_ready, .resumed = client_resumed};
     client->connection = clients->front.kind->accept(clients->front.state, peer, local, &client->door);
     if (client->connection == NULL) {

@@ -3,7 +3,7 @@
  * Hundreds of connections can each have a megabyte ready. A leader that took all of it at once would send no heartbeat
  * for longer than an election timeout. So the connections that send much share a budget for each pass of the loop, in
  * rounds: none is read a second time until all have been read once. The rest stays in their sockets, and the next poll
- * reports it again. A connection that sends little is read in every pass. */
+ * reports it again. A connection that has little ready is read in every pass. */
 #ifndef LOCKSTEP_HOST_REAL_READ_BUDGET_H
 #define LOCKSTEP_HOST_REAL_READ_BUDGET_H
 
@@ -22,10 +22,9 @@ struct read_budget {
     bool is_partway; /* a connection has not been read in this round, since the budget was spent */
 };
 
-/* What was last read from one connection. */
 struct read_share {
-    uint64_t round;
-    size_t bytes;
+    uint64_t round; /* in which much was last read from the connection, or in which it was accepted */
+    size_t bytes;   /* of the last pass that read it */
 };
 
 static inline bool read_budget_is_left(const struct read_budget *budget)
@@ -33,26 +32,24 @@ static inline bool read_budget_is_left(const struct read_budget *budget)
     return budget->bytes < READ_BUDGET_PASS_BYTES;
 }
 
-/* The connection is readable. Shall it be read in this pass? */
-static inline bool read_budget_admits(struct read_budget *budget, struct read_share *share)
+/* May much be read from the connection in this pass? */
+static inline bool read_budget_allows(const struct read_budget *budget, const struct read_share *share)
 {
-    if (share->bytes > READ_BUDGET_LITTLE_BYTES) {
-        if (share->round == budget->round)
-            return false;
-        if (!read_budget_is_left(budget)) {
-            budget->is_partway = true;
-            return false;
-        }
-    }
-    *share = (struct read_share){.round = budget->round};
-    return true;
+    return share->round != budget->round && read_budget_is_left(budget);
+}
+
+static inline void read_budget_skip(struct read_budget *budget, const struct read_share *share)
+{
+    budget->is_partway |= share->round != budget->round;
 }
 
 static inline void read_budget_count(struct read_budget *budget, struct read_share *share, size_t bytes)
 {
     share->bytes += bytes;
-    if (share->bytes > READ_BUDGET_LITTLE_BYTES)
-        budget->bytes += bytes;
+    if (share->bytes <= READ_BUDGET_LITTLE_BYTES)
+        return;
+    share->round = budget->round;
+    budget->bytes += bytes;
 }
 
 static inline void read_budget_end_pass(struct read_budget *budget)

@@ -2,6 +2,7 @@
 #include "node/node_admission.h"
 
 #include "node/kernel/node_lane.h"
+#include "node/node_shards.h"
 
 enum { WINDOW_MESSAGES = 16 }; /* twice what a leader sends ahead (PACING_FULL_FLIGHTS), so it never runs dry */
 
@@ -32,5 +33,6 @@ bool node_admits_update(const struct node *node, uint32_t group)
     const struct lane *lane = &member->lanes[0];
     if (lane->building_count > 0 && lane->building.size >= member->spec->tuning.append_bytes_max)
         return false;
-    return lane->admitted_bytes < member_admission_bytes(member) || !is_being_answered(member, lane);
+    return lane->admitted_bytes < member_admission_bytes(member) || !node_knows_orderer(node, group) ||
+           !is_being_answered(member, lane);
 }

@@ -432,10 +432,12 @@ static void deliver_reads(struct member *member, const struct effect_deliver *de
         *postponed = (struct postponed_reads){.end = end, .index = member->state_index, .time_ns = deliver->time_ns};
 }
 
+/* Not while they are becoming updates, or they would overtake those that have. */
 bool member_may_resume_reads(const struct member *member)
 {
-    return member_has_postponed_reads(member) && member->adopting.phase == ADOPT_NONE &&
-           member->state_index >= member->lanes[1].postponed.index;
+    const struct lane *lane = &member->lanes[1];
+    return member_has_postponed_reads(member) && !lane->awaits_order && member->adopting.phase == ADOPT_NONE &&
+           member->state_index >= lane->postponed.index;
 }
 
 void member_resume_reads(struct member *member)

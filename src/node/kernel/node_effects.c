@@ -214,7 +214,8 @@ void member_send_client(struct member *member, uint32_t to, uint64_t incarnation
     send.head = span_of(head, size);
     struct blob *blob;
     struct span message = seal(member, HEADER_CLIENT, &send, &blob);
-    if (message.size > 0) node_send(member->node, member, to, message, blob);
+    if (message.size > 0)
+        (type == CLIENT_REQUEST ? node_send_in_order : node_send)(member->node, member, to, message, blob);
     node_blob_release(member->node, blob);
 }
 

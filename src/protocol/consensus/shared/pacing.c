@@ -40,10 +40,10 @@ static bool wants_records(const struct turn *turn, const struct peer *peer)
 /* Books a message with entries [next, run.next) that goes to this member. */
 static void book(const struct turn *turn, struct peer *peer, struct pacing_run run)
 {
-    peer->served = true;
     peer->commit_sent = turn->bounds->commit;
     peer->sent_ns = turn->bounds->now_ns;
     peer->sent_bytes = peer->flight_bytes + run.bytes;
+    peer->served |= peer->sent_bytes <= PACING_LARGE_BYTES; /* else the beat goes ahead in a message of its own */
     if (peer->pace == PACE_PROBE) {
         peer->paused = true;
         peer->probe_records = run.next > peer->next;
@@ -111,7 +111,7 @@ static bool quick_suffice(const struct peers *peers)
     return asked >= peers->majority;
 }
 
-/* For those who got nothing in this turn. */
+/* For those who got nothing in this turn, or only what may take long. */
 static void send_light(const struct turn *turn)
 {
     struct peers *peers = turn->peers;

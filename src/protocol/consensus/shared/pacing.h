@@ -16,7 +16,7 @@
 enum {
     PACING_SENDS_MAX = 4,       /* messages with records to one member in one TURN */
     PACING_FULL_FLIGHTS = 8,    /* unanswered bytes to one member, in units of append_bytes_max */
-    PACING_LARGE_BYTES = 65536, /* a message over this travels in pieces, and others overtake it */
+    PACING_LARGE_BYTES = 65536, /* a message over this travels in pieces, and heartbeats overtake it */
 };
 
 /* Entries that go in one message. */
