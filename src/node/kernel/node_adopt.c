@@ -12,13 +12,12 @@
 #include "contract/message.h"
 #include "node/kernel/node_increment.h"
 #include "node/kernel/node_internal.h"
+#include "node/kernel/node_loan.h"
 #include "node/kernel/node_parts.h"
 
 enum { NODE_CHUNK_REQUEST = 2, NODE_CHUNK = 3, NODE_CHUNK_NONE = 4 };
 enum { RETRY_MS = 100, RETRIES_MAX = 20, FULL_REST_MS = 1000, LOAD_BYTES = 512 * 1024 };
-enum { SHARD_LOAD_BYTES = 128 * 1024 };  /* a node serves its other shards between the pieces */
-enum { KEPT_OPEN_BYTES_MAX = 16 << 20 }; /* of a checkpoint that was served to its end */
-enum { UNSERVED_S = 30 };                /* then a transfer counts as abandoned */
+enum { SHARD_LOAD_BYTES = 128 * 1024 }; /* a node serves its other shards between the pieces */
 enum { LOCAL_PIECE_INTERVAL_MS = 2, LOCAL_CHUNKS = 4 };
 enum { WINDOW_ROUND_TRIP_MS = 10 };    /* CHUNKS_INFLIGHT more are asked for ahead for each such part of a round trip */
 enum { SEALED_AWAITS_DESCRIPTOR = 2 }; /* of adopting.sealed: the file is whole, and is opened at retry_at_ns */
@@ -63,6 +62,22 @@ static void replace_if_damaged(struct member *member, uint64_t index, int error)
     member_wake(member);
 }
 
+static bool read_from(struct member *member, struct checkpoint_reader *reader, const struct checkpoint_head *head,
+                      uint64_t offset, struct chunk *out)
+{
+    if (offset >= head->size)
+        return false;
+    *out = (struct chunk){.index = head->index,
+                          .offset = offset,
+                          .size = head->size,
+                          .digest = head->digest,
+                          .part_size = head->part_size,
+                          .table_size = head->table_size};
+    int error = checkpoint_read(reader, offset, CHUNK_BYTES, &out->bytes);
+    replace_if_damaged(member, head->index, error);
+    return error == OK;
+}
+
 /* False: the member has no such checkpoint, or cannot read it. The bytes are valid until the next call. */
 static bool read_chunk(struct member *member, const struct chunk_request *request, struct chunk *out)
 {
@@ -79,25 +94,19 @@ static bool read_chunk(struct member *member, const struct chunk_request *reques
         member->serving_index = request->index;
     }
     member->served_ns = node->now_ns;
-    struct span bytes = {0};
-    bool exists = member->serving != NULL && request->offset < member->serving_head.size;
-    int error = exists ? checkpoint_read(member->serving, request->offset, CHUNK_BYTES, &bytes) : OK;
-    replace_if_damaged(member, request->index, error);
-    *out = (struct chunk){.index = request->index,
-                          .offset = request->offset,
-                          .size = member->serving_head.size,
-                          .digest = member->serving_head.digest,
-                          .part_size = member->serving_head.part_size,
-                          .table_size = member->serving_head.table_size,
-                          .bytes = bytes};
-    return exists && error == OK;
+    return member->serving != NULL && read_from(member, member->serving, &member->serving_head, request->offset, out);
 }
 
 /* An open file keeps its room on the disk when it is removed, and many groups would use up the descriptors. */
-static void chunk_served(struct member *member, const struct chunk *chunk)
+static bool closes_file(const struct member *member, const struct chunk *chunk)
 {
     bool is_costly = chunk->size > KEPT_OPEN_BYTES_MAX || directory_is_crowded(&member->node->directory);
-    if (is_costly && chunk->offset + chunk->bytes.size == chunk->size) {
+    return is_costly && chunk->offset + chunk->bytes.size == chunk->size;
+}
+
+static void chunk_served(struct member *member, const struct chunk *chunk)
+{
+    if (closes_file(member, chunk)) {
         checkpoint_reader_free(member->serving);
         member->serving = NULL;
     }
@@ -105,6 +114,7 @@ static void chunk_served(struct member *member, const struct chunk *chunk)
 
 void member_close_unserved(struct member *member)
 {
+    member_loans_expire(member, member->node->now_ns);
     if (member->serving == NULL || member->serving_index == member->checkpoint_index ||
         member->node->now_ns - member->served_ns < UNSERVED_S * NS_PER_S)
         return;
@@ -112,15 +122,38 @@ void member_close_unserved(struct member *member)
     member->serving = NULL;
 }
 
-static void serve(struct member *member, struct peer *peer, const struct chunk_request *request)
+static bool serve_member(struct member *member, uint32_t to, const struct chunk_request *request)
+{
+    struct loan *loan;
+    struct chunk chunk;
+    int error = member_lend(member, to, request->index, &loan);
+    replace_if_damaged(member, request->index, error);
+    if (error < 0)
+        return false;
+    bool is_read = read_from(member, loan->reader, &loan->head, request->offset, &chunk);
+    if (is_read)
+        send_node_message(member, to, NODE_CHUNK, &chunk);
+    if (!is_read || closes_file(member, &chunk))
+        member_loan_end(member, loan);
+    return is_read;
+}
+
+/* Learners and replicas may be many, so they share one open file. On a tight disk, members do too. */
+static bool serve_other(struct member *member, uint32_t to, const struct chunk_request *request)
 {
     struct chunk chunk;
-    if (!read_chunk(member, request, &chunk)) {
-        send_node_message(member, peer->id, NODE_CHUNK_NONE, &(struct chunk_none){.index = request->index});
-        return;
-    }
-    send_node_message(member, peer->id, NODE_CHUNK, &chunk);
+    if (!read_chunk(member, request, &chunk))
+        return false;
+    send_node_message(member, to, NODE_CHUNK, &chunk);
     chunk_served(member, &chunk);
+    return true;
+}
+
+static void serve(struct member *member, struct peer *peer, const struct chunk_request *request)
+{
+    bool lends = spec_member_place(member->spec, peer->id) >= 0 && member_may_lend(member);
+    if (!(lends ? serve_member(member, peer->id, request) : serve_other(member, peer->id, request)))
+        send_node_message(member, peer->id, NODE_CHUNK_NONE, &(struct chunk_none){.index = request->index});
 }
 
 /* ---- fetching ---- */

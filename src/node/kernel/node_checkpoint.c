@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "node/kernel/node_increment.h"
 #include "node/kernel/node_internal.h"
+#include "node/kernel/node_loan.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_pressure.h"
 #include "node/node_rules.h"
@@ -98,6 +99,7 @@ static void finished(struct member *member, int result)
             checkpoint_reader_free(member->serving);
             member->serving = NULL;
         }
+        member_loans_saved(member);
         member_increment_saved(member);
         parts_on_member(member, MEMBER_SAVED);
         member->node->counters.checkpoints++;

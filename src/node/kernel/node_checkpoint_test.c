@@ -13,6 +13,7 @@
 #include "base/test_seed.h"
 #include "base/time.h"
 #include "node/kernel/node_internal.h"
+#include "node/kernel/node_loan.h"
 #include "node/node_rules.h"
 #include "testing/node_testing.h"
 #include "storage/checkpoint.h"
@@ -663,6 +664,65 @@ static bool all_but_some_chunks(struct bench *bench, const struct header *header
     return header->kind == HEADER_NODE && header->type == 3 && header->sender == 2 && ++bench->word > 3;
 }
 
+/* Node 2 has removed the file that node 1 is fetching when node 3 asks for another. */
+static void another_fetcher_does_not_end_a_transfer(void **state)
+{
+    struct bench *bench = *state;
+    holders(bench, false);
+    struct machine *second = bench_machine(bench, 2);
+    bench_connect(bench, 2, 3);
+    bench->lose = all_but_some_chunks;
+    give_order(bench_machine(bench, 1), ADOPT_FROM_2);
+    bench_settle(bench);
+    for (uint64_t i = 0; i < 2; i++) {
+        add(second, 1);
+        checkpoint(second, 4 + i);
+    }
+    adopt_index = 4;
+    give_order(bench_machine(bench, 3), ADOPT_FROM_2);
+    bench_settle(bench);
+    bench->lose = NULL;
+    bench_advance(bench, NS_PER_S);
+    has_adopted(bench);
+    assert_int_equal(machine_tally(bench_machine(bench, 3))->total, 44);
+}
+
+static void asks_for(struct machine *holder, uint64_t index)
+{
+    uint8_t body[16] = {0};
+    store_u64(body, index);
+    member_adopt_message(node_member_of(holder->node, BENCH_GROUP), node_peer_of(holder->node, 1), 2,
+                         span_of(body, sizeof body));
+}
+
+/* Node 1 asks for every checkpoint, and also for one that is long gone. */
+static void a_greedy_member_keeps_few_files_open(void **state)
+{
+    struct bench *bench = *state;
+    holders(bench, false);
+    struct machine *second = bench_machine(bench, 2);
+    const struct member *member = node_member_of(second->node, BENCH_GROUP);
+    uint32_t open = 0;
+    for (uint64_t i = 0; i < 12; i++) {
+        asks_for(second, 1);
+        add(second, 1);
+        checkpoint(second, 4 + i);
+        asks_for(second, member->checkpoint_index);
+    }
+    for (const struct loan *at = member->loans; at != NULL; at = at->next)
+        open++;
+    assert_int_equal(open, 8 + 1);
+    bench_advance(bench, (UNSERVED_S + 2) * NS_PER_S);
+    assert_null(member->loans);
+    asks_for(second, member->checkpoint_index);
+    assert_non_null(member->loans);
+    second->disk.capacity = disk_testing_bytes(&second->disk);
+    add(second, 1);
+    checkpoint(second, 16); /* it finds no room */
+    asks_for(second, member->checkpoint_index);
+    assert_null(member->loans);
+}
+
 static bool counts_requests_for_chunks(struct bench *bench, const struct header *header)
 {
     bench->word += header->kind == HEADER_NODE && header->type == 2;
@@ -829,6 +889,8 @@ int main(void)
         TEST(lost_chunks_are_asked_for_again),
         TEST(a_slow_disk_does_not_lose_chunks),
         TEST(who_no_longer_has_it_is_passed_over),
+        TEST(another_fetcher_does_not_end_a_transfer),
+        TEST(a_greedy_member_keeps_few_files_open),
         TEST(who_is_silent_is_left_in_time),
         TEST(who_was_not_asked_is_not_heard),
         TEST(who_sends_a_byte_at_a_time_is_passed_over),

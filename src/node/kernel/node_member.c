@@ -4,6 +4,7 @@
 #include "base/panic.h"
 #include "node/kernel/node_increment.h"
 #include "node/kernel/node_internal.h"
+#include "node/kernel/node_loan.h"
 #include "node/kernel/node_parts.h"
 
 enum { CORE_SPARE_BYTES = 64 << 10, DATA_REGION_MIN = 1 << 20, DATA_BYTES_MIN = 256 << 10 };
@@ -208,6 +209,7 @@ void member_close_files(struct member *member)
     if (member->serving != NULL) checkpoint_reader_free(member->serving);
     member->checkpointing.writer = member->adopting.writer = NULL;
     member->adopting.reader = member->serving = NULL;
+    member_loans_expire(member, INT64_MAX);
 }
 
 static void free_buffers(struct member *member)

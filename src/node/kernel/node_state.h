@@ -345,10 +345,12 @@ struct member {
     bool checkpoint_is_damaged; /* the youngest one; older ones then stay, however full the disk is */
     struct cutting cutting;
     struct adopting adopting;
-    struct checkpoint_reader *serving; /* cached for peers that fetch */
+    struct checkpoint_reader *serving; /* cached for those who fetch without a loan */
     uint64_t serving_index;
     int64_t served_ns; /* when it was last read from */
     struct checkpoint_head serving_head;
+    struct loan *loans;      /* to members, the newest first (node_loan.h) */
+    int64_t spares_until_ns; /* so long, new checkpoints are kept open for a member that has asked too late */
 
     struct instance instance;
     /* A remote member that takes this node's requests while this replica is being filled, or is leaving. */
