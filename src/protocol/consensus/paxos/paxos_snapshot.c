@@ -4,7 +4,7 @@
  * which index a slot's commands are, and at which time: the leader's, unless a slot before it had a later one. The
  * own disk need not have them yet, a majority's has. After a while the member asks for a checkpoint as of what it
  * delivered, and keeps some slots before it for members that lag a little. One that lags more is told to adopt the
- * leader's checkpoint; node/ moves its bytes.
+ * leader's checkpoint; node/ moves its bytes, and the leader keeps the slots behind it while there is room.
  *
  * Right before ADOPT the member stores its promise anew, as the adopted checkpoint takes the place of the own one,
  * whose part may have held the only copy. What it has accepted above the checkpoint may be chosen already, so the
@@ -61,15 +61,19 @@ static bool checkpoint_due(const struct paxos *self)
 /* The first slot to keep for laggards.
  * None of what was applied, if a crash could take the newest record of a slot: what an older record of it says was
  * not chosen, and a restart could not tell, as the checkpoint covers the slot. */
-static uint64_t keep_slot(const struct paxos *self)
+static uint64_t keep_slot(struct paxos *self)
 {
     if (!applied_stored(self))
         return self->applied + 1;
+    uint64_t needed_after = UINT64_MAX;
+    if (self->role == PAXOS_LEADER)
+        needed_after = pacing_needed_after(&self->peers, self->window.head - 1, self->checkpoint_slot);
     uint64_t keep = self->applied + 1, bytes = 0;
     for (; keep > self->window.head; keep--) {
         const struct paxos_cell *cell = paxos_window_at(&self->window, keep - 1);
         bytes += cell->size;
-        if (!checkpoints_may_keep(&self->spec->tuning, &self->disk, self->applied + 2 - keep, bytes, cell->position))
+        if (!checkpoints_may_keep(&self->spec->tuning, &self->disk, self->applied + 2 - keep, bytes, cell->position,
+                                  keep - 1 > needed_after))
             break;
     }
     return keep;

@@ -3,7 +3,7 @@
  * Committed entries are delivered in index order, a bounded number a turn; a follower's own disk need not have them
  * yet, a majority's has. After a while the member asks for a checkpoint as of what it delivered, and keeps some entries
  * before it for followers that lag a little. One that lags more is told to adopt the leader's checkpoint (5.3); node/
- * moves its bytes.
+ * moves its bytes, and the leader keeps the entries behind it while there is room.
  *
  * Right before ADOPT the member stores its hard state anew: that record is the first that node/ keeps with the adopted
  * checkpoint, and node/ seals the checkpoint only when it is on disk. For the checkpoint takes the place of the own
@@ -50,13 +50,17 @@ static bool checkpoint_due(const struct raft *self)
 }
 
 /* The first entry to keep for laggards. */
-static uint64_t keep_ordinal(const struct raft *self)
+static uint64_t keep_ordinal(struct raft *self)
 {
+    uint64_t needed_after = UINT64_MAX;
+    if (self->role == RAFT_LEADER)
+        needed_after = pacing_needed_after(&self->peers, self->log.base_index, self->checkpoints.index);
     uint64_t keep = self->apply, bytes = 0;
     for (; keep > self->log.head; keep--) {
         const struct raft_slot *slot = raft_log_at(&self->log, keep - 1);
         bytes += slot->size;
-        if (!checkpoints_may_keep(&self->spec->tuning, &self->disk, self->apply - keep + 1, bytes, slot->position))
+        if (!checkpoints_may_keep(&self->spec->tuning, &self->disk, self->apply - keep + 1, bytes, slot->position,
+                                  slot->index > needed_after))
             break;
     }
     return keep;

@@ -38,10 +38,13 @@ static inline bool checkpoints_tight(const struct checkpoints *checkpoints, uint
 }
 
 /* May so many delivered entries stay, the first at `position`? A quarter of the table at most, and half of a
- * checkpoint's worth of bytes; none that the disk has no room for. */
+ * checkpoint's worth of bytes; three quarters of the table if a member that is catching up needs them. None that the
+ * disk has no room for. */
 static inline bool checkpoints_may_keep(const struct tuning *tuning, const struct own_disk *disk, uint64_t entries,
-                                        uint64_t bytes, uint64_t position)
+                                        uint64_t bytes, uint64_t position, bool are_needed)
 {
+    if (are_needed)
+        return entries <= tuning->log_entries_max / 4 * 3 && position >= disk->cut;
     uint64_t bytes_max = tuning->checkpoint_log_bytes / 2;
     return entries <= tuning->log_entries_max / 4 && (bytes_max == 0 || bytes <= bytes_max) && position >= disk->cut;
 }

@@ -22,7 +22,7 @@ void pacing_probe(struct peer *peer, uint64_t next)
     peer->next = next;
     peer->flight_count = 0;
     peer->flight_bytes = peer->sent_bytes = 0;
-    peer->checked_beat = peer->commit_sent = 0;
+    peer->checked_beat = peer->commit_sent = peer->offered = 0;
 }
 
 static bool wants_records(const struct turn *turn, const struct peer *peer)
@@ -205,6 +205,22 @@ void pacing_answered(const struct peers *peers, struct peer *peer, uint64_t mark
     }
     if (peer->flight_count == 0)
         peer->sent_bytes = 0;
+}
+
+uint64_t pacing_needed_after(struct peers *peers, uint64_t base, uint64_t checkpoint)
+{
+    uint64_t lowest = UINT64_MAX;
+    for (uint32_t i = 0; i < peers->count; i++) {
+        struct peer *peer = &peers->list[i];
+        if (i == peers->self_place || peer->full || peer->suspected)
+            continue;
+        if (peer->pace == PACE_INSTALL && (peer->offered == 0 || peer->offered < base))
+            peer->offered = checkpoint;
+        uint64_t mark = peer->pace == PACE_INSTALL ? peer->offered : peer->match;
+        if (mark > 0 && mark >= base && mark < lowest)
+            lowest = mark;
+    }
+    return lowest;
 }
 
 bool pacing_lost(struct peer *peer, uint64_t beat, uint64_t received)

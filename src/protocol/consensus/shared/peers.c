@@ -167,6 +167,8 @@ struct peer *peers_heard(struct peers *peers, uint32_t node, int64_t now_ns, str
 void peers_match(struct peers *peers, struct peer *peer, uint64_t match)
 {
     uint32_t place = (uint32_t)(peer - peers->list);
+    if (match != peer->match)
+        peer->offered = 0;
     peer->match = match;
     uint64_t counted = peer->voter ? match : 0;
     if (peers->match_quorum.value[place] == counted)
@@ -272,6 +274,7 @@ static void canon_peer(const struct peers *peers, uint32_t place, struct canon *
     canon_u8(out, peer->told);
     canon_u8(out, peer->heard);
     canon_u64(out, peer->match);
+    canon_u64(out, peer->offered);
     canon_u64(out, peer->commit_sent);
     canon_u64(out, peer->checked_beat);
     canon_u64(out, peer->checked_beat != 0 ? peer->checked_mark : 0);
