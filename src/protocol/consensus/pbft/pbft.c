@@ -300,6 +300,7 @@ static size_t heap_bytes(const struct group_spec *spec)
     size_t members = spec->member_count, window = 2 * (size_t)pbft_interval(spec), change = pbft_change_max(spec);
     size_t bytes = sizeof(struct pbft) + window * (sizeof(struct pbft_slot) + members * sizeof(struct pbft_saying));
     bytes += PBFT_LOGGED_WINDOWS * window * sizeof(struct pbft_say);
+    bytes += PBFT_BACKLOG_WINDOWS * window * sizeof(struct pbft_value);
     bytes += rooms(spec) * known_each(spec) * sizeof(struct pbft_known);
     bytes += (members + clients_max(spec)) * sizeof(struct pbft_client) + part_max(spec);
     bytes += (2 * rooms(spec) + bucket_count(spec)) * sizeof(uint32_t) + PBFT_LOOKS_MAX * sizeof(struct pbft_look);
@@ -382,6 +383,7 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     self->deadline_ns = INT64_MAX;
     make_peers(self, heap);
     self->slots = reserve(heap, self->window * sizeof *self->slots);
+    self->backlog.values = reserve(heap, PBFT_BACKLOG_WINDOWS * self->window * sizeof *self->backlog.values);
     self->sayings = reserve(heap, self->window * self->member_count * sizeof *self->sayings);
     self->logged.says = reserve(heap, PBFT_LOGGED_WINDOWS * self->window * sizeof *self->logged.says);
     self->known_each = (uint32_t)known_each(spec);

@@ -14,7 +14,7 @@
  * pbft_relay.c (requests that reached some members
  * only), pbft_look.c (reads of clients that compare answers), pbft_agree.c (the three phases, execution), pbft_choose.c
  * (what a set of VIEW-CHANGEs decides; pure), pbft_view.c (view change), pbft_checkpoint.c (checkpoints, water marks,
- * state transfer), pbft_cut.c (extra checkpoints, for the log's sake),
+ * state transfer), pbft_cut.c (extra checkpoints, for the log's sake), pbft_backlog.c (the order during a transfer),
  * pbft_status.c (what others lack), pbft_restore.c (restart), pbft_recover.c (restart without a disk),
  * pbft_check.c (invariants), pbft_print.c (state for people), pbft_canonical.c (for the explorer).
  *

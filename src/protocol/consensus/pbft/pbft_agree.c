@@ -351,14 +351,26 @@ static void store_unlogged(struct pbft *self, struct effects *out)
         effect_again(out);
 }
 
+/* NULL: it is not known to be committed. A number of the backlog has no slot any more, so it gets `spare`. */
+static const struct pbft_slot *committed_slot(const struct pbft *self, uint64_t number, struct pbft_slot *spare)
+{
+    const struct pbft_slot *slot = pbft_slot_known(self, number);
+    const struct pbft_value *value = pbft_backlog_at(self, number);
+    if (value == NULL)
+        return slot != NULL && slot->committed ? slot : NULL;
+    *spare = (struct pbft_slot){.number = number, .committed = true, .committed_value = *value};
+    return spare;
+}
+
 /* PBFT-3: in the order of numbers, each once. */
 void pbft_deliver(struct pbft *self, struct effects *out)
 {
     store_unlogged(self, out);
     for (uint32_t i = 0; i < PBFT_DELIVERIES_MAX; i++) {
         uint64_t number = self->executed + 1;
-        const struct pbft_slot *slot = pbft_slot_known(self, number);
-        if (slot == NULL || !slot->committed || self->adopt_pending)
+        struct pbft_slot spare;
+        const struct pbft_slot *slot = committed_slot(self, number, &spare);
+        if (slot == NULL || self->adopt_pending)
             return;
         if (number % self->interval == 0 && self->checkpoint_pending)
             return; /* all members take their checkpoints at the same numbers */
@@ -379,6 +391,8 @@ void pbft_deliver(struct pbft *self, struct effects *out)
             self->changes_tried = 0;
         if (known != NULL)
             pbft_client_executed(self, known);
+        if (number < self->stable.number)
+            continue; /* nobody needs a checkpoint there, and at the others' pace this member would never gain */
         if (number % self->interval == 0)
             pbft_checkpoint_take(self, out);
         else

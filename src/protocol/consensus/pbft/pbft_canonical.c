@@ -173,6 +173,10 @@ static void canon_checkpoints(struct canon *out, const struct pbft *self)
     canon_u64(out, self->cut.released_to);
     canon_u8(out, self->rescue.wanted);
     canon_u64(out, self->rescue.still);
+    for (uint64_t n = self->backlog.last; n > self->executed && pbft_backlog_at(self, n) != NULL; n--) {
+        canon_u64(out, n);
+        canon_value(out, pbft_backlog_at(self, n));
+    }
     canon_u8(out, self->adopt_pending);
     canon_mark(out, &self->adopt_mark);
     canon_u8(out, self->executed == self->executed_at_status);

@@ -80,6 +80,7 @@ void pbft_stable_set(struct pbft *self, const struct pbft_mark *mark, struct eff
 {
     if (mark->number <= self->stable.number)
         return;
+    pbft_backlog_extend(self, mark->number);
     self->stable = *mark;
     uint32_t first = 0;
     while (first < self->mark_count && self->marks[first].number <= mark->number)
@@ -198,7 +199,8 @@ void pbft_adopt_if_behind(struct pbft *self, struct effects *out)
         pbft_store_state(self, out);
     effect_note(out, "adopts the state after", best->number);
     /* So do the requests of later numbers: others may have dropped them, counting on those who accepted them. */
-    uint64_t needed_from = pbft_known_needed_from(self, best->number);
+    uint64_t needed_from = pbft_known_needed_from(self, best->number), young_from = pbft_backlog_needed_from(self);
+    needed_from = young_from < needed_from ? young_from : needed_from;
     self->adopt_keep = needed_from < self->state_position ? needed_from : self->state_position;
     struct effect_adopt *adopt = effect_adopt(out, self->holders, count, best->index, 0);
     adopt->seal = best->seal;

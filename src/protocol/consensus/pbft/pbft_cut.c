@@ -127,6 +127,8 @@ void pbft_cut_turn(struct pbft *self, struct effects *out)
     struct pbft_cut *cut = &self->cut;
     if (cut->before == 0 || self->checkpoint_pending || self->adopt_pending || self->executed == 0)
         return;
+    if (pbft_backlog_goes_on(self))
+        return; /* a cut would drop its requests, and executing them needs nobody else */
     if (!cut->begun)
         cut_begin(self, out);
     bool durable = self->state_position <= self->stored_position;
@@ -150,6 +152,11 @@ void pbft_cut_turn(struct pbft *self, struct effects *out)
 static uint64_t stable_told(const struct pbft *self, uint32_t place)
 {
     return self->peers[place].stable;
+}
+
+uint64_t pbft_stable_elsewhere(const struct pbft *self)
+{
+    return pbft_reached_by(self, self->k + 1, stable_told);
 }
 
 static void stable_move(struct pbft *self, uint64_t number, struct effects *out)
@@ -177,7 +184,7 @@ void pbft_stable_by_numbers(struct pbft *self, struct effects *out)
  * k+1 members is correct, so a quorum has checkpoints up to that mark. */
 void pbft_stable_of_others(struct pbft *self, struct effects *out)
 {
-    uint64_t number = pbft_reached_by(self, self->k + 1, stable_told);
+    uint64_t number = pbft_stable_elsewhere(self);
     if (number > self->executed)
         stable_move(self, number, out);
 }

@@ -41,12 +41,13 @@ enum {
     PBFT_MARK_RESENDS = 32, /* STATUSes of a member, for one repetition of checkpoints that may never be stable */
     PBFT_READ_RANGES_MAX = 64,
     PBFT_DIGEST_SIZE = 32,
-    PBFT_LONG_PATIENCES = 4, /* of the shortest: so long a request waits that fewer than 2k+1 hold */
-    PBFT_HAVE_MAX = 64,      /* digests in one HAVE */
-    PBFT_HAS_MAX = 128,      /* the latest of each member that are remembered */
-    PBFT_LOOKS_MAX = 256,    /* bundles of looks that wait at once */
-    PBFT_LOGGED_WINDOWS = 2, /* the window may end 3K behind a checkpoint while the next one is being written */
-    PBFT_REGULAR_CLAIMS = 4, /* CHECKPOINTs of a member that are remembered: of those at multiples of K, */
+    PBFT_LONG_PATIENCES = 4,  /* of the shortest: so long a request waits that fewer than 2k+1 hold */
+    PBFT_HAVE_MAX = 64,       /* digests in one HAVE */
+    PBFT_HAS_MAX = 128,       /* the latest of each member that are remembered */
+    PBFT_LOOKS_MAX = 256,     /* bundles of looks that wait at once */
+    PBFT_LOGGED_WINDOWS = 2,  /* the window may end 3K behind a checkpoint while the next one is being written */
+    PBFT_BACKLOG_WINDOWS = 4, /* with the window itself, as many numbers as one origin has room for requests */
+    PBFT_REGULAR_CLAIMS = 4,  /* CHECKPOINTs of a member that are remembered: of those at multiples of K, */
     PBFT_CHECKPOINT_CLAIMS = PBFT_REGULAR_CLAIMS + 2, /* and with its last two extra ones, whose files it keeps */
 };
 
@@ -71,6 +72,12 @@ struct pbft_logged {
     uint64_t before;       /* the number of the checkpoint */
     uint64_t count;        /* PBFT_LOGGED_WINDOWS windows at most */
     struct pbft_say *says; /* of the numbers after `before`: the vote of the latest view, or PBFT_VIEW_LEARNED */
+};
+
+/* What was committed at the `count` numbers up to `last`, which the low water mark has passed (pbft_backlog.c). */
+struct pbft_backlog {
+    uint64_t last, count;
+    struct pbft_value *values; /* a ring of PBFT_BACKLOG_WINDOWS windows */
 };
 
 /* A sequence number inside the window. */
@@ -271,6 +278,7 @@ struct pbft {
     int64_t checkpoint_began_ns, checkpoint_took_ns;
     struct pbft_cut cut;
     struct pbft_rescue rescue;
+    struct pbft_backlog backlog;
     struct pbft_mark adopt_mark;
     uint64_t adopt_keep; /* the first record that stays behind it */
     uint32_t *holders;
@@ -499,6 +507,20 @@ void pbft_rescue_executed(struct pbft *self, struct effects *out);
 /* Move the low water mark: to what a quorum has checkpoints of; to what k+1 others have forgotten. */
 void pbft_stable_by_numbers(struct pbft *self, struct effects *out);
 void pbft_stable_of_others(struct pbft *self, struct effects *out);
+/* The low water mark that k+1 others have told of. */
+uint64_t pbft_stable_elsewhere(const struct pbft *self);
+
+/* pbft_backlog.c */
+/* After a STATUS: a member that lacks the state moves its low water mark along with the others'. */
+void pbft_backlog_follow(struct pbft *self, struct effects *out);
+/* Right before the low water mark moves to `stable`. */
+void pbft_backlog_extend(struct pbft *self, uint64_t stable);
+/* NULL: that number is not in it. */
+const struct pbft_value *pbft_backlog_at(const struct pbft *self, uint64_t number);
+/* The next number can be executed from it. */
+bool pbft_backlog_goes_on(const struct pbft *self);
+/* The first record that an adoption keeps for it; UINT64_MAX: none. */
+uint64_t pbft_backlog_needed_from(struct pbft *self);
 
 /* pbft_view.c */
 void pbft_view_change(struct pbft *self, uint64_t view, struct effects *out);
@@ -547,7 +569,7 @@ void pbft_on_recovery_marks(struct pbft *self, const struct event *event, struct
 void pbft_on_recovery_reach(struct pbft *self, const struct event *event, struct effects *out);
 /* After deliveries: it may be filled. */
 void pbft_recover_turn(struct pbft *self, struct effects *out);
-/* The low water mark is where it may vote again. */
+/* The low water mark is where it may vote again, and it has the state there. */
 bool pbft_recovery_ends(const struct pbft *self);
 /* Does it wait for numbers to go by, since not all others have answered? */
 bool pbft_recovery_counts(const struct pbft *self);

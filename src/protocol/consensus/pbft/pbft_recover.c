@@ -114,7 +114,8 @@ static bool answer_between(const struct pbft *self, bool of_view, uint32_t no_mo
 
 bool pbft_recovery_ends(const struct pbft *self)
 {
-    return self->forgot && self->recovery_bound != 0 && self->stable.number >= self->recovery_bound;
+    return self->forgot && self->recovery_bound != 0 && self->stable.number >= self->recovery_bound &&
+           self->executed >= self->stable.number;
 }
 
 bool pbft_recovery_counts(const struct pbft *self)

@@ -290,6 +290,7 @@ void pbft_on_status(struct pbft *self, const struct event *event, struct effects
     peer->view = status->view;
     peer->active = status->active != 0;
     peer->stable = status->stable;
+    pbft_backlog_follow(self, out);
     if (status->executed != self->executed || (status->view == self->view && status->active == 0) ||
         status->view < self->view)
         pbft_busy(self, out);
