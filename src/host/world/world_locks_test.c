@@ -312,21 +312,6 @@ static void serve(struct world *world, struct line *line)
 
 /* ---- runs ---- */
 
-/* With the world's short interval or its short log, a near quorum of PBFT replaces each checkpoint before a distant
- * member's request for it arrives. The workers never rest, so that member would never catch up. Both are far longer in
- * production, but a much longer interval does not fit the simulated heaps when the members change. */
-static void space_distant_checkpoints(struct world *world)
-{
-    enum { INTERVAL = 256, LOG_BYTES = 4 << 20 };
-    if (world->now_ns > 0 || world_round_trip_ns(world) == 0 || world->options.protocol != protocol_find("pbft"))
-        return;
-    for (struct process *process = world->processes; process < world->processes + world->node_count; process++) {
-        assert_false(process->up);
-        process->spec.tuning.checkpoint_interval = INTERVAL;
-        process->options.log_bytes = LOG_BYTES;
-    }
-}
-
 static struct world_result run_seed(uint64_t seed, enum flaw flaw, bool successions)
 {
     struct world_options options = sites_stormy(seed);
@@ -339,11 +324,8 @@ static struct world_result run_seed(uint64_t seed, enum flaw flaw, bool successi
     memset(&run, 0, sizeof run);
     run.flaw = flaw;
     observations_init(&run.seen, heap, (UINT64_C(1) << WORKERS) - 1);
-    const struct sites_plot plot = {.serve = serve,
-                                    .attend = space_distant_checkpoints,
-                                    .whole = true,
-                                    .restarts = seed % 5 < 2,
-                                    .successions = successions};
+    const struct sites_plot plot = {
+        .serve = serve, .whole = true, .restarts = seed % 5 < 2, .successions = successions};
     struct world_result result = sites_run(options, plot);
     if (!result.violated)
         judge_run(&result, options.heal_at_ns);
