@@ -182,8 +182,8 @@ static uint64_t unforeseen_bytes(const struct connection *connection)
 static uint64_t idle_bytes(const struct connection *connection)
 {
     int64_t since_ns = connection->front->now_ns - IDLE_NS;
-    bool waits_for_node =
-        connection->pending > 0 || connection_is_in(connection, LIST_MEMORY) || connection_is_in(connection, LIST_ROOM);
+    bool waits_for_node = connection->pending > 0 || connection_is_in(connection, LIST_MEMORY) ||
+                          connection_is_in(connection, LIST_ROOM);
     bool idle = connection->active_ns <= since_ns && (!waits_for_node || unsent_bytes(connection) > 0);
     return idle ? connection->share.held + connection->share.claimed : 0;
 }

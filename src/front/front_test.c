@@ -270,7 +270,7 @@ static void test_large_updates_wait_for_admission(void **state)
     client_send(&w, small, "INCR n\r\n");
     w.node->room[0] = 2;
     fake_world_turn(&w);
-    client_expect(small, ":2\r\n"); /* it passes them in the list too */
+    client_expect(small, ":2\r\n");          /* it passes them in the list too */
     assert_false(connection_closing(large)); /* it is not idle */
     connection_break(gone);
     w.node->admits_nothing = false;

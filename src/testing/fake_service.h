@@ -57,7 +57,7 @@ struct node {
     uint64_t executed_updates, executed_reads, executed_local, counts_asked;
     uint32_t room[2]; /* requests that may be unanswered */
     bool admits_nothing;
-    bool hold[2];     /* answer nothing of that lane */
+    bool hold[2]; /* answer nothing of that lane */
     bool hold_counts;
     bool updating; /* what is executed came through the log */
     bool no_local_reads, leaderless, follower, directory_outdated;

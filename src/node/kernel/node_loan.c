@@ -8,7 +8,10 @@ enum { SPARES_MAX = 8, SPARES_S = 3 };
 
 bool member_may_lend(const struct member *member)
 {
-    return !member->node->leaves_room;
+    enum { OWN_CHECKPOINTS = 3 };
+    const struct node *node = member->node;
+    uint64_t files = (member->spec->member_count + OWN_CHECKPOINTS) * member->checkpoint_head.size;
+    return !node->leaves_room || node->disk->room(node->disk) >= files + 4 * node->options->log_bytes;
 }
 
 static int open_loan(struct member *member, uint64_t index, struct loan **out)

@@ -344,8 +344,8 @@ static void send_to_peer(struct node *node, struct peer *peer, struct span messa
         return;
     }
     peer->needed_ns = node->now_ns;
-    bool taken = has_room(node, peer, message.size) &&
-                 (queues ? queue_large(node, peer, message, blob) : buffer_append(&peer->out, message.data, message.size));
+    bool taken = has_room(node, peer, message.size) && (queues ? queue_large(node, peer, message, blob)
+                                                               : buffer_append(&peer->out, message.data, message.size));
     if (!taken) {
         peer->dropped++;
         return;

@@ -139,7 +139,8 @@ static void small_ones_interleave_with_fragments(void **state)
     bench_settle(bench);
     const struct puppet *puppet = machine_puppet(bench_machine(bench, 2));
     static const uint64_t values[] = {2, 2, 1, 1};
-    for (uint32_t i = 0; i < 4; i++) got(puppet_nth(puppet, EVENT_MESSAGE, i), values[i], values[i] == 1 ? LARGE : 0);
+    for (uint32_t i = 0; i < 4; i++)
+        got(puppet_nth(puppet, EVENT_MESSAGE, i), values[i], values[i] == 1 ? LARGE : 0);
     struct node_peer_status status;
     assert_true(node_peer_status(sender->node, 0, &status));
     assert_int_equal(status.output_bytes, 0);

@@ -51,7 +51,7 @@ struct peer;
 struct pending {
     uint64_t cookie;
     int64_t deadline_ns;
-    int64_t taken_ns; /* the turn that it came in with */
+    int64_t taken_ns;        /* the turn that it came in with */
     uint32_t admitted_bytes; /* its size, unless that is exempt (node_admission.h) */
     bool waiting;
     bool tied;    /* the cookie is the number of a connection (node_tie.c) */

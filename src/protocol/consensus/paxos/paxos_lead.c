@@ -191,7 +191,8 @@ void paxos_lead_turn(struct paxos *self, const struct event *event, struct effec
                                          self->window.head,
                                          self->checkpoints.send_from,
                                          self->spec->instance > 0 ? 1 : 0,
-                                         self->commit};
+                                         self->commit,
+                                         self->checkpoint_slot};
     pacing_turn(&self->peers, &source, self, &bounds, out);
     lease_ask(&self->lease, &self->peers, self->promised.round, event, out);
 }

@@ -230,8 +230,9 @@ void raft_lead_turn(struct raft *self, const struct event *event, struct effects
     /* A member needs a committed entry before it can cut its log, so even a full one is sent no-ops until it has one.
      */
     uint64_t opening = self->commit < self->term_first ? self->term_first : self->spec->instance > 0 ? 1 : 0;
-    const struct pacing_bounds bounds = {self->now_ns, &self->spec->tuning, self->log.head, self->checkpoints.send_from,
-                                         opening,      self->commit};
+    const struct pacing_bounds bounds = {
+        self->now_ns, &self->spec->tuning, self->log.head,         self->checkpoints.send_from,
+        opening,      self->commit,        self->checkpoints.index};
     pacing_turn(&self->peers, &source, self, &bounds, out);
     probe_full_members(self, out);
     lease_ask(&self->lease, &self->peers, self->term, event, out);

@@ -47,6 +47,7 @@ struct pacing_bounds {
     uint64_t send_from; /* entries before it may go at any moment: a checkpoint is under way */
     uint64_t opening;   /* even a member with a full disk is sent entries until it has matched this mark */
     uint64_t commit;    /* the mark that this turn's messages tell */
+    uint64_t checkpoint; /* the mark of the one that send_install offers */
 };
 
 /* Forgets what is known of what the member has; its pace is PROBE. */
@@ -60,8 +61,8 @@ void pacing_turn(struct peers *peers, const struct pacing_source *source, void *
 void pacing_answered(const struct peers *peers, struct peer *peer, uint64_t mark);
 
 /* Called when a leader begins a checkpoint: the mark after which members that answer still need entries, or UINT64_MAX.
- * `base` is the mark before the first entry that is held, and `checkpoint` that of the latest checkpoint. */
-uint64_t pacing_needed_after(struct peers *peers, uint64_t base, uint64_t checkpoint);
+ * `base` is the mark before the first entry that is held. */
+uint64_t pacing_needed_after(const struct peers *peers, uint64_t base);
 
 /* Its answer to a beat says what it has received. True when something that was sent before that beat is lost. */
 bool pacing_lost(struct peer *peer, uint64_t beat, uint64_t received);

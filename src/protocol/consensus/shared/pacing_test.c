@@ -207,6 +207,32 @@ static void who_fell_behind_adopts_a_checkpoint(void **state)
     assert_int_equal(sent[0].kind, 'i');
 }
 
+static void entries_stay_behind_the_first_checkpoint_that_was_offered(void **state)
+{
+    (void)state;
+    last = 9;
+    for (uint32_t node = 1; node <= 5; node++)
+        peer(node)->next = node == 4 ? 3 : 10;
+    bounds.head = 5;
+    for (uint64_t next = 6; next <= 8; next++) {
+        bounds.checkpoint = mark_before(NULL, next);
+        group.peers.heartbeat_due = true;
+        turn();
+    }
+    assert_int_equal(pacing_needed_after(&group.peers, mark_before(NULL, 5)), mark_before(NULL, 6));
+}
+
+static void a_heartbeat_does_not_ride_on_large_entries(void **state)
+{
+    (void)state;
+    last = 1;
+    entry_bytes = PACING_LARGE_BYTES + 1;
+    group.peers.heartbeat_due = true;
+    turn();
+    assert_int_equal(sent_count, 2);
+    assert_int_not_equal(sent[1].kind, sent[0].kind);
+}
+
 /* A heartbeat's answer tells what came; what was sent before it and did not come is lost. */
 static void what_is_lost_shows_at_the_heartbeat(void **state)
 {
@@ -258,6 +284,8 @@ int main(void)
         test(a_question_is_repeated_with_a_heartbeat),
         test(without_records_in_questions_only_the_stream_sends),
         test(who_fell_behind_adopts_a_checkpoint),
+        test(entries_stay_behind_the_first_checkpoint_that_was_offered),
+        test(a_heartbeat_does_not_ride_on_large_entries),
         test(what_is_lost_shows_at_the_heartbeat),
         test(a_beat_asks_the_quick_ones),
     };
