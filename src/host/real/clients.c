@@ -259,10 +259,13 @@ static bool client_take(struct client *client, const struct transfer *transfer)
     client->heard = true;
     read_budget_count(&client->clients->budget, &client->share, bytes.size);
     struct gathering *gathering = &client->clients->gathering;
+    size_t unsent = resp != NULL ? connection_output(client->connection).size : 0;
     if (transfer->previews != NULL)
         gathering->previewed += front_receive_previewed(resp, client->connection, bytes, transfer->previews);
     else
         kind_of(client)->receive(client->connection, bytes);
+    size_t output = resp != NULL ? connection_output(client->connection).size : 0;
+    read_budget_count_replies(&client->clients->budget, &client->share, output > unsent ? output - unsent : 0);
     client->paused = !kind_of(client)->wants_read(client->connection);
     return !client->paused && (client->tls == NULL ? bytes.size == READ_SIZE : tls_stream_has_more(client->tls));
 }
@@ -373,21 +376,26 @@ void clients_receive(struct clients *clients)
 
 /* ---- what the poll and the front tell ---- */
 
+static bool has_much_ready(const struct client *client)
+{
+    int unread = 0;
+    return ioctl(client->fd, SIOCINQ, &unread) == 0 && unread > READ_BUDGET_LITTLE_BYTES;
+}
+
 static void client_readable(struct client *client)
 {
     struct read_budget *budget = &client->clients->budget;
     struct gathering *gathering = &client->clients->gathering;
-    int unread = 0;
-    if (!read_budget_allows(budget, &client->share) && ioctl(client->fd, SIOCINQ, &unread) == 0 &&
-        unread > READ_BUDGET_LITTLE_BYTES) {
+    if (!read_budget_allows(budget, &client->share) &&
+        (!read_budget_allows_little(budget, &client->share) || has_much_ready(client))) {
         read_budget_skip(budget, &client->share);
         return;
     }
-    bool sent_much = client->share.bytes >= READ_SIZE;
+    bool took_much = client->share.bytes >= READ_SIZE;
     client->share.bytes = 0;
     gather(client, false);
     /* It may use up the budget, which should be known before more are gathered. */
-    if (sent_much && (!gathering->shared || gathering->count >= GATHERED_ALONE_MAX))
+    if (took_much && (!gathering->shared || gathering->count >= GATHERED_ALONE_MAX))
         transfer_gathered(gathering, false);
 }
 

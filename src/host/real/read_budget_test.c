@@ -51,11 +51,25 @@ static void a_round_does_not_wait_for_connections_that_have_gone(void **state)
     assert_int_equal(loop.reads[0], 1 + 4);
 }
 
+static void large_replies_end_the_pass_and_their_client_waits_for_the_round(void **state)
+{
+    (void)state;
+    struct read_budget budget = {.round = 1};
+    struct read_share first = {0}, second = {0};
+    read_budget_count_replies(&budget, &first, READ_BUDGET_PASS_BYTES);
+    assert_false(read_budget_allows(&budget, &second) || read_budget_allows_little(&budget, &second));
+    read_budget_skip(&budget, &second);
+    read_budget_end_pass(&budget);
+    assert_false(read_budget_allows(&budget, &first) || read_budget_allows_little(&budget, &first));
+    assert_true(read_budget_allows(&budget, &second));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(heavy_senders_share_the_budget_equally),
         cmocka_unit_test(a_round_does_not_wait_for_connections_that_have_gone),
+        cmocka_unit_test(large_replies_end_the_pass_and_their_client_waits_for_the_round),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
