@@ -334,23 +334,6 @@ static void store_learned(struct pbft *self, const struct pbft_slot *slot, struc
         self->unlogged = slot->number;
 }
 
-/* Makes up for what a full disk left out, unless a checkpoint has covered it meanwhile. */
-static void store_unlogged(struct pbft *self, struct effects *out)
-{
-    if (self->unlogged == 0 || pbft_disk_full(self))
-        return;
-    uint64_t covered = pbft_newest_claim(self, self->self_place);
-    uint64_t number = self->unlogged > covered ? self->unlogged : covered + 1;
-    for (uint32_t i = 0; i < PBFT_DELIVERIES_MAX && number <= self->executed; i++, number++) {
-        const struct pbft_slot *slot = pbft_slot_known(self, number);
-        if (slot != NULL && slot->committed)
-            store_learned(self, slot, out);
-    }
-    self->unlogged = number <= self->executed ? number : 0;
-    if (self->unlogged != 0)
-        effect_again(out);
-}
-
 /* NULL: it is not known to be committed. A number of the backlog has no slot any more, so it gets `spare`. */
 static const struct pbft_slot *committed_slot(const struct pbft *self, uint64_t number, struct pbft_slot *spare)
 {
@@ -360,6 +343,31 @@ static const struct pbft_slot *committed_slot(const struct pbft *self, uint64_t 
         return slot != NULL && slot->committed ? slot : NULL;
     *spare = (struct pbft_slot){.number = number, .committed = true, .committed_value = *value};
     return spare;
+}
+
+/* Makes up for what a full disk left out, unless a checkpoint has covered it meanwhile. */
+static void store_unlogged(struct pbft *self, struct effects *out)
+{
+    if (self->unlogged == 0 || pbft_disk_full(self))
+        return;
+    uint64_t covered = pbft_newest_claim(self, self->self_place);
+    uint64_t number = self->unlogged > covered ? self->unlogged : covered + 1;
+    for (uint32_t i = 0; i < PBFT_DELIVERIES_MAX && number <= self->executed; i++, number++) {
+        struct pbft_slot spare;
+        const struct pbft_slot *slot = committed_slot(self, number, &spare);
+        if (slot != NULL)
+            store_learned(self, slot, out);
+    }
+    self->unlogged = number <= self->executed ? number : 0;
+    if (self->unlogged != 0)
+        effect_again(out);
+}
+
+/* At the others' pace of checkpoints a member would never get through its backlog, so there it takes every second one.
+ * Even while one is being written, it then executes less than PBFT_LOGGED_WINDOWS beyond the one before. */
+static bool takes_checkpoint(const struct pbft *self, uint64_t number)
+{
+    return number % (number < self->stable.number ? self->window : self->interval) == 0;
 }
 
 /* PBFT-3: in the order of numbers, each once. */
@@ -372,7 +380,7 @@ void pbft_deliver(struct pbft *self, struct effects *out)
         const struct pbft_slot *slot = committed_slot(self, number, &spare);
         if (slot == NULL || self->adopt_pending)
             return;
-        if (number % self->interval == 0 && self->checkpoint_pending)
+        if (takes_checkpoint(self, number) && self->checkpoint_pending)
             return; /* all members take their checkpoints at the same numbers */
         bool null = pbft_value_null(&slot->committed_value);
         struct pbft_known *known = null ? NULL : pbft_known_find(self, slot->committed_value.digest);
@@ -391,11 +399,9 @@ void pbft_deliver(struct pbft *self, struct effects *out)
             self->changes_tried = 0;
         if (known != NULL)
             pbft_client_executed(self, known);
-        if (number < self->stable.number)
-            continue; /* nobody needs a checkpoint there, and at the others' pace this member would never gain */
-        if (number % self->interval == 0)
+        if (takes_checkpoint(self, number))
             pbft_checkpoint_take(self, out);
-        else
+        else if (number >= self->stable.number)
             pbft_rescue_executed(self, out);
     }
     effect_again(out);

@@ -6,8 +6,8 @@
  * votes. What was committed below the mark and is not executed yet is its *backlog*; the requests are in its log. It
  * executes the backlog once it has the state. The others keep nothing for it and never wait, so a liar gains nothing.
  *
- * The backlog holds only committed values, and promises nothing. If a number or a request is missing, the member adopts
- * a later checkpoint. */
+ * The backlog holds only committed values, and promises nothing. If a number is missing, or a request that nobody
+ * hands over in time, the member adopts a later checkpoint. */
 #include "protocol/consensus/pbft/pbft_internal.h"
 
 static uint64_t capacity(const struct pbft *self)
@@ -19,6 +19,8 @@ void pbft_backlog_follow(struct pbft *self, struct effects *out)
 {
     bool lacks_state = self->adopt_pending || self->executed < self->stable.number;
     if (!lacks_state || !pbft_cuts_alone(self) || pbft_disk_full(self))
+        return;
+    if (!pbft_is_long_move(self, pbft_stable_elsewhere(self)))
         return;
     const struct pbft_slot *last = pbft_slot_known(self, pbft_stable_elsewhere(self));
     if (last == NULL || last->committed) /* else its last votes are on their way */
@@ -46,6 +48,20 @@ const struct pbft_value *pbft_backlog_at(const struct pbft *self, uint64_t numbe
     const struct pbft_backlog *backlog = &self->backlog;
     bool is_held = number <= backlog->last && backlog->last - number < backlog->count;
     return is_held ? &backlog->values[number % capacity(self)] : NULL;
+}
+
+uint64_t pbft_backlog_first(const struct pbft *self)
+{
+    return (self->adopt_pending ? self->adopt_mark.number : self->executed) + 1;
+}
+
+bool pbft_backlog_names(const struct pbft *self, const uint64_t digest[4])
+{
+    const struct pbft_value *value;
+    for (uint64_t n = pbft_backlog_first(self); (value = pbft_backlog_at(self, n)) != NULL; n++)
+        if (memcmp(value->digest, digest, sizeof value->digest) == 0)
+            return true;
+    return false;
 }
 
 bool pbft_backlog_goes_on(const struct pbft *self)

@@ -22,6 +22,7 @@ enum {
     RESCUE_HALVING_S = 4,     /* the distance halves after this time, */
     RESCUE_HALVING_TIMES = 8, /* and after so many times what a checkpoint takes */
     SLACK_SHARE = 64,         /* of K: so far the low water mark stays back for the member with the oldest checkpoint */
+    LONG_MOVE_SHARE = 8,      /* of K: the least for a long move of the low water mark */
 };
 
 /* A member that is far behind has not executed the command that raised the level. */
@@ -113,7 +114,8 @@ static void pass_old_votes(struct pbft *self)
 /* The checkpoint holds nothing of the member's own, so the log can be cut only up to a durable record of the state. */
 static void cut_begin(struct pbft *self, struct effects *out)
 {
-    pbft_stable_of_others(self, out); /* a member that is far behind needs no requests below that */
+    if (!pbft_backlog_goes_on(self))
+        pbft_stable_of_others(self, out); /* a member that is far behind needs no requests below that */
     self->cut.begun = true;
     self->cut.wait_ns = self->now_ns + self->spec->tuning.election_timeout_ns;
     /* A disk that has no room for the checkpoint must not get one more record at each attempt. */
@@ -127,8 +129,6 @@ void pbft_cut_turn(struct pbft *self, struct effects *out)
     struct pbft_cut *cut = &self->cut;
     if (cut->before == 0 || self->checkpoint_pending || self->adopt_pending || self->executed == 0)
         return;
-    if (pbft_backlog_goes_on(self))
-        return; /* a cut would drop its requests, and executing them needs nobody else */
     if (!cut->begun)
         cut_begin(self, out);
     bool durable = self->state_position <= self->stored_position;
@@ -159,6 +159,12 @@ uint64_t pbft_stable_elsewhere(const struct pbft *self)
     return pbft_reached_by(self, self->k + 1, stable_told);
 }
 
+/* Each move stores all of P and Q, and a liar can choose any number between those of two correct members. */
+bool pbft_is_long_move(const struct pbft *self, uint64_t number)
+{
+    return number >= self->stable.number + self->interval / LONG_MOVE_SHARE;
+}
+
 static void stable_move(struct pbft *self, uint64_t number, struct effects *out)
 {
     struct pbft_mark mark = {.number = number};
@@ -170,14 +176,28 @@ static void stable_move(struct pbft *self, uint64_t number, struct effects *out)
 
 /* A member that restarts from a checkpoint below the others' mark has to fetch the whole state. So the mark never
  * passes the own checkpoint, nor that of another member if it is only a little older. */
-void pbft_stable_by_numbers(struct pbft *self, struct effects *out)
+static uint64_t covered_by_quorum(const struct pbft *self)
 {
     uint64_t number = pbft_reached_by(self, self->quorum, pbft_newest_claim);
     uint64_t own = pbft_newest_claim(self, self->self_place);
     uint64_t oldest = pbft_reached_by(self, self->member_count, pbft_newest_claim);
     number = own < number ? own : number;
-    if (pbft_cuts_alone(self))
-        stable_move(self, number - oldest <= self->interval / SLACK_SHARE ? oldest : number, out);
+    return number - oldest <= self->interval / SLACK_SHARE ? oldest : number;
+}
+
+void pbft_stable_by_numbers(struct pbft *self, struct effects *out)
+{
+    uint64_t number = covered_by_quorum(self), own = pbft_newest_claim(self, self->self_place);
+    if (pbft_cuts_alone(self) && (number == own || pbft_is_long_move(self, number)))
+        stable_move(self, number, out);
+}
+
+void pbft_stable_due(struct pbft *self, struct effects *out)
+{
+    if (self->adopt_pending)
+        return; /* the log cannot be cut meanwhile */
+    if (pbft_newest_claim(self, self->self_place) > self->stable.number && pbft_cuts_alone(self))
+        stable_move(self, covered_by_quorum(self), out);
 }
 
 /* This member can only adopt a state. The others may need its votes before they can have equal checkpoints. One of

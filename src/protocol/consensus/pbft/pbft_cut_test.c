@@ -414,6 +414,195 @@ static void the_low_water_mark_moves_to_a_regular_number_without_equal_checkpoin
     assert_null(driver->failed);
 }
 
+/* ---- the backlog (pbft_backlog.c) ---- */
+
+static struct event fetched; /* that member 4 has not been told of yet */
+
+static void hold_adoption(struct driver *of, struct driver_member *member, const struct event *event)
+{
+    (void)event;
+    const struct event *last = member->input_count > 0 ? &member->inputs[member->input_count - 1].event : NULL;
+    if (last == NULL || last->kind != EVENT_STATE || last->state.kind != STATE_ADOPTED)
+        return;
+    fetched = *last;
+    fetched.state.part = member->part;
+    member->input_count--;
+    of->stepped = NULL;
+}
+
+static void begin_with_interval(uint32_t interval)
+{
+    struct tuning tuning;
+    spec_defaults(&tuning);
+    tuning.checkpoint_interval = interval;
+    memset(numbers, 0, sizeof numbers);
+    driver_init_tuned(driver, heap_init(region, REGION_SIZE), &pbft_protocol, &service, MEMBERS, 0, 1, &tuning);
+}
+
+/* Member 4 fetches the checkpoint at 2K until the test hands it `fetched`. */
+static void let_4_fetch(uint32_t interval)
+{
+    begin_with_interval(interval);
+    driver_crash(driver, 4);
+    write_at(2, 2 * interval);
+    driver_drop_all(driver);
+    driver->stepped = hold_adoption;
+    driver_restart(driver, 4, START_RESTARTED);
+    driver_advance(driver, 300 * NS_PER_MS);
+    assert_true(pbft_of(4)->adopt_pending);
+    assert_int_equal(pbft_stable(pbft_of(4)), 2 * interval);
+}
+
+static void write_slowly(uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        write_at(2, 1);
+        driver_advance(driver, 20 * NS_PER_MS);
+    }
+    driver_advance(driver, 100 * NS_PER_MS);
+}
+
+static void end_fetch(void)
+{
+    driver_step(driver, 4, fetched);
+    assert_true(driver_settle(driver));
+}
+
+static void a_liar_gets_few_records_for_many_statuses(void **state)
+{
+    (void)state;
+    let_4_fetch(64);
+    write_at(2, 64);
+    uint64_t before = pbft_of(4)->last_position;
+    say(1, 4, PBFT_STATUS, &(struct pbft_status){.view = 1, .active = 1, .executed = 192, .stable = 192});
+    for (uint64_t n = 129; n <= 192; n++)
+        say(3, 4, PBFT_STATUS, &(struct pbft_status){.view = 1, .active = 1, .executed = 192, .stable = n});
+    assert_int_equal(pbft_stable(pbft_of(4)), 192);
+    assert_in_range(pbft_of(4)->last_position - before, 1, 8);
+}
+
+static void a_liar_gets_few_records_for_many_checkpoints(void **state)
+{
+    (void)state;
+    begin();
+    write_at(2, 100);
+    cut(1);
+    cut(2);
+    uint64_t before = pbft_of(2)->last_position;
+    for (uint64_t n = 1; n <= 99; n++)
+        say(4, 2, PBFT_CHECKPOINT, &(struct pbft_checkpoint){.number = n, .index = n, .size = 1});
+    driver_advance(driver, 100 * NS_PER_MS);
+    assert_int_equal(pbft_stable(pbft_of(2)), 99);
+    assert_in_range(pbft_of(2)->last_position - before, 1, 4);
+}
+
+static bool lose_requests_to_4(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->to == 4 && (message->type == PBFT_REQUEST || message->type == PBFT_BODY);
+}
+
+/* Member 4 executes up to there, and stops in the middle of its backlog. */
+static void let_4_hold_requests_to(uint32_t number)
+{
+    let_4_fetch(8);
+    write_slowly(number - 16);
+    driver->lose = lose_requests_to_4;
+    write_slowly(8 - number % 8);
+}
+
+static void assert_4_recovers(uint64_t number)
+{
+    struct effect_deliver next = {0};
+    assert_int_equal(pbft_executed(pbft_of(4)), number);
+    restart(4);
+    uint64_t count = pbft_executed(pbft_of(4));
+    for (uint64_t cursor = 0; pbft_protocol.undelivered(pbft_of(4), &cursor, &next);)
+        count++;
+    assert_int_equal(count, number);
+}
+
+static void what_was_executed_from_the_backlog_can_be_recovered(void **state)
+{
+    (void)state;
+    let_4_hold_requests_to(69);
+    end_fetch();
+    assert_4_recovers(69);
+}
+
+static void also_if_the_disk_was_full_meanwhile(void **state)
+{
+    (void)state;
+    let_4_fetch(8);
+    pbft_of(4)->vote_from = 2; /* no vote tells its log the order */
+    write_slowly(5);
+    driver->lose = lose_requests_to_4;
+    write_slowly(3);
+    driver_member(driver, 4)->full = true;
+    assert_true(driver_settle(driver));
+    end_fetch();
+    driver_member(driver, 4)->full = false;
+    assert_true(driver_settle(driver));
+    assert_4_recovers(21);
+}
+
+static void the_log_is_cut_in_the_middle_of_the_backlog(void **state)
+{
+    (void)state;
+    let_4_fetch(64);
+    write_slowly(64);
+    const struct driver_member *member = driver_member(driver, 4);
+    const struct event_stored stored = {.position = member->stored, .room_bytes = 1 << 20, .cut = member->stored + 1};
+    uint64_t kept_from = member->keep_from;
+    driver_step(driver, 4, (struct event){.kind = EVENT_STORED, .stored = stored});
+    driver_step(driver, 4, fetched);
+    driver_event(driver, 4, (struct event){.kind = EVENT_TURN});
+    assert_int_equal(member->checkpoint_index, 128 + PBFT_DELIVERIES_MAX);
+    assert_true(member->keep_from > kept_from);
+    driver->lose = lose_requests_to_4;
+    assert_true(driver_settle(driver));
+    assert_all_have(192);
+}
+
+static void a_request_that_the_backlog_lacks_is_fetched(void **state)
+{
+    (void)state;
+    let_4_hold_requests_to(21);
+    driver->lose = NULL;
+    driver_advance(driver, NS_PER_S);
+    end_fetch();
+    assert_all_have(24);
+}
+
+static void many_requests_of_the_window_are_fetched_before_the_state_is_here(void **state)
+{
+    (void)state;
+    let_4_fetch(64);
+    driver->lose = lose_requests_to_4;
+    write_at(2, 60);
+    driver->lose = NULL;
+    driver_advance(driver, NS_PER_S);
+    driver->lose = lose_requests_to_4;
+    end_fetch();
+    assert_all_have(188);
+}
+
+static void a_recovery_ends_when_the_backlog_is_executed(void **state)
+{
+    (void)state;
+    let_4_fetch(8);
+    write_slowly(32);
+    pbft_forget(pbft_of(4), 1);
+    pbft_of(4)->recovery_bound = 48; /* as answers without a reach leave it */
+    pbft_of(4)->vote_from = 2;
+    driver->cut[3][0] = driver->cut[3][1] = driver->cut[3][2] = true; /* its barriers do not move the mark */
+    assert_true(driver_settle(driver));
+    assert_true(pbft_of(4)->forgot);
+    end_fetch();
+    assert_all_have(48);
+    assert_false(pbft_of(4)->forgot);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -434,6 +623,15 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_restarted_member_knows_which_numbers_were_decided, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_request_accepted_far_ahead_does_not_keep_the_log_of_an_idle_group, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_low_water_mark_moves_to_a_regular_number_without_equal_checkpoints, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_liar_gets_few_records_for_many_statuses, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_liar_gets_few_records_for_many_checkpoints, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(what_was_executed_from_the_backlog_can_be_recovered, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(also_if_the_disk_was_full_meanwhile, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_log_is_cut_in_the_middle_of_the_backlog, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_request_that_the_backlog_lacks_is_fetched, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(many_requests_of_the_window_are_fetched_before_the_state_is_here, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_recovery_ends_when_the_backlog_is_executed, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -507,6 +507,10 @@ void pbft_rescue_executed(struct pbft *self, struct effects *out);
 /* Move the low water mark: to what a quorum has checkpoints of; to what k+1 others have forgotten. */
 void pbft_stable_by_numbers(struct pbft *self, struct effects *out);
 void pbft_stable_of_others(struct pbft *self, struct effects *out);
+/* With each own STATUS: makes the short move that pbft_stable_by_numbers has put off. */
+void pbft_stable_due(struct pbft *self, struct effects *out);
+/* Moving the low water mark there is worth a record of the state at once. */
+bool pbft_is_long_move(const struct pbft *self, uint64_t number);
 /* The low water mark that k+1 others have told of. */
 uint64_t pbft_stable_elsewhere(const struct pbft *self);
 
@@ -517,6 +521,10 @@ void pbft_backlog_follow(struct pbft *self, struct effects *out);
 void pbft_backlog_extend(struct pbft *self, uint64_t stable);
 /* NULL: that number is not in it. */
 const struct pbft_value *pbft_backlog_at(const struct pbft *self, uint64_t number);
+/* The number that is executed next, after the adoption if one is under way. */
+uint64_t pbft_backlog_first(const struct pbft *self);
+/* That request is yet to be executed from it. */
+bool pbft_backlog_names(const struct pbft *self, const uint64_t digest[4]);
 /* The next number can be executed from it. */
 bool pbft_backlog_goes_on(const struct pbft *self);
 /* The first record that an adoption keeps for it; UINT64_MAX: none. */
@@ -569,8 +577,8 @@ void pbft_on_recovery_marks(struct pbft *self, const struct event *event, struct
 void pbft_on_recovery_reach(struct pbft *self, const struct event *event, struct effects *out);
 /* After deliveries: it may be filled. */
 void pbft_recover_turn(struct pbft *self, struct effects *out);
-/* The low water mark is where it may vote again, and it has the state there. */
-bool pbft_recovery_ends(const struct pbft *self);
+/* True: the low water mark is where it may vote again, and it has the state there. The caller stores the state. */
+bool pbft_recovery_try_end(struct pbft *self, struct effects *out);
 /* Does it wait for numbers to go by, since not all others have answered? */
 bool pbft_recovery_counts(const struct pbft *self);
 

@@ -154,10 +154,18 @@ static void mark_referenced(const struct pbft *self, uint64_t after)
             refer(self, &logged->says[i].value);
 }
 
+static void refer_backlog(const struct pbft *self)
+{
+    const struct pbft_value *value;
+    for (uint64_t n = pbft_backlog_first(self); (value = pbft_backlog_at(self, n)) != NULL; n++)
+        refer(self, value);
+}
+
 /* The oldest of a room that nothing refers to goes. */
 static void make_room(struct pbft *self, uint32_t room)
 {
     mark_referenced(self, self->stable.number);
+    refer_backlog(self);
     for (struct pbft_known *at = pbft_known_first(self); at != NULL; at = pbft_known_next(self, at))
         if (pbft_known_room(self, at) == room && !at->referenced) {
             pbft_known_drop(self, at);
@@ -186,6 +194,7 @@ void pbft_known_forget_old(struct pbft *self)
 {
     struct pbft_known *next;
     mark_referenced(self, self->stable.number);
+    refer_backlog(self);
     for (struct pbft_known *known = pbft_known_first(self); known != NULL; known = next) {
         next = pbft_known_next(self, known);
         if (known->referenced)
@@ -199,6 +208,8 @@ uint64_t pbft_known_needed_from(struct pbft *self, uint64_t after)
 {
     uint64_t position = UINT64_MAX;
     mark_referenced(self, after > self->stable.number ? after : self->stable.number);
+    if (after < self->stable.number && pbft_backlog_goes_on(self))
+        refer_backlog(self); /* one that is stuck must not keep the room that an adoption needs */
     for (const struct pbft_known *at = pbft_known_first(self); at != NULL; at = pbft_known_next(self, at))
         position = at->referenced && at->position < position ? at->position : position;
     return position;

@@ -112,10 +112,14 @@ static bool answer_between(const struct pbft *self, bool of_view, uint32_t no_mo
     return false;
 }
 
-bool pbft_recovery_ends(const struct pbft *self)
+bool pbft_recovery_try_end(struct pbft *self, struct effects *out)
 {
-    return self->forgot && self->recovery_bound != 0 && self->stable.number >= self->recovery_bound &&
-           self->executed >= self->stable.number;
+    if (!self->forgot || self->recovery_bound == 0 || self->stable.number < self->recovery_bound ||
+        self->executed < self->stable.number)
+        return false;
+    self->forgot = false;
+    effect_note(out, "votes again from this view on", self->vote_from);
+    return true;
 }
 
 bool pbft_recovery_counts(const struct pbft *self)
@@ -153,6 +157,8 @@ static bool is_filled(const struct pbft *self, uint64_t reach)
 
 void pbft_recover_turn(struct pbft *self, struct effects *out)
 {
+    if (pbft_recovery_try_end(self, out))
+        pbft_store_state(self, out);
     if (!self->forgot || self->filled || self->recovery_reach == UINT64_MAX ||
         (!is_filled(self, self->recovery_reach) && !pbft_ablated(self, PBFT_ABLATION_COUNT_UNFILLED)))
         return;

@@ -213,6 +213,7 @@ void pbft_on_body(struct pbft *self, const struct event *event, struct effects *
         const struct pbft_slot *slot = pbft_slot_known(self, self->stable.number + 1 + (next + i) % self->window);
         good = slot != NULL && wanted(self, slot, digest);
     }
+    good = good || pbft_backlog_names(self, digest);
     if (good && pbft_known_add(self, request.origin, request.bundle, digest, 0, true, out) != NULL)
         pbft_window_advance(self, out);
 }

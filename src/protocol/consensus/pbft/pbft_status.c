@@ -89,6 +89,33 @@ static void fetch_ahead(struct pbft *self, struct effects *out)
     }
 }
 
+/* The others drop a request at their first checkpoint after the low water mark has passed it. So a member with a
+ * backlog cannot wait until the request's turn is near. */
+static void fetch_for_backlog(struct pbft *self, struct effects *out)
+{
+    if (self->executed >= self->stable.number || pbft_disk_full(self))
+        return;
+    uint32_t asked = 0;
+    uint64_t n = pbft_backlog_first(self);
+    for (; n <= self->stable.number; n++) {
+        const struct pbft_value *value = pbft_backlog_at(self, n);
+        if (value == NULL || asked == PBFT_RESENDS_MAX)
+            return;
+        if (pbft_value_null(value) || pbft_known_find(self, value->digest) != NULL)
+            continue;
+        pbft_fetch(self, value->digest, 0, out);
+        asked++;
+    }
+    for (; n <= self->top && asked < PBFT_FETCHED_MAX; n++) {
+        const struct pbft_slot *slot = pbft_slot_known(self, n);
+        const struct pbft_value *value = slot != NULL && slot->committed ? needed(self, slot) : NULL;
+        if (value == NULL)
+            continue;
+        pbft_fetch(self, value->digest, holder(self, slot, value), out);
+        asked++;
+    }
+}
+
 /* ---- saying how far this member is ---- */
 
 /* To one node, or to all others (0). */
@@ -158,10 +185,12 @@ void pbft_status_due(struct pbft *self, struct effects *out)
     note_lateness(self);
     for (uint32_t i = 0; i < self->member_count; i++)
         self->peers[i].silent += self->peers[i].silent < PBFT_SILENT_STATUSES;
+    pbft_stable_due(self, out);
     tell_all(self, out);
     pbft_recover_due(self, out);
     pbft_relay_due(self, out);
     fetch_missing(self, out);
+    fetch_for_backlog(self, out);
     self->executed_before = self->executed_at_status;
     self->top_before = self->top_at_status;
     self->top_at_status = self->top;
