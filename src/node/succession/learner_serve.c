@@ -5,6 +5,7 @@
 
 enum { BATCH_BYTES_MAX = 256 << 10, FAR_BATCH_BYTES_MAX = 2 << 20 };
 enum { CROWDED_STOP_OPEN_MAX = 8 }; /* checkpoints; more than cuts of the log open, so that those cannot take all */
+enum { STILL_CHECKPOINT_TIMES = 8 };
 
 /* A learner gets one batch in a round trip, so a far one needs larger batches to catch up with the group's writes. A
  * batch may come to twice this size, and must still fit into a message. */
@@ -137,6 +138,24 @@ static void save_state_at_stop(struct member *member)
     }
 }
 
+/* Later the members' last checkpoints may differ too, since each takes extra ones. The next common one needs a quorum,
+ * and cores do not hear of a learner that is stuck. So those that stand still save the state that they share. They first
+ * wait several times as long as a checkpoint takes, which bounds the work that a liar can cause. */
+static void save_state_at_standstill(struct member *member)
+{
+    struct succession *state = succession_of(member);
+    int64_t now_ns = member->node->now_ns;
+    if (!spec_proven(member->spec) || member_learns(member) || member->state_index <= member->checkpoint_index)
+        return;
+    if (state->still_index != member->state_index) {
+        state->still_index = member->state_index;
+        state->still_ns = now_ns;
+    }
+    int64_t wait_ns = member->spec->tuning.election_timeout_ns + STILL_CHECKPOINT_TIMES * member->saving.took_ns;
+    if (now_ns - state->still_ns >= wait_ns && member_may_save(member))
+        member->cutting.asked = member->touched = true;
+}
+
 void member_hears_ask(struct member *member, struct fellow *from, const struct fill_ask *ask)
 {
     struct succession *state = succession_of(member);
@@ -152,8 +171,10 @@ void member_hears_ask(struct member *member, struct fellow *from, const struct f
         offer_own_keys(member, from);
         return;
     }
-    if (ask->want == WANT_CHECKPOINT)
+    if (ask->want == WANT_CHECKPOINT) {
         save_state_at_stop(member);
+        save_state_at_standstill(member);
+    }
     /* Only the checkpoints of one instance are the same at all its members. */
     if (ask->want == WANT_CHECKPOINT && !member_learns(member) && member->checkpoint_index <= member->spec->before)
         member->cutting.asked = member->touched = true;

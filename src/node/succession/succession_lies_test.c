@@ -188,6 +188,58 @@ static void members_restart_from_the_checkpoint_at_the_stop(void **state)
     add(5, 1);
 }
 
+/* Node 4 has missed the STOP. Nodes 2 and 3 have one state, and different checkpoints of the new instance. */
+static void go_on_to_different_checkpoints(void)
+{
+    machine_stop(bench_machine(bench, 4));
+    add(1, 1);
+    ask(1, 2, PLAN(MEMBERS(1, 2, 3, 4), .first = 2));
+    pass(5000);
+    add(2, 40);
+    node_checkpoint_ask(node_at(2), BENCH_GROUP);
+    pass(100);
+    add(2, 1);
+    assert_votes(3, 1);
+    assert_in_range(member_at(3)->checkpoint_index, member_at(3)->spec->before + 1, member_at(2)->checkpoint_index - 1);
+}
+
+static void a_successor_that_has_lost_its_quorum_fills_its_members(void **state)
+{
+    set_up(state);
+    go_on_to_different_checkpoints();
+    machine_stop(bench_machine(bench, 1));
+    start(4, false);
+    pass(10000);
+    assert_votes(4, 1);
+    add(4, 1);
+}
+
+static void ask_for_checkpoint(uint32_t id)
+{
+    succession_send(node_at(1), BENCH_GROUP, id, FILL_ASK, &(struct fill_ask){.want = WANT_CHECKPOINT});
+    pass(100);
+}
+
+static void questions_cost_a_checkpoint_only_when_the_group_stands_still(void **state)
+{
+    set_up(state);
+    go_on_to_different_checkpoints();
+    const struct member *holder = member_at(3);
+    int64_t began_ns = holder->saving.began_ns;
+    for (uint32_t i = 0; i < 10; i++) {
+        add(2, 1);
+        ask_for_checkpoint(3);
+    }
+    assert_int_equal(holder->saving.began_ns, began_ns);
+    for (uint32_t i = 0; i < 20; i++)
+        ask_for_checkpoint(3);
+    assert_int_equal(holder->checkpoint_index, holder->state_index);
+    began_ns = holder->saving.began_ns;
+    for (uint32_t i = 0; i < 20; i++)
+        ask_for_checkpoint(3);
+    assert_int_equal(holder->saving.began_ns, began_ns);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -199,6 +251,8 @@ int main(void)
         cmocka_unit_test_teardown(one_member_neither_ends_an_instance_nor_makes_a_roster, tear_down),
         cmocka_unit_test_teardown(a_successor_without_a_quorum_fills_its_members, tear_down),
         cmocka_unit_test_teardown(members_restart_from_the_checkpoint_at_the_stop, tear_down),
+        cmocka_unit_test_teardown(a_successor_that_has_lost_its_quorum_fills_its_members, tear_down),
+        cmocka_unit_test_teardown(questions_cost_a_checkpoint_only_when_the_group_stands_still, tear_down),
     };
     protocol_name = "pbft";
     return cmocka_run_group_tests(tests, NULL, NULL);

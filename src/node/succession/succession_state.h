@@ -112,6 +112,8 @@ struct succession {
     struct learner_reads reads;
     bool awaited, awaited_by_seat; /* by some fellows; by one that is no follower */
     int64_t cold_ns;               /* the earliest of its fellows' */
+    uint64_t still_index;          /* of the state when a learner last wanted a checkpoint, */
+    int64_t still_ns;              /* and when one first did so at that index */
     int64_t ask_ns;
     uint32_t asks_in_vain;
     bool wants_own_keys;   /* its last question was for a checkpoint without the keys of other shards */
