@@ -30,6 +30,10 @@ mixed=transactions,shards,followers,replicas,leases,mirrors,handover,threads,dis
 mixed=commands,shards,followers,moves,members,etcd,backups,threads,distance
 "$program" sim raft --features "$mixed" --seed 467011 >"$folder/leaders" || fail "$(cat "$folder/leaders")"
 
+# A distant group has no leader for a moment after each transfer. Endless transfers would leave backups without a point.
+mixed=shards,queues,mqtt,backups,threads,distance,waits
+"$program" sim paxos --features "$mixed" --seed 485325 >"$folder/leaderless" || fail "$(cat "$folder/leaderless")"
+
 # A learner is to become a voter while its clients keep its requests overdue.
 mixed=transactions,shards,followers,members,mqtt,increments,topics,stops
 "$program" sim paxos --features "$mixed" --seed 468888 >"$folder/overdue" || fail "$(cat "$folder/overdue")"

@@ -53,14 +53,16 @@ static void give_order(struct node *node, const struct placement_group *group, c
 }
 
 /* A step that was ordered a moment ago does not show yet. A new leader shows even later than the new roster. If the
- * former leader were counted until then, it would lose a second group, and the two would go back and forth for ever. */
+ * former leader were counted until then, it would lose a second group, and the two would go back and forth for ever.
+ * Likewise if nobody were counted while the group has no leader: the new one would be given a second group. */
 static bool is_pending(const struct node *node, const struct placement_group *group, const struct watch *watch)
 {
     const struct placement_step *step = &watch->step;
     if (watch->version == version_of(node, group))
         return watch->quiet_ns > node->now_ns;
-    return watch->quiet_ns + node_travel_ns(node) > node->now_ns && step->action == PLACEMENT_LEAD &&
-           group->leader == step->node && group->planned.count == 0 && placement_same(&group->members, &step->members);
+    bool awaits_leader = group->leader == step->node || group->leader == 0;
+    return watch->quiet_ns + node_travel_ns(node) > node->now_ns && step->action == PLACEMENT_LEAD && awaits_leader &&
+           group->planned.count == 0 && placement_same(&group->members, &step->members);
 }
 
 /* Returns true if any group is busy or has to wait. */
