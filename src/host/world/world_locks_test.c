@@ -379,6 +379,12 @@ static void learners_are_filled_while_the_group_has_no_quorum(void **state)
     sites_expect_sound("world_locks_test", 51, run_seed(51, SOUND, true));
 }
 
+static void a_node_catches_up_after_a_stalled_disk_and_a_pause(void **state)
+{
+    (void)state;
+    sites_expect_sound("world_locks_test", 483, run_seed(483, SOUND, true));
+}
+
 static void expect_found(enum flaw flaw, const char *property)
 {
     struct world_result result = {0};
@@ -409,6 +415,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_distant_node_answers_after_its_restart),
         cmocka_unit_test(a_wait_begins_when_a_learner_has_caught_up),
         cmocka_unit_test(learners_are_filled_while_the_group_has_no_quorum),
+        cmocka_unit_test(a_node_catches_up_after_a_stalled_disk_and_a_pause),
         cmocka_unit_test(each_rule_is_needed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

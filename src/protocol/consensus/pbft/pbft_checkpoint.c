@@ -245,6 +245,9 @@ void pbft_on_state(struct pbft *self, const struct event *event, struct effects 
         on_adopted(self, &event->state, out);
         return;
     case STATE_FAILED:
+        /* After a pause, old messages name checkpoints that are gone. A newer one is chosen with the next STATUS. */
+        if (self->adopt_pending && self->adopt_mark.number < pbft_stable_elsewhere(self))
+            pbft_status_hasten(self, out);
         /* The next one will do, or the same once more if nothing was executed since (pbft_status_due). */
         self->checkpoint_failed = self->checkpoint_pending && pbft_is_regular(self, self->pending_number);
         self->checkpoint_pending = self->adopt_pending = false;

@@ -603,6 +603,28 @@ static void a_recovery_ends_when_the_backlog_is_executed(void **state)
     assert_false(pbft_of(4)->forgot);
 }
 
+/* As after a stalled disk and a pause. Returns the heartbeats from the failure of the fetch to the next STATUS. */
+static int64_t fail_fetch_after_late_timers(void)
+{
+    const struct pbft *self = pbft_of(4);
+    for (int i = 0; i < 2; i++) {
+        pbft_of(4)->status_at_ns = self->now_ns - 3 * NS_PER_S;
+        driver_step(driver, 4, (struct event){.kind = EVENT_TIMEOUT, .timeout = {.name = PBFT_TIMER_STATUS}});
+    }
+    driver_step(driver, 4, (struct event){.kind = EVENT_STATE, .state = {.kind = STATE_FAILED}});
+    return (self->status_at_ns - self->now_ns) / self->spec->tuning.heartbeat_ns;
+}
+
+static void late_timers_do_not_delay_the_fetch_of_a_newer_checkpoint(void **state)
+{
+    (void)state;
+    let_4_fetch(8);
+    assert_int_equal(fail_fetch_after_late_timers(), PBFT_OVERLOAD_HEARTBEATS_MAX); /* there is no newer one */
+    let_4_fetch(8);
+    write_slowly(16);
+    assert_int_equal(fail_fetch_after_late_timers(), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -632,6 +654,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(many_requests_of_the_window_are_fetched_before_the_state_is_here, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_recovery_ends_when_the_backlog_is_executed, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(late_timers_do_not_delay_the_fetch_of_a_newer_checkpoint, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

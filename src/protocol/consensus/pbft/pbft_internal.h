@@ -559,6 +559,8 @@ int64_t pbft_patience_ns(const struct pbft *self);
 void pbft_status_arm(struct pbft *self, struct effects *out);
 /* Something is going on, so the next STATUS is due within a heartbeat. */
 void pbft_busy(struct pbft *self, struct effects *out);
+/* The same even if the last timers were late. If that one is late too, STATUSes are far apart again. */
+void pbft_status_hasten(struct pbft *self, struct effects *out);
 void pbft_status_due(struct pbft *self, struct effects *out);
 void pbft_on_status(struct pbft *self, const struct event *event, struct effects *out);
 void pbft_on_peer(struct pbft *self, const struct event *event, struct effects *out);

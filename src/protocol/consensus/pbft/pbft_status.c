@@ -180,6 +180,12 @@ void pbft_busy(struct pbft *self, struct effects *out)
         pbft_status_arm(self, out);
 }
 
+void pbft_status_hasten(struct pbft *self, struct effects *out)
+{
+    self->overload_ns = 0;
+    pbft_busy(self, out);
+}
+
 void pbft_status_due(struct pbft *self, struct effects *out)
 {
     note_lateness(self);
