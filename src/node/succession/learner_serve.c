@@ -139,8 +139,8 @@ static void save_state_at_stop(struct member *member)
 }
 
 /* Later the members' last checkpoints may differ too, since each takes extra ones. The next common one needs a quorum,
- * and cores do not hear of a learner that is stuck. So those that stand still save the state that they share. They first
- * wait several times as long as a checkpoint takes, which bounds the work that a liar can cause. */
+ * and cores do not hear of a learner that is stuck. So those that stand still save the state that they share. They
+ * first wait several times as long as a checkpoint takes, which bounds the work that a liar can cause. */
 static void save_state_at_standstill(struct member *member)
 {
     struct succession *state = succession_of(member);

@@ -61,13 +61,13 @@ static bool checkpoint_due(const struct paxos *self)
 /* The first slot to keep for laggards.
  * None of what was applied, if a crash could take the newest record of a slot: what an older record of it says was
  * not chosen, and a restart could not tell, as the checkpoint covers the slot. */
-static uint64_t keep_slot(const struct paxos *self)
+static uint64_t keep_slot(struct paxos *self)
 {
     if (!applied_stored(self))
         return self->applied + 1;
     uint64_t needed_after = UINT64_MAX;
     if (self->role == PAXOS_LEADER)
-        needed_after = pacing_needed_after(&self->peers, self->window.head - 1);
+        needed_after = pacing_needed_after(&self->peers, self->window.head - 1, self->applied);
     uint64_t keep = self->applied + 1, bytes = 0;
     for (; keep > self->window.head; keep--) {
         const struct paxos_cell *cell = paxos_window_at(&self->window, keep - 1);

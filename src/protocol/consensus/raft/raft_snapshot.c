@@ -50,11 +50,11 @@ static bool checkpoint_due(const struct raft *self)
 }
 
 /* The first entry to keep for laggards. */
-static uint64_t keep_ordinal(const struct raft *self)
+static uint64_t keep_ordinal(struct raft *self)
 {
     uint64_t needed_after = UINT64_MAX;
     if (self->role == RAFT_LEADER)
-        needed_after = pacing_needed_after(&self->peers, self->log.base_index);
+        needed_after = pacing_needed_after(&self->peers, self->log.base_index, self->applied);
     uint64_t keep = self->apply, bytes = 0;
     for (; keep > self->log.head; keep--) {
         const struct raft_slot *slot = raft_log_at(&self->log, keep - 1);

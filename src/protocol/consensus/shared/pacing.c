@@ -159,6 +159,7 @@ static void begin_turn(const struct turn *turn)
         if (peer->pace == PACE_INSTALL && !peer->paused) {
             turn->source->send_install(turn->self, peer->node, turn->out);
             peer->paused = peer->served = true;
+            peer->lag = UINT64_MAX;
             /* It fetches the first that it is offered, and ignores later ones meanwhile. */
             if (peer->offered == 0 || peer->offered < turn->source->mark_before(turn->self, turn->bounds->head))
                 peer->offered = turn->bounds->checkpoint;
@@ -210,12 +211,22 @@ void pacing_answered(const struct peers *peers, struct peer *peer, uint64_t mark
         peer->sent_bytes = 0;
 }
 
-uint64_t pacing_needed_after(const struct peers *peers, uint64_t base)
+/* A member whose link carries less than is written stays closer by adopting one checkpoint after the other. */
+static bool gains(struct peer *peer, uint64_t applied)
+{
+    uint64_t lag = applied > peer->match ? applied - peer->match : 0;
+    peer->lag = lag < peer->lag ? lag : 0;
+    return peer->lag > 0;
+}
+
+uint64_t pacing_needed_after(struct peers *peers, uint64_t base, uint64_t applied)
 {
     uint64_t lowest = UINT64_MAX;
     for (uint32_t i = 0; i < peers->count; i++) {
-        const struct peer *peer = &peers->list[i];
+        struct peer *peer = &peers->list[i];
         if (i == peers->self_place || peer->full || peer->suspected)
+            continue;
+        if (peer->pace != PACE_INSTALL && !gains(peer, applied))
             continue;
         uint64_t mark = peer->pace == PACE_INSTALL ? peer->offered : peer->match;
         if (mark > 0 && mark >= base && mark < lowest)

@@ -60,9 +60,10 @@ void pacing_turn(struct peers *peers, const struct pacing_source *source, void *
 /* The member has everything up to this mark on disk. */
 void pacing_answered(const struct peers *peers, struct peer *peer, uint64_t mark);
 
-/* Called when a leader begins a checkpoint: the mark after which members that answer still need entries, or UINT64_MAX.
- * `base` is the mark before the first entry that is held. */
-uint64_t pacing_needed_after(const struct peers *peers, uint64_t base);
+/* Called when a leader begins a checkpoint at the mark `applied`. Returns the mark after which entries are needed by
+ * members that fetch a checkpoint or have been gaining since, or UINT64_MAX. `base` is the mark before the first entry
+ * that is held. */
+uint64_t pacing_needed_after(struct peers *peers, uint64_t base, uint64_t applied);
 
 /* Its answer to a beat says what it has received. True when something that was sent before that beat is lost. */
 bool pacing_lost(struct peer *peer, uint64_t beat, uint64_t received);

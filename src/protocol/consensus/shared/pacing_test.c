@@ -219,7 +219,16 @@ static void entries_stay_behind_the_first_checkpoint_that_was_offered(void **sta
         group.peers.heartbeat_due = true;
         turn();
     }
-    assert_int_equal(pacing_needed_after(&group.peers, mark_before(NULL, 5)), mark_before(NULL, 6));
+    assert_int_equal(pacing_needed_after(&group.peers, mark_before(NULL, 5), 900), mark_before(NULL, 6));
+
+    /* After the adoption, only for as long as its lag shrinks. */
+    peer(4)->pace = PACE_STREAM;
+    peer(4)->match = 100;
+    assert_int_equal(pacing_needed_after(&group.peers, 0, 1000), 100);
+    peer(4)->match = 300;
+    assert_int_equal(pacing_needed_after(&group.peers, 0, 1100), 300);
+    peer(4)->match = 350;
+    assert_int_equal(pacing_needed_after(&group.peers, 0, 1200), UINT64_MAX);
 }
 
 static void a_heartbeat_does_not_ride_on_large_entries(void **state)

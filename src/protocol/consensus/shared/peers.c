@@ -275,6 +275,7 @@ static void canon_peer(const struct peers *peers, uint32_t place, struct canon *
     canon_u8(out, peer->heard);
     canon_u64(out, peer->match);
     canon_u64(out, peer->offered);
+    canon_u64(out, peer->lag);
     canon_u64(out, peer->commit_sent);
     canon_u64(out, peer->checked_beat);
     canon_u64(out, peer->checked_beat != 0 ? peer->checked_mark : 0);

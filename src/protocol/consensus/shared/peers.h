@@ -60,6 +60,7 @@ struct peer {
     bool told;          /* the commit mark must be told now: a client of its waits, or one of the group */
     uint64_t next;      /* the next entry to send: Raft's ordinal, Paxos' slot */
     uint64_t offered;   /* INSTALL: the mark of the checkpoint that it is taken to be fetching; 0: not noted yet */
+    uint64_t lag;       /* at the last checkpoint, while it catches up after an INSTALL; else 0 */
     uint64_t commit_sent;                /* the commit mark in the last message to it */
     uint64_t checked_beat, checked_mark; /* heartbeat whose answer must report receipt of the mark; 0: none */
     struct flight *flights; /* ring of unanswered messages */
