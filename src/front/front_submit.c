@@ -81,7 +81,7 @@ bool front_is_admitted(struct connection *connection, uint32_t group, uint64_t s
 {
     if (size <= ADMISSION_EXEMPT_BYTES || node_admits_update(connection->front->node, group))
         return true;
-    /* It has come to the head of the queue for memory, and could be sent from one queue to the other for ever. */
+    /* A connection that has just waited for memory is exempt, or it could alternate between the two queues for ever. */
     if (connection->front->reserve.served == connection)
         return true;
     connection->stall_group = group;

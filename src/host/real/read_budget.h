@@ -43,7 +43,7 @@ static inline bool read_budget_allows(const struct read_budget *budget, const st
     return share->round != budget->round && read_budget_is_left(budget);
 }
 
-/* If not: may a little? */
+/* May a connection that is denied much still be read if it has only a little ready? */
 static inline bool read_budget_allows_little(const struct read_budget *budget, const struct read_share *share)
 {
     return !share->got_much && budget->replied < READ_BUDGET_PASS_BYTES;

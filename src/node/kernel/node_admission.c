@@ -6,8 +6,8 @@
 
 enum { WINDOW_MESSAGES = 16 }; /* twice what a leader sends ahead (PACING_FULL_FLIGHTS), so it never runs dry */
 
-/* It is less than what may be under way, so that bundles seldom wait in the lane. A backup's marker could be among
- * them, while the answers that they wait for are held until that marker arrives. */
+/* Less is admitted than may be under way, so that bundles seldom wait in the lane for earlier answers. A backup holds
+ * those answers until its closing marker arrives, and that marker would be stuck behind the waiting bundles. */
 uint64_t member_admission_bytes(const struct member *member)
 {
     uint64_t bytes = WINDOW_MESSAGES * member->spec->tuning.append_bytes_max;
