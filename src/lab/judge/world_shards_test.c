@@ -10,7 +10,7 @@
 #include "service/directory/kv_groups.h"
 #include "service/kv/shard/kv_shard_rules.h"
 
-enum { SHARDS_MAX = 7, COPIES = 3 };
+enum { SHARDS_MAX = 7, COPIES = 3, SEEDS_FOR_ALL_SIGHTS = 100 };
 static const int64_t FAULTS_NS = 7 * NS_PER_S, CALM_NS = 4 * NS_PER_S, PATIENCE_NS = 30 * NS_PER_S; /* from then on */
 static const uint64_t UNHEARD_COOKIE = (uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT;
 
@@ -197,9 +197,14 @@ static void histories_are_strictly_serializable(void **state)
         violations += sites_report("world_shards_test", seed, run_seed(seed, &(struct variation){0}));
     if (!has_seeds) /* a full disk refuses a request that its node has sent before by another way */
         violations += sites_report("world_shards_test", 1288, run_seed(1288, &(struct variation){0}));
+    for (unsigned long long seed = first_seed; seed <= last_seed; seed++)
+        if (seed % 16 == 5 || seed % 16 == 8) /* the drawn faults alone seldom lead to INDETERMINATE */
+            violations += sites_report("world_shards_test", seed,
+                                       run_seed(seed, &(struct variation){.stall_ns = 3 * NS_PER_S}));
     bool all_has_happened = shards_tell_sights();
     assert_int_equal(violations, 0);
-    assert_true(all_has_happened || last_seed - first_seed < 15);
+    /* A few seeds that were chosen by hand may miss a situation by chance. */
+    assert_true(all_has_happened || (has_seeds && last_seed - first_seed + 1 < SEEDS_FOR_ALL_SIGHTS));
 }
 
 /* For one seed in eight. */
