@@ -299,7 +299,7 @@ static size_t heap_bytes(const struct group_spec *spec)
 {
     size_t members = spec->member_count, window = 2 * (size_t)pbft_interval(spec), change = pbft_change_max(spec);
     size_t bytes = sizeof(struct pbft) + window * (sizeof(struct pbft_slot) + members * sizeof(struct pbft_saying));
-    bytes += PBFT_LOGGED_WINDOWS * window * sizeof(struct pbft_say);
+    bytes += PBFT_LOGGED_WINDOWS * window * (sizeof(struct pbft_logged_number) + sizeof(struct pbft_displaced));
     bytes += PBFT_BACKLOG_WINDOWS * window * sizeof(struct pbft_value);
     bytes += rooms(spec) * known_each(spec) * sizeof(struct pbft_known);
     bytes += (members + clients_max(spec)) * sizeof(struct pbft_client) + part_max(spec);
@@ -361,6 +361,13 @@ static void reserve_view_change(struct pbft *self, struct heap *heap)
     self->new_view = self->change_body + (3 + members) * change;
 }
 
+/* In one block, for the same reason. */
+static void reserve_logged(struct pbft_logged *logged, size_t count, struct heap *heap)
+{
+    logged->numbers = reserve(heap, count * (sizeof *logged->numbers + sizeof *logged->displaced));
+    logged->displaced = (void *)(logged->numbers + count);
+}
+
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
     struct pbft *self = take(heap, sizeof *self);
@@ -385,7 +392,7 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     self->slots = reserve(heap, self->window * sizeof *self->slots);
     self->backlog.values = reserve(heap, PBFT_BACKLOG_WINDOWS * self->window * sizeof *self->backlog.values);
     self->sayings = reserve(heap, self->window * self->member_count * sizeof *self->sayings);
-    self->logged.says = reserve(heap, PBFT_LOGGED_WINDOWS * self->window * sizeof *self->logged.says);
+    reserve_logged(&self->logged, PBFT_LOGGED_WINDOWS * self->window, heap);
     self->known_each = (uint32_t)known_each(spec);
     self->known = reserve(heap, rooms(spec) * self->known_each * sizeof *self->known);
     self->known_free = take(heap, rooms(spec) * sizeof *self->known_free);

@@ -364,7 +364,8 @@ static void store_unlogged(struct pbft *self, struct effects *out)
 }
 
 /* At the others' pace of checkpoints a member would never get through its backlog, so there it takes every second one.
- * Even while one is being written, it then executes less than PBFT_LOGGED_WINDOWS beyond the one before. */
+ * Even while one is being written, it then executes less than two windows beyond the one before (PBFT_LOGGED_WINDOWS).
+ */
 static bool takes_checkpoint(const struct pbft *self, uint64_t number)
 {
     return number % (number < self->stable.number ? self->window : self->interval) == 0;

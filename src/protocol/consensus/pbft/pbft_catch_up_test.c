@@ -93,16 +93,6 @@ static void who_was_cut_off_takes_part_again(void **state)
     assert_true(pbft_of(4)->active && pbft_view(pbft_of(4)) == 1);
 }
 
-static uint64_t number_of_request(uint32_t node, uint64_t position)
-{
-    const struct driver_record *record = driver_record(driver_member(driver, node), position);
-    struct pbft_record_request request;
-    struct bundle bundle;
-    assert_true(message_decode(&pbft_records.types[record->type], record->bytes, &request));
-    assert_true(pbft_request_open(pbft_of(node), request.bundle, &bundle));
-    return bundle.first_number;
-}
-
 /* What `lockstep recover` gets from the checkpoint and the log of member 4. */
 static void assert_4_can_recover(uint64_t requests)
 {

@@ -511,15 +511,21 @@ static void let_4_hold_requests_to(uint32_t number)
     write_slowly(8 - number % 8);
 }
 
-static void assert_4_recovers(uint64_t number)
+/* The last number that `lockstep recover` gets from member 4. Each number has one request of the same origin. */
+static uint64_t recover_4(void)
 {
     struct effect_deliver next = {0};
-    assert_int_equal(pbft_executed(pbft_of(4)), number);
     restart(4);
     uint64_t count = pbft_executed(pbft_of(4));
     for (uint64_t cursor = 0; pbft_protocol.undelivered(pbft_of(4), &cursor, &next);)
-        count++;
-    assert_int_equal(count, number);
+        assert_int_equal(number_of_request(4, next.record), ++count);
+    return count;
+}
+
+static void assert_4_recovers(uint64_t number)
+{
+    assert_int_equal(pbft_executed(pbft_of(4)), number);
+    assert_int_equal(recover_4(), number);
 }
 
 static void what_was_executed_from_the_backlog_can_be_recovered(void **state)
@@ -543,6 +549,41 @@ static void also_if_the_disk_was_full_meanwhile(void **state)
     end_fetch();
     driver_member(driver, 4)->full = false;
     assert_true(driver_settle(driver));
+    assert_4_recovers(21);
+}
+
+/* The group has acknowledged these writes, perhaps on the strength of this member's votes. */
+static void a_backlog_that_is_not_executed_can_be_recovered(void **state)
+{
+    (void)state;
+    let_4_fetch(8);
+    write_slowly(69);
+    assert_int_equal(recover_4(), 16 + 69);
+}
+
+static void later_requests_do_not_displace_those_that_were_voted_for(void **state)
+{
+    (void)state;
+    let_4_fetch(8);
+    write_slowly(3 * pbft_of(4)->known_each);
+    assert_int_equal(recover_4(), 16 + PBFT_LOGGED_WINDOWS * 16);
+}
+
+static bool lose_all_but_requests_to_4(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->to == 4 && message->type != PBFT_REQUEST;
+}
+
+static void nor_those_whose_order_was_stored_after_them(void **state)
+{
+    (void)state;
+    let_4_fetch(8);
+    pbft_of(4)->vote_from = 2; /* no vote tells its log the order */
+    write_slowly(5);
+    driver->lose = lose_all_but_requests_to_4;
+    write_at(2, 3 * pbft_of(4)->known_each);
+    end_fetch();
     assert_4_recovers(21);
 }
 
@@ -649,6 +690,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_liar_gets_few_records_for_many_checkpoints, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_was_executed_from_the_backlog_can_be_recovered, set_up, tear_down),
         cmocka_unit_test_setup_teardown(also_if_the_disk_was_full_meanwhile, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_backlog_that_is_not_executed_can_be_recovered, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(later_requests_do_not_displace_those_that_were_voted_for, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(nor_those_whose_order_was_stored_after_them, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_log_is_cut_in_the_middle_of_the_backlog, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_request_that_the_backlog_lacks_is_fetched, set_up, tear_down),
         cmocka_unit_test_setup_teardown(many_requests_of_the_window_are_fetched_before_the_state_is_here, set_up,

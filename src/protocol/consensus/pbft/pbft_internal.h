@@ -45,7 +45,7 @@ enum {
     PBFT_HAVE_MAX = 64,       /* digests in one HAVE */
     PBFT_HAS_MAX = 128,       /* the latest of each member that are remembered */
     PBFT_LOOKS_MAX = 256,     /* bundles of looks that wait at once */
-    PBFT_LOGGED_WINDOWS = 2,  /* the window may end 3K behind a checkpoint while the next one is being written */
+    PBFT_LOGGED_WINDOWS = 7,  /* behind a checkpoint: two that are executed, the backlog, and the window itself */
     PBFT_BACKLOG_WINDOWS = 4, /* with the window itself, as many numbers as one origin has room for requests */
     PBFT_REGULAR_CLAIMS = 4,  /* CHECKPOINTs of a member that are remembered: of those at multiples of K, */
     PBFT_CHECKPOINT_CLAIMS = PBFT_REGULAR_CLAIMS + 2, /* and with its last two extra ones, whose files it keeps */
@@ -66,12 +66,24 @@ struct pbft_saying {
     struct pbft_value told_value;
 };
 
+struct pbft_logged_number {
+    struct pbft_say say; /* the vote of the latest view, or PBFT_VIEW_LEARNED */
+    uint64_t position;   /* of its request; 0 if that was not known when the vote was read */
+};
+
+struct pbft_displaced {
+    uint64_t digest[4];
+    uint64_t position;
+};
+
 /* The order that a restart has found in the log behind its checkpoint, for `lockstep recover`. It promises nothing.
  * Unlike the slots it includes numbers below the low water mark, which may have passed that checkpoint. */
 struct pbft_logged {
     uint64_t before;       /* the number of the checkpoint */
     uint64_t count;        /* PBFT_LOGGED_WINDOWS windows at most */
-    struct pbft_say *says; /* of the numbers after `before`: the vote of the latest view, or PBFT_VIEW_LEARNED */
+    struct pbft_logged_number *numbers; /* those after `before` */
+    uint64_t displaced_count;           /* has the same bound as `count` */
+    struct pbft_displaced *displaced;   /* requests that had to make room while the log was read */
 };
 
 /* What was committed at the `count` numbers up to `last`, which the low water mark has passed (pbft_backlog.c). */
@@ -586,8 +598,12 @@ bool pbft_recovery_counts(const struct pbft *self);
 
 /* pbft_restore.c */
 void pbft_restore(struct pbft *self, const struct event *event);
-bool pbft_undelivered(const void *member, uint64_t *cursor, struct effect_deliver *next);
 void pbft_start(struct pbft *self, const struct event *event, struct effects *out);
+
+/* pbft_logged.c */
+void pbft_logged_vote(struct pbft *self, uint64_t number, const struct pbft_say *say);
+void pbft_logged_displace(struct pbft *self, const struct pbft_known *known);
+bool pbft_undelivered(const void *member, uint64_t *cursor, struct effect_deliver *next);
 
 /* pbft_check.c, pbft_print.c, pbft_canonical.c */
 const char *pbft_check(void *member);

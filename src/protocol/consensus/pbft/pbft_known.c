@@ -150,8 +150,8 @@ static void mark_referenced(const struct pbft *self, uint64_t after)
     /* What an earlier start has executed without a vote is in no slot until others tell of it again. */
     const struct pbft_logged *logged = &self->logged;
     for (uint64_t i = after > logged->before ? after - logged->before : 0; i < logged->count; i++)
-        if (logged->says[i].view == PBFT_VIEW_LEARNED)
-            refer(self, &logged->says[i].value);
+        if (logged->numbers[i].say.view == PBFT_VIEW_LEARNED)
+            refer(self, &logged->numbers[i].say.value);
 }
 
 static void refer_backlog(const struct pbft *self)
@@ -168,6 +168,7 @@ static void make_room(struct pbft *self, uint32_t room)
     refer_backlog(self);
     for (struct pbft_known *at = pbft_known_first(self); at != NULL; at = pbft_known_next(self, at))
         if (pbft_known_room(self, at) == room && !at->referenced) {
+            pbft_logged_displace(self, at);
             pbft_known_drop(self, at);
             return;
         }

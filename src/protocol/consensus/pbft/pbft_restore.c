@@ -4,25 +4,13 @@
 #include "base/hash.h"
 #include "protocol/consensus/pbft/pbft_internal.h"
 
-static void note_logged(struct pbft *self, uint64_t number, const struct pbft_say *say)
-{
-    struct pbft_logged *logged = &self->logged;
-    if (number <= logged->before || number - logged->before > PBFT_LOGGED_WINDOWS * self->window)
-        return;
-    while (logged->count < number - logged->before)
-        logged->says[logged->count++] = (struct pbft_say){0};
-    struct pbft_say *noted = &logged->says[number - logged->before - 1];
-    if (say->view >= noted->view)
-        *noted = *say;
-}
-
 static void restore_vote(struct pbft *self, const struct event_restore *restore)
 {
     const struct pbft_vote *vote = restore->body;
     bool learned = restore->type == PBFT_RECORD_LEARNED;
     const struct pbft_say say = {learned ? PBFT_VIEW_LEARNED : vote->view,
                                  {{vote->digest0, vote->digest1, vote->digest2, vote->digest3}, vote->time}};
-    note_logged(self, vote->number, &say);
+    pbft_logged_vote(self, vote->number, &say);
     struct pbft_slot *slot = learned ? NULL : pbft_slot(self, vote->number);
     if (slot == NULL)
         return;
@@ -46,7 +34,7 @@ static void restore_entries(struct pbft *self, const struct pbft_change *change,
         if (entry.view >= slot->accepted.view) {
             slot->offer = slot->accepted = (struct pbft_say){entry.view, entry.value};
             slot->accepted_position = position;
-            note_logged(self, entry.number, &slot->accepted);
+            pbft_logged_vote(self, entry.number, &slot->accepted);
         }
     }
     for (uint32_t i = 0; i < change->prepared_count; i++) {
@@ -55,7 +43,7 @@ static void restore_entries(struct pbft *self, const struct pbft_change *change,
         slot->prepared = (struct pbft_say){entry.view, entry.value};
         self->prepared_top = slot->number > self->prepared_top ? slot->number : self->prepared_top;
         slot->prepared_position = position;
-        note_logged(self, entry.number, &slot->prepared);
+        pbft_logged_vote(self, entry.number, &slot->prepared);
     }
 }
 
@@ -169,18 +157,4 @@ void pbft_start(struct pbft *self, const struct event *event, struct effects *ou
         pbft_status_arm(self, out); /* nobody lacks anything */
     else
         pbft_status_due(self, out);
-}
-
-bool pbft_undelivered(const void *member, uint64_t *cursor, struct effect_deliver *next)
-{
-    const struct pbft *self = member;
-    int64_t time_ns = *cursor == 0 ? self->time_ns : next->time_ns;
-    if (*cursor >= self->logged.count || self->logged.says[*cursor].view == 0)
-        return false;
-    const struct pbft_say say = self->logged.says[(*cursor)++];
-    const struct pbft_known *known = pbft_value_null(&say.value) ? NULL : pbft_known_find(self, say.value.digest);
-    next->record = known != NULL ? known->position : 0;
-    next->tag = say.view;
-    next->time_ns = say.value.time > time_ns ? say.value.time : time_ns;
-    return known != NULL || pbft_value_null(&say.value);
 }

@@ -86,6 +86,16 @@ static inline struct pbft *pbft_of(uint32_t node)
     return driver_member(driver, node)->self;
 }
 
+static inline uint64_t number_of_request(uint32_t node, uint64_t position)
+{
+    const struct driver_record *record = driver_record(driver_member(driver, node), position);
+    struct pbft_record_request request;
+    struct bundle bundle;
+    assert_true(message_decode(&pbft_records.types[record->type], record->bytes, &request));
+    assert_true(pbft_request_open(pbft_of(node), request.bundle, &bundle));
+    return bundle.first_number;
+}
+
 static inline void assert_all_have(uint64_t count)
 {
     for (uint32_t node = 1; node <= MEMBERS; node++) {
