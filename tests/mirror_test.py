@@ -434,6 +434,32 @@ def decay_is_repaired_before_an_old_copy_is_overwritten(server):
     server.check()
 
 
+def an_old_copy_outlasts_a_start_that_finds_damage(server):
+    with Cluster(str(server.folder), "raft", "--log-size", "16mb") as cluster:
+        node = cluster.nodes[2]
+        node.end()
+        node.more = ["--mirror", str(server.mirror)]
+        node.start()
+        await_states(node.port, "current", "current")
+        cluster.wait_whole("with a mirror")
+        assert Client(node.port)("GROUP.CREATE solo PROTOCOL raft K 0 MEMBERS 3 PREFIX s:") == "OK"
+        until("the group takes a write", lambda: ask(node.port, "SET", "s:first", "precious") == "OK")
+        old = server.mirror.rename(server.folder / "old")
+        await_states(node.port, "current", "away")
+        assert ask(node.port, "SET", "s:second", "1") == "OK"
+        node.end()
+        flip(*places(node.data, "log-*", b"precious")[0])
+        old.rename(server.mirror)
+        for _ in range(2):
+            node.kill()
+            node.start()
+            until("it has decided", lambda: any(side["refills"] or "what it lacks" in side["reason"]
+                                                for side in sides_of(node.port)))
+            assert places(server.mirror, "log-*", b"precious"), "the only intact copy is gone"
+        until("the group is given up", lambda: "no group" in str(ask(cluster.ports[0], "GROUP.DROP", "solo", "FORCE")))
+        await_states(node.port, "current", "current")
+
+
 def decay_that_is_copied_to_a_new_disk_is_repaired(server):
     _, name = decay_while_alone(server)
     server.mirror.mkdir()
@@ -626,7 +652,7 @@ CASES = [either_side_is_replaced_while_it_runs, a_node_is_taken_over_before_it_h
          a_copy_of_a_key_is_not_taken_for_a_newer_key,
          decay_on_both_sides_is_repaired, scrubbing_repairs_from_the_other_side,
          decay_is_repaired_before_an_old_copy_is_overwritten, decay_that_is_copied_to_a_new_disk_is_repaired,
-         a_refill_that_fails_is_repeated_without_scrubbing,
+         an_old_copy_outlasts_a_start_that_finds_damage, a_refill_that_fails_is_repeated_without_scrubbing,
          what_is_not_its_mirror_is_refused, a_member_with_one_side_begins_a_new_life,
          a_side_that_went_on_alone_and_was_overtaken_is_not_believed, recover_reads_either_side]
 

@@ -4,8 +4,9 @@
  * below it.
  *
  * A refill copies bytes without judging them, and only the node can tell and mend what has decayed on a side that is
- * alone. So it scrubs its files before an old copy is given up for them, and again when a side has been filled. A
- * refill that begins with the start needs neither, because the start has just read the files. */
+ * alone. So it scrubs its files before an old copy is given up for them, and again when a side has been filled. What
+ * the start has found damaged is not in memory either, so an old copy also stays until the other nodes have replaced
+ * that. */
 #include "host/real/mirror/host_mirror.h"
 
 #include <errno.h>
@@ -42,6 +43,7 @@ enum {
 static const size_t HEAP_BYTES = (size_t)4 << 30;
 
 static const char *const side_names[MIRROR_SIDES] = {"data", "mirror"};
+static const char unchecked[] = "it will be filled as soon as the other side's files have been checked by scrubbing";
 
 struct side {
     struct real_host *host;
@@ -272,15 +274,19 @@ static void side_watch(struct side *side)
 
 /* Why the old copy on that side is not overwritten yet; NULL: it may be. The pass is as little throttled as the refill,
  * since the node has only one current copy meanwhile. */
-static const char *side_awaits_scrubbing(struct side *side)
+static const char *side_why_kept(struct side *side)
 {
+    char awaited[MIRROR_REASON_SIZE];
+    if (node_waits(side->host->node, awaited, sizeof awaited))
+        return "this old copy is kept until the other nodes have given this node what it lacks; if you cannot wait, "
+               "move the old copy's files elsewhere";
     const struct scrub_status scrub = node_scrub_status(side->host->node);
     if (side->awaited_pass == 0) {
         side->awaited_pass = scrub.counters.passes + 1;
         node_scrub_ask_files(side->host->node, SCRUB_RATE_BYTES_MAX);
     }
     if (scrub.counters.passes < side->awaited_pass)
-        return "it will be filled as soon as the other side's files have been checked by scrubbing";
+        return unchecked;
     if (scrub.unrepaired > 0)
         return "this old copy is kept until scrubbing has repaired a damaged file of the other side; if you cannot "
                "wait, move the old copy's files elsewhere";
@@ -302,7 +308,7 @@ static bool side_offer(struct side *side, char reason[MIRROR_REASON_SIZE])
                  stranger);
     else if (side_has_note(side->path) && !side_has_note(other_of(side)->path))
         snprintf(reason, MIRROR_REASON_SIZE, "the other side has lost its files, so this old copy is not overwritten");
-    else if (side_has_note(side->path) && !side->is_unfinished && (wait = side_awaits_scrubbing(side)) != NULL)
+    else if (side_has_note(side->path) && !side->is_unfinished && (wait = side_why_kept(side)) != NULL)
         snprintf(reason, MIRROR_REASON_SIZE, "%s", wait);
     else if (side_open(side, why, sizeof why) != OK)
         snprintf(reason, MIRROR_REASON_SIZE, "%.*s", MIRROR_REASON_SIZE - 1, why);
@@ -528,6 +534,15 @@ int host_disks_open(struct real_host *host, char *why, size_t why_size)
     return host_has_mirror(&host->options) ? open_pair(host, why, why_size) : open_single(host, why, why_size);
 }
 
+/* Of a side that is open and away. */
+static bool side_is_old_copy(const struct side *side)
+{
+    enum mirror_word word;
+    char why[MIRROR_REASON_SIZE];
+    (void)mirror_check_single(real_disk_door(side->disk), side->host->mirror->heap, side->path, &word, why, sizeof why);
+    return word == MIRROR_SAYS_PAIRED;
+}
+
 int host_disks_begin(struct real_host *host, char *why, size_t why_size)
 {
     struct host_mirror *pair = host->mirror;
@@ -545,7 +560,9 @@ int host_disks_begin(struct real_host *host, char *why, size_t why_size)
     for (struct side *side = pair->sides; side < pair->sides + MIRROR_SIDES; side++) {
         if (side->disk == NULL || !mirror_is_rid_of(pair->mirror, side->place))
             continue;
-        if (!mirror_attach(pair->mirror, side->place, real_disk_door(side->disk)))
+        if (side_is_old_copy(side)) /* side_seek takes it up */
+            (void)mirror_lose(pair->mirror, side->place, unchecked);
+        else if (!mirror_attach(pair->mirror, side->place, real_disk_door(side->disk)))
             tell_away(side);
         else if (!side_copy_all(other_of(side)->path, side->path, true))
             (void)mirror_lose(pair->mirror, side->place, "the users or keys cannot be copied to it");
