@@ -6,7 +6,8 @@
  * Each connection has one call at a time. -w is the time before measuring begins. The loads are:
  *
  *   put, get  Put or linearizable Range of a random key.
- *   fill      Puts each key once, in transactions of 128, however long it takes.
+ *   fill      Puts each key once, however long it takes.
+ *   bulk      Does the same in transactions of 128 keys.
  *   watch     The connections share WATCHERS watches of one key, each on a stream of its own. One more connection puts
  *             that key, and a round ends when all have heard of it. The latencies are those of rounds. */
 #include <arpa/inet.h>
@@ -23,13 +24,13 @@
 
 #include "cli/bench_histogram.h"
 
-enum { EVENTS_MAX = 128, IO_SIZE = 64 << 10, VALUE_SIZE_MAX = 4096, KEY_SIZE = 16, FILL_KEYS = 128, PREFIX_SIZE = 5 };
+enum { EVENTS_MAX = 128, IO_SIZE = 64 << 10, VALUE_SIZE_MAX = 4096, KEY_SIZE = 16, BULK_KEYS = 128, PREFIX_SIZE = 5 };
 enum { WINDOW_BYTES = 1 << 30, SILENCE_MS = 60000 };
 
-enum kind { PUT, GET, FILL, WATCH, KINDS };
-static const char *const kind_names[] = {"put", "get", "fill", "watch"};
-static const char *const paths[] = {"/etcdserverpb.KV/Put", "/etcdserverpb.KV/Range", "/etcdserverpb.KV/Txn",
-                                    "/etcdserverpb.Watch/Watch"};
+enum kind { PUT, GET, FILL, BULK, WATCH, KINDS };
+static const char *const kind_names[] = {"put", "get", "fill", "bulk", "watch"};
+static const char *const paths[] = {"/etcdserverpb.KV/Put", "/etcdserverpb.KV/Range", "/etcdserverpb.KV/Put",
+                                    "/etcdserverpb.KV/Txn", "/etcdserverpb.Watch/Watch"};
 
 struct call {
     enum kind kind;
@@ -114,16 +115,23 @@ static unsigned random_key(void)
     return load.kind == WATCH ? 0 : (unsigned)(load.random >> 32) % load.keys;
 }
 
+static bool is_filling(void)
+{
+    return load.kind == FILL || load.kind == BULK;
+}
+
 static uint8_t *compose(uint8_t *to, enum kind kind)
 {
     uint8_t inner[VALUE_SIZE_MAX + 64], op[sizeof inner];
     if (kind == PUT)
         return put_fields(to, random_key());
+    if (kind == FILL)
+        return put_fields(to, load.filled++);
     if (kind == GET)
         return key_field(to, random_key());
     if (kind == WATCH)
         return field(to, 1, inner, (size_t)(key_field(inner, 0) - inner));
-    for (unsigned count = 0; count < FILL_KEYS && load.filled < load.keys; count++) {
+    for (unsigned count = 0; count < BULK_KEYS && load.filled < load.keys; count++) {
         size_t size = (size_t)(put_fields(inner, load.filled++) - inner);
         to = field(to, 2, op, (size_t)(field(op, 2, inner, size) - op));
     }
@@ -151,7 +159,7 @@ static nghttp2_nv header(const char *name, const char *value)
 static void begin_call(struct connection *connection, struct call *call, enum kind kind)
 {
     uint8_t *request = call->request != NULL ? call->request
-                                             : zeros(kind == FILL ? FILL_KEYS : 1, load.value_size + 64);
+                                             : zeros(kind == BULK ? BULK_KEYS : 1, load.value_size + 64);
     uint32_t size = (uint32_t)(compose(request + PREFIX_SIZE, kind) - request - PREFIX_SIZE);
     memcpy(request + 1, &(uint32_t){htonl(size)}, sizeof size);
     *call = (struct call){.kind = kind, .request = request, .request_size = PREFIX_SIZE + size, .sent_ns = now_ns()};
@@ -224,7 +232,7 @@ static int take_end(nghttp2_session *session, int32_t stream, uint32_t error, vo
         return 0;
     if (call->succeeded)
         measure(call->sent_ns);
-    if (load.kind != FILL || load.filled < load.keys)
+    if (!is_filling() || load.filled < load.keys)
         begin_call(context, call, load.kind);
     return 0;
 }
@@ -287,7 +295,7 @@ static void begin_calls(struct connection *connections, int epoll)
     for (; load.kind == WATCH && load.unheard < load.watchers; load.unheard++)
         begin_call(&connections[load.unheard % load.connections], &watches[load.unheard], WATCH);
     for (unsigned at = 0; at < load.connections; at++) {
-        if (load.kind != WATCH && (load.kind != FILL || load.filled < load.keys))
+        if (load.kind != WATCH && (!is_filling() || load.filled < load.keys))
             begin_call(&connections[at], &connections[at].call, load.kind);
         flush(&connections[at]);
     }
@@ -306,7 +314,7 @@ static double run(void)
     begin_calls(connections, epoll);
     load.warm_ns = now_ns() + (uint64_t)(load.warm_seconds * 1e9);
     uint64_t end_ns = load.warm_ns + (uint64_t)(load.seconds * 1e9);
-    while (load.kind == FILL ? load.open_calls > 0 : now_ns() < end_ns || load.replies + load.errors == 0) {
+    while (is_filling() ? load.open_calls > 0 : now_ns() < end_ns || load.replies + load.errors == 0) {
         if (load.kind == WATCH && load.unheard == 0 && load.open_calls == 0) {
             load.round++;
             load.unheard = load.watchers;

@@ -28,15 +28,17 @@ def load(bench: Bench, port: int, kind: str, connections: int, seconds: float = 
     return figures
 
 
-def fill(bench: Bench, system: System, keys: int) -> None:
-    load(bench, system.port(), "fill", 4, keys=keys)
+def fill(bench: Bench, system: System) -> None:
+    """Uses single Puts. Each read of etcd 3.4 copies a buffer that has grown with the largest burst of writes, so
+    large transactions would slow all its reads until it restarts."""
+    load(bench, system.port(), "fill", 64)
 
 
 def measure_round(bench: Bench, kinds: list[type[System]], samples: dict[tuple[str, int], list[Figures]]) -> None:
     with contextlib.ExitStack() as stack:
         systems = [stack.enter_context(bench.running(kind)) for kind in kinds]
         for system in systems:
-            fill(bench, system, KEYS)
+            fill(bench, system)
         for name, point in POINTS.items():
             for turn in range(TURNS):
                 for at in (0, 1) if turn % 2 == 0 else (1, 0):
@@ -47,7 +49,7 @@ def measure_round(bench: Bench, kinds: list[type[System]], samples: dict[tuple[s
 def memory_mib(bench: Bench, kind: type[System]) -> float:
     bench.say(f"etcd: memory of {kind.name}")
     with bench.running(kind) as system:
-        fill(bench, system, bench.options.million)
+        load(bench, system.port(), "bulk", 4, keys=bench.options.million)
         time.sleep(SETTLE_S)
         return system.resident_mib()
 
@@ -73,9 +75,10 @@ def measure(bench: Bench, kinds: list[type[System]]) -> None:
         "One gRPC client drives the leaders of three nodes of lockstep and of three nodes of etcd. **This etcd is "
         "Debian's, and is old**: later releases are faster. The first rows show calls per second, and the median and "
         f"99th percentile of the latency in milliseconds. There are {KEYS:,} keys with values of {VALUE_SIZE} bytes, "
-        "and a Range reads one key linearizably. The watchers each have a stream, on "
+        "and a Range reads one key linearizably. The keys are written with single Puts, because a burst of large "
+        "transactions slows this etcd's later reads. The watchers each have a stream, on "
         f"{WATCH_CONNECTIONS} connections, and the time runs from sending a Put until the last of them has its event. "
         f"The systems alternate for {bench.options.rounds * TURNS} runs of {bench.options.seconds / TURNS:.2g} s, and "
-        f"the figures are medians. Memory is what one fresh node has resident {SETTLE_S} s after the keys were put, "
-        "which for etcd includes the mapped pages of its database.",
+        f"the figures are medians. Memory is what one fresh node has resident {SETTLE_S} s after the keys were put "
+        "in transactions, which for etcd includes the mapped pages of its database.",
         ["load", "lockstep", "p50 / p99", "etcd", "p50 / p99", "lockstep / etcd"], rows)
