@@ -94,6 +94,9 @@ def measure(bench: Bench, kind: Kind, valkey: type[System]) -> None:
     bench.section(
         "Consistency levels",
         "GET of 100 bytes at one of three nodes, at each [consistency level](../using/consistency.md). The figures are "
-        "rates relative to one Valkey without replicas: the median of turns that alternate, and its 95% interval. "
+        f"rates relative to one Valkey without replicas: the median of {bench.options.rounds * TURNS} turns that "
+        "alternate, and its 95% interval. `linearizable` at the leader is the same load as GET in the "
+        "[first table](#throughput-and-latency). Rates over one connection vary widely between turns, so compare "
+        "that table's ratio with the interval here. "
         "Nobody writes meanwhile. A replica follows a cluster of one, through a relay that delays all bytes.",
         ["read", *found, "p50, 1 connection"], rows)
