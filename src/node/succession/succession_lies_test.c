@@ -214,6 +214,35 @@ static void a_successor_that_has_lost_its_quorum_fills_its_members(void **state)
     add(4, 1);
 }
 
+/* No quorum is left that could tell them again what was committed after their checkpoints. */
+static void members_that_restart_without_a_quorum_fill_the_others(void **state)
+{
+    set_up(state);
+    go_on_to_different_checkpoints();
+    machine_stop(bench_machine(bench, 1));
+    pass(100);
+    restart_all();
+    restart_all();
+    start(4, false);
+    pass(10000);
+    assert_votes(4, 1);
+    add(4, 1);
+}
+
+static void a_restarted_member_returns_to_the_state_of_the_other(void **state)
+{
+    set_up(state);
+    go_on_to_different_checkpoints();
+    machine_stop(bench_machine(bench, 1));
+    pass(100);
+    machine_stop(bench_machine(bench, 3));
+    start(3, false);
+    start(4, false);
+    pass(10000);
+    assert_votes(4, 1);
+    add(4, 1);
+}
+
 static void ask_for_checkpoint(uint32_t id)
 {
     succession_send(node_at(1), BENCH_GROUP, id, FILL_ASK, &(struct fill_ask){.want = WANT_CHECKPOINT});
@@ -252,6 +281,8 @@ int main(void)
         cmocka_unit_test_teardown(a_successor_without_a_quorum_fills_its_members, tear_down),
         cmocka_unit_test_teardown(members_restart_from_the_checkpoint_at_the_stop, tear_down),
         cmocka_unit_test_teardown(a_successor_that_has_lost_its_quorum_fills_its_members, tear_down),
+        cmocka_unit_test_teardown(members_that_restart_without_a_quorum_fill_the_others, tear_down),
+        cmocka_unit_test_teardown(a_restarted_member_returns_to_the_state_of_the_other, tear_down),
         cmocka_unit_test_teardown(questions_cost_a_checkpoint_only_when_the_group_stands_still, tear_down),
     };
     protocol_name = "pbft";

@@ -66,19 +66,26 @@ void pbft_digest(struct span bytes, uint64_t out[4])
         out[i] = load_u64(digest + 8 * i);
 }
 
-uint64_t pbft_store(struct pbft *self, uint16_t type, const void *body, struct effects *out)
+static uint64_t note_position(struct pbft *self, uint64_t position)
 {
-    /* A request promises nothing, and the vote for it follows soon. */
-    uint64_t position = type == PBFT_RECORD_REQUEST ? effect_store_unhurried(out, &pbft_records, PBFT_SLOT, type, body)
-                                                    : effect_store(out, &pbft_records, PBFT_SLOT, type, body);
     invariant(position > self->last_position, "positions rise");
     self->last_position = position;
+    return position;
+}
+
+uint64_t pbft_store(struct pbft *self, uint16_t type, const void *body, struct effects *out)
+{
+    return note_position(self, effect_store(out, &pbft_records, PBFT_SLOT, type, body));
+}
+
+uint64_t pbft_store_unhurried(struct pbft *self, uint16_t type, const void *body, struct effects *out)
+{
     if (type == PBFT_RECORD_REQUEST) {
         /* A record that leaves too little of its segment for the next one takes up to twice its size. */
         size_t size = 2 * ((const struct pbft_record_request *)body)->bundle.size;
         self->room_bytes -= size < self->room_bytes ? size : self->room_bytes;
     }
-    return position;
+    return note_position(self, effect_store_unhurried(out, &pbft_records, PBFT_SLOT, type, body));
 }
 
 void pbft_reject(struct effects *out, const char *why, uint32_t node)
@@ -169,7 +176,9 @@ static void on_message(struct pbft *self, const struct event *event, struct effe
         pbft_reject(out, "rejected: not from a member, or of no known type", message->from.node);
         return;
     }
-    self->peers[spec_member_place(self->spec, message->from.node)].silent = 0;
+    struct pbft_peer *peer = &self->peers[spec_member_place(self->spec, message->from.node)];
+    peer->silent = 0;
+    peer->has_begun = true;
     if (message->type != PBFT_STATUS && message->type != PBFT_CHECKPOINT)
         pbft_busy(self, out);
     handlers[message->type](self, event, out);
@@ -344,6 +353,7 @@ static void make_peers(struct pbft *self, struct heap *heap)
     self->holders = take(heap, self->member_count * sizeof *self->holders);
     for (uint32_t i = 0; i < self->member_count; i++) {
         self->peers[i].node = spec->members[i];
+        self->peers[i].has_begun = spec->instance == 0 || i == self->self_place;
         self->peers[i].acks = take(heap, self->member_count * sizeof *self->peers[i].acks);
         if (i != self->self_place)
             self->others[others++] = spec->members[i];
@@ -410,8 +420,8 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     return self;
 }
 
-/* The numbers that it has yet to execute. No commit is stored, so after a restart all that had prepared here counts,
- * unless a new view has dropped it. */
+/* The numbers that it has yet to execute. Commits are seldom stored, so after a restart all that had prepared here
+ * counts, unless a new view has dropped it. */
 static uint64_t lag(const struct pbft *self)
 {
     uint64_t top = self->restored_top < self->prepared_top ? self->restored_top : self->prepared_top;

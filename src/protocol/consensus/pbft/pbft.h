@@ -134,7 +134,7 @@ enum pbft_record {
     PBFT_RECORD_PREPARED,      /* stored before its COMMIT is sent */
     PBFT_RECORD_STATE,         /* everything but requests; what was stored before it does not matter any more */
     PBFT_RECORD_DECIDED_STATE, /* STATE with `decided`: in views after the first, from LEVEL_BOUNDS on */
-    PBFT_RECORD_LEARNED,       /* what was executed at a number without an own vote for it: from LEVEL_SHARDS on */
+    PBFT_RECORD_LEARNED,       /* what was executed at a number (pbft_agree.c says when): from LEVEL_SHARDS on */
     PBFT_RECORD_COUNT,
 };
 

@@ -319,19 +319,35 @@ void pbft_on_vote(struct pbft *self, const struct event *event, struct effects *
     pbft_slot_advance(self, slot, out);
 }
 
+static bool all_have_begun(const struct pbft *self)
+{
+    for (uint32_t i = 0; i < self->member_count; i++)
+        if (!self->peers[i].has_begun)
+            return false;
+    return true;
+}
+
 /* Only its votes tell a member's log which request has which number. `lockstep recover` has nothing but that log, and
- * would stop at the first number that the member has learned from others. */
+ * would stop at the first number that the member has learned from others.
+ *
+ * Votes do not tell what was committed, so after a restart it takes a quorum to execute them again. That quorum may
+ * need a member that has missed the start of this instance, and votes only once k+1 others have the same state to give
+ * it. While there may be such a member, every number is stored, so that a restart leads back to the same state. */
 static void store_learned(struct pbft *self, const struct pbft_slot *slot, struct effects *out)
 {
     const struct pbft_say *vote = slot->prepared.view >= slot->accepted.view ? &slot->prepared : &slot->accepted;
-    if (vote->view != 0 && pbft_value_equal(&vote->value, &slot->committed_value))
+    bool voted = vote->view != 0 && pbft_value_equal(&vote->value, &slot->committed_value);
+    if (voted && all_have_begun(self))
         return;
     if (out->level != 0 && out->level < LEVEL_SHARDS)
         return;
-    if (!pbft_disk_full(self))
-        (void)store_vote(self, PBFT_RECORD_LEARNED, slot->number, &(struct pbft_say){0, slot->committed_value}, out);
-    else if (self->unlogged == 0)
-        self->unlogged = slot->number;
+    const struct pbft_vote record = pbft_vote_of(0, slot->number, &slot->committed_value);
+    if (pbft_disk_full(self))
+        self->unlogged = self->unlogged != 0 ? self->unlogged : slot->number;
+    else if (voted)
+        (void)pbft_store_unhurried(self, PBFT_RECORD_LEARNED, &record, out);
+    else
+        (void)pbft_store(self, PBFT_RECORD_LEARNED, &record, out);
 }
 
 /* NULL: it is not known to be committed. A number of the backlog has no slot any more, so it gets `spare`. */

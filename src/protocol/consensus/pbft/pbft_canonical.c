@@ -121,6 +121,7 @@ static void canon_peer(struct canon *out, const struct pbft *self, const struct 
     canon_u64(out, peer->shown);
     canon_u8(out, peer->anew);
     canon_u64(out, peer->silent);
+    canon_u8(out, peer->has_begun);
     canon_u64(out, peer->stable);
     canon_u64(out, peer->statuses);
     canon_u64(out, peer->lags);

@@ -666,6 +666,56 @@ static void late_timers_do_not_delay_the_fetch_of_a_newer_checkpoint(void **stat
     assert_int_equal(fail_fetch_after_late_timers(), 1);
 }
 
+/* A group after a reconfiguration, which member 4 has missed. */
+static void begin_successor_without_4(uint32_t level)
+{
+    begin();
+    driver->level = level;
+    for (uint32_t node = 1; node <= MEMBERS; node++) {
+        driver_crash(driver, node);
+        driver_member(driver, node)->spec.instance = 1;
+    }
+    driver_drop_all(driver);
+    for (uint32_t node = 1; node <= 3; node++)
+        driver_restart(driver, node, START_RESTARTED);
+}
+
+static uint64_t executed_by_3_after_a_restart_alone(void)
+{
+    driver_crash(driver, 1);
+    driver_crash(driver, 2);
+    restart(3);
+    driver_advance(driver, NS_PER_S);
+    assert_null(driver->failed);
+    return chain_of(3).count;
+}
+
+static void a_restart_executes_what_was_committed_and_not_what_only_prepared(void **state)
+{
+    (void)state;
+    begin_successor_without_4(LEVEL_SHARDS);
+    write_at(2, 5);
+    driver->lose = lose_commits_to_3;
+    write_at(2, 1);
+    assert_int_equal(pbft_of(3)->prepared_top, 6);
+    assert_int_equal(executed_by_3_after_a_restart_alone(), 5);
+}
+
+static void commits_are_stored_only_from_their_level_on_and_until_all_have_begun(void **state)
+{
+    (void)state;
+    begin_successor_without_4(LEVEL_SHARDS - 1);
+    write_at(2, 5);
+    assert_int_equal(executed_by_3_after_a_restart_alone(), 0);
+    begin_successor_without_4(LEVEL_SHARDS);
+    write_at(2, 5);
+    driver_restart(driver, 4, START_RESTARTED);
+    driver_advance(driver, NS_PER_S);
+    driver_crash(driver, 4);
+    write_at(2, 5);
+    assert_int_equal(executed_by_3_after_a_restart_alone(), 5);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -699,6 +749,10 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_recovery_ends_when_the_backlog_is_executed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(late_timers_do_not_delay_the_fetch_of_a_newer_checkpoint, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_restart_executes_what_was_committed_and_not_what_only_prepared, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(commits_are_stored_only_from_their_level_on_and_until_all_have_begun, set_up,
+                                        tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -76,8 +76,9 @@ struct pbft_displaced {
     uint64_t position;
 };
 
-/* The order that a restart has found in the log behind its checkpoint, for `lockstep recover`. It promises nothing.
- * Unlike the slots it includes numbers below the low water mark, which may have passed that checkpoint. */
+/* The order that a restart has found in the log behind its checkpoint, for `lockstep recover` and for executing again
+ * what LEARNED records name. It promises nothing. Unlike the slots it includes numbers below the low water mark, which
+ * may have passed that checkpoint. */
 struct pbft_logged {
     uint64_t before;       /* the number of the checkpoint */
     uint64_t count;        /* PBFT_LOGGED_WINDOWS windows at most */
@@ -189,6 +190,7 @@ struct pbft_peer {
     uint32_t statuses;           /* that were answered, modulo PBFT_MARK_RESENDS */
     uint32_t lags;               /* own STATUSes for which it has been behind this member without moving */
     uint32_t silent;             /* own STATUSes since it was heard, PBFT_SILENT_STATUSES at most */
+    bool has_begun;              /* it has a core: this is the first instance, or it was heard since the own start */
 };
 
 struct pbft_range {
@@ -383,6 +385,8 @@ static inline uint64_t pbft_after(const struct pbft *self, uint64_t position)
 /* pbft.c */
 void pbft_digest(struct span bytes, uint64_t out[4]);
 uint64_t pbft_store(struct pbft *self, uint16_t type, const void *body, struct effects *out);
+/* For a record that promises nothing: it may wait for the next write. */
+uint64_t pbft_store_unhurried(struct pbft *self, uint16_t type, const void *body, struct effects *out);
 void pbft_reject(struct effects *out, const char *why, uint32_t node);
 struct effect_send *pbft_to_others(struct pbft *self, uint16_t type, const void *body, struct effects *out);
 /* To one node, or to all others (0). */

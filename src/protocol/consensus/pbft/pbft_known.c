@@ -147,7 +147,7 @@ static void mark_referenced(const struct pbft *self, uint64_t after)
         for (uint32_t i = 0; i < slot->accept_count; i++)
             refer(self, &slot->accepts[i].value);
     }
-    /* What an earlier start has executed without a vote is in no slot until others tell of it again. */
+    /* What an earlier start has executed without a vote may be in no slot until others tell of it again. */
     const struct pbft_logged *logged = &self->logged;
     for (uint64_t i = after > logged->before ? after - logged->before : 0; i < logged->count; i++)
         if (logged->numbers[i].say.view == PBFT_VIEW_LEARNED)
@@ -290,7 +290,7 @@ struct pbft_known *pbft_known_add(struct pbft *self, uint32_t origin, struct spa
     if (known == NULL)
         return NULL;
     const struct pbft_record_request record = {.origin = bundle.node, .bundle = bytes};
-    fresh.position = position != 0 ? position : pbft_store(self, PBFT_RECORD_REQUEST, &record, out);
+    fresh.position = position != 0 ? position : pbft_store_unhurried(self, PBFT_RECORD_REQUEST, &record, out);
     insert(self, known, &fresh);
     uint32_t room = pbft_known_room(self, known);
     if (room >= self->member_count)

@@ -1,6 +1,7 @@
 /* PBFT: restart from the log. A STATE record says everything up to its place but the requests; votes after it follow in
  * their order. The part of a checkpoint is a function of what was executed alone, so it is all the same whose it was.
- * What was executed after the checkpoint is executed again once others tell that it was committed. */
+ * What was executed after the checkpoint is executed again if a LEARNED record names it, and otherwise once others tell
+ * that it was committed. */
 #include "base/hash.h"
 #include "protocol/consensus/pbft/pbft_internal.h"
 
@@ -110,6 +111,21 @@ void pbft_restore(struct pbft *self, const struct event *event)
     }
 }
 
+/* A LEARNED record is written only for what is committed, and that holds in every view. */
+static void commit_learned(struct pbft *self)
+{
+    const struct pbft_logged *logged = &self->logged;
+    for (uint64_t i = 0; i < logged->count; i++) {
+        if (logged->numbers[i].say.view != PBFT_VIEW_LEARNED)
+            continue;
+        struct pbft_slot *slot = pbft_slot(self, logged->before + 1 + i);
+        if (slot == NULL)
+            continue;
+        slot->committed = true;
+        slot->committed_value = logged->numbers[i].say.value;
+    }
+}
+
 void pbft_start(struct pbft *self, const struct event *event, struct effects *out)
 {
     const struct event_start *start = &event->start;
@@ -123,6 +139,8 @@ void pbft_start(struct pbft *self, const struct event *event, struct effects *ou
         slots_clear(self); /* a part of what was promised is of no use */
         pbft_forget(self, hash_mix(self->seed, start->incarnation));
     }
+    if (!forgot)
+        commit_learned(self);
     self->restored_top = self->prepared_top;
     self->next = self->stable.number + 1;
     for (uint64_t i = 0; i < self->slots_made; i++) {
