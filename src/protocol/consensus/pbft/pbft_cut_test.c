@@ -644,14 +644,20 @@ static void a_recovery_ends_when_the_backlog_is_executed(void **state)
     assert_false(pbft_of(4)->forgot);
 }
 
-/* As after a stalled disk and a pause. Returns the heartbeats from the failure of the fetch to the next STATUS. */
+/* As after a stalled disk and a pause. */
+static void fire_two_late_timers(uint32_t node)
+{
+    for (int i = 0; i < 2; i++) {
+        pbft_of(node)->status_at_ns = pbft_of(node)->now_ns - 3 * NS_PER_S;
+        driver_step(driver, node, (struct event){.kind = EVENT_TIMEOUT, .timeout = {.name = PBFT_TIMER_STATUS}});
+    }
+}
+
+/* Returns the heartbeats from the failure of the fetch to the next STATUS. */
 static int64_t fail_fetch_after_late_timers(void)
 {
     const struct pbft *self = pbft_of(4);
-    for (int i = 0; i < 2; i++) {
-        pbft_of(4)->status_at_ns = self->now_ns - 3 * NS_PER_S;
-        driver_step(driver, 4, (struct event){.kind = EVENT_TIMEOUT, .timeout = {.name = PBFT_TIMER_STATUS}});
-    }
+    fire_two_late_timers(4);
     driver_step(driver, 4, (struct event){.kind = EVENT_STATE, .state = {.kind = STATE_FAILED}});
     return (self->status_at_ns - self->now_ns) / self->spec->tuning.heartbeat_ns;
 }
@@ -664,6 +670,36 @@ static void late_timers_do_not_delay_the_fetch_of_a_newer_checkpoint(void **stat
     let_4_fetch(8);
     write_slowly(16);
     assert_int_equal(fail_fetch_after_late_timers(), 1);
+}
+
+static bool lose_checkpoints_to_3_and_4(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->to >= 3 && message->type == PBFT_CHECKPOINT;
+}
+
+/* Only member 2 has moved its low water mark, so as the new primary it waits a while for a fourth VIEW-CHANGE. */
+static void late_timers_do_not_make_a_new_primary_miss_its_view(void **state)
+{
+    (void)state;
+    begin();
+    driver->lose = lose_checkpoints_to_3_and_4;
+    write_at(2, 100);
+    for (uint32_t node = 1; node <= 3; node++)
+        cut(node);
+    assert_int_equal(pbft_stable(pbft_of(2)), 100);
+    driver_crash(driver, 1);
+    write_at(2, 1);
+    fire_two_late_timers(2);
+    bool doubted = false;
+    for (int i = 0; i < 30; i++) {
+        write_at(2, 1);
+        driver_advance(driver, 100 * NS_PER_MS);
+        doubted |= pbft_of(2)->start_doubted;
+    }
+    assert_true(doubted);
+    assert_int_equal(chain_of(3).count, numbers[2]);
+    assert_int_equal(pbft_view(pbft_of(3)), 2);
 }
 
 /* A group after a reconfiguration, which member 4 has missed. */
@@ -749,6 +785,7 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_recovery_ends_when_the_backlog_is_executed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(late_timers_do_not_delay_the_fetch_of_a_newer_checkpoint, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(late_timers_do_not_make_a_new_primary_miss_its_view, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_restart_executes_what_was_committed_and_not_what_only_prepared, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(commits_are_stored_only_from_their_level_on_and_until_all_have_begun, set_up,

@@ -341,6 +341,9 @@ void pbft_on_status(struct pbft *self, const struct event *event, struct effects
         return;
     peer->answered_ns = self->now_ns;
     send_view(self, peer, status, out);
+    /* After late timers, the backups may give this view up before the own next STATUS is due. */
+    if (self->start_doubted && period_ns(self) > self->spec->tuning.heartbeat_ns)
+        pbft_try_new_view(self, out);
     send_checkpoints(self, peer, status, out);
     peer->lags = status->executed == peer->executed ? peer->lags : 0;
     /* Who stands still lacks something at its next number, and most likely nothing at those after it. */
