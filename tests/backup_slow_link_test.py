@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 # test: long
 """Backups over a slow link: a relay lets things happen in the cluster between one question of a save and the next."""
+import re
 import sys
+import time
 
 from backup_test import ask, create_group, relay, tried
 from support.waiting import until
@@ -38,8 +40,8 @@ def write(port, value):
         ask(port, "SET", key, value)
 
 
-def check_restored(site, value):
-    port = site.restored(1)
+def check_restored(site, value, *options):
+    port = site.restored(1, *options)
     assert [ask(port, "GET", key) for key in ("word", "a:word")] == [value] * 2
 
 
@@ -102,8 +104,34 @@ def a_checkpoint_is_replaced_while_another_is_copied(site):
     check_restored(site, b"late")
 
 
+def the_last_round_is_no_point(site):
+    """A whole round is followed by one that group a does not end. The save learns of both more than a second later."""
+    port, events = two_groups(site), []
+
+    def meanwhile(request):
+        if b"BACKUP.MARK" in request and not events:
+            make_round(port, 2)
+            events.append(ask(port, "BACKUP.OFFER", 1))
+            make_round(port, 2)
+            time.sleep(1.2)
+            return b"PING\r\n"
+        return b"ECHO stalled\r\n" if events and asks(request, "BACKUP.OFFER", 1) else request
+
+    def stalled(answer):
+        if answer != b"$7\r\nstalled\r\n":
+            return answer
+        origin, *numbers = events[0]
+        return b"*%d\r\n$%d\r\n%s\r\n" % (len(events[0]), len(origin), origin) + b"".join(
+            b":%d\r\n" % number for number in numbers)
+
+    write(port, b"acknowledged")
+    printed = re.search(r"saved up to (\S+Z)", site.save(relay(site, port, meanwhile, stalled), *HOLD))[1]
+    assert events
+    check_restored(site, b"acknowledged", "--at", printed)
+
+
 if __name__ == "__main__":
     for test in (the_last_rounds_never_agree, a_group_is_created_before_the_round,
-                 a_checkpoint_is_replaced_while_another_is_copied):
+                 a_checkpoint_is_replaced_while_another_is_copied, the_last_round_is_no_point):
         if test.__name__ in sys.argv or len(sys.argv) == 1:
             tried(test)

@@ -13,11 +13,20 @@
 #include "base/crc32c.h"
 #include "cli/backup/backup_time.h"
 #include "cli/backup/donors.h"
+#include "cli/backup/points.h"
 #include "cli/backup/series.h"
 
 enum { AGAIN_MS = 25, FOLLOW_MS = 1000, KEEP_S = 1, POINTLESS_SAVES = 5 };
 
 enum { TELL_S = 10 }; /* how often a backup that follows tells the nodes, each of which then writes a file */
+
+enum { PROPOSALS_MAX = 64 }; /* as many rounds as an offer tells of */
+
+/* When a round was first proposed in the first group. */
+struct proposal {
+    uint64_t round;
+    int64_t time_ns;
+};
 
 struct saving {
     uint64_t tell_ns;
@@ -39,6 +48,8 @@ struct saving {
     int64_t cut_ns;      /* without markers: the time up to which this save reaches; 0: not chosen yet */
     uint64_t failing_ns; /* since when passes fail; 0: the last one did not */
     uint64_t pointless;  /* saves in a row that found neither the last round whole, nor a new one */
+    int64_t reached_ns;  /* after an exact save: the time up to which it can be restored */
+    struct proposal proposals[PROPOSALS_MAX];
 };
 
 static volatile sig_atomic_t interrupted;
@@ -82,6 +93,7 @@ static bool begin_anew(struct saving *saving, const struct offer *offer, const c
                    saving->donors->why, time_text(saving->writer.place.saved_ns).text);
     backup_abandon(&saving->writer);
     saving->writer.place.group_count = 0;
+    memset(saving->proposals, 0, sizeof saving->proposals);
     return false;
 }
 
@@ -178,6 +190,16 @@ static bool has_gone_back(struct saving *saving, const struct offer *offer)
     return differs;
 }
 
+static void note_proposals(struct saving *saving, struct span deliveries)
+{
+    for (struct stream_delivery delivery; stream_next(&deliveries, &delivery);) {
+        uint64_t round = marker_round_proposed(&delivery);
+        struct proposal *proposal = &saving->proposals[round % PROPOSALS_MAX];
+        if (round != 0 && proposal->round != round)
+            *proposal = (struct proposal){round, delivery.time_ns};
+    }
+}
+
 static bool copy_deliveries(struct saving *saving, const struct offer *offer, uint64_t last)
 {
     uint64_t began_ns = uv_hrtime();
@@ -189,6 +211,8 @@ static bool copy_deliveries(struct saving *saving, const struct offer *offer, ui
         if (error != OK)
             return false;
         backup_write(&saving->writer, ARCHIVE_DELIVERIES, group->group, answer_text(&next));
+        if (group->group == 0 && saving->offers.count > 1)
+            note_proposals(saving, answer_text(&next));
         resp_value_free(&next);
         keep_streams(saving);
         if (group->index < last && uv_hrtime() - began_ns > NS_PER_S && moving_progress_due())
@@ -218,6 +242,16 @@ static uint64_t common_round(const struct offers *offers)
     for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++)
         common &= rounds_seen_from(last, offer->round, offer->whole_rounds);
     return common != 0 ? last - (uint64_t)__builtin_ctzll(common) : 0;
+}
+
+/* The archive may end in rounds that have failed or are still open. It cannot be restored to their times. */
+static int64_t end_of_common_round(const struct saving *saving)
+{
+    uint64_t next = common_round(&saving->offers) + 1;
+    const struct proposal *proposal = &saving->proposals[next % PROPOSALS_MAX];
+    int64_t saved_ns = saving->writer.saved.saved_ns, stale_ns = POINT_STALE_MS_MAX * NS_PER_MS;
+    bool has_begun = next <= saving->offers.list[0].round && proposal->round == next;
+    return has_begun && proposal->time_ns < saved_ns - stale_ns ? proposal->time_ns + stale_ns : saved_ns;
 }
 
 /* A group that has given slots to a shard which the directory does not list yet, or NULL. */
@@ -369,6 +403,7 @@ static bool pass(struct saving *saving, bool exact)
     if (waits)
         return false;
     backup_commit(&saving->writer, timed ? saving->cut_ns : now_ns);
+    saving->reached_ns = marked && !ends_with_round ? end_of_common_round(saving) : saving->writer.saved.saved_ns;
     if (exact || (saving->pointless == 0 && uv_hrtime() >= saving->tell_ns)) {
         donors_tell_saved(saving->donors, offers->list);
         saving->tell_ns = uv_hrtime() + TELL_S * NS_PER_S;
@@ -410,8 +445,8 @@ static void save(struct saving *saving, bool exact)
 static void tell_saved(const struct saving *saving)
 {
     uint64_t size = backup_size(&saving->writer);
-    moving_say("saved up to %s: %s has %" PRIu64 " bytes, %" PRIu64 " of them new",
-               time_text(saving->writer.saved.saved_ns).text, saving->writer.name, size, size - saving->size_before);
+    moving_say("saved up to %s: %s has %" PRIu64 " bytes, %" PRIu64 " of them new", time_text(saving->reached_ns).text,
+               saving->writer.name, size, size - saving->size_before);
 }
 
 /* A follower goes on saving without points, but none of that can be restored until there is one. */

@@ -13,8 +13,6 @@
 #include "host/real/host_heap.h"
 #include "node/backup/backup_rules.h"
 
-static const int64_t STALE_NS_MAX = MARKER_INTERVAL_MS * NS_PER_MS; /* behind a round that is no point */
-
 /* Where address space is limited, most of it is left for the data. */
 static struct heap *make_region(size_t size)
 {
@@ -265,7 +263,7 @@ static void choose(const struct candidates *all, int64_t saved_ns, int64_t until
         if (candidate->missing > 0 || candidate->point.time_ns > until_ns ||
             candidate->point.time_ns < candidate->from_ns)
             continue;
-        int64_t to_ns = i + 1 < all->count ? candidate[1].from_ns + STALE_NS_MAX : saved_ns;
+        int64_t to_ns = i + 1 < all->count ? candidate[1].from_ns + POINT_STALE_MS_MAX * NS_PER_MS : saved_ns;
         to_ns = to_ns < saved_ns ? to_ns : saved_ns;
         out->last = candidate->point;
         out->round = candidate->round;

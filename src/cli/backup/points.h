@@ -12,6 +12,9 @@
 #include "cli/backup/backup_file.h"
 #include "node/backup/revival.h"
 
+/* A point still stands for this long after the beginning of a round that is no point. */
+enum { POINT_STALE_MS_MAX = MARKER_INTERVAL_MS };
+
 extern const struct revival_memory backup_memory;
 
 struct point_group {

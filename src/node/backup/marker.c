@@ -46,6 +46,19 @@ static bool read_word(uint32_t level, const struct command *command, struct mark
     return level >= LEVEL_DISTANCE ? time_ms <= MARKER_FAR_MS_MAX : time <= MARKER_HOLD_MS_MAX;
 }
 
+uint64_t marker_round_proposed(const struct stream_delivery *delivery)
+{
+    struct bundle bundle;
+    struct command command;
+    struct marker_word word;
+    if (!bundle_open(delivery->bundle, &bundle))
+        return 0;
+    for (struct span rest = bundle.commands; command_next(&rest, &command);)
+        if (read_word(bundle.level, &command, &word) && word.kind == MARKER_BEGIN)
+            return word.round;
+    return 0;
+}
+
 static bool hand_in(struct node *node, uint32_t group, const struct marker_word *word)
 {
     uint8_t bytes[WORD_SIZE];
