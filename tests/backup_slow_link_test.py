@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 # test: long
 """Backups over a slow link: a relay lets things happen in the cluster between one question of a save and the next."""
+import os
 import re
 import sys
 import time
 
-from backup_test import ask, create_group, relay, tried
+from backup_test import ask, create_group, digest, relay, tried
 from support.waiting import until
 
 HOLD = ("--hold", "1s")
@@ -130,8 +131,28 @@ def the_last_round_is_no_point(site):
     check_restored(site, b"acknowledged", "--at", printed)
 
 
+def pieces_of_a_checkpoint_share_a_round_trip(site):
+    port, windows = site.serve(site.folder()), []
+
+    def far(request):
+        windows.append(request.count(b"BACKUP.STATE"))
+        time.sleep(0.08)
+        return request
+
+    for number in range(100):
+        ask(port, "SET", number, os.urandom(100_000))
+    ask(port, "SAVE")
+    for output_max in (256 << 20, 1 << 20):  # the second is less than a window
+        ask(port, "CONFIG", "SET", "client-output-buffer-max", output_max)
+        site.save(relay(site, port, far))
+        assert max(windows) > 1, windows
+        assert digest(site.restored(1)) == digest(port)
+        os.remove(site.file)
+
+
 if __name__ == "__main__":
     for test in (the_last_rounds_never_agree, a_group_is_created_before_the_round,
-                 a_checkpoint_is_replaced_while_another_is_copied, the_last_round_is_no_point):
+                 a_checkpoint_is_replaced_while_another_is_copied, the_last_round_is_no_point,
+                 pieces_of_a_checkpoint_share_a_round_trip):
         if test.__name__ in sys.argv or len(sys.argv) == 1:
             tried(test)

@@ -17,6 +17,7 @@
 #include "cli/backup/series.h"
 
 enum { AGAIN_MS = 25, FOLLOW_MS = 1000, KEEP_S = 1, POINTLESS_SAVES = 5 };
+enum { ROUND_TRIP_MS_A_PIECE = 5, WINDOW_S = 2 };
 
 enum { TELL_S = 10 }; /* how often a backup that follows tells the nodes, each of which then writes a file */
 
@@ -109,35 +110,69 @@ static void write_base(struct saving *saving, const struct offer *offer, const s
     keep_streams(saving);
 }
 
-/* Pieces may come from different nodes, whose checkpoints of one index need not be the same bytes. */
-static bool copy_piece(struct saving *saving, const struct offer *offer, uint64_t offset,
-                       uint8_t head[STATE_PIECE_HEAD_SIZE])
+/* The copying of one checkpoint. */
+struct transfer {
+    uint8_t head[STATE_PIECE_HEAD_SIZE];
+    uint64_t offset, step;       /* of the next piece; the size of the last one */
+    uint32_t window, window_max; /* how many pieces are asked for at once */
+};
+
+/* A node reads all pieces of a window in one turn, which delays its clients. So only distance widens the window. */
+static struct transfer transfer_begin(uint64_t round_trip_ns)
 {
-    struct resp_value piece;
-    if (donors_fetch(saving->donors, offer, "BACKUP.STATE", offer->checkpoint, offset, &piece) != OK)
+    uint64_t pieces = 1 + round_trip_ns / (ROUND_TRIP_MS_A_PIECE * NS_PER_MS);
+    return (struct transfer){.window = 1,
+                             .window_max = pieces < DONORS_PIECES_MAX ? (uint32_t)pieces : DONORS_PIECES_MAX};
+}
+
+/* Pieces may come from different nodes, whose checkpoints of one index need not be the same bytes. */
+static bool write_piece(struct saving *saving, const struct offer *offer, struct transfer *transfer,
+                        struct resp_value *piece)
+{
+    uint8_t *head = transfer->head;
+    if (piece->size <= STATE_PIECE_HEAD_SIZE ||
+        (transfer->offset > 0 && memcmp(head, piece->text, STATE_PIECE_HEAD_SIZE) != 0))
         return false;
-    bool fits = piece.size > STATE_PIECE_HEAD_SIZE &&
-                (offset == 0 || memcmp(head, piece.text, STATE_PIECE_HEAD_SIZE) == 0);
-    if (fits && offset == 0) {
-        memcpy(head, piece.text, STATE_PIECE_HEAD_SIZE);
+    if (transfer->offset == 0) {
+        memcpy(head, piece->text, STATE_PIECE_HEAD_SIZE);
         write_base(saving, offer,
                    &(struct archive_base){offer->origin, offer->checkpoint, load_u64(head), load_u64(head + 8)});
     }
-    if (fits) {
-        uint8_t *body = (uint8_t *)piece.text + STATE_PIECE_HEAD_SIZE - 8;
-        store_u64(body, offset);
-        backup_write(&saving->writer, ARCHIVE_STATE, offer->origin.group,
-                     span_of(body, piece.size - STATE_PIECE_HEAD_SIZE + 8));
-    }
-    resp_value_free(&piece);
-    return fits;
+    uint8_t *body = (uint8_t *)piece->text + STATE_PIECE_HEAD_SIZE - 8;
+    store_u64(body, transfer->offset);
+    transfer->step = piece->size - STATE_PIECE_HEAD_SIZE;
+    transfer->offset += transfer->step;
+    backup_write(&saving->writer, ARCHIVE_STATE, offer->origin.group, span_of(body, 8 + transfer->step));
+    return true;
+}
+
+/* The window shrinks on a narrow link, because the donors are told what to keep only between two windows. It closes to
+ * one piece after a failure, which may come from a node's limit on a client's output. */
+static bool copy_pieces(struct saving *saving, const struct offer *offer, struct transfer *transfer)
+{
+    struct resp_value pieces[DONORS_PIECES_MAX];
+    uint64_t offset = transfer->offset, step = transfer->step, began_ns = uv_hrtime();
+    uint32_t asked = 1;
+    while (asked < transfer->window && offset + asked * step < load_u64(transfer->head))
+        asked++;
+    uint32_t count = donors_fetch_pieces(saving->donors, offer, offset, step, asked, pieces), written = 0;
+    while (written < count && transfer->offset == offset + written * step &&
+           write_piece(saving, offer, transfer, &pieces[written]))
+        written++;
+    for (uint32_t i = 0; i < count; i++)
+        resp_value_free(&pieces[i]);
+    if (written < asked)
+        transfer->window_max = 1;
+    uint32_t window = uv_hrtime() - began_ns < WINDOW_S * NS_PER_S ? 2 * asked : (asked + 1) / 2;
+    transfer->window = window < transfer->window_max ? window : transfer->window_max;
+    return written > 0 || asked > 1;
 }
 
 /* The group may have made a new checkpoint, and cut its log, while other groups were copied. */
 static bool is_outdated(struct saving *saving, const struct offer *offer)
 {
     struct resp_value empty;
-    int error = donors_fetch(saving->donors, offer, "BACKUP.LOG", offer->checkpoint, offer->checkpoint, &empty);
+    int error = donors_fetch_log(saving->donors, offer, offer->checkpoint, offer->checkpoint, &empty);
     if (error == OK)
         resp_value_free(&empty);
     return error == ERROR_NOT_FOUND;
@@ -145,7 +180,6 @@ static bool is_outdated(struct saving *saving, const struct offer *offer)
 
 static bool copy_state(struct saving *saving, const struct offer *offer)
 {
-    uint8_t head[STATE_PIECE_HEAD_SIZE];
     saving->round_min = 0;
     saving->cut_ns = 0;
     bool crowded = directory_is_crowded(&saving->offers.directory);
@@ -153,19 +187,23 @@ static bool copy_state(struct saving *saving, const struct offer *offer)
         return begin_anew(saving, offer,
                           crowded ? "is one more than the 2,048 that can follow one full save"
                                   : "is one more than the 64 that can follow one full save");
+    uint64_t began_ns = uv_hrtime();
     if (is_outdated(saving, offer))
         return false;
+    struct transfer transfer = transfer_begin(uv_hrtime() - began_ns);
     if (offer->checkpoint == 0)
         write_base(saving, offer, &(struct archive_base){.origin = offer->origin});
-    else if (!copy_piece(saving, offer, 0, head))
+    else if (!copy_pieces(saving, offer, &transfer))
         return false;
     for (const struct archive_group *group = archived(saving, offer); group->state_have < group->state_size;) {
-        if (!copy_piece(saving, offer, group->state_have, head)) {
+        uint64_t before = transfer.offset;
+        if (!copy_pieces(saving, offer, &transfer)) {
             backup_abandon(&saving->writer);
             return false;
         }
         keep_streams(saving);
-        saving->failing_ns = 0;
+        if (transfer.offset > before)
+            saving->failing_ns = 0;
         if (moving_progress_due())
             moving_say("group %s: %" PRIu64 " of %" PRIu64 " MiB of its checkpoint", offer->origin.name,
                        group->state_have >> 20, group->state_size >> 20);
@@ -183,7 +221,7 @@ static bool has_gone_back(struct saving *saving, const struct offer *offer)
     if (offer->index < group->index)
         return offer->origin.group == 0 && offer->witnesses == 1; /* others may lag */
     if (group->last_first == 0 ||
-        donors_fetch(saving->donors, offer, "BACKUP.LOG", group->last_first - 1, group->index, &last) != OK)
+        donors_fetch_log(saving->donors, offer, group->last_first - 1, group->index, &last) != OK)
         return false;
     bool differs = crc32c(0, last.text, last.size) != group->last_crc;
     resp_value_free(&last);
@@ -205,7 +243,7 @@ static bool copy_deliveries(struct saving *saving, const struct offer *offer, ui
     uint64_t began_ns = uv_hrtime();
     for (const struct archive_group *group = archived(saving, offer); group->index < last;) {
         struct resp_value next;
-        int error = donors_fetch(saving->donors, offer, "BACKUP.LOG", group->index, last, &next);
+        int error = donors_fetch_log(saving->donors, offer, group->index, last, &next);
         if (error == ERROR_NOT_FOUND)
             return begin_anew(saving, offer, "has a log that no longer reaches back to the backup");
         if (error != OK)

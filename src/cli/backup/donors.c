@@ -371,26 +371,58 @@ bool donors_confirm_directory(struct donors *donors, const struct offers *offers
 
 /* ---- fetching ---- */
 
-int donors_fetch(struct donors *donors, const struct offer *offer, const char *command, uint64_t first, uint64_t second,
-                 struct resp_value *out)
+/* If enough donors agree, this moves their answer out and empties the tally. */
+static bool take_agreed(struct donors *donors, const struct offer *offer, struct tally *tally, struct resp_value *out)
+{
+    struct donor_set alike = agreeing(tally);
+    if (count_of(alike) < offer->witnesses) {
+        if (count_of(tally->from) >= offer->witnesses)
+            snprintf(donors->why, sizeof donors->why, "no %u nodes send the same of group %s", offer->witnesses,
+                     offer->origin.name);
+        return false;
+    }
+    *out = tally->answers[next_of(alike, 0)];
+    tally->from = without(tally->from, next_of(alike, 0));
+    keep_only(tally, nobody);
+    return true;
+}
+
+int donors_fetch_log(struct donors *donors, const struct offer *offer, uint64_t after, uint64_t last,
+                     struct resp_value *out)
 {
     struct tally tally = {0};
     uint32_t gone = 0, behind = 0;
     for (EACH(i, offer->hosts)) {
-        int error = donors_ask(donors, i, &tally, command, 3, (uint64_t[]){offer->origin.group, first, second});
+        int error = donors_ask(donors, i, &tally, "BACKUP.LOG", 3, (uint64_t[]){offer->origin.group, after, last});
         gone += error == ERROR_NOT_FOUND;
         behind += error == ERROR_BUSY;
-        if (error == OK && count_of(agreeing(&tally)) >= offer->witnesses) {
-            *out = tally.answers[i];
-            keep_only(&tally, with(nobody, i));
+        if (take_agreed(donors, offer, &tally, out))
             return OK;
-        }
     }
-    if (count_of(tally.from) >= offer->witnesses)
-        snprintf(donors->why, sizeof donors->why, "no %u nodes send the same of group %s", offer->witnesses,
-                 offer->origin.name);
     keep_only(&tally, nobody);
     return gone >= offer->witnesses && gone > behind ? ERROR_NOT_FOUND : ERROR_BUSY;
+}
+
+uint32_t donors_fetch_pieces(struct donors *donors, const struct offer *offer, uint64_t offset, uint64_t step,
+                             uint32_t count, struct resp_value out[DONORS_PIECES_MAX])
+{
+    static struct tally tallies[DONORS_PIECES_MAX];
+    struct question questions[DONORS_PIECES_MAX] = {0};
+    uint32_t taken = 0;
+    for (EACH(i, offer->hosts)) {
+        for (uint32_t n = taken; n < count; n++)
+            questions[n] = (struct question){with(nobody, i),
+                                             "BACKUP.STATE",
+                                             3,
+                                             {offer->origin.group, offer->checkpoint, offset + n * step},
+                                             &tallies[n]};
+        (void)donors_ask_together(donors, questions + taken, count - taken);
+        while (taken < count && take_agreed(donors, offer, &tallies[taken], &out[taken]))
+            taken++;
+    }
+    for (uint32_t n = taken; n < count; n++)
+        keep_only(&tallies[n], nobody);
+    return taken;
 }
 
 void donors_keep(struct donors *donors, const struct offer *offers, uint32_t count, struct archive_place *place)
