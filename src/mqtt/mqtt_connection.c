@@ -7,6 +7,7 @@
 #include "base/array.h"
 #include "base/time.h"
 #include "mqtt/mqtt_front.h"
+#include "node/node_admission.h"
 
 enum {
     PLACE_BITS = 20,
@@ -324,6 +325,13 @@ void mqtt_greet_again(struct mqtt_connection *connection)
     hold(connection);
 }
 
+/* Pausing a connection after its read does not bound the link, since one read of each can complete a large packet. */
+static bool lacks_room(const struct mqtt_connection *connection, size_t size)
+{
+    return size > ADMISSION_EXEMPT_BYTES && connection->phase == MQTT_SERVED &&
+           !broker_link_has_room(connection->front->link);
+}
+
 /* Returns how many of the bytes are done with. */
 static size_t take_packets(struct mqtt_connection *connection, struct span bytes)
 {
@@ -333,6 +341,11 @@ static size_t take_packets(struct mqtt_connection *connection, struct span bytes
         int64_t size = mqtt_packet_size(rest);
         if (!admits(connection, rest.data[0], size) || size == 0 || (size_t)size > rest.size)
             break;
+        if (lacks_room(connection, (size_t)size)) {
+            list_append(&connection->front->large, &connection->paused);
+            connection->is_held = true;
+            break;
+        }
         if (!mqtt_take(connection, span_of(rest.data, (size_t)size))) {
             hold(connection);
             break;
@@ -443,6 +456,8 @@ void mqtt_connections_turn(struct mqtt_front *front, int64_t now_ns)
     }
     while (broker_link_has_room(front->link) && (link = list_take(&front->full)) != NULL)
         resume(LINK_OWNER(link, struct mqtt_connection, paused));
+    while (broker_link_has_room(front->link) && (link = list_take(&front->large)) != NULL)
+        resume(LINK_OWNER(link, struct mqtt_connection, paused));
     if (front->sweep_ns <= now_ns || front->users_version != front->access->users->version)
         sweep(front, now_ns);
     if (front->sweep_ns > now_ns + SWEEP_NS && memory_is_wanted(front))
@@ -459,7 +474,8 @@ void mqtt_connections_turn(struct mqtt_front *front, int64_t now_ns)
 
 int64_t mqtt_connections_next_ns(const struct mqtt_front *front)
 {
-    if (!list_is_empty(&front->restarted) || (!list_is_empty(&front->full) && broker_link_has_room(front->link)))
+    bool wants_room = !list_is_empty(&front->full) || !list_is_empty(&front->large);
+    if (!list_is_empty(&front->restarted) || (wants_room && broker_link_has_room(front->link)))
         return front->access->now_ns;
     return !list_is_empty(&front->held) && front->retry_ns < front->sweep_ns ? front->retry_ns : front->sweep_ns;
 }

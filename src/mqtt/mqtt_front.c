@@ -108,7 +108,8 @@ static void *create(const struct front_setup *setup)
                                  .sweep_ns = INT64_MAX,
                                  .inbound.heap = heap,
                                  .outbound.heap = heap};
-    struct link *lists[] = {&front->ready, &front->full, &front->held, &front->resumed, &front->restarted};
+    struct link *lists[] = {&front->ready, &front->full,    &front->held,
+                            &front->large, &front->resumed, &front->restarted};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         list_init(lists[i]);
     const struct broker_listener listener = {.context = front, .event = mqtt_on_event, .lost = mqtt_on_lost};

@@ -104,6 +104,7 @@ struct mqtt_front {
 
     struct link ready;      /* have new output, or must be closed */
     struct link full, held; /* are paused until the link has room, and until retry_ns */
+    struct link large;      /* have a large packet that waits for room in the link */
     struct link resumed;    /* may be read again */
     struct link restarted;  /* their patience begins anew in the next turn */
     int64_t retry_ns, sweep_ns;

@@ -1,5 +1,5 @@
-/* What a publisher is told when the group `mqtt` lacks memory. `default` still has all of it, from the time when it was
- * the only group. */
+/* What a publisher is told when the group `mqtt` lacks memory, or the link to it lacks room. `default` still has all
+ * memory, from the time when it was the only group. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -53,13 +53,18 @@ static void hears(void *connection, enum mqtt_type type, uint8_t reason)
     kind->output_sent(connection, output.size);
 }
 
-static void *connected(void)
+static void *connected_as(const char *client)
 {
     void *connection = kind->accept(rig.front, "127.0.0.1:1", "127.0.0.1:2", NULL);
-    say(connection, (struct mqtt_packet){.type = MQTT_CONNECT, .client = span_string("meter"), .clean = true});
+    say(connection, (struct mqtt_packet){.type = MQTT_CONNECT, .client = span_string(client), .clean = true});
     pass(200);
     hears(connection, MQTT_CONNACK, MQTT_OK);
     return connection;
+}
+
+static void *connected(void)
+{
+    return connected_as("meter");
 }
 
 static void publish(void *connection, const char *topic, size_t size)
@@ -153,12 +158,47 @@ static void each_wait_for_memory_has_its_own_deadline(void **state)
     hears(connection, MQTT_PUBACK, BROKER_NO_SUBSCRIBERS);
 }
 
+static void take_resumed(void)
+{
+    while (kind->next_resumed(rig.front) != NULL)
+        continue;
+}
+
+static void small_messages_overtake_a_flood_of_large_ones(void **state)
+{
+    (void)state;
+    enum { FLOOD = 40 };
+    void *small = connected(), *large[FLOOD];
+    for (int i = 0; i < FLOOD; i++)
+        large[i] = connected_as("");
+    take_resumed();
+    for (int i = 0; i < FLOOD; i++)
+        publish(large[i], "large", 3 * PAYLOAD_BYTES);
+    for (int round = 0; round < 2; round++) {
+        assert_true(kind->wants_read(small));
+        publish(small, "small", 1);
+        for (int ms = 0; ms < rig.timeout_ms && kind->output(small).size == 0; ms += STEP_MS)
+            pass(STEP_MS);
+        hears(small, MQTT_PUBACK, BROKER_NO_SUBSCRIBERS);
+        take_resumed();
+        assert_int_equal(kind->output(large[FLOOD - 1]).size, 0);
+        assert_false(kind->wants_read(large[FLOOD - 1]));
+    }
+    pass(rig.timeout_ms);
+    take_resumed();
+    for (int i = 0; i < FLOOD; i++) {
+        hears(large[i], MQTT_PUBACK, BROKER_NO_SUBSCRIBERS);
+        assert_true(kind->wants_read(large[i]));
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(a_message_waits_for_memory_no_longer_than_the_request_timeout),
         TEST(each_wait_for_memory_has_its_own_deadline),
+        TEST(small_messages_overtake_a_flood_of_large_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
