@@ -5,6 +5,7 @@
 #include "base/array.h"
 #include "base/panic.h"
 #include "contract/command.h"
+#include "node/node_admission.h"
 #include "node/node_shards.h"
 #include "service/kv/kv_room.h"
 
@@ -93,16 +94,32 @@ static bool has_room(const struct access *access, const struct open_ask *open)
     return node_request_room(access->node, open->ask.group, open->ask.read && !open->deferred);
 }
 
+static bool needs_admission(const struct ask *ask)
+{
+    return ask->is_wanted != NULL && !ask->read && ask->command.size > ADMISSION_EXEMPT_BYTES;
+}
+
+static bool is_admitted(const struct access *access, const struct ask *ask)
+{
+    return !needs_admission(ask) || node_admits_update(access->node, ask->group);
+}
+
+static int64_t timeout_ns_of(const struct access *access, const struct ask *ask)
+{
+    return ask->timeout_ns != 0 ? ask->timeout_ns : node_request_timeout_ns(access->node);
+}
+
 bool ask_begin(struct access *access, const struct ask *ask)
 {
     struct open_ask *open = heap_alloc(access->heap, sizeof *open + ask->command.size);
     if (open == NULL)
         return false;
-    int64_t timeout_ns = ask->timeout_ns != 0 ? ask->timeout_ns : node_request_timeout_ns(access->node);
+    int64_t timeout_ns = timeout_ns_of(access, ask);
     *open = (struct open_ask){.ask = *ask, .patience = await_begin(access, timeout_ns), .repeats = true};
     memcpy(open->command, ask->command.data, ask->command.size);
     open->ask.command.data = open->command;
-    if (!node_reach_group(access->node, ask->group) || !has_level(access, ask) || !has_room(access, open)) {
+    if (!node_reach_group(access->node, ask->group) || !has_level(access, ask) || !has_room(access, open) ||
+        !is_admitted(access, ask)) {
         enqueue(&access->asks, open);
     } else if (hand_in(access, open, NULL) != NULL) {
         heap_free(access->heap, open);
@@ -190,6 +207,11 @@ static void go_on(struct access *access, struct open_ask *open)
         (void)route_group_of_command(node_directory(access->node), open->ask.command, &open->ask.group);
     if (!node_reach_group(access->node, open->ask.group)) {
         error = "TRYAGAIN the group is no longer on this node; nothing was executed";
+    } else if (needs_admission(&open->ask) && !open->ask.is_wanted(&open->ask)) {
+        error = "ERR the client left while the request waited; nothing was executed";
+    } else if (!open->deferred && !is_admitted(access, &open->ask)) {
+        open->patience.until_ns = access->now_ns + timeout_ns_of(access, &open->ask);
+        enqueue(&access->asks, open);
     } else if (open->patience.again_ns > access->now_ns) {
         enqueue(&access->asks, open);
     } else if (has_level(access, &open->ask) && has_room(access, open)) {
@@ -216,7 +238,7 @@ void ask_turn(struct access *access)
     }
 }
 
-/* Room and a level come with a turn of the node, so waiting for them needs no timer but the deadline. */
+/* Room, admission and a level come with a turn of the node, so waiting for them needs no timer but the deadline. */
 int64_t ask_next_ns(const struct access *access)
 {
     int64_t next_ns = INT64_MAX;

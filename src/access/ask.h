@@ -20,6 +20,8 @@ struct ask {
     uint32_t level;      /* that the group must be known to have (known_group.h); 0: any */
     int64_t timeout_ns;  /* the deadline is so long after the ask begins; 0: the node's request timeout */
     void (*done)(const struct ask *ask, const struct answer *answer); /* may be NULL */
+    /* Set for a client's request, which needs admission if it is a large update. Does the client still wait? */
+    bool (*is_wanted)(const struct ask *ask);
 
     /* For `done`: */
     void *context;
@@ -32,6 +34,9 @@ struct ask {
  * that the group defers, because a transaction holds its keys, is handed in again until it is executed. The deadline
  * ends all three kinds of waiting with an error. While the command is with the node, the node's request timeout
  * applies.
+ *
+ * An ask that needs admission (node/node_admission.h) waits for that first, and its deadline counts from then on. It is
+ * refused if its client leaves meanwhile, so that it does not overwrite what that client writes next.
  *
  * `done` sees a deferral only if the command names the room for its answer, and the answer needs more
  * (await_room_needed). Returns false, and never calls `done`, if the heap is full. */

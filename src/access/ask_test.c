@@ -11,6 +11,7 @@
 #include "base/heap_system.h"
 #include "base/time.h"
 #include "contract/command.h"
+#include "node/node_admission.h"
 #include "node/node_members.h"
 #include "node/node_tie.h"
 #include "service/commands.h"
@@ -26,6 +27,7 @@ struct node {
     struct buffer bundle;
     bool full, dropped;
     uint32_t level, handed_in;
+    uint32_t admits; /* large updates, until so many requests have been handed in */
     uint64_t cookie; /* of the last request, as are the next two */
     uint16_t op;
     bool read;
@@ -36,6 +38,7 @@ static struct {
     size_t heap_at_start;
     struct node node;
     struct access access;
+    bool client_left;
     uint32_t answers;
     uint64_t note;
     char answer[200];
@@ -91,6 +94,7 @@ void node_request_commit(struct node *node, uint32_t group, bool read, uint64_t 
 /* clang-format off */
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 bool node_request_room(const struct node *node, uint32_t group, bool read) { return !node->full; }
+bool node_admits_update(const struct node *node, uint32_t group) { return node->handed_in < node->admits; }
 struct buffer *node_request_begin(struct node *node, uint32_t group, bool read) { return &node->bundle; }
 int64_t node_request_timeout_ns(const struct node *node) { return TIMEOUT_NS; }
 /* It has no rosters, no distance, no copy to read, and no service that holds requests. */
@@ -150,6 +154,23 @@ static void ask_get(uint32_t level, uint16_t flags, uint64_t note)
     assert_true(command_argument(&command, span_string("key")));
     command_end(&command, at);
     struct ask ask = {.group = GROUP, .read = true, .level = level, .done = done, .note = note};
+    ask.command = buffer_span(&command);
+    assert_true(ask_begin(&the.access, &ask));
+    buffer_free(&command);
+}
+
+static bool is_wanted(const struct ask *ask)
+{
+    return !the.client_left;
+}
+
+static void ask_with_size(struct ask ask, size_t size)
+{
+    static const uint8_t value[ADMISSION_EXEMPT_BYTES];
+    struct buffer command = {.heap = the.heap};
+    assert_true(access_compose(&command, OP_SET, &(struct span){value, size}, 1));
+    ask.group = GROUP;
+    ask.done = done;
     ask.command = buffer_span(&command);
     assert_true(ask_begin(&the.access, &ask));
     buffer_free(&command);
@@ -246,6 +267,40 @@ static void an_ask_for_a_group_that_is_gone_is_refused_in_the_turn(void **state)
     assert_non_null(strstr(the.answer, "TRYAGAIN the group is no longer on this node"));
 }
 
+static void large_updates_of_clients_wait_for_admission_in_order_and_without_a_deadline(void **state)
+{
+    for (uint64_t note = 1; note <= 3; note++)
+        ask_with_size((struct ask){.is_wanted = is_wanted, .note = note}, ADMISSION_EXEMPT_BYTES);
+    assert_int_equal(the.node.handed_in, 0);
+    for (uint64_t note = 1; note <= 3; note++) {
+        assert_false(turn_when_due());
+        assert_true(ask_next_ns(&the.access) > the.access.now_ns);
+        the.node.admits++;
+        assert_true(turn_when_due());
+        answer(the.node.cookie, "+OK\r\n");
+        assert_int_equal(the.note, note);
+        assert_int_equal(the.answers, note);
+    }
+}
+
+static void small_updates_and_reads_and_the_fronts_own_asks_need_no_admission(void **state)
+{
+    ask_with_size((struct ask){.is_wanted = is_wanted}, 1);
+    ask_with_size((struct ask){.is_wanted = is_wanted, .read = true}, ADMISSION_EXEMPT_BYTES);
+    ask_with_size((struct ask){0}, ADMISSION_EXEMPT_BYTES);
+    assert_int_equal(the.node.handed_in, 3);
+}
+
+static void an_update_whose_client_leaves_before_its_admission_is_not_executed(void **state)
+{
+    ask_with_size((struct ask){.is_wanted = is_wanted}, ADMISSION_EXEMPT_BYTES);
+    the.client_left = true;
+    the.node.admits = 1;
+    assert_false(access_turn(&the.access, 2));
+    assert_int_equal(the.node.handed_in, 0);
+    assert_int_equal(the.answers, 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -256,6 +311,9 @@ int main(void)
         TEST(a_deferred_read_goes_again_through_the_log_after_a_rest),
         TEST(an_answer_that_needs_more_room_is_not_asked_for_again),
         TEST(an_ask_for_a_group_that_is_gone_is_refused_in_the_turn),
+        TEST(large_updates_of_clients_wait_for_admission_in_order_and_without_a_deadline),
+        TEST(small_updates_and_reads_and_the_fronts_own_asks_need_no_admission),
+        TEST(an_update_whose_client_leaves_before_its_admission_is_not_executed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 
 #include "contract/reply_read.h"
 #include "etcd/etcd_front.h"
+#include "node/node_admission.h"
 #include "node/node_copy.h"
 #include "node/node_shards.h"
 
@@ -100,6 +101,12 @@ void etcd_call_release(struct etcd_call *call)
         list_append(&call->front->closed, &call->link);
 }
 
+static bool is_wanted(const struct ask *ask)
+{
+    const struct etcd_call *call = ask->context;
+    return !etcd_call_is_over(call) || call->hears_late;
+}
+
 static void on_answer(const struct ask *ask, const struct answer *answer)
 {
     struct etcd_call *call = ask->context;
@@ -108,7 +115,7 @@ static void on_answer(const struct ask *ask, const struct answer *answer)
     front->ask_bytes -= ask->command.size;
     front->copy_caught_up |= ask->read && answer->kind == ANSWER_VALUE;
     etcd_call_release(call);
-    if (etcd_call_is_over(call) && !call->hears_late)
+    if (!is_wanted(ask))
         return;
     if (call->method->streams_in)
         etcd_call_wake(call);
@@ -149,6 +156,12 @@ static bool answer_here(struct etcd_call *call, struct span command, etcd_answer
     return read;
 }
 
+/* A flood of large requests must not shut out the small ones, which include the renewals of leases. */
+static bool has_too_many(const struct etcd_front *front, struct span command)
+{
+    return front->ask_count >= ASKS_MAX || (front->ask_bytes > ASK_BYTES_MAX && command.size > ADMISSION_EXEMPT_BYTES);
+}
+
 void etcd_call_ask(struct etcd_call *call, struct span command, enum etcd_asking asking, etcd_answered *answered)
 {
     struct etcd_front *front = call->front;
@@ -158,13 +171,14 @@ void etcd_call_ask(struct etcd_call *call, struct span command, enum etcd_asking
                             .read = asking != ETCD_UPDATE,
                             .command = command,
                             .done = on_answer,
+                            .is_wanted = is_wanted,
                             .context = call,
                             .note = (uintptr_t)answered};
     if (!front->group.exists) {
         etcd_call_unavailable(call, span_string(front->group.absence));
     } else if (command.size > front->access.command_bytes_max) {
         etcd_call_fail(call, NAMES_TOO_LARGE);
-    } else if (front->ask_count >= ASKS_MAX || front->ask_bytes > ASK_BYTES_MAX) {
+    } else if (has_too_many(front, command)) {
         etcd_call_finish(call, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
     } else if (!ask_begin(&front->access, &ask)) {
         etcd_call_lacks_memory(call);

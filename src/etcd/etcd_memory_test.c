@@ -359,6 +359,18 @@ static void a_request_in_json_that_finds_no_memory_may_be_sent_again(void **stat
         heap_free(heap, blocks[--count]);
 }
 
+static void a_small_request_is_served_while_too_many_bytes_wait_for_the_group(void **state)
+{
+    (void)state;
+    front->ask_bytes += 1 << 30;
+    range_by_json(&clients[0]);
+    pass_a_second();
+    front->ask_bytes -= 1 << 30;
+    struct span response = kind->output(clients[0].connection);
+    assert_true(response.size > 0);
+    assert_memory_equal(response.data, "HTTP/1.1 200", strlen("HTTP/1.1 200"));
+}
+
 static void a_write_whose_response_is_dropped_is_said_to_be_executed(void **state)
 {
     (void)state;
@@ -555,6 +567,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(watchers_that_do_not_read_hold_up_no_other_for_long, set_up, tear_down),
         cmocka_unit_test_setup_teardown(requests_by_grpc_that_stop_make_way, set_up, tear_down),
         cmocka_unit_test_setup_teardown(requests_in_json_that_stop_make_way, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_small_request_is_served_while_too_many_bytes_wait_for_the_group, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(a_write_whose_response_is_dropped_is_said_to_be_executed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_lock_whose_response_is_dropped_is_released, set_up, tear_down),
         cmocka_unit_test_setup_teardown(streams_without_a_request_make_way, set_up, tear_down),

@@ -1,6 +1,6 @@
 /* Admission control for clients' updates by their size. The window of a lane (node_request_room) counts only commands,
  * so large ones could fill it with gigabytes, and every small update and every command of the node itself would wait
- * behind them. Instead they wait in their connections. */
+ * behind them. Instead they wait in their fronts. */
 #ifndef LOCKSTEP_NODE_NODE_ADMISSION_H
 #define LOCKSTEP_NODE_NODE_ADMISSION_H
 
