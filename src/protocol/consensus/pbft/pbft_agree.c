@@ -337,7 +337,7 @@ static void store_learned(struct pbft *self, const struct pbft_slot *slot, struc
 {
     const struct pbft_say *vote = slot->prepared.view >= slot->accepted.view ? &slot->prepared : &slot->accepted;
     bool voted = vote->view != 0 && pbft_value_equal(&vote->value, &slot->committed_value);
-    if (voted && all_have_begun(self))
+    if ((voted && all_have_begun(self)) || pbft_logged_has_learned(self, slot->number))
         return;
     if (out->level != 0 && out->level < LEVEL_SHARDS)
         return;

@@ -47,6 +47,7 @@ static void canon_slot(struct canon *out, const struct pbft *self, const struct 
     canon_position(out, slot->prepared_position, self->stored_position);
     canon_u8(out, slot->committed);
     canon_value(out, &slot->committed_value);
+    canon_u8(out, slot->number > self->executed && pbft_logged_has_learned(self, slot->number));
     canon_u64(out, slot->accept_count);
     for (uint32_t i = 0; i < slot->accept_count; i++)
         canon_say(out, &slot->accepts[i]);

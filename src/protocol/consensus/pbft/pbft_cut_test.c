@@ -752,6 +752,48 @@ static void commits_are_stored_only_from_their_level_on_and_until_all_have_begun
     assert_int_equal(executed_by_3_after_a_restart_alone(), 5);
 }
 
+static void restarts_do_not_store_the_same_order_again(void **state)
+{
+    (void)state;
+    begin_successor_without_4(LEVEL_SHARDS);
+    write_at(2, 100);
+    assert_int_equal(executed_by_3_after_a_restart_alone(), 100);
+    uint64_t before = pbft_of(3)->last_position;
+    assert_int_equal(executed_by_3_after_a_restart_alone(), 100);
+    assert_int_equal(pbft_of(3)->last_position - before, 1); /* the STATE record of each start */
+}
+
+static void a_cut_while_the_order_is_executed_again_loses_none_of_it(void **state)
+{
+    (void)state;
+    begin_successor_without_4(LEVEL_SHARDS);
+    write_at(2, 100);
+    assert_int_equal(executed_by_3_after_a_restart_alone(), 100);
+    restart(3);
+    cut(3);
+    assert_in_range(driver_member(driver, 3)->checkpoint_index, 1, 99);
+    assert_int_equal(executed_by_3_after_a_restart_alone(), 100);
+}
+
+static void a_view_changes_among_members_that_have_executed_their_logs_again(void **state)
+{
+    (void)state;
+    begin_successor_without_4(LEVEL_SHARDS);
+    write_at(2, 5);
+    driver->lose = lose_commits_to_3;
+    write_at(2, 1);
+    assert_int_equal(executed_by_3_after_a_restart_alone(), 5);
+    driver->lose = NULL;
+    driver_restart(driver, 2, START_RESTARTED);
+    driver_restart(driver, 4, START_RESTARTED);
+    write_at(3, 1);
+    driver_advance(driver, 10 * NS_PER_S);
+    assert_int_equal(chain_of(4).count, 7);
+    driver_restart(driver, 1, START_RESTARTED);
+    driver_advance(driver, 5 * NS_PER_S);
+    assert_all_have(7);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -789,6 +831,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_restart_executes_what_was_committed_and_not_what_only_prepared, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(commits_are_stored_only_from_their_level_on_and_until_all_have_begun, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(restarts_do_not_store_the_same_order_again, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_cut_while_the_order_is_executed_again_loses_none_of_it, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_view_changes_among_members_that_have_executed_their_logs_again, set_up,
                                         tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -80,8 +80,8 @@ struct pbft_displaced {
  * what LEARNED records name. It promises nothing. Unlike the slots it includes numbers below the low water mark, which
  * may have passed that checkpoint. */
 struct pbft_logged {
-    uint64_t before;       /* the number of the checkpoint */
-    uint64_t count;        /* PBFT_LOGGED_WINDOWS windows at most */
+    uint64_t before;                    /* the number of the checkpoint */
+    uint64_t count;                     /* PBFT_LOGGED_WINDOWS windows at most */
     struct pbft_logged_number *numbers; /* those after `before` */
     uint64_t displaced_count;           /* has the same bound as `count` */
     struct pbft_displaced *displaced;   /* requests that had to make room while the log was read */
@@ -606,6 +606,8 @@ void pbft_start(struct pbft *self, const struct event *event, struct effects *ou
 
 /* pbft_logged.c */
 void pbft_logged_vote(struct pbft *self, uint64_t number, const struct pbft_say *say);
+/* True if the restart has found a LEARNED record of this number, and the log is sure to have it still. */
+bool pbft_logged_has_learned(const struct pbft *self, uint64_t number);
 void pbft_logged_displace(struct pbft *self, const struct pbft_known *known);
 bool pbft_undelivered(const void *member, uint64_t *cursor, struct effect_deliver *next);
 

@@ -28,6 +28,15 @@ void pbft_logged_vote(struct pbft *self, uint64_t number, const struct pbft_say 
     noted->say = *say;
 }
 
+/* A checkpoint that was written or adopted since the start may have cut the record off. */
+bool pbft_logged_has_learned(const struct pbft *self, uint64_t number)
+{
+    const struct pbft_logged *logged = &self->logged;
+    bool is_uncut = self->pending_number == 0 && self->adopt_mark.number == logged->before;
+    return is_uncut && number > logged->before && number - logged->before <= logged->count &&
+           logged->numbers[number - logged->before - 1].say.view == PBFT_VIEW_LEARNED;
+}
+
 void pbft_logged_displace(struct pbft *self, const struct pbft_known *known)
 {
     struct pbft_logged *logged = &self->logged;

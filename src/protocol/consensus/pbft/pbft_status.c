@@ -3,9 +3,9 @@
  * alone.
  *
  * Catching up. One that was cut off lacks votes of thousands of numbers, and after a restart of everybody all do: what
- * was committed after the last checkpoint is on no disk. They are said again for PBFT_SHOWN_MAX numbers beyond what a
- * member has executed; it says how far it is whenever it got through half of these, so the next ones follow at the
- * speed of the network. Requests that it lacks it asks for in the same way, each of one who has it.
+ * was committed after the last checkpoint is seldom on a disk. They are said again for PBFT_SHOWN_MAX numbers beyond
+ * what a member has executed; it says how far it is whenever it got through half of these, so the next ones follow at
+ * the speed of the network. Requests that it lacks it asks for in the same way, each of one who has it.
  *
  * A group in which nothing happens says STATUS seldom, so that a node with hundreds of groups has time left for the
  * ones that work. A request, any other message, or a STATUS that differs from the own one ends that. All repetitions
