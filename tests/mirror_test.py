@@ -25,6 +25,7 @@ import urllib.request
 from support.cluster import Cluster
 from support.ports import free_ports
 from support.program import PROGRAM
+from support.replicas import Replica
 from support.resp import Client, ask, talk
 from support.rot import flip, places
 from support.waiting import make_nodes_patient, until
@@ -460,6 +461,36 @@ def an_old_copy_outlasts_a_start_that_finds_damage(server):
         await_states(node.port, "current", "current")
 
 
+def a_replica_overwrites_an_old_copy_when_it_has_caught_up(server):
+    with Cluster(str(server.folder), "raft", "--log-size", "16mb") as cluster:
+        replica = Replica(cluster, 4, "--mirror", str(server.mirror))
+        await_states(replica.port, "current", "current")
+        old = server.mirror.rename(server.folder / "old")
+        await_states(replica.port, "current", "away")
+        for node in [replica, *cluster.nodes]:
+            node.kill()
+        old.rename(server.mirror)
+        replica.start()
+        until("it waits", lambda: any("what it lacks" in side["reason"] for side in sides_of(replica.port)))
+        for node in cluster.nodes:
+            node.start()
+        await_states(replica.port, "current", "current")
+
+
+def a_single_node_overwrites_an_old_copy_once_the_loss_is_accepted(server):
+    server.begin()
+    old = server.mirror.rename(server.folder / "old")
+    server.become("current", "away")
+    server.write()
+    server.kill()
+    flip(*places(server.data, "log-*", b"1:7:v")[0])
+    old.rename(server.mirror)
+    word = re.search(r"--accept-loss (\w+)", server.refuses("--accept-loss"))[1]
+    assert places(server.mirror, "log-*", b"1:7:v")
+    server.start("--accept-loss", word)
+    server.become("current", "current")
+
+
 def decay_that_is_copied_to_a_new_disk_is_repaired(server):
     _, name = decay_while_alone(server)
     server.mirror.mkdir()
@@ -653,6 +684,8 @@ CASES = [either_side_is_replaced_while_it_runs, a_node_is_taken_over_before_it_h
          decay_on_both_sides_is_repaired, scrubbing_repairs_from_the_other_side,
          decay_is_repaired_before_an_old_copy_is_overwritten, decay_that_is_copied_to_a_new_disk_is_repaired,
          an_old_copy_outlasts_a_start_that_finds_damage, a_refill_that_fails_is_repeated_without_scrubbing,
+         a_replica_overwrites_an_old_copy_when_it_has_caught_up,
+         a_single_node_overwrites_an_old_copy_once_the_loss_is_accepted,
          what_is_not_its_mirror_is_refused, a_member_with_one_side_begins_a_new_life,
          a_side_that_went_on_alone_and_was_overtaken_is_not_believed, recover_reads_either_side]
 
