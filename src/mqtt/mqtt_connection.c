@@ -228,11 +228,16 @@ void mqtt_input_over(void *state)
     mark_ready(connection);
 }
 
+static void take_waiting(struct mqtt_connection *connection);
+
 void mqtt_disconnected(void *state)
 {
     struct mqtt_connection *connection = state;
     struct mqtt_front *front = connection->front;
     struct heap *heap = front->access->heap;
+    connection->is_over = true;
+    if (connection->is_held && connection->phase == MQTT_SERVED)
+        take_waiting(connection);
     detach(connection, (struct broker_disconnect){0});
     users_leave_place(&connection->place);
     link_remove(&connection->ready);
@@ -328,8 +333,23 @@ void mqtt_greet_again(struct mqtt_connection *connection)
 /* Pausing a connection after its read does not bound the link, since one read of each can complete a large packet. */
 static bool lacks_room(const struct mqtt_connection *connection, size_t size)
 {
-    return size > ADMISSION_EXEMPT_BYTES && connection->phase == MQTT_SERVED &&
+    return size > ADMISSION_EXEMPT_BYTES && connection->phase == MQTT_SERVED && !connection->skips_queue &&
            !broker_link_has_room(connection->front->link);
+}
+
+/* The rest of a large packet can wait in its socket, where it takes none of the front's memory. */
+static bool leaves_rest_unread(const struct mqtt_connection *connection)
+{
+    return connection->input.size > MQTT_SMALL_BYTES && connection->phase == MQTT_SERVED && !connection->had_turn &&
+           memory_is_wanted(connection->front);
+}
+
+/* A packet that has stood in the queue while it was incomplete goes to the head. */
+static void queue_large(struct mqtt_connection *connection)
+{
+    struct link *queue = &connection->front->large;
+    link_remove(&connection->paused);
+    list_append(connection->had_turn ? queue->next : queue, &connection->paused);
 }
 
 /* Returns how many of the bytes are done with. */
@@ -342,7 +362,7 @@ static size_t take_packets(struct mqtt_connection *connection, struct span bytes
         if (!admits(connection, rest.data[0], size) || size == 0 || (size_t)size > rest.size)
             break;
         if (lacks_room(connection, (size_t)size)) {
-            list_append(&connection->front->large, &connection->paused);
+            queue_large(connection);
             connection->is_held = true;
             break;
         }
@@ -350,6 +370,7 @@ static size_t take_packets(struct mqtt_connection *connection, struct span bytes
             hold(connection);
             break;
         }
+        connection->had_turn = false;
         connection->front->requests++;
         (void)span_take(&rest, (size_t)size);
     }
@@ -382,6 +403,8 @@ void mqtt_receive(void *state, struct span bytes)
         mqtt_lacks_memory(connection);
     if (continues)
         take_buffered(connection);
+    if (connection->paused.next == NULL && leaves_rest_unread(connection))
+        queue_large(connection);
     if (connection->paused.next == NULL && mqtt_is_attached(connection) && !broker_link_has_room(front->link))
         list_append(&front->full, &connection->paused);
 }
@@ -394,6 +417,36 @@ static void resume(struct mqtt_connection *connection)
     if (connection->phase == MQTT_SERVED)
         mqtt_set_patience(connection, connection->patience_ns);
     take_buffered(connection);
+}
+
+static void take_waiting(struct mqtt_connection *connection)
+{
+    connection->skips_queue = true;
+    resume(connection);
+    connection->skips_queue = false;
+}
+
+void mqtt_take_waiting_of(struct mqtt_front *front, uint64_t client_hash)
+{
+    for (struct link *link = front->large.next, *next; link != &front->large; link = next) {
+        struct mqtt_connection *connection = LINK_OWNER(link, struct mqtt_connection, paused);
+        next = link->next;
+        if (connection->client_hash == client_hash)
+            take_waiting(connection);
+    }
+}
+
+/* An incomplete packet does not fill the link yet, so only one goes on in a turn. Nobody waits for its sender. */
+static void resume_large(struct mqtt_front *front)
+{
+    for (struct link *link; broker_link_has_room(front->link) && (link = list_take(&front->large)) != NULL;) {
+        struct mqtt_connection *connection = LINK_OWNER(link, struct mqtt_connection, paused);
+        bool is_incomplete = !connection->is_held;
+        connection->had_turn = is_incomplete;
+        resume(connection);
+        if (is_incomplete)
+            return;
+    }
 }
 
 /* A client that is not being read cannot show that it is alive, so its keep-alive waits. */
@@ -456,8 +509,7 @@ void mqtt_connections_turn(struct mqtt_front *front, int64_t now_ns)
     }
     while (broker_link_has_room(front->link) && (link = list_take(&front->full)) != NULL)
         resume(LINK_OWNER(link, struct mqtt_connection, paused));
-    while (broker_link_has_room(front->link) && (link = list_take(&front->large)) != NULL)
-        resume(LINK_OWNER(link, struct mqtt_connection, paused));
+    resume_large(front);
     if (front->sweep_ns <= now_ns || front->users_version != front->access->users->version)
         sweep(front, now_ns);
     if (front->sweep_ns > now_ns + SWEEP_NS && memory_is_wanted(front))

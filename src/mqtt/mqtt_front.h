@@ -57,6 +57,8 @@ struct mqtt_connection {
     bool closing;              /* once its output has left */
     bool knows_users, asks_for_users;
     bool is_held;           /* its next packet has to wait */
+    bool had_turn;          /* in the queue `large`, so the rest of its next packet is read */
+    bool skips_queue;       /* it is about to end, so its packets do not wait for room in the link */
     bool is_over;           /* the client sends no more */
     uint8_t stalled_sweeps; /* since it has last read, while memory was short */
     bool was_overtaken;     /* the broker has refused its CONNECT for that reason */
@@ -71,6 +73,7 @@ struct mqtt_connection {
     int64_t patience_ns, deadline_ns;
     int64_t accepted_ns;    /* 0: not before the next turn */
     int64_t arrived_ns;     /* the same of its CONNECT */
+    uint64_t client_hash;   /* of its client identifier; 0: it has named none */
     uint64_t first_unknown; /* for its CONNECT; 0: that has not come */
 
     struct buffer input;    /* a part of a packet; or more, while it is held */
@@ -104,7 +107,7 @@ struct mqtt_front {
 
     struct link ready;      /* have new output, or must be closed */
     struct link full, held; /* are paused until the link has room, and until retry_ns */
-    struct link large;      /* have a large packet that waits for room in the link */
+    struct link large;      /* have a large packet, or a part of one, that waits for room in the link */
     struct link resumed;    /* may be read again */
     struct link restarted;  /* their patience begins anew in the next turn */
     int64_t retry_ns, sweep_ns;
@@ -135,6 +138,8 @@ void mqtt_set_patience(struct mqtt_connection *connection, int64_t patience_ns);
 void mqtt_send(struct mqtt_connection *connection, const struct mqtt_packet *packet);
 void mqtt_add_step(struct mqtt_connection *connection, struct broker_step *step);
 
+/* Takes the waiting packets of that client's older connections, which its new CONNECT would discard. */
+void mqtt_take_waiting_of(struct mqtt_front *front, uint64_t client_hash);
 /* Puts its CONNECT back before its input, to be taken again. */
 void mqtt_greet_again(struct mqtt_connection *connection);
 

@@ -205,6 +205,10 @@ static void join(struct mqtt_connection *connection, const struct mqtt_packet *p
                     .queue_max = front->queue_max,
                     .first_unknown = connection->first_unknown,
                     .arrived_us = arrival_of(connection).earliest_us}};
+    if (packet->client.size > 0) {
+        connection->client_hash = hash_keyed(front->secret, packet->client.data, packet->client.size);
+        mqtt_take_waiting_of(front, connection->client_hash);
+    }
     if (packet->has_will && (!mqtt_message_of(front, packet, &step.message) ||
                              !buffer_append(&connection->will, packet->topic.data, packet->topic.size))) {
         mqtt_lacks_memory(connection);

@@ -192,6 +192,75 @@ static void small_messages_overtake_a_flood_of_large_ones(void **state)
     }
 }
 
+/* Its last message and its DISCONNECT have been read, and wait behind a flood. */
+static void *leaves_behind_a_flood(void)
+{
+    enum { FLOOD = 100 };
+    void *leaver = connected(), *large[FLOOD];
+    for (int i = 0; i < FLOOD; i++)
+        large[i] = connected_as("");
+    take_resumed();
+    for (int i = 0; i < FLOOD; i++)
+        publish(large[i], "large", 3 * PAYLOAD_BYTES);
+    publish(leaver, "last", 2000);
+    say(leaver, (struct mqtt_packet){.type = MQTT_DISCONNECT});
+    return leaver;
+}
+
+static uint64_t retained_in_the_end(void)
+{
+    struct broker_status status;
+    pass(rig.timeout_ms);
+    assert_true(broker_link_status(((struct mqtt_front *)rig.front)->link, &status));
+    return status.retained;
+}
+
+static void a_waiting_message_is_published_when_its_socket_breaks(void **state)
+{
+    (void)state;
+    kind->disconnected(leaves_behind_a_flood());
+    assert_int_equal(retained_in_the_end(), 2);
+}
+
+static void a_waiting_message_is_published_when_its_client_connects_again(void **state)
+{
+    (void)state;
+    (void)leaves_behind_a_flood();
+    (void)connected();
+    assert_int_equal(retained_in_the_end(), 2);
+}
+
+/* The first senders stop in the middle of their packets. All packets together exceed the front's memory. */
+static void large_packets_stay_in_their_sockets_while_memory_is_wanted(void **state)
+{
+    (void)state;
+    enum { FLOOD = 100, STOPPED = 10, READ_BYTES = 40000 };
+    static const uint8_t payload[3 * PAYLOAD_BYTES];
+    const struct mqtt_packet packet = {
+        .type = MQTT_PUBLISH, .id = 1, .qos = 1, .topic = span_string("large"), .payload = {payload, sizeof payload}};
+    struct buffer bytes = {.heap = rig.heap};
+    assert_true(mqtt_write(&bytes, &packet, MQTT_5));
+    void *large[FLOOD];
+    struct span unread[FLOOD];
+    for (int i = 0; i < FLOOD; i++) {
+        large[i] = connected_as("");
+        unread[i] = span_of(bytes.data, i < STOPPED ? 3 * READ_BYTES : bytes.size);
+    }
+    bench_machine(rig.bench, 1)->options.memory_bytes = 192 << 20; /* the front gets half of the reserve */
+    assert_int_equal(node_reserve_bytes(bench_machine(rig.bench, 1)->node), 48 << 20);
+    for (int ms = 0; ms < rig.timeout_ms; ms += STEP_MS) {
+        take_resumed();
+        for (int i = 0; i < FLOOD; i++) {
+            size_t size = unread[i].size < READ_BYTES ? unread[i].size : READ_BYTES;
+            if (size > 0 && kind->wants_read(large[i]))
+                kind->receive(large[i], span_of(span_take(&unread[i], size), size));
+        }
+        pass(STEP_MS);
+    }
+    for (int i = STOPPED; i < FLOOD; i++)
+        hears(large[i], MQTT_PUBACK, BROKER_NO_SUBSCRIBERS);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -199,6 +268,9 @@ int main(void)
         TEST(a_message_waits_for_memory_no_longer_than_the_request_timeout),
         TEST(each_wait_for_memory_has_its_own_deadline),
         TEST(small_messages_overtake_a_flood_of_large_ones),
+        TEST(a_waiting_message_is_published_when_its_socket_breaks),
+        TEST(a_waiting_message_is_published_when_its_client_connects_again),
+        TEST(large_packets_stay_in_their_sockets_while_memory_is_wanted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
