@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple, Protocol, cast
 
 from .servers import Bench, Client, Failure, System, processor_us, wait_for_checkpoints
+from .shards.common import new_seed
 
 LOADS = [("set", 1), ("set", 64), ("get", 64)]  # and their connections
 GROUPS = (0, 16, 100, 1024)  # beside default, as far as a cluster takes them
@@ -36,8 +37,7 @@ def load(bench: Bench, port: int, name: str, connections: int, keys: int, *more:
 
 
 def turn(bench: Bench, port: int, name: str, connections: int, keys: int) -> dict[str, float]:
-    return load(bench, port, name, connections, keys, "-s", str(bench.options.seconds * TURN_PART),
-                "--seed", str(time.monotonic_ns() % 10 ** 9 + 1))  # the keys of the turn before are in the cache
+    return load(bench, port, name, connections, keys, "-s", str(bench.options.seconds * TURN_PART), *new_seed())
 
 
 # ---- beside a cluster that does not grow ----

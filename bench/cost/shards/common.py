@@ -38,10 +38,14 @@ def make_shards(bench: Bench, system: System, count: int) -> None:
     shard(bench, system, "pause")
 
 
+def new_seed() -> list[str]:
+    """With the same seed, each short run would ask for the same few keys."""
+    return ["--seed", str(time.monotonic_ns() % 10 ** 9 + 1)]
+
+
 def load(bench: Bench, port: int, name: str, connections: int, pipeline: int, *more: object) -> Figures:
     figures = bench.figures([bench.options.program, "bench", "-p", str(port), "-t", name, "-c", str(connections), "-P",
-                             str(pipeline), "-k", str(KEYS), "--seed", str(time.monotonic_ns() % 10 ** 9 + 1), "-q",
-                             *map(str, more)])
+                             str(pipeline), "-k", str(KEYS), *new_seed(), "-q", *map(str, more)])
     if figures["errors"] + figures["lost"] > 0 or figures["replies"] == 0:
         raise Failure(f"{name}: {figures['errors']:.0f} errors in {figures['replies']:.0f} answers, and "
                       f"{figures['lost']:.0f} lost connections")
