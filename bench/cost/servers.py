@@ -5,9 +5,10 @@ import itertools
 import math
 import re
 import socket
+import ssl
 import subprocess
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager
 from typing import Any, Protocol
 
@@ -75,8 +76,13 @@ def encode(line: str) -> bytes:
 
 
 class Client:
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, reach: Sequence[str] = ()) -> None:
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S)
+        if reach:
+            files = dict(zip(reach, reach[1:]))
+            context = ssl.create_default_context(cafile=files["--cacert"])
+            context.load_cert_chain(files["--cert"], files["--key"])
+            self.socket = context.wrap_socket(self.socket, server_hostname="127.0.0.1")
         self.answers = self.socket.makefile("rb")
 
     def answer(self) -> Any:
@@ -120,7 +126,7 @@ def wait_while(condition: Callable[[], bool], what: str) -> None:
 
 def wait_for_checkpoints(system: System) -> None:
     for port in system.ports:
-        wait_while(Client(port).is_saving, "a checkpoint still runs")
+        wait_while(Client(port, system.reach).is_saving, "a checkpoint still runs")
 
 
 def pour(port: int, line: str, numbers: Iterable[int]) -> None:

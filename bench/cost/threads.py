@@ -8,7 +8,6 @@ import contextlib
 import json
 import math
 import signal
-import ssl
 import statistics
 import subprocess
 import time
@@ -32,17 +31,6 @@ GROUP_LOADS = {
 
 Samples = dict[str, list[tuple[float, float]]]  # by load, of each round: rates with threads, and without
 Kind = Callable[[int], type[System]]  # with so many threads
-
-
-def client_of(system: System) -> Client:
-    client = Client(system.port())
-    if system.reach:
-        files = dict(zip(system.reach, system.reach[1:]))
-        context = ssl.create_default_context(cafile=files["--cacert"])
-        context.load_cert_chain(files["--cert"], files["--key"])
-        client.socket = context.wrap_socket(client.socket, server_hostname="127.0.0.1")
-        client.answers = client.socket.makefile("rb")
-    return client
 
 
 def executed(client: Client) -> int:
@@ -93,7 +81,7 @@ def alternate(clients: list[Client], loads: list[list[list[str]]], seconds: floa
 
 def crowded_round(bench: Bench, kind: Kind, samples: Samples) -> None:
     with bench.running(kind(4)) as threaded, bench.running(kind(1)) as alone:
-        clients = [client_of(threaded), client_of(alone)]
+        clients = [Client(system.port(), system.reach) for system in (threaded, alone)]
         loads = [[bench.options.program, "bench", "-q", "-k", KEYS, "-p", str(system.port()), *system.reach]
                  for system in (threaded, alone)]
         for load in loads:
