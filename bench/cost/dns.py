@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import itertools
 import json
 import os
 import re
@@ -17,12 +18,14 @@ from .shards.common import Figures, Kind, in_turns, median, ratio
 HOST = "127.0.0.1"
 SERVICES, INSTANCES = 100, 3
 TURNS = 4  # in each round
-NEW_NAMES = 300000  # far more than lockstep's cache holds
-# name, the queries, and the code that each must get
+NEW_NAMES = 300000  # at most, in one run
+NUMBERS = itertools.count()
+# name, the queries (None stands for new names), and the code that each must get
 POINTS = [
     ("A", [f"s{i}.service.lockstep A" for i in range(SERVICES)], "NOERROR"),
     ("SRV", [f"s{i}.service.lockstep SRV" for i in range(SERVICES)], "NOERROR"),
     ("A by a tag", [f"t1.s{i}.service.lockstep A" for i in range(SERVICES)], "NOERROR"),
+    ("names that do not exist, each a new one", None, "NXDOMAIN"),
 ]
 
 
@@ -81,8 +84,13 @@ def fill(port: int, dns_port: int) -> None:
     wait_for("lockstep answers", lambda: has_all(dns_port))
 
 
-def dnsperf(port: int, queries: str, code: str, seconds: float) -> Figures:
-    command = ["dnsperf", "-s", HOST, "-p", str(port), "-d", queries, "-l", f"{seconds:.3f}", "-c", "4", "-q", "64"]
+def dnsperf(port: int, folder: str, queries: list[str] | None, code: str, seconds: float) -> Figures:
+    path = os.path.join(folder, "queries")
+    with open(path, "w", encoding="ascii") as file:
+        file.write("\n".join(queries or (f"n{next(NUMBERS)}.service.lockstep A" for _ in range(NEW_NAMES))) + "\n")
+    command = ["dnsperf", "-s", HOST, "-p", str(port), "-d", path, "-l", f"{seconds:.3f}", "-c", "4", "-q", "64"]
+    if queries is None:
+        command += ["-n", "1"]
     text = subprocess.run(command, capture_output=True, text=True, check=True).stdout
     rate = re.search(r"Queries per second:\s+([\d.]+)", text)
     if rate is None or not re.search(rf"Response codes:\s+{code} \d+ \(100.00%\)\n", text):
@@ -91,28 +99,25 @@ def dnsperf(port: int, queries: str, code: str, seconds: float) -> Figures:
 
 
 def measure(bench: Bench, kind: Kind, consul_program: str, free_base: Callable[[int], int]) -> None:
-    points = [*POINTS, ("names that do not exist, each a new one",
-                        [f"n{i}.service.lockstep A" for i in range(NEW_NAMES)], "NXDOMAIN")]
     found: dict[str, dict[str, list[Figures]]] = {}
     for _ in range(bench.options.rounds):
         with tempfile.TemporaryDirectory() as folder, consul(consul_program, folder, free_base(4)) as consul_port:
             dns_port = free_base(13) + 10  # above the ports that the nodes will take
             with bench.running(kind(3, 0, "--dns-port", str(dns_port))) as system:
                 fill(system.port(), dns_port)
-                for name, queries, code in points:
+                for name, queries, code in POINTS:
                     bench.say(f"dns: {name}")
-                    path = os.path.join(folder, "queries")
-                    with open(path, "w", encoding="ascii") as file:
-                        file.write("\n".join(queries) + "\n")
-                    loads = {who: functools.partial(dnsperf, port, path, code, bench.options.seconds / TURNS)
+                    loads = {who: functools.partial(dnsperf, port, folder, queries, code, bench.options.seconds / TURNS)
                              for who, port in (("lockstep", dns_port), ("Consul", consul_port))}
                     in_turns(TURNS, loads, found.setdefault(name, {}))
     bench.section(
         "DNS",
         f"Queries a second over UDP, by dnsperf with 64 under way, for {SERVICES} services of {INSTANCES} instances. "
         "One of three nodes of lockstep stands beside one agent of Consul 1.7 in its development mode, with its "
-        "default settings for DNS. Nobody writes meanwhile. The ratio is the median of turns that alternate, and its "
-        "95% interval.",
+        "default settings for DNS. **This Consul is old.** Both answer from their own copy without asking a quorum. "
+        "Nobody writes meanwhile, so in the first three rows lockstep answers from its cache of responses. Consul's "
+        "cache (`use_cache`) is off by default. The ratio is the median of "
+        f"{bench.options.rounds * TURNS} turns that alternate, and its 95% interval.",
         ["query", "lockstep", "Consul", "ratio"],
         [[name, *(f"{median(turns[who], 'ops'):,.0f}" for who in ("lockstep", "Consul")),
           ratio(turns["lockstep"], turns["Consul"], "ops")] for name, turns in found.items()])
