@@ -78,7 +78,9 @@ def measure(bench: Bench, lockstep: type[System], singles: list[type[System]],
                   f"{bench.options.rounds} runs of about {bench.options.seconds / TURNS_A_POINT:.2f} s, and the "
                   "figures are medians. *Relative* divides a write's ratio by that of lockstep's SET, and a read's by "
                   "that of its GET. In these tests SADD, SPOP, ZADD and ZPOPMIN change nothing, so no system writes "
-                  "them to disk.",
+                  "them to disk. Each test uses a single key, and values have "
+                  f"{VALUE_SIZE} bytes. Redis and Valkey do not rewrite their logs here, while lockstep writes its "
+                  "checkpoints as usual.",
                   ["command"] + [cell for pipeline in PIPELINES
                                  for cell in (f"lockstep, -P {pipeline}", "single", "ratio", "relative")],
                   [[name] + [cell for rates in found for cell in cells(rates, test, system)]

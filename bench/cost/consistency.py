@@ -98,5 +98,7 @@ def measure(bench: Bench, kind: Kind, valkey: type[System]) -> None:
         "alternate, and its 95% interval. `linearizable` at the leader is the same load as GET in the "
         "[first table](#throughput-and-latency). Rates over one connection vary widely between turns, so compare "
         "that table's ratio with the interval here. "
-        "Nobody writes meanwhile. A replica follows a cluster of one, through a relay that delays all bytes.",
+        "Nobody writes meanwhile. A replica follows a cluster of one, through a relay that delays all bytes. "
+        "lockstep [polls](../operating/server.md#cores) before it sleeps and Valkey does not, which favours lockstep "
+        "over one connection.",
         ["read", *found, "p50, 1 connection"], rows)

@@ -106,5 +106,7 @@ def measure(bench: Bench, kinds: Kinds, free_ports: Callable[[int], int]) -> Non
         f"{TURNS * bench.options.rounds} runs. The [baseline](#a-minimal-baseline) goes through the same relay. Valkey "
         "has two replicas and `appendfsync always`. Its clients send SET, `WAIT 1 0` and `WAITAOF 1 1 0` together, "
         "because WAITAOF alone waits for a report that replicas send once a second. etcd runs under strace, which "
-        "delays its syncs and costs it some processor time.",
+        "delays its syncs and costs it some processor time. A write at Valkey takes two round trips this way. etcd "
+        "runs alone, and strace adds a fixed time to each of its syncs, whereas the others' syncs are only filled up "
+        "to a minimum. So a sync that is slow anyway costs etcd more.",
         ["load, system", "writes/s", "p50 / p99", "p50 / (round trip + sync)"], rows)

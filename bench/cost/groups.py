@@ -210,7 +210,9 @@ def speed(bench: Bench, folder: str) -> None:
         "milliseconds from sending to delivery at another member, under that load and with one message at a time. "
         "Corosync runs three daemons on knet with `window_size` 300 and `max_messages` 100, at normal priority. In "
         "the encrypted rows Corosync uses AES-256 with HMAC-SHA-256, and lockstep uses XChaCha20-Poly1305. The "
-        f"systems alternate for {bench.options.rounds} runs of {seconds:g} s, and the figures are medians.",
+        f"systems alternate for {bench.options.rounds} runs of {seconds:g} s, and the figures are medians. "
+        "lockstep has no daemon, so its messages skip the steps to and from one, and three processes share the cores "
+        "where Corosync has six. Corosync's default is real-time priority.",
         ["system, order", "messages/s", "/ corosync", "loaded", "one at a time"], rows)
 
 
@@ -268,7 +270,8 @@ def views(bench: Bench, folder: str) -> None:
         "member's sockets, and *round trip* is twice the time of one delivery. Over UDP the next heartbeat finds the "
         "closed port, within 100 ms. Corosync's daemon survives and tells the others. *SIGSTOP* is the same time for "
         "a node that goes silent, with default timeouts (median of 3; one trial for Corosync's daemon). The *idle* "
-        "columns count packets per second among all three members while nothing is multicast.",
+        "columns count packets per second among all three members while nothing is multicast. *SIGSTOP* compares "
+        "settings and not speed: lockstep waits 1 s, and Corosync 3.65 s for its token and then 4.38 s for consensus.",
         ["system", "kill -9", "closed", "round trip", "SIGSTOP", "idle, 1 group", f"idle, {MANY_GROUPS:,} groups"],
         rows)
 

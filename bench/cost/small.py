@@ -42,5 +42,7 @@ def measure(bench: Bench, kinds: list[type[System]]) -> None:
             rows[-1] += [f"{own:,.0f}", f"{other:,.0f}", f"{own / other:.2f}" if other > 0 else ""]
     bench.section("Memory of small values",
                   f"One fresh server holds {bench.options.million:,} keys with names of {len(KEY)} bytes. The table "
-                  "shows its resident memory, and the bytes that each key of the second half added.",
+                  "shows its resident memory, and the bytes that each key of the second half added. Redis runs "
+                  "without its log, and lockstep with its own. A stream with one entry is Redis' worst case, because "
+                  "it reserves 4 KiB (`stream-node-max-bytes`) that further entries would fill.",
                   ["value", "lockstep, MiB", "redis", "ratio", "lockstep, bytes a key", "redis", "ratio"], rows)

@@ -51,7 +51,8 @@ def rates(bench: Bench, kind: Kind, valkey: type[System] | None) -> None:
         f"commands. Each command has a random one of its master's keys, out of {KEYS:,} with values of 100 bytes, so a "
         "pipeline mixes all shards that the node leads. lockstep runs three nodes with `--client-mode cluster`. "
         + ("Valkey is a cluster of three masters with two replicas each and `appendfsync always`; it does not wait "
-           "for its replicas. " if valkey else "") +
+           "for its replicas. Its nine processes each sync a log on the shared cores and disk, where lockstep has "
+           "three. " if valkey else "") +
         f"The systems alternate for {TURNS} runs in each of {bench.options.rounds} rounds with fresh processes. A run "
         f"lasts {bench.options.seconds * TURN_PARTS['set']:.2g} s for SET and "
         f"{bench.options.seconds * TURN_PARTS['get']:.2g} s for GET. CPU is the processor time of all servers per "
