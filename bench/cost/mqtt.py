@@ -28,7 +28,6 @@ MOSQUITTO = "listener {port} " + HOST + """
 allow_anonymous true
 max_queued_messages 0
 max_inflight_messages 0
-set_tcp_nodelay {nodelay}
 """
 RABBITMQ = "mqtt.listeners.tcp.1 = " + HOST + """:{port}
 listeners.tcp = none
@@ -89,8 +88,8 @@ def written(folder: str, name: str, text: str) -> str:
 
 
 @contextlib.contextmanager
-def mosquitto(program: str, folder: str, port: int, nodelay: str = "false") -> Iterator[Broker]:
-    with spawned(program, "-c", written(folder, "mosquitto.conf", MOSQUITTO.format(port=port, nodelay=nodelay))) as pid:
+def mosquitto(program: str, folder: str, port: int) -> Iterator[Broker]:
+    with spawned(program, "-c", written(folder, "mosquitto.conf", MOSQUITTO.format(port=port))) as pid:
         wait_for("Mosquitto", port)
         yield Broker(port, [pid])
 
@@ -155,18 +154,15 @@ def measure(bench: Bench, kind: Kind, mosquitto_program: str, rabbitmq_programs:
     for _ in range(bench.options.rounds):
         with tempfile.TemporaryDirectory(dir=bench.options.data) as folder, contextlib.ExitStack() as stack:
             brokers = {"lockstep": stack.enter_context(lockstep(bench, kind, free_base(PORTS))),
-                       "Mosquitto": stack.enter_context(mosquitto(mosquitto_program, folder, free_base(PORTS))),
-                       "nodelay": stack.enter_context(mosquitto(mosquitto_program, folder, free_base(PORTS), "true"))}
+                       "Mosquitto": stack.enter_context(mosquitto(mosquitto_program, folder, free_base(PORTS)))}
             if os.path.exists(f"{rabbitmq_programs}/rabbitmq-server"):
                 brokers["RabbitMQ"] = stack.enter_context(rabbitmq(rabbitmq_programs, folder, free_base(PORTS)))
             for name, point in POINTS.items():
                 bench.say(f"mqtt: {name}")
                 loads = {who: functools.partial(load, bench, broker.port, point) for who, broker in brokers.items()}
-                in_turns(1, loads, {})  # RabbitMQ loads code when it first needs it
+                for warm_up in loads.values():  # RabbitMQ loads code when it first needs it
+                    warm_up()
                 in_turns(TURNS, loads, found.setdefault(name, {}))
-    del brokers["nodelay"]
-    for turns in found.values():
-        turns["Mosquitto"] = max(turns["Mosquitto"], turns["nodelay"], key=lambda each: median(each, "ops"))
     with tempfile.TemporaryDirectory() as folder, mosquitto(mosquitto_program, folder, free_base(1)) as other:
         with lockstep(bench, kind, free_base(PORTS)) as own:
             sizes = [f"{bytes_of_a_session(broker):,.0f}" for broker in (own, other)]
@@ -178,8 +174,8 @@ def measure(bench: Bench, kind: Kind, mosquitto_program: str, rabbitmq_programs:
         "MQTT",
         "Messages of 100 bytes that reach the subscribers in a second. All clients are at one node, which for lockstep "
         "is the leader. Three nodes of lockstep sync every message with QoS 1, and so do three nodes of RabbitMQ with "
-        "quorum queues. Mosquitto is one process that writes nothing to disk. It runs with and without "
-        "`set_tcp_nodelay`, and each row has the faster. With QoS 0 lockstep neither stores nor replicates these "
+        "quorum queues. Mosquitto is one process that writes nothing to disk. "
+        "With QoS 0 lockstep neither stores nor replicates these "
         "messages, and the publisher sends 200 at once, which favours a broker that passes many on in one write. "
         f"A ratio is the median of {bench.options.rounds * TURNS} turns of {bench.options.seconds / TURNS:.2g} s that "
         "alternate, and its 95% interval. An idle connection has a lasting session with one subscription, and its "
