@@ -96,8 +96,8 @@ def measure(bench: Bench, kind: Kind, valkey: type[System]) -> None:
         "GET of 100 bytes at one of three nodes, at each [consistency level](../using/consistency.md). The figures are "
         f"rates relative to one Valkey without replicas: the median of {bench.options.rounds * TURNS} turns that "
         "alternate, and its 95% interval. `linearizable` at the leader is the same load as GET in the "
-        "[first table](#throughput-and-latency). Rates over one connection vary widely between turns, so compare "
-        "that table's ratio with the interval here. "
+        "[first table](#throughput-and-latency). Rates over one connection vary widely between turns, so the two "
+        "tables can differ by a third. "
         "Nobody writes meanwhile. A replica follows a cluster of one, through a relay that delays all bytes. "
         "lockstep [polls](../operating/server.md#cores) before it sleeps and Valkey does not, which favours lockstep "
         "over one connection.",
