@@ -3,29 +3,34 @@
  *     node_topics.c         the member: when there is one, what it delivers, whether this node has missed something
  *     node_topics_post.c    this node's own messages: bundles, deadlines, answers
  *     topic_relay.c         at a voter: the followers of the first group to which it relays the topics
- *     topic_follower.c      at such a follower: its line to a voter, which stands in for the member */
+ *     topic_barrier.c       at a voter: the order of the messages of a follower that has changed its voter
+ *     topic_follower.c      at a follower: its line to a voter, which stands in for the member */
 #ifndef LOCKSTEP_NODE_COMPANION_CASTING_H
 #define LOCKSTEP_NODE_COMPANION_CASTING_H
 
 #include "node/companion/companion_internal.h"
 #include "node/kernel/node_line.h"
 #include "node/node_topics.h"
+#include "protocol/cast/synchrony.h"
 
 /* Ops of the commands in its bundles. */
 enum cast_op {
     CAST_MESSAGE = 1, /* channel, message */
-    CAST_TALLY,       /* u64 number of a view, u64 count at its beginning; then, not from older builds, u64 digest */
+    /* u64 number of a view, u64 count at its beginning; then, not from older builds, u64 digest. One without arguments
+     * is the empty message of a barrier, which receivers neither count nor hand on. */
+    CAST_TALLY,
 };
 
 /* A bundle of messages that waits for the member, or for its delivery. */
 struct post {
     struct post *next;
     struct buffer bundle;
-    struct buffer askers; /* struct post_asker, one a message, unless it is a follower's */
-    uint32_t count;       /* of messages */
-    uint8_t manner;       /* of all its messages together */
-    uint64_t number;      /* of the first; 0: the member has not taken it */
-    int64_t taken_ns;     /* 0: no turn has seen it, and it may grow */
+    struct buffer askers;  /* struct post_asker, one a message, unless it is a follower's */
+    uint32_t count;        /* of messages */
+    uint8_t manner;        /* of all its messages together */
+    uint64_t number;       /* of the first; 0: the member has not taken it */
+    int64_t taken_ns;      /* 0: no turn has seen it, and it may grow */
+    uint64_t lines_before; /* barrier.lines_opened when a follower's ordered post came; 0 for other posts */
     struct post_origin {
         uint32_t node; /* the follower that has published it; 0: this node */
         uint64_t number;
@@ -61,6 +66,14 @@ struct relay {
     bool state_due;
 };
 
+/* At a voter. It counts the lines that followers have opened to it, so that one barrier serves many. */
+struct barrier {
+    enum { BARRIER_IDLE, BARRIER_ASKS, BARRIER_CATCHES_UP } state;
+    uint64_t lines_opened, lines_asked, lines_passed;
+    uint64_t number; /* of its empty message */
+    struct synchrony_frontier frontier;
+};
+
 /* At a follower. */
 struct uplink {
     bool active;
@@ -90,6 +103,7 @@ struct casting {
 
     struct relay *relays;
     uint32_t relay_count, relay_capacity;
+    struct barrier barrier;
     struct uplink uplink;
 
     struct post *first, *waiting, *last; /* from `waiting` on the member has not taken them */
@@ -134,6 +148,15 @@ void relays_tell(struct casting *self, uint32_t follower, const struct line_reco
 void relays_tell_view(struct casting *self, uint32_t follower);
 void relays_turn(struct casting *self);
 int64_t relays_next_ns(const struct casting *self);
+
+/* topic_barrier.c. The first two are asked only while casting_has_room. */
+/* May the post be handed in? If not, this takes the next step towards that. */
+bool barrier_admits(struct casting *self, const struct post *post);
+/* Is there no such step until other members are heard? */
+bool barrier_waits(const struct casting *self, const struct post *post);
+/* This node's own bundle with that number was delivered. */
+void barrier_delivered(struct casting *self, uint64_t number);
+void barrier_view_installed(struct casting *self);
 
 /* topic_follower.c */
 void uplink_set_active(struct casting *self, bool active);

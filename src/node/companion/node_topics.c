@@ -100,6 +100,7 @@ static void install(struct casting *self, const struct effect_view *view)
     self->doubts = !goes_on && together > 0;
     self->tally_due = goes_on && together < view->member_count;
     self->had_view = true;
+    barrier_view_installed(self);
     node_view_tell(self->companion.node, NODE_TOPICS);
     relays_tell_view(self, 0);
 }
@@ -142,7 +143,10 @@ static void deliver(struct casting *self, struct span bytes)
     if (!bundle_open(bytes, &bundle))
         return;
     struct span rest = bundle.commands;
+    bool is_own = bundle.node == node->options->id && bundle.incarnation == self->companion.life;
     if (command_next(&rest, &command) && command.op == CAST_TALLY) {
+        if (is_own)
+            barrier_delivered(self, bundle.first_number);
         hear_tally(self, &command);
         return;
     }
@@ -152,7 +156,7 @@ static void deliver(struct casting *self, struct span bytes)
     self->tally.digest += hash_mix(hash_mix(bundle.node, bundle.incarnation), bundle.first_number);
     self->is_unsure = false;
     casting_tell_messages(self, bytes);
-    if (bundle.node == node->options->id && bundle.incarnation == self->companion.life)
+    if (is_own)
         posts_answer(self, bundle.first_number, ANSWER_VALUE);
 }
 
@@ -291,6 +295,7 @@ static void renew(struct casting *self, uint64_t circle, bool follows)
     }
     self->had_view &= self->topic_count > 0;
     self->doubts = self->tally_due = false;
+    self->barrier.state = BARRIER_IDLE;
     self->tally = (struct tally){0};
     self->view = (struct view_now){0};
     if (self->had_view)
@@ -340,7 +345,8 @@ void node_topics_turn(struct node *node)
     relays_turn(self);
     uplink_turn(self);
     self->may_post = (self->tally_due || (self->waiting != NULL && !self->doubts)) &&
-                     casting_has_room(self, self->waiting != NULL ? self->waiting->bundle.size : 0);
+                     casting_has_room(self, self->waiting != NULL ? self->waiting->bundle.size : 0) &&
+                     (self->tally_due || !barrier_waits(self, self->waiting));
 }
 
 int64_t node_topics_next_ns(const struct node *node)

@@ -101,6 +101,10 @@ bool posts_take(struct casting *self, uint32_t follower, const struct line_recor
     (void)buffer_append(&post->bundle, commands.data, commands.size);
     post->count = (uint32_t)record->value;
     post->manner = (uint8_t)record->flags;
+    if (manner_has(post->manner, MANNER_FIFO)) {
+        post->manner |= MANNER_CAUSAL; /* topic_barrier.c says why */
+        post->lines_before = self->barrier.lines_opened;
+    }
     post->origin = (struct post_origin){follower, record->number};
     self->post_bytes += commands.size;
     return true;
@@ -265,7 +269,8 @@ void posts_turn(struct casting *self)
         if (post->taken_ns == 0)
             post->taken_ns = now_ns;
     while (self->waiting != NULL && !self->doubts && !self->tally_due &&
-           casting_has_room(self, self->waiting->bundle.size) && hand_in_next(self))
+           casting_has_room(self, self->waiting->bundle.size) && barrier_admits(self, self->waiting) &&
+           hand_in_next(self))
         ;
     if (self->first != NULL && next_failure_ns(self) <= now_ns)
         fail_overdue(self);

@@ -10,6 +10,7 @@
 #include "base/random.h"
 #include "base/test_seed.h"
 #include "testing/node_testing.h"
+#include "node/companion/companion_internal.h"
 #include "node/kernel/node_parts.h"
 #include "node/node_links.h"
 #include "node/node_members.h"
@@ -35,6 +36,7 @@ static struct run {
         uint32_t next, node;
     } messages[MESSAGES_MAX + 1];
     uint32_t count;
+    uint8_t manner;  /* of the topics that are created */
     uint32_t voters; /* the other nodes are followers */
 } run;
 
@@ -126,8 +128,7 @@ static void advance(int64_t ns)
 
 static void ask(uint16_t op, uint32_t argc, const char *name)
 {
-    const uint8_t manner = MANNER_CAUSAL | MANNER_TOTAL | MANNER_SAFE;
-    const struct span arguments[] = {span_string(name), span_string(name), span_of(&manner, 1)};
+    const struct span arguments[] = {span_string(name), span_string(name), span_of(&run.manner, 1)};
     struct buffer *out = node_request_begin(node_at(1), BENCH_GROUP, false);
     size_t at = command_begin(out, op, 0, argc);
     for (uint32_t i = 0; i < argc; i++)
@@ -152,6 +153,7 @@ static void begin(uint32_t voters, uint32_t followers, const struct detector *de
     uint32_t count = voters + followers;
     char why[NODE_WHY_SIZE];
     run = (struct run){.bench = bench_create(count, &raft_protocol, &kv_groups_service), .voters = voters};
+    run.manner = MANNER_CAUSAL | MANNER_TOTAL | MANNER_SAFE;
     run.bench->lose = crosses_cut;
     for (uint32_t id = 1; id <= count; id++) {
         struct machine *machine = bench_machine(run.bench, id);
@@ -349,6 +351,47 @@ static void a_follower_changes_its_voter_without_closing_subscribers(void **stat
     bench_free(run.bench);
 }
 
+static bool is_cast_from_3_to_the_chosen(struct bench *bench, const struct header *header)
+{
+    return header->sender == 3 && header->type == NODE_CAST && bench->receiver == bench->word;
+}
+
+/* Node 5 goes from voter 3 to voter 1 between two messages, while voter `behind` still lacks the first. */
+static void expect_order_across_voters(uint8_t manner, uint32_t first_publisher, uint32_t behind, bool crashes)
+{
+    begin(3, 2, NULL);
+    run.manner = manner;
+    order(OP_TOPIC_CREATE, 3);
+    publish(5);
+    advance(NS_PER_S);
+    run.bench->lose = is_cast_from_3_to_the_chosen;
+    run.bench->word = behind;
+    publish(first_publisher);
+    advance(NS_PER_MS);
+    assert_true(run.subscribers[5].last == 2 && run.subscribers[behind].last == 1);
+    if (crashes)
+        machine_stop(bench_machine(run.bench, 3));
+    node_peer_lost(node_at(5), 3);
+    publish(5);
+    advance(60 * NS_PER_MS);
+    run.bench->word = 0;
+    advance(3 * NS_PER_S);
+    assert_int_equal(run.messages[3].answer, ANSWER_VALUE);
+    for (uint32_t id = 1; id <= 2; id++)
+        assert_true(run.subscribers[id].heard == 3 && run.subscribers[id].last == 3);
+    bench_free(run.bench);
+}
+
+static void a_follower_keeps_fifo_and_causal_order_when_it_changes_its_voter(void **state)
+{
+    (void)state;
+    for (uint32_t behind = 1; behind <= 2; behind++)
+        for (int crashes = 0; crashes <= 1; crashes++) {
+            expect_order_across_voters(MANNER_FIFO, 5, behind, crashes);
+            expect_order_across_voters(MANNER_CAUSAL, 3, behind, crashes);
+        }
+}
+
 /* Each node begins a new member for the new voters, and goes on numbering its messages. */
 static void those_who_have_published_still_can_when_the_voters_have_changed(void **state)
 {
@@ -434,6 +477,7 @@ int main(void)
         cmocka_unit_test(a_newcomer_that_hears_no_tally_closes_its_subscribers_and_goes_on),
         cmocka_unit_test(only_the_messages_of_clients_that_still_wait_outlast_an_outage),
         cmocka_unit_test(a_follower_changes_its_voter_without_closing_subscribers),
+        cmocka_unit_test(a_follower_keeps_fifo_and_causal_order_when_it_changes_its_voter),
         cmocka_unit_test(those_who_have_published_still_can_when_the_voters_have_changed),
         cmocka_unit_test(nobody_misses_a_message_unawares),
     };

@@ -100,6 +100,7 @@ static void hear_piece(struct casting *self, const struct header *header, const 
     if (piece->line > relay->last_line && self->companion.runner.core != NULL) {
         end_line(self, relay);
         line_reset(&relay->line, node->heap, relay->last_line = piece->line);
+        self->barrier.lines_opened++;
         tell_state(self, relay); /* the follower compares this tally with its own */
         relays_tell_view(self, relay->node);
     }

@@ -43,6 +43,14 @@ bool synchrony_has_room(const void *self, size_t size);
  * down? The member asks for it again later, and views still change meanwhile. */
 bool synchrony_can_do_without(const void *self, uint8_t slot, uint16_t type);
 
+/* For each stream of the present view, the furthest that any member has reported to have ordered it without a gap. */
+struct synchrony_frontier {
+    uint64_t placed[SYNCHRONY_MEMBERS_MAX];
+};
+void synchrony_frontier(const void *self, struct synchrony_frontier *out);
+/* Would a causal request now follow all those messages? The view must be the same. */
+bool synchrony_has_reached(const void *self, const struct synchrony_frontier *frontier);
+
 /* A member that was left out may hold *leftovers*: messages that had their place in the order and were not delivered,
  * because a safe one was waiting. They include every safe message that another member delivered before the flush. From
  * this call on they are handed up, as DELIVER with index 0, right before the view in which the member joins anew. */

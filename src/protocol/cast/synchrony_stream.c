@@ -157,6 +157,25 @@ void synchrony_streams_hear(struct synchrony *self, uint32_t from, const struct 
     }
 }
 
+void synchrony_frontier(const void *state, struct synchrony_frontier *out)
+{
+    const struct synchrony *self = state;
+    *out = (struct synchrony_frontier){0};
+    for (uint32_t origins = self->view.members, origin; places_take(&origins, &origin);)
+        for (uint32_t members = self->view.members, member; places_take(&members, &member);)
+            if (self->streams[origin].placed_by[member].prefix > out->placed[origin])
+                out->placed[origin] = self->streams[origin].placed_by[member].prefix;
+}
+
+bool synchrony_has_reached(const void *state, const struct synchrony_frontier *frontier)
+{
+    const struct synchrony *self = state;
+    for (uint32_t rest = self->view.members, origin; places_take(&rest, &origin);)
+        if (self->streams[origin].placed.prefix < frontier->placed[origin])
+            return false;
+    return true;
+}
+
 static void release(struct synchrony *self, uint32_t origin)
 {
     struct synchrony_stream *stream = &self->streams[origin];
