@@ -83,6 +83,10 @@ mixed=transactions,shards,leases,backups,threads,memory,increments,waits
 mixed=transactions,shards,backups,threads,memory,increments
 "$program" sim paxos --features "$mixed" --seed 500131 >"$folder/premature" || fail "$(cat "$folder/premature")"
 
+# Distant nodes work off a queue steadily, and need almost a minute for it.
+mixed=shards,followers,moves,members,replicas,queues,distance,consistency,recoveries
+"$program" sim paxos --features "$mixed" --seed 559408 >"$folder/backlog" || fail "$(cat "$folder/backlog")"
+
 # The first failing seed, by its replay command.
 "$program" sim raft --features all --break owner-not-checked --seeds 1..4 --hash --resume "$folder/journal" \
     >"$folder/broken" && fail "a shard that serves the keys of others is not noticed"

@@ -7,7 +7,7 @@ enum { GROUPS_MAX = 2 * MIX_SHARDS_MAX + 3, DISK_BYTES = 64 << 20, FIVE_FOUNDERS
 /* Any feature without a setting of its own will do, as long as the choice stays the same. */
 static const enum feature_place FOUNDERS_SETTING = FEATURE_topics;
 static const int64_t CALM_NS_MAX = 2 * NS_PER_S, FAULTS_NS = 5 * NS_PER_S, SEQUEL_FAULTS_NS = 2 * NS_PER_S,
-                     PATIENCE_NS = 60 * NS_PER_S;
+                     PATIENCE_NS = 60 * NS_PER_S, AFTER_BACKLOG_NS = 20 * NS_PER_S;
 
 static struct {
     struct mix mix;
@@ -107,11 +107,18 @@ static bool has_settled(struct world *world)
     return true;
 }
 
+/* The verdict comes before the end of the world's time, at which an unsettled run would pass. */
+static bool has_stalled(const struct world *world)
+{
+    return world->now_ns > world->heal_at_ns + PATIENCE_NS &&
+           (world->now_ns > run.mix.backlog_ns + AFTER_BACKLOG_NS || world->now_ns > world->end_ns - NS_PER_S);
+}
+
 static void end_if_settled(struct world *world)
 {
     world_undo(world, PLAN_DISK_FULL, 0); /* the world knows for its first group alone which disk may stay full */
     if (!has_settled(world)) {
-        if (world->now_ns > world->heal_at_ns + PATIENCE_NS)
+        if (has_stalled(world))
             world_violate_tagged(world, unsettled);
         return;
     }

@@ -39,6 +39,8 @@ static void judge_taken(struct world *world, struct worker *worker, const char *
     uint64_t bit = worker->attempt < 64 ? UINT64_C(1) << worker->attempt : 0;
     if ((job->attempts & bit) != 0)
         world_fail(world, "MQ-3", "attempt %d at job %d was given out twice", worker->attempt, worker->job);
+    if (job->latest == 0)
+        workers.fresh_job_ns = world->now_ns;
     job->attempts |= bit;
     worker->misplaced = false;
     job->latest = worker->attempt > job->latest ? worker->attempt : job->latest;

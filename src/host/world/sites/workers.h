@@ -30,7 +30,8 @@ enum workers_mode { ONE_GROUP, TWO_GROUPS, ROUTED, BRIDGED, CARELESS };
 extern struct workers_state {
     struct workers_job jobs[WORKERS_JOBS_MAX];
     int count;
-    int travel_ms; /* by which leases are longer, so that distant nodes can acknowledge in time */
+    int travel_ms;        /* by which leases are longer, so that distant nodes can acknowledge in time */
+    int64_t fresh_job_ns; /* when a job was last given out for the first time */
     enum workers_mode mode;
     bool spans, has_group, has_route, has_subscriber, is_empty, is_counted;
     uint64_t redeliveries, refusals, dead_letters;
