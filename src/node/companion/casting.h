@@ -84,6 +84,7 @@ struct uplink {
     bool is_open;               /* it has told its state on this line */
     uint32_t tally_voter;       /* whose tally this node has, with that incarnation */
     uint64_t tally_incarnation;
+    uint64_t first_view_min; /* a lower number in the first view of this line shows that the voter is behind */
     int64_t dial_ns, asked_ns, worked_ns;
 };
 

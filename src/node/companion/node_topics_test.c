@@ -392,6 +392,43 @@ static void a_follower_keeps_fifo_and_causal_order_when_it_changes_its_voter(voi
         }
 }
 
+static bool parts_the_chosen_from_the_voters(struct bench *bench, const struct header *header)
+{
+    return header->sender <= run.voters && bench->receiver <= run.voters &&
+           (header->sender == bench->word || bench->receiver == bench->word);
+}
+
+static uint64_t view_number_at(uint32_t id)
+{
+    struct view_now view;
+    assert_true(node_view_now(node_at(id), NODE_TOPICS, &view));
+    return view.number;
+}
+
+/* Node 5 goes from voter 3 to voter 1, which has all messages but was left out of the last view. */
+static void a_follower_does_not_go_back_to_an_earlier_view(void **state)
+{
+    (void)state;
+    begin(3, 2, NULL);
+    order(OP_TOPIC_CREATE, 3);
+    publish(5);
+    advance(NS_PER_S);
+    run.bench->lose = parts_the_chosen_from_the_voters;
+    run.bench->word = 1;
+    for (int steps = 0; steps < 1000 && view_number_at(5) == view_number_at(1); steps++)
+        advance(5 * NS_PER_MS);
+    uint64_t without_1 = view_number_at(5);
+    assert_true(without_1 > view_number_at(1));
+    node_peer_lost(node_at(5), 3);
+    advance(60 * NS_PER_MS);
+    assert_int_equal(view_number_at(5), without_1);
+    run.bench->word = 0;
+    advance(3 * NS_PER_S);
+    assert_true(view_number_at(5) > without_1 && view_number_at(5) == view_number_at(1));
+    assert_int_equal(run.subscribers[5].closed, 0);
+    bench_free(run.bench);
+}
+
 /* Each node begins a new member for the new voters, and goes on numbering its messages. */
 static void those_who_have_published_still_can_when_the_voters_have_changed(void **state)
 {
@@ -478,6 +515,7 @@ int main(void)
         cmocka_unit_test(only_the_messages_of_clients_that_still_wait_outlast_an_outage),
         cmocka_unit_test(a_follower_changes_its_voter_without_closing_subscribers),
         cmocka_unit_test(a_follower_keeps_fifo_and_causal_order_when_it_changes_its_voter),
+        cmocka_unit_test(a_follower_does_not_go_back_to_an_earlier_view),
         cmocka_unit_test(those_who_have_published_still_can_when_the_voters_have_changed),
         cmocka_unit_test(nobody_misses_a_message_unawares),
     };

@@ -61,6 +61,10 @@ static void dial(struct casting *self)
 
 static void hear_view(struct casting *self, const struct line_record *record)
 {
+    bool is_outdated = record->number < self->uplink.first_view_min;
+    self->uplink.first_view_min = 0;
+    if (is_outdated)
+        return;
     struct view_now view = {.number = record->number, .works = true};
     struct span rest = record->bytes;
     for (const uint8_t *id; view.member_count < ROSTER_MEMBERS_MAX && (id = span_take(&rest, 4)) != NULL;)
@@ -82,12 +86,21 @@ static bool goes_on(const struct casting *self, const struct line_record *state)
            (state->flags & RELAY_IS_UNSURE) == 0 && (state->number > 0 || same_voter || !self->had_view);
 }
 
+/* View numbers can start again, so they are compared only if this node and the voter have messages in common. */
+static void hear_first_state(struct casting *self, const struct line_record *state)
+{
+    bool has_missed = !goes_on(self, state);
+    self->uplink.is_open = true;
+    self->uplink.first_view_min = !has_missed && state->number > 0 ? self->view.number : 0;
+    if (has_missed)
+        casting_tell_missed(self);
+}
+
 static void hear_state(struct casting *self, const struct line_record *state)
 {
     struct uplink *uplink = &self->uplink;
-    if (!uplink->is_open && !goes_on(self, state))
-        casting_tell_missed(self);
-    uplink->is_open = true;
+    if (!uplink->is_open)
+        hear_first_state(self, state);
     uplink->tally_voter = uplink->voter;
     uplink->tally_incarnation = uplink->voter_incarnation;
     self->tally = (struct tally){state->number, state->value};
