@@ -2,11 +2,13 @@
 # test: long
 """Backups over a slow link: a relay lets things happen in the cluster between one question of a save and the next."""
 import os
+import pathlib
 import re
 import sys
 import time
 
 from backup_test import ask, create_group, digest, relay, tried
+from gateway_cluster import refused
 from support.waiting import until
 
 HOLD = ("--hold", "1s")
@@ -126,9 +128,26 @@ def the_last_round_is_no_point(site):
             b":%d\r\n" % number for number in numbers)
 
     write(port, b"acknowledged")
+    site.file = series = site.folder()
     printed = re.search(r"saved up to (\S+Z)", site.save(relay(site, port, meanwhile, stalled), *HOLD))[1]
     assert events
     check_restored(site, b"acknowledged", "--at", printed)
+
+    def check_hint(*words):
+        hint = re.search(r"(?:before that is|reaches up to) (\S+Z)", refused(*words))[1]
+        check_restored(site, b"acknowledged", "--at", hint)
+
+    [file] = pathlib.Path(series).iterdir()
+    for site.file in (series, str(file)):
+        check_hint("restore", site.file, "--data", site.folder(), "--at", "2200-01-01T00:00Z")
+    sound = file.stat().st_size
+    site.save(port, *HOLD)
+    damaged = bytearray(file.read_bytes())
+    damaged[sound + 30] ^= 1
+    file.write_bytes(damaged)
+    for site.file in (series, str(file)):
+        check_hint("restore", site.file, "--data", site.folder())
+    check_hint("backup", "check", site.file)
 
 
 def pieces_of_a_checkpoint_share_a_round_trip(site):

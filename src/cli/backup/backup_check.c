@@ -88,7 +88,8 @@ int backup_check(const struct backup_wish *wish, const struct backup_paths *path
     struct survey survey = {0};
     uint32_t printed = 0;
     backup_read(&reader, paths, &wish->secret);
-    backup_refuse_damage(&reader);
+    if (reader.damaged)
+        backup_refuse_damage(&reader, survey_last_time(&reader, INT64_MAX));
     for (uint32_t i = 0; i < reader.chapter_count; i++) {
         survey_chapter(&reader.chapters[i], INT64_MAX, &survey);
         revival_free(survey.first);

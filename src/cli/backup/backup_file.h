@@ -31,7 +31,8 @@ struct backup_reader {
 bool backup_try_read(struct backup_reader *out, const struct backup_paths *paths, const struct secret *secret);
 /* The same, but there is at least one chapter. */
 void backup_read(struct backup_reader *out, const struct backup_paths *paths, const struct secret *secret);
-void backup_refuse_damage(const struct backup_reader *reader);
+/* Fails if it is damaged. The message suggests restoring to `last_ns`, unless that is 0. */
+void backup_refuse_damage(const struct backup_reader *reader, int64_t last_ns);
 void backup_read_end(struct backup_reader *reader);
 
 /* For writers, which have opened it themselves and keep it. */

@@ -141,17 +141,17 @@ void backup_scan_packed(struct backup_reader *out, struct packed *packed)
         pieces_tell_troubles(pieces);
 }
 
-void backup_refuse_damage(const struct backup_reader *reader)
+void backup_refuse_damage(const struct backup_reader *reader, int64_t last_ns)
 {
     if (reader->foreign)
         moving_fail("%s is not a backup of lockstep, or its beginning is damaged. It is left as it is; unpack a "
                     "compressed one, and give an RDB file to `lockstep import`",
                     reader->name);
-    if (reader->damaged && reader->chapter_count == 0)
+    if (reader->damaged && last_ns == 0)
         moving_fail("%s %s; take another copy, or save to a new file", reader->name, reader->damage);
     if (reader->damaged)
         moving_fail("%s %s; `lockstep restore --at` reaches up to %s. Take another copy, or save to a new file",
-                    reader->name, reader->damage, time_text(reader->saved.saved_ns).text);
+                    reader->name, reader->damage, time_text(last_ns).text);
 }
 
 /* ---- opening ---- */
@@ -233,7 +233,7 @@ void backup_read(struct backup_reader *out, const struct backup_paths *paths, co
 {
     if (backup_try_read(out, paths, secret))
         return;
-    backup_refuse_damage(out);
+    backup_refuse_damage(out, 0);
     moving_fail("%s ends before its first save is complete, so nothing can be restored from it", out->name);
 }
 

@@ -92,8 +92,11 @@ bool backup_require_form(const struct backup_paths *paths, const struct backup_f
 /* Takes what the scan has found, and ends it. False: the backup is damaged, and the writer may decline. */
 static bool take_scan(struct backup_writer *writer, struct backup_reader *reader, bool may_decline)
 {
+    if (!may_decline && reader->damaged && !reader->foreign && reader->chapter_count > 0)
+        moving_fail("%s %s; `lockstep backup check` tells how far it reaches. Take another copy, or save to a new file",
+                    reader->name, reader->damage);
     if (!may_decline)
-        backup_refuse_damage(reader);
+        backup_refuse_damage(reader, 0);
     if (!may_decline && reader->lacks_magic)
         moving_fail("%s can be restored, but is not whole; save to a new file", reader->name);
     if (reader->damaged)

@@ -169,9 +169,7 @@ static void add_kept(struct copy_chapter *self, struct node *node)
 void copied_point_free(struct copied_point *point)
 {
     struct copy_chapter *copies = point->chapter != NULL ? (struct copy_chapter *)point->chapter->source : NULL;
-    revival_free(point->survey.first);
-    heap_free(moving_heap(), point->survey.last.groups);
-    heap_free(moving_heap(), point->survey.periods);
+    survey_free(&point->survey);
     if (copies != NULL) {
         buffer_free(&copies->body);
         heap_free(moving_heap(), copies->records);

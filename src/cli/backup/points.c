@@ -297,6 +297,28 @@ void survey_chapter(const struct chapter *chapter, int64_t until_ns, struct surv
         revival_free(revival);
 }
 
+int64_t survey_last_time(const struct backup_reader *reader, int64_t before_ns)
+{
+    int64_t last_ns = 0;
+    for (uint32_t i = reader->chapter_count; i-- > 0 && last_ns == 0;) {
+        struct survey survey;
+        if (reader->chapters[i].saved_ns >= before_ns)
+            continue;
+        survey_chapter(&reader->chapters[i], INT64_MAX, &survey);
+        if (survey.period_count > 0)
+            last_ns = survey.periods[survey.period_count - 1].to_ns;
+        survey_free(&survey);
+    }
+    return last_ns;
+}
+
+void survey_free(struct survey *survey)
+{
+    revival_free(survey->first);
+    heap_free(moving_heap(), survey->last.groups);
+    heap_free(moving_heap(), survey->periods);
+}
+
 struct revival *survey_revive(const struct chapter *chapter, struct survey *survey, uint32_t place)
 {
     const struct point_group *wanted = &survey->last.groups[place];

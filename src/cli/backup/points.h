@@ -47,6 +47,10 @@ struct survey {
 void survey_set_command_limit(uint64_t command_bytes_max);
 /* Executes a chapter up to that time, a group at a time. */
 void survey_chapter(const struct chapter *chapter, int64_t until_ns, struct survey *out);
+void survey_free(struct survey *survey);
+/* The last time that can be restored from the chapters that were saved before `before_ns`, or 0. A chapter may end in
+ * rounds that are no points, so this executes it. */
+int64_t survey_last_time(const struct backup_reader *reader, int64_t before_ns);
 /* The state of the place-th group of the survey's last point, which the caller frees. */
 struct revival *survey_revive(const struct chapter *chapter, struct survey *survey, uint32_t place);
 

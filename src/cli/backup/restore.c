@@ -17,7 +17,7 @@ struct wish {
 struct chosen {
     const struct chapter *chapter;
     struct survey survey;
-    int64_t before_ns; /* if there is no point: the last time before that has one; 0: none */
+    int64_t before_ns; /* the last time that has a point in the chapters that were executed; 0: none */
 };
 
 /* A chapter may begin before the one in front of it ends, so the first that was saved late enough may not be the only.
@@ -27,19 +27,24 @@ static bool choose(const struct backup_reader *reader, int64_t at_ns, struct cho
     const struct chapter *last = reader->chapters + reader->chapter_count - 1;
     int64_t wanted_ns = at_ns - at_ns % NS_PER_MS;
     for (out->chapter = at_ns == LATEST ? last : reader->chapters; out->chapter <= last; out->chapter++) {
-        if (at_ns != LATEST && out->chapter->saved_ns < wanted_ns) {
-            out->before_ns = out->chapter->saved_ns;
+        if (at_ns != LATEST && out->chapter->saved_ns < wanted_ns)
             continue;
-        }
         survey_chapter(out->chapter, at_ns, &out->survey);
         if (out->survey.period_count == 0)
             break;
-        out->before_ns = out->survey.periods[out->survey.period_count - 1].to_ns;
-        if (at_ns == LATEST || out->before_ns >= wanted_ns)
+        int64_t to_ns = out->survey.periods[out->survey.period_count - 1].to_ns;
+        out->before_ns = to_ns > out->before_ns ? to_ns : out->before_ns;
+        if (at_ns == LATEST || to_ns >= wanted_ns)
             return true;
-        revival_free(out->survey.first);
+        survey_free(&out->survey);
     }
     return false;
+}
+
+/* The chapters that end before the wanted time are executed only for a refusal, and only if no other has a point. */
+static int64_t time_to_suggest(const struct backup_reader *reader, int64_t at_ns, const struct chosen *chosen)
+{
+    return chosen->before_ns > 0 ? chosen->before_ns : survey_last_time(reader, at_ns - at_ns % NS_PER_MS);
 }
 
 static _Noreturn void refuse_time(const struct backup_reader *reader, int64_t at_ns, int64_t before_ns)
@@ -58,7 +63,7 @@ static bool is_lost_to_damage(const struct backup_reader *reader, int64_t at_ns)
 static bool find_in_file(struct backup_reader *reader, int64_t at_ns, struct chosen *out)
 {
     if (is_lost_to_damage(reader, at_ns))
-        backup_refuse_damage(reader);
+        backup_refuse_damage(reader, survey_last_time(reader, LATEST));
     if (!reader->damaged && reader->unfinished > 0)
         moving_say("%s ends in an unfinished save, which is left out", reader->name);
     return choose(reader, at_ns, out);
@@ -88,7 +93,7 @@ static void find_in_series(const struct series *series, const struct wish *wish,
                            struct chosen *out)
 {
     struct backup_paths paths = {0};
-    uint32_t next = 0, tried = 0;
+    uint32_t next = 0, tried = 0, earlier = UINT32_MAX; /* the last file that has a chapter before that time */
     bool passed_damage = false;
     while (next < series->count && series->times[next] <= wish->at_ns)
         next++;
@@ -105,12 +110,20 @@ static void find_in_series(const struct series *series, const struct wish *wish,
         }
         if (wish->at_ns == LATEST)
             refuse_time(reader, LATEST, 0);
+        if (earlier == UINT32_MAX && reader->chapters[0].saved_ns < wish->at_ns)
+            earlier = place;
         tried += reader->saved.saved_ns < wish->at_ns ? 2 : 1;
     }
     if (next < series->count) {
         series_paths(series, series->times[next], &paths);
         if (read_in_series(reader, &paths, wish) && find_in_file(reader, wish->at_ns, out))
             return;
+        backup_read_end(reader);
+    }
+    if (out->before_ns == 0 && earlier != UINT32_MAX) {
+        series_paths(series, series->times[earlier], &paths);
+        if (read_in_series(reader, &paths, wish))
+            out->before_ns = time_to_suggest(reader, wish->at_ns, out);
     }
     reader->name = series->directories.list[0];
     refuse_time(reader, wish->at_ns, out->before_ns);
@@ -163,7 +176,7 @@ static int restore(int argc, char **argv)
     if (series != NULL)
         find_in_series(series, &wish, &reader, &chosen);
     else if (!find_in_file(&reader, wish.at_ns, &chosen))
-        refuse_time(&reader, wish.at_ns, chosen.before_ns);
+        refuse_time(&reader, wish.at_ns, time_to_suggest(&reader, wish.at_ns, &chosen));
     moving_say("restoring the state of %s", time_text(chosen.survey.last.time_ns).text);
     struct revival *first = survey_revive(chosen.chapter, &chosen.survey, 0);
     struct archive_base names;
