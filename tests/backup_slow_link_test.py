@@ -8,7 +8,7 @@ import sys
 import time
 
 from backup_test import ask, create_group, digest, relay, tried
-from gateway_cluster import refused
+from gateway_cluster import connect, refused
 from support.waiting import until
 
 HOLD = ("--hold", "1s")
@@ -169,9 +169,39 @@ def pieces_of_a_checkpoint_share_a_round_trip(site):
         os.remove(site.file)
 
 
+def pieces_of_a_log_share_a_round_trip(site):
+    port, widths = site.serve(site.folder()), []
+
+    def far(request):
+        words = request.split()[2::2]
+        if words[0] == b"BACKUP.LOG":
+            widths.append(int(words[4]) if len(words) == 5 else 1)
+            time.sleep(0.08)
+        return request
+
+    def earlier_release(request):
+        return b"BACKUP.LOG\r\n" if far(request).startswith(b"*5\r\n$10\r\nBACKUP.LOG") else request
+
+    for number in range(50):
+        ask(port, "SET", number, os.urandom(100_000))
+    for link, output_max in ((far, 256 << 20), (earlier_release, 256 << 20), (far, 1 << 20)):
+        ask(port, "CONFIG", "SET", "client-output-buffer-max", output_max)
+        widths.clear()
+        site.save(relay(site, port, link))
+        assert max(widths) > 1, widths
+        assert digest(site.restored(1)) == digest(port)
+        os.remove(site.file)
+    with connect(port) as client:
+        log = ("BACKUP.LOG", 0, 0, ask(port, "BACKUP.OFFER", 0)[4])
+        assert len(ask(port, *log)) < 512 << 10 <= len(ask(port, *log, 2))
+        for more, text in (([0], "out of range"), ([17], "out of range"), ([1, 1], "wrong number")):
+            [answer] = client.pipeline(transaction=False).execute_command(*log, *more).execute(raise_on_error=False)
+            assert text in str(answer), answer
+
+
 if __name__ == "__main__":
     for test in (the_last_rounds_never_agree, a_group_is_created_before_the_round,
                  a_checkpoint_is_replaced_while_another_is_copied, the_last_round_is_no_point,
-                 pieces_of_a_checkpoint_share_a_round_trip):
+                 pieces_of_a_checkpoint_share_a_round_trip, pieces_of_a_log_share_a_round_trip):
         if test.__name__ in sys.argv or len(sys.argv) == 1:
             tried(test)

@@ -3,7 +3,7 @@
  *     BACKUP.OFFER group               origin; node, liars, checkpoint, index, time, last round, its end if whole,
  *                                      changes of rosters, level, end of its slots, the last whole rounds as bits
  *     BACKUP.STATE group index offset  a piece
- *     BACKUP.LOG group after last      deliveries; those behind them are kept for a while
+ *     BACKUP.LOG group after last [n]  deliveries, of the size of one piece or n; those behind them are kept for a while
  *     BACKUP.MARK round milliseconds   OK, whether that round comes about or not
  *     BACKUP.MARK SAVED                OK; the host notes the time
  *
@@ -75,12 +75,16 @@ static void saved(const struct front *front, struct buffer *reply)
         front_print(reply, "-ERR %s\r\n", why);
 }
 
-static void piece(struct front_call *call, const uint64_t numbers[3], struct buffer *reply)
+static void piece(struct front_call *call, const uint64_t numbers[4], struct buffer *reply)
 {
     struct buffer bytes;
     buffer_init(&bytes, reply->heap);
-    int error = (call->spec->op == OP_BACKUP_STATE ? node_backup_state : node_backup_deliveries)(
-        call->front->node, (uint32_t)numbers[0], numbers[1], numbers[2], &bytes);
+    struct node *node = call->front->node;
+    uint32_t group = (uint32_t)numbers[0];
+    size_t size = (size_t)numbers[3] * BACKUP_PIECE_BYTES;
+    int error = call->spec->op == OP_BACKUP_STATE
+                    ? node_backup_state(node, group, numbers[1], numbers[2], &bytes)
+                    : node_backup_deliveries(node, group, numbers[1], numbers[2], size, &bytes);
     if (error != OK || !reply_bulk(reply, buffer_span(&bytes)))
         refuse(reply, error != OK ? error : ERROR_NO_MEMORY);
     buffer_free(&bytes);
@@ -88,10 +92,10 @@ static void piece(struct front_call *call, const uint64_t numbers[3], struct buf
 
 void front_backup(struct front_call *call, struct buffer *reply)
 {
-    uint64_t numbers[3] = {0};
+    uint64_t numbers[4] = {[3] = 1};
     bool is_saved = call->spec->op == OP_BACKUP_MARK && call->words.count == 2 &&
                     front_same(call_argument(call, 1), "saved");
-    for (uint32_t i = 1; !is_saved && i < call->words.count && i <= 3; i++) {
+    for (uint32_t i = 1; !is_saved && i < call->words.count && i <= 4; i++) {
         if (!front_number(call_argument(call, i), &numbers[i - 1])) {
             (void)reply_error(reply, "ERR value is not an integer or out of range");
             return;
@@ -105,7 +109,9 @@ void front_backup(struct front_call *call, struct buffer *reply)
         (void)reply_error(reply, "ERR wrong number of arguments for 'backup.mark' command");
     else if (call->spec->op == OP_BACKUP_MARK)
         mark(call->front, numbers[0], numbers[1], reply);
-    else if (numbers[0] > UINT32_MAX)
+    else if (call->words.count > 5)
+        (void)reply_error(reply, "ERR wrong number of arguments for 'backup.log' command");
+    else if (numbers[0] > UINT32_MAX || numbers[3] == 0 || numbers[3] > BACKUP_PIECES_MAX)
         refuse(reply, ERROR_INVALID);
     else if (call->spec->op == OP_BACKUP_OFFER)
         offer(call->front->node, (uint32_t)numbers[0], reply);

@@ -305,8 +305,10 @@ int node_backup_state(struct node *node, uint32_t group, uint64_t index, uint64_
     return ERROR_NOT_FOUND;
 }
 
-int node_backup_deliveries(struct node *node, uint32_t group, uint64_t after, uint64_t last, struct buffer *out)
+int node_backup_deliveries(struct node *node, uint32_t group, uint64_t after, uint64_t last, size_t bytes,
+                           struct buffer *out)
 {
+    (void)bytes;
     return node_backup_state(node, group, after, last, out);
 }
 

@@ -15,9 +15,13 @@
 #include "cli/backup/donors.h"
 #include "cli/backup/points.h"
 #include "cli/backup/series.h"
+#include "cli/backup/window.h"
 
 enum { AGAIN_MS = 25, FOLLOW_MS = 1000, KEEP_S = 1, POINTLESS_SAVES = 5 };
-enum { ROUND_TRIP_MS_A_PIECE = 5, WINDOW_S = 2 };
+
+/* A window that takes this long is slow. That of a log is one answer, and twice as much must not time out. */
+enum { STATE_WINDOW_S = 2, LOG_WINDOW_S = 1 };
+enum { BEHIND_MS = 250 }; /* a log that takes longer to copy gets the widest window, lest the nodes drop it */
 
 enum { TELL_S = 10 }; /* how often a backup that follows tells the nodes, each of which then writes a file */
 
@@ -113,17 +117,9 @@ static void write_base(struct saving *saving, const struct offer *offer, const s
 /* The copying of one checkpoint. */
 struct transfer {
     uint8_t head[STATE_PIECE_HEAD_SIZE];
-    uint64_t offset, step;       /* of the next piece; the size of the last one */
-    uint32_t window, window_max; /* how many pieces are asked for at once */
+    uint64_t offset, step; /* of the next piece; the size of the last one */
+    struct window window;
 };
-
-/* A node reads all pieces of a window in one turn, which delays its clients. So only distance widens the window. */
-static struct transfer transfer_begin(uint64_t round_trip_ns)
-{
-    uint64_t pieces = 1 + round_trip_ns / (ROUND_TRIP_MS_A_PIECE * NS_PER_MS);
-    return (struct transfer){.window = 1,
-                             .window_max = pieces < DONORS_PIECES_MAX ? (uint32_t)pieces : DONORS_PIECES_MAX};
-}
 
 /* Pieces may come from different nodes, whose checkpoints of one index need not be the same bytes. */
 static bool write_piece(struct saving *saving, const struct offer *offer, struct transfer *transfer,
@@ -146,14 +142,12 @@ static bool write_piece(struct saving *saving, const struct offer *offer, struct
     return true;
 }
 
-/* The window shrinks on a narrow link, because the donors are told what to keep only between two windows. It closes to
- * one piece after a failure, which may come from a node's limit on a client's output. */
 static bool copy_pieces(struct saving *saving, const struct offer *offer, struct transfer *transfer)
 {
-    struct resp_value pieces[DONORS_PIECES_MAX];
+    struct resp_value pieces[BACKUP_PIECES_MAX];
     uint64_t offset = transfer->offset, step = transfer->step, began_ns = uv_hrtime();
     uint32_t asked = 1;
-    while (asked < transfer->window && offset + asked * step < load_u64(transfer->head))
+    while (asked < transfer->window.pieces && offset + asked * step < load_u64(transfer->head))
         asked++;
     uint32_t count = donors_fetch_pieces(saving->donors, offer, offset, step, asked, pieces), written = 0;
     while (written < count && transfer->offset == offset + written * step &&
@@ -161,10 +155,7 @@ static bool copy_pieces(struct saving *saving, const struct offer *offer, struct
         written++;
     for (uint32_t i = 0; i < count; i++)
         resp_value_free(&pieces[i]);
-    if (written < asked)
-        transfer->window_max = 1;
-    uint32_t window = uv_hrtime() - began_ns < WINDOW_S * NS_PER_S ? 2 * asked : (asked + 1) / 2;
-    transfer->window = window < transfer->window_max ? window : transfer->window_max;
+    window_adapt(&transfer->window, written < asked, uv_hrtime() - began_ns >= STATE_WINDOW_S * NS_PER_S);
     return written > 0 || asked > 1;
 }
 
@@ -172,7 +163,7 @@ static bool copy_pieces(struct saving *saving, const struct offer *offer, struct
 static bool is_outdated(struct saving *saving, const struct offer *offer)
 {
     struct resp_value empty;
-    int error = donors_fetch_log(saving->donors, offer, offer->checkpoint, offer->checkpoint, &empty);
+    int error = donors_fetch_log(saving->donors, offer, offer->checkpoint, offer->checkpoint, 1, &empty);
     if (error == OK)
         resp_value_free(&empty);
     return error == ERROR_NOT_FOUND;
@@ -190,7 +181,7 @@ static bool copy_state(struct saving *saving, const struct offer *offer)
     uint64_t began_ns = uv_hrtime();
     if (is_outdated(saving, offer))
         return false;
-    struct transfer transfer = transfer_begin(uv_hrtime() - began_ns);
+    struct transfer transfer = {.window = window_for(uv_hrtime() - began_ns)};
     if (offer->checkpoint == 0)
         write_base(saving, offer, &(struct archive_base){.origin = offer->origin});
     else if (!copy_pieces(saving, offer, &transfer))
@@ -221,7 +212,7 @@ static bool has_gone_back(struct saving *saving, const struct offer *offer)
     if (offer->index < group->index)
         return offer->origin.group == 0 && offer->witnesses == 1; /* others may lag */
     if (group->last_first == 0 ||
-        donors_fetch_log(saving->donors, offer, group->last_first - 1, group->index, &last) != OK)
+        donors_fetch_log(saving->donors, offer, group->last_first - 1, group->index, 1, &last) != OK)
         return false;
     bool differs = crc32c(0, last.text, last.size) != group->last_crc;
     resp_value_free(&last);
@@ -241,9 +232,20 @@ static void note_proposals(struct saving *saving, struct span deliveries)
 static bool copy_deliveries(struct saving *saving, const struct offer *offer, uint64_t last)
 {
     uint64_t began_ns = uv_hrtime();
+    struct window window = {.pieces = 1};
     for (const struct archive_group *group = archived(saving, offer); group->index < last;) {
         struct resp_value next;
-        int error = donors_fetch_log(saving->donors, offer, group->index, last, &next);
+        uint64_t asked_ns = uv_hrtime();
+        uint32_t asked = window.pieces;
+        int error = donors_fetch_log(saving->donors, offer, group->index, last, asked, &next);
+        uint64_t now_ns = uv_hrtime();
+        if (window.pieces_max == 0)
+            window = window_for(now_ns - asked_ns);
+        if (now_ns - began_ns > BEHIND_MS * NS_PER_MS)
+            window.pieces_max = BACKUP_PIECES_MAX;
+        window_adapt(&window, error != OK, now_ns - asked_ns >= LOG_WINDOW_S * NS_PER_S);
+        if (error != OK && asked > 1)
+            continue;
         if (error == ERROR_NOT_FOUND)
             return begin_anew(saving, offer, "has a log that no longer reaches back to the backup");
         if (error != OK)

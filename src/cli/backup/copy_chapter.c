@@ -68,7 +68,9 @@ static struct span read_body(struct copy_chapter *self, const struct copy_record
         buffer_consume(out, STATE_PIECE_HEAD_SIZE - 8);
         store_u64(out->data, record->at);
     } else {
-        require_read(node_backup_deliveries(record->node, record->group, record->at, offer.index, out), &offer);
+        require_read(
+            node_backup_deliveries(record->node, record->group, record->at, offer.index, BACKUP_PIECE_BYTES, out),
+            &offer);
     }
     return buffer_span(out);
 }

@@ -387,13 +387,14 @@ static bool take_agreed(struct donors *donors, const struct offer *offer, struct
     return true;
 }
 
-int donors_fetch_log(struct donors *donors, const struct offer *offer, uint64_t after, uint64_t last,
+int donors_fetch_log(struct donors *donors, const struct offer *offer, uint64_t after, uint64_t last, uint32_t pieces,
                      struct resp_value *out)
 {
     struct tally tally = {0};
     uint32_t gone = 0, behind = 0;
     for (EACH(i, offer->hosts)) {
-        int error = donors_ask(donors, i, &tally, "BACKUP.LOG", 3, (uint64_t[]){offer->origin.group, after, last});
+        int error = donors_ask(donors, i, &tally, "BACKUP.LOG", pieces > 1 ? 4 : 3,
+                               (uint64_t[]){offer->origin.group, after, last, pieces});
         gone += error == ERROR_NOT_FOUND;
         behind += error == ERROR_BUSY;
         if (take_agreed(donors, offer, &tally, out))
@@ -404,10 +405,10 @@ int donors_fetch_log(struct donors *donors, const struct offer *offer, uint64_t 
 }
 
 uint32_t donors_fetch_pieces(struct donors *donors, const struct offer *offer, uint64_t offset, uint64_t step,
-                             uint32_t count, struct resp_value out[DONORS_PIECES_MAX])
+                             uint32_t count, struct resp_value out[BACKUP_PIECES_MAX])
 {
-    static struct tally tallies[DONORS_PIECES_MAX];
-    struct question questions[DONORS_PIECES_MAX] = {0};
+    static struct tally tallies[BACKUP_PIECES_MAX];
+    struct question questions[BACKUP_PIECES_MAX] = {0};
     uint32_t taken = 0;
     for (EACH(i, offer->hosts)) {
         for (uint32_t n = taken; n < count; n++)

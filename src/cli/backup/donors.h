@@ -57,14 +57,14 @@ bool donors_look(struct donors *donors, bool exact, struct offers *out);
 /* Is the directory still that of the look? If not, a round in the offers may include a group that they lack. */
 bool donors_confirm_directory(struct donors *donors, const struct offers *offers);
 
-/* Asks for BACKUP.LOG, which the caller frees. 0; ERROR_NOT_FOUND: it is gone; ERROR_BUSY. */
-int donors_fetch_log(struct donors *donors, const struct offer *offer, uint64_t after, uint64_t last,
+/* Asks for BACKUP.LOG, which the caller frees. 0; ERROR_NOT_FOUND: it is gone; ERROR_BUSY. Nodes of earlier releases
+ * refuse more than one piece. */
+int donors_fetch_log(struct donors *donors, const struct offer *offer, uint64_t after, uint64_t last, uint32_t pieces,
                      struct resp_value *out);
-enum { DONORS_PIECES_MAX = 16 };
 /* Asks for `count` pieces of the offered checkpoint at once, which lie `step` bytes apart. Returns how many of the
  * first ones are believed. The caller frees those. */
 uint32_t donors_fetch_pieces(struct donors *donors, const struct offer *offer, uint64_t offset, uint64_t step,
-                             uint32_t count, struct resp_value out[DONORS_PIECES_MAX]);
+                             uint32_t count, struct resp_value out[BACKUP_PIECES_MAX]);
 /* All hosts of these groups are to keep what follows the archive's end, since any may be needed next. */
 void donors_keep(struct donors *donors, const struct offer *offers, uint32_t count, struct archive_place *place);
 void donors_mark(struct donors *donors, const struct offer *first, uint32_t hold_ms);

@@ -4,7 +4,7 @@
 
 #include "cli/backup/donors.h"
 
-enum { NUMBERS_MAX = 3 };
+enum { NUMBERS_MAX = 4 };
 enum { PIPELINE_MAX = 64 }; /* questions that are sent before an answer is read */
 
 /* Answers to one question, by donor. */

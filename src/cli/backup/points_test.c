@@ -62,7 +62,8 @@ static void save_group(struct node *node, uint32_t group)
         return;
     if (records[group].size == 0)
         write_record(group, ARCHIVE_GROUP, archive_base_encode(&(struct archive_base){.origin = offer.origin}, base));
-    assert_int_equal(node_backup_deliveries(node, group, saved_index[group], offer.index, &bytes), OK);
+    assert_int_equal(node_backup_deliveries(node, group, saved_index[group], offer.index, BACKUP_PIECE_BYTES, &bytes),
+                     OK);
     write_record(group, ARCHIVE_DELIVERIES, buffer_span(&bytes));
     for (struct span rest = buffer_span(&bytes); stream_next(&rest, &delivery);)
         saved_index[group] = delivery.last;

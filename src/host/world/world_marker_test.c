@@ -158,7 +158,8 @@ static void follow(struct node *node, uint32_t group, const struct backup_offer 
             revival_create(&(struct archive_base){.origin = offer->origin},
                            &(struct revival_memory){small_region, .region_free = heap_destroy_system});
     buffer_clear(&run.bytes);
-    if (node_backup_deliveries(node, group, revival_status(run.revivals[group]).index, offer->index, &run.bytes) == OK)
+    if (node_backup_deliveries(node, group, revival_status(run.revivals[group]).index, offer->index, BACKUP_PIECE_BYTES,
+                               &run.bytes) == OK)
         for (struct span rest = buffer_span(&run.bytes); stream_next(&rest, &delivery);)
             apply(group, &delivery);
     struct node_group_status status;

@@ -104,13 +104,14 @@ int node_point_read(struct node *node, uint64_t offset, size_t size, struct buff
     return error;
 }
 
-int node_backup_deliveries(struct node *node, uint32_t group, uint64_t after, uint64_t last, struct buffer *out)
+int node_backup_deliveries(struct node *node, uint32_t group, uint64_t after, uint64_t last, size_t bytes,
+                           struct buffer *out)
 {
     const struct member *member = whole_copy(node, group);
     if (member == NULL || member->state_index < last || member->state_index < after)
         return ERROR_BUSY;
     size_t kept = out->size;
-    int error = node_stream_read(node, group, after, last > after ? BACKUP_PIECE_BYTES : 0, out);
+    int error = node_stream_read(node, group, after, last > after ? bytes : 0, out);
     if (error != OK || out->size == kept)
         return error;
     struct span rest = span_of(out->data + kept, out->size - kept);

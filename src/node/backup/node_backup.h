@@ -91,13 +91,14 @@ int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *ou
 /* A *state* is a checkpoint's content without its protocol's part: the tables of node/, then the service's pieces.
  *
  *     piece = u64 size of the state, u64 size of the tables, u64 digest of the checkpoint, bytes */
-enum { STATE_PIECE_HEAD_SIZE = 24, BACKUP_PIECE_BYTES = 256 << 10 };
+enum { STATE_PIECE_HEAD_SIZE = 24, BACKUP_PIECE_BYTES = 256 << 10, BACKUP_PIECES_MAX = 16 };
 /* Appends one. A checkpoint that is being read stays readable for STREAM_HOLD_S, though it be replaced. 0 or an error.
  */
 int node_backup_state(struct node *node, uint32_t group, uint64_t index, uint64_t offset, struct buffer *out);
 
-/* Appends the first deliveries behind `after`, up to `last`: the same ones at every member. Errors of node_stream_read;
- * ERROR_BUSY: this copy has not come so far. */
-int node_backup_deliveries(struct node *node, uint32_t group, uint64_t after, uint64_t last, struct buffer *out);
+/* Appends about `bytes` of the deliveries behind `after`, up to `last`: the same ones at every member. Errors of
+ * node_stream_read; ERROR_BUSY: this copy has not come so far. */
+int node_backup_deliveries(struct node *node, uint32_t group, uint64_t after, uint64_t last, size_t bytes,
+                           struct buffer *out);
 
 #endif

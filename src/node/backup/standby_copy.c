@@ -71,7 +71,7 @@ static int read_deliveries(struct node *node, struct buffer *out)
 {
     struct point_copy *copy = copy_of(node);
     struct stream_delivery delivery;
-    int error = node_backup_deliveries(node, copy->group, copy->delivered, copy->last, out);
+    int error = node_backup_deliveries(node, copy->group, copy->delivered, copy->last, BACKUP_PIECE_BYTES, out);
     for (struct span rest = buffer_span(out); stream_next(&rest, &delivery);)
         copy->delivered = delivery.last;
     return error == OK && out->size == 0 ? ERROR_CORRUPT : error;

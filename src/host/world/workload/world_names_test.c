@@ -110,7 +110,8 @@ static void follow(void *context, struct world *world, uint64_t number)
         backup->revival = revival_create(&backup->base,
                                          &(struct revival_memory){make_region, .region_free = heap_destroy_system});
     }
-    if (node_backup_deliveries(node, WORLD_GROUP, revival_status(backup->revival).index, offer.index, &stream) == OK)
+    if (node_backup_deliveries(node, WORLD_GROUP, revival_status(backup->revival).index, offer.index,
+                               BACKUP_PIECE_BYTES, &stream) == OK)
         for (struct span rest = buffer_span(&stream); stream_next(&rest, &delivery);)
             assert_null(revival_apply(backup->revival, &delivery));
     buffer_free(&stream);
