@@ -102,6 +102,21 @@ static void what_is_held_for_a_member_takes_a_share_of_memory_at_most(void **sta
     assert_in_range(succession_of(member_at(2))->trail.count, 0, 2 * STEPS);
 }
 
+static void a_hold_that_takes_too_much_does_not_end_later_ones(void **state)
+{
+    enum { STEPS = 40 };
+    set_up(state);
+    bench_machine(bench, 2)->options.working_bytes = 16 * STEPS * sizeof(struct trail_step);
+    uint64_t first = member_at(2)->state_index;
+    for (uint32_t i = 0; i < 4; i++) {
+        uint64_t after = member_at(2)->state_index;
+        assert_int_equal(node_stream_read(node_at(2), BENCH_GROUP, after, 0, &(struct buffer){0}), OK);
+        add(1, STEPS * 3 / 4);
+        assert_int_equal(node_stream_read(node_at(2), BENCH_GROUP, after, 0, &(struct buffer){0}), OK);
+    }
+    assert_int_equal(node_stream_read(node_at(2), BENCH_GROUP, first, 0, &(struct buffer){0}), ERROR_NOT_FOUND);
+}
+
 /* Its own signature under every member's name. */
 static void one_member_neither_ends_an_instance_nor_makes_a_roster(void **state)
 {
@@ -277,6 +292,7 @@ int main(void)
         cmocka_unit_test_teardown(a_holder_that_sends_nonsense_is_passed_over, tear_down),
         cmocka_unit_test_teardown(questions_displace_nobody_who_reads_the_stream, tear_down),
         cmocka_unit_test_teardown(what_is_held_for_a_member_takes_a_share_of_memory_at_most, tear_down),
+        cmocka_unit_test_teardown(a_hold_that_takes_too_much_does_not_end_later_ones, tear_down),
         cmocka_unit_test_teardown(one_member_neither_ends_an_instance_nor_makes_a_roster, tear_down),
         cmocka_unit_test_teardown(a_successor_without_a_quorum_fills_its_members, tear_down),
         cmocka_unit_test_teardown(members_restart_from_the_checkpoint_at_the_stop, tear_down),

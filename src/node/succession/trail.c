@@ -65,6 +65,20 @@ static bool holds_for_followers(const struct member *member)
     return log_bytes == 0 || log_is_within(member, log_bytes + node_data_bytes(member->node));
 }
 
+/* Each hold is judged alone. A backup leaves old holds behind as it goes on, and its newest must outlast them. */
+static bool has_room_after(const struct member *member, uint64_t after)
+{
+    const struct node *node = member->node;
+    const struct trail *trail = &succession_of(member)->trail;
+    uint32_t place = place_after(trail, after);
+    if ((trail->count - place) * sizeof(struct trail_step) > node->options->working_bytes / HELD_MEMORY_SHARE)
+        return false;
+    while (place < trail->count && trail->steps[place].position == 0)
+        place++;
+    return place == trail->count || wal_bytes_from(node->wal, member->spec->group, trail->steps[place].position) <=
+                                        HELD_BYTES_MAX + member->service->bytes_used(member->service_self);
+}
+
 static uint64_t held_after(const struct member *member)
 {
     const struct node *node = member->node;
@@ -74,14 +88,11 @@ static uint64_t held_after(const struct member *member)
         const struct trail_hold *at = i < TRAIL_HOLDS_MAX ? &state->trail.holds[i]
                                                           : &state->fellows[i - TRAIL_HOLDS_MAX].hold;
         bool follows = i >= TRAIL_HOLDS_MAX && state->fellows[i - TRAIL_HOLDS_MAX].follows;
-        if (at->until_ns > node->now_ns && at->after < after && (!follows || holds_for_followers(member)))
+        if (at->until_ns > node->now_ns && at->after < after && (!follows || holds_for_followers(member)) &&
+            has_room_after(member, at->after))
             after = at->after;
     }
-    uint64_t most = HELD_BYTES_MAX + member->service->bytes_used(member->service_self);
-    bool room = !wal_is_short(node->wal) && log_is_within(member, most);
-    room &= succession_of(member)->trail.count * sizeof(struct trail_step) <=
-            node->options->working_bytes / HELD_MEMORY_SHARE;
-    return room ? after : member->checkpoint_index;
+    return wal_is_short(node->wal) ? member->checkpoint_index : after;
 }
 
 void member_trail_release(struct member *member)
