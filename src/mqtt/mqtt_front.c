@@ -109,7 +109,7 @@ static void *create(const struct front_setup *setup)
                                  .inbound.heap = heap,
                                  .outbound.heap = heap};
     struct link *lists[] = {&front->ready, &front->full,    &front->held,
-                            &front->large, &front->resumed, &front->restarted};
+                            &front->large, &front->unread, &front->resumed, &front->restarted};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         list_init(lists[i]);
     const struct broker_listener listener = {.context = front, .event = mqtt_on_event, .lost = mqtt_on_lost};

@@ -57,10 +57,10 @@ struct mqtt_connection {
     bool closing;              /* once its output has left */
     bool knows_users, asks_for_users;
     bool is_held;           /* its next packet has to wait */
-    bool had_turn;          /* in the queue `large`, so the rest of its next packet is read */
     bool skips_queue;       /* it is about to end, so its packets do not wait for room in the link */
     bool is_over;           /* the client sends no more */
     uint8_t stalled_sweeps; /* since it has last read, while memory was short */
+    uint8_t silent_sweeps;  /* since its large packet has last made progress, while others waited for memory */
     bool was_overtaken;     /* the broker has refused its CONNECT for that reason */
     bool is_outdated;       /* and the other CONNECT surely came later */
     bool is_nameless;       /* the front has made up its client identifier */
@@ -70,6 +70,7 @@ struct mqtt_connection {
     uint16_t aliases_max;      /* that the client takes */
     uint32_t packet_bytes_max; /* the same */
     uint32_t unacknowledged;   /* messages from the client */
+    uint32_t claimed;          /* bytes that are set aside for its next packet, so that the rest of that is read */
     int64_t patience_ns, deadline_ns;
     int64_t accepted_ns;    /* 0: not before the next turn */
     int64_t arrived_ns;     /* the same of its CONNECT */
@@ -104,10 +105,12 @@ struct mqtt_front {
     uint32_t place_count, place_capacity, free_place;
     uint32_t connection_count;
     uint64_t accepted;
+    uint64_t claimed; /* by all connections */
 
     struct link ready;      /* have new output, or must be closed */
     struct link full, held; /* are paused until the link has room, and until retry_ns */
-    struct link large;      /* have a large packet, or a part of one, that waits for room in the link */
+    struct link large;      /* have a large packet that waits for room in the link */
+    struct link unread;     /* have the start of a large packet, whose rest waits in the socket for a claim */
     struct link resumed;    /* may be read again */
     struct link restarted;  /* their patience begins anew in the next turn */
     int64_t retry_ns, sweep_ns;

@@ -15,7 +15,7 @@
 
 extern const struct front_kind mqtt_front_kind;
 
-enum { NODES = 3, STEP_MS = 5, PAYLOAD_BYTES = 100000 };
+enum { NODES = 3, STEP_MS = 5, PAYLOAD_BYTES = 100000, SENDERS_MAX = 400 };
 
 static const struct front_kind *const kind = &mqtt_front_kind;
 static struct known_user anybody;
@@ -231,34 +231,50 @@ static void a_waiting_message_is_published_when_its_client_connects_again(void *
 }
 
 /* The first senders stop in the middle of their packets. All packets together exceed the front's memory. */
-static void large_packets_stay_in_their_sockets_while_memory_is_wanted(void **state)
+static void flood_slowly(int count, int stopped, int pause_ms, void **large)
 {
-    (void)state;
-    enum { FLOOD = 100, STOPPED = 10, READ_BYTES = 40000 };
+    enum { READ_BYTES = 40000 };
     static const uint8_t payload[3 * PAYLOAD_BYTES];
     const struct mqtt_packet packet = {
         .type = MQTT_PUBLISH, .id = 1, .qos = 1, .topic = span_string("large"), .payload = {payload, sizeof payload}};
     struct buffer bytes = {.heap = rig.heap};
     assert_true(mqtt_write(&bytes, &packet, MQTT_5));
-    void *large[FLOOD];
-    struct span unread[FLOOD];
-    for (int i = 0; i < FLOOD; i++) {
+    struct span unread[SENDERS_MAX];
+    for (int i = 0; i < count; i++) {
         large[i] = connected_as("");
-        unread[i] = span_of(bytes.data, i < STOPPED ? 3 * READ_BYTES : bytes.size);
+        unread[i] = span_of(bytes.data, i < stopped ? 3 * READ_BYTES : bytes.size);
     }
     bench_machine(rig.bench, 1)->options.memory_bytes = 192 << 20; /* the front gets half of the reserve */
     assert_int_equal(node_reserve_bytes(bench_machine(rig.bench, 1)->node), 48 << 20);
-    for (int ms = 0; ms < rig.timeout_ms; ms += STEP_MS) {
+    for (int round = 0; round < rig.timeout_ms / STEP_MS; round++) {
         take_resumed();
-        for (int i = 0; i < FLOOD; i++) {
+        for (int i = 0; i < count; i++) {
             size_t size = unread[i].size < READ_BYTES ? unread[i].size : READ_BYTES;
             if (size > 0 && kind->wants_read(large[i]))
                 kind->receive(large[i], span_of(span_take(&unread[i], size), size));
         }
-        pass(STEP_MS);
+        pass(pause_ms);
+        assert_true(heap_used(rig.heap) < 36 << 20); /* beyond that, subscribers of large messages are closed */
     }
-    for (int i = STOPPED; i < FLOOD; i++)
+    for (int i = stopped; i < count; i++)
         hears(large[i], MQTT_PUBACK, BROKER_NO_SUBSCRIBERS);
+}
+
+static void senders_that_stop_pass_their_turn_on_while_there_is_memory(void **state)
+{
+    (void)state;
+    void *large[SENDERS_MAX];
+    flood_slowly(100, 20, STEP_MS, large);
+    assert_int_equal(kind->output(large[0]).size, 0);
+}
+
+static void hundreds_of_slow_senders_take_turns_and_those_that_stop_are_closed(void **state)
+{
+    (void)state;
+    void *large[SENDERS_MAX];
+    flood_slowly(SENDERS_MAX, 20, 50, large);
+    assert_int_equal(((struct mqtt_front *)rig.front)->errors, 20);
+    assert_int_equal(((struct mqtt_front *)rig.front)->claimed, 0);
 }
 
 int main(void)
@@ -270,7 +286,8 @@ int main(void)
         TEST(small_messages_overtake_a_flood_of_large_ones),
         TEST(a_waiting_message_is_published_when_its_socket_breaks),
         TEST(a_waiting_message_is_published_when_its_client_connects_again),
-        TEST(large_packets_stay_in_their_sockets_while_memory_is_wanted),
+        TEST(senders_that_stop_pass_their_turn_on_while_there_is_memory),
+        TEST(hundreds_of_slow_senders_take_turns_and_those_that_stop_are_closed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
