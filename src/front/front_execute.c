@@ -365,7 +365,10 @@ __attribute__((always_inline)) static inline enum front_outcome execute(struct f
         connection->heavy_words = 0;
     else if (connection->heavy_words > HEAVY_WORDS_MAX)
         return front_stall(connection, STALL_BARRIER);
-    if (connection_ahead(connection) > front->reserve.ahead_max)
+    /* A transaction does not stall for its receipts, since its input would then be read on without a claim. */
+    enum { RECEIPTS_BYTES_MAX = 64 << 10 };
+    if (connection_ahead(connection) > front->reserve.ahead_max &&
+        (!front_multi_open(connection) || connection_ahead(connection) > RECEIPTS_BYTES_MAX))
         return front_stall(connection, STALL_OUTPUT);
 
     struct front_call call = {.front = front, .connection = connection, .words = *command, .preview = preview};

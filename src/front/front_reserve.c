@@ -278,10 +278,26 @@ bool reserve_allows_output(struct connection *connection, size_t size)
 
 /* ---- the queue ---- */
 
+static bool waits_with_input(const struct connection *connection)
+{
+    return connection->stall == STALL_MEMORY && connection->wants_input;
+}
+
+/* The input of the connections in the queue, except for that one. */
+static uint64_t waiting_input(const struct front *front, const struct connection *except)
+{
+    uint64_t bytes = 0;
+    for (const struct connection *at = front->queues[LIST_MEMORY].first; at != NULL; at = at->links[LIST_MEMORY].next)
+        bytes += at != except && waits_with_input(at) ? input_held(at) : 0;
+    return bytes;
+}
+
+/* The input of those who wait may fill the second half of the reserve, since it stays until one of them goes on. */
 static bool may_overdraw(const struct reserve *reserve, const struct connection *connection)
 {
-    return reserve->overdrawn == NULL &&
-           reserve->held - connection->share.held + reserve->promised <= reserve->limit / 2;
+    uint64_t others = reserve->held - connection->share.held + reserve->promised, half = reserve->limit / 2;
+    return reserve->overdrawn == NULL && others <= reserve->limit &&
+           (others <= half || others <= half + waiting_input(connection->front, connection));
 }
 
 static bool has_space_for(const struct connection *connection)
@@ -411,6 +427,36 @@ static void refuse_input(struct connection *connection, const char *error)
     set_claim(connection, 0);
 }
 
+/* The input of the requests that are being read, or that wait for space. */
+static uint64_t arriving_input(const struct front *front)
+{
+    uint64_t bytes = 0;
+    for (uint32_t place = 0; place < front->place_count; place++) {
+        const struct connection *at = front->places[place].connection;
+        if (at != NULL && !at->broken && (at->stall == STALL_NONE || waits_with_input(at)))
+            bytes += input_held(at);
+    }
+    return bytes;
+}
+
+/* The last in the queue are told why there is no space for them, before make_space would close them without a word. */
+static void shorten_queue(struct front *front)
+{
+    const struct reserve *reserve = &front->reserve;
+    if (reserve->held <= reserve->limit || front->queues[LIST_MEMORY].last == NULL ||
+        arriving_input(front) <= reserve->limit / 2)
+        return;
+    while (reserve->held > reserve->limit - reserve->limit / 8) {
+        struct connection *last = front->queues[LIST_MEMORY].last;
+        if (last == NULL || !waits_with_input(last) || last->embedded || last->ending || last->deferred > 0)
+            return;
+        connection_list_remove(last, LIST_MEMORY);
+        last->stall = STALL_NONE;
+        refuse_input(last, reserve_error_full(front));
+        reserve_recount(last);
+    }
+}
+
 static void claim_more(struct connection *connection, uint64_t size, uint64_t claim)
 {
     struct front *front = connection->front;
@@ -424,6 +470,8 @@ static void claim_more(struct connection *connection, uint64_t size, uint64_t cl
     enum reserve_verdict verdict = reserve->overdrawn == connection ? RESERVE_GRANTED : ask(connection, more, true);
     if (verdict == RESERVE_WAIT) {
         front_stall(connection, STALL_MEMORY);
+        if (resp_parser_kept(&connection->parser) <= 2 * SMALL_BYTES)
+            resp_parser_compact(&connection->parser);
     } else if (verdict == RESERVE_REFUSED) {
         refuse_input(connection, reserve_error_full(front));
     } else {
@@ -449,7 +497,10 @@ void reserve_check_input(struct connection *connection)
     else if (claim > connection->share.claimed && connection->stall == STALL_NONE)
         claim_more(connection, size, claim);
     reserve_recount(connection);
-    if (unforeseen_bytes(connection) > SPARED_BYTES && !make_space(connection->front, 0, 0)) {
+    if (unforeseen_bytes(connection) <= SPARED_BYTES)
+        return;
+    shorten_queue(connection->front);
+    if (!make_space(connection->front, 0, 0)) {
         connection->unread = connection->stall != STALL_NONE;
         connection->front->reserve.some_unread |= connection->unread;
     }

@@ -196,6 +196,55 @@ static void test_a_stall_of_the_node_is_no_idleness_of_its_clients(void **state)
     assert_int_equal(fake_world_destroy(&w), 0);
 }
 
+/* Clients send a transaction of 1 MiB each, a piece at a time. Returns how many are refused; the others must finish. */
+static size_t flood_with_transactions(size_t count)
+{
+    enum { CLIENTS_MAX = 120, COMMANDS = 16, VALUE = 65536, PIECE = 60000, ROUNDS = 3000 };
+    static char text[COMMANDS * (VALUE + 64)];
+    size_t size = (size_t)snprintf(text, sizeof text, "MULTI\r\n"), sent[CLIENTS_MAX] = {0}, refused = 0;
+    for (int i = 0; i < COMMANDS; i++)
+        size += (size_t)snprintf(text + size, sizeof text - size,
+                                 "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%*s\r\n", VALUE, VALUE, "");
+    size += (size_t)snprintf(text + size, sizeof text - size, "EXEC\r\n");
+    struct front_options options;
+    front_options_default(&options);
+    options.reserve_bytes = 8 << 20;
+    struct fake_world w = fake_world_create(&options);
+    struct connection *clients[CLIENTS_MAX];
+    for (size_t i = 0; i < count; i++)
+        clients[i] = client_connect(&w);
+    for (int round = 0; round < ROUNDS; round++) {
+        for (size_t i = 0; i < count; i++) {
+            size_t piece = size - sent[i] < PIECE ? size - sent[i] : PIECE;
+            if (piece == 0 || !connection_wants_read(clients[i]))
+                continue;
+            front_receive(w.front, clients[i], (const uint8_t *)text + sent[i], piece);
+            sent[i] += piece;
+        }
+        fake_world_turn(&w);
+    }
+    assert_int_equal(front_counters(w.front)->evicted, 0);
+    for (size_t i = 0; i < count; i++) {
+        refused += sent[i] < size;
+        assert_has(client_answer(&w, clients[i], ""), sent[i] < size ? "fill the 8388608 bytes" : "*16\r\n");
+    }
+    assert_int_equal(fake_world_destroy(&w), 0);
+    return refused;
+}
+
+static void test_large_transactions_take_turns(void **state)
+{
+    (void)state;
+    assert_int_equal(flood_with_transactions(25), 0);
+    assert_int_equal(flood_with_transactions(45), 0);
+}
+
+static void test_transactions_that_cannot_even_wait_are_told_the_limit(void **state)
+{
+    (void)state;
+    assert_in_range(flood_with_transactions(120), 1, 80);
+}
+
 /* Reads that the node has ordered are updates: what stalled behind them goes on, and what follows goes the same way. */
 static void test_reads_are_ordered(void **state)
 {
@@ -677,6 +726,8 @@ int main(void)
         cmocka_unit_test(test_update_behind_read),
         cmocka_unit_test(test_reading_resumes_after_a_second_stop),
         cmocka_unit_test(test_reading_resumes_when_the_reserve_has_space),
+        cmocka_unit_test(test_large_transactions_take_turns),
+        cmocka_unit_test(test_transactions_that_cannot_even_wait_are_told_the_limit),
         cmocka_unit_test(test_reads_are_ordered),
         cmocka_unit_test(test_no_room),
         cmocka_unit_test(test_large_updates_wait_for_admission),

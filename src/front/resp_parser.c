@@ -433,8 +433,7 @@ bool resp_parse_whole(struct span bytes, struct resp_piece *pieces, uint32_t cap
     return true;
 }
 
-/* What follows a large command may have to wait for its answer, and is not to hold its memory for that long. */
-static void keep_only_the_rest(struct resp_parser *parser)
+void resp_parser_compact(struct resp_parser *parser)
 {
     struct buffer rest;
     buffer_init(&rest, parser->rest.heap);
@@ -455,7 +454,8 @@ void resp_parser_advance(struct resp_parser *parser, struct span *input, size_t 
             if (parser->rest.capacity > REST_KEPT_MAX)
                 buffer_free(&parser->rest);
         } else if (command_size > LARGE_COMMAND_BYTES && resp_parser_kept(parser) < command_size) {
-            keep_only_the_rest(parser);
+            /* What follows a large command may have to wait for its answer, and is not to hold its memory so long. */
+            resp_parser_compact(parser);
         }
     } else {
         input->data += command_size;

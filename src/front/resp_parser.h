@@ -110,6 +110,8 @@ static inline size_t resp_parser_missing(const struct resp_parser *parser)
     return end > resp_parser_kept(parser) ? end - resp_parser_kept(parser) : 0;
 }
 
+/* Copies the bytes that are kept into a buffer of their size. */
+void resp_parser_compact(struct resp_parser *parser);
 /* Gives back memory that an idle parser does not need. */
 void resp_parser_shrink(struct resp_parser *parser);
 
