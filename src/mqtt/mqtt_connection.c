@@ -16,15 +16,13 @@ enum {
     UNSENT_BYTES_SHORT = 16 << 20, /* the same while memory is short */
     MEMORY_BYTES_MAX = 512 << 20,
     STALLED_SWEEPS_MAX = 10,
-    SILENT_SWEEPS_MAX = 15,
-    PROGRESS_BYTES = 4096, /* of a large packet, within so many sweeps */
 };
 _Static_assert(MQTT_CONNECTIONS_MAX <= 1 << PLACE_BITS, "a connection's number has room for its place");
 
 static const int64_t GREETING_NS = 10 * NS_PER_S, PARTING_NS = 2 * NS_PER_S;
 static const int64_t SWEEP_NS = 200 * NS_PER_MS, RETRY_NS = 10 * NS_PER_MS;
 
-static uint64_t memory_share(const struct mqtt_front *front)
+uint64_t mqtt_memory_share(const struct mqtt_front *front)
 {
     uint64_t share = node_reserve_bytes(front->access->node) / 2;
     return share < MEMORY_BYTES_MAX ? share : MEMORY_BYTES_MAX;
@@ -32,19 +30,19 @@ static uint64_t memory_share(const struct mqtt_front *front)
 
 bool mqtt_memory_is_short(const struct mqtt_front *front)
 {
-    return heap_used(front->access->heap) > memory_share(front);
+    return heap_used(front->access->heap) > mqtt_memory_share(front);
 }
 
 /* Well before it is short, since no more is queued from there on, and so its use would stay just below that mark. */
 static bool memory_is_wanted(const struct mqtt_front *front)
 {
-    return heap_used(front->access->heap) > memory_share(front) / 2;
+    return heap_used(front->access->heap) > mqtt_memory_share(front) / 2;
 }
 
 /* Beyond this a large message closes its subscriber and stays in the queue, so that the link still finds memory. */
 static bool memory_is_spent(const struct mqtt_front *front)
 {
-    return heap_used(front->access->heap) > memory_share(front) / 2 * 3;
+    return heap_used(front->access->heap) > mqtt_memory_share(front) / 2 * 3;
 }
 
 static void trim(struct buffer *buffer)
@@ -219,7 +217,7 @@ void mqtt_lacks_memory(struct mqtt_connection *connection)
     char why[160];
     snprintf(why, sizeof why,
              "this node has no memory left for its MQTT clients; try again later (they share %llu bytes)",
-             (unsigned long long)memory_share(connection->front));
+             (unsigned long long)mqtt_memory_share(connection->front));
     mqtt_fail(connection, MQTT_UNAVAILABLE, why);
 }
 
@@ -293,79 +291,6 @@ void mqtt_output_sent(void *state, size_t size)
         connection->output_sent = 0;
     }
     trim(&connection->output);
-}
-
-/* ---- claims: the rest of a large packet stays in its socket until memory is set aside for all of it ---- */
-
-/* It includes what may follow the packet in the same read. 0: the connection needs no claim. */
-static size_t claim_needed(const struct mqtt_connection *connection)
-{
-    if (connection->phase != MQTT_SERVED || connection->is_held || connection->input.size == 0)
-        return 0;
-    int64_t size = mqtt_packet_size(buffer_span(&connection->input));
-    return size > MQTT_SMALL_BYTES ? (size_t)size + MQTT_SMALL_BYTES : 0;
-}
-
-/* The input of those who wait does not count here, or they could all wait for each other. */
-static bool may_claim(const struct mqtt_connection *connection)
-{
-    const struct mqtt_front *front = connection->front;
-    return front->claimed == 0 || front->claimed + claim_needed(connection) <= memory_share(front) / 4;
-}
-
-/* The input gets that capacity, or just enough for what it has. If that fails, it grows as its bytes come. */
-static void set_claim(struct mqtt_connection *connection, size_t bytes)
-{
-    struct buffer *input = &connection->input;
-    connection->front->claimed += (uint64_t)bytes - connection->claimed;
-    connection->claimed = (uint32_t)bytes;
-    uint8_t *data = heap_resize(input->heap, input->data, bytes > input->size ? bytes : input->size);
-    if (data == NULL)
-        return;
-    input->data = data;
-    input->capacity = heap_size_of(data);
-}
-
-static void claim_or_wait(struct mqtt_connection *connection)
-{
-    struct mqtt_front *front = connection->front;
-    if (connection->claimed > 0 || claim_needed(connection) == 0)
-        return;
-    bool goes_on = list_is_empty(&front->unread) && may_claim(connection);
-    set_claim(connection, goes_on ? claim_needed(connection) : 0);
-    if (heap_used(front->access->heap) > memory_share(front) + front->claimed) {
-        mqtt_lacks_memory(connection);
-        buffer_clear(&connection->input);
-        set_claim(connection, 0);
-    } else if (!goes_on) {
-        list_append(&front->unread, &connection->paused);
-    }
-}
-
-/* NULL: nobody waits for a claim, or the first cannot have one yet. */
-static struct mqtt_connection *next_to_claim(const struct mqtt_front *front)
-{
-    if (list_is_empty(&front->unread))
-        return NULL;
-    struct mqtt_connection *first = LINK_OWNER(front->unread.next, struct mqtt_connection, paused);
-    return may_claim(first) ? first : NULL;
-}
-
-/* A slow sender passes its claim on while there is memory for half-read packets. After that it has to finish. */
-static void review_claim(struct mqtt_connection *connection, bool wants_memory)
-{
-    bool hinders = !list_is_empty(&connection->front->unread) && connection->paused.next == NULL &&
-                   claim_needed(connection) > 0 &&
-                   (connection->claimed > 0 || connection->input.size > MQTT_SMALL_BYTES);
-    connection->silent_sweeps = hinders && wants_memory ? (uint8_t)(connection->silent_sweeps + 1) : 0;
-    if (connection->silent_sweeps > SILENT_SWEEPS_MAX) {
-        mqtt_fail(connection, MQTT_OVER_QUOTA,
-                  "the client has sent less than 4 KiB of a large packet in 3 seconds while memory is short");
-        buffer_clear(&connection->input);
-        set_claim(connection, 0);
-    } else if (hinders && !wants_memory) {
-        set_claim(connection, 0);
-    }
 }
 
 /* ---- input ---- */
@@ -447,11 +372,11 @@ static void take_buffered(struct mqtt_connection *connection)
     if (taken > 0)
         buffer_consume(&connection->input, taken);
     if (taken > 0 && connection->claimed > 0)
-        set_claim(connection, 0);
+        mqtt_set_claim(connection, 0);
     trim(&connection->input);
     if (connection->is_over)
         mqtt_input_over(connection);
-    claim_or_wait(connection);
+    mqtt_claim_or_wait(connection);
 }
 
 void mqtt_receive(void *state, struct span bytes)
@@ -465,15 +390,15 @@ void mqtt_receive(void *state, struct span bytes)
     bool continues = connection->input.size > 0;
     if (!continues)
         (void)span_take(&bytes, take_packets(connection, bytes));
-    if (connection->input.size % PROGRESS_BYTES + bytes.size >= PROGRESS_BYTES)
-        connection->silent_sweeps = 0;
-    if ((connection->input.size > MQTT_SMALL_BYTES && claim_needed(connection) == 0 && mqtt_memory_is_short(front)) ||
+    mqtt_note_progress(connection, bytes.size);
+    if ((connection->input.size > MQTT_SMALL_BYTES && mqtt_claim_needed(connection) == 0 &&
+         mqtt_memory_is_short(front)) ||
         (bytes.size > 0 && !buffer_append(&connection->input, bytes.data, bytes.size)))
         mqtt_lacks_memory(connection);
     if (continues)
         take_buffered(connection);
     else
-        claim_or_wait(connection);
+        mqtt_claim_or_wait(connection);
     if (connection->paused.next == NULL && mqtt_is_attached(connection) && !broker_link_has_room(front->link))
         list_append(&front->full, &connection->paused);
 }
@@ -547,7 +472,7 @@ static void sweep(struct mqtt_front *front, int64_t now_ns)
         if (connection == NULL)
             continue;
         look_at(connection, wants_memory);
-        review_claim(connection, wants_memory);
+        mqtt_review_claim(connection, wants_memory);
         if (connection->deadline_ns <= now_ns)
             time_out(connection);
         first_ns = connection->deadline_ns < first_ns ? connection->deadline_ns : first_ns;
@@ -570,8 +495,8 @@ void mqtt_connections_turn(struct mqtt_front *front, int64_t now_ns)
         resume(LINK_OWNER(link, struct mqtt_connection, paused));
     if (front->sweep_ns <= now_ns || front->users_version != front->access->users->version)
         sweep(front, now_ns);
-    for (struct mqtt_connection *next; (next = next_to_claim(front)) != NULL;) {
-        set_claim(next, claim_needed(next));
+    for (struct mqtt_connection *next; (next = mqtt_next_to_claim(front)) != NULL;) {
+        mqtt_set_claim(next, mqtt_claim_needed(next));
         resume(next);
     }
     if (front->sweep_ns > now_ns + SWEEP_NS && (memory_is_wanted(front) || !list_is_empty(&front->unread)))
@@ -590,7 +515,7 @@ int64_t mqtt_connections_next_ns(const struct mqtt_front *front)
 {
     bool wants_room = !list_is_empty(&front->full) || !list_is_empty(&front->large);
     if (!list_is_empty(&front->restarted) || (wants_room && broker_link_has_room(front->link)) ||
-        next_to_claim(front) != NULL)
+        mqtt_next_to_claim(front) != NULL)
         return front->access->now_ns;
     return !list_is_empty(&front->held) && front->retry_ns < front->sweep_ns ? front->retry_ns : front->sweep_ns;
 }

@@ -2,6 +2,7 @@
  *
  *     mqtt_front.c       the front as its host sees it: options, turns and figures
  *     mqtt_connection.c  a connection's bytes, its deadline and its end
+ *     mqtt_claim.c       the memory that is set aside for large packets while they are read
  *     mqtt_login.c       CONNECT and CONNACK, users and their rights
  *     mqtt_input.c       a client's other packets become steps
  *     mqtt_output.c      the broker's events become packets
@@ -154,6 +155,8 @@ void mqtt_fail(struct mqtt_connection *connection, uint8_t reason, const char *w
 void mqtt_dismiss(struct mqtt_connection *connection, uint8_t reason, const char *why);
 void mqtt_lacks_memory(struct mqtt_connection *connection);
 
+/* The bytes that all connections together should use at most. */
+uint64_t mqtt_memory_share(const struct mqtt_front *front);
 /* Do all connections together use as much memory as they should? */
 bool mqtt_memory_is_short(const struct mqtt_front *front);
 /* False: there is no memory. */
@@ -174,6 +177,21 @@ static inline bool mqtt_is_attached(const struct mqtt_connection *connection)
 {
     return connection->phase == MQTT_JOINING || connection->phase == MQTT_SERVED;
 }
+
+/* ---- mqtt_claim.c ---- */
+
+/* It includes what may follow the packet in the same read. 0: the connection needs no claim. */
+size_t mqtt_claim_needed(const struct mqtt_connection *connection);
+/* The input gets that capacity, or just enough for what it has. If that fails, it grows as its bytes come. */
+void mqtt_set_claim(struct mqtt_connection *connection, size_t bytes);
+/* If its input is the start of a large packet, it gets a claim, waits for one, or is ended for lack of memory. */
+void mqtt_claim_or_wait(struct mqtt_connection *connection);
+/* NULL: nobody waits for a claim, or the first cannot have one yet. */
+struct mqtt_connection *mqtt_next_to_claim(const struct mqtt_front *front);
+/* So many bytes are about to be added to its input. */
+void mqtt_note_progress(struct mqtt_connection *connection, size_t size);
+/* A slow sender passes its claim on while there is memory for half-read packets. After that it has to finish. */
+void mqtt_review_claim(struct mqtt_connection *connection, bool wants_memory);
 
 /* ---- mqtt_login.c ---- */
 

@@ -1,0 +1,81 @@
+/* The claims of the MQTT front (mqtt_front.h): the rest of a large packet stays in its socket until memory is set aside
+ * for all of it. */
+#include "mqtt/mqtt_front.h"
+
+enum {
+    SILENT_SWEEPS_MAX = 15,
+    PROGRESS_BYTES = 4096, /* of a large packet, within so many sweeps */
+};
+
+size_t mqtt_claim_needed(const struct mqtt_connection *connection)
+{
+    if (connection->phase != MQTT_SERVED || connection->is_held || connection->input.size == 0)
+        return 0;
+    int64_t size = mqtt_packet_size(buffer_span(&connection->input));
+    return size > MQTT_SMALL_BYTES ? (size_t)size + MQTT_SMALL_BYTES : 0;
+}
+
+/* The input of those who wait does not count here, or they could all wait for each other. */
+static bool may_claim(const struct mqtt_connection *connection)
+{
+    const struct mqtt_front *front = connection->front;
+    return front->claimed == 0 || front->claimed + mqtt_claim_needed(connection) <= mqtt_memory_share(front) / 4;
+}
+
+void mqtt_set_claim(struct mqtt_connection *connection, size_t bytes)
+{
+    struct buffer *input = &connection->input;
+    connection->front->claimed += (uint64_t)bytes - connection->claimed;
+    connection->claimed = (uint32_t)bytes;
+    uint8_t *data = heap_resize(input->heap, input->data, bytes > input->size ? bytes : input->size);
+    if (data == NULL)
+        return;
+    input->data = data;
+    input->capacity = heap_size_of(data);
+}
+
+void mqtt_claim_or_wait(struct mqtt_connection *connection)
+{
+    struct mqtt_front *front = connection->front;
+    if (connection->claimed > 0 || mqtt_claim_needed(connection) == 0)
+        return;
+    bool goes_on = list_is_empty(&front->unread) && may_claim(connection);
+    mqtt_set_claim(connection, goes_on ? mqtt_claim_needed(connection) : 0);
+    if (heap_used(front->access->heap) > mqtt_memory_share(front) + front->claimed) {
+        mqtt_lacks_memory(connection);
+        buffer_clear(&connection->input);
+        mqtt_set_claim(connection, 0);
+    } else if (!goes_on) {
+        list_append(&front->unread, &connection->paused);
+    }
+}
+
+struct mqtt_connection *mqtt_next_to_claim(const struct mqtt_front *front)
+{
+    if (list_is_empty(&front->unread))
+        return NULL;
+    struct mqtt_connection *first = LINK_OWNER(front->unread.next, struct mqtt_connection, paused);
+    return may_claim(first) ? first : NULL;
+}
+
+void mqtt_note_progress(struct mqtt_connection *connection, size_t size)
+{
+    if (connection->input.size % PROGRESS_BYTES + size >= PROGRESS_BYTES)
+        connection->silent_sweeps = 0;
+}
+
+void mqtt_review_claim(struct mqtt_connection *connection, bool wants_memory)
+{
+    bool hinders = !list_is_empty(&connection->front->unread) && connection->paused.next == NULL &&
+                   mqtt_claim_needed(connection) > 0 &&
+                   (connection->claimed > 0 || connection->input.size > MQTT_SMALL_BYTES);
+    connection->silent_sweeps = hinders && wants_memory ? (uint8_t)(connection->silent_sweeps + 1) : 0;
+    if (connection->silent_sweeps > SILENT_SWEEPS_MAX) {
+        mqtt_fail(connection, MQTT_OVER_QUOTA,
+                  "the client has sent less than 4 KiB of a large packet in 3 seconds while memory is short");
+        buffer_clear(&connection->input);
+        mqtt_set_claim(connection, 0);
+    } else if (hinders && !wants_memory) {
+        mqtt_set_claim(connection, 0);
+    }
+}
