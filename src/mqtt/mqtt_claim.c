@@ -3,6 +3,7 @@
 #include "mqtt/mqtt_front.h"
 
 enum {
+    TURN_SWEEPS_MAX = 50,
     SILENT_SWEEPS_MAX = 15,
     PROGRESS_BYTES = 4096, /* of a large packet, within so many sweeps */
 };
@@ -27,6 +28,7 @@ void mqtt_set_claim(struct mqtt_connection *connection, size_t bytes)
     struct buffer *input = &connection->input;
     connection->front->claimed += (uint64_t)bytes - connection->claimed;
     connection->claimed = (uint32_t)bytes;
+    connection->turn_sweeps = 0;
     uint8_t *data = heap_resize(input->heap, input->data, bytes > input->size ? bytes : input->size);
     if (data == NULL)
         return;
@@ -75,7 +77,7 @@ void mqtt_review_claim(struct mqtt_connection *connection, bool wants_memory)
                   "the client has sent less than 4 KiB of a large packet in 3 seconds while memory is short");
         buffer_clear(&connection->input);
         mqtt_set_claim(connection, 0);
-    } else if (hinders && !wants_memory) {
+    } else if (hinders && (!wants_memory || ++connection->turn_sweeps > TURN_SWEEPS_MAX)) {
         mqtt_set_claim(connection, 0);
     }
 }

@@ -62,6 +62,7 @@ struct mqtt_connection {
     bool is_over;           /* the client sends no more */
     uint8_t stalled_sweeps; /* since it has last read, while memory was short */
     uint8_t silent_sweeps;  /* since its large packet has last made progress, while others waited for memory */
+    uint8_t turn_sweeps;    /* in which it has kept its claim while others waited */
     bool was_overtaken;     /* the broker has refused its CONNECT for that reason */
     bool is_outdated;       /* and the other CONNECT surely came later */
     bool is_nameless;       /* the front has made up its client identifier */
@@ -190,7 +191,7 @@ void mqtt_claim_or_wait(struct mqtt_connection *connection);
 struct mqtt_connection *mqtt_next_to_claim(const struct mqtt_front *front);
 /* So many bytes are about to be added to its input. */
 void mqtt_note_progress(struct mqtt_connection *connection, size_t size);
-/* A slow sender passes its claim on while there is memory for half-read packets. After that it has to finish. */
+/* A slow sender passes its claim on: at once while there is memory for half-read packets, else after 10 seconds. */
 void mqtt_review_claim(struct mqtt_connection *connection, bool wants_memory);
 
 /* ---- mqtt_login.c ---- */

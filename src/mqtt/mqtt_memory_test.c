@@ -230,6 +230,16 @@ static void a_waiting_message_is_published_when_its_client_connects_again(void *
     assert_int_equal(retained_in_the_end(), 2);
 }
 
+/* False: nothing is left, or the connection is paused. */
+static bool read_piece(void *connection, struct span *unread, size_t most)
+{
+    size_t size = unread->size < most ? unread->size : most;
+    if (size == 0 || !kind->wants_read(connection))
+        return false;
+    kind->receive(connection, span_of(span_take(unread, size), size));
+    return true;
+}
+
 /* The first senders stop in the middle of their packets. All packets together exceed the front's memory. */
 static void flood_slowly(int count, int stopped, int pause_ms, void **large)
 {
@@ -248,11 +258,8 @@ static void flood_slowly(int count, int stopped, int pause_ms, void **large)
     assert_int_equal(node_reserve_bytes(bench_machine(rig.bench, 1)->node), 48 << 20);
     for (int round = 0; round < rig.timeout_ms / STEP_MS; round++) {
         take_resumed();
-        for (int i = 0; i < count; i++) {
-            size_t size = unread[i].size < READ_BYTES ? unread[i].size : READ_BYTES;
-            if (size > 0 && kind->wants_read(large[i]))
-                kind->receive(large[i], span_of(span_take(&unread[i], size), size));
-        }
+        for (int i = 0; i < count; i++)
+            (void)read_piece(large[i], &unread[i], READ_BYTES);
         pass(pause_ms);
         assert_true(heap_used(rig.heap) < 36 << 20); /* beyond that, subscribers of large messages are closed */
     }
@@ -277,6 +284,40 @@ static void hundreds_of_slow_senders_take_turns_and_those_that_stop_are_closed(v
     assert_int_equal(((struct mqtt_front *)rig.front)->claimed, 0);
 }
 
+/* Two senders have all claims, and would need minutes to finish. The others hold enough to keep memory wanted. */
+static void senders_that_trickle_do_not_keep_their_turn(void **state)
+{
+    (void)state;
+    enum { SLOW = 2, COUNT = 200, SLOW_READ_BYTES = 1000, READ_BYTES = 60000, PAUSE_MS = 100, ROUNDS = 150 };
+    static const uint8_t payload[30 * PAYLOAD_BYTES];
+    struct mqtt_packet packet = {
+        .type = MQTT_PUBLISH, .id = 1, .qos = 1, .topic = span_string("large"), .payload = {payload, sizeof payload}};
+    struct buffer slow = {.heap = rig.heap}, fast = {.heap = rig.heap};
+    assert_true(mqtt_write(&slow, &packet, MQTT_5));
+    packet.payload.size = 3 * PAYLOAD_BYTES;
+    assert_true(mqtt_write(&fast, &packet, MQTT_5));
+    void *senders[COUNT];
+    struct span unread[COUNT];
+    for (int i = 0; i < COUNT; i++) {
+        senders[i] = connected_as("");
+        unread[i] = buffer_span(i < SLOW ? &slow : &fast);
+    }
+    bench_machine(rig.bench, 1)->options.memory_bytes = 192 << 20;
+    for (int round = 0; round < ROUNDS; round++) {
+        take_resumed();
+        for (int i = 0; i < COUNT; i++)
+            if (i < SLOW)
+                (void)read_piece(senders[i], &unread[i], SLOW_READ_BYTES);
+            else
+                while (read_piece(senders[i], &unread[i], READ_BYTES))
+                    continue;
+        pass(PAUSE_MS);
+    }
+    for (int i = SLOW; i < COUNT; i++)
+        hears(senders[i], MQTT_PUBACK, BROKER_NO_SUBSCRIBERS);
+    assert_int_equal(((struct mqtt_front *)rig.front)->errors, 0);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -288,6 +329,7 @@ int main(void)
         TEST(a_waiting_message_is_published_when_its_client_connects_again),
         TEST(senders_that_stop_pass_their_turn_on_while_there_is_memory),
         TEST(hundreds_of_slow_senders_take_turns_and_those_that_stop_are_closed),
+        TEST(senders_that_trickle_do_not_keep_their_turn),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
