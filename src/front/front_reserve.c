@@ -439,17 +439,21 @@ static uint64_t arriving_input(const struct front *front)
     return bytes;
 }
 
-/* The last in the queue are told why there is no space for them, before make_space would close them without a word. */
+/* The last in the queue are told why there is no space for them, before make_space would close them without a word.
+ * Small requests keep their places, since refusing them would free little. */
 static void shorten_queue(struct front *front)
 {
     const struct reserve *reserve = &front->reserve;
     if (reserve->held <= reserve->limit || front->queues[LIST_MEMORY].last == NULL ||
         arriving_input(front) <= reserve->limit / 2)
         return;
-    while (reserve->held > reserve->limit - reserve->limit / 8) {
-        struct connection *last = front->queues[LIST_MEMORY].last;
-        if (last == NULL || !waits_with_input(last) || last->embedded || last->ending || last->deferred > 0)
-            return;
+    struct connection *before = front->queues[LIST_MEMORY].last;
+    while (before != NULL && reserve->held > reserve->limit - reserve->limit / 8) {
+        struct connection *last = before;
+        before = last->links[LIST_MEMORY].previous;
+        if (!waits_with_input(last) || input_held(last) <= SMALL_BYTES || last->embedded || last->ending ||
+            last->deferred > 0)
+            continue;
         connection_list_remove(last, LIST_MEMORY);
         last->stall = STALL_NONE;
         refuse_input(last, reserve_error_full(front));

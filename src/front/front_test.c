@@ -196,11 +196,13 @@ static void test_a_stall_of_the_node_is_no_idleness_of_its_clients(void **state)
     assert_int_equal(fake_world_destroy(&w), 0);
 }
 
-/* Clients send a transaction of 1 MiB each, a piece at a time. Returns how many are refused; the others must finish. */
+/* Clients send a transaction of 1 MiB each, a piece at a time. Returns how many are refused; the others must finish.
+ * So must the small requests that other clients send while the queue forms. */
 static size_t flood_with_transactions(size_t count)
 {
-    enum { CLIENTS_MAX = 120, COMMANDS = 16, VALUE = 65536, PIECE = 60000, ROUNDS = 3000 };
-    static char text[COMMANDS * (VALUE + 64)];
+    enum { CLIENTS_MAX = 120, COMMANDS = 16, VALUE = 65536, PIECE = 60000, ROUNDS = 3000, SMALL = 5000 };
+    static char text[COMMANDS * (VALUE + 64)], small[SMALL + 64];
+    snprintf(small, sizeof small, "*3\r\n$3\r\nSET\r\n$1\r\ns\r\n$%d\r\n%*s\r\n", SMALL, SMALL, "");
     size_t size = (size_t)snprintf(text, sizeof text, "MULTI\r\n"), sent[CLIENTS_MAX] = {0}, refused = 0;
     for (int i = 0; i < COMMANDS; i++)
         size += (size_t)snprintf(text + size, sizeof text - size,
@@ -210,11 +212,15 @@ static size_t flood_with_transactions(size_t count)
     front_options_default(&options);
     options.reserve_bytes = 8 << 20;
     struct fake_world w = fake_world_create(&options);
-    struct connection *clients[CLIENTS_MAX];
-    for (size_t i = 0; i < count; i++)
+    struct connection *clients[CLIENTS_MAX], *others[CLIENTS_MAX];
+    for (size_t i = 0; i < count; i++) {
         clients[i] = client_connect(&w);
+        others[i] = client_connect(&w);
+    }
     for (int round = 0; round < ROUNDS; round++) {
         for (size_t i = 0; i < count; i++) {
+            if (round == 1)
+                front_receive(w.front, others[i], (const uint8_t *)small, strlen(small));
             size_t piece = size - sent[i] < PIECE ? size - sent[i] : PIECE;
             if (piece == 0 || !connection_wants_read(clients[i]))
                 continue;
@@ -226,6 +232,7 @@ static size_t flood_with_transactions(size_t count)
     assert_int_equal(front_counters(w.front)->evicted, 0);
     for (size_t i = 0; i < count; i++) {
         refused += sent[i] < size;
+        assert_has(client_answer(&w, others[i], ""), "+OK");
         assert_has(client_answer(&w, clients[i], ""), sent[i] < size ? "fill the 8388608 bytes" : "*16\r\n");
     }
     assert_int_equal(fake_world_destroy(&w), 0);
