@@ -148,6 +148,51 @@ static void a_new_shard_stops_keeping_messages_for_nobody(void **state)
     assert_true(guests_of(shard)->journal.size == 0 && shard->notices_wanted == 0);
 }
 
+/* ---- a line that breaks ---- */
+
+static bool is_on_line_to_third(struct bench *network, const struct header *header)
+{
+    return network->receiver == 3 && header->kind == HEADER_NODE && header->type == REMOTE_TELL;
+}
+
+/* Nothing has arrived on the line so far, and the subscription must wait for that. */
+static void expect_confirmation_with_line(struct connection *subscriber)
+{
+    pass(100);
+    publish_without_third("a:k", "one");
+    hears(subscriber, "");
+    bench->lose = NULL;
+    pass(1000);
+    hears(subscriber, "*subscribe $4 news :1");
+    publish_without_third("a:k", "two");
+    pass(100);
+    hears(subscriber, MESSAGE("two"));
+}
+
+static void a_subscriber_does_not_rely_on_the_line_of_a_former_one(void **state)
+{
+    (void)state;
+    uint32_t group = make_group("1,2");
+    struct connection *former = subscribe(), *subscriber = connect_to(3);
+    bench->lose = is_on_line_to_third;
+    ask(former, "UNSUBSCRIBE", "*:0");
+    remote_redial(remote_find(node_at(3), group), 0, 0);
+    pass(1000);
+    send_to(subscriber, "SUBSCRIBE news");
+    expect_confirmation_with_line(subscriber);
+}
+
+static void a_subscription_in_a_transaction_waits_for_the_line(void **state)
+{
+    (void)state;
+    (void)make_group("1,2");
+    struct connection *subscriber = connect_to(3);
+    bench->lose = is_on_line_to_third;
+    ask(subscriber, "MULTI;SUBSCRIBE news", "+OK +QUEUED");
+    send_to(subscriber, "EXEC");
+    expect_confirmation_with_line(subscriber);
+}
+
 /* ---- a hand-over to a new process ---- */
 
 static struct buffer parcel;
@@ -354,6 +399,8 @@ int main(void)
         TEST(a_subscriber_is_closed_if_the_first_messages_are_gone),
         TEST(a_later_subscriber_gets_no_older_message),
         TEST(a_new_shard_stops_keeping_messages_for_nobody),
+        TEST(a_subscriber_does_not_rely_on_the_line_of_a_former_one),
+        TEST(a_subscription_in_a_transaction_waits_for_the_line),
         TEST(a_group_at_other_nodes_speaks_during_a_restart),
         TEST(a_subscriber_is_closed_if_the_messages_of_a_restart_are_gone),
         TEST(a_node_restarts_while_its_new_copy_is_filled),

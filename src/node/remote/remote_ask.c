@@ -242,6 +242,8 @@ void remote_turn(struct remote *remote)
     uint8_t wants = remote_wants(remote);
     bool is_needed = wants != 0 || has_requests(member) || remote->memory == MEMORY_FULL ||
                      remote->phase != REMOTE_SERVES;
+    /* The line may break before its server confirms that less is wanted, and a later listener must wait anew. */
+    remote->wants &= wants;
     if (wants == 0)
         remote->resumes = false;
     if (remote->line.number != 0 && is_needed && give_up_ns(remote) <= node->now_ns) {
