@@ -38,6 +38,9 @@ enum node_memory node_group_memory(const struct node *node, uint32_t group);
 bool node_memory_varies(const struct node *node);
 /* Do all remote members get the notices that the doors want, from now on? */
 bool node_notices_flow(const struct node *node);
+/* From now on that leaves out the groups that do not report yet. When one of them begins to, the doors are told if
+ * their subscribers may have missed messages. */
+void node_notices_stop_waiting(struct node *node);
 
 /* A shard has refused a key and named that heir (shard_refusal_heir). The node routes the heir's slots to it from now
  * on, if it can reach it. A door may call this. */

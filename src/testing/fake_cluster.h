@@ -260,6 +260,11 @@ bool node_notices_flow(const struct node *node)
     return true;
 }
 
+void node_notices_stop_waiting(struct node *node)
+{
+    (void)node;
+}
+
 enum node_memory node_group_memory(const struct node *node, uint32_t group)
 {
     (void)node, (void)group;

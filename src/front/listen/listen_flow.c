@@ -4,12 +4,14 @@
  * After a restart, a node executes the logs of its groups again, and so repeats their messages. The log of `default`
  * puts a subscription behind its own. For those of the other groups, the subscription waits too.
  *
- * A group that is down must not keep everybody from listening, so the wait ends after the request timeout. */
+ * A group that is down must not keep everybody from listening, so the wait ends after the request timeout. The
+ * subscribers are then closed when that shard is heard again, since they may have missed its messages. */
 #include "base/time.h"
 #include "front/front_internal.h"
 #include "front/shards/sharded.h"
 #include "node/node_shards.h"
 
+enum { OVER = -1 }; /* as flow_until_ns: nobody waits any longer for the copies that repeat their logs */
 static const int64_t RESTART_NS = 10 * NS_PER_S; /* after which no copy is taken to repeat anything */
 
 /* It has yet to learn how much of its log is committed, or has yet to execute that. */
@@ -40,14 +42,12 @@ bool listen_flow_holds(struct connection *connection, enum audience_kind kind)
 {
     struct front *front = connection->front;
     int64_t *until_ns = &front->listening.flow_until_ns;
-    bool is_early = kind == AUDIENCE_SUBSCRIBERS && messages_may_be_old(front);
+    bool is_early = kind == AUDIENCE_SUBSCRIBERS && *until_ns != OVER && messages_may_be_old(front);
     if ((!is_early && !shards_move_keys(node_directory(front->node))) || listen_refusal(connection) != NULL ||
         !listener_join(connection, kind, span_string("")) || (!is_early && node_notices_flow(front->node)))
         return false;
-    if (*until_ns == 0)
+    if (*until_ns <= 0)
         *until_ns = front->now_ns + node_request_timeout_ns(front->node);
-    if (*until_ns <= front->now_ns)
-        return false;
     front->access.handed_in = true; /* the node has to tell the shards */
     front_stall(connection, STALL_BARRIER);
     return true;
@@ -63,8 +63,9 @@ static void wake(struct front *front, enum audience_kind kind)
 
 void listen_flow_turn(struct front *front)
 {
-    enum { OVER = -1 };
     int64_t *until_ns = &front->listening.flow_until_ns;
+    if (*until_ns != OVER && *until_ns <= front->now_ns)
+        node_notices_stop_waiting(front->node);
     bool flows = shards_are_heard(front) && !messages_may_be_old(front);
     if (!flows && (*until_ns == OVER || *until_ns > front->now_ns))
         return;

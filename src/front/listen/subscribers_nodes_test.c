@@ -193,6 +193,52 @@ static void a_subscription_in_a_transaction_waits_for_the_line(void **state)
     expect_confirmation_with_line(subscriber);
 }
 
+static void a_subscriber_that_could_not_wait_for_a_shard_is_closed_when_that_is_heard(void **state)
+{
+    (void)state;
+    (void)make_group("1,2");
+    struct connection *subscriber = connect_to(3), *later = connect_to(3);
+    bench->lose = is_on_line_to_third;
+    send_to(subscriber, "SUBSCRIBE news");
+    pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS + 100);
+    hears(subscriber, "*subscribe $4 news :1");
+    send_to(later, "SUBSCRIBE news");
+    pass(100);
+    hears(later, "*subscribe $4 news :1");
+    publish_without_third("a:k", "one");
+    pass(100);
+    assert_false(connection_closing(subscriber));
+    bench->lose = NULL;
+    pass(2000);
+    assert_true(connection_closing(subscriber) && connection_closing(later));
+    subscriber = subscribe();
+    publish_without_third("a:k", "two");
+    pass(2000);
+    hears(subscriber, MESSAGE("two"));
+    assert_false(connection_closing(subscriber));
+}
+
+/* The message carries a confirmation, which is still on its way when one subscriber has left and the next has come. */
+static void a_subscriber_does_not_rely_on_the_confirmation_for_a_former_one(void **state)
+{
+    (void)state;
+    uint32_t group = make_group("1,2");
+    struct connection *former = subscribe(), *subscriber = connect_to(3);
+    publish_without_third("a:k", "one");
+    pass_without_third(5);
+    front_disconnected(former->front, former);
+    turn_at(3);
+    assert_int_equal(node_at(3)->notices_wanted & WANTS_MESSAGES, 0);
+    send_to(subscriber, "SUBSCRIBE news");
+    turn_at(3);
+    for (uint32_t id = 1; id <= 2; id++)
+        (void)bench_carry(bench, id, 3);
+    turn_at(3);
+    assert_true((node_at(3)->notices_wanted & ~remote_find(node_at(3), group)->wants & WANTS_MESSAGES) != 0);
+    pass(100);
+    hears(subscriber, "*subscribe $4 news :1");
+}
+
 /* ---- a hand-over to a new process ---- */
 
 static struct buffer parcel;
@@ -401,6 +447,8 @@ int main(void)
         TEST(a_new_shard_stops_keeping_messages_for_nobody),
         TEST(a_subscriber_does_not_rely_on_the_line_of_a_former_one),
         TEST(a_subscription_in_a_transaction_waits_for_the_line),
+        TEST(a_subscriber_that_could_not_wait_for_a_shard_is_closed_when_that_is_heard),
+        TEST(a_subscriber_does_not_rely_on_the_confirmation_for_a_former_one),
         TEST(a_group_at_other_nodes_speaks_during_a_restart),
         TEST(a_subscriber_is_closed_if_the_messages_of_a_restart_are_gone),
         TEST(a_node_restarts_while_its_new_copy_is_filled),

@@ -281,13 +281,16 @@ static void tell_state(struct guest *guest)
     }
     /* Terms of a later instance are higher than all of an earlier one. A learner knows none. */
     uint64_t term = ((uint64_t)member->spec->instance + 1) << 44 | (member_learns(member) ? 0 : member->view_number);
+    uint8_t received[8];
+    store_u64(received, guest->line.received);
     tell(guest,
          (struct line_record){.kind = RECORD_STATE,
                               .flags = (guest->is_open ? 0u : FLAG_LOST) | (uint32_t)node->memory << MEMORY_SHIFT |
                                        (uint32_t)guest->wants << WANTS_SHIFT,
                               .who = replica_leader(member),
                               .number = term,
-                              .value = member_executed_index(member)});
+                              .value = member_executed_index(member),
+                              .bytes = {received, (guest->wants & ~WANTS_TIES) != 0 ? sizeof received : 0}});
     line_end_unit(&guest->line);
     guest->state_due = guest->rows_due = false;
 }

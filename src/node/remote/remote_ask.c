@@ -87,6 +87,7 @@ static void dial(struct remote *remote)
         remote->server = next_server(remote);
     line_reset(&remote->line, node->heap, ++remotes_of(node)->lines);
     remote->serial = 0;
+    remote->withdrawal = 0;
     remote->asked_ns = 0;
     remote->heard_ns = remote->leaderless_ns = node->now_ns;
     /* Requests that were never sent can fail with certainty, so after a failure they wait until a leader is known. */
@@ -164,6 +165,8 @@ static void send_piece(struct remote *remote)
                                    .bytes = line_piece(&remote->line)};
     remote_send(member->node, member->spec->group, remote->server, REMOTE_ASK, &ask);
     line_sent(&remote->line, ask.bytes.size);
+    if ((remote->wants_sent & ~ask.wants & ~WANTS_TIES) != 0)
+        remote->withdrawal = remote->line.sent;
     remote->wants_sent = ask.wants;
     if (remote->asked_ns == 0 || ask.bytes.size > NODE_FRAME_SIZE_MAX / 2)
         remote->asked_ns = member->node->now_ns;
@@ -244,6 +247,8 @@ void remote_turn(struct remote *remote)
                      remote->phase != REMOTE_SERVES;
     /* The line may break before its server confirms that less is wanted, and a later listener must wait anew. */
     remote->wants &= wants;
+    remote->excused &= wants;
+    remote->misses_messages &= (wants & WANTS_MESSAGES) != 0;
     if (wants == 0)
         remote->resumes = false;
     if (remote->line.number != 0 && is_needed && give_up_ns(remote) <= node->now_ns) {

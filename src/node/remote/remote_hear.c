@@ -71,6 +71,15 @@ static void hear_answer(struct remote *remote, const struct line_record *record)
     lane_answer(member, &member->lanes[read], record->number, &answer);
 }
 
+static void tell_missed_messages(struct remote *remote)
+{
+    if (!remote->misses_messages)
+        return;
+    remote->misses_messages = false;
+    remote->excused &= (uint8_t)~WANTS_MESSAGES;
+    member_notices_missed(&remote->member);
+}
+
 static void hear_notices(struct remote *remote, const struct line_record *record)
 {
     struct member *member = &remote->member;
@@ -80,6 +89,7 @@ static void hear_notices(struct remote *remote, const struct line_record *record
                   lane_waiting(lane, record->number);
     uint64_t cookie = is_own ? lane_cookie(member, lane, record->number) : 0;
     const struct notices notices = {record->bytes, (record->flags & FLAG_LOST) != 0};
+    tell_missed_messages(remote);
     node_notices_tell(node, &notices, record->who, cookie != NODE_COOKIE_OWN ? cookie : 0);
 }
 
@@ -136,6 +146,18 @@ static void hear_record(struct remote *remote, const struct line_record *record)
     }
 }
 
+/* A confirmation that has crossed a withdrawal does not count for the listeners that have come since. */
+static void hear_wants(struct remote *remote, const struct line_record *state)
+{
+    uint8_t wants = (uint8_t)(state->flags >> WANTS_SHIFT);
+    if (state->bytes.size == 8 && load_u64(state->bytes.data) < remote->withdrawal)
+        wants &= remote->wants | WANTS_TIES;
+    remote->wants = wants;
+    remote->excused &= (uint8_t)~wants;
+    if ((wants & WANTS_MESSAGES) != 0)
+        tell_missed_messages(remote);
+}
+
 /* A replica that has not reached the remote member's index tells only who leads, and says FLAG_LOST. `after` is
  * that index before the unit. */
 static void hear_state(struct remote *remote, const struct line_record *state, uint64_t after)
@@ -144,7 +166,7 @@ static void hear_state(struct remote *remote, const struct line_record *state, u
     if ((state->flags & FLAG_LOST) == 0) {
         remote->is_open = true;
         remote->memory = (enum node_memory)(state->flags >> MEMORY_SHIFT & MEMORY_MASK);
-        remote->wants = (uint8_t)(state->flags >> WANTS_SHIFT);
+        hear_wants(remote, state);
         remote->resumes = remote->wants != 0 && remote->phase != REMOTE_PREPARES;
         if (state->who == remote->server || state->value > after)
             remote->lacking = 0;

@@ -39,8 +39,9 @@ enum { WANTS_TIES = 0x80 }; /* beside enum notices_wanted */
 /* The next piece of a line; an empty one asks for a sign of life. `after` is the index up to which the remote member
  * has heard. With `resumes` it must hear all that follows. With `insists` a follower is to forward its updates. */
 #define REMOTE_ASK_FIELDS(FIELD, S)                                                                                    \
-    FIELD(S, U64, line) FIELD(S, U64, sequence) FIELD(S, U64, after) FIELD(S, U64, version) FIELD(S, U8, wants)        \
-    FIELD(S, U8, resumes) FIELD(S, U8, insists) FIELD(S, BYTES, bytes)
+    FIELD(S, U64, line)                                                                                                \
+    FIELD(S, U64, sequence) FIELD(S, U64, after) FIELD(S, U64, version) FIELD(S, U8, wants) FIELD(S, U8, resumes)      \
+        FIELD(S, U8, insists) FIELD(S, BYTES, bytes)
 /* The next piece in the other direction. `serial` tells apart guests that a duplicated message has made. */
 #define REMOTE_TELL_FIELDS(FIELD, S)                                                                                   \
     FIELD(S, U64, line) FIELD(S, U64, sequence) FIELD(S, U32, serial) FIELD(S, BYTES, bytes)
@@ -76,7 +77,8 @@ enum record_kind {
     RECORD_DENIAL, /* in a script. who: its kind; bytes: the user's name, whose size is value, and the object */
     RECORD_STATE,  /* ends each unit of a replica. who: the leader; number: the term; value: the replica's index */
 };
-/* The flags of RECORD_STATE also have the enum node_memory of the replica's node, and the guest's wants. */
+/* The flags of RECORD_STATE also have the enum node_memory of the replica's node, and the guest's wants. If
+ * those include notices, its bytes are a u64, how many pieces the replica has received; older builds leave that out. */
 enum { FLAG_LOST = 1, MEMORY_SHIFT = 1, MEMORY_MASK = 3, WANTS_SHIFT = 8 };
 
 /* remote_wire.c */
@@ -104,9 +106,12 @@ struct remote {
     uint32_t server, serial, tried;
     uint64_t server_incarnation, term, resent_turn;
     uint64_t sent_number;      /* behind the last update on this line */
+    uint64_t withdrawal;       /* the pieces of this line up to the last that wanted fewer notices */
     uint8_t wants, wants_sent; /* that the last server has confirmed; that this one was told */
-    bool is_open, insists;     /* the replica has begun to tell; it is a follower that forwards */
-    bool resumes, skipped;     /* the next line must go on without a gap; that was given up */
+    uint8_t excused;           /* notices that it has yet to confirm, and for which listeners wait no longer */
+    bool misses_messages;  /* subscribers were confirmed meanwhile, so they are closed when the group is heard again */
+    bool is_open, insists; /* the replica has begun to tell; it is a follower that forwards */
+    bool resumes, skipped; /* the next line must go on without a gap; that was given up */
     bool has_news;
     enum node_memory memory;    /* of the server */
     uint32_t refusals, lacking; /* in a row */

@@ -214,10 +214,11 @@ static void replica_to_remote(struct member *replica, struct remote *remote)
 static void remote_to_replica(struct remote *remote, struct member *replica)
 {
     bool skipped = remote_wants(remote) != 0 && member_executed_index(replica) > remote->member.state_index;
+    bool missed = skipped || remote->misses_messages;
     replica->stand_in = NULL;
     move_requests(replica, &remote->member);
     remote_drop(remote);
-    if (skipped)
+    if (missed)
         member_notices_missed(replica);
     large_replies_answer_own(replica);
     member_answers_from_sessions(replica);
@@ -385,15 +386,33 @@ bool node_memory_varies(const struct node *node)
            (node->memory != MEMORY_ROOM && directory_is_sharded(&node->directory));
 }
 
+static uint8_t awaited_notices(const struct remote *remote)
+{
+    uint8_t wanted = remote->phase != REMOTE_PREPARES ? (uint8_t)remote->member.node->notices_wanted : 0;
+    return wanted & (uint8_t) ~(remote->wants | remote->excused);
+}
+
 bool node_notices_flow(const struct node *node)
 {
     const struct remotes *remotes = remotes_of(node);
     if (directory_is_sharded(&node->directory) && (node->notices_wanted & ~remotes->wants_followed) != 0)
         return false;
     for (uint32_t i = 0; i < remotes->count; i++)
-        if (remotes->list[i]->phase != REMOTE_PREPARES && (node->notices_wanted & ~remotes->list[i]->wants) != 0)
+        if (awaited_notices(remotes->list[i]) != 0)
             return false;
     return true;
+}
+
+/* A first line that resumes either brings all earlier messages or tells of the gap by itself. */
+void node_notices_stop_waiting(struct node *node)
+{
+    const struct remotes *remotes = remotes_of(node);
+    for (uint32_t i = 0; i < remotes->count; i++) {
+        struct remote *remote = remotes->list[i];
+        uint8_t awaited = awaited_notices(remote);
+        remote->excused |= awaited;
+        remote->misses_messages |= (awaited & WANTS_MESSAGES) != 0 && !(remote->resumes && remote->wants == 0);
+    }
 }
 
 /* Then its requests may be ordered when it has none. A planned member loses its seat at once if the plan changes. */
