@@ -9,6 +9,7 @@
 #include "base/time.h"
 #include "contract/reply_read.h"
 #include "contract/text.h"
+#include "node/node_copy.h"
 #include "node/node_shards.h"
 #include "service/broker/broker_wire.h"
 
@@ -36,7 +37,7 @@ struct course {
     size_t done, sent; /* the steps before these are executed, and handed in */
     size_t heavy;      /* a step before this offset needs the log */
     uint32_t under_way;
-    bool stalled; /* an update was not executed to its end */
+    bool stalled; /* no step is sent until all updates are answered */
     bool passing, probing;
     bool idle;          /* the broker knows no connection of it, and no step was added since that was asked */
     bool added;         /* since the last probe began */
@@ -187,6 +188,9 @@ static void open_link(struct broker_link *link)
     course->tie = tie;
     course->group = link->group.number;
     course->under_way++;
+    /* Without a copy, events are sure to survive a broken line only once a member has answered for the tie. */
+    uint64_t index;
+    course->stalled = !node_copy_index(link->access.node, course->group, &index);
     course->heard_ns = link->access.now_ns;
 }
 
@@ -196,10 +200,11 @@ static bool hand_in(struct broker_link *link, enum request kind, size_t size)
     struct node *node = link->access.node;
     bool read = kind != REQUEST_STEPS;
     struct span steps = size > 0 ? span_of(link->steps.data + course->sent, size) : (struct span){0};
+    uint64_t position = read ? BROKER_FROM_NODE | node_id(node) : course->position + course->sent - course->done;
     if (!node_request_room(node, course->group, read))
         return false;
     if (!broker_batch_append(node_request_begin(node, course->group, read), read ? BROKER_OP_PASS : BROKER_OP_STEPS,
-                             course->tie, course->position + course->sent - course->done, steps)) {
+                             course->tie, position, steps)) {
         node_request_abandon(node, course->group, read);
         lose_for(link, "this node has no memory left");
         return false;

@@ -79,11 +79,13 @@ static bool has_connections(struct broker *broker, struct link link)
            item_key_number(item.key, 8, 8) == link.tie;
 }
 
-static struct result execute_batch(struct broker *broker, uint32_t node, struct span argument)
+static struct result execute_batch(struct broker *broker, const struct delivery *delivery, struct span argument)
 {
     struct wire batch = {.rest = argument};
-    const struct link link = {node, (uint64_t)wire_i64(&batch)};
+    uint64_t tie = (uint64_t)wire_i64(&batch);
     uint64_t position = (uint64_t)wire_i64(&batch);
+    bool names_node = delivery->read && (position & BROKER_FROM_NODE) != 0;
+    const struct link link = {names_node ? (uint32_t)position : delivery->origin, tie};
     struct result result = {.outcome = BROKER_DONE};
     struct span value, bytes;
     struct broker_step step;
@@ -183,7 +185,7 @@ static struct result execute(struct broker *broker, const struct delivery *deliv
     uint16_t op = delivery->command.op;
     (void)argument_next(&arguments, &argument);
     if (op == BROKER_OP_PASS || (op == BROKER_OP_STEPS && !delivery->read))
-        return execute_batch(broker, delivery->origin, argument);
+        return execute_batch(broker, delivery, argument);
     if (op == BROKER_OP_STATUS)
         return (struct result){.outcome = BROKER_DONE, .added = status(broker)};
     if (delivery->read)

@@ -5,7 +5,10 @@
  *     push    = a bulk string of events
  *
  * A *position* counts the bytes of all steps that a link has had executed by BROKER_OP_STEPS. A batch with another
- * position executes nothing, so no step overtakes one that must wait. */
+ * position executes nothing, so no step overtakes one that must wait.
+ *
+ * A read has BROKER_FROM_NODE plus its link's node in place of the position, since the origin of a forwarded read is
+ * the node that serves it. Without that bit, the link is the origin's. */
 #ifndef LOCKSTEP_SERVICE_BROKER_BROKER_WIRE_H
 #define LOCKSTEP_SERVICE_BROKER_BROKER_WIRE_H
 
@@ -23,6 +26,7 @@ enum broker_op {
     BROKER_OP_REFOUND,
 };
 #define BROKER_NUMBER_LIMIT (UINT64_C(1) << 62)
+#define BROKER_FROM_NODE (UINT64_C(1) << 63)
 
 enum broker_outcome {
     BROKER_DONE,      /* what is left of the batch may come again at once */

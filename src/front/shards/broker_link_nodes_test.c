@@ -1,0 +1,131 @@
+/* A link to the broker at node 3, which has no copy of it. The link hears all its events in order, or is lost. */
+#include "access/broker_link.h"
+#include "node/remote/remote_internal.h"
+#include "testing/front_nodes_testing.h"
+
+static struct broker_link *near, *far; /* at nodes 1 and 3 */
+static char heard[64];                 /* at node 3: C for connected, S for subscribed, the payloads, and L for lost */
+
+static void on_event(void *context, const struct broker_event *event)
+{
+    if (context != &far)
+        return;
+    if (event->kind == BROKER_SEND_PUBLISH)
+        strncat(heard, (const char *)event->message.payload.data, event->message.payload.size);
+    else
+        strcat(heard, event->kind == BROKER_CONNECTED ? "C" : event->kind == BROKER_SUBSCRIBED ? "S" : "?");
+}
+
+static void on_lost(void *context, const char *why)
+{
+    (void)context, (void)why;
+    strcat(heard, "L");
+}
+
+static void pass_with_links(int64_t ms)
+{
+    for (; ms > 0; ms -= 10) {
+        (void)broker_link_turn(near, bench->now_ns);
+        (void)broker_link_turn(far, bench->now_ns);
+        pass(10);
+    }
+}
+
+static bool is_told_to_guest(struct bench *network, const struct header *header)
+{
+    (void)network;
+    return header->kind == HEADER_NODE && header->type == REMOTE_TELL;
+}
+
+static void create_link(struct broker_link **link, uint32_t id)
+{
+    const struct access_setup setup = {.heap = heap, .node = node_at(id), .door = 2, .now_ns = bench->now_ns};
+    *link = broker_link_create(&setup, NULL, &(struct broker_listener){link, on_event, on_lost});
+}
+
+static void connect_and_subscribe(struct broker_link *link, const char *name)
+{
+    const struct broker_connect connect = {.client = span_string(name), .receive_max = 10, .queue_max = 10};
+    struct buffer filters = {.heap = heap};
+    assert_true(broker_filter_append(&filters, &(struct broker_filter){.text = span_string(name)}));
+    broker_link_add(link, &(struct broker_step){.kind = BROKER_CONNECT, .connection = 1, .connect = connect});
+    broker_link_add(link,
+                    &(struct broker_step){
+                        .kind = BROKER_SUBSCRIBE, .connection = 1, .packet = 1, .filters = buffer_span(&filters)});
+    buffer_free(&filters);
+    pass_with_links(50);
+}
+
+static void publish_from_far(const char *topic, const char *payload)
+{
+    const struct broker_message message = {.topic = span_string(topic), .payload = span_string(payload)};
+    broker_link_add(far, &(struct broker_step){.kind = BROKER_PUBLISH, .connection = 1, .message = message});
+    pass_with_links(50);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    found_with_seeds();
+    struct connection *admin = connect_to(1);
+    split_first();
+    pass(3000);
+    ask(admin, "GROUP.CREATE mqtt PROTOCOL raft SERVICE broker K 0 MEMBERS 1", "+OK");
+    pass(3000);
+    create_link(&near, 1);
+    create_link(&far, 3);
+    heard[0] = '\0';
+    return 0;
+}
+
+/* A node must take no turn after the end of its link. */
+static int tear_down_with_links(void **state)
+{
+    broker_link_destroy(near);
+    broker_link_destroy(far);
+    for (uint32_t id = 1; id <= NODES; id++)
+        stop(id);
+    start_and_join(false);
+    return tear_down(state);
+}
+
+static void a_silent_client_stays_connected(void **state)
+{
+    (void)state;
+    connect_and_subscribe(far, "far");
+    pass_with_links(3000);
+    assert_string_equal(heard, "CS");
+}
+
+/* Both nodes have given the same numbers to their links and connections. */
+static void qos_0_is_not_taken_for_that_of_the_serving_node(void **state)
+{
+    (void)state;
+    connect_and_subscribe(near, "near");
+    connect_and_subscribe(far, "far");
+    publish_from_far("near", "1");
+    publish_from_far("far", "2");
+    assert_string_equal(heard, "CS2");
+}
+
+static void the_first_client_is_welcomed_although_the_first_line_breaks(void **state)
+{
+    (void)state;
+    bench->lose = is_told_to_guest;
+    connect_and_subscribe(far, "far");
+    assert_true(bench->lost > 0);
+    bench->lose = NULL;
+    pass_with_links(10000);
+    assert_string_equal(heard, "CS");
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down_with_links)
+    const struct CMUnitTest tests[] = {
+        TEST(a_silent_client_stays_connected),
+        TEST(qos_0_is_not_taken_for_that_of_the_serving_node),
+        TEST(the_first_client_is_welcomed_although_the_first_line_breaks),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
