@@ -119,6 +119,46 @@ static void the_first_client_is_welcomed_although_the_first_line_breaks(void **s
     assert_string_equal(heard, "CS");
 }
 
+static void publish_from_near(const char *payload)
+{
+    const struct broker_message message = {.topic = span_string("far"), .payload = span_string(payload), .qos = 1};
+    broker_link_add(near,
+                    &(struct broker_step){.kind = BROKER_PUBLISH, .connection = 1, .packet = 1, .message = message});
+    (void)broker_link_turn(near, bench->now_ns);
+}
+
+/* A message is committed in the turn in which the line that does not resume begins. */
+static bool publish_as_line_begins(struct bench *network, const struct header *header)
+{
+    if (header->kind == HEADER_NODE && header->type == REMOTE_ASK && header->sender == 3 &&
+        remote_find(node_at(3), header->group)->skipped) {
+        network->lose = NULL;
+        publish_from_near("3");
+        machine_turn(bench_machine(bench, 1));
+        (void)node_write(node_at(1));
+    }
+    return false;
+}
+
+static void no_message_follows_a_gap(void **state)
+{
+    (void)state;
+    connect_and_subscribe(near, "near");
+    connect_and_subscribe(far, "far");
+    publish_from_near("1");
+    pass_with_links(100);
+    bench->lose = is_told_to_guest;
+    publish_from_near("2");
+    pass_with_links(20);
+    uint32_t group = directory_find(node_directory(node_at(1)), span_string(BROKER_GROUP))->number;
+    struct guests *guests = guests_of(node_member_of(node_at(1), group));
+    journal_trim(guests, guests->journal.size);
+    bench->lose = publish_as_line_begins;
+    pass_with_links(3000);
+    assert_true(bench->lose == NULL);
+    assert_string_equal(heard, "CS1L");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down_with_links)
@@ -126,6 +166,7 @@ int main(void)
         TEST(a_silent_client_stays_connected),
         TEST(qos_0_is_not_taken_for_that_of_the_serving_node),
         TEST(the_first_client_is_welcomed_although_the_first_line_breaks),
+        TEST(no_message_follows_a_gap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -197,10 +197,12 @@ static bool is_news(const struct remote *remote, const struct line_record *recor
  * such keys even if this is the group's first line, since the keys may have been in another group. */
 static void tell_gap(struct remote *remote)
 {
-    if (remote->skipped)
+    if (remote->skipped) {
         member_notices_missed(&remote->member);
-    else if (!remote->resumes && (remote->member.node->notices_wanted & WANTS_KEYS) != 0)
+        member_ties_settle(&remote->member, true); /* pushes may come before the rows */
+    } else if (!remote->resumes && (remote->member.node->notices_wanted & WANTS_KEYS) != 0) {
         member_notices_dropped(&remote->member);
+    }
 }
 
 void remote_hear_units(struct remote *remote)
