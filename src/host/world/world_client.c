@@ -253,7 +253,9 @@ void client_act(struct world *world, struct client *client, uint64_t epoch)
         act_later(world, client, random_between(&client->random, world->think_ns / 2, 2 * world->think_ns));
         return;
     }
-    bool leaves = random_chance(&client->random, 1, LEAVE_ONE_IN);
+    const struct conversation *conversation = world->workload->conversation;
+    bool leaves = random_chance(&client->random, 1, LEAVE_ONE_IN) &&
+                  (conversation == NULL || !conversation->stays(world));
     if (client->wire != NULL && (leaves || is_shunned(world, client->wire->place)))
         leave(world, client);
     uint32_t place = draw_place(world, client);

@@ -6,12 +6,14 @@
  *
  *     CONNECT n    on a new connection, with a Receive Maximum of n
  *     PUBLISH s    the next message of that stream: 0, 1 or 2
+ *     ECHO         subscribes to a topic of its own, and then publishes to it with QoS 0
  *     PING
  *     DISCONNECT */
 #include <stdio.h>
 
 #include "base/number.h"
 #include "base/panic.h"
+#include "base/time.h"
 #include "host/world/workload/mqtt_judge.h"
 #include "host/world/workload/workload.h"
 #include "proto/mqtt/mqtt_packet.h"
@@ -24,6 +26,8 @@ enum {
     CHECK_EVERY = 8,
     IMPATIENT_ONE_IN = 4, /* of its moments without a CONNACK, a client gives its connection up */
     SUBSCRIBE_PACKET = PACKETS + 1,
+    ECHO_PACKET,
+    IDLE_MS = 2500, /* in which a node asks the broker twice whether its link still holds */
 };
 
 /* A message that its publisher still answers for. */
@@ -36,8 +40,9 @@ struct flight {
 
 struct talker {
     bool accepted; /* its present connection has been */
-    bool had_session, subscribed;
+    bool had_session, subscribed, has_echo;
     int64_t heard_ns;
+    int64_t busy_ns;                    /* when it last asked for an echo, or heard something other than a PINGRESP */
     uint32_t will;                      /* of the present connection */
     uint32_t broken_will;               /* of the last one that was accepted, unless that has said DISCONNECT */
     struct flight flights[FLIGHTS_MAX]; /* the oldest first */
@@ -49,6 +54,7 @@ struct talker {
 struct conversations {
     struct mqtt_judge *judge;
     bool winds_down;
+    bool idles; /* one client does, and the wills of the others would disturb it */
     uint64_t received;
     struct talker talkers[];
 };
@@ -155,6 +161,22 @@ static void put_subscribe(struct world *world, struct client *client)
     buffer_free(&list);
 }
 
+/* `type` is MQTT_SUBSCRIBE or MQTT_PUBLISH. */
+static void put_echo(struct world *world, struct client *client, uint8_t type)
+{
+    struct buffer list = {.heap = world->heap};
+    char topic[16];
+    snprintf(topic, sizeof topic, "e/%u", client->number);
+    if (type == MQTT_PUBLISH) {
+        put(world, client,
+            &(struct mqtt_packet){.type = type, .topic = span_string(topic), .payload = span_string("echo")});
+        return;
+    }
+    need_room(mqtt_filter_append(&list, span_string(topic), &(uint8_t){0}));
+    put(world, client, &(struct mqtt_packet){.type = type, .id = ECHO_PACKET, .list = buffer_span(&list)});
+    buffer_free(&list);
+}
+
 static struct flight *flight_with(struct talker *talker, uint16_t packet)
 {
     for (uint32_t i = 0; i < talker->flight_count; i++)
@@ -188,6 +210,9 @@ static bool say(struct world *world, struct client *client, const struct words *
     } else if (word_is(words->list[0], "PUBLISH") && number >= 0 && number < STREAM_WILL &&
                talker->flight_count < FLIGHTS_MAX) {
         publish(world, client, (enum mqtt_stream)number);
+    } else if (word_is(words->list[0], "ECHO")) {
+        talker->busy_ns = world->now_ns;
+        put_echo(world, client, MQTT_SUBSCRIBE);
     } else if (word_is(words->list[0], "PING")) {
         put(world, client, &(struct mqtt_packet){.type = MQTT_PINGREQ});
     } else if (word_is(words->list[0], "DISCONNECT")) {
@@ -270,11 +295,20 @@ static void on_acknowledgement(struct world *world, struct client *client, const
     }
 }
 
+static bool is_echo(const struct client *client, const struct mqtt_packet *packet)
+{
+    char topic[16];
+    snprintf(topic, sizeof topic, "e/%u", client->number);
+    return packet->qos == 0 && span_equal(packet->topic, span_string(topic));
+}
+
 static void on_packet(struct world *world, struct client *client, const struct mqtt_packet *packet)
 {
     struct talker *talker = talker_of(world, client);
     trace_packet(world, client, "hears", packet);
     talker->heard_ns = world->now_ns;
+    if (packet->type != MQTT_PINGRESP)
+        talker->busy_ns = world->now_ns;
     if (packet->type == MQTT_CONNACK) {
         on_connack(world, client, packet);
     } else if (!talker->accepted) {
@@ -282,6 +316,10 @@ static void on_packet(struct world *world, struct client *client, const struct m
     } else if (packet->type == MQTT_DISCONNECT && packet->reason == BROKER_TAKEN_OVER) {
         world_fail(world, "TAKEOVER", "client %u loses its session to a connection that it has given up",
                    client->number);
+    } else if (packet->type == MQTT_SUBACK && packet->id == ECHO_PACKET) {
+        put_echo(world, client, MQTT_PUBLISH);
+    } else if (packet->type == MQTT_PUBLISH && is_echo(client, packet)) {
+        talker->has_echo = true;
     } else if (packet->type == MQTT_SUBACK) {
         talker->subscribed = true;
         mqtt_judge_subscribed(world->conversations->judge, client->number);
@@ -356,6 +394,26 @@ static bool ask(struct world *world, struct client *client, uint32_t node)
     return false;
 }
 
+static bool idle_at(struct world *world, struct client *client, uint32_t node)
+{
+    const struct talker *talker = talker_of(world, client);
+    world->conversations->idles = !talker->has_echo;
+    if (talker->has_echo)
+        return true;
+    if (client->wire != NULL && client->wire->place + 1 != node)
+        world_do(world, &(struct plan_item){.kind = PLAN_LEAVE, .at_ns = world->now_ns, .client = client->number});
+    else if (client->wire != NULL && talker->accepted && world->now_ns - talker->busy_ns > IDLE_MS * NS_PER_MS)
+        workload_say(world, client, node, "mqtt/tcp ECHO");
+    else
+        (void)ask(world, client, node);
+    return false;
+}
+
+static bool stays(const struct world *world)
+{
+    return world->conversations->idles;
+}
+
 /* ---- judging ---- */
 
 static void applied(struct process *process, uint32_t group, const struct delivery *delivery)
@@ -402,7 +460,9 @@ static const struct conversation conversation = {.front = "mqtt",
                                                  .judge = judge,
                                                  .wind_down = wind_down,
                                                  .owed = owed,
-                                                 .received = received};
+                                                 .received = received,
+                                                 .idle_at = idle_at,
+                                                 .stays = stays};
 
 const struct workload broker_workload = {
     .service = BROKER_SERVICE, .model = MODEL_MESSAGES, .speaks_resp = true, .ask = ask, .conversation = &conversation};

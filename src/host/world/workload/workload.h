@@ -37,6 +37,10 @@ struct conversation {
     void (*wind_down)(struct world *world);
     const char *(*owed)(const struct world *world);
     uint64_t (*received)(const struct world *world); /* messages, by all clients */
+    /* In the place of workload.ask, after `wind_down`. The client connects to that node, is idle for some seconds, and
+     * then sends itself a message. It begins again if it loses its connection. True: the message has arrived. */
+    bool (*idle_at)(struct world *world, struct client *client, uint32_t node);
+    bool (*stays)(const struct world *world); /* no client leaves at random now */
 };
 
 /* For clients that speak RESP, and whose next request depends on their answers. They keep their state in
