@@ -113,7 +113,10 @@ static void on_answer(const struct ask *ask, const struct answer *answer)
     struct etcd_front *front = call->front;
     front->ask_count--;
     front->ask_bytes -= ask->command.size;
-    front->copy_caught_up |= ask->read && answer->kind == ANSWER_VALUE;
+    /* A forwarded read says nothing about a copy, which may take over before the front's next turn. */
+    uint64_t index;
+    if (!front->copy_caught_up && ask->read && answer->kind == ANSWER_VALUE)
+        front->copy_caught_up = etcd_copy_index(front, &index);
     etcd_call_release(call);
     if (!is_wanted(ask))
         return;

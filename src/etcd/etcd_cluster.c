@@ -6,6 +6,7 @@
 #include "etcd/etcd_front.h"
 #include "etcd/pb.h"
 #include "proto/admin.pb-c.h"
+#include "node/node_balance.h"
 #include "node/node_members.h"
 #include "node/node_ports.h"
 #include "service/names/names_request.h"
@@ -97,7 +98,7 @@ static void status_answered(struct etcd_call *call, struct names_answer *answer)
     response.header = &header;
     response.version = version;
     response.dbsize = response.dbsizeinuse = (int64_t)status.bytes;
-    response.leader = group.member.orderer;
+    response.leader = is_here ? group.member.orderer : node_group_leader(front->access.node, front->group.number);
     response.raftindex = group.member.commit_index;
     response.raftterm = header.raft_term;
     response.raftappliedindex = group.state_index;
