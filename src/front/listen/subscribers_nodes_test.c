@@ -239,6 +239,31 @@ static void a_subscriber_does_not_rely_on_the_confirmation_for_a_former_one(void
     hears(subscriber, "*subscribe $4 news :1");
 }
 
+static bool is_on_line_of_one_group(struct bench *network, const struct header *header)
+{
+    return header->group == network->word && is_on_line_to_third(network, header);
+}
+
+static void a_subscriber_does_not_depend_on_a_group_without_keys(void **state)
+{
+    (void)state;
+    (void)make_group("1,2");
+    ask(writer, "GROUP.CREATE mqtt PROTOCOL raft SERVICE broker K 0 MEMBERS 1", "+OK");
+    pass(3000);
+    bench->word = directory_find(node_directory(node_at(3)), span_string("mqtt"))->number;
+    assert_true(node_reach_group(node_at(3), (uint32_t)bench->word));
+    bench->lose = is_on_line_of_one_group;
+    struct connection *subscriber = connect_to(3);
+    send_to(subscriber, "SUBSCRIBE news");
+    pass(100);
+    bool is_confirmed = connection_output(subscriber).size > 0;
+    pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS);
+    bench->lose = NULL;
+    pass(2000);
+    assert_false(connection_closing(subscriber));
+    assert_true(is_confirmed);
+}
+
 /* ---- a hand-over to a new process ---- */
 
 static struct buffer parcel;
@@ -311,6 +336,23 @@ static void a_subscriber_is_closed_if_the_messages_of_a_restart_are_gone(void **
     publish_without_third("a:k", "one");
     pass(11000);
     assert_int_equal(guests_of(node_member_of(node_at(1), group))->journal.size, 0);
+    assert_true(connection_closing(third_arrives()));
+}
+
+static void a_subscriber_that_could_not_wait_for_a_shard_is_closed_after_a_restart(void **state)
+{
+    (void)state;
+    (void)make_group("1,2");
+    publish_without_third("a:k", "one");
+    pass(26000);
+    struct connection *subscriber = connect_to(3);
+    bench->lose = is_on_line_to_third;
+    send_to(subscriber, "SUBSCRIBE news");
+    pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS + 100);
+    hears(subscriber, "*subscribe $4 news :1");
+    publish_without_third("a:k", "two");
+    third_leaves();
+    bench->lose = NULL;
     assert_true(connection_closing(third_arrives()));
 }
 
@@ -449,7 +491,9 @@ int main(void)
         TEST(a_subscription_in_a_transaction_waits_for_the_line),
         TEST(a_subscriber_that_could_not_wait_for_a_shard_is_closed_when_that_is_heard),
         TEST(a_subscriber_does_not_rely_on_the_confirmation_for_a_former_one),
+        TEST(a_subscriber_does_not_depend_on_a_group_without_keys),
         TEST(a_group_at_other_nodes_speaks_during_a_restart),
+        TEST(a_subscriber_that_could_not_wait_for_a_shard_is_closed_after_a_restart),
         TEST(a_subscriber_is_closed_if_the_messages_of_a_restart_are_gone),
         TEST(a_node_restarts_while_its_new_copy_is_filled),
         TEST(a_member_catches_up_on_the_messages_of_its_restart),

@@ -386,10 +386,15 @@ bool node_memory_varies(const struct node *node)
            (node->memory != MEMORY_ROOM && directory_is_sharded(&node->directory));
 }
 
+/* Listeners do not depend on a group that can have no keys, such as the broker's. */
 static uint8_t awaited_notices(const struct remote *remote)
 {
-    uint8_t wanted = remote->phase != REMOTE_PREPARES ? (uint8_t)remote->member.node->notices_wanted : 0;
-    return wanted & (uint8_t) ~(remote->wants | remote->excused);
+    const struct node *node = remote->member.node;
+    uint8_t awaited = (uint8_t)(node->notices_wanted & ~(remote->wants | remote->excused));
+    if (awaited == 0 || remote->phase == REMOTE_PREPARES)
+        return 0;
+    const struct directory_group *listed = directory_find_number(&node->directory, remote->member.spec->group);
+    return listed != NULL && (listed->prefix_size > 0 || directory_is_shard(listed)) ? awaited : 0;
 }
 
 bool node_notices_flow(const struct node *node)
