@@ -236,6 +236,13 @@ static int64_t line_turn(struct remote *remote)
     return next_ns > node->now_ns ? next_ns : node->now_ns + remote->member.spec->tuning.heartbeat_ns;
 }
 
+/* Pushes survive a broken line only if the next one resumes, so a request that may listen waits until that is certain.
+ * The keyspace pushes nothing, and its blocking commands need not pay for this round trip. */
+static bool may_lose_pushes(const struct remote *remote)
+{
+    return !remote->resumes && !remote->member.service->speaks_on_demand && member_has_ties(&remote->member);
+}
+
 void remote_turn(struct remote *remote)
 {
     struct member *member = &remote->member;
@@ -260,7 +267,9 @@ void remote_turn(struct remote *remote)
         dial(remote);
     int64_t next_ns = earlier_ns(member_mirror_turn(member), node->now_ns + IDLE_LOOK_S * NS_PER_S);
     member_requests_expire(member);
-    member_requests_turn(member);
+    bool holds_requests = may_lose_pushes(remote);
+    if (!holds_requests)
+        member_requests_turn(member);
     if (remote->line.number != 0 && (is_needed || remote->wants_sent != 0 || remote->line.out.size > 0))
         next_ns = earlier_ns(next_ns, line_turn(remote));
     else if (is_needed)
@@ -269,7 +278,7 @@ void remote_turn(struct remote *remote)
         remote->leaderless_ns = node->now_ns;
     if (node_member_of(node, member->spec->group) != NULL) /* the replica here may be ready for the exchange */
         next_ns = earlier_ns(next_ns, node->now_ns + member->spec->tuning.heartbeat_ns / 8);
-    remote->due_ns = earlier_ns(next_ns, member_requests_next_ns(member));
+    remote->due_ns = holds_requests ? next_ns : earlier_ns(next_ns, member_requests_next_ns(member));
     member->touched = remote->has_news = false;
     member->rest.calm = true;
 }
