@@ -71,7 +71,8 @@ static bool has_occurred(const struct mix *mix)
 
 static bool has_settled(struct mix *mix)
 {
-    mix->backlog_ns = workers.fresh_job_ns;
+    if (workers.fresh_job_ns > mix->backlog_ns)
+        mix->backlog_ns = workers.fresh_job_ns;
     if (!workers.is_counted)
         return UNSETTLED("MQ-1 the queue of %d jobs is not drained", workers.count);
     return run.deleted == DELETIONS || UNSETTLED("PROGRESS %s does not succeed", deletions[run.deleted]);
