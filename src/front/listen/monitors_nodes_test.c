@@ -89,10 +89,26 @@ static void a_blocking_command_over_shards_is_shown_as_it_was_sent(void **state)
     hears(waiter, "?2 $1 b $1 x");
 }
 
+static void a_forwarded_read_is_shown_only_at_the_node_of_its_client(void **state)
+{
+    (void)state;
+    (void)make_group("1");
+    struct connection *client = connect_to(3), *at_client = connect_to(3);
+    monitor = connect_to(1);
+    ask(monitor, "MONITOR", "+OK");
+    ask(at_client, "MONITOR", "+OK");
+    pass(100);
+    ask(client, "GET a:k", "$-1");
+    shows("");
+    monitor = at_client;
+    shows("get a:k;");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_command_for_all_shards_is_shown_once),
+        TEST(a_forwarded_read_is_shown_only_at_the_node_of_its_client),
         TEST(a_change_of_scripts_at_another_node_is_shown_once),
         TEST(the_search_for_a_script_is_not_shown),
         TEST(the_trial_of_a_library_is_not_shown),

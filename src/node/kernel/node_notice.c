@@ -1,6 +1,7 @@
 /* Notices (contract/notice.h), on their way from a service to all fronts of its node. */
 #include "node/kernel/node_parts.h"
 #include "node/node_rules.h"
+#include "node/node_shards.h"
 
 void node_notices_tell(struct node *node, const struct notices *notices, uint32_t origin, uint64_t cookie)
 {
@@ -28,7 +29,8 @@ void member_notices_tell(struct member *member, const struct delivery *delivery,
     uint64_t cookie = delivery != NULL && !member->for_guest ? asked_cookie(member, &member->lanes[read]) : 0;
     if (member->has_guests)
         PARTS_CALL(guest_notices, member, delivery, notices, cookie);
-    if (read || (member->stand_in == NULL && member->state_index >= member->noticed_index))
+    if (read ? cookie >> NODE_DOOR_SHIFT != GUEST_DOOR
+             : member->stand_in == NULL && member->state_index >= member->noticed_index)
         node_notices_tell(member->node, notices, delivery != NULL ? delivery->origin : 0, cookie);
 }
 
