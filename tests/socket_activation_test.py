@@ -66,6 +66,11 @@ class Activated(Case):
     def activate(self, *options, command=None):
         return self.spawn(["systemd-socket-activate", *options, *(command or self.server)])
 
+    def trigger(self, port):
+        """A node that refuses its sockets may exit before the client has seen its connection succeed."""
+        with contextlib.suppress(ConnectionResetError):
+            self.connect(port)
+
     def test_the_first_client_starts_the_node_and_all_who_came_meanwhile_are_served(self):
         process = self.activate("-l", self.address, "--fdname", "clients")  # the name of the store, too
         until("it listens", lambda: "Listening on" in self.log.read_text())
@@ -88,23 +93,25 @@ class Activated(Case):
         self.assertEqual(self.connect(node.port)("INCR n"), 8)
 
     def test_a_socket_with_another_host_is_refused(self):
-        process = self.activate("-l", f"0.0.0.0:{self.port}", "--fdname", "everywhere")
-        self.connect(self.port)
-        self.refuses(process, f"socket 0.0.0.0:{self.port} (everywhere), but the options name {self.address}")
+        other = f"0.0.0.0:{self.port}"
+        command = [*self.server, "--listen", other, "--peer-listen", f"{HOST}:{self.port + 1}", "--requirepass", "x"]
+        process = self.activate("-l", self.address, "--fdname", "first", command=command)
+        self.trigger(self.port)
+        self.refuses(process, f"socket {self.address} (first), but the options name {other}")
 
     def test_a_socket_that_nobody_would_serve_is_refused(self):
         process = self.activate("-l", self.address, "-l", f"{HOST}:{self.port + 1}", "--fdname", "one:other")
-        self.connect(self.port + 1)
+        self.trigger(self.port + 1)
         self.refuses(process, f"{HOST}:{self.port + 1} (other), but no option opens that port")
 
     def test_a_unix_socket_is_refused(self):
         process = self.activate("-l", self.address, "-l", f"{self.folder}/socket")
-        self.connect(self.port)
+        self.trigger(self.port)
         self.refuses(process, "descriptor 4", "neither a TCP socket that listens nor a UDP socket")
 
     def test_a_process_for_each_connection_is_refused(self):
         self.activate("--accept", "-l", self.address)
-        self.connect(self.port)
+        self.trigger(self.port)
         until("it says why", lambda: "the socket unit needs Accept=no" in self.log.read_text())
 
 
