@@ -87,6 +87,10 @@ mixed=transactions,shards,backups,threads,memory,increments
 mixed=shards,followers,moves,members,replicas,queues,distance,consistency,recoveries
 "$program" sim paxos --features "$mixed" --seed 559408 >"$folder/backlog" || fail "$(cat "$folder/backlog")"
 
+# An MQTT client returns to its session at a distant node that has no copy of the broker.
+mixed=transactions,shards,followers,moves,mqtt,mirrors,backups,handover,distance,scrub,increments,consistency
+"$program" sim raft --features "$mixed" --seed 620705 >"$folder/returning" || fail "$(cat "$folder/returning")"
+
 # The first failing seed, by its replay command.
 "$program" sim raft --features all --break owner-not-checked --seeds 1..4 --hash --resume "$folder/journal" \
     >"$folder/broken" && fail "a shard that serves the keys of others is not noticed"

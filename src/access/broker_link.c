@@ -9,7 +9,6 @@
 #include "base/time.h"
 #include "contract/reply_read.h"
 #include "contract/text.h"
-#include "node/node_copy.h"
 #include "node/node_shards.h"
 #include "service/broker/broker_wire.h"
 
@@ -37,7 +36,7 @@ struct course {
     size_t done, sent; /* the steps before these are executed, and handed in */
     size_t heavy;      /* a step before this offset needs the log */
     uint32_t under_way;
-    bool stalled; /* no step is sent until all updates are answered */
+    bool stalled; /* an update was not executed to its end */
     bool passing, probing;
     bool idle;          /* the broker knows no connection of it, and no step was added since that was asked */
     bool added;         /* since the last probe began */
@@ -188,9 +187,6 @@ static void open_link(struct broker_link *link)
     course->tie = tie;
     course->group = link->group.number;
     course->under_way++;
-    /* Without a copy, events are sure to survive a broken line only once a member has answered for the tie. */
-    uint64_t index;
-    course->stalled = !node_copy_index(link->access.node, course->group, &index);
     course->heard_ns = link->access.now_ns;
 }
 

@@ -65,6 +65,7 @@ struct mqtt_connection {
     uint8_t turn_sweeps;    /* in which it has kept its claim while others waited */
     bool was_overtaken;     /* the broker has refused its CONNECT for that reason */
     bool is_outdated;       /* and the other CONNECT surely came later */
+    bool is_forwarded;      /* this node had no copy of the broker when its CONNECT came */
     bool is_nameless;       /* the front has made up its client identifier */
     bool session_lasts;     /* beyond the connection, as its CONNECT says */
     bool keep_alive_set;    /* by the server */

@@ -222,12 +222,18 @@ static void join(struct mqtt_connection *connection, const struct mqtt_packet *p
     mqtt_add_step(connection, &step);
 }
 
+/* Without a copy of the broker, even a CONNECT that nothing holds up waits for two reads of the users and an update. */
+static int64_t young_ns(const struct mqtt_connection *connection)
+{
+    return YOUNG_NS + (connection->is_forwarded ? 3 * node_travel_ns(connection->front->access->node) : 0);
+}
+
 /* If the other CONNECT seems to be much later, either this one is no longer young, or a clock was wrong. */
 void mqtt_overtaken(struct mqtt_connection *connection, const struct broker_event *event)
 {
     int64_t latest_us = arrival_of(connection).latest_us;
     int64_t other_us = event->last_arrived_us;
-    connection->is_outdated = other_us > latest_us && other_us <= latest_us + YOUNG_NS / NS_PER_US;
+    connection->is_outdated = other_us > latest_us && other_us <= latest_us + young_ns(connection) / NS_PER_US;
     connection->first_unknown = event->last_connect + 1;
     connection->was_overtaken = true;
     connection->knows_users = connection->asks_for_users = false;
@@ -240,7 +246,7 @@ void mqtt_overtaken(struct mqtt_connection *connection, const struct broker_even
  * Some clients would not do so after a CONNACK with a failure. */
 static bool is_given_up(struct mqtt_connection *connection)
 {
-    bool is_young = connection->front->access->now_ns - connection->accepted_ns <= YOUNG_NS;
+    bool is_young = connection->front->access->now_ns - connection->accepted_ns <= young_ns(connection);
     if (!connection->was_overtaken || connection->is_over || (is_young && !connection->is_outdated))
         return false;
     connection->front->errors++;
@@ -255,6 +261,7 @@ static void note_known_connects(struct mqtt_connection *connection)
     struct broker_status known;
     bool has_copy = broker_link_status(connection->front->link, &known);
     connection->first_unknown = has_copy ? known.last_connect + 1 : 1;
+    connection->is_forwarded = !has_copy;
     if (!has_copy)
         connection->accepted_ns = 0;
     mqtt_set_patience(connection, connection->patience_ns); /* so the next turn notes the time */
