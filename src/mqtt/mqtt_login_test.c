@@ -8,6 +8,7 @@
 
 #include "base/heap_system.h"
 #include "mqtt/mqtt_front.h"
+#include "node/kernel/node_state.h"
 #include "protocol/registry.h"
 #include "testing/node_testing.h"
 
@@ -21,12 +22,14 @@ static struct {
     struct bench *bench;
     struct heap *heap;
     void *fronts[NODES];
-    bool is_held[NODES]; /* that front takes no turn, so what its clients have sent goes no further */
+    bool is_held[NODES];   /* that front takes no turn, so what its clients have sent goes no further */
+    int64_t round_trip_ns; /* that the fronts are told of */
 } rig;
 
 static void turn(size_t place)
 {
     int64_t now_ns = rig.bench->now_ns;
+    rig.bench->machines[place].node->farthest_ns = rig.round_trip_ns;
     (void)kind->turn(rig.fronts[place], now_ns, now_ns + rig.bench->machines[place].wall_ahead_ns);
 }
 
@@ -147,12 +150,36 @@ static void a_later_connect_takes_over_from_one_that_its_node_did_not_know_of(vo
     assert_true(kind->closing(first));
 }
 
+/* The CONNECT is marked as at a node without a copy, which knows of no earlier one. */
+static bool returns_after(int64_t ms)
+{
+    struct mqtt_connection *first = begin_to_connect(FAST, false);
+    pass(50);
+    struct mqtt_connection *second = begin_to_connect(SLOW, false);
+    second->is_forwarded = true;
+    release(FAST);
+    assert_int_equal(first->phase, MQTT_SERVED);
+    pass(ms);
+    release(SLOW);
+    return second->phase == MQTT_SERVED;
+}
+
+static void a_forwarded_connect_gets_time_for_its_round_trips(void **state)
+{
+    (void)state;
+    assert_false(returns_after(2500));
+    rig.round_trip_ns = 300 * NS_PER_MS;
+    assert_true(returns_after(2500));
+    assert_false(returns_after(5000));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(a_young_connect_does_not_clean_the_session_of_a_later_one),
         TEST(a_later_connect_takes_over_from_one_that_its_node_did_not_know_of),
+        TEST(a_forwarded_connect_gets_time_for_its_round_trips),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
