@@ -91,6 +91,12 @@ mixed=shards,followers,moves,members,replicas,queues,distance,consistency,recove
 mixed=transactions,shards,followers,moves,mqtt,mirrors,backups,handover,distance,scrub,increments,consistency
 "$program" sim raft --features "$mixed" --seed 620705 >"$folder/returning" || fail "$(cat "$folder/returning")"
 
+# A leader suspects a node when its group is reconfigured or moves away. That node's idle MQTT client must not suffer.
+mixed=shards,followers,moves,members,mqtt,handover,threads,memory,slips,increments
+"$program" sim raft --features "$mixed" --seed 650529 >"$folder/suspected" || fail "$(cat "$folder/suspected")"
+mixed=transactions,shards,followers,moves,etcd,mqtt,threads,memory,departures
+"$program" sim raft --features "$mixed" --seed 650718 >"$folder/suspected" || fail "$(cat "$folder/suspected")"
+
 # The first failing seed, by its replay command.
 "$program" sim raft --features all --break owner-not-checked --seeds 1..4 --hash --resume "$folder/journal" \
     >"$folder/broken" && fail "a shard that serves the keys of others is not noticed"

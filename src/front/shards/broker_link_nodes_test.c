@@ -159,6 +159,27 @@ static void no_message_follows_a_gap(void **state)
     assert_string_equal(heard, "CS1L");
 }
 
+static bool is_from_third_in_group(struct bench *network, const struct header *header)
+{
+    return header->sender == 3 && header->group == network->word;
+}
+
+/* A suspicion that stayed would make the broker give node 3 up after each short silence. */
+static void a_suspicion_ends_with_the_group_whose_leader_had_it(void **state)
+{
+    (void)state;
+    struct connection *admin = connect_to(1);
+    ask(admin, "GROUP.CREATE g PROTOCOL raft K 1 MEMBERS 1,2,3", "+OK");
+    bench->word = directory_find(node_directory(node_at(1)), span_string("g"))->number;
+    bench->lose = is_from_third_in_group;
+    send_to(admin, "GROUP.ASK g SET k v");
+    pass_with_links(3000);
+    assert_true(node_peer_of(node_at(1), 3)->suspicion + node_peer_of(node_at(2), 3)->suspicion > 0);
+    ask(admin, "GROUP.DROP g", "*+OK");
+    pass_with_links(3000);
+    assert_int_equal(node_peer_of(node_at(1), 3)->suspicion + node_peer_of(node_at(2), 3)->suspicion, 0);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down_with_links)
@@ -167,6 +188,7 @@ int main(void)
         TEST(qos_0_is_not_taken_for_that_of_the_serving_node),
         TEST(the_first_client_is_welcomed_although_the_first_line_breaks),
         TEST(no_message_follows_a_gap),
+        TEST(a_suspicion_ends_with_the_group_whose_leader_had_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

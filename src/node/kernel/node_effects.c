@@ -396,6 +396,12 @@ static void interpret_suspect(struct member *member, const struct effect_suspect
         peer->suspicion = suspect->level;
 }
 
+void member_withdraw_suspicions(struct member *member)
+{
+    for (uint32_t i = 0; member->orderer == member->spec->self && i < member->spec->member_count; i++)
+        interpret_suspect(member, &(struct effect_suspect){.node = member->spec->members[i]});
+}
+
 /* A core counts from the STOP before its instance, and has nothing to do with what lies before its BEGIN. */
 struct effect_deliver member_deliver_of(const struct member *member, struct effect_deliver deliver)
 {

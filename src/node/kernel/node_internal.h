@@ -88,6 +88,8 @@ void node_rest_turn(struct node *node);
 int64_t node_rest_next_ns(const struct node *node);
 
 /* node_effects.c */
+/* A leader whose core is about to end cannot take its suspicions back later. */
+void member_withdraw_suspicions(struct member *member);
 void member_interpret(struct member *member);
 /* All that is not written yet is unhurried, and may wait on. */
 bool node_write_waits(const struct node *node);

@@ -282,6 +282,7 @@ bool member_is_cramped(const struct member *member)
 
 void member_tell_dropped(struct member *member)
 {
+    member_withdraw_suspicions(member);
     parts_on_member(member, MEMBER_DROPPED);
     member_notices_dropped(member);
 }

@@ -40,6 +40,7 @@ void member_renew_core(struct member *member, bool with_core)
 {
     struct node *node = member->node;
     struct succession *state = succession_of(member);
+    member_withdraw_suspicions(member);
     member_core_free(member);
     member->peers_changed_count = member->orderer = 0;
     member->held.size = member->held_at = member->to_self.size = member->results.size = 0;
