@@ -31,7 +31,7 @@ struct mix {
     bool joins_plainly;           /* as with --join alone, which makes a learner while there are no shards */
     struct workload workload;     /* of the world's own clients */
     struct world *world;          /* from `start` on */
-    int64_t backlog_ns;           /* when a finite backlog last got shorter; a run has not stalled while that goes on */
+    int64_t backlog_ns;           /* when finite work last began or advanced; a run gets some more time from then on */
 };
 
 struct feature {

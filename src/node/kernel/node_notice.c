@@ -29,6 +29,7 @@ void member_notices_tell(struct member *member, const struct delivery *delivery,
     uint64_t cookie = delivery != NULL && !member->for_guest ? asked_cookie(member, &member->lanes[read]) : 0;
     if (member->has_guests)
         PARTS_CALL(guest_notices, member, delivery, notices, cookie);
+    /* The notices of a forwarded read belong only to the node of its client. */
     if (read ? cookie >> NODE_DOOR_SHIFT != GUEST_DOOR
              : member->stand_in == NULL && member->state_index >= member->noticed_index)
         node_notices_tell(member->node, notices, delivery != NULL ? delivery->origin : 0, cookie);
