@@ -144,12 +144,25 @@ static uint64_t output_held(const struct connection *connection)
            (connection->errand != NULL ? connection->errand->answer_bytes : 0);
 }
 
+static bool waits_with_input(const struct connection *connection)
+{
+    return connection->stall == STALL_MEMORY && connection->wants_input;
+}
+
+static uint64_t waiting_bytes(const struct connection *connection)
+{
+    return connection->counts_as_waiting ? connection->share.held : 0;
+}
+
 void reserve_recount(struct connection *connection)
 {
     struct reserve *reserve = &connection->front->reserve;
     uint64_t held = connection->broken ? 0 : input_held(connection) + output_held(connection);
     reserve->held += held - connection->share.held;
+    reserve->waiting -= waiting_bytes(connection);
     connection->share.held = held;
+    connection->counts_as_waiting = connection_is_in(connection, LIST_MEMORY) && waits_with_input(connection);
+    reserve->waiting += waiting_bytes(connection);
     reserve->ahead_max = reserve->held > reserve->limit / 4 * 3 ? 0 : FRONT_AHEAD_MAX;
 }
 
@@ -278,26 +291,12 @@ bool reserve_allows_output(struct connection *connection, size_t size)
 
 /* ---- the queue ---- */
 
-static bool waits_with_input(const struct connection *connection)
-{
-    return connection->stall == STALL_MEMORY && connection->wants_input;
-}
-
-/* The input of the connections in the queue, except for that one. */
-static uint64_t waiting_input(const struct front *front, const struct connection *except)
-{
-    uint64_t bytes = 0;
-    for (const struct connection *at = front->queues[LIST_MEMORY].first; at != NULL; at = at->links[LIST_MEMORY].next)
-        bytes += at != except && waits_with_input(at) ? input_held(at) : 0;
-    return bytes;
-}
-
-/* The input of those who wait may fill the second half of the reserve, since it stays until one of them goes on. */
+/* Those who wait may fill the second half of the reserve, since their input stays until one of them goes on. */
 static bool may_overdraw(const struct reserve *reserve, const struct connection *connection)
 {
     uint64_t others = reserve->held - connection->share.held + reserve->promised, half = reserve->limit / 2;
     return reserve->overdrawn == NULL && others <= reserve->limit &&
-           (others <= half || others <= half + waiting_input(connection->front, connection));
+           others <= half + reserve->waiting - waiting_bytes(connection);
 }
 
 static bool has_space_for(const struct connection *connection)
@@ -333,6 +332,7 @@ static void serve(struct connection *connection, bool refuses, reserve_resume *r
 {
     struct front *front = connection->front;
     connection_list_remove(connection, LIST_MEMORY);
+    reserve_recount(connection);
     connection->active_ns = front->now_ns; /* it was not read while it waited */
     front->reserve.served = connection;
     front->reserve.refuses = refuses;

@@ -29,6 +29,7 @@ struct reserve {
     uint64_t answer_max;   /* the same or less: what can reach this front at all */
     uint64_t promised_max; /* the limit, or less at a gateway */
     uint64_t held;         /* by the buffers of all connections */
+    uint64_t waiting;      /* the part of that held by connections whose next request waits in the queue */
     uint64_t promised;     /* to requests that are unanswered: for their copies and their answers */
     uint64_t claimed;      /* for the copies of large requests that are still arriving */
     uint32_t promises;     /* how many requests have bytes promised */

@@ -196,6 +196,14 @@ static void test_a_stall_of_the_node_is_no_idleness_of_its_clients(void **state)
     assert_int_equal(fake_world_destroy(&w), 0);
 }
 
+static uint64_t held_in_queue(const struct front *front)
+{
+    uint64_t bytes = 0;
+    for (const struct connection *at = front->queues[LIST_MEMORY].first; at != NULL; at = at->links[LIST_MEMORY].next)
+        bytes += at->share.held;
+    return bytes;
+}
+
 /* Clients send a transaction of 1 MiB each, a piece at a time. Returns how many are refused; the others must finish.
  * So must the small requests that other clients send while the queue forms. */
 static size_t flood_with_transactions(size_t count)
@@ -228,6 +236,7 @@ static size_t flood_with_transactions(size_t count)
             sent[i] += piece;
         }
         fake_world_turn(&w);
+        assert_int_equal(w.front->reserve.waiting, held_in_queue(w.front));
     }
     assert_int_equal(front_counters(w.front)->evicted, 0);
     for (size_t i = 0; i < count; i++) {
