@@ -180,6 +180,23 @@ static void a_suspicion_ends_with_the_group_whose_leader_had_it(void **state)
     assert_int_equal(node_peer_of(node_at(1), 3)->suspicion + node_peer_of(node_at(2), 3)->suspicion, 0);
 }
 
+static void a_gap_of_the_broker_closes_no_subscriber_or_monitor(void **state)
+{
+    struct connection *subscriber = connect_to(3), *monitor = connect_to(3);
+    ask(subscriber, "SUBSCRIBE news", "*:1");
+    ask(monitor, "MONITOR", "+OK");
+    no_message_follows_a_gap(state);
+    assert_false(connection_closing(subscriber) || connection_closing(monitor));
+}
+
+static void neither_the_first_line_to_the_broker_nor_a_gap_flushes_a_cache(void **state)
+{
+    struct connection *cache = connect_to(3);
+    ask(cache, "HELLO 3;CLIENT TRACKING on;GET k", "*+OK _");
+    no_message_follows_a_gap(state);
+    hears(cache, "");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down_with_links)
@@ -189,6 +206,8 @@ int main(void)
         TEST(the_first_client_is_welcomed_although_the_first_line_breaks),
         TEST(no_message_follows_a_gap),
         TEST(a_suspicion_ends_with_the_group_whose_leader_had_it),
+        TEST(a_gap_of_the_broker_closes_no_subscriber_or_monitor),
+        TEST(neither_the_first_line_to_the_broker_nor_a_gap_flushes_a_cache),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

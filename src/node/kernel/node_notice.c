@@ -50,9 +50,16 @@ bool node_notices_behind(struct node *node, uint32_t group, uint64_t index)
     return member_executed_index(member) <= index;
 }
 
+/* Only the keyspace makes notices, even in a group that owns no prefix or slots. The clients of other services learn of
+ * a gap through their ties. */
+static bool tells_notices(const struct member *member)
+{
+    return member->stand_in == NULL && member->service->speaks_on_demand;
+}
+
 void member_notices_missed(struct member *member)
 {
-    if (member->stand_in == NULL && !rule_is_off(member->spec, ABLATION_MISSED_PUSH_IGNORED))
+    if (tells_notices(member) && !rule_is_off(member->spec, ABLATION_MISSED_PUSH_IGNORED))
         node_notices_tell(member->node, &(struct notices){.missed = true}, 0, 0);
 }
 
@@ -60,6 +67,6 @@ void member_notices_dropped(struct member *member)
 {
     uint8_t flushed[COMMAND_HEADER_SIZE] = {0};
     store_u16(flushed + 4, NOTICE_FLUSHED);
-    if (member->stand_in == NULL)
+    if (tells_notices(member))
         node_notices_tell(member->node, &(struct notices){.list = {flushed, sizeof flushed}}, 0, 0);
 }
