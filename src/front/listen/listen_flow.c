@@ -1,5 +1,5 @@
-/* A shard that this node does not host sends its notices only while the node has listeners. So the first subscription
- * or CLIENT TRACKING waits until all such shards do, and its client misses nothing after the confirmation.
+/* A shard that this node does not host sends its notices only while the node has listeners. So the first subscription,
+ * MONITOR or CLIENT TRACKING waits until all such shards do, and its client misses nothing after the confirmation.
  *
  * After a restart, a node executes the logs of its groups again, and so repeats their messages. The log of `default`
  * puts a subscription behind its own. For those of the other groups, the subscription waits too.
@@ -72,4 +72,5 @@ void listen_flow_turn(struct front *front)
     *until_ns = flows ? 0 : OVER;
     wake(front, AUDIENCE_SUBSCRIBERS);
     wake(front, AUDIENCE_TRACKERS);
+    wake(front, AUDIENCE_NEXT_MONITORS);
 }

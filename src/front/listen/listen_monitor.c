@@ -18,8 +18,12 @@ enum front_outcome front_monitor(struct front_call *call)
     const char *error = listen_refusal(connection);
     if (error != NULL)
         return front_group_error(call, error);
-    if (listener_count(connection, AUDIENCE_MONITORS) == 0 &&
-        listener_join(connection, AUDIENCE_MONITORS, span_string("")))
+    if (listener_count(connection, AUDIENCE_MONITORS) > 0)
+        return FRONT_DONE;
+    if (listen_flow_holds(connection, AUDIENCE_NEXT_MONITORS))
+        return FRONT_STALL;
+    listener_leave_all(connection, AUDIENCE_NEXT_MONITORS);
+    if (listener_join(connection, AUDIENCE_MONITORS, span_string("")))
         connection_answer_new(connection, span_string("+OK\r\n"));
     return FRONT_DONE;
 }

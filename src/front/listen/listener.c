@@ -30,9 +30,10 @@ void listening_free(struct front *front)
 static void want_notices(struct front *front)
 {
     const struct audience *audiences = front->listening.audiences;
+    bool has_monitors = audiences[AUDIENCE_MONITORS].name_count + audiences[AUDIENCE_NEXT_MONITORS].name_count > 0;
     uint8_t wanted = (uint8_t)((audiences[AUDIENCE_SUBSCRIBERS].name_count > 0 ? WANTS_MESSAGES : 0) |
                                (audiences[AUDIENCE_TRACKERS].name_count > 0 ? WANTS_KEYS : 0) |
-                               (audiences[AUDIENCE_MONITORS].name_count > 0 ? WANTS_COMMANDS : 0));
+                               (has_monitors ? WANTS_COMMANDS : 0));
     if (wanted == front->door.notices_wanted)
         return;
     if ((wanted & WANTS_KEYS) == 0)

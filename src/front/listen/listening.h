@@ -29,6 +29,7 @@ enum audience_kind {
     AUDIENCE_MONITORS,
     AUDIENCE_CARRIED,                     /* those before it are handed over to the next process */
     AUDIENCE_WATCHERS = AUDIENCE_CARRIED, /* of views, under the names of groups (topics/topic_watch.c) */
+    AUDIENCE_NEXT_MONITORS,               /* under the empty name: their MONITOR waits (listen_flow.c) */
     AUDIENCE_KINDS,
 };
 

@@ -104,6 +104,51 @@ static void a_forwarded_read_is_shown_only_at_the_node_of_its_client(void **stat
     shows("get a:k;");
 }
 
+static bool is_on_line_from_third(struct bench *network, const struct header *header)
+{
+    (void)network;
+    return header->sender == 3 && header->kind == HEADER_NODE && header->type == REMOTE_ASK;
+}
+
+static void monitor_while_a_group_is_not_heard(void)
+{
+    (void)make_group("1");
+    bench->lose = is_on_line_from_third;
+    monitor = connect_to(3);
+    send_to(monitor, "MONITOR");
+    pass(50);
+    send_to(writer, "SET k early;SET a:k early");
+    pass(50);
+    hears(writer, "+OK +OK");
+    hears(monitor, "");
+}
+
+static void a_monitor_misses_nothing_after_its_confirmation(void **state)
+{
+    (void)state;
+    monitor_while_a_group_is_not_heard();
+    bench->lose = NULL;
+    for (int ms = 0; ms < 5000 && connection_output(monitor).size == 0; ms++)
+        pass(1);
+    hears(monitor, "+OK");
+    write_without_third("SET a:k v");
+    shows("set a:k v;");
+    ask(monitor, "MONITOR;RESET", "+RESET");
+    assert_int_equal(node_at(3)->notices_wanted, 0);
+}
+
+static void a_monitor_does_not_wait_for_ever(void **state)
+{
+    (void)state;
+    monitor_while_a_group_is_not_heard();
+    pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS);
+    hears(monitor, "+OK");
+    bench->lose = NULL;
+    pass(3000);
+    write_without_third("SET a:k v");
+    shows("set a:k v;");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -113,6 +158,8 @@ int main(void)
         TEST(the_search_for_a_script_is_not_shown),
         TEST(the_trial_of_a_library_is_not_shown),
         TEST(a_blocking_command_over_shards_is_shown_as_it_was_sent),
+        TEST(a_monitor_misses_nothing_after_its_confirmation),
+        TEST(a_monitor_does_not_wait_for_ever),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -71,7 +71,7 @@ static bool may_go_on(const struct connection *connection)
     if (connection->may_get_pushes && connection->tie != 0 &&
         !caller_may_give(&connection->caller, &(struct command){.op = OP_GROUP_ASK}))
         return false;
-    return listener_count(connection, AUDIENCE_MONITORS) == 0 ||
+    return listener_count(connection, AUDIENCE_MONITORS) + listener_count(connection, AUDIENCE_NEXT_MONITORS) == 0 ||
            caller_may_give(&connection->caller, &(struct command){.op = OP_MONITOR});
 }
 
