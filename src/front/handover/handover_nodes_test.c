@@ -145,6 +145,29 @@ static void nor_is_it_dropped_by_the_next_process(void **state)
     hears(reader, "\\*2 $4 list $2000 x* +PONG");
 }
 
+static void tracking_that_waits_for_a_shard_begins_in_the_next_process(void **state)
+{
+    (void)state;
+    struct connection *cache = connect_to(3);
+    struct buffer packed = {.heap = heap};
+    split_first();
+    pass(3000);
+    plan(SHARD, 2);
+    pass(3000);
+    bench->lose = is_of_shard;
+    ask(cache, "CLIENT TRACKING on BCAST", "");
+    handover_leave(fronts[3]);
+    pass(100);
+    const struct handover_host host = {&cache, name_by_id, accept_at_third};
+    assert_true(handover_pack(fronts[3], &host, &packed));
+    bench->lose = NULL;
+    restart_third();
+    assert_null(handover_unpack(fronts[3], &host, buffer_span(&packed)));
+    buffer_free(&packed);
+    pass(2000);
+    hears(cache, "+OK");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -155,6 +178,7 @@ int main(void)
         TEST(a_reader_keeps_its_positions_at_a_node_without_a_copy),
         TEST(an_element_that_is_popped_while_its_waiter_is_taken_back_is_not_dropped),
         TEST(nor_is_it_dropped_by_the_next_process),
+        TEST(tracking_that_waits_for_a_shard_begins_in_the_next_process),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

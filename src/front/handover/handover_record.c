@@ -121,7 +121,9 @@ static void packing_listener(struct packing *packing, struct connection *connect
     if (listener_count(connection, AUDIENCE_TRACKERS) == 0)
         return;
     struct tracking *tracking = &connection->listener->tracking;
-    tracking->flags = (unsigned)packing_number(packing, tracking->flags, 2 * TRACKING_BROKEN - 1) | TRACKING_ON;
+    tracking->flags = (unsigned)packing_number(packing, tracking->flags, 2 * TRACKING_BROKEN - 1);
+    if (tracking->flags != 0) /* otherwise its CLIENT TRACKING still waits for the shards, and is executed again */
+        tracking->flags |= TRACKING_ON;
     tracking->redirect_id = packing_number(packing, tracking->redirect_id, INT64_MAX);
     tracking->stamp = ++connection->front->listening.stamps;
 }
