@@ -1,5 +1,4 @@
-/* What shards change for the rest of the front. It asks these questions, and never the directory itself. What cluster
- * clients are told is decided in front/cluster/. */
+/* What shards change for the rest of the front. What cluster clients are told is decided in front/cluster/. */
 #ifndef LOCKSTEP_FRONT_SHARDS_SHARDED_H
 #define LOCKSTEP_FRONT_SHARDS_SHARDED_H
 
