@@ -500,6 +500,24 @@ def a_voter_of_a_cluster_that_masks_crashes(root):
         cluster.stop()
 
 
+def transactions_span_shards_and_a_group_with_a_prefix(root):
+    port = free_ports(4)
+    cluster, gateway = Up(root, port + 1), voter_of(root, port)
+    try:
+        for command in ("GROUP.ENROL 101", "GROUP.CREATE g PROTOCOL raft PREFIX g:"):
+            assert ask(port + 1, *command.split()) == "OK"
+        until("a split begins", lambda: ask(port + 1, "SHARD.SPLIT", "default") == "OK")
+        gateway.start()
+        until("the gateway knows of the shards", lambda: ask(port, "MSET", "a", "1", "g:a", "2") == "OK")
+        until("a key leaves the group", lambda: ask(port, "RENAME", "g:a", "b") == "OK")
+        assert ask(port + 1, "MGET", "g:a", "b") == [None, "2"]
+        until("all groups are flushed", lambda: ask(port, "FLUSHALL") == "OK")
+        assert ask(port + 1, "DBSIZE") == 0
+    finally:
+        gateway.kill()
+        cluster.stop()
+
+
 def check(root):
     mistakes_are_named(root)
     port = free_ports(5)
@@ -542,6 +560,9 @@ def check(root):
     fourth = os.path.join(root, "lone")
     os.mkdir(fourth)
     a_lone_client_of_a_voter_waits_for_no_heartbeat(fourth)
+    fifth = os.path.join(root, "sharded")
+    os.mkdir(fifth)
+    transactions_span_shards_and_a_group_with_a_prefix(fifth)
 
 
 def main():

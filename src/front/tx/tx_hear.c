@@ -218,7 +218,8 @@ void coordinator_hear(struct coordinator *coordinator, const struct answer *answ
     } else if (service_left_unbuilt(value)) {
         lose_values(coordinator, move);
     } else if (tx_text_begins(value, "-" TX_ERROR_MALFORMED) && coordinator_needs_level(coordinator, move)) {
-        /* The step was waiting for a remote group's level when this node got a copy, which took it at once. */
+        /* This is a gateway, or the step was waiting for a remote group's level when this node got a copy, which took
+         * it at once. */
         coordinator_fail(coordinator, span_string(COORDINATOR_ERROR_LEVEL));
     } else if (value.data[0] == '-') {
         coordinator_fail(coordinator, span_of(value.data + 1, value.size - 3));

@@ -107,6 +107,13 @@ bool coordinator_needs_level(const struct coordinator *coordinator, const struct
            (head_of(coordinator, move).flags & of_shards) != 0;
 }
 
+/* A gateway does not see levels, so it sends the step. With shards all nodes know its flags, and so all members of a
+ * group that lags refuse it alike (coordinator_hear). */
+static bool is_known_to_lag(struct access *access, uint32_t group)
+{
+    return !route_is_gateway(access) && !known_group_has_level(access, group, LEVEL_SHARDS);
+}
+
 static void make_move(struct coordinator *coordinator)
 {
     struct front *front = coordinator->front;
@@ -115,8 +122,7 @@ static void make_move(struct coordinator *coordinator)
     struct buffer step = {.heap = front->heap};
     const char *error = !node_reach_group(front->node, group)
                             ? "TRYAGAIN a group of the transaction is no longer on this node; nothing was executed"
-                        : coordinator_needs_level(coordinator, move) &&
-                                !known_group_has_level(&front->access, group, LEVEL_SHARDS)
+                        : coordinator_needs_level(coordinator, move) && is_known_to_lag(&front->access, group)
                             ? COORDINATOR_ERROR_LEVEL
                         : !encode(coordinator, move, &step) ? "OOM no memory left to hold the request"
                                                             : hand_in_move(coordinator, group, &step);
