@@ -19,7 +19,7 @@ import redis
 from gateway_cluster import Process, Servers, Up, connect, refused, run, status, works
 from support.ports import free_ports
 from support.program import PROGRAM
-from support.resp import ask
+from support.resp import ask, talk
 from support.waiting import until
 
 ERRORS = (redis.exceptions.RedisError, OSError)
@@ -500,6 +500,16 @@ def a_voter_of_a_cluster_that_masks_crashes(root):
         cluster.stop()
 
 
+def nothing_waits_over_several_shards(port):
+    """A null would tell the client that its timeout has passed."""
+    for command in ("BLPOP a b 0", "BLMOVE a b LEFT LEFT 9", "BZMPOP 0 2 a b MIN", "XREAD BLOCK 0 STREAMS a b $ $"):
+        refusal, pong = talk(port, command, "PING")
+        assert "cannot wait here" in str(refusal) and pong == "PONG", (command, refusal, pong)
+    assert talk(port, "XREAD STREAMS a b 0 0", "RPUSH b x", "BLPOP a b 0") == [None, 1, ["b", "x"]]
+    assert talk(port, "MULTI", "BLPOP a b 0", "EXEC")[-1] == [None]
+    assert "negative" in ask(port, "BLPOP", "a", "b", "-1")
+
+
 def transactions_span_shards_and_a_group_with_a_prefix(root):
     port = free_ports(4)
     cluster, gateway = Up(root, port + 1), voter_of(root, port)
@@ -513,6 +523,7 @@ def transactions_span_shards_and_a_group_with_a_prefix(root):
         assert ask(port + 1, "MGET", "g:a", "b") == [None, "2"]
         until("all groups are flushed", lambda: ask(port, "FLUSHALL") == "OK")
         assert ask(port + 1, "DBSIZE") == 0
+        nothing_waits_over_several_shards(port)
     finally:
         gateway.kill()
         cluster.stop()

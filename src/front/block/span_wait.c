@@ -14,6 +14,8 @@ enum { WATCH_MS = 30000, CLAIM_WATCH_MS = 100 };
 enum { REST_MS = 20 }; /* after a step that has failed */
 
 static const char no_memory[] = "OOM no memory left to hold the request";
+static const char cannot_wait[] = "-ERR there is nothing to take, and the command cannot wait here: that takes a "
+                                  "connection to a node, not to a gateway\r\n";
 
 enum step { TO_LOOK, LOOKING, TO_TAKE, TAKING, TO_WATCH, WATCHING };
 
@@ -28,6 +30,7 @@ struct span_wait {
     bool checked;        /* the service has found nothing wrong with the arguments */
     bool seen_ready;     /* a key was ready before the present look began */
     bool failed;         /* the last step has */
+    bool at_gateway;     /* the whole command is tried once */
     int64_t step_ns, deadline_ns;
 };
 
@@ -70,7 +73,8 @@ static bool begin(struct connection *connection, struct span command)
     }
     wait->deadline_ns = wait->words.timeout_ns == INT64_MAX ? INT64_MAX : connection->held_ns + wait->words.timeout_ns;
     connection_slot(connection, wait->sequence)->awaits = true; /* so that defer_hears gets its answers */
-    go_to(wait, wait->words.malformed ? TO_TAKE : TO_LOOK);
+    wait->at_gateway = route_is_gateway(&front->access);
+    go_to(wait, wait->words.malformed || wait->at_gateway ? TO_TAKE : TO_LOOK);
     return true;
 }
 
@@ -293,7 +297,7 @@ static void take(struct span_wait *wait)
     struct buffer command = {.heap = connection->front->heap};
     reserve_promise(connection, connection_slot(connection, wait->sequence), reserve_share(connection));
     wait->step = TAKING;
-    const char *error = span_words_encode(&wait->words, false, &command)
+    const char *error = span_words_encode(&wait->words, wait->at_gateway, &command)
                             ? tx_span(connection, wait->sequence, buffer_span(&command))
                             : no_memory;
     buffer_free(&command);
@@ -305,7 +309,9 @@ bool span_wait_hears(struct connection *connection, const struct answer *answer)
 {
     struct span_wait *wait = connection->span_wait;
     struct slot *slot = connection_slot(connection, wait->sequence);
-    if (wait->words.malformed || (!is_null(answer) && !is_passing(answer))) {
+    bool would_wait = wait->at_gateway ? is_null(answer) && wait->words.timeout_ns > 0
+                                       : is_null(answer) || is_passing(answer);
+    if (wait->words.malformed || !would_wait) {
         slot->awaits = false;
         span_wait_free(connection);
         return false;
@@ -348,6 +354,10 @@ static bool may_go_on(struct span_wait *wait)
     struct front *front = connection->front;
     if (wait->step == TAKING)
         return false;
+    if (wait->at_gateway && wait->checked) {
+        finish(wait, ANSWER_VALUE, cannot_wait);
+        return false;
+    }
     if (!connection->held && !connection->broken && has_tried(wait))
         hold(wait);
     if (connection->broken || (connection->ending && has_tried(wait))) {
