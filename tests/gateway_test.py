@@ -478,6 +478,8 @@ def a_voter_of_a_cluster_that_masks_crashes(root):
             assert client.execute_command("WAIT", 0, 100) == 1
             assert node.execute_command("GROUP.CREATE", "solo", "PROTOCOL", "raft", "MEMBERS", "1", "PREFIX", "solo:")
             until("what cannot be compared is refused", lambda: "compares the answers of 3" in failure(client, "solo:1"), 5)
+            for refusal in ask(port, "DBSIZE"), talk(port, "MULTI", "GET a", "GET solo:1", "EXEC"):
+                assert "ask a node" in str(refusal) and "or a gateway" not in str(refusal), refusal
             run("member", "add", "2", "3", "--group", "solo", "--port", str(port + 1))
             until("a group that has grown is served", lambda: ask(port, "SET", "solo:1", "x") == "OK")
             node.execute_command("GROUP.DROP", "solo")

@@ -356,8 +356,8 @@ enum front_outcome front_everywhere(struct front_call *call)
         buffer_clear(&front->text);
         front_print(&front->text,
                     "-CROSSGROUP this concerns all groups, and group '%s' is not served here; nothing was executed: "
-                    "ask a node that is in all groups, or a gateway\r\n",
-                    missing->name);
+                    "ask a node that is in all groups%s\r\n",
+                    missing->name, route_is_gateway(&front->access) ? "" : ", or a gateway");
         return front_refuse_with(call, buffer_span(&front->text));
     }
     if (!all_shards_begin(call->connection, covers_prefix_groups(call)))

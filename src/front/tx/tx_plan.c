@@ -43,8 +43,8 @@ static const char *unfit(struct coordinator *coordinator, uint32_t group)
     if (!here)
         front_print(&front->text,
                     "CROSSGROUP group '%s' is not served here; nothing was executed: ask a node that is in "
-                    "all groups of the transaction, or a gateway",
-                    name);
+                    "all groups of the transaction%s",
+                    name, route_is_gateway(&front->access) ? "" : ", or a gateway");
     else if (why != NULL)
         front_print(&front->text, "CROSSGROUP with group '%s' the transaction would have %s; nothing was executed",
                     name, why);
