@@ -202,6 +202,30 @@ def check_rights(cluster):
     assert not any(ask(node.port, "ACL", "LOG") for node in cluster.nodes[:2])
 
 
+def check_handover(cluster):
+    """A lock outlasts the handover of its node, which has left the lock's group since it was taken."""
+    first, _, third = cluster.nodes
+    words = f"GROUP.CREATE left PROTOCOL {cluster.protocol} PREFIX left:".split()
+    until("the group exists", lambda: "already" in str(ask(first.port, *words)))
+    until("all nodes host it", lambda: all(hosts(node, "left") for node in cluster.nodes))
+    until("it serves", lambda: ask(third.port, "SET", "left:key", "1") == "OK")
+    token = ask(third.port, "LOCK.ACQUIRE", "left:door", "TTL", "3600000")
+    move(cluster, "remove 3", (1, 2), "left")
+    old = third.process
+    third.more.append("--take-over")
+    try:
+        third.start()
+        assert old.wait(PATIENCE_S) == 0
+    finally:
+        old.kill()
+    # The end of this transaction shows that the group has given the node up.
+    holder = Client(third.port)
+    assert holder("TX.BEGIN LEASE 3600000", "SET left:key 2") == ["OK", "OK"]
+    third.kill()
+    until("the transaction is aborted", lambda: ask(first.port, "SET", "left:key", "3") == "OK")
+    assert ask(first.port, "LOCK.RELEASE", "left:door", str(token)) == 1
+
+
 def with_cluster_ports(folder, protocol):
     cluster, port = Cluster(folder, protocol), free_ports(3)
     for node in cluster.nodes:
@@ -240,6 +264,7 @@ def main():
             check_counting(cluster)
             check_memory(cluster)
             check_rights(cluster)
+            check_handover(cluster)
         except BaseException:
             for node in cluster.nodes:
                 print(f"node {node.number}: {node.last_words()}")

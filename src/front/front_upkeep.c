@@ -96,7 +96,8 @@ static bool unbind_in(struct front *front, uint32_t group)
 }
 
 /* A shard binds leases to any node, and a script can take one unseen. So each shard is told, unless front_binds_leases
- * reads a copy of it that serves this node's clients. */
+ * reads a copy of it that serves this node's clients. So is each group with a prefix, where a lease stays bound to a
+ * node that was a member when it was taken. */
 bool front_unbind_in_shards(struct front *front)
 {
     const struct directory *directory = node_directory(front->node);
@@ -104,9 +105,11 @@ bool front_unbind_in_shards(struct front *front)
     for (uint32_t i = 0; directory_is_sharded(directory) && i < directory->count; i++) {
         const struct directory_group *group = &directory->groups[i];
         uint64_t index;
-        bool is_read = group->shard.standing == SHARD_LISTED && node_copy_index(front->node, group->number, &index);
-        if (!is_read && directory_slot_owner(directory, group->shard.first_slot) == group->number &&
-            node_reaches_remotely(front->node, group->number))
+        bool has_prefix = front_group_has_keys(group);
+        bool may_bind = has_prefix || directory_slot_owner(directory, group->shard.first_slot) == group->number;
+        bool is_read = (has_prefix || group->shard.standing == SHARD_LISTED) &&
+                       node_copy_index(front->node, group->number, &index);
+        if (may_bind && !is_read && node_reaches_remotely(front->node, group->number))
             done &= unbind_in(front, group->number);
     }
     return done;
