@@ -187,6 +187,7 @@ static int survey_once(const struct sim_options *asked, uint32_t nodes, uint32_t
     if (dead >= world->node_count)
         return CLI_OK;
     printf("%s --seeds 1..%llu\n", options.replay, (unsigned long long)seeds);
+    (void)fflush(stdout);
     return run_campaign(&options, false);
 }
 
