@@ -433,8 +433,7 @@ static void give(struct lockstep_connection *own)
     own->owner->wake(own->owner->host);
 }
 
-/* Those that were let go of end first, so that no later command of the program serves a waiter that is gone. */
-void connections_feed(struct connections *connections)
+void connections_sweep(struct connections *connections)
 {
     for (struct lockstep_connection *own = TAILQ_FIRST(&connections->due), *next; own != NULL; own = next) {
         next = TAILQ_NEXT(own, due);
@@ -443,6 +442,12 @@ void connections_feed(struct connections *connections)
             destroy(own);
         }
     }
+}
+
+/* Those that were let go of end first, so that no later command of the program serves a waiter that is gone. */
+void connections_feed(struct connections *connections)
+{
+    connections_sweep(connections);
     for (struct lockstep_connection *own = TAILQ_FIRST(&connections->due), *next; own != NULL; own = next) {
         next = TAILQ_NEXT(own, due);
         if (can_give(own))

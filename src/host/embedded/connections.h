@@ -38,6 +38,8 @@ int connections_open_shared(struct connections *connections, struct lockstep_con
 void connections_feed(struct connections *connections);
 /* Would that do anything? */
 bool connections_can_feed(const struct connections *connections);
+/* A part of that: ends the connections that the program has let go of. */
+void connections_sweep(struct connections *connections);
 
 /* A node stops in these three steps. The first takes no more commands, and withdraws those that wait for others. */
 void connections_finish(struct connections *connections);

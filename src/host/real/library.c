@@ -13,6 +13,9 @@
 #include "host/real/library_options.h"
 #include "host/real/report.h"
 #include "lockstep_call.h"
+#include "node/node_stop.h"
+
+enum { PAUSE_MS_MIN = 10 }; /* between two polls, after which the node catches up */
 
 struct lockstep {
     struct real_host *host;
@@ -21,6 +24,9 @@ struct lockstep {
     void (*log)(void *context, enum lockstep_log_level level, const char *sentence);
     void *log_context;
     struct fork_guard *guard;
+    int64_t polled_ns;  /* when the last poll ended */
+    int64_t resumed_ns; /* when the pause ended that the node is catching up with; 0: none */
+    bool holds;         /* the last poll has left commands waiting for that */
     bool misuse_told;
 };
 
@@ -89,12 +95,39 @@ static int enter(struct lockstep *node)
     return LOCKSTEP_OK;
 }
 
+/* A node's time stands still between polls. After a pause it gets a turn before any command, in which it reads the
+ * clocks and proposes the ticks that are due. Commands that have waited for one pause do not wait for the next. */
+static void resume(struct lockstep *node)
+{
+    int64_t now_ns = clock_monotone_ns();
+    if (now_ns - node->polled_ns < PAUSE_MS_MIN * NS_PER_MS)
+        return;
+    if (!node->holds)
+        node->resumed_ns = now_ns;
+    connections_sweep(&node->connections);
+    (void)real_host_run_once(node->host, 0);
+}
+
+/* Until then a read would find the keys that have expired during the pause. */
+static bool has_caught_up(struct lockstep *node)
+{
+    if (node->resumed_ns != 0 && !node_owes_tick(real_host_node(node->host), node->resumed_ns))
+        node->resumed_ns = 0;
+    return node->resumed_ns == 0;
+}
+
 static int poll_until(struct lockstep *node, int timeout_ms)
 {
     int64_t end_ns = clock_monotone_ns() + (timeout_ms > 0 ? timeout_ms : 0) * NS_PER_MS;
     node->connections.called = 0;
+    resume(node);
+    if (node->connections.called > 0)
+        end_ns = 0;
     for (;;) {
-        connections_feed(&node->connections);
+        if (has_caught_up(node))
+            connections_feed(&node->connections);
+        else
+            connections_sweep(&node->connections);
         int64_t rest_ms = (end_ns - clock_monotone_ns() + NS_PER_MS - 1) / NS_PER_MS;
         bool runs = real_host_run_once(node->host, rest_ms > 0 ? (int)rest_ms : 0);
         if (node->connections.called > 0)
@@ -112,8 +145,11 @@ int lockstep_poll(struct lockstep *node, int timeout_ms)
     if (result != LOCKSTEP_OK)
         return result;
     result = poll_until(node, timeout_ms);
-    if (connections_can_feed(&node->connections)) /* a callback handed something in, or there is room for it now */
+    bool has_more = connections_can_feed(&node->connections); /* from a callback, or there is room for it now */
+    node->holds = has_more && node->resumed_ns != 0;
+    if (has_more && has_caught_up(node))
         real_host_wake(node->host);
+    node->polled_ns = clock_monotone_ns();
     fork_guard_leave(node->guard);
     return result;
 }
@@ -204,17 +240,31 @@ int lockstep_open(const struct lockstep_options *given, struct lockstep **out, c
         lockstep_close(node);
         return status;
     }
+    node->polled_ns = clock_monotone_ns();
     *out = node;
     return LOCKSTEP_OK;
+}
+
+/* False: the time is over, or the node has failed. */
+static bool run_before(struct lockstep *node, int64_t end_ns)
+{
+    int64_t rest_ms = (end_ns - clock_monotone_ns()) / NS_PER_MS;
+    return rest_ms > 0 && real_host_run_once(node->host, (int)rest_ms);
 }
 
 /* A host that stops waits only for the requests that are with a group, and not for a WAIT or what follows it. */
 static void await_answers(struct lockstep *node)
 {
     int64_t end_ns = clock_monotone_ns() + NS_PER_S;
-    for (int64_t rest_ms; lockstep_unanswered(node) > 0 && (rest_ms = (end_ns - clock_monotone_ns()) / NS_PER_MS) > 0;)
-        if (!real_host_run_once(node->host, (int)rest_ms))
-            break;
+    node->connections.closing = true;
+    if (connections_can_feed(&node->connections)) {
+        resume(node);
+        while (!has_caught_up(node) && run_before(node, end_ns))
+            continue;
+    }
+    connections_finish(&node->connections);
+    while (lockstep_unanswered(node) > 0 && run_before(node, end_ns))
+        continue;
     if (lockstep_unanswered(node) > 0)
         connections_end(&node->connections); /* or the host would wait for the same answers once more */
 }
@@ -225,7 +275,6 @@ void lockstep_close(struct lockstep *node)
     if (node == NULL || (node->guard != NULL && (fork_guard_is_inherited(node->guard) || enter(node) != LOCKSTEP_OK)))
         return;
     if (node->shared != NULL) {
-        connections_finish(&node->connections);
         await_answers(node);
         real_host_stop(node->host);
         while (real_host_run_once(node->host, 100))

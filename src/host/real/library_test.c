@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <arpa/inet.h>
@@ -538,6 +539,44 @@ static void the_program_may_change_its_directory(void **state)
     assert_int_equal(kept, 0);
 }
 
+static void outsleep_a_key(struct fixture *fixture)
+{
+    const char *command[] = {"SET", "session", "ann", "PX", "200"};
+    fixture->called = 0;
+    assert_int_equal(lockstep_execute(fixture->node, 5, command, NULL, answered, fixture), LOCKSTEP_OK);
+    wait_for(fixture, 1);
+    usleep(300000);
+}
+
+static void keys_expire_while_the_node_is_not_polled(void **state)
+{
+    struct fixture *fixture = *state;
+    for (int polls = 0; polls < 2; polls++) {
+        outsleep_a_key(fixture);
+        if (polls > 0)
+            assert_int_equal(lockstep_poll(fixture->node, 0), 0);
+        assert_int_equal(execute(fixture, "GET", "session", NULL), LOCKSTEP_OK);
+        wait_for(fixture, 2);
+        assert_string_equal(fixture->replies[1], "_\r\n");
+    }
+    outsleep_a_key(fixture);
+    assert_int_equal(execute(fixture, "GET", "session", NULL), LOCKSTEP_OK);
+    lockstep_close(fixture->node);
+    fixture->node = NULL;
+    if (fixture->closed == 0) /* a slow disk may outlast the closing */
+        assert_string_equal(fixture->replies[1], "_\r\n");
+}
+
+static void the_clock_runs_while_the_node_is_not_polled(void **state)
+{
+    struct fixture *fixture = *state;
+    usleep(1100000);
+    time_t before = time(NULL);
+    assert_int_equal(execute(fixture, "TIME", NULL, NULL), LOCKSTEP_OK);
+    wait_for(fixture, 1);
+    assert_true(strtoll(fixture->replies[0] + strlen("*2\r\n$10\r\n"), NULL, 10) >= before);
+}
+
 #define LIBRARY_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -565,6 +604,8 @@ int main(void)
         LIBRARY_TEST(standard_input_may_be_closed),
         LIBRARY_TEST(the_program_may_change_its_directory),
         LIBRARY_TEST(the_working_directory_may_lose_its_path),
+        LIBRARY_TEST(keys_expire_while_the_node_is_not_polled),
+        LIBRARY_TEST(the_clock_runs_while_the_node_is_not_polled),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* The ticks that a node proposes for a service whose deadline has come. */
 #include "base/time.h"
 #include "node/kernel/node_lane.h"
+#include "node/node_stop.h"
 
 enum { TICK_DOUBLINGS_MAX = 4 }; /* member.tick_doublings is one more once a full bundle was proposed */
 
@@ -51,4 +52,21 @@ void member_tick_answered(struct member *member, const struct answer *answer)
         rest_ns = rest_ns > REST_MS_MAX * NS_PER_MS ? REST_MS_MAX * NS_PER_MS : rest_ns;
     }
     member->tick_again_at_ns = member->node->now_ns + rest_ns;
+}
+
+/* A tick that was under way during a pause may have timed out, so the next try is awaited too, but no further ones. */
+bool node_owes_tick(const struct node *node, int64_t since_ns)
+{
+    int64_t passed_ns = node->now_ns - since_ns;
+    for (const struct member *member = node->awake; member != NULL; member = member->rest.next) {
+        if (member->spec->member_count > 1 || member->orderer != node->options->id ||
+            member->tick_at_ns == SERVICE_NO_TICK)
+            continue;
+        /* Not member_time_ns, since a recording would not show what that changes. */
+        int64_t then_ns = member->agreed.time_ns + since_ns - member->agreed.at_ns;
+        if (member->tick_at_ns <= then_ns && member->state_time_ns < then_ns &&
+            (member->tick_pending || passed_ns < 2 * AGAIN_DELAY_MS * NS_PER_MS))
+            return true;
+    }
+    return false;
 }
