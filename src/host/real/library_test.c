@@ -567,6 +567,34 @@ static void keys_expire_while_the_node_is_not_polled(void **state)
         assert_string_equal(fixture->replies[1], "_\r\n");
 }
 
+/* A turn looks at only 32 of the groups that rest. */
+static void keys_expire_in_many_resting_groups(void **state)
+{
+    enum { GROUPS = 40 };
+    struct fixture *fixture = *state;
+    char names[GROUPS][16];
+    for (int i = 0; i < GROUPS; i++) {
+        snprintf(names[i], sizeof names[i], "g%02d", i);
+        const char *create[] = {"GROUP.CREATE", names[i], "PROTOCOL", "paxos", "PREFIX", names[i]};
+        assert_int_equal(lockstep_execute(fixture->node, 6, create, NULL, answered, fixture), LOCKSTEP_OK);
+        wait_for(fixture, i + 1);
+        assert_string_equal(fixture->replies[i], "+OK\r\n");
+    }
+    for (int i = 0; i < GROUPS; i++) {
+        const char *set[] = {"SET", names[i], "1", "PX", "2000"};
+        assert_int_equal(lockstep_execute(fixture->node, 5, set, NULL, answered, fixture), LOCKSTEP_OK);
+    }
+    wait_for(fixture, 2 * GROUPS);
+    assert_int_equal(lockstep_poll(fixture->node, 400), 0);
+    usleep(1700000);
+    fixture->called = 0;
+    for (int i = 0; i < GROUPS; i++)
+        assert_int_equal(execute(fixture, "GET", names[i], NULL), LOCKSTEP_OK);
+    wait_for(fixture, GROUPS);
+    for (int i = 0; i < GROUPS; i++)
+        assert_string_equal(fixture->replies[i], "_\r\n");
+}
+
 static void the_clock_runs_while_the_node_is_not_polled(void **state)
 {
     struct fixture *fixture = *state;
@@ -605,6 +633,7 @@ int main(void)
         LIBRARY_TEST(the_program_may_change_its_directory),
         LIBRARY_TEST(the_working_directory_may_lose_its_path),
         LIBRARY_TEST(keys_expire_while_the_node_is_not_polled),
+        LIBRARY_TEST(keys_expire_in_many_resting_groups),
         LIBRARY_TEST(the_clock_runs_while_the_node_is_not_polled),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

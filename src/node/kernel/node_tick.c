@@ -54,18 +54,20 @@ void member_tick_answered(struct member *member, const struct answer *answer)
     member->tick_again_at_ns = member->node->now_ns + rest_ns;
 }
 
-/* A tick that was under way during a pause may have timed out, so the next try is awaited too, but no further ones. */
+/* A tick that was under way during a pause may have timed out, so the next try is awaited too, but no further ones.
+ * A member that rests is woken for its tick by the patrol (node_rest.c). */
 bool node_owes_tick(const struct node *node, int64_t since_ns)
 {
     int64_t passed_ns = node->now_ns - since_ns;
-    for (const struct member *member = node->awake; member != NULL; member = member->rest.next) {
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        const struct member *member = node->members[i];
         if (member->spec->member_count > 1 || member->orderer != node->options->id ||
             member->tick_at_ns == SERVICE_NO_TICK)
             continue;
         /* Not member_time_ns, since a recording would not show what that changes. */
         int64_t then_ns = member->agreed.time_ns + since_ns - member->agreed.at_ns;
         if (member->tick_at_ns <= then_ns && member->state_time_ns < then_ns &&
-            (member->tick_pending || passed_ns < 2 * AGAIN_DELAY_MS * NS_PER_MS))
+            (member->tick_pending || member->rest.state == REST_RESTS || passed_ns < 2 * AGAIN_DELAY_MS * NS_PER_MS))
             return true;
     }
     return false;
