@@ -27,9 +27,9 @@ bool handover_has_partial_change(const struct front *front)
 
 static bool bring_to_rest(struct connection *connection)
 {
-    if (connection->wait != NULL) {
+    if (connection->wait != NULL)
         handover_withdraw_wait(connection);
-    } else if (connection->may_get_pushes && connection->tie != 0) {
+    if (connection->may_get_pushes && connection->tie != 0) {
         /* What a service knows of it under GROUP.ASK ends with this start, and cannot be told again. */
         connection->front->access.handed_in |= connection->held;
         connection_end(connection);

@@ -168,6 +168,39 @@ static void tracking_that_waits_for_a_shard_begins_in_the_next_process(void **st
     hears(cache, "+OK");
 }
 
+static struct buffer carried;
+
+static void pack_third(void)
+{
+    carried = (struct buffer){.heap = heap};
+    handover_leave(fronts[3]);
+    for (int waits = 0; waits < 200 && !handover_rests(fronts[3]); waits++)
+        pass(100);
+    assert_true(handover_pack(fronts[3], &(struct handover_host){.name = name_by_id}, &carried));
+    stop(3);
+}
+
+/* Returns the only client of node 3, or NULL if that has stayed behind. */
+static struct connection *unpack_third(void)
+{
+    struct connection *client = NULL;
+    start(3, false);
+    const struct handover_host host = {&client, name_by_id, accept_at_third};
+    assert_null(handover_unpack(fronts[3], &host, buffer_span(&carried)));
+    buffer_free(&carried);
+    join_third();
+    return client;
+}
+
+static void a_watcher_of_views_is_closed_even_if_it_is_in_wait(void **state)
+{
+    (void)state;
+    struct connection *client = connect_to(3);
+    ask(client, "HELLO 3;GROUP.WATCH default;SET k 1;WAIT 9 0", "*+OK");
+    pack_third();
+    assert_true(connection_closing(unpack_third()));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -179,6 +212,7 @@ int main(void)
         TEST(an_element_that_is_popped_while_its_waiter_is_taken_back_is_not_dropped),
         TEST(nor_is_it_dropped_by_the_next_process),
         TEST(tracking_that_waits_for_a_shard_begins_in_the_next_process),
+        TEST(a_watcher_of_views_is_closed_even_if_it_is_in_wait),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
