@@ -326,14 +326,11 @@ bool span_wait_hears(struct connection *connection, const struct answer *answer)
     return true;
 }
 
-/* From now on the client counts as blocked. The command that a handover asks again must have the ids for "$". */
+/* From now on the client counts as blocked. */
 static void hold(struct span_wait *wait)
 {
     struct connection *connection = wait->connection;
     connection->held = true;
-    buffer_clear(&connection->blocking);
-    if (!span_words_encode(&wait->words, true, &connection->blocking))
-        connection_break(connection);
     listener_release(connection);
     if (!connection->gone)
         connection_list_add(connection, LIST_RESUMED);
@@ -345,6 +342,26 @@ static void hold(struct span_wait *wait)
 static bool has_tried(const struct span_wait *wait)
 {
     return wait->checked || wait->failed;
+}
+
+/* The command that a handover asks again must have ids for "$" and "+", and only this wait knows them. If a shard has
+ * not told one yet, the command is not asked again, and its client gets the refusal. */
+static void withdraw(struct span_wait *wait)
+{
+    struct connection *connection = wait->connection;
+    struct span_words *words = &wait->words;
+    for (struct awaited_key *key = words->keys; words->reads_streams && key < words->keys + words->key_count; key++) {
+        bool wants_last = span_equal(key->id, span_string("+"));
+        if (wants_last && wait->checked) /* the stream was empty */
+            key->id = span_string("0-0");
+        else if (wants_last || span_equal(key->id, span_string("$")))
+            return;
+    }
+    buffer_clear(&connection->blocking);
+    if (span_words_encode(words, true, &connection->blocking))
+        handover_withdraw(connection);
+    else
+        connection_break(connection);
 }
 
 /* False: it has ended, or nothing can be done until an answer comes. */
@@ -363,7 +380,7 @@ static bool may_go_on(struct span_wait *wait)
     if (connection->broken || (connection->ending && has_tried(wait))) {
         finish(wait, ANSWER_REFUSED, "ERR the connection ended while the command waited; it has had no effect");
     } else if (front->handover.leaves && has_tried(wait)) {
-        handover_withdraw(connection);
+        withdraw(wait);
         finish(wait, ANSWER_REFUSED, "TRYAGAIN the node is being restarted; nothing was executed");
     } else if (wait->deadline_ns <= front->now_ns && has_tried(wait)) {
         time_out(wait);

@@ -201,6 +201,38 @@ static void a_watcher_of_views_is_closed_even_if_it_is_in_wait(void **state)
     assert_true(connection_closing(unpack_third()));
 }
 
+static void a_reader_keeps_its_position_after_a_split(void **state)
+{
+    (void)state;
+    ask(writer, "XADD s 1-1 f v", "$3 1-1");
+    struct connection *client = connect_to(3);
+    ask(client, "XREAD BLOCK 0 STREAMS s $", "");
+    split_first();
+    pass(3000);
+    pack_third();
+    ask(writer, "XADD s 2-2 f v", "$3 2-2");
+    hears(unpack_third(), "?1 ?2 $1 s ?1 ?2 $3 2-2 *");
+}
+
+static void one_that_has_no_position_yet_is_refused(void **state)
+{
+    (void)state;
+    struct connection *client = connect_to(3);
+    split_first();
+    pass(3000);
+    send_to(writer, "SHARD.SPLIT shard-1");
+    pass(3000);
+    ask(writer, "XADD a 1-1 f v;XADD b 1-1 f v", "[+:$]* $3 1-1 $3 1-1");
+    bench->lose = is_of_shard;
+    ask(client, "XREAD BLOCK 0 STREAMS a b $ $", "");
+    assert_non_null(client->span_wait);
+    pack_third();
+    bench->lose = NULL;
+    client = unpack_third();
+    assert_non_null(client);
+    hears(client, "-TRYAGAIN *");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -213,6 +245,8 @@ int main(void)
         TEST(nor_is_it_dropped_by_the_next_process),
         TEST(tracking_that_waits_for_a_shard_begins_in_the_next_process),
         TEST(a_watcher_of_views_is_closed_even_if_it_is_in_wait),
+        TEST(a_reader_keeps_its_position_after_a_split),
+        TEST(one_that_has_no_position_yet_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
