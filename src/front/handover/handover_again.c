@@ -72,7 +72,8 @@ static bool has_copy(const struct connection *connection)
     return node_copy_index(connection->front->node, connection->caller.group, &(uint64_t){0});
 }
 
-/* The reader still waits, so no entry has come since it asked. */
+/* The reader still waits, so no entry has come since it asked. If the id cannot be read, the request stays
+ * incomplete, which closes the connection. */
 static void put_newest_id(const struct connection *connection, struct span key, struct buffer *out)
 {
     struct front *front = connection->front;
@@ -85,7 +86,8 @@ static void put_newest_id(const struct connection *connection, struct span key, 
         return;
     command_end(&front->other, 0);
     struct buffer reply = {.heap = front->heap}; /* front.value holds the answer that is being delivered */
-    if (node_read_local(front->node, connection->caller.group, buffer_span(&front->other), &reply)) {
+    if (node_read_local(front->node, connection->caller.group, buffer_span(&front->other), &reply) &&
+        !await_is_deferred(buffer_span(&reply))) {
         struct span entries = resp_elements(buffer_span(&reply));
         struct span entry = entries.size > 0 ? resp_elements(entries) : span_string("$1\r\n0\r\n");
         (void)reply_append(out, resp_next(&entry));
@@ -155,7 +157,15 @@ static void put_request(const struct connection *connection, struct command comm
     }
 }
 
-/* ---- a reader of streams at a node without a copy ---- */
+/* ---- asking the group for the ids of a reader of streams ---- */
+
+/* Unlike a read of the node's copy, that question can wait for a transaction that holds the stream. */
+static bool group_tells_ids(const struct connection *connection)
+{
+    struct node_group_status status;
+    return !has_copy(connection) || (node_group_status(connection->front->node, connection->caller.group, &status) &&
+                                     status.level >= LEVEL_SHARDS);
+}
 
 /* Puts the id into the reader's command. Returns whether it lacks further ids that may still come. */
 static bool take_newest_id(struct connection *connection, uint32_t place, struct span id)
@@ -218,7 +228,7 @@ void handover_withdraw(struct connection *connection)
     if (slot->meaning == MEANING_WITHDRAWN)
         return;
     slot->meaning = MEANING_WITHDRAWN;
-    bool lacks_ids = slot->op == OP_XREAD && connection->span_wait == NULL && !has_copy(connection);
+    bool lacks_ids = slot->op == OP_XREAD && connection->span_wait == NULL && group_tells_ids(connection);
     if (!lacks_ids || !ask_newest_ids(connection))
         front_untie(connection);
     connection->front->access.handed_in = true;

@@ -192,6 +192,11 @@ static struct connection *unpack_third(void)
     return client;
 }
 
+static bool is_of_chosen_group(struct bench *network, const struct header *header)
+{
+    return header->group == network->word;
+}
+
 static void a_watcher_of_views_is_closed_even_if_it_is_in_wait(void **state)
 {
     (void)state;
@@ -233,6 +238,27 @@ static void one_that_has_no_position_yet_is_refused(void **state)
     hears(client, "-TRYAGAIN *");
 }
 
+static void a_reader_gets_no_old_entries_of_a_stream_that_a_commit_holds(void **state)
+{
+    (void)state;
+    struct connection *client = connect_to(3);
+    bench->word = make_group("1,2,3");
+    ask(writer, "XADD s 1-1 f v", "$3 1-1");
+    ask(client, "XREAD BLOCK 0 STREAMS s $", "");
+    ask(writer, "TX.BEGIN;SET a:k 1;XADD s 2-2 f v", "+OK +OK $3 2-2");
+    bench->lose = is_of_chosen_group;
+    ask(writer, "TX.COMMIT", "");
+    handover_leave(fronts[3]);
+    pass(100);
+    bench->lose = NULL;
+    pass(3000);
+    hears(writer, "+OK");
+    pack_third();
+    client = unpack_third();
+    assert_non_null(client);
+    hears(client, "?1 ?2 $1 s ?1 ?2 $3 2-2 *");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -247,6 +273,7 @@ int main(void)
         TEST(a_watcher_of_views_is_closed_even_if_it_is_in_wait),
         TEST(a_reader_keeps_its_position_after_a_split),
         TEST(one_that_has_no_position_yet_is_refused),
+        TEST(a_reader_gets_no_old_entries_of_a_stream_that_a_commit_holds),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
