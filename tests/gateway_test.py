@@ -531,6 +531,39 @@ def transactions_span_shards_and_a_group_with_a_prefix(root):
         cluster.stop()
 
 
+def a_lost_group_is_not_dropped_blindly(root):
+    """A group that the gateway cannot ask may have a transaction whose outcome only the lost one knows."""
+    port = free_ports(6)
+    peers = ",".join(f"{n}=127.0.0.1:{port + n + 10000}" for n in range(1, 6))
+
+    def start(node, listen, *words):
+        data = os.path.join(root, f"blind-{node}")
+        return Process(data + ".log", *words, "--id", str(node), "--peers", peers, "--data", data,
+                       "--listen", f"127.0.0.1:{listen}").start()
+
+    def refusal():
+        reply = str(ask(port, "GROUP.DROP", "lost"))
+        assert reply != "OK", "it was dropped"
+        return reply
+
+    nodes = {n: start(n, port + n, "server", "--init", "--gateways", "101") for n in range(1, 6)}
+    gateway = start(101, port, "gateway", "--vote", "3")
+    try:
+        until("the nodes serve", lambda: all(works(port + n) for n in nodes))
+        for name, members in ("lost", "5"), ("small", "1"), ("large", "3,4,5"):
+            assert talk(port + 1, f"GROUP.CREATE {name} PROTOCOL raft MEMBERS {members} PREFIX {name}:") == ["OK"]
+        until("the gateway serves the groups", lambda: works(port, "large:a"))
+        nodes[5].kill()
+        until("the gateway misses node 5", lambda: gateway.said("lost the connection with node 5"))
+        until("a group that is not served counts", lambda: "cannot ask the group small" in refusal())
+        nodes[4].kill()
+        until("a silent group counts", lambda: "the group large does not answer" in refusal())
+        assert ask(port, "GROUP.DROP", "lost", "FORCE") == "OK"
+    finally:
+        for process in gateway, *nodes.values():
+            process.kill()
+
+
 def check(root):
     mistakes_are_named(root)
     port = free_ports(5)
@@ -576,6 +609,7 @@ def check(root):
     fifth = os.path.join(root, "sharded")
     os.mkdir(fifth)
     transactions_span_shards_and_a_group_with_a_prefix(fifth)
+    a_lost_group_is_not_dropped_blindly(root)
 
 
 def main():

@@ -357,9 +357,10 @@ static enum front_outcome refuse_for_silence(struct front_call *call, uint32_t g
     struct front *front = call->front;
     buffer_clear(&front->text);
     front_print(&front->text,
-                "TRYAGAIN the group %s does not answer although its members are up, and may have a transaction that "
-                "waits for this group; nothing was changed, so wait, ask another node, or add FORCE",
-                front_name_of_group(front, group));
+                "TRYAGAIN the group %s does not answer%s, and may have a transaction that waits for this group; "
+                "nothing was changed, so wait, ask another node, or add FORCE",
+                front_name_of_group(front, group),
+                route_is_gateway(&front->access) ? "" : " although its members are up");
     return front_group_error(call, front_error_text(front));
 }
 
@@ -382,7 +383,8 @@ static const char *partner_out_of_reach(struct front *front, uint32_t group)
 {
     const struct directory *directory = node_directory(front->node);
     const struct directory_group *dropped = directory_find_number(directory, group);
-    if (dropped == NULL || !front_group_has_keys(dropped) || !known_group_has_level(&front->access, 0, LEVEL_SHARDS))
+    bool may_have_level = route_is_gateway(&front->access) || known_group_has_level(&front->access, 0, LEVEL_SHARDS);
+    if (dropped == NULL || !front_group_has_keys(dropped) || !may_have_level)
         return NULL;
     bool runs = runs_elsewhere(front->node, group);
     for (uint32_t i = 0; i < directory->count; i++) {
@@ -401,7 +403,8 @@ static const char *partner_out_of_reach(struct front *front, uint32_t group)
     return NULL;
 }
 
-/* For a group that is lost too, or whose member does not know the argument yet, this node's copy has to do. */
+/* For a group that is lost too, or whose member does not know the argument yet, this node's copy has to do. A
+ * gateway has none, so it refuses if any group is silent. */
 static enum front_outcome partners_asked(struct front_call *call)
 {
     const struct errand *errand = call->connection->errand;
@@ -414,7 +417,7 @@ static enum front_outcome partners_asked(struct front_call *call)
             return refuse_for_doubt(call, report.id);
         if (tx_text_begins(answer, "-OOM"))
             return front_group_error(call, unseen);
-        if (!part->reached && has_quorum(call->front, part->group))
+        if (!part->reached && (route_is_gateway(&call->front->access) || has_quorum(call->front, part->group)))
             silent = part;
     }
     if (silent != NULL && !is_forced(call))
