@@ -19,7 +19,7 @@ import redis
 from gateway_cluster import Process, Servers, Up, connect, refused, run, status, works
 from support.ports import free_ports
 from support.program import PROGRAM
-from support.resp import ask, talk
+from support.resp import Client, ask, talk
 from support.waiting import until
 
 ERRORS = (redis.exceptions.RedisError, OSError)
@@ -512,6 +512,15 @@ def nothing_waits_over_several_shards(port):
     assert "negative" in ask(port, "BLPOP", "a", "b", "-1")
 
 
+def a_group_in_a_transaction_is_not_dropped(port):
+    client = Client(port + 1)
+    assert client("TX.BEGIN", "SET g:open 1") == ["OK", "OK"]
+    reply = ask(port, "GROUP.DROP", "g")
+    assert "open or in doubt" in reply, reply
+    client("TX.ABORT")
+    until("the idle group is dropped", lambda: ask(port, "GROUP.DROP", "g") == "OK")
+
+
 def transactions_span_shards_and_a_group_with_a_prefix(root):
     port = free_ports(4)
     cluster, gateway = Up(root, port + 1), voter_of(root, port)
@@ -526,6 +535,7 @@ def transactions_span_shards_and_a_group_with_a_prefix(root):
         until("all groups are flushed", lambda: ask(port, "FLUSHALL") == "OK")
         assert ask(port + 1, "DBSIZE") == 0
         nothing_waits_over_several_shards(port)
+        a_group_in_a_transaction_is_not_dropped(port)
     finally:
         gateway.kill()
         cluster.stop()

@@ -531,10 +531,12 @@ static enum front_outcome closed_for_search(struct front_call *call)
 static bool may_be_asked(const struct front *front, uint32_t group)
 {
     struct node_group_status status;
+    /* At a gateway only the directory knows the service: each group's spec has that of `default`. */
+    if (strcmp(directory_find_number(node_directory(front->node), group)->service, kv_service.name) != 0)
+        return false;
     if (!node_hosts(front->node, group) && node_reaches_remotely(front->node, group))
-        return strcmp(directory_find_number(node_directory(front->node), group)->service, kv_service.name) == 0;
-    return node_group_status(front->node, group, &status) && status.spec->service == &kv_service &&
-           node_calls_hindered(front->node, group, group) == NULL &&
+        return true;
+    return node_group_status(front->node, group, &status) && node_calls_hindered(front->node, group, group) == NULL &&
            (status.spec->served_by != NULL || status.level >= LEVEL_TRANSACTIONS);
 }
 
