@@ -521,6 +521,14 @@ def a_group_in_a_transaction_is_not_dropped(port):
     until("the idle group is dropped", lambda: ask(port, "GROUP.DROP", "g") == "OK")
 
 
+def nothing_waits_through_an_outage(cluster, port):
+    cluster.signal(signal.SIGINT)
+    cluster.process.wait(30)
+    cluster.process = None
+    reply = ask(port, "BLPOP", "a", "b", "0")
+    assert str(reply).startswith("-"), reply
+
+
 def transactions_span_shards_and_a_group_with_a_prefix(root):
     port = free_ports(4)
     cluster, gateway = Up(root, port + 1), voter_of(root, port)
@@ -528,6 +536,7 @@ def transactions_span_shards_and_a_group_with_a_prefix(root):
         for command in ("GROUP.ENROL 101", "GROUP.CREATE g PROTOCOL raft PREFIX g:"):
             assert ask(port + 1, *command.split()) == "OK"
         until("a split begins", lambda: ask(port + 1, "SHARD.SPLIT", "default") == "OK")
+        until("there are two shards", lambda: len(ask(port + 1, "SHARD.LIST")) == 2)
         gateway.start()
         until("the gateway knows of the shards", lambda: ask(port, "MSET", "a", "1", "g:a", "2") == "OK")
         until("a key leaves the group", lambda: ask(port, "RENAME", "g:a", "b") == "OK")
@@ -536,9 +545,11 @@ def transactions_span_shards_and_a_group_with_a_prefix(root):
         assert ask(port + 1, "DBSIZE") == 0
         nothing_waits_over_several_shards(port)
         a_group_in_a_transaction_is_not_dropped(port)
+        nothing_waits_through_an_outage(cluster, port)
     finally:
         gateway.kill()
-        cluster.stop()
+        if cluster.process is not None:
+            cluster.stop()
 
 
 def a_lost_group_is_not_dropped_blindly(root):

@@ -88,8 +88,12 @@ enum front_outcome span_wait_call(struct front_call *call)
         return front_group_error(call, no_memory);
     }
     connection_slot(connection, sequence)->only_reads = call->spec->kind == COMMAND_READ;
-    connection->blocks = connection->barrier = true;
-    if (begin(connection, buffer_span(&connection->blocking)))
+    connection->barrier = true;
+    connection->blocks = !route_is_gateway(&call->front->access); /* what blocks also waits through an outage */
+    bool begun = begin(connection, buffer_span(&connection->blocking));
+    if (!connection->blocks)
+        buffer_free(&connection->blocking);
+    if (begun)
         front_submitted(connection, connection->caller.group, true);
     else
         connection_answer(connection, sequence, span_string("-OOM no memory left to hold the request\r\n"));
