@@ -15,7 +15,7 @@ enum { REST_MS = 20 }; /* after a step that has failed */
 
 static const char no_memory[] = "OOM no memory left to hold the request";
 static const char cannot_wait[] = "-ERR there is nothing to take, and the command cannot wait here: that takes a "
-                                  "connection to a node, not to a gateway\r\n";
+                                  "connection of its own to a node, not a gateway or lockstep_execute\r\n";
 
 enum step { TO_LOOK, LOOKING, TO_TAKE, TAKING, TO_WATCH, WATCHING };
 
@@ -30,7 +30,7 @@ struct span_wait {
     bool checked;        /* the service has found nothing wrong with the arguments */
     bool seen_ready;     /* a key was ready before the present look began */
     bool failed;         /* the last step has */
-    bool at_gateway;     /* the whole command is tried once */
+    bool tries_once;     /* the client cannot wait */
     int64_t step_ns, deadline_ns;
 };
 
@@ -73,8 +73,8 @@ static bool begin(struct connection *connection, struct span command)
     }
     wait->deadline_ns = wait->words.timeout_ns == INT64_MAX ? INT64_MAX : connection->held_ns + wait->words.timeout_ns;
     connection_slot(connection, wait->sequence)->awaits = true; /* so that defer_hears gets its answers */
-    wait->at_gateway = route_is_gateway(&front->access);
-    go_to(wait, wait->words.malformed || wait->at_gateway ? TO_TAKE : TO_LOOK);
+    wait->tries_once = !connection->blocks;
+    go_to(wait, wait->words.malformed || wait->tries_once ? TO_TAKE : TO_LOOK);
     return true;
 }
 
@@ -89,7 +89,7 @@ enum front_outcome span_wait_call(struct front_call *call)
     }
     connection_slot(connection, sequence)->only_reads = call->spec->kind == COMMAND_READ;
     connection->barrier = true;
-    connection->blocks = !route_is_gateway(&call->front->access); /* what blocks also waits through an outage */
+    connection->blocks = front_may_block(call, 0); /* what blocks also waits through an outage */
     bool begun = begin(connection, buffer_span(&connection->blocking));
     if (!connection->blocks)
         buffer_free(&connection->blocking);
@@ -301,7 +301,7 @@ static void take(struct span_wait *wait)
     struct buffer command = {.heap = connection->front->heap};
     reserve_promise(connection, connection_slot(connection, wait->sequence), reserve_share(connection));
     wait->step = TAKING;
-    const char *error = span_words_encode(&wait->words, wait->at_gateway, &command)
+    const char *error = span_words_encode(&wait->words, wait->tries_once, &command)
                             ? tx_span(connection, wait->sequence, buffer_span(&command))
                             : no_memory;
     buffer_free(&command);
@@ -313,7 +313,7 @@ bool span_wait_hears(struct connection *connection, const struct answer *answer)
 {
     struct span_wait *wait = connection->span_wait;
     struct slot *slot = connection_slot(connection, wait->sequence);
-    bool would_wait = wait->at_gateway ? is_null(answer) && wait->words.timeout_ns > 0
+    bool would_wait = wait->tries_once ? is_null(answer) && wait->words.timeout_ns > 0
                                        : is_null(answer) || is_passing(answer);
     if (wait->words.malformed || !would_wait) {
         slot->awaits = false;
@@ -375,7 +375,7 @@ static bool may_go_on(struct span_wait *wait)
     struct front *front = connection->front;
     if (wait->step == TAKING)
         return false;
-    if (wait->at_gateway && wait->checked) {
+    if (wait->tries_once && wait->checked) {
         finish(wait, ANSWER_VALUE, cannot_wait);
         return false;
     }

@@ -7,7 +7,8 @@
  *           such key, so no value travels between shards. Any answer but null is the client's
  *   watch   it leaves a waiter at each key that takes nothing, and looks again when one of them is answered
  *
- * A gateway cannot watch. It runs the whole command once, and answers with an error if that would have to wait.
+ * A gateway cannot watch, and the library's shared connection must not wait. There the whole command runs once, and
+ * the answer is an error if it would have to wait.
  *
  *     span_wait.c    the steps
  *     span_words.c   the arguments of the commands */

@@ -629,6 +629,21 @@ static void slot_stats_count_a_key_once_that_goes_to_an_heir(void **state)
     hears(writer, "\\*1 \\*2 :15495 \\*2 $9 key-count :1");
 }
 
+/* That is the connection of lockstep_execute. A null would tell its caller that the timeout has passed. */
+static void a_shared_connection_is_told_that_it_cannot_wait_for_several_shards(void **state)
+{
+    (void)state;
+    make_two_shards();
+    struct connection *shared = connect_to(1);
+    connection_embed(shared);
+    connection_share(shared);
+    ask(shared, "BLPOP a 0", "-ERR *cannot wait here*");
+    ask(shared, "BLPOP a b 0;PING", "-ERR *cannot wait here* +PONG");
+    ask(shared, "XREAD BLOCK 0 STREAMS a b 0 0", "-ERR *cannot wait here*");
+    ask(shared, "XREAD STREAMS a b 0 0", "_");
+    ask(shared, "RPUSH b x;BLPOP a b 0", ":1 \\*2 $1 b $1 x");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -659,6 +674,7 @@ int main(void)
         TEST(slot_stats_count_the_keys_of_every_shard),
         TEST(slot_stats_count_a_key_once_that_goes_to_an_heir),
         TEST(a_node_that_has_found_the_first_shard_stays_sharded),
+        TEST(a_shared_connection_is_told_that_it_cannot_wait_for_several_shards),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -169,7 +169,8 @@ enum front_outcome tx_span_call(struct front_call *call)
         return FRONT_STALL;
     if (front_encoded_size(&call->words, 1) > call->front->access.command_bytes_max)
         return front_group_error(call, "ERR command larger than the limit command_bytes_max");
-    if ((call->spec->flags & CMD_BLOCKING) != 0 && (front_may_block(call, 0) || route_is_gateway(&call->front->access)))
+    bool never_waits = call->connection->shared || route_is_gateway(&call->front->access);
+    if ((call->spec->flags & CMD_BLOCKING) != 0 && (never_waits || front_may_block(call, 0)))
         return span_wait_call(call);
     enum front_outcome outcome = front_encode_call(&command, call) ? tx_span_encoded(call, buffer_span(&command))
                                                                    : front_group_error(call, no_memory);
