@@ -12,7 +12,7 @@ const struct subcommand cli_gateway = {
     .about =
         "Takes Redis clients, hands their commands to the nodes of a cluster, and believes an answer when enough of them\n"
         "gave the same; a node that answers otherwise is masked and reported. It holds no data: clients trust it instead\n"
-        "of a node, so run it where they run. Its number is above those of all nodes.\n"
+        "of a node, so run it where they run. Its id differs from those of all nodes.\n"
         "\n"
         "Of a cluster that masks nodes that lie, where it proves itself with keys (`lockstep help keys`) that each node\n"
         "has from --gateways (also --clients) or GROUP.ENROL:\n"
