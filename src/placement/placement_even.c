@@ -98,13 +98,19 @@ void relieve_full_nodes(struct work *work)
 
 /* ---- evenness ---- */
 
+/* A request that has been fulfilled remains until the pin that replaces it is committed. */
+static bool is_placed_by_hand(const struct placement_group *group)
+{
+    return group->pinned || group->requested.count > 0;
+}
+
 static struct shift best_shift(const struct work *work, const struct account *from)
 {
     struct shift best = {0};
     struct placement_members members;
     for (uint32_t i = 0; i < work->cluster->group_count; i++) {
         const struct placement_group *group = &work->cluster->groups[i];
-        if (!may_leave(work, group, from) || group->pinned)
+        if (!may_leave(work, group, from) || is_placed_by_hand(group))
             continue;
         int64_t weight = work->standings[i].weight, limit = from->weight - least_gap(work, weight, from->weight);
         const struct account *to = find_taker(work, group, from, limit, &members);

@@ -199,6 +199,18 @@ static void a_drain_and_a_move_go_on_while_paused(void **state)
     assert_true(placement_same(&groups[1].members, &(struct placement_members){3, {2, 3, 6}}));
 }
 
+/* The model pins a shard as its move ends. A real cluster must commit the pin first, and plans in the meantime. */
+static void a_finished_move_is_not_undone_before_its_pin(void **state)
+{
+    (void)state;
+    found(3, 1, 1);
+    shard(4);
+    add_nodes(1, 1, 1);
+    for (uint32_t i = 1; i <= 4; i++)
+        groups[i].requested = groups[i].members;
+    assert_int_equal(placement_next(&cluster, heap, steps), 0);
+}
+
 static void a_move_to_a_node_that_is_down_is_given_up(void **state)
 {
     (void)state;
@@ -429,6 +441,7 @@ int main(void)
         cmocka_unit_test(default_keeps_its_voters_while_one_is_away),
         cmocka_unit_test(the_machine_of_a_replica_does_not_count),
         cmocka_unit_test(a_drain_and_a_move_go_on_while_paused),
+        cmocka_unit_test(a_finished_move_is_not_undone_before_its_pin),
         cmocka_unit_test(a_move_to_a_node_that_is_down_is_given_up),
         cmocka_unit_test(large_and_hot_shards_split_if_there_is_room),
         cmocka_unit_test(the_other_half_of_a_split_does_not_count),
