@@ -49,6 +49,17 @@ def check_groups(first, followers):
     reads(followers[2], "far:a", "1")
 
 
+def check_leading(first, followers):
+    """A node without a vote in `default` can be told to lead the groups that it has."""
+    def transfer(*words):
+        command = [PROGRAM, "leader", "transfer", *words, "-p", str(first.port)]
+        return subprocess.run(command, check=False, capture_output=True, text=True)
+    for node in followers[:2]:
+        until("a follower leads its group", lambda: f"leader {node.number}" in transfer(str(node.number)).stdout)
+    assert "no member of group default" in transfer("4", "--group", "default").stderr
+    assert "no member of any group" in transfer("7").stderr
+
+
 def check_votes(first, followers):
     until("node 4 takes the vote of node 3",
           lambda: ask(first.port, "MEMBER.PLAN", "default", "1,2,4", "STAY") == "OK")
@@ -73,6 +84,7 @@ def main():
         reads(followers[-2], "a", "1")
         check_listening(followers[-2], last)
         check_groups(first, followers)
+        check_leading(first, followers)
         check_votes(first, followers)
         succeeds(third, "SET", "a", "2")
         for node in followers[4:12]:

@@ -24,10 +24,8 @@ static uint32_t heir_of(const struct census *census, const struct listed_group *
 static bool set_goals(struct pursuit *pursuit, uint32_t node)
 {
     const struct listed_group *group, *first = pursuit_group(pursuit, 0);
-    if (node != 0 && !node_set_has(&first->members, node))
+    if (node != 0 && pursuit->group != NULL && !node_set_has(&first->members, node))
         return pursuit_fail(pursuit, "node %u is no member of group %s", node, first->name);
-    if (node != 0 && !census_is_up(&pursuit->census, node))
-        return pursuit_fail(pursuit, "node %u is down; name another, or none", node);
     if (node == 0 && heir_of(&pursuit->census, first) == 0)
         return pursuit_fail(pursuit, "group %s has no other member that is up", first->name);
     for (uint32_t i = 0; (group = pursuit_group(pursuit, i)) != NULL; i++) {
@@ -35,6 +33,10 @@ static bool set_goals(struct pursuit *pursuit, uint32_t node)
         if (node_set_has(&group->members, heir) && (i == 0 || listed_group_can_change(group)))
             pursuit->goals[pursuit->goal_count++] = (struct goal){group->number, .k = PLAN_K_KEPT, .leader = heir};
     }
+    if (node != 0 && pursuit->goal_count == 0)
+        return pursuit_fail(pursuit, "node %u is no member of any group whose leader can be chosen", node);
+    if (node != 0 && !census_is_up(&pursuit->census, node))
+        return pursuit_fail(pursuit, "node %u is down; name another, or none", node);
     return true;
 }
 
