@@ -12,6 +12,7 @@ import os
 import tempfile
 
 from standby_test import Successor, lockstep, whole_round
+from support.cluster import Cluster
 from support.etcd import ALL_KEYS, Client, NamesCluster, Refused, await_serving
 from support.followers import Follower
 from support.ports import free_ports
@@ -149,11 +150,28 @@ def check_promotion(stack, cluster, main):
     assert refusal_of(stale.hear)[0] == refusal_of(lambda: main("Put", key=b"late"))[0] == "UNAVAILABLE"
 
 
+def check_chosen_protocol(*ports, chosen="paxos", expected="paxos"):
+    """--etcd-protocol counts, whichever front creates the group."""
+    with tempfile.TemporaryDirectory() as folder:
+        cluster = Cluster(folder, "raft", "--etcd-protocol", chosen)
+        first = cluster.nodes[0]
+        for option in ports:
+            first.more += [option, str(free_ports(1))]
+        with cluster:
+            found = until("the group exists", lambda: [group["protocol"] for group in first.status().get("groups", [])
+                                                       if group["name"] == "names"])
+            assert found == [expected], (ports, found)
+
+
 def main():
     make_nodes_patient()
     parser = argparse.ArgumentParser()
     parser.add_argument("--protocol", default="raft")
     protocol = parser.parse_args().protocol
+    if protocol == "paxos":
+        check_chosen_protocol("--dns-port", "--etcd-port")
+        check_chosen_protocol("--dns-port")
+        check_chosen_protocol("--dns-port", chosen="unknown", expected="raft")
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory())
         cluster = stack.enter_context(NamesCluster(folder, protocol))

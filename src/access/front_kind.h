@@ -33,6 +33,8 @@ struct front_setup {
     struct access_setup access;
     const char *const *values; /* of its options, in their order; borrowed for the life of the front */
     uint64_t secret[2];        /* random bits that no client can know; in the simulator they follow from the seed */
+    /* What another front's option NAME-protocol chooses for the group that both use, or NULL; borrowed likewise. */
+    const char *shared_protocol;
 };
 
 enum { FRONT_FIGURES_MAX = 16 };

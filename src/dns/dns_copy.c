@@ -12,10 +12,10 @@
 enum { READS_PER_AGE = 4, HISTORY_BYTES = 65536, REVISIONS_KEPT = 1000000 };
 static const int64_t PERIOD_NS_MAX = 5 * NS_PER_S, AGAIN_NS = 100 * NS_PER_MS;
 
-void dns_copy_init(struct dns_copy *copy, struct access *access, int64_t age_ns_max)
+void dns_copy_init(struct dns_copy *copy, struct access *access, const char *protocol, int64_t age_ns_max)
 {
     *copy = (struct dns_copy){.access = access, .history.kept = REVISIONS_KEPT, .age_ns_max = age_ns_max};
-    service_group_init(&copy->group, &names_group_kind, NULL);
+    service_group_init(&copy->group, &names_group_kind, protocol);
 }
 
 /* ---- changes ---- */

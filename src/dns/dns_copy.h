@@ -30,8 +30,8 @@ struct dns_copy {
     } heard, reached; /* a read that the copy has yet to reach, and the last that it has */
 };
 
-/* The struct must stay in place. */
-void dns_copy_init(struct dns_copy *copy, struct access *access, int64_t age_ns_max);
+/* The struct must stay in place. `protocol` is as for service_group_init. */
+void dns_copy_init(struct dns_copy *copy, struct access *access, const char *protocol, int64_t age_ns_max);
 /* After access_turn. It may hand something in. */
 void dns_copy_turn(struct dns_copy *copy);
 int64_t dns_copy_next_ns(const struct dns_copy *copy);

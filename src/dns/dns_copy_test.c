@@ -113,7 +113,7 @@ static int set_up(void **state)
     (void)state;
     memset(&the, 0, sizeof the);
     the.access.heap = heap_create_system(1 << 20);
-    dns_copy_init(&the.copy, &the.access, AGE_S * NS_PER_S);
+    dns_copy_init(&the.copy, &the.access, NULL, AGE_S * NS_PER_S);
     return 0;
 }
 

@@ -290,7 +290,8 @@ static void *create(const struct front_setup *setup)
     int64_t rate = number_of(setup->values[DNS_OPTION_RATE], RATE_MAX);
     front->query_ns = rate > 0 ? NS_PER_S / rate : 0;
     front->cache = (struct dns_cache){.heap = heap, .secret = {setup->secret[0], setup->secret[1]}};
-    dns_copy_init(&front->copy, &front->access, number_of(setup->values[DNS_OPTION_MAX_AGE], MAX_AGE_S_MAX) * NS_PER_S);
+    dns_copy_init(&front->copy, &front->access, setup->shared_protocol,
+                  number_of(setup->values[DNS_OPTION_MAX_AGE], MAX_AGE_S_MAX) * NS_PER_S);
     dns_resolver_init(&front->resolver, heap, setup->secret, dns_lookup_resolved);
     buffer_init(&front->datagrams, heap);
     return front;

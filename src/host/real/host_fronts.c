@@ -6,6 +6,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "access/service_group.h"
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "host/real/clock.h"
@@ -170,6 +171,22 @@ static int open_ports(struct real_host *host, uint32_t place, char *why, size_t 
     return status;
 }
 
+/* Whichever front asks first creates the group, so all that use it must ask for the same protocol. */
+static const char *shared_protocol(const struct real_host *host, const struct front_kind *kind)
+{
+    const struct front_kind *other;
+    for (uint32_t place = 1; kind->group != NULL && (other = front_kind_at(place)) != NULL; place++) {
+        if (other == kind || other->group == NULL || strcmp(other->group, kind->group) != 0)
+            continue;
+        for (uint32_t i = 0; i < front_kind_option_count(other); i++) {
+            const char *value = host->options.fronts[place].values[i]; /* unchecked if that front does not run */
+            if (value != NULL && strcmp(other->options[i].name + strlen(other->name), "-protocol") == 0)
+                return service_group_takes_protocol(value) ? value : NULL;
+        }
+    }
+    return NULL;
+}
+
 static int open_front(struct real_host *host, uint32_t place, char *why, size_t why_size)
 {
     const struct front_kind *kind = front_kind_at(place);
@@ -180,7 +197,8 @@ static int open_front(struct real_host *host, uint32_t place, char *why, size_t 
                                            .users = front_users(host->front),
                                            .now_ns = clock_monotone_ns(),
                                            .clock_ns = read_clock},
-                                .values = host->options.fronts[place].values};
+                                .values = host->options.fronts[place].values,
+                                .shared_protocol = shared_protocol(host, kind)};
     if (getrandom(setup.secret, sizeof setup.secret, 0) != (ssize_t)sizeof setup.secret) {
         heap_destroy_system(heap);
         snprintf(why, why_size, "the system gives no random bytes for the front of --%s", kind->port.name);
