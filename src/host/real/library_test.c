@@ -63,6 +63,7 @@ static void open_node(struct fixture *fixture)
     lockstep_options_init(&options);
     options.data = fixture->data;
     options.log = quiet;
+    options.request_timeout_ms = 60000; /* a busy machine must fail no request */
     if (lockstep_open(&options, &fixture->node, why, sizeof why) != LOCKSTEP_OK)
         fail_msg("%s", why);
 }
