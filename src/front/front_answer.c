@@ -170,6 +170,18 @@ static void claim_script(struct connection *connection, uint64_t cookie, const s
     audit_claim(connection->front, own ? connection : NULL, answer);
 }
 
+/* The write that ends the wait of an XREAD invalidates its stream, and has no notice of what the waiter reads. */
+static void track_awaited_streams(struct connection *connection, const struct slot *slot)
+{
+    struct command command;
+    if (slot->op != OP_XREAD || !command_open(buffer_span(&connection->blocking), &command) ||
+        (command.flags & KV_FLAG_TRACKED) == 0)
+        return;
+    struct command_keys keys = command_keys_of(command_by_op(command.op), &command);
+    for (struct span key; command_keys_next(&keys, &key);)
+        listen_track(connection, key);
+}
+
 void front_answer(void *context, uint64_t cookie, const struct answer *answer)
 {
     struct front *front = context;
@@ -213,10 +225,13 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
     } else if (slot->kind == SLOT_ERRAND) {
         errand_answer(connection, sequence, answer);
     } else {
-        if (answer->unnoticed)
+        if (answer->unnoticed) {
             listen_unnoticed(connection, sequence);
-        else if (connection->listener != NULL && answer->kind == ANSWER_VALUE)
+        } else if (connection->listener != NULL && answer->kind == ANSWER_VALUE) {
             listen_split_answer(connection, sequence, answer->group);
+            if (connection->held)
+                track_awaited_streams(connection, slot);
+        }
         bool subscribed_perhaps = answer->kind == ANSWER_INDETERMINATE && front_op_subscribes(slot->op);
         settle(connection, slot, answer);
         connection_answer(connection, sequence, value_of(connection, slot, answer));

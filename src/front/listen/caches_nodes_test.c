@@ -261,6 +261,55 @@ static void a_read_waits_for_a_transaction(void **state)
     hears(cache, ">2 $10 invalidate ?1 $1 k $3 new " ALL_INVALIDATED);
 }
 
+#define STREAM_INVALIDATED ">2 $10 invalidate ?1 $3 a:s"
+
+static void wait_for_a_stream(void)
+{
+    struct connection *cache = connect_cache();
+    ask(cache, "XREAD BLOCK 0 STREAMS a:s $", "");
+    ask(writer, "XADD a:s 1-1 f v", "$3 1-1");
+    hears(cache, STREAM_INVALIDATED " %1 * 1-1 ?2 $1 f $1 v");
+    ask(writer, "XADD a:s 2-2 f v", "$3 2-2");
+    hears(cache, STREAM_INVALIDATED);
+
+    ask(cache, "XREAD BLOCK 0 STREAMS a:s $", "");
+    ask(writer, "XADD a:s 3-3 f v;XADD a:s 4-4 f v", "$3 3-3 $3 4-4");
+    hears(cache, STREAM_INVALIDATED " %1 * 3-3 ?2 $1 f $1 v " STREAM_INVALIDATED);
+
+    ask(cache, "CLIENT TRACKING on OPTIN;XREAD BLOCK 0 STREAMS a:s $", "+OK");
+    ask(writer, "XADD a:s 5-5 f v;XADD a:s 6-6 f v", "$3 5-5 $3 6-6");
+    hears(cache, "%1 * 5-5 ?2 $1 f $1 v");
+}
+
+static void a_stream_is_tracked_after_a_wait(void **state)
+{
+    (void)state;
+    wait_for_a_stream();
+}
+
+static void so_is_a_stream_at_other_nodes(void **state)
+{
+    (void)state;
+    make_group("1");
+    wait_for_a_stream();
+}
+
+static void a_reader_is_served_during_a_gap(void **state)
+{
+    (void)state;
+    uint32_t group = make_group("1");
+    struct connection *cache = connect_cache();
+    ask(cache, "XREAD BLOCK 0 STREAMS a:s $", "");
+    send_to(writer, "XADD a:s 1-1 f v;XADD a:s 2-2 f v");
+    pass_without_third(10);
+    hears(writer, "$3 1-1 $3 2-2");
+    struct guests *guests = guests_of(node_member_of(node_at(1), group));
+    journal_trim(guests, guests->journal.size);
+    remote_redial(remote_find(node_at(3), group), 1, 0);
+    pass(500);
+    hears(cache, "* 1-1 ?2 $1 f $1 v " ALL_INVALIDATED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -276,6 +325,9 @@ int main(void)
         TEST(an_heir_is_born_while_it_has_a_stand_in),
         TEST(a_key_changes_its_group_while_it_is_read),
         TEST(a_read_waits_for_a_transaction),
+        TEST(a_stream_is_tracked_after_a_wait),
+        TEST(so_is_a_stream_at_other_nodes),
+        TEST(a_reader_is_served_during_a_gap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -53,20 +53,25 @@ static void finish(struct member *member, struct row *tie, const struct answer *
 }
 
 /* The time that it waited is not time that it took. */
-static void finish_held(struct member *member, struct row *tie, enum answer_kind kind, struct span bytes)
+static struct answer held_answer(struct member *member, enum answer_kind kind, struct span bytes)
 {
     const struct delivery *delivery = speech_of(member)->delivery;
-    if ((tie->flags & (TIE_HELD | TIE_AGAIN)) == 0)
-        return;
     /* A remote member hears a reply before the index that it belongs to. */
     enum answer_source source = member->role->holds_copy ? SOURCE_INDEXED : SOURCE_UNINDEXED;
-    const struct answer answer = {.kind = kind,
-                                  .group = member->spec->group,
-                                  .source = (uint8_t)(kind == ANSWER_VALUE ? source : SOURCE_NONE),
-                                  .bytes = bytes,
-                                  .index = delivery != NULL ? delivery->index : member->state_index,
-                                  .taken_ns = member->node->now_ns,
-                                  .now_ns = member->node->now_ns};
+    return (struct answer){.kind = kind,
+                           .group = member->spec->group,
+                           .source = (uint8_t)(kind == ANSWER_VALUE ? source : SOURCE_NONE),
+                           .bytes = bytes,
+                           .index = delivery != NULL ? delivery->index : member->state_index,
+                           .taken_ns = member->node->now_ns,
+                           .now_ns = member->node->now_ns};
+}
+
+static void finish_held(struct member *member, struct row *tie, enum answer_kind kind, struct span bytes)
+{
+    if ((tie->flags & (TIE_HELD | TIE_AGAIN)) == 0)
+        return;
+    const struct answer answer = held_answer(member, kind, bytes);
     finish(member, tie, &answer);
 }
 
@@ -95,7 +100,9 @@ static void settle_held(struct member *member, struct row *tie)
             tie->flags ^= TIE_HELD | TIE_AGAIN;
         speech_of(member)->ties_due = true;
     } else if (asker != NULL && asker->size > 0) {
-        finish_held(member, tie, ANSWER_VALUE, row_bytes(asker));
+        struct answer kept = held_answer(member, ANSWER_VALUE, row_bytes(asker));
+        kept.unnoticed = true;
+        finish(member, tie, &kept);
     } else {
         finish_held(member, tie, ANSWER_INDETERMINATE, span_string(lost));
     }
