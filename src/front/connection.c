@@ -334,6 +334,8 @@ static void all_answered(struct connection *connection)
 {
     if (connection->blocks)
         buffer_free(&connection->blocking);
+    if (connection->blocks && !connection->asks_again && connection->listener != NULL)
+        connection->listener->tracking.flags &= ~(unsigned)TRACKING_CACHING;
     if (connection->held)
         connection->active_ns = connection->front->now_ns;
     connection->barrier = connection->scatters = connection->held = connection->blocks = connection->head_awaited =

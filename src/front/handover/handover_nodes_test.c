@@ -259,6 +259,32 @@ static void a_reader_gets_no_old_entries_of_a_stream_that_a_commit_holds(void **
     hears(client, "?1 ?2 $1 s ?1 ?2 $3 2-2 *");
 }
 
+static void carry_reader(const char *modes, const char *heard)
+{
+    struct connection *client = connect_to(3);
+    ask(client, modes, "*+OK +OK");
+    ask(client, "XREAD BLOCK 0 STREAMS s $", "");
+    pack_third();
+    ask(writer, "XADD s 1-1 f v", "$3 1-1");
+    client = unpack_third();
+    hears(client, "* 1-1 ?2 $1 f $1 v");
+    ask(writer, "XADD s 2-2 f v", "$3 2-2");
+    hears(client, heard);
+    ask(client, "CLIENT TRACKINGINFO", "%3 $5 flags ~2 *"); /* the exception is used up */
+}
+
+static void a_reader_keeps_its_caching_yes(void **state)
+{
+    (void)state;
+    carry_reader("HELLO 3;CLIENT TRACKING on OPTIN;CLIENT CACHING yes", ">2 $10 invalidate ?1 $1 s");
+}
+
+static void a_reader_keeps_its_caching_no(void **state)
+{
+    (void)state;
+    carry_reader("HELLO 3;CLIENT TRACKING on OPTOUT;CLIENT CACHING no", "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -274,6 +300,8 @@ int main(void)
         TEST(a_reader_keeps_its_position_after_a_split),
         TEST(one_that_has_no_position_yet_is_refused),
         TEST(a_reader_gets_no_old_entries_of_a_stream_that_a_commit_holds),
+        TEST(a_reader_keeps_its_caching_yes),
+        TEST(a_reader_keeps_its_caching_no),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -95,8 +95,10 @@ void listen_executed(const struct front_call *call, bool handed_in)
 {
     struct listener *listener = call->connection->listener;
     const struct command_spec *spec = call->spec;
-    /* The exception lasts for a whole transaction, and for the rest of one that it is said in. */
-    if (listener != NULL && !front_multi_open(call->connection) && spec->parent != OP_CLIENT)
+    /* The exception lasts for a whole transaction, and for the rest of one that it is said in. For a command that may
+     * block it lasts until the answer, since a handover may ask that command again. */
+    bool may_block = handed_in && call->connection->blocks;
+    if (listener != NULL && !may_block && !front_multi_open(call->connection) && spec->parent != OP_CLIENT)
         listener->tracking.flags &= ~(unsigned)TRACKING_CACHING;
     if (listener != NULL && call->collected && spec->op == OP_CLIENT_CACHING &&
         (listener->tracking.flags & TRACKING_OPTIN) != 0)
