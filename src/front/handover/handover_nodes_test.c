@@ -285,6 +285,19 @@ static void a_reader_keeps_its_caching_no(void **state)
     carry_reader("HELLO 3;CLIENT TRACKING on OPTOUT;CLIENT CACHING no", "");
 }
 
+static void a_transaction_with_a_guarded_write_still_needs_memory(void **state)
+{
+    (void)state;
+    struct connection *client = connect_to(3);
+    ask(client, "MULTI;GUARD door 1 SET k v", "+OK +QUEUED");
+    pack_third();
+    client = unpack_third();
+    struct connection *other = connect_to(3);
+    ask(other, "SET other v;CONFIG SET maxmemory 1", "+OK +OK");
+    pass(2000);
+    ask(client, "EXEC", "-EXECABORT *OOM*");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -302,6 +315,7 @@ int main(void)
         TEST(a_reader_gets_no_old_entries_of_a_stream_that_a_commit_holds),
         TEST(a_reader_keeps_its_caching_yes),
         TEST(a_reader_keeps_its_caching_no),
+        TEST(a_transaction_with_a_guarded_write_still_needs_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

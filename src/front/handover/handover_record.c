@@ -51,6 +51,17 @@ static bool watched_is_whole(struct span rest)
     return rest.size == 0;
 }
 
+/* As front_grows, for a command that is encoded. */
+static bool grows(struct command command)
+{
+    if (command.op == OP_ONCE)
+        return false;
+    while (command_unwrap(&command, &command))
+        continue;
+    const struct command_spec *spec = command_by_op(command.op);
+    return spec != NULL && (spec->flags & CMD_DENYOOM) != 0;
+}
+
 /* False: this build cannot execute it. */
 static bool count_queued(struct connection *connection, const struct command *command)
 {
@@ -62,7 +73,7 @@ static bool count_queued(struct connection *connection, const struct command *co
     transaction->part_count += command->op == OP_CONFIGURE;
     if (spec == NULL)
         return (command->op == OP_CONFIGURE || command->op == OP_USERS_SET || command->op == OP_USERS_DELETE) && !local;
-    transaction->grows |= (spec->flags & CMD_DENYOOM) != 0;
+    transaction->grows |= grows(*command);
     transaction->subscribes |= front_op_subscribes(spec->op);
     transaction->publishes |= front_may_publish(&(struct front_call){.front = connection->front, .spec = spec});
     return (local == (spec->kind == COMMAND_FRONT) || front_op_reports_memory(spec->op)) &&
