@@ -351,6 +351,8 @@ static void a_subscriber_that_could_not_wait_for_a_shard_is_closed_after_a_resta
     pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS + 100);
     hears(subscriber, "*subscribe $4 news :1");
     publish_without_third("a:k", "two");
+    handover_leave(fronts[3]);
+    pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS); /* it tries to unbind its locks in the silent group */
     third_leaves();
     bench->lose = NULL;
     assert_true(connection_closing(third_arrives()));
