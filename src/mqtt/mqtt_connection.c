@@ -21,6 +21,7 @@ _Static_assert(MQTT_CONNECTIONS_MAX <= 1 << PLACE_BITS, "a connection's number h
 
 static const int64_t GREETING_NS = 10 * NS_PER_S, PARTING_NS = 2 * NS_PER_S;
 static const int64_t SWEEP_NS = 200 * NS_PER_MS, RETRY_NS = 10 * NS_PER_MS;
+static const int64_t HELD_UP_NS = 500 * NS_PER_MS; /* by which a client with the shortest keep-alive may be late */
 
 uint64_t mqtt_memory_share(const struct mqtt_front *front)
 {
@@ -467,12 +468,16 @@ static void sweep(struct mqtt_front *front, int64_t now_ns)
 {
     int64_t first_ns = INT64_MAX;
     bool wants_memory = memory_is_wanted(front);
+    /* A process that was stopped may take a turn before it has read what its clients have sent meanwhile. */
+    bool was_held_up = now_ns - front->access->now_ns > HELD_UP_NS;
     for (uint32_t i = 0; i < front->place_count; i++) {
         struct mqtt_connection *connection = front->places[i].connection;
         if (connection == NULL)
             continue;
         look_at(connection, wants_memory);
         mqtt_review_claim(connection, wants_memory);
+        if (was_held_up && connection->deadline_ns < now_ns)
+            connection->deadline_ns = now_ns + SWEEP_NS;
         if (connection->deadline_ns <= now_ns)
             time_out(connection);
         first_ns = connection->deadline_ns < first_ns ? connection->deadline_ns : first_ns;

@@ -173,6 +173,24 @@ static void a_forwarded_connect_gets_time_for_its_round_trips(void **state)
     assert_false(returns_after(5000));
 }
 
+static void a_ping_that_waits_for_a_stopped_node_is_in_time(void **state)
+{
+    (void)state;
+    struct mqtt_connection *connection = kind->accept(rig.fronts[FAST], "127.0.0.1:1", "127.0.0.1:2", NULL);
+    say(connection, (struct mqtt_packet){.type = MQTT_CONNECT, .client = span_string("punctual"), .keep_alive_s = 1});
+    pass(900);
+    assert_ptr_equal(kind->next_resumed(rig.fronts[FAST]), connection);
+    rig.is_held[FAST] = true;
+    pass(900);
+    turn(FAST);
+    say(connection, (struct mqtt_packet){.type = MQTT_PINGREQ});
+    release(FAST);
+    pass(1000);
+    assert_int_equal(connection->phase, MQTT_SERVED);
+    pass(1000);
+    assert_true(kind->closing(connection));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -180,6 +198,7 @@ int main(void)
         TEST(a_young_connect_does_not_clean_the_session_of_a_later_one),
         TEST(a_later_connect_takes_over_from_one_that_its_node_did_not_know_of),
         TEST(a_forwarded_connect_gets_time_for_its_round_trips),
+        TEST(a_ping_that_waits_for_a_stopped_node_is_in_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
