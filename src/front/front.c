@@ -30,6 +30,7 @@ enum {
 };
 static const int64_t IDLE_NS = 2 * NS_PER_S;            /* then memory is given back */
 static const int64_t TIMEOUT_LOOK_NS = 100 * NS_PER_MS; /* how often the sweep looks for idle clients */
+static const int64_t HELD_UP_NS = 500 * NS_PER_MS;      /* between two such looks, then the process did not run */
 
 const char front_full_error[] = "-ERR max number of clients reached\r\n";
 
@@ -310,9 +311,20 @@ static void sweep(struct front *front)
     }
 }
 
+/* Clients are not idle while the process does not run. What they have sent meanwhile is still unread, or was noted
+ * with the time of the turn before. */
+static void excuse_silence(struct front *front, int64_t missed_ns)
+{
+    for (uint32_t place = 0; place < front->place_count; place++)
+        if (front->places[place].connection != NULL)
+            front->places[place].connection->active_ns += missed_ns;
+}
+
 bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
 {
     cluster_follow_leaders(front, front->now_ns);
+    if (front->client_timeout_ns > 0 && now_ns - front->now_ns > HELD_UP_NS)
+        excuse_silence(front, now_ns - front->now_ns - TIMEOUT_LOOK_NS);
     front->now_ns = now_ns;
     front->wall_ns = wall_ns;
     bool requested = front->access.handed_in;

@@ -616,6 +616,13 @@ static void test_idle_memory(void **state)
     assert_int_equal(fake_world_destroy(&w), 0);
 }
 
+/* With each turn that the front asks for. */
+static void run_for(struct fake_world *w, int64_t ns)
+{
+    for (int64_t end_ns = w->now_ns + ns; w->now_ns < end_ns; fake_world_turn(w))
+        w->now_ns = front_next_timer_ns(w->front);
+}
+
 static void test_idle_timeout(void **state)
 {
     (void)state;
@@ -624,11 +631,13 @@ static void test_idle_timeout(void **state)
     assert_true(front_next_timer_ns(w.front) == INT64_MAX);
     client_ask(&w, a, "CONFIG SET timeout 5\r\n", "+OK\r\n");
     assert_true(front_next_timer_ns(w.front) < INT64_MAX);
-    w.now_ns += 4 * NS_PER_S;
+    w.now_ns += 60 * NS_PER_S; /* the process is stopped */
+    fake_world_turn(&w);
+    assert_false(connection_closing(a) || connection_closing(b));
+    run_for(&w, 4 * NS_PER_S);
     client_ask(&w, b, "PING\r\n", "+PONG\r\n");
     client_ask(&w, b, "PING\r\n", "+PONG\r\n");
-    w.now_ns += 2 * NS_PER_S;
-    (void)front_turn(w.front, w.now_ns, 0);
+    run_for(&w, 2 * NS_PER_S);
     assert_true(connection_closing(a));
     assert_false(connection_closing(b));
     assert_int_equal(fake_world_destroy(&w), 0);
