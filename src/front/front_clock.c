@@ -60,6 +60,11 @@ void front_print_peer_clock(const struct front *front, const struct clock_report
         print_object(node_clock_is_false(report, &reading), figures, 4, out);
 }
 
+int64_t front_wall_ns(const struct front *front)
+{
+    return front->wall_ns + (front_clock_ns(front, front->now_ns) - front->now_ns);
+}
+
 void front_lockstep_clock(struct front_call *call, struct buffer *reply)
 {
     if (route_is_gateway(&call->front->access)) {
@@ -67,7 +72,7 @@ void front_lockstep_clock(struct front_call *call, struct buffer *reply)
         return;
     }
     const struct clock_report report = node_clock_report(call->front->node);
-    struct named figures[FIGURES + 2] = {{"time_us", call->front->wall_ns / NS_PER_US, true}};
+    struct named figures[FIGURES + 2] = {{"time_us", front_wall_ns(call->front) / NS_PER_US, true}};
     name_report(&report, figures + 1);
     figures[FIGURES + 1] = (struct named){"falseticker", report.falseticker, true};
     (void)reply_map(reply, FIGURES + 2);

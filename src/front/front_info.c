@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "front/cluster/cluster.h"
 #include "front/consistency/consistency.h"
+#include "front/front_clock.h"
 #include "front/front_config.h"
 #include "front/front_text.h"
 #include "front/sentinel/sentinel.h"
@@ -51,7 +52,7 @@ static void print_server(struct front *front, const char *mode, struct buffer *o
     front_print(out, "process_id:%u\r\nrun_id:%08x%016llx%016llx\r\ntcp_port:%u\r\nserver_time_usec:%lld\r\n",
                 front->options.process_id, node_id(front->node), (unsigned long long)node_incarnation(front->node),
                 (unsigned long long)front->options.seed, front->options.tcp_port,
-                (long long)(front->wall_ns / NS_PER_US));
+                (long long)(front_wall_ns(front) / NS_PER_US));
     front_print(out, "uptime_in_seconds:%lld\r\nuptime_in_days:%lld\r\nhz:10\r\n", (long long)uptime_s,
                 (long long)(uptime_s / 86400));
     print_text(out, "config_file", text_or(front->options.config_file, ""));

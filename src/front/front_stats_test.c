@@ -258,6 +258,34 @@ static void test_peak_and_last_save(void **state)
     end(&f);
 }
 
+static void test_time_between_turns(void **state)
+{
+    (void)state;
+    struct fixture f;
+    begin(&f);
+    f.clock_ns = f.w.now_ns + 40 * NS_PER_MS;
+    HAS("TIME", "1700000000\r\n$6\r\n163456\r\n");
+    HAS("INFO server", "server_time_usec:1700000000163456\r\n");
+    HAS("LOCKSTEP CLOCK", "time_us\r\n:1700000000163456\r\n");
+    end(&f);
+}
+
+static void test_wait_counts_from_its_arrival(void **state)
+{
+    (void)state;
+    struct fixture f;
+    begin(&f);
+    HAS("SET a 1", "+OK");
+    f.clock_ns = f.w.now_ns + 40 * NS_PER_MS;
+    client_send(&f.w, f.c, "WAIT 9 30\r\n");
+    f.w.now_ns = f.clock_ns + 29 * NS_PER_MS;
+    fake_world_turn(&f.w);
+    client_expect(f.c, "");
+    f.w.now_ns += NS_PER_MS;
+    HAS("PING", "\r\n+PONG");
+    end(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -269,6 +297,8 @@ int main(void)
         cmocka_unit_test(test_long_entries_are_cut),
         cmocka_unit_test(test_process),
         cmocka_unit_test(test_peak_and_last_save),
+        cmocka_unit_test(test_time_between_turns),
+        cmocka_unit_test(test_wait_counts_from_its_arrival),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,7 +17,7 @@
 
 void front_time(struct front_call *call, struct buffer *reply)
 {
-    int64_t wall_us = call->front->wall_ns / NS_PER_US;
+    int64_t wall_us = front_wall_ns(call->front) / NS_PER_US;
     char digits[NUMBER_INTEGER_SIZE_MAX];
     (void)reply_array(reply, 2);
     (void)reply_bulk(reply, span_of(digits, number_print_i64(digits, wall_us / 1000000)));

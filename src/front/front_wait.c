@@ -129,7 +129,8 @@ enum front_outcome front_wait(struct front_call *call)
         connection_break(connection);
         return FRONT_DONE;
     }
-    bool for_ever = timeout_ms == 0 || timeout_ms > (INT64_MAX - front->now_ns) / NS_PER_MS - 1;
+    int64_t now_ns = front_clock_ns(front, front->now_ns);
+    bool for_ever = timeout_ms == 0 || timeout_ms > (INT64_MAX - now_ns) / NS_PER_MS - 1;
     *wait = (struct wait){
         .target = target <= 0           ? 0
                   : target > UINT32_MAX ? UINT32_MAX
@@ -139,7 +140,7 @@ enum front_outcome front_wait(struct front_call *call)
         .seen = copies_promised(front, connection->last_write_group),
         .group = connection->last_write_group,
         .index = connection->last_write_index,
-        .deadline_ns = for_ever ? INT64_MAX : front->now_ns + timeout_ms * NS_PER_MS,
+        .deadline_ns = for_ever ? INT64_MAX : now_ns + timeout_ms * NS_PER_MS,
         .poll_ns = INT64_MAX,
     };
     connection->wait = wait;
