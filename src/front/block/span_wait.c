@@ -14,8 +14,9 @@ enum { WATCH_MS = 30000, CLAIM_WATCH_MS = 100 };
 enum { REST_MS = 20 }; /* after a step that has failed */
 
 static const char no_memory[] = "OOM no memory left to hold the request";
-static const char cannot_wait[] = "-ERR there is nothing to take, and the command cannot wait here: that takes a "
-                                  "connection of its own to a node, not a gateway or lockstep_execute\r\n";
+#define CANNOT_WAIT                                                                                                    \
+    "ERR there is nothing to take, and the command cannot wait here: that takes a connection of its own to a node, "   \
+    "not a gateway or lockstep_execute"
 
 enum step { TO_LOOK, LOOKING, TO_TAKE, TAKING, TO_WATCH, WATCHING };
 
@@ -330,6 +331,19 @@ bool span_wait_hears(struct connection *connection, const struct answer *answer)
     return true;
 }
 
+const char *span_wait_error_for(struct front *front, struct span encoded, const struct answer *answer)
+{
+    struct command command;
+    struct span_words words;
+    if (!is_null(answer) || !command_open(encoded, &command) ||
+        (command_of_service(command.op)->flags & CMD_BLOCKING) == 0 ||
+        !tx_command_spans(node_directory(front->node), encoded))
+        return NULL;
+    bool whole = span_words_read(&words, front->heap, encoded), would_wait = words.timeout_ns > 0;
+    span_words_free(&words);
+    return !whole ? no_memory : would_wait ? CANNOT_WAIT : NULL;
+}
+
 /* From now on the client counts as blocked. */
 static void hold(struct span_wait *wait)
 {
@@ -376,7 +390,7 @@ static bool may_go_on(struct span_wait *wait)
     if (wait->step == TAKING)
         return false;
     if (wait->tries_once && wait->checked) {
-        finish(wait, ANSWER_VALUE, cannot_wait);
+        finish(wait, ANSWER_VALUE, "-" CANNOT_WAIT "\r\n");
         return false;
     }
     if (!connection->held && !connection->broken && has_tried(wait))

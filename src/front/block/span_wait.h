@@ -24,6 +24,9 @@ front_control span_wait_call;
 bool span_wait_adopt(struct connection *connection, struct span refusal);
 /* Hears the answer to the slot of a connection that has a span_wait. True: it is not for the client. */
 bool span_wait_hears(struct connection *connection, const struct answer *answer);
+/* For a command of a client that cannot wait, which a split has turned into a transaction: the error that replaces its
+ * answer if it would have had to wait. Otherwise NULL. */
+const char *span_wait_error_for(struct front *front, struct span encoded, const struct answer *answer);
 /* CLIENT UNBLOCK. False: it may be taking something right now, so ask again in a moment. */
 bool span_wait_unblock(struct connection *connection, bool error);
 void span_wait_free(struct connection *connection);

@@ -644,6 +644,25 @@ static void a_shared_connection_is_told_that_it_cannot_wait_for_several_shards(v
     ask(shared, "RPUSH b x;BLPOP a b 0", ":1 \\*2 $1 b $1 x");
 }
 
+static void a_shared_connection_is_told_so_when_a_split_parts_its_keys(void **state)
+{
+    (void)state;
+    struct connection *shared = connect_to(3);
+    connection_embed(shared);
+    connection_share(shared);
+    split_first();
+    pass(3000);
+    split_parent();
+    for (int ms = 0; !lists_heir(1); ms++) {
+        assert_true(ms < 10000);
+        pass_without_third(1);
+    }
+    assert_false(lists_heir(3));
+    send_to(shared, "BLPOP a b 0;XREAD STREAMS a b 0 0;RPUSH b x;BLPOP a b 0");
+    pass(3000);
+    hears(shared, "-ERR *cannot wait here* _ :1 \\*2 $1 b $1 x");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -675,6 +694,7 @@ int main(void)
         TEST(slot_stats_count_a_key_once_that_goes_to_an_heir),
         TEST(a_node_that_has_found_the_first_shard_stays_sharded),
         TEST(a_shared_connection_is_told_that_it_cannot_wait_for_several_shards),
+        TEST(a_shared_connection_is_told_so_when_a_split_parts_its_keys),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

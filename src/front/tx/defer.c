@@ -140,8 +140,13 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
     if (deferred)
         release_pushes(connection);
     if (!deferred || connection->broken) {
+        const char *error = slot->bytes != NULL && !is_blocking(connection, sequence)
+                                ? span_wait_error_for(connection->front, span_of(slot->bytes, slot->size), answer)
+                                : NULL;
         forget_command(connection, slot);
-        return false;
+        if (error != NULL)
+            refuse(connection, sequence, error);
+        return error != NULL;
     }
     if (shard_is_refusal(answer->bytes) && connection->blocks && connection_unanswered(connection) == 1) {
         forget_command(connection, slot); /* connection->blocking has it too */
