@@ -663,6 +663,19 @@ static void a_shared_connection_is_told_so_when_a_split_parts_its_keys(void **st
     hears(shared, "-ERR *cannot wait here* _ :1 \\*2 $1 b $1 x");
 }
 
+static void wait_ends_when_the_group_of_the_write_is_dropped(void **state)
+{
+    (void)state;
+    struct connection *early = connect_to(2), *late = connect_to(3);
+    (void)make_group("1,2");
+    ask(early, "SET a:k 1;WAIT 2 0", "+OK");
+    ask(late, "SET a:k 2", "+OK");
+    ask(writer, "GROUP.DROP a", "+OK");
+    pass(3000);
+    hears(early, ":1");
+    ask(late, "WAIT 1 0;PING", ":0 +PONG");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -695,6 +708,7 @@ int main(void)
         TEST(a_node_that_has_found_the_first_shard_stays_sharded),
         TEST(a_shared_connection_is_told_that_it_cannot_wait_for_several_shards),
         TEST(a_shared_connection_is_told_so_when_a_split_parts_its_keys),
+        TEST(wait_ends_when_the_group_of_the_write_is_dropped),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
