@@ -127,6 +127,7 @@ struct transaction {
     uint32_t part_count;  /* of those, OP_CONFIGURE: the service's part of the command behind it */
     struct buffer queued; /* the commands, each encoded; the front's own have TRANSACTION_LOCAL in their flags */
     struct buffer watched; /* for EXEC: u64 version, u32 size, key; repeated */
+    struct buffer owners;  /* of watched keys in groups with a prefix: u64 offset in `watched`, u32 group; repeated */
     struct buffer watching; /* keys whose versions have been asked for: u32 size, key; repeated */
 };
 enum { TRANSACTION_LOCAL = 1 << 15 };

@@ -566,6 +566,8 @@ struct transaction *front_transaction_of(struct connection *connection);
 uint32_t front_watch_count(const struct connection *connection);
 /* It has a key of that group. */
 void front_multi_add_group(struct transaction *transaction, uint32_t group);
+/* Makes the next EXEC answer null if a watched key has left its group with a prefix. */
+void front_watch_check_owners(struct connection *connection);
 /* Collects a command in the open transaction. */
 void front_multi_queue(struct front_call *call);
 /* A command was refused while a transaction collects. */

@@ -28,6 +28,7 @@ struct transaction *front_transaction_of(struct connection *connection)
         return NULL;
     buffer_init(&transaction->queued, heap);
     buffer_init(&transaction->watched, heap);
+    buffer_init(&transaction->owners, heap);
     buffer_init(&transaction->watching, heap);
     transaction->group = GROUP_ANY;
     connection->transaction = transaction;
@@ -41,6 +42,7 @@ void front_multi_free(struct connection *connection)
         return;
     buffer_free(&transaction->queued);
     buffer_free(&transaction->watched);
+    buffer_free(&transaction->owners);
     buffer_free(&transaction->watching);
     heap_free(connection->front->heap, transaction);
     connection->transaction = NULL;
@@ -64,6 +66,7 @@ void front_multi_reset(struct connection *connection)
     transaction->group = GROUP_ANY;
     clear(&transaction->queued);
     clear(&transaction->watched);
+    clear(&transaction->owners);
     clear(&transaction->watching);
 }
 
@@ -436,6 +439,7 @@ static enum front_outcome exec(struct front_call *call)
     bool notifies = call->front->listening.order.keyspace && listen_order_notifies(call->front, true);
     if ((transaction->publishes || notifies) && listen_order_holds(connection, group_of(transaction) == 0))
         return FRONT_STALL;
+    front_watch_check_owners(connection);
     if (transaction->group == GROUP_SEVERAL)
         return exec_over_groups(call);
     const char *error = front_reach(call->connection, group_of(transaction), (struct span){0});

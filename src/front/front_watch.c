@@ -7,6 +7,8 @@
 #include "service/kv/kv_exec.h"
 #include "service/kv/kv_value.h"
 
+enum { OWNER_SIZE = 12 };
+
 static const char no_memory[] = "OOM no memory left to hold the request";
 
 /* The integer at the start of the values, which it leaves. */
@@ -20,18 +22,47 @@ static bool integer_take(struct span *values, int64_t *out)
     return true;
 }
 
-/* Adds the keys, which are arguments, with these versions, to what is watched. */
-static bool versions_take(struct transaction *transaction, struct span keys, struct span versions)
+/* A version is an index in the log of one group, and the key's next owner may write it at the same index. `default` and
+ * the shards need no note: they give up a prefix only if it has no keys, and a split changes their versions. */
+static bool note_owner(struct connection *connection, uint32_t group)
 {
-    size_t before = transaction->watched.size;
+    const struct directory_group *listed = directory_find_number(node_directory(connection->front->node), group);
+    if (group == 0 || (listed != NULL && directory_is_shard(listed)))
+        return true;
+    uint8_t note[OWNER_SIZE];
+    store_u64(note, connection->transaction->watched.size);
+    store_u32(note + 8, group);
+    return buffer_append(&connection->transaction->owners, note, sizeof note);
+}
+
+/* The service still decides, since a retry under ONCE must get its first reply. */
+void front_watch_check_owners(struct connection *connection)
+{
+    const uint64_t unreached_index = (UINT64_C(1) << 48) - 1;
+    struct transaction *transaction = connection->transaction;
+    for (size_t at = 0; at < transaction->owners.size; at += OWNER_SIZE) {
+        const uint8_t *note = transaction->owners.data + at;
+        uint8_t *entry = transaction->watched.data + load_u64(note);
+        struct span key = span_of(entry + KV_WATCHED_HEAD_SIZE, load_u32(entry + 8));
+        if (front_group_of_key(connection->front, key) != load_u32(note + 8))
+            store_u64(entry, load_u64(entry) | unreached_index);
+    }
+}
+
+/* Adds the keys, which are arguments, with the versions that the group has given, to what is watched. */
+static bool versions_take(struct connection *connection, uint32_t group, struct span keys, struct span versions)
+{
+    struct transaction *transaction = connection->transaction;
+    size_t before = transaction->watched.size, owners_before = transaction->owners.size;
     struct span key;
     while (argument_next(&keys, &key)) {
         int64_t version;
-        uint8_t *entry = integer_take(&versions, &version)
+        uint8_t *entry = integer_take(&versions, &version) && note_owner(connection, group)
                              ? buffer_grow(&transaction->watched, KV_WATCHED_HEAD_SIZE + key.size)
                              : NULL;
         if (entry == NULL) {
             transaction->watched.size = before;
+            transaction->owners.size = owners_before;
             return false;
         }
         store_u64(entry, (uint64_t)version);
@@ -52,7 +83,8 @@ static enum front_outcome watched_in_groups(struct front_call *call)
     bool kept = transaction != NULL;
     for (uint32_t i = 0; failed == NULL && kept && i < errand->count; i++) {
         transaction->group = GROUP_SEVERAL;
-        kept = versions_take(transaction, kv_key_name(buffer_span(&errand->parts[i].command), COMMAND_HEADER_SIZE),
+        kept = versions_take(call->connection, errand->parts[i].group,
+                             kv_key_name(buffer_span(&errand->parts[i].command), COMMAND_HEADER_SIZE),
                              resp_elements(buffer_span(&errand->parts[i].answer)));
     }
     if (!kept)
@@ -164,7 +196,7 @@ struct span front_watch_answer(struct connection *connection, struct span value)
     if (transaction == NULL || !resp_aggregate(value, &count, &head_size))
         return value; /* an error */
     struct front *front = connection->front;
-    bool ok = versions_take(transaction, buffer_span(&transaction->watching),
+    bool ok = versions_take(connection, connection->caller.group, buffer_span(&transaction->watching),
                             span_of(value.data + head_size, value.size - head_size));
     buffer_free(&transaction->watching);
     buffer_clear(&front->value);
@@ -189,6 +221,7 @@ void front_unwatch(struct front_call *call, struct buffer *reply)
     if (call->connection->transaction != NULL) {
         /* Inside EXEC the watched keys are done with anyway, and the rest of the transaction is still needed. */
         buffer_free(&call->connection->transaction->watched);
+        buffer_free(&call->connection->transaction->owners);
         if (!call->connection->transaction->open && call->connection->transaction->count == 0)
             call->connection->transaction->group = GROUP_ANY;
     }
