@@ -27,6 +27,14 @@ def shards():
     return json.loads(run("shard", "list", "-o", "json"))
 
 
+def check_rival_moves():
+    """Node 4 can take the place of only one copy. The other move is refused, or replaced before it is done."""
+    moves = {old: subprocess.Popen([PROGRAM, "shard", "move", "shard-2", str(old), "4", "-p", str(PORT + old - 1)],
+                                   stdout=subprocess.DEVNULL) for old in (1, 2)}
+    moved = [old for old, move in moves.items() if move.wait() == 0]
+    assert len(moved) < 2, f"both moves have succeeded: {shards()}"
+
+
 def check():
     assert [shard["first_slot"] for shard in shards()] == [0, 4096, 8192, 12288]
     assert all(len(shard["members"]) == 3 for shard in shards())
@@ -55,6 +63,7 @@ def check():
     run("member", "undrain", 4)
     run("shard", "move", "shard-1", 2, 4)
     assert shards()[0]["members"] == [1, 3, 4]
+    check_rival_moves()
     assert "move from" in run("shard", "rebalance", "--dry-run")
     run("shard", "rebalance")
     assert sum(4 in shard["members"] for shard in shards()) == 3

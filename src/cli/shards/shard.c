@@ -1,12 +1,16 @@
 /* lockstep shard: a thin client of the SHARD commands. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/time.h"
 #include "cli/cli.h"
 #include "cli/reach_options.h"
 #include "cli/shards/shard_client.h"
 #include "service/directory/directory.h"
+
+enum { ARRIVAL_LOOKS = 20, LOOK_US = 100000 };
 
 struct wish {
     struct shard_client client;
@@ -103,6 +107,50 @@ static bool change(struct wish *wish, const char *const *words)
     return shard_tell(&wish->client, words) && await(wish);
 }
 
+static bool has_copy(const json_t *shards, const char *name, const char *node)
+{
+    for (size_t i = 0; i < json_array_size(shards); i++) {
+        const json_t *shard = json_array_get(shards, i), *members = json_object_get(shard, "members");
+        if (strcmp(text_of(shard, "name"), name) != 0)
+            continue;
+        for (size_t j = 0; j < json_array_size(members); j++)
+            if (json_integer_value(json_array_get(members, j)) == strtoll(node, NULL, 10))
+                return true;
+    }
+    return false;
+}
+
+/* An idle balancer does not prove it, because another request may have replaced this one. The node that is asked may
+ * hear of the new members a moment late. `from` may be NULL. */
+static bool has_moved(const struct wish *wish, const char *name, const char *from, const char *to)
+{
+    bool arrived = false;
+    for (int look = 0; look < ARRIVAL_LOOKS; look++) {
+        json_t *shards = shard_ask(&wish->client, (const char *const[]){"SHARD.LIST", NULL});
+        if (shards == NULL)
+            return false;
+        arrived = has_copy(shards, name, to);
+        bool left = from == NULL || !has_copy(shards, name, from);
+        json_decref(shards);
+        if (arrived && left)
+            return true;
+        usleep(LOOK_US);
+    }
+    fprintf(stderr,
+            "lockstep shard: node %s %s copy of %s. Another request may have replaced or undone this move; look at "
+            "`lockstep shard list` before you repeat it.\n",
+            arrived ? from : to, arrived ? "still has a" : "has no", name);
+    return false;
+}
+
+static bool move(struct wish *wish, char **arguments, int count)
+{
+    const char *words[] = {"SHARD.MOVE", arguments[0], arguments[1], count == 3 ? arguments[2] : NULL, NULL};
+    return shard_tell(&wish->client, words) && shard_await(&wish->client) &&
+           has_moved(wish, arguments[0], count == 3 ? arguments[1] : NULL, arguments[count - 1]) &&
+           show(wish, "SHARD.LIST", NULL, print_list);
+}
+
 static bool carry_out(struct wish *wish, const char *verb, char **arguments, int count)
 {
     const char *first = count > 0 ? arguments[0] : NULL, *second = count > 1 ? arguments[1] : NULL;
@@ -122,7 +170,7 @@ static bool carry_out(struct wish *wish, const char *verb, char **arguments, int
         return shard_tell_once(&wish->client, (const char *const[]){"SHARD.SPLIT", first, "INTO", into, NULL}) &&
                await(wish);
     if (strcmp(verb, "move") == 0 && (count == 2 || count == 3))
-        return change(wish, (const char *const[]){"SHARD.MOVE", first, second, count == 3 ? arguments[2] : NULL, NULL});
+        return move(wish, arguments, count);
     if (rebalances)
         return wish->dry_run ? show(wish, "SHARD.REBALANCE", "DRYRUN", print_steps)
                              : change(wish, (const char *const[]){"SHARD.REBALANCE", NULL});
