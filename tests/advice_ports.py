@@ -39,4 +39,13 @@ def groups_have_the_names_of_services(site):
     until("it serves", lambda: "serves mqtt" in lockstep("status", "-a", one.address).stdout, PATIENCE_S)
 
 
-PORT_CASES = [a_gateway_is_older_than_shards, groups_have_the_names_of_services]
+def a_dns_port_has_no_names(site):
+    one, _, three = site.start(3)
+    three.kill()
+    three.start(f"--dns-port {site[4].port}")
+    words = "member", "remove", 3, "--group", "names", "--k", 0, "-a", one.address
+    until("node 3 gives up its copy", lambda: lockstep(*words).returncode == 0, PATIENCE_S)
+    site.follow("dns-without-names", "is to serve DNS")
+
+
+PORT_CASES = [a_gateway_is_older_than_shards, groups_have_the_names_of_services, a_dns_port_has_no_names]

@@ -51,6 +51,7 @@
     X(MEMORY_NEARLY_FULL, "memory-nearly-full", "setting", "warning")                                                  \
     X(MAXCLIENTS, "maxclients-nearly-used", "setting", "warning")                                                      \
     X(NAME_TAKEN, "group-name-taken", "setting", "warning")                                                            \
+    X(DNS_WITHOUT_NAMES, "dns-without-names", "setting", "warning")                                                    \
     X(RECORDING, "recording", "setting", "warning")                                                                    \
     X(TMPFS, "data-on-tmpfs", "setting", "warning")
 #define FINDING_ENUM(id, name, kind, severity) FINDING_##id,

@@ -313,6 +313,39 @@ static void look_at_fronts(const struct exam *exam, const json_t *node, uint32_t
     }
 }
 
+static const json_t *find_named(const json_t *array, const char *name)
+{
+    FOR_EACH (item, array)
+        if (strcmp(figure_text(item, "name"), name) == 0)
+            return item;
+    return NULL;
+}
+
+static bool has_names(const json_t *node)
+{
+    return holds_data(node) && find_named(figure_at(node, "groups"), "names") != NULL;
+}
+
+/* DNS answers only from the node's own copy. While no node has one, the group is being created or is down. */
+static void look_at_dns(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    const json_t *front = find_named(figure_at(node, "fronts"), "dns");
+    if (front == NULL || figure_at(front, "name_taken") != NULL || has_names(node))
+        return;
+    bool exists = false;
+    FOR_EACH (other, exam->nodes)
+        exists |= has_names(other);
+    if (!exists)
+        return;
+    struct advice advice = {
+        exam, finding_add(exam, FINDING_DNS_WITHOUT_NAMES, id,
+                          "node %u answers DNS queries with SERVFAIL, because it has no copy of the group names\n"
+                          "Give it a copy, or restart it without --dns-port and let resolvers ask the group's members.",
+                          id)};
+    remedy_begin(advice, "If node %u is to serve DNS, and is no read replica", id);
+    step_lockstep(advice, phrase_of("member add %u --group names", id).text);
+}
+
 void findings_of_settings(const struct exam *exam)
 {
     look_at_limits_of_down(exam);
@@ -327,6 +360,7 @@ void findings_of_settings(const struct exam *exam)
             look_at_memory_limit(exam, node, id);
             look_at_memory_used(exam, node, id);
             look_at_memory_of_others(exam, node, id);
+            look_at_dns(exam, node, id);
         }
         look_at_clients(exam, node, id);
         look_at_fronts(exam, node, id, told);
