@@ -15,6 +15,9 @@ static bool stays(const struct node *node, const struct peer *peer)
 
 static void enrol(struct node *node, const struct directory_client *client)
 {
+    /* An id that is enrolled and admitted at the same moment belongs to the node, which must not be its own peer. */
+    if (client->node == node_id(node) && node->options->groups[0].served_by == NULL)
+        return;
     struct peer *peer = node_peer_add(node, client->node);
     if (peer == NULL)
         return;
