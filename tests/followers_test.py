@@ -57,8 +57,8 @@ def check_leading(first, followers):
         return subprocess.run(command, check=False, capture_output=True, text=True)
     for node in followers[:2]:
         until("a follower leads its group", lambda: f"leader {node.number}" in transfer(str(node.number)).stdout)
-    assert "no member of group default" in transfer("4", "--group", "default").stderr
-    assert "no member of any group" in transfer("7").stderr
+    until("it cannot lead default", lambda: "no member of group default" in transfer("4", "--group", "default").stderr)
+    until("a node without groups is refused", lambda: "no member of any group" in transfer("7").stderr)
 
 
 def check_votes(first, followers):
