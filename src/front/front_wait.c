@@ -160,7 +160,8 @@ void front_wait_answer(struct connection *connection, uint32_t sequence, const s
         wait->seen = answer->count - 1; /* the one that ordered it is no replica */
     wait->poll_ns = connection->front->now_ns + POLL_NS;
     const struct directory *directory = node_directory(connection->front->node);
-    bool dropped = wait->group != 0 && directory_find_number(directory, wait->group) == NULL;
+    bool dropped = wait->group != 0 && wait->group < directory->next_number && /* after a handover it may be behind */
+                   directory_find_number(directory, wait->group) == NULL;
     if (answer->kind == ANSWER_COUNT ? wait->seen >= wait->target : dropped)
         finish(connection, false);
 }

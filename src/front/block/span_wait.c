@@ -335,9 +335,10 @@ const char *span_wait_error_for(struct front *front, struct span encoded, const 
 {
     struct command command;
     struct span_words words;
-    if (!is_null(answer) || !command_open(encoded, &command) ||
-        (command_of_service(command.op)->flags & CMD_BLOCKING) == 0 ||
-        !tx_command_spans(node_directory(front->node), encoded))
+    if (!is_null(answer) || !command_open(encoded, &command))
+        return NULL;
+    const struct command_spec *spec = command_of_service(command.op);
+    if (spec == NULL || (spec->flags & CMD_BLOCKING) == 0 || !tx_command_spans(node_directory(front->node), encoded))
         return NULL;
     bool whole = span_words_read(&words, front->heap, encoded), would_wait = words.timeout_ns > 0;
     span_words_free(&words);
