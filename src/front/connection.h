@@ -129,6 +129,7 @@ struct transaction {
     struct buffer watched; /* for EXEC: u64 version, u32 size, key; repeated */
     struct buffer owners;  /* of watched keys in groups with a prefix: u64 offset in `watched`, u32 group; repeated */
     struct buffer watching; /* keys whose versions have been asked for: u32 size, key; repeated */
+    uint64_t carried_at_version; /* of the directory, when a handover brought `watched` without `owners`; else 0 */
 };
 enum { TRANSACTION_LOCAL = 1 << 15 };
 

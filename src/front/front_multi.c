@@ -67,6 +67,7 @@ void front_multi_reset(struct connection *connection)
     clear(&transaction->queued);
     clear(&transaction->watched);
     clear(&transaction->owners);
+    transaction->carried_at_version = 0;
     clear(&transaction->watching);
 }
 

@@ -36,16 +36,24 @@ static bool note_owner(struct connection *connection, uint32_t group)
 }
 
 /* The service still decides, since a retry under ONCE must get its first reply. */
-void front_watch_check_owners(struct connection *connection)
+static void invalidate(uint8_t *entry)
 {
     const uint64_t unreached_index = (UINT64_C(1) << 48) - 1;
+    store_u64(entry, load_u64(entry) | unreached_index);
+}
+
+void front_watch_check_owners(struct connection *connection)
+{
     struct transaction *transaction = connection->transaction;
+    if (transaction->carried_at_version != 0 &&
+        node_directory(connection->front->node)->version > transaction->carried_at_version)
+        invalidate(transaction->watched.data);
     for (size_t at = 0; at < transaction->owners.size; at += OWNER_SIZE) {
         const uint8_t *note = transaction->owners.data + at;
         uint8_t *entry = transaction->watched.data + load_u64(note);
         struct span key = span_of(entry + KV_WATCHED_HEAD_SIZE, load_u32(entry + 8));
         if (front_group_of_key(connection->front, key) != load_u32(note + 8))
-            store_u64(entry, load_u64(entry) | unreached_index);
+            invalidate(entry);
     }
 }
 
@@ -222,6 +230,7 @@ void front_unwatch(struct front_call *call, struct buffer *reply)
         /* Inside EXEC the watched keys are done with anyway, and the rest of the transaction is still needed. */
         buffer_free(&call->connection->transaction->watched);
         buffer_free(&call->connection->transaction->owners);
+        call->connection->transaction->carried_at_version = 0;
         if (!call->connection->transaction->open && call->connection->transaction->count == 0)
             call->connection->transaction->group = GROUP_ANY;
     }

@@ -102,7 +102,10 @@ static void packing_transaction(struct packing *packing, struct connection *conn
     transaction->failed = packing_flag(packing, transaction->failed);
     transaction->db = (uint8_t)packing_number(packing, transaction->db, KV_FLAG_DATABASE);
     transaction->group = (uint32_t)packing_number(packing, transaction->group, UINT32_MAX);
+    front_watch_check_owners(connection);
     packing_buffer(packing, &transaction->watched, 0);
+    if (reads(packing) && transaction->watched.size > 0 && transaction->group != 0)
+        transaction->carried_at_version = connection->front->handover.directory_version;
     packing_buffer(packing, &transaction->queued, 0);
     if (reads(packing) && !(watched_is_whole(buffer_span(&transaction->watched)) && queued_is_known(connection))) {
         front_multi_free(connection);
