@@ -530,8 +530,9 @@ void connection_share(struct connection *connection)
 
 bool connection_wants_read(const struct connection *connection)
 {
-    /* Who waits at a service, in a pause or in a handover is read on, so that its leaving is noticed. */
-    if ((connection->held || connection_paused(connection) || connection->stall == STALL_HANDOVER) &&
+    /* Who waits at a service, in WAIT, in a pause or in a handover is read on, so that its leaving is noticed. */
+    if ((connection->held || connection->wait != NULL || connection_paused(connection) ||
+         connection->stall == STALL_HANDOVER) &&
         connection->parser.rest.size < connection->limits->query_bytes_max && !connection->unread)
         return !connection->ending;
     /* A SUBSCRIBE that follows a few commands must be seen, so that no later PUBLISH overtakes it. */

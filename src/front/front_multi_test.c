@@ -221,7 +221,7 @@ static void test_wait_polls(void **state)
     client_send(&f.w, f.c, "SET a 1\r\nWAIT 1 100\r\nPING\r\n");
     fake_world_turn(&f.w);
     client_expect(f.c, "+OK\r\n");
-    assert_false(connection_wants_read(f.c));
+    assert_true(connection_wants_read(f.c));
     assert_true(front_next_timer_ns(f.w.front) == f.w.now_ns + 10 * NS_PER_MS);
     uint64_t asked = f.w.node->counts_asked;
     f.w.now_ns += 9 * NS_PER_MS;

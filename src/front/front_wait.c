@@ -150,6 +150,13 @@ enum front_outcome front_wait(struct front_call *call)
     return FRONT_DONE;
 }
 
+/* A client that has closed its socket looks like one that only sends no more, and that one may still want its count. */
+static bool seems_abandoned(const struct connection *connection)
+{
+    const struct front *front = connection->front;
+    return connection->over && front->now_ns - connection->active_ns >= node_request_timeout_ns(front->node);
+}
+
 void front_wait_answer(struct connection *connection, uint32_t sequence, const struct answer *answer)
 {
     struct wait *wait = connection->wait;
@@ -162,8 +169,12 @@ void front_wait_answer(struct connection *connection, uint32_t sequence, const s
     const struct directory *directory = node_directory(connection->front->node);
     bool dropped = wait->group != 0 && wait->group < directory->next_number && /* after a handover it may be behind */
                    directory_find_number(directory, wait->group) == NULL;
-    if (answer->kind == ANSWER_COUNT ? wait->seen >= wait->target : dropped)
+    if (answer->kind == ANSWER_COUNT ? wait->seen >= wait->target : dropped) {
         finish(connection, false);
+    } else if (seems_abandoned(connection)) {
+        connection_end(connection); /* the commands behind it may rely on the copies */
+        finish(connection, false);
+    }
 }
 
 void front_wait_turn(struct front *front)

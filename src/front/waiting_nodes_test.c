@@ -75,12 +75,32 @@ static void a_message_goes_to_no_client_from_before_a_crash_of_all_nodes(void **
     ask(worker, "QUEUE.POLL jobs", "* $4 only :1 :1 *");
 }
 
+static void wait_does_not_keep_a_client_that_has_left(void **state)
+{
+    (void)state;
+    struct connection *alone = connect_to(2), *pipelines = connect_to(3), *listens = connect_to(2);
+    ask(alone, "SET a 1;WAIT 3 0", "+OK");
+    ask(pipelines, "SET a 1;WAIT 3 0;SET copied 1", "+OK");
+    bool is_read = connection_wants_read(pipelines);
+    send_to(listens, "SET a 1;WAIT 2 0;PING");
+    connection_input_over(alone);
+    connection_input_over(pipelines);
+    connection_input_over(listens);
+    pass(node_request_timeout_ns(node_at(2)) / NS_PER_MS + 100);
+    hears(listens, "+OK :2 +PONG");
+    hears(alone, ":2");
+    hears(pipelines, ":2");
+    assert_true(is_read && connection_closing(alone) && connection_closing(pipelines));
+    ask(writer, "EXISTS copied", ":0");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_job_binds_a_lease_to_a_node_without_a_copy),
         TEST(the_first_lease_of_a_group_ends_with_its_node),
         TEST(a_message_goes_to_no_client_from_before_a_crash_of_all_nodes),
+        TEST(wait_does_not_keep_a_client_that_has_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
