@@ -336,8 +336,7 @@ static void all_answered(struct connection *connection)
         buffer_free(&connection->blocking);
     if (connection->blocks && !connection->asks_again && connection->listener != NULL)
         connection->listener->tracking.flags &= ~(unsigned)TRACKING_CACHING;
-    if (connection->held)
-        connection->active_ns = connection->front->now_ns;
+    connection->active_ns = connection->front->now_ns; /* it was not idle while it waited */
     connection->barrier = connection->scatters = connection->held = connection->blocks = connection->head_awaited =
         false;
     connection->patience.until_ns = connection->patience.again_ns = 0;

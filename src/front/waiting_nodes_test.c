@@ -94,6 +94,35 @@ static void wait_does_not_keep_a_client_that_has_left(void **state)
     ask(writer, "EXISTS copied", ":0");
 }
 
+static void a_client_is_idle_only_from_its_last_reply(void **state)
+{
+    (void)state;
+    struct connection *counts = connect_to(2), *deferred = connect_to(2);
+    ask(writer, "TX.BEGIN;SET held 1", "+OK +OK");
+    send_to(counts, "CONFIG SET timeout 1;SET a 1;WAIT 3 1300");
+    send_to(deferred, "INCR held");
+    pass(1300);
+    ask(writer, "TX.COMMIT", "+OK");
+    ask(counts, "PING", "+OK +OK :2 +PONG");
+    ask(deferred, "PING", ":2 +PONG");
+    pass(1300);
+    assert_true(connection_closing(counts) && connection_closing(deferred));
+}
+
+static void a_client_that_waits_for_the_users_is_not_idle(void **state)
+{
+    (void)state;
+    stop(3);
+    start(3, false);
+    fronts[3]->client_timeout_ns = NS_PER_S;
+    struct connection *subscriber = connect_to(3);
+    send_to(subscriber, "SUBSCRIBE c");
+    pass(4000);
+    assert_int_equal(subscriber->stall, STALL_USERS);
+    join_third();
+    hears(subscriber, "* subscribe $1 c :1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -101,6 +130,8 @@ int main(void)
         TEST(the_first_lease_of_a_group_ends_with_its_node),
         TEST(a_message_goes_to_no_client_from_before_a_crash_of_all_nodes),
         TEST(wait_does_not_keep_a_client_that_has_left),
+        TEST(a_client_is_idle_only_from_its_last_reply),
+        TEST(a_client_that_waits_for_the_users_is_not_idle),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

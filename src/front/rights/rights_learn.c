@@ -129,8 +129,10 @@ static bool read_answered(struct front *front, struct span answer)
 static void wake_all(struct front *front)
 {
     front->rights.asking.wake_ns = INT64_MAX;
-    for (struct connection *connection; (connection = connection_list_take(front, LIST_USERS)) != NULL;)
+    for (struct connection *connection; (connection = connection_list_take(front, LIST_USERS)) != NULL;) {
+        connection->active_ns = front->now_ns; /* it was not idle while it waited */
         connection_list_add(connection, LIST_RUNNABLE);
+    }
 }
 
 static void answered(const struct ask *question, const struct answer *answer)
