@@ -1,5 +1,7 @@
 /* WATCH reads the versions of keys, linearizably; EXEC (front_multi.c) carries them along, and the service does nothing
  * when one has changed. The command WATCH of the service: keys; answers their versions, an array of integers. */
+#include "front/front_watch.h"
+
 #include "base/number.h"
 #include "front/front_errand.h"
 #include "front/front_group.h"
@@ -55,6 +57,18 @@ void front_watch_check_owners(struct connection *connection)
         if (front_group_of_key(connection->front, key) != load_u32(note + 8))
             invalidate(entry);
     }
+}
+
+void front_watch_check_group(const struct front *front, uint32_t group, uint8_t *encoded, size_t size)
+{
+    struct command command;
+    struct span watched;
+    if (group == 0 || directory_find_number(node_directory(front->node), group) != NULL ||
+        !command_open(span_of(encoded, size), &command))
+        return;
+    (void)command_unwrap(&command, &command);
+    if (command.op == OP_EXEC && argument_next(&command.arguments, &watched) && watched.size > 0)
+        invalidate(encoded + (watched.data - encoded));
 }
 
 /* Adds the keys, which are arguments, with the versions that the group has given, to what is watched. */

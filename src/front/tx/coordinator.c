@@ -2,6 +2,8 @@
  * handed in; so who has something to hand in is put in a list, for the front's turn. */
 #include "front/tx/coordinator.h"
 
+#include "front/front_watch.h"
+
 void coordinator_list(struct coordinator *coordinator)
 {
     struct coordinators *all = &coordinator->front->coordinators;
@@ -84,6 +86,8 @@ static void repeat(struct coordinator *aborted)
     struct connection *connection = aborted->connection;
     if (connection->stretch > 0)
         batch_note_conflict(connection);
+    for (uint32_t i = 0; i < aborted->party_count; i++)
+        front_watch_check_group(front, aborted->parties[i].group, aborted->whole.data, aborted->whole.size);
     tx_abandon(connection);
     const char *error = span_begin(connection, aborted->sequence, buffer_span(&aborted->whole), &aborted->lessons);
     if (error == NULL) {

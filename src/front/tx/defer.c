@@ -14,6 +14,7 @@
 #include "front/shards/sharded.h"
 #include "front/shards/shards_rules.h"
 #include "front/front_text.h"
+#include "front/front_watch.h"
 #include "front/tx/tx.h"
 #include "node/node_shards.h"
 #include "service/kv/kv_room.h"
@@ -186,6 +187,8 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
     connection->caller.reads -= slot->kind == SLOT_READ;
     connection->caller.updates += slot->kind == SLOT_READ;
     slot->kind = SLOT_UPDATE;
+    if (slot->meaning == MEANING_EXEC) /* the requests before it may take the connection to another group */
+        slot->group = connection->caller.group;
     slot->deferred = true;
     connection->deferred++;
     connection->barrier = true;
@@ -288,7 +291,10 @@ static bool hand_in(struct connection *connection, uint32_t sequence, bool alone
  * with the node, and it must wait for them. */
 static bool route_anew(struct connection *connection, uint32_t sequence, bool scatters)
 {
-    uint32_t group = group_of(connection, connection_slot(connection, sequence));
+    struct slot *slot = connection_slot(connection, sequence);
+    uint32_t group = group_of(connection, slot);
+    if (slot->meaning == MEANING_EXEC)
+        front_watch_check_group(connection->front, slot->group, slot->bytes, slot->size);
     if (group != connection->caller.group && connection->pending > 0 && !scatters)
         return false;
     connection->caller.group = group;
