@@ -115,8 +115,26 @@ def check_leader_is_missed(ports, lost):
             assert refusal_of(stream.hear) == ("UNAVAILABLE", "etcdserver: no leader")
 
 
+def drop_group(cluster):
+    assert RedisClient(cluster.ports[0])("GROUP.DROP names") == "OK"
+
+
+def check_drop_is_told(cluster):
+    """All nodes try to create the group. The refusals that most of them got then say nothing about a later drop."""
+    with contextlib.ExitStack() as stack:
+        streams = [watch(stack.enter_context(Client(port)), key=b"other") for port in cluster.etcd_ports]
+        drop_group(cluster)
+        for stream in streams:
+            code, text = refusal_of(stream.hear)
+            assert code == "UNAVAILABLE" and "dropped" in text, text
+    for port in cluster.etcd_ports:
+        await_serving(port)
+
+
 def main():
     make_nodes_patient()
+    with tempfile.TemporaryDirectory() as folder, NamesCluster(folder) as cluster:
+        check_drop_is_told(cluster)
     with tempfile.TemporaryDirectory() as folder, NamesCluster(folder, "raft", "--memory-limit", "128mb") as cluster:
         check_large_deletion(cluster.etcd_ports[0], early=1200)
         check_many_streams(cluster.etcd_ports[0])

@@ -53,6 +53,10 @@ static void search(struct service_group *group, const struct node *node)
     group->exists = group->number != 0 || (node_group_status(node, 0, &first) &&
                                            (strcmp(first.spec->name, group->kind->name) == 0 ||
                                             strcmp(first.spec->service->name, group->kind->service) == 0));
+    if (group->exists) { /* what came of the attempts to create it no longer holds once it is absent again */
+        explain(group, span_string("it has been dropped and is being created again, which needs a quorum; try again"));
+        group->again_ns = 0;
+    }
 }
 
 /* ---- creating ---- */
@@ -60,11 +64,13 @@ static void search(struct service_group *group, const struct node *node)
 static void on_answer(const struct ask *ask, const struct answer *answer)
 {
     struct service_group *group = ask->context;
+    group->asking = false;
+    if (group->exists)
+        return;
     struct resp_token token;
     bool refused = answer->kind == ANSWER_VALUE && resp_token_read(answer->bytes, &token) > 0 && token.type == '-';
     if (refused)
         explain(group, token.text);
-    group->asking = false;
     group->again_ns = answer->now_ns + (answer->kind == ANSWER_VALUE ? LATER_NS : SOON_NS);
 }
 
