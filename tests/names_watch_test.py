@@ -131,10 +131,38 @@ def check_drop_is_told(cluster):
         await_serving(port)
 
 
+def check_waiter_of_dropped_group(cluster):
+    """Its client has got the lock in the next group, with the same lease id and revision, and must keep it."""
+    def queue_up(at):
+        for lease in (1, 2):
+            client("LeaseGrant", ttl=600, id=lease)
+        held = client("Lock", name=b"lock", lease=1)["key"]
+        waiter = at.stream("Lock", name=b"lock", lease=2)
+        assert until("it waits", lambda: client("Range", key=b"lock/2").get("kvs"))[0]["mod_revision"] == 3
+        return held, waiter
+
+    with Client(cluster.etcd_ports[0]) as client, Client(cluster.etcd_ports[2]) as late:
+        _, former = queue_up(late)
+        for _ in range(3):  # the waiter's own commands have been answered by then
+            late("Range", key=b"lock/2")
+        cluster.nodes[2].stop()
+        until("the others serve", lambda: RedisClient(cluster.ports[0])("SET a 1") == "OK")
+        drop_group(cluster)
+        until("the group is new", lambda: "kvs" not in client("Range", key=b"lock/2"), despite=Refused)
+        held, waiter = queue_up(client)
+        client("Unlock", key=held)
+        key = waiter.hear()["key"]
+        cluster.nodes[2].resume()
+        assert refusal_of(former.hear)[0] == "UNAVAILABLE"
+        until("it serves", lambda: late("Put", key=b"other"), despite=Refused)
+        assert "kvs" in late("Range", key=key), "the holder has lost its lock"
+
+
 def main():
     make_nodes_patient()
     with tempfile.TemporaryDirectory() as folder, NamesCluster(folder) as cluster:
         check_drop_is_told(cluster)
+        check_waiter_of_dropped_group(cluster)
     with tempfile.TemporaryDirectory() as folder, NamesCluster(folder, "raft", "--memory-limit", "128mb") as cluster:
         check_large_deletion(cluster.etcd_ports[0], early=1200)
         check_many_streams(cluster.etcd_ports[0])

@@ -22,6 +22,7 @@ struct visitor {
     struct buffer end;   /* NAME0 */
     struct buffer value, before;
     int64_t lease;
+    uint32_t group; /* in which its lease and revisions count; they may recur if `names` is dropped and created again */
     enum step due;
     bool asking;
     bool watch_is_over;
@@ -293,6 +294,10 @@ void queue_resume(struct etcd_call *call)
     struct visitor *visitor = call->state;
     if (visitor == NULL || visitor->asking || etcd_call_is_over(call))
         return;
+    if (visitor->group != call->front->group.number) {
+        etcd_call_unavailable(call, span_string("the group names has been dropped; call again"));
+        return;
+    }
     if (visitor->watch_is_over) {
         end_watch(visitor);
         visitor->due = STEP_LOOK;
@@ -312,6 +317,7 @@ static void begin(struct visitor wanted, struct span name, struct span value)
     struct visitor *visitor = call->state = heap_alloc(heap, sizeof *visitor);
     if (visitor != NULL) {
         *visitor = wanted;
+        visitor->group = call->front->group.number;
         visitor->key.heap = visitor->end.heap = visitor->value.heap = visitor->before.heap = heap;
     }
     call->hears_late = true; /* so that a key which is put while the client leaves is deleted too */
@@ -343,7 +349,7 @@ void queue_end(struct etcd_call *call)
     if (visitor == NULL)
         return;
     struct buffer command = {.heap = front->access.heap};
-    if (visitor->expired != NULL && visitor->created != 0 && !visitor->holds &&
+    if (visitor->expired != NULL && visitor->created != 0 && !visitor->holds && visitor->group == front->group.number &&
         service_group_unreachable(&front->group, &front->access) == NULL && compose_leaving(visitor, &command))
         (void)ask_begin(&front->access, &(struct ask){.group = front->group.number, .command = buffer_span(&command)});
     end_watch(visitor);
