@@ -10,6 +10,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests"))
 from support.mqtt import PUBACK, PUBLISH, Bare, MqttCluster  # noqa: E402
 from support.resp import Client  # noqa: E402
+from support.waiting import until  # noqa: E402
 
 
 def setUpModule():
@@ -71,6 +72,24 @@ class Link(unittest.TestCase):
             writer.publish("jobs/long", b"%d" % number, 1)
             writer.expect(PUBACK)
         self.assertEqual(sorted(int(self.take(worker)) for _ in range(10)), list(range(10)))
+
+
+class Creation(unittest.TestCase):
+    def test_a_route_creates_the_group_again_with_the_chosen_protocol(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        own = self.enterContext(MqttCluster(folder, "raft", "--mqtt-protocol", "paxos"))
+        admin = Client(own.ports[0])
+        self.addCleanup(admin.close)
+        admin("ROUTE.SET in FROM MQTT t TO STREAM s", "ROUTE.SET out FROM QUEUE q TO MQTT t")
+
+        def protocol():
+            admin("DEL s")
+            until("the routes work", lambda: admin("QUEUE.PUT q m", "XLEN s")[1] > 0)
+            return until("the group is there", lambda: [group["protocol"] for group in own.nodes[0].status()["groups"]
+                                                        if group["name"] == "mqtt"])
+        self.assertEqual(protocol(), ["paxos"])
+        self.assertEqual(admin("GROUP.DROP mqtt"), "OK")
+        self.assertEqual(protocol(), ["paxos"])
 
 
 if __name__ == "__main__":

@@ -103,7 +103,7 @@ uint64_t route_mqtt_connect(struct route_runner *runner, struct span filter)
         front->routes.link = broker->create(
             &(struct access_setup){
                 .heap = front->heap, .node = front->node, .door = broker->door, .now_ns = front->now_ns},
-            NULL, &(struct broker_listener){.context = front, .event = on_event, .lost = on_loss});
+            broker->protocol, &(struct broker_listener){.context = front, .event = on_event, .lost = on_loss});
     struct buffer client = {.heap = front->heap};
     bool connects = front->routes.link != NULL && buffer_append(&client, "route ", strlen("route ")) &&
                     buffer_append(&client, runner->route.name.data, runner->route.name.size) &&

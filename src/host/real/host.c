@@ -325,7 +325,9 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
                                      .clients = front_clients};
     if (options->rewrite != NULL)
         front.host.rewrite = front_rewrite;
-    front.broker = fronts_route_broker();
+    host->route_broker = *fronts_route_broker();
+    host->route_broker.protocol = host_fronts_protocol(host, BROKER_GROUP);
+    front.broker = &host->route_broker;
     front.outside = &host->participants.door;
     front.host.users = &host_users_door;
     front.host.log_settings = &host->report.settings;

@@ -172,11 +172,11 @@ static int open_ports(struct real_host *host, uint32_t place, char *why, size_t 
 }
 
 /* Whichever front asks first creates the group, so all that use it must ask for the same protocol. */
-static const char *shared_protocol(const struct real_host *host, const struct front_kind *kind)
+const char *host_fronts_protocol(const struct real_host *host, const char *group)
 {
     const struct front_kind *other;
-    for (uint32_t place = 1; kind->group != NULL && (other = front_kind_at(place)) != NULL; place++) {
-        if (other == kind || other->group == NULL || strcmp(other->group, kind->group) != 0)
+    for (uint32_t place = 1; group != NULL && (other = front_kind_at(place)) != NULL; place++) {
+        if (other->group == NULL || strcmp(other->group, group) != 0)
             continue;
         for (uint32_t i = 0; i < front_kind_option_count(other); i++) {
             const char *value = host->options.fronts[place].values[i]; /* unchecked if that front does not run */
@@ -198,7 +198,7 @@ static int open_front(struct real_host *host, uint32_t place, char *why, size_t 
                                            .now_ns = clock_monotone_ns(),
                                            .clock_ns = read_clock},
                                 .values = host->options.fronts[place].values,
-                                .shared_protocol = shared_protocol(host, kind)};
+                                .shared_protocol = host_fronts_protocol(host, kind->group)};
     if (getrandom(setup.secret, sizeof setup.secret, 0) != (ssize_t)sizeof setup.secret) {
         heap_destroy_system(heap);
         snprintf(why, why_size, "the system gives no random bytes for the front of --%s", kind->port.name);

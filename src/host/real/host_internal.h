@@ -7,6 +7,7 @@
 #include "contract/settings.h"
 #include "contract/spec.h"
 #include "front/front_tls.h"
+#include "front/routes/route_broker.h"
 #include "host/real/adversary.h"
 #include "host/real/crash_file.h"
 #include "host/real/crew.h"
@@ -139,6 +140,7 @@ struct real_host {
     void *moved_context;
     struct node *node;
     struct open_front fronts[FRONT_KINDS_MAX]; /* those that run */
+    struct route_broker route_broker;
     struct front_sockets sockets[FRONT_KINDS_MAX];
     uint32_t front_count;
     struct front *front;     /* the first of them, RESP, */
@@ -201,6 +203,8 @@ bool host_has_password(const struct host_options *options);
 int host_fronts_check(const struct real_host *host, char *why, size_t why_size);
 /* File descriptors that their connections may take. */
 uint32_t host_fronts_descriptors(const struct host_options *options);
+/* The protocol that the options choose for the group of that name, or NULL. */
+const char *host_fronts_protocol(const struct real_host *host, const char *group);
 /* Makes them and opens their ports, after RESP. */
 int host_fronts_open(struct real_host *host, char *why, size_t why_size);
 /* For clients_create and datagram_open. */
