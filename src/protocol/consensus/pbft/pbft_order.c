@@ -30,6 +30,13 @@ static struct pbft_known *next_request(struct pbft *self)
     return lowest;
 }
 
+/* A request gets its time with its number, and services know an outage only by a gap in those times. So a primary that
+ * hears no quorum keeps one number open and adds no more. That one makes backups answer that were merely quiet. */
+static bool awaits_quorum(const struct pbft *self)
+{
+    return self->next > self->executed + 1 && !pbft_hears_quorum(self);
+}
+
 void pbft_propose(struct pbft *self, const struct event *event, struct effects *out)
 {
     if (!pbft_leads(self) || pbft_disk_full(self))
@@ -40,6 +47,8 @@ void pbft_propose(struct pbft *self, const struct event *event, struct effects *
             return;
         struct pbft_known *known = NULL;
         if (self->next > self->nulls_to) {
+            if (awaits_quorum(self))
+                return;
             known = next_request(self);
             if (!pbft_is_kept(self, known))
                 return; /* the primary must be able to accept its own offer, or no record would say that it made it */

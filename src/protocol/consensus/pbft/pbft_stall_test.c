@@ -424,9 +424,75 @@ static void starved_members_still_depose_a_dead_primary(void **state)
     assert_int_equal(count_of(3), 1);
 }
 
+static bool lose_3_and_4(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->from >= 3 || message->to >= 3;
+}
+
+static bool lose_to_1(struct driver *of, const struct driver_message *message)
+{
+    (void)of;
+    return message->to == 1;
+}
+
+static void ask_each_second(uint32_t node, uint64_t count)
+{
+    for (uint64_t number = 1; number <= count; number++) {
+        driver_request(driver, node, number, OP_ADD, span_string("a"));
+        driver_advance(driver, NS_PER_S);
+    }
+}
+
+static void an_outage_leaves_a_gap_in_the_agreed_time(void **state)
+{
+    (void)state;
+    begin();
+    driver->lose = lose_3_and_4;
+    ask_each_second(2, 5);
+    int64_t back_ns = pbft_of(1)->wall_ns;
+    driver->lose = NULL;
+    driver_advance(driver, NS_PER_S);
+    assert_all_have(5);
+    assert_int_equal(pbft_view(pbft_of(2)), 1);
+    for (uint64_t number = 2; number <= 5; number++) {
+        struct pbft_value value;
+        assert_true(pbft_committed_at(pbft_of(2), number, &value));
+        assert_true(value.time >= back_ns);
+    }
+}
+
+static void a_primary_that_hears_nobody_does_not_stop_the_others(void **state)
+{
+    (void)state;
+    begin();
+    driver->lose = lose_to_1;
+    ask_each_second(1, 5);
+    for (uint32_t node = 2; node <= MEMBERS; node++)
+        assert_int_equal(count_of(node), 5);
+    assert_null(driver->failed);
+}
+
+static void requests_do_not_wait_for_the_status_of_silent_backups(void **state)
+{
+    (void)state;
+    begin();
+    driver->lose = lose_to_1;
+    driver_advance(driver, NS_PER_S);
+    assert_false(pbft_hears_quorum(pbft_of(1)));
+    driver->lose = NULL;
+    driver_request(driver, 1, 1, OP_ADD, span_string("a"));
+    driver_request(driver, 1, 2, OP_ADD, span_string("b"));
+    assert_true(driver_settle(driver));
+    assert_all_have(2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(an_outage_leaves_a_gap_in_the_agreed_time, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_primary_that_hears_nobody_does_not_stop_the_others, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(requests_do_not_wait_for_the_status_of_silent_backups, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_view_that_nobody_can_show_is_left, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_one_executed_the_others_need_not_all_hold, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_new_primary_does_not_order_what_it_alone_holds, set_up, tear_down),
@@ -436,7 +502,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_new_view_is_no_vote_of_its_primary, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_primary_whose_q_is_full_still_proposes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_a_later_view_committed_prepares_no_more_in_this_one, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(an_idle_group_comes_to_the_checkpoint_that_the_log_waits_for, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_idle_group_comes_to_the_checkpoint_that_the_log_waits_for, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(patience_goes_on_doubling_for_primaries_that_are_heard, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_idle_group_says_little_and_fails_over_as_fast, set_up, tear_down),
         cmocka_unit_test_setup_teardown(starved_members_keep_their_view_and_fail_over_as_fast_afterwards, set_up,
