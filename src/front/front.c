@@ -302,7 +302,7 @@ static void sweep(struct front *front)
         if (idle_ns > IDLE_NS)
             connection_shrink(connection);
         bool is_held = connection->stall == STALL_TIME || connection->stall == STALL_USERS ||
-                       connection_is_in(connection, LIST_ROOM);
+                       connection_is_in(connection, LIST_ROOM) || connection_is_in(connection, LIST_MEMORY);
         if (front->client_timeout_ns > 0 && idle_ns > front->client_timeout_ns && !is_held &&
             connection_unanswered(connection) == 0 && !connection->may_get_pushes && !connection->of_route &&
             !connection->embedded && !listener_only_hears(connection))

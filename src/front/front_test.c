@@ -196,6 +196,25 @@ static void test_a_stall_of_the_node_is_no_idleness_of_its_clients(void **state)
     assert_int_equal(fake_world_destroy(&w), 0);
 }
 
+static void test_a_client_that_waits_for_memory_is_not_idle(void **state)
+{
+    (void)state;
+    struct front_options options;
+    front_options_default(&options);
+    options.reserve_bytes = 8 << 20;
+    struct fake_world w = fake_world_create(&options);
+    w.front->client_timeout_ns = NS_PER_S;
+    struct connection *last;
+    do {
+        static const uint8_t piece[200000];
+        client_send(&w, last = client_connect(&w), "*2\r\n$4\r\nECHO\r\n$1000000\r\n");
+        front_receive(w.front, last, piece, sizeof piece);
+    } while (last->stall != STALL_MEMORY);
+    pass_in_steps(&w, 15);
+    assert_false(connection_closing(last));
+    assert_int_equal(fake_world_destroy(&w), 0);
+}
+
 static uint64_t held_in_queue(const struct front *front)
 {
     uint64_t bytes = 0;
@@ -770,6 +789,7 @@ int main(void)
         cmocka_unit_test(test_idle_memory),
         cmocka_unit_test(test_idle_timeout),
         cmocka_unit_test(test_a_stall_of_the_node_is_no_idleness_of_its_clients),
+        cmocka_unit_test(test_a_client_that_waits_for_memory_is_not_idle),
         cmocka_unit_test(test_random_pipelines),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
