@@ -154,7 +154,8 @@ enum front_outcome front_wait(struct front_call *call)
 static bool seems_abandoned(const struct connection *connection)
 {
     const struct front *front = connection->front;
-    return connection->over && front->now_ns - connection->active_ns >= node_request_timeout_ns(front->node);
+    return connection->over && connection->wait->deadline_ns == INT64_MAX &&
+           front->now_ns - connection->active_ns >= node_request_timeout_ns(front->node);
 }
 
 void front_wait_answer(struct connection *connection, uint32_t sequence, const struct answer *answer)

@@ -94,6 +94,18 @@ static void wait_does_not_keep_a_client_that_has_left(void **state)
     ask(writer, "EXISTS copied", ":0");
 }
 
+static void wait_with_a_timeout_outlasts_the_input(void **state)
+{
+    (void)state;
+    struct connection *client = connect_to(2);
+    ask(client, "SET a 1;WAIT 3 20000;PING", "+OK");
+    connection_input_over(client);
+    pass(19000);
+    hears(client, "");
+    pass(1000);
+    hears(client, ":2 +PONG");
+}
+
 static void a_client_is_idle_only_from_its_last_reply(void **state)
 {
     (void)state;
@@ -196,6 +208,7 @@ int main(void)
         TEST(the_first_lease_of_a_group_ends_with_its_node),
         TEST(a_message_goes_to_no_client_from_before_a_crash_of_all_nodes),
         TEST(wait_does_not_keep_a_client_that_has_left),
+        TEST(wait_with_a_timeout_outlasts_the_input),
         TEST(a_client_is_idle_only_from_its_last_reply),
         TEST(a_client_that_waits_for_the_users_is_not_idle),
         TEST(an_exec_that_a_split_repeats_does_not_watch_in_another_group),
