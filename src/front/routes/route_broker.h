@@ -6,7 +6,7 @@
 
 /* Each function is the one of access/broker_link.h or service/broker/broker.h with that name. */
 struct route_broker {
-    uint32_t door; /* of the node, which nothing else uses */
+    uint32_t door;        /* of the node, which nothing else uses */
     const char *protocol; /* of the group, if a route creates it; borrowed; NULL: that of the cluster */
     struct broker_link *(*create)(const struct access_setup *setup, const char *protocol,
                                   const struct broker_listener *listener);
