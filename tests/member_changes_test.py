@@ -2,6 +2,8 @@
 
 usage: member_changes_test.py [NAME[:PROTOCOL]]...
 """
+import contextlib
+import fcntl
 import http.client
 import json
 import os
@@ -274,6 +276,47 @@ def a_sharded_cluster_shrinks(cluster):
     cluster.expect([1], 0)
 
 
+@contextlib.contextmanager
+def overtaken(cluster, *words):
+    """During the block, a full pipe holds the command at its first line of output. After that it must fail."""
+    reading, writing = os.pipe()
+    os.write(writing, b" " * fcntl.fcntl(writing, fcntl.F_GETPIPE_SZ))
+    line = [PROGRAM, *map(str, words), "-p", str(cluster.contact())]
+    with subprocess.Popen(line, stdout=writing, stderr=writing) as command, open(reading, encoding="utf-8") as output:
+        os.close(writing)
+        yield
+        said = output.read().strip()
+    assert command.returncode == 1 and "another change has replaced" in said, said
+
+
+def rival_replacements(cluster):
+    cluster.found(3)
+    cluster.create("side")
+    cluster.join(2)
+    with overtaken(cluster, "member", "replace", 3, 5):
+        until("the first group has changed", lambda: cluster.group("side")["members"] == [1, 2, 5])
+        cluster.do("member", "replace", 3, 4)
+    cluster.refuses("replaced or removed already", "member", "replace", 3, 5)
+    cluster.do("member", "replace", 3, 4)
+    cluster.expect([1, 2, 4], 1)
+    cluster.do("member", "replace", 5, 4)
+    for name in "default", "side":
+        cluster.expect([1, 2, 4], 1, name)
+
+
+def a_rival_during_the_drain(cluster):
+    cluster.found(3)
+    cluster.create("side")
+    cluster.do("shard", "split", "--into", 1)
+    cluster.do("shard", "pause")
+    cluster.join(2)
+    with overtaken(cluster, "member", "replace", 3, 5):
+        until("the drain has begun", lambda: "draining" in cluster.do("shard", "status"))
+        cluster.do("member", "replace", 3, 4)
+    assert "no further place" in cluster.do("member", "replace", 3, 5)
+    cluster.expect([1, 2, 4], 1, "side")
+
+
 def refusals(cluster):
     cluster.found(3, gateway=True)
     cluster.refuses("gateway 4 compares the answers of 3 members", "member", "remove", 3, "--k", 0)
@@ -411,6 +454,7 @@ def up_copes(cluster):
 TESTS = {one_to_seven_and_back: "raft paxos", four_to_seven_and_back: "pbft", all_exchanged: "raft paxos pbft",
          dead_machines: "raft paxos pbft", killed_in_the_middle: "raft paxos pbft", groups_apart: "raft",
          the_new_machine_dies_too: "raft paxos pbft", a_sharded_node_grows: "raft", a_sharded_cluster_shrinks: "raft",
+         rival_replacements: "raft", a_rival_during_the_drain: "raft",
          refusals: "raft", a_leader_steps_down: "raft paxos", probes_and_a_new_process: "raft",
          with_tls_and_a_password: "raft", with_users: "raft", up_copes: "raft"}
 

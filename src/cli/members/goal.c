@@ -129,12 +129,28 @@ static bool are_all_down(const struct census *census, const struct node_set *nod
     return true;
 }
 
+/* A place that another change has taken away, or NULL. To go on would make the group larger. */
+static const struct swap *lost_swap(const struct goal *goal, const struct listed_group *group)
+{
+    for (const struct swap *swap = goal->swaps; swap < goal->swaps + goal->swap_count; swap++)
+        if (!node_set_has(&group->members, swap->old) && !node_set_has(&group->members, swap->new))
+            return swap;
+    return NULL;
+}
+
 /* Hands in what the goal still needs, or only asks whether that would be taken. */
 static enum asked step(struct census *census, const struct goal *goal, bool check)
 {
     const struct listed_group *group = census_group(census, goal->group);
     if (group == NULL)
         return ASKED_DONE; /* it was dropped */
+    const struct swap *lost = lost_swap(goal, group);
+    if (lost != NULL) {
+        snprintf(census->why, sizeof census->why,
+                 "another change has replaced or removed node %u meanwhile, so node %u does not get its place",
+                 lost->old, lost->new);
+        return ASKED_REFUSED;
+    }
     char text[NODE_SET_TEXT_SIZE];
     struct node_set wanted = changed(goal, &group->members), amended = changed(goal, &group->planned);
     if (wanted.count == 0) {
@@ -186,7 +202,10 @@ static bool insist(struct pursuit *pursuit, const struct goal *goal, bool check)
     snprintf(subject, sizeof subject, "group %s", census_group(census, goal->group)->name);
     bool named = strstr(census->why, subject) != NULL;
     const char *outcome = check ? "Nothing was changed." : "The same command goes on from here.";
-    if (check && pursuit->has_drained)
+    if (lost_swap(goal, census_group(census, goal->group)) != NULL)
+        outcome = "`lockstep member list` shows which groups each node has now. Keep the new node with `lockstep "
+                  "member add`, or take it out with `lockstep member replace` or `remove`.";
+    else if (check && pursuit->has_drained)
         outcome = "No node was removed, but those that were to go stay drained; `lockstep member undrain NODE` undoes "
                   "that.";
     return pursuit_fail(pursuit, "%s%s%s\n%s", named ? "" : subject, named ? "" : ": ", census->why, outcome);

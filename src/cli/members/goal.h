@@ -9,6 +9,10 @@
 #include "cli/members/census.h"
 #include "cli/subcommand.h"
 
+struct swap {
+    uint32_t old, new;
+};
+
 struct goal {
     uint32_t group;
     struct node_set come, go;
@@ -16,6 +20,9 @@ struct goal {
     uint32_t leader; /* 0: any */
     bool cancels;    /* a plan for something else; otherwise that is an error */
     bool stays;      /* those that go from `default` become its followers */
+    /* Members whose places are passed on. The goal fails if one of them leaves without that. */
+    uint32_t swap_count;
+    struct swap swaps[ROSTER_MEMBERS_MAX];
 };
 
 struct pursuit {

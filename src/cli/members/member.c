@@ -184,9 +184,12 @@ static void set_goal(struct pursuit *pursuit, const struct wish *wish, const str
         if (!meant && !takes_part(group, wish->named[i]))
             continue;
         node_set_add(&goal.go, wish->named[i]);
-        if (wish->verb == REPLACE &&
-            (group->number != 0 || !passes_on_no_vote(&pursuit->census, wish->named[i], wish->named[i + 1])))
-            node_set_add(&goal.come, wish->named[i + 1]);
+        if (wish->verb != REPLACE ||
+            (group->number == 0 && passes_on_no_vote(&pursuit->census, wish->named[i], wish->named[i + 1])))
+            continue;
+        node_set_add(&goal.come, wish->named[i + 1]);
+        if (node_set_has(&group->members, wish->named[i]))
+            goal.swaps[goal.swap_count++] = (struct swap){wish->named[i], wish->named[i + 1]};
     }
     if (!meant && goal.k > group->k) /* one that was made to mask less stays so */
         goal.k = PLAN_K_KEPT;
@@ -199,6 +202,7 @@ static void set_goal(struct pursuit *pursuit, const struct wish *wish, const str
 static void set_goals(struct pursuit *pursuit, const struct wish *wish)
 {
     const struct listed_group *group;
+    pursuit->goal_count = 0;
     for (uint32_t i = 0; (group = pursuit_group(pursuit, i)) != NULL; i++)
         set_goal(pursuit, wish, group);
     struct goal *goals = pursuit->goals;
@@ -255,9 +259,7 @@ static bool other_groups_accept(struct pursuit *pursuit, const struct wish *wish
     for (uint32_t i = 0; (group = pursuit_group(pursuit, i)) != NULL; i++)
         if (group->number != 0 && !group->shard)
             set_goal(pursuit, wish, group);
-    bool accepted = pursuit_check(pursuit);
-    pursuit->goal_count = 0;
-    return accepted;
+    return pursuit_check(pursuit);
 }
 
 /* Without this their shards would be left with fewer copies. That holds for a replacement too, since the new node may
@@ -295,7 +297,8 @@ static bool drain_leavers(struct pursuit *pursuit, const struct wish *wish)
             return pursuit_fail(pursuit,
                                 "node %u still has shards, so no node is removed; `lockstep shard status` says why",
                                 nodes->nodes[i]);
-    return true;
+    /* Only the goals from before the drain show whether a rival has taken a place during it. */
+    return wish->verb != REPLACE || pursuit_check(pursuit);
 }
 
 /* A member leaves by being left out; one that never was one must be told to. */
@@ -380,6 +383,30 @@ static bool check_places(const struct pursuit *pursuit, const struct wish *wish)
     return true;
 }
 
+/* The old node is removed last, so in a repeated replacement the new one has its vote by then. A follower needs none,
+ * and then a repetition cannot be told from a rival that comes too late. */
+static bool check_not_removed(const struct pursuit *pursuit, const struct wish *wish)
+{
+    const struct census *census = &pursuit->census;
+    const struct listed_group *first = census_group(census, 0);
+    if (wish->verb != REPLACE || (pursuit->group != NULL && strcmp(pursuit->group, "default") != 0))
+        return true;
+    for (uint32_t i = 0; i < wish->count; i += 2) {
+        uint32_t old = wish->named[i], new = wish->named[i + 1];
+        bool removed = member_view_node(census_witness(census, 0), old) == NULL || node_set_has(&first->leaving, old);
+        if (!removed || has_place(pursuit, old))
+            continue;
+        if (!takes_part(first, new) && !census_is_follower(census, new))
+            return pursuit_fail(pursuit,
+                                "node %u was replaced or removed already, so it has no place to pass on\n"
+                                "Nothing was changed. `lockstep member list` shows the members, and `lockstep member "
+                                "add %u` adds the new node.",
+                                old, new);
+        printf("node %u was replaced or removed already, so node %u gets no further place from it\n", old, new);
+    }
+    return true;
+}
+
 /* Leaves a note at the nodes, from which `lockstep doctor` learns of an interruption (front/members/member_intent.h).
  * The change does not depend on it, and nodes of an older release refuse it. */
 static void announce(struct pursuit *pursuit, const struct wish *wish)
@@ -439,7 +466,7 @@ static int member(int argc, char **argv)
         return drain(pursuit, argv[2], argv[1][0] == 'u') ? CLI_OK : CLI_FAILED;
     struct wish wish = read_wish(pursuit, count, argv);
     if (!pursuit_begin(pursuit) || !check_ids(pursuit, &wish) || !find_nodes(pursuit, &wish) ||
-        !check_order(pursuit, &wish) || !check_places(pursuit, &wish))
+        !check_order(pursuit, &wish) || !check_places(pursuit, &wish) || !check_not_removed(pursuit, &wish))
         return CLI_FAILED;
     if (wish.verb == LIST) {
         member_table_print(pursuit);
