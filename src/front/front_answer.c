@@ -9,6 +9,7 @@
 #include "front/front_wrapper.h"
 #include "front/listen/listen_split.h"
 #include "front/resp_writer.h"
+#include "front/shards/shards.h"
 #include "front/tx/tx.h"
 
 static bool may_write(const struct slot *slot)
@@ -133,8 +134,15 @@ static void note_answered(struct connection *connection, const struct slot *slot
     buffer_free(&room);
 }
 
-static void count_answer(struct connection *connection, uint32_t sequence, const struct slot *slot,
-                         const struct answer *answer)
+/* Some commands of operators get OK from the group although a rival came first. Returns an error reply, or NULL. */
+static const char *objection_to(struct front *front, uint16_t op)
+{
+    return op == OP_SHARD_SPLIT ? shard_split_objection(front) : NULL;
+}
+
+/* Returns the answer that the client gets, which is in `amended` if there is an objection. */
+static const struct answer *count_answer(struct connection *connection, uint32_t sequence, const struct slot *slot,
+                                         const struct answer *answer, struct answer *amended)
 {
     struct front *front = connection->front;
     enum front_fate fate = answer->kind == ANSWER_REFUSED         ? FATE_REJECTED
@@ -145,6 +153,13 @@ static void count_answer(struct connection *connection, uint32_t sequence, const
     int64_t end_ns = answer->now_ns;
     if (front_takes_long(front, slot->op)) {
         end_ns = front_clock_ns(front, answer->now_ns);
+        const char *objection = fate == FATE_DONE ? objection_to(front, slot->op) : NULL;
+        if (objection != NULL) {
+            *amended = *answer;
+            amended->bytes = span_string(objection);
+            answer = amended;
+            fate = FATE_FAILED;
+        }
         if (connection->audited != NULL)
             audit_answered(connection, sequence, answer);
     }
@@ -157,6 +172,7 @@ static void count_answer(struct connection *connection, uint32_t sequence, const
         note_answered(connection, slot, LOG_OF_SLOW, took_ns);
     if ((int64_t)answer->bytes.size >= front->command_logs[LOG_OF_REPLIES].threshold && fate != FATE_REJECTED)
         note_answered(connection, slot, LOG_OF_REPLIES, (int64_t)answer->bytes.size);
+    return answer;
 }
 
 /* A script has just ended. This reply is its own, unless its request had timed out. */
@@ -201,13 +217,14 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
     const struct slot *slot = connection_find_slot(connection, cookie, &sequence)
                                   ? connection_slot(connection, sequence)
                                   : NULL;
+    struct answer amended;
     if (slot != NULL && connection->errand == NULL && slot->kind != SLOT_WAIT) {
         if (connection->caller.trials > 0 && slot->kind == SLOT_READ && trial_failed(connection, sequence, answer))
             return;
         if ((slot->bytes != NULL || slot->awaits || connection->deferred > 0 || await_is_deferred(answer->bytes)) &&
             defer_hears(connection, sequence, answer))
             return;
-        count_answer(connection, sequence, slot, answer);
+        answer = count_answer(connection, sequence, slot, answer, &amended);
     }
     if (connection->gone) {
         if (slot != NULL && slot->kind == SLOT_ERRAND && connection->errand->alone != NULL)

@@ -56,6 +56,8 @@ enum balance_setting {
 
 /* Gives this node's copy of the goals in their order. False behind the last. */
 bool node_goal_at(const struct node *node, uint64_t place, struct goal_entry *out);
+/* Of that copy, for goal_append_condition. */
+uint64_t node_goals_version(const struct node *node);
 uint64_t node_balance_setting(const struct node *node, enum balance_setting setting);
 /* Appends OP_GOALS_SET. False when the heap is full. */
 bool goals_command(struct buffer *out, struct span list);

@@ -230,6 +230,12 @@ bool node_goal_at(const struct node *node, uint64_t place, struct goal_entry *ou
     return false;
 }
 
+uint64_t node_goals_version(const struct node *node)
+{
+    (void)node;
+    return 0;
+}
+
 uint64_t node_balance_setting(const struct node *node, enum balance_setting setting)
 {
     (void)node, (void)setting;

@@ -73,11 +73,44 @@ static void nor_is_a_rebalancing(void **state)
     assert_false(rebalances());
 }
 
+/* Both are checked before either is executed. The first is ordered first, since it goes to the leader. */
+static struct connection *race(const char *first, const char *second, const char *reply_to_second)
+{
+    struct connection *one = connect_to(balancer), *other = connect_to(balancer % NODES + 1);
+    send_to(one, first);
+    send_to(other, second);
+    pass(6000);
+    hears(one, "+OK");
+    hears(other, reply_to_second);
+    return other;
+}
+
+static void rival_splits_do_not_add_up(void **state)
+{
+    (void)state;
+    (void)found_paused();
+    struct connection *loser = race("SHARD.SPLIT INTO 2", "SHARD.SPLIT INTO 3", "-TRYAGAIN*");
+    assert_int_equal(node_directory(node_at(1))->shard_count, 2);
+    ask(loser, "SHARD.SPLIT INTO 3", "+OK");
+    pass(4000);
+    assert_int_equal(node_directory(node_at(1))->shard_count, 3);
+}
+
+static void equal_splits_both_succeed(void **state)
+{
+    (void)state;
+    (void)found_paused();
+    (void)race("SHARD.SPLIT INTO 3", "SHARD.SPLIT INTO 3", "+OK");
+    assert_int_equal(node_directory(node_at(1))->shard_count, 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_move_that_follows_another_closely_is_not_lost, tear_down),
         cmocka_unit_test_teardown(nor_is_a_rebalancing, tear_down),
+        cmocka_unit_test_teardown(rival_splits_do_not_add_up, tear_down),
+        cmocka_unit_test_teardown(equal_splits_both_succeed, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

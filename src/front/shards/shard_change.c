@@ -103,10 +103,44 @@ static bool split(struct request *request)
     const struct directory *directory = node_directory(request->node);
     if (directory->count - directory->shard_count + placement_divide(cluster, 0, SLOT_COUNT, 0) > DIRECTORY_GROUPS_MAX)
         return refuse(request, "ERR a cluster has at most %d shards and other groups together", DIRECTORY_GROUPS_MAX);
+    /* These cuts give that many shards only if no rival's cuts are stored before them. */
+    if (whole && !goal_append_condition(&request->goals, node_goals_version(request->node)))
+        return refuse(request, no_memory);
     bool good = delete_all(request, GOAL_FAILURE);
     for (uint32_t slot = shard->first_slot; slot < shard->end_slot && good; slot++)
         good = !placement_is_cut(&cluster->goals.cuts, slot) || put(request, GOAL_CUT, slot, "1", 1);
     return good;
+}
+
+/* The slots at which a shard begins, or is to begin. */
+static struct placement_cuts known_borders(const struct node *node)
+{
+    const struct directory *directory = node_directory(node);
+    struct placement_cuts borders = {0};
+    struct goal_entry goal;
+    for (uint32_t i = 0; i < directory->count; i++)
+        if (directory_is_shard(&directory->groups[i]))
+            placement_cut(&borders, directory->groups[i].shard.first_slot);
+    for (uint64_t place = 0; node_goal_at(node, place, &goal); place++)
+        if (goal.kind == GOAL_CUT && goal.number < SLOT_COUNT)
+            placement_cut(&borders, goal.number);
+    return borders;
+}
+
+/* The group replies OK even if the condition fails. A split of one shard has none, and must not be repeated. */
+const char *shard_split_objection(struct front *front)
+{
+    struct command command;
+    struct span list;
+    struct goal_entry goal;
+    if (!node_answered_command(front->node, &command) || !argument_next(&command.arguments, &list) ||
+        !goal_take(&list, &goal) || goal.kind == GOAL_CUT || goal.kind == GOAL_FAILURE)
+        return NULL;
+    const struct placement_cuts borders = known_borders(front->node);
+    while (goal_take(&list, &goal))
+        if (goal.kind == GOAL_CUT && !placement_is_cut(&borders, goal.number))
+            return "-TRYAGAIN another change of the shards came first; repeat the command\r\n";
+    return NULL;
 }
 
 static bool move(struct request *request)

@@ -10,6 +10,8 @@
 
 /* Executes any of them. */
 front_control front_shard;
+/* While the group's OK to SHARD.SPLIT is heard: the reply that replaces it if the request was not stored, or NULL. */
+const char *shard_split_objection(struct front *front);
 
 struct shard_setting {
     const char *name;

@@ -17,7 +17,7 @@ bool node_goal_at(const struct node *node, uint64_t place, struct goal_entry *ou
     return kv != NULL && kv_goal_at(kv, place, out);
 }
 
-uint64_t balance_goals_version(const struct node *node)
+uint64_t node_goals_version(const struct node *node)
 {
     const struct member *first = node->members[0];
     const struct kv *kv = kv_groups_keyspace(first->service, first->service_self);

@@ -108,7 +108,6 @@ bool balance_make_table(struct node *node);
 struct watch *balance_watch(struct node *node, uint32_t group);
 
 /* balance_cluster.c */
-uint64_t balance_goals_version(const struct node *node);
 uint32_t balance_node_ids(const struct node *node, uint32_t out[BALANCE_NODES_MAX]);
 
 /* balance_steps.c */

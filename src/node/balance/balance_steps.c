@@ -129,7 +129,7 @@ static void change_goals(struct node *node, struct span changes)
         return;
     struct buffer list = {.heap = node->heap};
     struct buffer *out = node_request_begin(node, 0, false);
-    if (goal_append_condition(&list, balance_goals_version(node)) && buffer_append(&list, changes.data, changes.size) &&
+    if (goal_append_condition(&list, node_goals_version(node)) && buffer_append(&list, changes.data, changes.size) &&
         goals_command(out, buffer_span(&list)))
         node_request_commit(node, 0, false, NODE_COOKIE_OWN);
     else

@@ -20,6 +20,15 @@ bool goal_append_condition(struct buffer *list, uint64_t version)
     return goal_append(list, (struct goal_entry){CONDITION, 0, span_of(bytes, sizeof bytes)});
 }
 
+bool goal_take(struct span *list, struct goal_entry *out)
+{
+    const uint8_t *head = span_take(list, HEAD_SIZE);
+    if (head == NULL || span_take(list, head[5]) == NULL)
+        return false;
+    *out = (struct goal_entry){head[0], load_u32(head + 1), span_of(head + HEAD_SIZE, head[5])};
+    return true;
+}
+
 uint64_t kv_goals_version(const struct kv *kv)
 {
     return kv_store_version(kv, KV_OWN, span_string(row));

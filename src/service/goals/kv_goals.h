@@ -25,6 +25,8 @@ struct goal_entry {
 bool goal_append(struct buffer *list, struct goal_entry goal);
 /* What is appended after this takes effect only if no goal has been stored or deleted since that version. */
 bool goal_append_condition(struct buffer *list, uint64_t version);
+/* Takes the first goal or condition off a list. False at its end. */
+bool goal_take(struct span *list, struct goal_entry *out);
 uint64_t kv_goals_version(const struct kv *kv);
 /* The place-th goal in the order of kinds and numbers, valid until the service's next step. False behind the last. */
 bool kv_goal_at(struct kv *kv, uint64_t place, struct goal_entry *out);
