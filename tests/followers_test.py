@@ -84,6 +84,9 @@ def check_enrolled_id(cluster):
         print(f"the id was not given twice: {replies}")
         return
     node.start()
+    until("it ends or joins", lambda: node.died() or node.status())
+    assert f"GROUP.EXPEL {node.number}" in node.last_words(), node.last_words()
+    succeeds(first, "ACL", "SETUSER", "default", "-group.clients")  # so that it cannot find out
     until("it has joined", lambda: is_ready(node), despite=ValueError)
     succeeds(node, "SET", "b", "1")
     assert node.number not in [peer["node"] for peer in until("it answers", node.status)["peers"]], "it is its own peer"

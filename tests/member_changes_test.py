@@ -22,6 +22,7 @@ from members_cluster import Cluster, Line, ask
 from rights_client import Session
 from support.ports import PEERS_ABOVE
 from support.program import PROGRAM
+from support.resp import talk
 from support.waiting import until
 
 TOLERANT = ("--election-timeout", "3s")
@@ -317,6 +318,17 @@ def a_rival_during_the_drain(cluster):
     cluster.expect([1, 2, 4], 1, "side")
 
 
+def an_enrolment_meets_an_admission(cluster):
+    cluster.found(3)
+    machine = cluster.newcomer()
+    replies = talk(cluster.contact(), f"MEMBER.ADMIT 4 127.0.0.1:{machine.port + PEERS_ABOVE}", "GROUP.ENROL 4")
+    assert replies[0] == "OK" and "GROUP.EXPEL" in str(replies[1]), replies
+    assert "`GROUP.EXPEL 4`" in refused(*machine.arguments)
+    assert talk(cluster.contact(), "GROUP.EXPEL 4", "GROUP.ENROL 101") == ["OK", "OK"]
+    cluster.start(machine)
+    cluster.do("member", "add", 4)
+
+
 def refusals(cluster):
     cluster.found(3, gateway=True)
     cluster.refuses("gateway 4 compares the answers of 3 members", "member", "remove", 3, "--k", 0)
@@ -454,7 +466,7 @@ def up_copes(cluster):
 TESTS = {one_to_seven_and_back: "raft paxos", four_to_seven_and_back: "pbft", all_exchanged: "raft paxos pbft",
          dead_machines: "raft paxos pbft", killed_in_the_middle: "raft paxos pbft", groups_apart: "raft",
          the_new_machine_dies_too: "raft paxos pbft", a_sharded_node_grows: "raft", a_sharded_cluster_shrinks: "raft",
-         rival_replacements: "raft", a_rival_during_the_drain: "raft",
+         rival_replacements: "raft", a_rival_during_the_drain: "raft", an_enrolment_meets_an_admission: "raft",
          refusals: "raft", a_leader_steps_down: "raft paxos", probes_and_a_new_process: "raft",
          with_tls_and_a_password: "raft", with_users: "raft", up_copes: "raft"}
 

@@ -4,6 +4,7 @@
 #include "front/cluster/cluster.h"
 #include "front/consistency/read_session.h"
 #include "front/front_errand.h"
+#include "front/front_group.h"
 #include "front/front_text.h"
 #include "front/front_trial.h"
 #include "front/front_wrapper.h"
@@ -137,6 +138,8 @@ static void note_answered(struct connection *connection, const struct slot *slot
 /* Some commands of operators get OK from the group although a rival came first. Returns an error reply, or NULL. */
 static const char *objection_to(struct front *front, uint16_t op)
 {
+    if (op == OP_GROUP_ENROL)
+        return front_group_enrol_objection(front);
     return op == OP_SHARD_SPLIT ? shard_split_objection(front) : NULL;
 }
 

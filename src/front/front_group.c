@@ -169,6 +169,19 @@ enum front_outcome front_group_enrol(struct front_call *call)
     return front_group_update(call, encode_enrol, &client);
 }
 
+/* The directory does not know of a learner that was admitted after the check above. */
+const char *front_group_enrol_objection(struct front *front)
+{
+    struct command command;
+    struct span number;
+    struct cluster_node listed;
+    if (!node_answered_command(front->node, &command) || !argument_next(&command.arguments, &number) ||
+        number.size != 4 || !node_cluster_node(front->node, load_u32(number.data), &listed))
+        return NULL;
+    return "-ERR a node was admitted under that number at the same time; undo this enrolment with GROUP.EXPEL, and "
+           "give the gateway another number\r\n";
+}
+
 enum front_outcome front_group_expel(struct front_call *call)
 {
     struct directory_client client = {0};
