@@ -54,6 +54,7 @@ struct broker_link {
     struct buffer steps;
     uint32_t generation; /* from 1 */
     bool due;            /* something has happened since the last turn */
+    bool on_demand;
     struct course course;
 };
 
@@ -316,6 +317,8 @@ static void close_link(struct broker_link *link)
 bool broker_link_turn(struct broker_link *link, int64_t now_ns)
 {
     (void)access_turn(&link->access, now_ns);
+    /* The steps of an open link are lost with its group, so they need no new one. */
+    link->group.is_unneeded = link->on_demand && (link->steps.size == 0 || link->course.tie != 0);
     service_group_turn(&link->group, &link->access);
     link->due = false;
     forget_done(link);
@@ -397,6 +400,15 @@ struct broker_link *broker_link_create(const struct access_setup *setup, const c
     link->generation = 1;
     node_set_door(setup->node, &(struct node_door){
                                    .context = link, .number = setup->door, .answer = on_answer, .tied = on_tie_news});
+    return link;
+}
+
+struct broker_link *broker_link_create_on_demand(const struct access_setup *setup, const char *protocol,
+                                                 const struct broker_listener *listener)
+{
+    struct broker_link *link = broker_link_create(setup, protocol, listener);
+    if (link != NULL)
+        link->on_demand = true;
     return link;
 }
 

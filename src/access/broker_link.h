@@ -28,6 +28,9 @@ struct broker_listener {
 /* `protocol` is borrowed; with NULL a new group gets that of `default`. NULL: the heap is full. */
 struct broker_link *broker_link_create(const struct access_setup *setup, const char *protocol,
                                        const struct broker_listener *listener);
+/* The same for a link that may outlive its use. It creates a dropped group again only when steps wait for that. */
+struct broker_link *broker_link_create_on_demand(const struct access_setup *setup, const char *protocol,
+                                                 const struct broker_listener *listener);
 /* The node must take no further turn. */
 void broker_link_destroy(struct broker_link *link);
 struct access *broker_link_access(struct broker_link *link);

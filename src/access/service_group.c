@@ -56,6 +56,7 @@ static void search(struct service_group *group, const struct node *node)
     if (group->exists) { /* what came of the attempts to create it no longer holds once it is absent again */
         explain(group, span_string("it has been dropped and is being created again, which needs a quorum; try again"));
         group->again_ns = 0;
+        group->has_existed = true;
     }
 }
 
@@ -163,7 +164,7 @@ void service_group_turn(struct service_group *group, struct access *access)
 
 int64_t service_group_next_ns(const struct service_group *group)
 {
-    return group->exists || group->asking ? INT64_MAX : group->again_ns;
+    return group->exists || group->asking || (group->has_existed && group->is_unneeded) ? INT64_MAX : group->again_ns;
 }
 
 const char *service_group_unreachable(const struct service_group *group, struct access *access)

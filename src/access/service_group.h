@@ -16,6 +16,7 @@ struct service_group_kind {
 
 struct service_group {
     bool exists;
+    bool is_unneeded;  /* set by the owner: for now, a group that was dropped is not created again */
     uint32_t number;   /* 0 while it does not */
     char absence[256]; /* why not, as a sentence for clients */
 
@@ -24,6 +25,7 @@ struct service_group {
     char elsewhere[128];
     uint64_t changes; /* node_group_changes, when the directory was last searched */
     bool searched, asking;
+    bool has_existed;
     int64_t again_ns;
 };
 

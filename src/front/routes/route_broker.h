@@ -4,7 +4,8 @@
 
 #include "access/broker_link.h"
 
-/* Each function is the one of access/broker_link.h or service/broker/broker.h with that name. */
+/* Each function is the one of access/broker_link.h or service/broker/broker.h with that name, except that `create` is
+ * broker_link_create_on_demand. */
 struct route_broker {
     uint32_t door;        /* of the node, which nothing else uses */
     const char *protocol; /* of the group, if a route creates it; borrowed; NULL: that of the cluster */

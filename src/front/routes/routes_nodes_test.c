@@ -12,7 +12,7 @@ static void add_step(struct broker_link *link, const struct broker_step *step)
 }
 
 static const struct route_broker broker = {.door = 9,
-                                           .create = broker_link_create,
+                                           .create = broker_link_create_on_demand,
                                            .destroy = broker_link_destroy,
                                            .add = add_step,
                                            .step_bytes_max = broker_link_step_bytes_max,
@@ -198,6 +198,25 @@ static void the_inbox_of_another_source_does_not_vouch_for_a_message(void **stat
     ask(client, "XLEN s", ":2");
 }
 
+static void only_a_route_that_remains_creates_the_dropped_broker_again(void **state)
+{
+    (void)state;
+    struct connection *client = found();
+    ask(client, "ROUTE.SET out FROM QUEUE q TO MQTT t", "+OK");
+    pass(2000);
+    ask(client, "ROUTE.DEL out;GROUP.DROP mqtt", ":1 +OK");
+    pass(7000);
+    ask(client, "GROUP.INFO mqtt", "-ERR there is no group*");
+    assert_int_equal(routes_next_ns(leader_front()), INT64_MAX);
+    ask(client, "ROUTE.SET in FROM MQTT t TO STREAM s;ROUTE.SET out FROM QUEUE q TO MQTT t", "+OK +OK");
+    pass(2000);
+    ask(client, "GROUP.DROP mqtt", "+OK");
+    pass(4000);
+    ask(client, "QUEUE.PUT q one", ":1");
+    pass(1000);
+    ask(client, "XLEN s", ":1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -207,6 +226,7 @@ int main(void)
         cmocka_unit_test_teardown(a_message_is_not_repeated_after_the_one_before_it_was_turned_away, tear_down),
         cmocka_unit_test_teardown(a_serial_from_elsewhere_turns_away_no_message_that_is_sent_again, tear_down),
         cmocka_unit_test_teardown(the_inbox_of_another_source_does_not_vouch_for_a_message, tear_down),
+        cmocka_unit_test_teardown(only_a_route_that_remains_creates_the_dropped_broker_again, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -31,7 +31,7 @@ uint32_t front_kind_option_count(const struct front_kind *kind)
 const struct route_broker *fronts_route_broker(void)
 {
     static const struct route_broker broker = {.door = FRONT_KINDS_MAX + 1,
-                                               .create = broker_link_create,
+                                               .create = broker_link_create_on_demand,
                                                .destroy = broker_link_destroy,
                                                .add = broker_link_add,
                                                .step_bytes_max = broker_link_step_bytes_max,
