@@ -5,6 +5,7 @@ What a gateway acknowledged is there whatever happens to any one node; with two 
 something wrong.
 """
 import contextlib
+import json
 import os
 import shutil
 import signal
@@ -513,6 +514,14 @@ def nothing_waits_over_several_shards(port):
     assert "negative" in ask(port, "BLPOP", "a", "b", "-1")
 
 
+def services_are_named_as_at_a_node(port):
+    def services(at):
+        return {group["group"]: group["service"] for group in json.loads(ask(at, "LOCKSTEP", "STATUS"))["groups"]}
+    until("both have the same groups", lambda: services(port).keys() == services(port + 1).keys())
+    assert services(port) == services(port + 1), (services(port), services(port + 1))
+    assert "service=none" not in ask(port, "INFO", "lockstep")
+
+
 def create_group(port, name, *words):
     def exists():
         ask(port, "GROUP.CREATE", name, "PROTOCOL", "raft", "PREFIX", f"{name}:", *words)
@@ -554,6 +563,7 @@ def transactions_span_shards_and_a_group_with_a_prefix(root):
         assert ask(port + 1, "MGET", "g:a", "b") == [None, "2"]
         until("all groups are flushed", lambda: ask(port, "FLUSHALL") == "OK")
         assert ask(port + 1, "DBSIZE") == 0
+        services_are_named_as_at_a_node(port)
         nothing_waits_over_several_shards(port)
         a_group_in_a_transaction_is_not_dropped(port)
         nothing_waits_through_an_outage(cluster, port)

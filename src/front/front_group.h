@@ -24,5 +24,7 @@ bool front_group_node(struct span word, uint32_t *node);
 bool front_group_key(struct span word, uint8_t key[DIRECTORY_KEY_SIZE]);
 /* "3,1,2" in ascending order. NULL, or the error. */
 const char *front_group_members(struct span text, uint32_t members[DIRECTORY_MEMBERS_MAX], uint32_t *count);
+/* The name of the service that a group's members run. A gateway's own specification of the group has none. */
+const char *front_group_service(const struct front *front, const struct group_spec *spec);
 
 #endif

@@ -8,6 +8,7 @@
 #include "front/consistency/consistency.h"
 #include "front/front_clock.h"
 #include "front/front_config.h"
+#include "front/front_group.h"
 #include "front/front_text.h"
 #include "front/sentinel/sentinel.h"
 #include "front/tx/tx.h"
@@ -288,11 +289,12 @@ static void section_keyspace(struct front *front, struct buffer *out)
     front_print_keyspace(&figures, out);
 }
 
-static void print_group(const struct node_group_status *status, uint32_t group, struct buffer *out)
+static void print_group(const struct front *front, const struct node_group_status *status, uint32_t group,
+                        struct buffer *out)
 {
     const struct member_status *member = &status->member;
     front_print(out, "group%u:name=%s,protocol=%s,service=%s,role=%s,term=%llu,leader=%u,voter=%d\r\n", group,
-                text_or(status->spec->name, ""), status->spec->protocol->name, status->spec->service->name,
+                text_or(status->spec->name, ""), status->spec->protocol->name, front_group_service(front, status->spec),
                 text_or(member->role, "unknown"), (unsigned long long)member->term, member->orderer,
                 member->voter ? 1 : 0);
     uint64_t lag = member->commit_index > member->applied_index ? member->commit_index - member->applied_index : 0;
@@ -320,7 +322,7 @@ static void section_lockstep(struct front *front, struct buffer *out)
     uint32_t group;
     for (uint32_t place = 0; node_group_number(front->node, place, &group); place++)
         if (node_group_status(front->node, group, &status))
-            print_group(&status, group, out);
+            print_group(front, &status, group, out);
     struct node_peer_status peer;
     /* What a gateway's core suspects is who gave wrong answers, and how often. */
     const char *suspicion = route_is_gateway(&front->access) ? "wrong_answers" : "suspicion";

@@ -3,6 +3,7 @@
 #include "base/time.h"
 #include "front/cluster/cluster.h"
 #include "front/front_clock.h"
+#include "front/front_group.h"
 #include "front/front_internal.h"
 #include "front/front_text.h"
 #include "front/members/membership.h"
@@ -140,7 +141,7 @@ static void group_json(const struct front *front, uint32_t group, const struct n
     front_print(out, ",");
     name_text(out, "protocol", status->spec->protocol->name);
     front_print(out, ",");
-    name_text(out, "service", status->spec->service->name);
+    name_text(out, "service", front_group_service(front, status->spec));
     front_print(out, ",");
     struct node_copy copy;
     bool is_copy = node_copy(front->node, group, &copy);
