@@ -75,11 +75,11 @@ def transaction_over_all_groups(port):
 def waiting_is_no_deadlock(port):
     """The younger transaction holds a key, and waits for one of the older, which has two more steps to make."""
     older, younger = Line(port), Line(port)
-    for line, key in ((older, "a:older"), (younger, "a:younger")):
+    for line, key in ((older, f"a:older-{port}"), (younger, f"a:younger-{port}")):
         line.ask("TX.BEGIN")
         line.ask("INCR", key)
-    younger.send("INCR", "a:older")
-    older.ask("INCR", "b:older")
+    younger.send("INCR", f"a:older-{port}")
+    older.ask("INCR", f"b:older-{port}")
     assert older.ask("TX.COMMIT") == "OK"
     assert younger.read() == 2
     assert younger.ask("TX.COMMIT") == "OK"
@@ -125,8 +125,8 @@ def serve(cluster):
     ports = [process.port for process in cluster.processes]
     near, far = ports[0], ports[len(cluster.nodes) - 1]
     scenes = [(reads_and_writes, port) for port in ports]
-    scenes += [(transaction_over_all_groups, ports[-1]), (waiting_is_no_deadlock, far), (lock_passes_on, near, far),
-               (new_user_logs_in, near, far)]
+    scenes += [(transaction_over_all_groups, ports[-1]), (lock_passes_on, near, far), (new_user_logs_in, near, far)]
+    scenes += [(waiting_is_no_deadlock, port) for port in {far, ports[-1]}]
     if cluster.protocol != "pbft":
         scenes.append((messages_arrive, far, near))
     together(*scenes)

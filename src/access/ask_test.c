@@ -11,6 +11,7 @@
 #include "base/heap_system.h"
 #include "base/time.h"
 #include "contract/command.h"
+#include "contract/protocol.h"
 #include "node/node_admission.h"
 #include "node/node_members.h"
 #include "node/node_tie.h"
@@ -26,7 +27,10 @@ struct node {
     struct group_spec spec;
     struct buffer bundle;
     bool full, dropped;
-    uint32_t level, handed_in;
+    uint32_t level, birth_level, handed_in;
+    int64_t travel_ns;
+    uint64_t question;  /* the cookie of the last question about the level */
+    uint32_t longer_ms; /* by which the last TX_AWAIT extends the wait before DEADLOCK */
     uint32_t admits; /* large updates, until so many requests have been handed in */
     uint64_t cookie; /* of the last request, as are the next two */
     uint16_t op;
@@ -84,6 +88,11 @@ void node_request_commit(struct node *node, uint32_t group, bool read, uint64_t 
     assert_int_equal(group, GROUP);
     assert_false(node->full);
     assert_true(command_open(buffer_span(&node->bundle), &command));
+    struct span times;
+    if (command.op == OP_TX_AWAIT && argument_next(&command.arguments, &times))
+        node->longer_ms = times.size > 8 ? load_u32(times.data + 8) : 0;
+    if (command.op == OP_KNOWS_REDIS_8)
+        node->question = cookie;
     node->op = command.op;
     node->read = read;
     node->cookie = cookie;
@@ -97,11 +106,12 @@ bool node_request_room(const struct node *node, uint32_t group, bool read) { ret
 bool node_admits_update(const struct node *node, uint32_t group) { return node->handed_in < node->admits; }
 struct buffer *node_request_begin(struct node *node, uint32_t group, bool read) { return &node->bundle; }
 int64_t node_request_timeout_ns(const struct node *node) { return TIMEOUT_NS; }
-/* It has no rosters, no distance, no copy to read, and no service that holds requests. */
+int64_t node_travel_ns(const struct node *node) { return node->travel_ns; }
+uint32_t node_birth_level(const struct node *node) { return node->birth_level; }
+/* It has no rosters, no copy to read, and no service that holds requests. */
 void node_request_abandon(struct node *node, uint32_t group, bool read) { fail(); }
 bool node_read_local(struct node *node, uint32_t group, struct span command, struct buffer *reply) { return false; }
 uint64_t node_command_bytes_max(const struct node *node) { return UINT64_MAX; }
-int64_t node_travel_ns(const struct node *node) { return 0; }
 bool node_speaks(const struct node *node, uint32_t group) { return false; }
 bool node_request_tied(struct node *node, uint32_t group, uint64_t tie, struct span command, uint64_t cookie) { return false; }
 void node_tie_limit(struct node *node, uint32_t group, uint64_t tie, int64_t patience_ns) { fail(); }
@@ -301,6 +311,41 @@ static void an_update_whose_client_leaves_before_its_admission_is_not_executed(v
     assert_int_equal(the.answers, 1);
 }
 
+static void ask_at_distant_gateway(uint32_t birth_level)
+{
+    static const struct protocol protocol;
+    the.node.spec.served_by = &protocol;
+    the.node.birth_level = birth_level;
+    the.node.travel_ns = 100 * NS_PER_MS;
+    ask_get(0, 0, 0);
+}
+
+static uint32_t longer_ms_of_next_attempt(void)
+{
+    the.node.question = 0;
+    answer(the.node.cookie, SERVICE_DEFERRED);
+    assert_true(turn_when_due());
+    return the.node.longer_ms;
+}
+
+static void a_distant_gateway_waits_longer_before_a_deadlock(void **state)
+{
+    ask_at_distant_gateway(LEVEL_DISTANCE);
+    assert_int_equal(longer_ms_of_next_attempt(), 300);
+    assert_int_equal(the.node.question, 0);
+}
+
+static void a_gateway_of_an_older_cluster_waits_longer_once_the_group_has_shown_its_level(void **state)
+{
+    ask_at_distant_gateway(LEVEL_TRANSACTIONS);
+    assert_int_equal(longer_ms_of_next_attempt(), 0);
+    answer(the.node.question, "-ERR unknown command\r\n");
+    assert_int_equal(longer_ms_of_next_attempt(), 0);
+    answer(the.node.question, "+OK\r\n");
+    assert_int_equal(longer_ms_of_next_attempt(), 300);
+    assert_int_equal(the.node.question, 0);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -314,6 +359,8 @@ int main(void)
         TEST(large_updates_of_clients_wait_for_admission_in_order_and_without_a_deadline),
         TEST(small_updates_and_reads_and_the_fronts_own_asks_need_no_admission),
         TEST(an_update_whose_client_leaves_before_its_admission_is_not_executed),
+        TEST(a_distant_gateway_waits_longer_before_a_deadlock),
+        TEST(a_gateway_of_an_older_cluster_waits_longer_once_the_group_has_shown_its_level),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -52,16 +52,39 @@ static bool hand_in(struct access *access, uint32_t group, struct span await, st
     return true;
 }
 
+static void hear_level(const struct ask *ask, const struct answer *answer)
+{
+    if (answer->kind == ANSWER_VALUE && answer->bytes.size > 0 && answer->bytes.data[0] == '+')
+        known_group_note_level(ask->context, ask->group, LEVEL_REDIS_8);
+}
+
+/* A gateway does not see a group's level. If its cluster began below LEVEL_DISTANCE, it asks the group for the sake of
+ * later attempts. LEVEL_REDIS_8 is the next level that has such a question. */
+static bool gateway_may_allow(struct access *access, uint32_t group)
+{
+    if (node_birth_level(access->node) >= LEVEL_DISTANCE || known_group_has_level(access, group, LEVEL_DISTANCE))
+        return true;
+    struct buffer command = {.heap = access->heap};
+    if (node_request_room(access->node, group, true) && access_compose(&command, OP_KNOWS_REDIS_8, NULL, 0)) {
+        const struct ask question = {
+            .group = group, .read = true, .command = buffer_span(&command), .done = hear_level, .context = access};
+        (void)ask_once(access, &question, NULL);
+    }
+    buffer_free(&command);
+    return false;
+}
+
 /* Between distant nodes the holder of a key needs longer for its last steps, and waiting for those is no deadlock. */
-static uint32_t deadlock_allowance_ms(const struct access *access, uint32_t group)
+static uint32_t deadlock_allowance_ms(struct access *access, uint32_t group)
 {
     struct node_group_status status;
     int64_t travel_ns = node_travel_ns(access->node);
     if (travel_ns == 0)
         return 0;
     /* Only a group at LEVEL_SHARDS serves a node that does not host it. */
-    bool allowed = node_group_status(access->node, group, &status) ? status.level >= LEVEL_DISTANCE
-                                                                   : node_reaches_remotely(access->node, group);
+    bool allowed = !node_group_status(access->node, group, &status) ? node_reaches_remotely(access->node, group)
+                   : status.spec->served_by != NULL                 ? gateway_may_allow(access, group)
+                                                                    : status.level >= LEVEL_DISTANCE;
     return allowed ? whole_ms(DEADLOCK_STEPS * travel_ns) : 0;
 }
 
