@@ -135,30 +135,6 @@ static void a_client_that_waits_for_the_users_is_not_idle(void **state)
     hears(subscriber, "* subscribe $1 c :1");
 }
 
-/* Returns the version of a:k. */
-static uint64_t make_group_with_key(void)
-{
-    (void)make_group("1,2");
-    for (int i = 0; i < 20; i++)
-        ask(writer, "SET a:k old", "+OK");
-    return writer->last_write_index;
-}
-
-/* The key gets that version again, in a new group. */
-static void replace_group(uint64_t version)
-{
-    send_to(writer, "GROUP.DROP a;GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 1 PREFIX a:");
-    for (int i = 0; i < 400 && connection_output(writer).size < strlen("+OK\r\n+OK\r\n"); i++)
-        pass(10);
-    hears(writer, "+OK +OK");
-    do {
-        send_to(writer, "SET a:k new");
-        pass(10);
-        hears(writer, "+OK");
-    } while (writer->last_write_index < version);
-    assert_int_equal(writer->last_write_index, version);
-}
-
 static void an_exec_that_a_split_repeats_does_not_watch_in_another_group(void **state)
 {
     (void)state;
@@ -169,7 +145,7 @@ static void an_exec_that_a_split_repeats_does_not_watch_in_another_group(void **
     hears(writer, "+OK");
     ask(holder, "TX.BEGIN;SET x 1", "+OK +OK");
     ask(client, "WATCH a:k;MULTI;SET x 2;EXEC", "+OK +OK +QUEUED");
-    replace_group(version);
+    replace_group("1", version);
     char split[128];
     uint32_t shard = front_group_of_key(fronts[1], span_string("x"));
     snprintf(split, sizeof split, "SHARD.SPLIT %s INTO 2", front_name_of_group(fronts[1], shard));
@@ -195,7 +171,7 @@ static void a_deferred_exec_does_not_watch_in_another_group(void **state)
     pass(100);
     const struct slot *last = connection_slot(client, client->tail - 1);
     assert_true(last->meaning == MEANING_EXEC && last->deferred); /* until the client reads */
-    replace_group(version);
+    replace_group("1", version);
     connection_output_sent(client, connection_output(client).size);
     pass(1000);
     hears(client, "* +OK +QUEUED \\*-1");

@@ -298,32 +298,19 @@ static void a_transaction_with_a_guarded_write_still_needs_memory(void **state)
     ask(client, "EXEC", "-EXECABORT *OOM*");
 }
 
-static void watch_in_a_group(void)
+/* Returns the version of the watched key. */
+static uint64_t watch_in_a_group(void)
 {
     struct connection *client = connect_to(3);
-    (void)make_group("1,2");
-    for (int i = 0; i < 20; i++)
-        ask(writer, "SET a:k old", "+OK");
+    uint64_t version = make_group_with_key();
     ask(client, "WATCH a:k", "+OK");
-}
-
-/* The key gets the version that it had, but in another group. */
-static void replace_the_group(void)
-{
-    uint64_t version = writer->last_write_index;
-    send_to(writer, "GROUP.DROP a;GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 1,2 PREFIX a:");
-    pass(3000);
-    hears(writer, "+OK +OK");
-    do
-        ask(writer, "SET a:k new", "+OK");
-    while (writer->last_write_index < version);
-    assert_int_equal(writer->last_write_index, version);
+    return version;
 }
 
 static void a_watch_in_a_group_is_kept(void **state)
 {
     (void)state;
-    watch_in_a_group();
+    (void)watch_in_a_group();
     pack_third();
     struct connection *client = unpack_third();
     ask(client, "MULTI;GET a:k;EXEC", "+OK +QUEUED \\*1 $3 old");
@@ -332,8 +319,8 @@ static void a_watch_in_a_group_is_kept(void **state)
 static void a_watch_fails_if_its_group_was_dropped_before(void **state)
 {
     (void)state;
-    watch_in_a_group();
-    replace_the_group();
+    uint64_t version = watch_in_a_group();
+    replace_group("1,2", version);
     pack_third();
     struct connection *client = unpack_third();
     ask(client, "MULTI;GET a:k;EXEC", "+OK +QUEUED \\*-1");
@@ -342,9 +329,9 @@ static void a_watch_fails_if_its_group_was_dropped_before(void **state)
 static void a_watch_fails_if_its_group_is_dropped_meanwhile(void **state)
 {
     (void)state;
-    watch_in_a_group();
+    uint64_t version = watch_in_a_group();
     pack_third();
-    replace_the_group();
+    replace_group("1,2", version);
     struct connection *client = unpack_third();
     ask(client, "MULTI;GET a:k;EXEC", "+OK +QUEUED \\*-1");
 }

@@ -82,6 +82,39 @@ static inline uint32_t make_group(const char *members)
     return directory_find(node_directory(node_at(3)), span_string("a"))->number;
 }
 
+/* The same at nodes 1 and 2, with the key a:k. Returns the key's version, which a new group has not reached yet. */
+static inline uint64_t make_group_with_key(void)
+{
+    (void)make_group("1,2");
+    for (int i = 0; i < 20; i++)
+        ask(writer, "SET a:k old", "+OK");
+    return writer->last_write_index;
+}
+
+/* Lets little more time pass than the command takes, so that the requests of others do not time out. */
+static inline void write_promptly(const char *command)
+{
+    send_to(writer, command);
+    for (int i = 0; i < 400 && connection_output(writer).size == 0; i++)
+        pass(10);
+    hears(writer, "+OK");
+}
+
+/* Drops that group and creates it anew. There a:k gets the same version again, which must not deceive a WATCH. */
+static inline void replace_group(const char *members, uint64_t version)
+{
+    char create[80];
+    uint32_t dropped = front_group_of_key(fronts[1], span_string("a:k"));
+    snprintf(create, sizeof create, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS %s PREFIX a:", members);
+    write_promptly("GROUP.DROP a");
+    write_promptly(create);
+    do
+        write_promptly("SET a:k new");
+    while (writer->last_write_index < version);
+    assert_int_equal(writer->last_write_index, version);
+    assert_int_not_equal(writer->last_write_group, dropped);
+}
+
 static inline bool is_for_copy_at_third(struct bench *network, const struct header *header)
 {
     bool of_line = header->kind == HEADER_NODE && header->type >= REMOTE_ASK && header->type <= REMOTE_REFUSE;

@@ -681,21 +681,11 @@ static void a_watch_does_not_take_the_version_of_another_group(void **state)
 {
     (void)state;
     struct connection *one = connect_to(2), *several = connect_to(3), *forgets = connect_to(2);
-    uint32_t group = make_group("1,2");
-    for (int i = 0; i < 20; i++)
-        ask(writer, "SET a:k old", "+OK");
-    uint64_t version = writer->last_write_index;
+    uint64_t version = make_group_with_key();
     ask(one, "WATCH a:k", "+OK");
     ask(several, "WATCH b a:k;MULTI;GET a:k;EXEC;WATCH b a:k", "+OK +OK +QUEUED \\*1 $3 old +OK");
     ask(forgets, "WATCH a:k", "+OK");
-    send_to(writer, "GROUP.DROP a;GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 1,2 PREFIX a:");
-    pass(3000);
-    hears(writer, "+OK +OK");
-    do
-        ask(writer, "SET a:k new", "+OK");
-    while (writer->last_write_index < version);
-    assert_int_equal(writer->last_write_index, version);
-    assert_int_not_equal(writer->last_write_group, group);
+    replace_group("1,2", version);
     ask(one, "MULTI;GET a:k;EXEC", "+OK +QUEUED \\*-1");
     ask(several, "MULTI;SET b 1;EXEC", "+OK +QUEUED \\*-1");
     ask(one, "WATCH a:k;MULTI;GET a:k;EXEC", "+OK +OK +QUEUED \\*1 $3 new");
