@@ -9,13 +9,13 @@
 #include "host/embedded/connections.h"
 #include "host/real/clock.h"
 #include "host/real/fork_guard.h"
-#include "host/real/host.h"
+#include "host/real/host_internal.h"
 #include "host/real/library_options.h"
 #include "host/real/report.h"
 #include "lockstep_call.h"
 #include "node/node_stop.h"
 
-enum { PAUSE_MS_MIN = 10 }; /* between two polls, after which the node catches up */
+enum { PAUSE_MS_MIN = 10 }; /* between two polls or in callbacks, after which the node catches up */
 
 struct lockstep {
     struct real_host *host;
@@ -25,8 +25,9 @@ struct lockstep {
     void *log_context;
     struct fork_guard *guard;
     int64_t polled_ns;  /* when the last poll ended */
+    int64_t paused_ns;  /* for how long the program has kept the node still, since resume last looked */
     int64_t resumed_ns; /* when the pause ended that the node is catching up with; 0: none */
-    bool holds;         /* the last poll has left commands waiting for that */
+    bool holds;         /* commands have been left waiting for that */
     bool misuse_told;
 };
 
@@ -95,17 +96,31 @@ static int enter(struct lockstep *node)
     return LOCKSTEP_OK;
 }
 
-/* A node's time stands still between polls. After a pause it gets a turn before any command, in which it reads the
- * clocks and proposes the ticks that are due. Commands that have waited for one pause do not wait for the next. */
+/* The host times its answers anyway, and so the callbacks, which therefore cost no reading of the clock. */
+static bool run_once(struct lockstep *node, int timeout_ms)
+{
+    const struct stopwatch *watch = &node->host->watch;
+    int64_t before_ns = watch->took_ns[WAY_ANSWER];
+    bool runs = real_host_run_once(node->host, timeout_ms);
+    node->paused_ns += watch->took_ns[WAY_ANSWER] - before_ns;
+    return runs;
+}
+
+/* A node's time stands still between polls and during callbacks. After a pause it gets a turn before any command, in
+ * which it reads the clocks and proposes the ticks that are due. It gets a second one if a callback pauses in the
+ * first. Commands that have waited for one pause do not wait for the next, or a slow program would starve them. */
 static void resume(struct lockstep *node)
 {
-    int64_t now_ns = clock_monotone_ns();
-    if (now_ns - node->polled_ns < PAUSE_MS_MIN * NS_PER_MS)
-        return;
-    if (!node->holds)
-        node->resumed_ns = now_ns;
-    connections_sweep(&node->connections);
-    (void)real_host_run_once(node->host, 0);
+    for (int turns = 0; turns < 2; turns++) {
+        bool has_paused = node->paused_ns >= PAUSE_MS_MIN * NS_PER_MS;
+        node->paused_ns = 0;
+        if (!has_paused)
+            return;
+        if (!node->holds)
+            node->resumed_ns = clock_monotone_ns();
+        connections_sweep(&node->connections);
+        (void)run_once(node, 0);
+    }
 }
 
 /* Until then a read would find the keys that have expired during the pause. */
@@ -118,18 +133,21 @@ static bool has_caught_up(struct lockstep *node)
 
 static int poll_until(struct lockstep *node, int timeout_ms)
 {
-    int64_t end_ns = clock_monotone_ns() + (timeout_ms > 0 ? timeout_ms : 0) * NS_PER_MS;
+    int64_t now_ns = clock_monotone_ns();
+    int64_t end_ns = now_ns + (timeout_ms > 0 ? timeout_ms : 0) * NS_PER_MS;
     node->connections.called = 0;
-    resume(node);
-    if (node->connections.called > 0)
-        end_ns = 0;
+    node->paused_ns += now_ns - node->polled_ns;
     for (;;) {
+        resume(node);
+        if (node->connections.called > 0)
+            end_ns = 0;
         if (has_caught_up(node))
             connections_feed(&node->connections);
         else
             connections_sweep(&node->connections);
+        node->holds = node->resumed_ns != 0 && connections_can_feed(&node->connections);
         int64_t rest_ms = (end_ns - clock_monotone_ns() + NS_PER_MS - 1) / NS_PER_MS;
-        bool runs = real_host_run_once(node->host, rest_ms > 0 ? (int)rest_ms : 0);
+        bool runs = run_once(node, rest_ms > 0 ? (int)rest_ms : 0);
         if (node->connections.called > 0)
             return node->connections.called;
         if (!runs)
@@ -146,7 +164,6 @@ int lockstep_poll(struct lockstep *node, int timeout_ms)
         return result;
     result = poll_until(node, timeout_ms);
     bool has_more = connections_can_feed(&node->connections); /* from a callback, or there is room for it now */
-    node->holds = has_more && node->resumed_ns != 0;
     if (has_more && has_caught_up(node))
         real_host_wake(node->host);
     node->polled_ns = clock_monotone_ns();
@@ -184,7 +201,9 @@ static void on_log(void *context, enum report_level level, const char *sentence)
     struct lockstep *node = context;
     static const enum lockstep_log_level levels[] = {LOCKSTEP_LOG_NOTICE, LOCKSTEP_LOG_WARNING, LOCKSTEP_LOG_ERROR};
     node->connections.calling++;
+    int64_t before_ns = clock_monotone_ns();
     node->log(node->log_context, levels[level], sentence);
+    node->paused_ns += clock_monotone_ns() - before_ns;
     node->connections.calling--;
 }
 
@@ -258,6 +277,7 @@ static void await_answers(struct lockstep *node)
     int64_t end_ns = clock_monotone_ns() + NS_PER_S;
     node->connections.closing = true;
     if (connections_can_feed(&node->connections)) {
+        node->paused_ns += clock_monotone_ns() - node->polled_ns;
         resume(node);
         while (!has_caught_up(node) && run_before(node, end_ns))
             continue;

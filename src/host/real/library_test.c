@@ -568,6 +568,33 @@ static void keys_expire_while_the_node_is_not_polled(void **state)
         assert_string_equal(fixture->replies[1], "_\r\n");
 }
 
+static void sleep_and_get(void *context, int status, const char *reply, size_t size)
+{
+    answered(context, status, reply, size);
+    usleep(300000);
+    assert_int_equal(execute(context, "GET", "session", NULL), LOCKSTEP_OK);
+}
+
+static void keys_expire_during_a_callback(void **state)
+{
+    enum { ON_THE_LOOP, ON_A_THREAD, AFTER_A_PAUSE, WAYS }; /* in which the write ends */
+    struct fixture *fixture = *state;
+    const char *command[] = {"SET", "session", "ann", "PX", "200"};
+    for (int way = ON_THE_LOOP; way < WAYS; way++) {
+        fixture->called = 0;
+        if (way == ON_A_THREAD)
+            assert_true(lockstep_fd(fixture->node) >= 0);
+        assert_int_equal(lockstep_execute(fixture->node, 5, command, NULL, sleep_and_get, fixture), LOCKSTEP_OK);
+        if (way == AFTER_A_PAUSE) {
+            assert_true(lockstep_poll(fixture->node, 0) >= 0);
+            usleep(50000);
+        }
+        wait_for(fixture, 2);
+        assert_string_equal(fixture->replies[0], "+OK\r\n");
+        assert_string_equal(fixture->replies[1], "_\r\n");
+    }
+}
+
 /* A turn looks at only 32 of the groups that rest. */
 static void keys_expire_in_many_resting_groups(void **state)
 {
@@ -634,6 +661,7 @@ int main(void)
         LIBRARY_TEST(the_program_may_change_its_directory),
         LIBRARY_TEST(the_working_directory_may_lose_its_path),
         LIBRARY_TEST(keys_expire_while_the_node_is_not_polled),
+        LIBRARY_TEST(keys_expire_during_a_callback),
         LIBRARY_TEST(keys_expire_in_many_resting_groups),
         LIBRARY_TEST(the_clock_runs_while_the_node_is_not_polled),
     };
