@@ -202,28 +202,57 @@ def check_rights(cluster):
     assert not any(ask(node.port, "ACL", "LOG") for node in cluster.nodes[:2])
 
 
-def check_handover(cluster):
-    """A lock outlasts the handover of its node, which has left the lock's group since it was taken."""
+def hand_over_with_lock(cluster, name):
+    """The third node takes a lock in a new group, leaves that group and hands over. Returns the lock's token."""
     first, _, third = cluster.nodes
-    words = f"GROUP.CREATE left PROTOCOL {cluster.protocol} PREFIX left:".split()
+    words = f"GROUP.CREATE {name} PROTOCOL {cluster.protocol} PREFIX {name}:".split()
     until("the group exists", lambda: "already" in str(ask(first.port, *words)))
-    until("all nodes host it", lambda: all(hosts(node, "left") for node in cluster.nodes))
-    until("it serves", lambda: ask(third.port, "SET", "left:key", "1") == "OK")
-    token = ask(third.port, "LOCK.ACQUIRE", "left:door", "TTL", "3600000")
-    move(cluster, "remove 3", (1, 2), "left")
+    until("all nodes host it", lambda: all(hosts(node, name) for node in cluster.nodes))
+    until("it serves", lambda: ask(third.port, "SET", f"{name}:key", "1") == "OK")
+    token = Client(third.port, PATIENCE_S)(f"LOCK.ACQUIRE {name}:door TTL 3600000")
+    assert isinstance(token, int), token
+    move(cluster, "remove 3", (1, 2), name)
+    assert lock_nodes(first, name) in ([3], [])
     old = third.process
-    third.more.append("--take-over")
     try:
         third.start()
         assert old.wait(PATIENCE_S) == 0
     finally:
         old.kill()
+    return token
+
+
+def lock_nodes(node, name):
+    """For each holder of that group's lock, the node to which it is bound, or 0."""
+    info = Client(node.port, PATIENCE_S)(f"LOCK.INFO {name}:door")
+    return [holder[holder.index("node") + 1] for holder in info[info.index("holders") + 1]]
+
+
+def check_handover(cluster):
+    """A lock outlasts the handover of its node, which has left the lock's group since it was taken.
+
+    Until the lock is unbound, a stall of its node rightly ends it, and the test begins again. A lock that stays bound
+    passes in no attempt. handover_nodes_test.c has the same case in virtual time, with only one attempt.
+    """
+    first, _, third = cluster.nodes
+    third.more.append("--take-over")
+    for name in ("left1", "left2", "left3"):
+        token = hand_over_with_lock(cluster, name)
+        if nodes := lock_nodes(first, name):
+            break
+        print(f"the lock in {name} has ended early")
+    assert nodes == [0], nodes
+
+    def begin():
+        client = Client(third.port, PATIENCE_S)
+        return client("TX.BEGIN LEASE 3600000", f"SET {name}:key 2") == ["OK", "OK"] and client
+
     # The end of this transaction shows that the group has given the node up.
-    holder = Client(third.port)
-    assert holder("TX.BEGIN LEASE 3600000", "SET left:key 2") == ["OK", "OK"]
+    holder = until("a transaction holds the key", begin)
     third.kill()
-    until("the transaction is aborted", lambda: ask(first.port, "SET", "left:key", "3") == "OK")
-    assert ask(first.port, "LOCK.RELEASE", "left:door", str(token)) == 1
+    holder.close()
+    until("the transaction is aborted", lambda: ask(first.port, "SET", f"{name}:key", "3") == "OK")
+    assert Client(first.port, PATIENCE_S)(f"LOCK.RELEASE {name}:door {token}") == 1
 
 
 def with_cluster_ports(folder, protocol):

@@ -46,6 +46,23 @@ static void and_that_of_a_node_without_a_copy(void **state)
     expect_lock_to_outlast_handover(2);
 }
 
+static void and_that_of_a_node_that_has_left_a_group_with_a_prefix(void **state)
+{
+    (void)state;
+    struct connection *holder = connect_to(3);
+    uint32_t group = make_group("1,2,3");
+    ask(holder, "LOCK.ACQUIRE a:job TTL 600000", ":*");
+    plan(group, 2);
+    pass(3000);
+    assert_false(node_hosts(node_at(3), group));
+    ask(writer, "LOCK.INFO a:job", "* node :3 *");
+    handover_leave(fronts[3]);
+    pass(100);
+    assert_true(handover_rests(fronts[3]));
+    restart_third();
+    ask(writer, "LOCK.INFO a:job", "* node :0 *");
+}
+
 static void but_not_its_crash(void **state)
 {
     (void)state;
@@ -341,6 +358,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_lock_outlasts_the_handover_of_a_member),
         TEST(and_that_of_a_node_without_a_copy),
+        TEST(and_that_of_a_node_that_has_left_a_group_with_a_prefix),
         TEST(but_not_its_crash),
         TEST(a_shard_that_does_not_answer_is_given_up),
         TEST(a_reader_keeps_its_positions_at_a_node_without_a_copy),
