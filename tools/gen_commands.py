@@ -49,6 +49,14 @@ def bits(column, prefix):
     return [word.strip()[len(prefix):].lower() for word in column.split("|") if word.strip() != "0"]
 
 
+def flags(entry):
+    """As src/service/commands.c derives them."""
+    named = bits(entry["flags"], "CMD_")
+    if re.search(r"\bKEYS_(COUNTED_AT|AFTER)_", entry["key_flags"]) and "movablekeys" not in named:
+        named.append("movablekeys")
+    return " ".join(named)
+
+
 def text_of(literal):
     """Adjacent string literals are joined, as in C."""
     return re.sub(r'"\s*\n\s*"', "", literal).strip('"').replace("|", "\\|")
@@ -88,7 +96,7 @@ def table(listed):
             if entry["group"] == "GROUP_" + group.upper():
                 out.append("| `%s` | %s | %s | %s | %s | %s | %s | %s |" % (
                     entry["name"], text_of(entry["summary"]), entry["kind"].lower(), arguments(entry), keys(entry),
-                    " ".join(bits(entry["flags"], "CMD_")), text_of(entry["complexity"]), text_of(entry["since"])))
+                    flags(entry), text_of(entry["complexity"]), text_of(entry["since"])))
         out.append("")
     return "\n".join(out).rstrip()
 
