@@ -13,6 +13,7 @@
 enum {
     SLOTS_MIN = 8,
     READ_AHEAD_BYTES = 4096,   /* of input, for a connection that waits for the node */
+    WAIT_AHEAD_BYTES = 65536,  /* the same in WAIT; with more, a bulk load could be closed for its memory */
     OUTPUT_FIRST_SIZE = 512,   /* reserved at the first answer, so that a hot connection does not grow it in steps */
     ANSWER_SMALL = 256,        /* bytes: always finds room in the output */
     ANSWER_GUESSED = 1 << 20,  /* size of a connection's first answer, before it is known */
@@ -530,8 +531,8 @@ void connection_share(struct connection *connection)
 bool connection_wants_read(const struct connection *connection)
 {
     /* Who waits at a service, in WAIT, in a pause or in a handover is read on, so that its leaving is noticed. */
-    if ((connection->held || connection->wait != NULL || connection_paused(connection) ||
-         connection->stall == STALL_HANDOVER) &&
+    bool in_wait = connection->wait != NULL && resp_parser_kept(&connection->parser) < WAIT_AHEAD_BYTES;
+    if ((connection->held || in_wait || connection_paused(connection) || connection->stall == STALL_HANDOVER) &&
         connection->parser.rest.size < connection->limits->query_bytes_max && !connection->unread)
         return !connection->ending;
     /* A SUBSCRIBE that follows a few commands must be seen, so that no later PUBLISH overtakes it. */

@@ -238,6 +238,23 @@ static void test_wait_polls(void **state)
     end(&f);
 }
 
+static void test_wait_leaves_a_long_pipeline_unread(void **state)
+{
+    (void)state;
+    struct fixture f = begin();
+    f.w.node->stored_by = 1;
+    client_send(&f.w, f.c, "SET a 1\r\nWAIT 1 0\r\n");
+    fake_world_turn(&f.w);
+    for (int i = 0; i < 20000 && connection_wants_read(f.c); i++)
+        client_send(&f.w, f.c, "PING\r\n");
+    assert_false(connection_wants_read(f.c));
+    f.w.node->stored_by = 2;
+    f.w.now_ns += 10 * NS_PER_MS;
+    fake_world_turn(&f.w);
+    assert_true(connection_wants_read(f.c));
+    end(&f);
+}
+
 /* At the deadline the best count so far is answered, even while a question is under way; its answer finds nobody. */
 static void test_wait_deadline(void **state)
 {
@@ -315,8 +332,10 @@ int main(void)
         cmocka_unit_test(test_queue_limit),
         cmocka_unit_test(test_wait),
         cmocka_unit_test(test_wait_polls),
+        cmocka_unit_test(test_wait_leaves_a_long_pipeline_unread),
         cmocka_unit_test(test_wait_deadline),
-        cmocka_unit_test(test_wait_without_a_leader), cmocka_unit_test(test_wait_and_gone),
+        cmocka_unit_test(test_wait_without_a_leader),
+        cmocka_unit_test(test_wait_and_gone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
