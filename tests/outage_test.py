@@ -7,6 +7,7 @@
 usage: outage_test.py [--protocol NAME]
 """
 import argparse
+import itertools
 import socket
 import tempfile
 
@@ -31,6 +32,24 @@ def pass_deadlines(node):
         reply = client.hear()
         assert reply.startswith(FAILURES), reply
         client.close()
+
+
+def a_leader_that_is_cut_off_refuses(cluster):
+    leader = until("a node leads", cluster.leader)
+    lost = [node for node in cluster.nodes if node is not leader][:2]
+    for node in lost:
+        node.kill()
+    keys = (f"cut-off:{number}" for number in itertools.count())
+
+    def refused_key():
+        key = next(keys)
+        return str(ask(leader.port, "SET", key, "1")).startswith("-CLUSTERDOWN too few nodes") and key
+
+    refused = until("the leader refuses a write", refused_key)
+    for node in lost:
+        node.start()
+    cluster.wait_whole("after the outage")
+    until("the key is seen to be absent", lambda: ask(leader.port, "EXISTS", refused) == 0)
 
 
 def blocked_commands_and_subscribers_wait(cluster, node, others):
@@ -111,6 +130,7 @@ def main():
     protocol = parser.parse_args().protocol
     with tempfile.TemporaryDirectory() as folder, Cluster(folder, protocol, "--request-timeout", "400ms") as cluster:
         node, others = cluster.nodes[0], cluster.nodes[1:]
+        a_leader_that_is_cut_off_refuses(cluster)
         create = ("GROUP.CREATE", "far", "PROTOCOL", protocol, "PREFIX", "far:")
         until("a second group exists", lambda: ask(node.port, *create) and "far" in str(ask(node.port, "GROUP.LIST")))
         until("it serves", lambda: ask(node.port, "SET", "far:works", "1") == "OK")

@@ -180,13 +180,26 @@ static void forget_patience(struct lane *lane)
 
 /* ---- deadlines ---- */
 
+/* With fewer members in reach, this one included, no request gets an answer here. 0: there is no such number. Where
+ * members may lie, one keeps its leader without a quorum. It can still learn from k+1 others what was committed. */
+static uint32_t members_needed(const struct member *member)
+{
+    const struct group_spec *spec = member->spec;
+    if (member->orderer == 0)
+        return member_quorum(member);
+    if (!spec_proven(spec) || !member->role->holds_copy || spec_member_place(spec, member->node->options->id) < 0)
+        return 0;
+    uint32_t quorum = member_quorum(member);
+    return quorum < spec->k + 2 ? quorum : spec->k + 2;
+}
+
 /* From when on it is known that too few members can be reached to order anything: those that are gone have had the time
  * in which a node comes back that was only started again. INT64_MAX: they can, as far as is known. */
 static int64_t cut_off_ns(const struct member *member)
 {
-    uint32_t quorum = member_quorum(member), there = 1;
+    uint32_t needed = members_needed(member), there = 1;
     int64_t latest_ns = 0;
-    if (!member->started || member->orderer != 0 || quorum == 0)
+    if (!member->started || needed == 0)
         return INT64_MAX;
     for (uint32_t i = 0; i < member->spec->member_count; i++) {
         const struct peer *peer = node_peer_of(member->node, member->spec->members[i]);
@@ -196,7 +209,7 @@ static int64_t cut_off_ns(const struct member *member)
         if (!peer->connected && peer->lost_ns > latest_ns)
             latest_ns = peer->lost_ns;
     }
-    return there < quorum ? latest_ns + member_patience_ns(member) : INT64_MAX;
+    return there < needed ? latest_ns + member_patience_ns(member) : INT64_MAX;
 }
 
 static int64_t deadline_of(const struct member *member, const struct lane *lane, uint64_t number)
