@@ -297,9 +297,10 @@ def rival_replacements(cluster):
     with overtaken(cluster, "member", "replace", 3, 5):
         until("the first group has changed", lambda: cluster.group("side")["members"] == [1, 2, 5])
         cluster.do("member", "replace", 3, 4)
-    cluster.refuses("replaced or removed already", "member", "replace", 3, 5)
     cluster.do("member", "replace", 3, 4)
     cluster.expect([1, 2, 4], 1)
+    assert "an additional member" in cluster.do("member", "replace", 3, 5)
+    cluster.expect([1, 2, 4, 5], 1)
     cluster.do("member", "replace", 5, 4)
     for name in "default", "side":
         cluster.expect([1, 2, 4], 1, name)

@@ -383,28 +383,21 @@ static bool check_places(const struct pursuit *pursuit, const struct wish *wish)
     return true;
 }
 
-/* The old node is removed last, so in a repeated replacement the new one has its vote by then. A follower needs none,
- * and then a repetition cannot be told from a rival that comes too late. */
-static bool check_not_removed(const struct pursuit *pursuit, const struct wish *wish)
+/* This is no error: the command may be a repetition, or follow `member remove`. But a rival may have come first. */
+static void report_removed(const struct pursuit *pursuit, const struct wish *wish)
 {
     const struct census *census = &pursuit->census;
     const struct listed_group *first = census_group(census, 0);
     if (wish->verb != REPLACE || (pursuit->group != NULL && strcmp(pursuit->group, "default") != 0))
-        return true;
+        return;
     for (uint32_t i = 0; i < wish->count; i += 2) {
         uint32_t old = wish->named[i], new = wish->named[i + 1];
         bool removed = member_view_node(census_witness(census, 0), old) == NULL || node_set_has(&first->leaving, old);
-        if (!removed || has_place(pursuit, old))
-            continue;
-        if (!takes_part(first, new) && !census_is_follower(census, new))
-            return pursuit_fail(pursuit,
-                                "node %u was replaced or removed already, so it has no place to pass on\n"
-                                "Nothing was changed. `lockstep member list` shows the members, and `lockstep member "
-                                "add %u` adds the new node.",
-                                old, new);
-        printf("node %u was replaced or removed already, so node %u gets no further place from it\n", old, new);
+        bool is_added = !takes_part(first, new) && !census_is_follower(census, new);
+        if (removed && !has_place(pursuit, old))
+            printf("node %u was replaced or removed already, so node %u %s\n", old, new,
+                   is_added ? "becomes an additional member of default" : "gets no further place from it");
     }
-    return true;
 }
 
 /* Leaves a note at the nodes, from which `lockstep doctor` learns of an interruption (front/members/member_intent.h).
@@ -466,12 +459,13 @@ static int member(int argc, char **argv)
         return drain(pursuit, argv[2], argv[1][0] == 'u') ? CLI_OK : CLI_FAILED;
     struct wish wish = read_wish(pursuit, count, argv);
     if (!pursuit_begin(pursuit) || !check_ids(pursuit, &wish) || !find_nodes(pursuit, &wish) ||
-        !check_order(pursuit, &wish) || !check_places(pursuit, &wish) || !check_not_removed(pursuit, &wish))
+        !check_order(pursuit, &wish) || !check_places(pursuit, &wish))
         return CLI_FAILED;
     if (wish.verb == LIST) {
         member_table_print(pursuit);
         return CLI_OK;
     }
+    report_removed(pursuit, &wish);
     return change(pursuit, &wish) ? CLI_OK : CLI_FAILED;
 }
 
