@@ -31,8 +31,8 @@ struct node {
     int64_t travel_ns;
     uint64_t question;  /* the cookie of the last question about the level */
     uint32_t longer_ms; /* by which the last TX_AWAIT extends the wait before DEADLOCK */
-    uint32_t admits; /* large updates, until so many requests have been handed in */
-    uint64_t cookie; /* of the last request, as are the next two */
+    uint32_t admits;    /* large updates, until so many requests have been handed in */
+    uint64_t cookie;    /* of the last request, as are the next two */
     uint16_t op;
     bool read;
 };
