@@ -97,6 +97,10 @@ mixed=shards,followers,moves,members,mqtt,handover,threads,memory,slips,incremen
 mixed=transactions,shards,followers,moves,etcd,mqtt,threads,memory,departures
 "$program" sim raft --features "$mixed" --seed 650718 >"$folder/suspected" || fail "$(cat "$folder/suspected")"
 
+# A founder is started to join before it has heard of any change of members. Its shard must not replay under the new ones.
+mixed=shards,followers,moves,members,replicas,leases,upgrade,threads,consistency,large,stops,errors
+"$program" sim paxos --features "$mixed" --seed 704959 >"$folder/guessed" || fail "$(cat "$folder/guessed")"
+
 # The first failing seed, by its replay command.
 "$program" sim raft --features all --break owner-not-checked --seeds 1..4 --hash --resume "$folder/journal" \
     >"$folder/broken" && fail "a shard that serves the keys of others is not noticed"

@@ -21,11 +21,24 @@ void member_seat(struct member *member, const struct roster *roster)
         member->agreed.time_ns = roster->time_ns;
 }
 
+static const struct group_spec *log_origin(const struct member *member)
+{
+    return member->role->log_origin != NULL ? member->role->log_origin(member) : member->spec;
+}
+
+bool member_lacks_founders(const struct member *member)
+{
+    const struct group_spec *group = log_origin(member);
+    return succession_of(member)->plan.roster.version == 0 && group == member->node->members[0]->spec &&
+           spec_member_place(group, group->self) < 0 && node_known_roster(member->node, group->group) == NULL;
+}
+
 void member_seat_by_state(struct member *member)
 {
-    const struct group_spec *group = member->role->log_origin != NULL ? member->role->log_origin(member) : member->spec;
+    const struct group_spec *group = log_origin(member);
     const struct roster *known = node_known_roster(member->node, group->group);
     struct roster founders;
+    succession_of(member)->members_are_guessed = member_lacks_founders(member);
     if (succession_of(member)->plan.roster.version > 0)
         member_seat(member, &succession_of(member)->plan.roster);
     else if (known != NULL && roster_found(&founders, known->founders, known->founder_count, known->founder_k))

@@ -82,31 +82,21 @@ static bool replay_records(struct member *member, uint64_t after, uint64_t last)
     return fits;
 }
 
-/* What commands do depends on who the members were. A founder that has lost its rosters, and is started to join, knows
- * only whom to ask. It learns those commands again from the others. */
-static bool lacks_founders(const struct member *member)
-{
-    const struct group_spec *spec = member->spec;
-    return member == member->node->members[0] && succession_of(member)->plan.roster.version == 0 &&
-           node_known_roster(member->node, spec->group) == NULL && spec_member_place(spec, spec->self) < 0;
-}
-
 bool member_replay(struct member *member)
 {
     uint64_t begin_position = member->instance.begin_position;
-    if (lacks_founders(member))
-        buffer_clear(&succession_of(member)->replay);
+    bool lacks_founders = member_lacks_founders(member); /* then it learns the commands again from the others */
     if (succession_of(member)->replay.size == 0)
         return true;
     void *core = member->runner.core;
     member->runner.core = NULL; /* up to its core's beginning it learns, from its own disk */
     member_seat_by_state(member);
-    bool whole = replay_records(member, 0, begin_position) || core == NULL;
+    bool whole = (!lacks_founders && replay_records(member, 0, begin_position)) || core == NULL;
     member->runner.core = core;
-    if (whole)
-        (void)replay_records(member, begin_position, UINT64_MAX);
-    else
+    if (!whole)
         member_renew_core(member, false);
+    else if (!lacks_founders)
+        (void)replay_records(member, begin_position, UINT64_MAX);
     buffer_free(&succession_of(member)->replay);
     return whole;
 }

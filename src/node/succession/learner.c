@@ -34,6 +34,8 @@ void member_learn(struct member *member, const struct stream_delivery *delivery,
 
 void member_store_and_learn(struct member *member, const struct stream_delivery *delivery)
 {
+    if (succession_of(member)->members_are_guessed)
+        member_seat_by_state(member);
     member_learn(member, delivery, member_store_own(member, RECORD_LEARNT, delivery->whole));
 }
 
@@ -95,7 +97,7 @@ bool member_may_learn(const struct member *member)
 {
     const struct node *node = member->node;
     return !node->failed && wal_room(node->wal) > 0 && wal_write_size(node->wal) < UNWRITTEN_BYTES_MAX &&
-           !waits_for_checkpoint(member) && !awaits_other_shard(member);
+           !waits_for_checkpoint(member) && !awaits_other_shard(member) && !member_lacks_founders(member);
 }
 
 /* ---- believing ---- */

@@ -548,6 +548,54 @@ static void pause_balancer(void)
     buffer_free(&list);
 }
 
+static bool lose_default_for_3(struct bench *lossy, const struct header *header)
+{
+    return lossy->receiver == 3 && header->group == DEFAULT && header->type == SAY_ROSTER;
+}
+
+/* Node 3 misses the first change of members, and is then started to join. So its options name only nodes 1 and 2, while
+ * its log of the shard begins with commands that all three founders executed. */
+static void rejoin_without_roster(bool roster_is_late)
+{
+    found_without_roster(NULL);
+    pause_balancer();
+    split(DEFAULT, 0);
+    pass(2000);
+    assert_string_equal(increment(3, PARENT, "a"), ":1\r\n");
+    assert_null(node_known_roster(node_at(3), DEFAULT));
+    struct machine *third = bench_machine(bench, 3);
+    machine_stop(third);
+    pass(2000);
+    ask(1, 2, &(struct member_plan){.group = DEFAULT, MEMBERS(1, 2), .stay = true});
+    pass(2000);
+
+    third->spec.member_count = 2;
+    third->spec.k = 0;
+    bench->lose = roster_is_late ? lose_default_for_3 : NULL;
+    start(3, false);
+    pass(3000);
+    assert_int_equal(node_known_roster(node_at(3), DEFAULT) == NULL, roster_is_late);
+    bench->lose = NULL;
+    pass(10000);
+    assert_int_equal(node_digest(node_at(3), PARENT), node_digest(node_at(2), PARENT));
+    machine_stop(bench_machine(bench, 1));
+    pass(5000);
+    assert_string_equal(increment(3, PARENT, "a"), ":2\r\n");
+    bench_free(bench);
+}
+
+static void a_twin_does_not_replay_its_log_under_guessed_members(void **state)
+{
+    (void)state;
+    rejoin_without_roster(false);
+}
+
+static void nor_is_it_filled_under_them(void **state)
+{
+    (void)state;
+    rejoin_without_roster(true);
+}
+
 enum { YOUNG = HEIR + 1, YOUNG_SLOT = 4096 }; /* "b" is below that slot, and "c" above */
 static int (*submit_to_disk)(struct disk *disk, const struct disk_request *request);
 
@@ -750,6 +798,8 @@ int main(void)
         cmocka_unit_test(who_was_refilled_before_the_first_split_has_forgotten_nothing),
         cmocka_unit_test(who_went_down_just_before_a_split_has_forgotten_nothing),
         cmocka_unit_test(unless_it_comes_back_with_an_empty_disk),
+        cmocka_unit_test(a_twin_does_not_replay_its_log_under_guessed_members),
+        cmocka_unit_test(nor_is_it_filled_under_them),
         cmocka_unit_test(a_twin_takes_expensive_commands_a_few_at_a_time),
         cmocka_unit_test(a_twin_is_not_filled_where_its_copy_has_no_room),
         cmocka_unit_test(a_twin_that_copies_a_checkpoint_after_its_own_has_lost_nothing),

@@ -153,6 +153,10 @@ bool member_life_is_untold(const struct member *member);
 /* instance.c */
 /* The specification becomes that of the roster. */
 void member_seat(struct member *member, const struct roster *roster);
+/* What commands do depends on who the members were. A founder that is started to join, and has no roster of the first
+ * group, knows only whom to ask. Until it has one, it must not execute that group's early commands, with which the log
+ * of a shard may begin too. */
+bool member_lacks_founders(const struct member *member);
 /* A new core for the specification, or none. */
 void member_renew_core(struct member *member, bool with_core);
 /* Tells a new core of the checkpoint that it begins with, if that is not the state at STOP. */

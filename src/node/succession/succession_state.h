@@ -96,6 +96,8 @@ struct succession {
     bool began_alone; /* in a cluster of one, whose start has refused every loss that was not accepted */
     bool is_founding; /* its state is not yet in a checkpoint (instance_alone.c) */
 
+    bool members_are_guessed; /* its specification was made while member_lacks_founders held */
+
     uint32_t stopping; /* STOP is in the bundle that executes now: who is to order first */
     struct stop_vote {
         bool given;
