@@ -330,6 +330,23 @@ def an_enrolment_meets_an_admission(cluster):
     cluster.do("member", "add", 4)
 
 
+def is_refused_to_join_and_returns(cluster, founder):
+    said = refused("server", "--data", founder.data, "--listen", f"127.0.0.1:{founder.port}",
+                   "--join", f"127.0.0.1:{cluster.contact()}")
+    assert "a cluster of the nodes 1,2,3" in said, said
+    cluster.start(founder)
+
+
+def a_founder_tries_to_join(cluster):
+    cluster.found(3)
+    cluster.nodes[3].kill()
+    until("the others serve", lambda: works(cluster.contact()))
+    cluster.join()
+    assert ask(cluster.contact(), "MEMBER.PLAN", "default", "1,2,3,4") == "OK"
+    until("it has four members", lambda: cluster.group()["members"] == [1, 2, 3, 4])
+    is_refused_to_join_and_returns(cluster, cluster.nodes[3])
+
+
 def refusals(cluster):
     cluster.found(3, gateway=True)
     cluster.refuses("gateway 4 compares the answers of 3 members", "member", "remove", 3, "--k", 0)
@@ -469,7 +486,8 @@ TESTS = {one_to_seven_and_back: "raft paxos", four_to_seven_and_back: "pbft", al
          the_new_machine_dies_too: "raft paxos pbft", a_sharded_node_grows: "raft", a_sharded_cluster_shrinks: "raft",
          rival_replacements: "raft", a_rival_during_the_drain: "raft", an_enrolment_meets_an_admission: "raft",
          refusals: "raft", a_leader_steps_down: "raft paxos", probes_and_a_new_process: "raft",
-         with_tls_and_a_password: "raft", with_users: "raft", up_copes: "raft"}
+         with_tls_and_a_password: "raft", with_users: "raft", up_copes: "raft",
+         a_founder_tries_to_join: "raft"}
 
 
 def attempt(test, protocol):

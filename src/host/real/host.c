@@ -409,6 +409,7 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
         status = check_options(host, why, why_size);
     if (status == OK)
         status = host_participants_open(host, why, why_size);
+    bool asks_to_join = status == OK && host->joins && host->joining.node == 0;
     if (status == OK && host->joins)
         status = host_join(host, why, why_size);
     if (status == OK)
@@ -421,6 +422,8 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
         status = host_crew_open(host, why, why_size);
     if (status == OK)
         status = host_make_node(host, why, why_size);
+    if (status == ERROR_WRONG_CLUSTER && asks_to_join && host->joining.node != 0)
+        host_take_back_joining(host, why, why_size);
     if (status == OK)
         status = host_disks_begin(host, why, why_size);
     if (status == OK)

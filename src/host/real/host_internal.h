@@ -297,6 +297,9 @@ int host_recall_joining(struct real_host *host, char *why, size_t why_size);
 int host_check_replica(const struct real_host *host, char *why, size_t why_size);
 /* Asks the cluster unless it has, and completes options and members. */
 int host_join(struct real_host *host, char *why, size_t why_size);
+/* The directory contradicts what this start was told. Removes the note, which would override --peers at the next start,
+ * and adds to the sentence. */
+void host_take_back_joining(struct real_host *host, char *why, size_t why_size);
 /* A gateway keeps the same note, of the members as it last heard of them: those of its --peers may all be gone. */
 void host_recall_members(struct real_host *host);
 void host_note_members(struct real_host *host);

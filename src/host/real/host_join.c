@@ -225,6 +225,14 @@ int host_join(struct real_host *host, char *why, size_t why_size)
     return OK;
 }
 
+void host_take_back_joining(struct real_host *host, char *why, size_t why_size)
+{
+    int status = host->door->now(host->door, &(struct disk_request){.op = DISK_REMOVE, .name = NOTE_NAME});
+    size_t length = strlen(why);
+    snprintf(why + length, why_size - length, ". In this start, --join took the place of --peers%s",
+             status == OK ? "" : "; remove the file " NOTE_NAME " before the next");
+}
+
 /* ---- gateways ---- */
 
 /* One that is given other --peers begins anew with those. */
