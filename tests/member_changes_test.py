@@ -347,6 +347,20 @@ def a_founder_tries_to_join(cluster):
     is_refused_to_join_and_returns(cluster, cluster.nodes[3])
 
 
+def the_only_copy_tries_to_join(cluster):
+    cluster.found(3)
+    until("it is paused", lambda: cluster.begin("shard", "pause").wait() == 0)
+    cluster.do("shard", "split", "--into", 2)
+    cluster.do("member", "remove", 1, 2, "--group", "shard-1", "--k", 0)
+    third = cluster.nodes[3]
+    until("shard-1 has a key", lambda: ask(third.port, "SET", "b", "kept") == "OK")
+    third.kill()
+    until("it is planned", lambda: ask(cluster.contact(), "MEMBER.PLAN", "default", "1,2", "K", 0, "STAY") == "OK")
+    until("it has two members", lambda: cluster.group()["members"] == [1, 2])
+    is_refused_to_join_and_returns(cluster, third)
+    until("the key is there", lambda: ask(third.port, "GET", "b") == "kept")
+
+
 def refusals(cluster):
     cluster.found(3, gateway=True)
     cluster.refuses("gateway 4 compares the answers of 3 members", "member", "remove", 3, "--k", 0)
@@ -487,7 +501,7 @@ TESTS = {one_to_seven_and_back: "raft paxos", four_to_seven_and_back: "pbft", al
          rival_replacements: "raft", a_rival_during_the_drain: "raft", an_enrolment_meets_an_admission: "raft",
          refusals: "raft", a_leader_steps_down: "raft paxos", probes_and_a_new_process: "raft",
          with_tls_and_a_password: "raft", with_users: "raft", up_copes: "raft",
-         a_founder_tries_to_join: "raft"}
+         a_founder_tries_to_join: "raft", the_only_copy_tries_to_join: "raft"}
 
 
 def attempt(test, protocol):
