@@ -97,7 +97,7 @@ mixed=shards,followers,moves,members,mqtt,handover,threads,memory,slips,incremen
 mixed=transactions,shards,followers,moves,etcd,mqtt,threads,memory,departures
 "$program" sim raft --features "$mixed" --seed 650718 >"$folder/suspected" || fail "$(cat "$folder/suspected")"
 
-# A founder is started to join before it has heard of any change of members. Its shard must not replay under the new ones.
+# A founder is started to join before it has heard of any change of members. It is refused, and returns with its shard.
 mixed=shards,followers,moves,members,replicas,leases,upgrade,threads,consistency,large,stops,errors
 "$program" sim paxos --features "$mixed" --seed 704959 >"$folder/guessed" || fail "$(cat "$folder/guessed")"
 

@@ -374,6 +374,21 @@ void process_replace_disk(struct process *process)
 }
 
 /* A node that will not start must have a reason that passes, or get another disk. */
+/* A founder that is refused with --join is told to give its first --peers again, and the operator does so. */
+static bool returns_to_first_peers(struct process *process)
+{
+    const struct world *world = process->world;
+    if (process->spec.members != process->introduced || process->id > world_founders(&world->options))
+        return false;
+    process->spec.members = world->members;
+    process->spec.member_count = world_founders(&world->options);
+    process->spec.k = masked_at_most(world);
+    process->options.peers = process->peers;
+    process->options.peer_count = process->spec.member_count - 1;
+    process->joining_refused = true;
+    return true;
+}
+
 static void boot_failed(struct process *process, int error, const char *why)
 {
     struct world *world = process->world;
@@ -383,7 +398,8 @@ static void boot_failed(struct process *process, int error, const char *why)
         mirrored_crash(process, process->boots);
     process->disk.manner.runs_on = false;
     trace_mark(world, process, WORLD_MARK_FAULT, "would not start: %s", why);
-    if (error == ERROR_NO_SPACE || (error == ERROR_BUSY && process->mirror != NULL)) {
+    if (error == ERROR_NO_SPACE || (error == ERROR_BUSY && process->mirror != NULL) ||
+        (error == ERROR_WRONG_CLUSTER && returns_to_first_peers(process))) {
         schedule_boot(process, RETRY_BOOT_MS * NS_PER_MS);
         return;
     }
@@ -465,8 +481,10 @@ void process_boot(struct process *process)
     process->disk.spent_ns = 0;
     process->options.init = !process->amnesiac && !process->options.founds &&
                             (process->id <= world_founders(&world->options) || process_is_gateway(process));
-    if (world->options.founders > 0 && (process->amnesiac || process->id > world->options.founders))
+    if (world->options.founders > 0 && (process->amnesiac || process->id > world->options.founders) &&
+        !process->joining_refused)
         operator_introduce(process);
+    process->joining_refused = false;
     process->options.boot = 1 + process->disk.boots;
     process->options.seed = world_key(world->options.seed, KEY_BOOT, process->place, ~process->boots);
     process->options.now_ns = process_mono_ns(process, world->now_ns);

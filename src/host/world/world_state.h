@@ -146,6 +146,7 @@ struct process {
     uint32_t peers[WORLD_NODES_MAX]; /* other members, then of a member the gateways */
     uint32_t peer_count;
     uint32_t introduced[WORLD_NODES_MAX];
+    bool joining_refused; /* at its last start */
     struct slip slip;
     char address[32];
     void *region;

@@ -205,13 +205,12 @@ static int check_unrecorded(struct opening *opening)
     return identity->standing == STANDING_MEMBER ? 0 : record(opening, &given);
 }
 
-static bool is_only_member_of_a_shard(const struct node *node)
+static bool is_member_of_a_shard(const struct node *node)
 {
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct group_spec *spec = node->members[i]->spec;
         const struct roster *roster = spec->is_shard ? node_known_roster(node, spec->group) : NULL;
-        if (roster != NULL && roster_list(roster, SEAT_MEMBER, NULL) == 1 &&
-            roster_has(roster, spec->self, SEAT_MEMBER))
+        if (roster != NULL && roster_has(roster, spec->self, SEAT_MEMBER))
             return true;
     }
     return false;
@@ -225,8 +224,8 @@ int node_founders_check(struct opening *opening)
         return 0;
     const struct identity_nodes given = given_members(node);
     const struct roster *roster = node_known_roster(node, first_spec(node)->group);
-    /* Without its list or a roster, a founder gives up its shards' logs and is filled again by their other members. */
-    if (roster == NULL && set_has(&identity->founders, node->options->id) && is_only_member_of_a_shard(node))
+    /* Without its list or a roster, a founder would have to give up its shards' logs, as if its disk were lost. */
+    if (roster == NULL && set_has(&identity->founders, node->options->id) && is_member_of_a_shard(node))
         return require(opening, &identity->founders);
     /* A node that has joined is not in its own list, so it never votes by it. */
     if (opening->unborn || !set_has(&given, node->options->id))

@@ -554,7 +554,8 @@ static bool lose_default_for_3(struct bench *lossy, const struct header *header)
 }
 
 /* Node 3 misses the first change of members, and is then started to join. So its options name only nodes 1 and 2, while
- * its log of the shard begins with commands that all three founders executed. */
+ * its log of the shard begins with commands that all three founders executed. A server refuses this start only if its
+ * identity still names the founders. */
 static void rejoin_without_roster(bool roster_is_late)
 {
     found_without_roster(NULL);
