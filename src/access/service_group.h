@@ -16,7 +16,7 @@ struct service_group_kind {
 
 struct service_group {
     bool exists;
-    bool is_unneeded;  /* set by the owner: for now, a group that was dropped is not created again */
+    bool is_unneeded;  /* while the owner sets this, a group that was dropped is not created again */
     uint32_t number;   /* 0 while it does not */
     char absence[256]; /* why not, as a sentence for clients */
 
