@@ -347,6 +347,26 @@ def a_founder_tries_to_join(cluster):
     is_refused_to_join_and_returns(cluster, cluster.nodes[3])
 
 
+def a_founder_joins_after_k_fell(cluster):
+    """It crashes as soon as it has written `joined`, so all that it has is still from before the change."""
+    cluster.found(3)
+    third = cluster.nodes[3]
+    third.kill()
+    crashed = shutil.copytree(third.data, third.data + "-crashed", ignore=shutil.ignore_patterns(".handover"))
+    until("it is planned", lambda: ask(cluster.contact(), "MEMBER.PLAN", "default", "1,2,3", "K", 0) == "OK")
+    until("k is 0", lambda: cluster.group()["k"] == 0)
+    third.arguments = [*third.arguments[:third.arguments.index("--init")], "--join", f"127.0.0.1:{cluster.contact()}"]
+    cluster.start(third)
+    cluster.end()
+    shutil.copy(os.path.join(third.data, "joined"), crashed)
+    shutil.rmtree(third.data)
+    os.rename(crashed, third.data)
+    third.start()
+    until("it listens", lambda: ask(third.port, "PING") == "PONG")
+    group = cluster.group()
+    assert (group["successions"], group["k"]) == (0, 1), group
+
+
 def the_only_copy_tries_to_join(cluster):
     cluster.found(3)
     until("it is paused", lambda: cluster.begin("shard", "pause").wait() == 0)
@@ -501,7 +521,7 @@ TESTS = {one_to_seven_and_back: "raft paxos", four_to_seven_and_back: "pbft", al
          rival_replacements: "raft", a_rival_during_the_drain: "raft", an_enrolment_meets_an_admission: "raft",
          refusals: "raft", a_leader_steps_down: "raft paxos", probes_and_a_new_process: "raft",
          with_tls_and_a_password: "raft", with_users: "raft", up_copes: "raft",
-         a_founder_tries_to_join: "raft", the_only_copy_tries_to_join: "raft"}
+         a_founder_tries_to_join: "raft", the_only_copy_tries_to_join: "raft", a_founder_joins_after_k_fell: "raft"}
 
 
 def attempt(test, protocol):

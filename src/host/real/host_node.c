@@ -60,6 +60,18 @@ static uint32_t faults_masked(const struct protocol *protocol, uint32_t members)
     return members > 4 ? (members - 1) / 3 : 1;
 }
 
+/* The k that holds until the node has a roster. A founder that joins with its data may have missed a change of k, so
+ * it must not apply the k that the cluster told it to its log. */
+static uint32_t first_k(const struct real_host *host, const struct protocol *protocol)
+{
+    uint32_t count = host->members.count;
+    if (!host->joins)
+        return faults_masked(protocol, count);
+    bool could_found = protocol->members_for_k != MEMBERS_3K_PLUS_1 || count >= 4;
+    bool returns = host->data_cluster != 0 && members_address(&host->members, host->options.id)[0] != '\0';
+    return could_found && returns ? faults_masked(protocol, count) : host->joining.k;
+}
+
 uint64_t host_command_bytes(const struct host_options *options)
 {
     uint64_t bytes = options->value_bytes_max + (UINT64_C(1) << 20);
@@ -77,7 +89,7 @@ static void fill_spec(struct real_host *host, const struct protocol *protocol, u
         .self = options->id,
         .members = host->members.nodes,
         .member_count = host->members.count,
-        .k = host->joins ? host->joining.k : faults_masked(protocol, host->members.count),
+        .k = first_k(host, protocol),
         .protocol = protocol,
         .service = &kv_groups_service,
         .settings = host->group_settings,
