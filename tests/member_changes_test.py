@@ -367,6 +367,25 @@ def a_founder_joins_after_k_fell(cluster):
     assert (group["successions"], group["k"]) == (0, 1), group
 
 
+def a_gateway_gets_new_keys(cluster):
+    cluster.found(4, gateway=True)
+    new, = cluster.join()
+    cluster.do("member", "replace", 4, new)
+    cluster.see_end(4)
+    cluster.end()
+    keys = os.path.join(cluster.gateway.data, "keys")
+    for name in "secret", "node-5":
+        os.remove(os.path.join(keys, name))
+    run("keys", "new", "--dir", keys, "--id", "5")
+    for node in cluster.nodes.values():
+        shutil.copy(os.path.join(keys, "node-5"), os.path.join(node.data, "keys"))
+    cluster.start(*cluster.nodes.values(), cluster.gateway)
+    key = run("keys", "show", "--dir", keys)
+    for number, node in cluster.nodes.items():
+        assert key in str(ask(node.port, "MEMBER.LIST")), f"node {number} has the former key"
+    assert not cluster.nodes[new].said("of gateway 5 whose proof")
+
+
 def the_only_copy_tries_to_join(cluster):
     cluster.found(3)
     until("it is paused", lambda: cluster.begin("shard", "pause").wait() == 0)
@@ -521,7 +540,8 @@ TESTS = {one_to_seven_and_back: "raft paxos", four_to_seven_and_back: "pbft", al
          rival_replacements: "raft", a_rival_during_the_drain: "raft", an_enrolment_meets_an_admission: "raft",
          refusals: "raft", a_leader_steps_down: "raft paxos", probes_and_a_new_process: "raft",
          with_tls_and_a_password: "raft", with_users: "raft", up_copes: "raft",
-         a_founder_tries_to_join: "raft", the_only_copy_tries_to_join: "raft", a_founder_joins_after_k_fell: "raft"}
+         a_founder_tries_to_join: "raft", the_only_copy_tries_to_join: "raft", a_founder_joins_after_k_fell: "raft",
+         a_gateway_gets_new_keys: "pbft"}
 
 
 def attempt(test, protocol):

@@ -188,21 +188,33 @@ const char *host_keys_path(const struct host_options *options, char out[HOST_PAT
     return options->keys != NULL && options->keys[0] != '\0' ? options->keys : out;
 }
 
-/* A node that has joined has files for its secret, and for gateways that it was not told of. */
+static bool has_key_file(const char *directory, uint32_t node)
+{
+    char path[HOST_PATH_SIZE + 16];
+    snprintf(path, sizeof path, "%s/node-%u", directory, node);
+    return access(path, F_OK) == 0;
+}
+
+/* A node that has joined needs files for its secret, and for gateways that it was not told of. A gateway's file
+ * overrides what it was told, since nothing else tells it that the gateway's keys were replaced. */
 static int open_told_keys(struct real_host *host, const char *path, char *why, size_t why_size)
 {
     const struct joining *joining = &host->joining;
-    uint8_t own[PROOF_KEY_SIZE];
+    uint8_t own[PROOF_KEY_SIZE], from_file[PROOF_KEY_SIZE];
+    uint32_t with_files[DIRECTORY_CLIENTS_MAX], count = 0;
+    for (uint32_t i = 0; i < host->client_count; i++)
+        if (i >= joining->gateway_count || has_key_file(path, host->client_ids[i]))
+            with_files[count++] = host->client_ids[i];
     int status = proof_sodium_show(path, own, why, why_size);
     if (status == OK)
-        status = proof_sodium_open(&host->keys, path, joining->node, host->client_ids + joining->gateway_count,
-                                   host->client_count - joining->gateway_count, why, why_size);
+        status = proof_sodium_open(&host->keys, path, joining->node, with_files, count, why, why_size);
     if (status != OK)
         return status;
     for (uint32_t i = 0; i < joining->member_count; i++)
         proof_sodium_set(host->keys, joining->members[i].node, joining->members[i].key);
     for (uint32_t i = 0; i < joining->gateway_count; i++)
-        proof_sodium_set(host->keys, joining->gateways[i].node, joining->gateways[i].key);
+        if (!proof_sodium_key(host->keys, joining->gateways[i].node, from_file))
+            proof_sodium_set(host->keys, joining->gateways[i].node, joining->gateways[i].key);
     proof_sodium_set(host->keys, joining->node, own);
     return OK;
 }
