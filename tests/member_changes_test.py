@@ -386,6 +386,27 @@ def a_gateway_gets_new_keys(cluster):
     assert not cluster.nodes[new].said("of gateway 5 whose proof")
 
 
+def the_founders_change_options(cluster):
+    """They drop a gateway and begin to sign."""
+    cluster.found(4, gateway=True)
+    new, = cluster.join()
+    cluster.do("member", "add", new)
+    cluster.do("leader", "transfer", 1)
+    cluster.end()
+    joined = cluster.nodes.pop(new)
+    for node in cluster.nodes.values():
+        node.arguments = [*node.arguments[:node.arguments.index("--gateways")], "--signatures", "yes"]
+    cluster.restart_all()
+    joined.start("--signatures", "yes")
+    until("it complains", lambda: works(cluster.contact()) and joined.said("whose proof is not"))
+    assert joined.said("takes --signatures from its file joined")
+    joined.kill()
+    os.remove(os.path.join(joined.data, "joined"))
+    cluster.start(joined)
+    key = run("keys", "show", "--dir", os.path.join(cluster.gateway.data, "keys"))
+    assert key not in str(ask(joined.port, "MEMBER.LIST"))
+
+
 def the_only_copy_tries_to_join(cluster):
     cluster.found(3)
     until("it is paused", lambda: cluster.begin("shard", "pause").wait() == 0)
@@ -541,7 +562,7 @@ TESTS = {one_to_seven_and_back: "raft paxos", four_to_seven_and_back: "pbft", al
          refusals: "raft", a_leader_steps_down: "raft paxos", probes_and_a_new_process: "raft",
          with_tls_and_a_password: "raft", with_users: "raft", up_copes: "raft",
          a_founder_tries_to_join: "raft", the_only_copy_tries_to_join: "raft", a_founder_joins_after_k_fell: "raft",
-         a_gateway_gets_new_keys: "pbft"}
+         a_gateway_gets_new_keys: "pbft", the_founders_change_options: "pbft"}
 
 
 def attempt(test, protocol):

@@ -71,8 +71,9 @@ static void unproven(struct real_host *host, uint32_t place, const struct node_p
                remedy);
     else
         report(&host->report, REPORT_WARNING,
-               "dropped %" PRIu64 " messages of %s %" PRIu32 " whose proof is not their sender's: %s", peer->unproven,
-               peer->client ? "gateway" : "node", peer->node, remedy);
+               "dropped %" PRIu64 " messages of %s %" PRIu32 " whose proof is not their sender's: %s%s", peer->unproven,
+               peer->client ? "gateway" : "node", peer->node, remedy,
+               host->joins ? ". This node takes --signatures from its file joined, and ignores the option" : "");
 }
 
 /* Where lies are masked a gateway asks all nodes as soon as they are connected, and those that cannot believe it say
