@@ -145,9 +145,21 @@ def a_higher_limit_at_one_node(cluster):
     assert works(first.port)
 
 
+def a_lower_limit_than_the_log_needs(cluster):
+    higher = "--max-value-size", "80mb", "--log-size", "1gb"
+    first = cluster.nodes[1] = cluster.machine("server", *higher)
+    cluster.start(first)
+    assert ask(first.port, "SET", "large", "x" * (79 << 20)) == "OK"
+    second = cluster.newcomer().start()
+    until("it names the option", lambda: second.said("--max-value-size"))
+    second.kill()
+    second.start(*higher)
+    until("it catches up", lambda: ask(second.port, "STRLEN", "large") == 79 << 20)
+
+
 def main():
     tests = [stored_directories, a_lone_server, changed_members, a_lost_file_of_groups, an_empty_directory,
-             a_gateway_with_fewer_nodes, a_higher_limit_at_one_node]  # fmt: skip
+             a_gateway_with_fewer_nodes, a_higher_limit_at_one_node, a_lower_limit_than_the_log_needs]  # fmt: skip
     chosen = [test for test in tests if len(sys.argv) == 1 or test.__name__ in sys.argv]
     assert chosen, __doc__
     for test in chosen:

@@ -240,6 +240,18 @@ static void failed_checkpoints(struct real_host *host, int64_t now_ns)
                host->options.data, mirror[0] != '\0' ? " and that of its mirror " : "", mirror);
 }
 
+/* The log may hold a command from a time when all nodes had a higher limit than this one has now. */
+static void oversized(struct real_host *host, int64_t now_ns)
+{
+    uint64_t dropped = node_counters(host->node)->rejected[REJECT_LENGTH];
+    if (due(&host->oversized, host->options.id, dropped, now_ns))
+        report(&host->report, REPORT_WARNING,
+               "node %" PRIu32 " has dropped messages that are too large for it (%" PRIu64 " so far). If it does not "
+               "catch up, start it with the highest --max-value-size and client-query-buffer-limit that the cluster "
+               "has had",
+               host->options.id, dropped);
+}
+
 static void http(struct real_host *host, int64_t now_ns)
 {
     const struct front_counters *counters = front_counters(host->front);
@@ -297,6 +309,8 @@ void host_complain(struct real_host *host)
     tell_level(host);
     taken_names(host);
     http(host, now_ns);
+    if (!host->options.gateway)
+        oversized(host, now_ns);
     if (!host->options.gateway && !lacks_descriptors(host, now_ns)) {
         full(host, now_ns);
         cramped(host, now_ns);

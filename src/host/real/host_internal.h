@@ -170,7 +170,7 @@ struct real_host {
     uint32_t level_told, level_spoken_told;
     int64_t room_ns; /* when it was seen last that the disk has room */
     bool full_told;
-    struct complaint cramped, failed_checkpoints, descriptors;
+    struct complaint cramped, failed_checkpoints, descriptors, oversized;
 
     struct stopwatch watch;
     struct demand demand;
