@@ -19,7 +19,8 @@ FLOORS = ["base", "contract", "protocol", "service", "storage", "node", "host/re
 OF_SERVERS = {"--adversary", "--detector", "--gateways", "--hold-level", "--join", "--keys", "--lab",
               "--log-size", "--logfile", "--memory-limit", "--mirror", "--retry-entry", "--signatures",
               "--threads", "--vote", "--client-mode", "--cluster-client-port", "--sentinel-master-name",
-              "--replica", "--replica-groups", "--site", "--tls-port", "--lease", "--latest", "--mqtt-port"}
+              "--replica", "--replica-groups", "--site", "--tls-port", "--lease", "--latest", "--mqtt-port",
+              "--max-value-size"}
 
 STRING = re.compile(r'"(?:[^"\\\n]|\\.)*"')
 TYPED = re.compile(r"`[^`]*`")
