@@ -97,6 +97,16 @@ def check_files(cluster):
     restart_finds_nothing(node)
 
 
+def check_users(node):
+    file = pathlib.Path(node.data, "users")
+    assert not file.exists()
+    until("it has a user", lambda: ask(node.port, "ACL", "SETUSER", "reader", "on", ">secret") == "OK", PATIENCE_S)
+    whole = until("it is stored", file.read_bytes, PATIENCE_S, despite=FileNotFoundError)
+    flip(file, 20)
+    scrub(node)
+    until("it is repaired", lambda: file.read_bytes() == whole, PATIENCE_S)
+
+
 def check_wrong_data(cluster):
     """The wrong value gets into the node's checkpoint too. If it can be arranged, that node leads."""
     wrong, *others = cluster.nodes
@@ -133,8 +143,22 @@ def check_alone(folder):
         restart_finds_nothing(node)
         flip(os.path.join(node.data, "identity"), 100)
         until("it is repaired", lambda: node.status()["scrub"]["repaired_files"] == 1, PATIENCE_S)
+        check_users(node)
     finally:
         node.kill()
+
+
+def check_without_pauses(folder, protocol):
+    """The command waits for a whole pass, and ends although the nodes are never idle."""
+    options = "--segment-size", "1mb", "--scrub-interval", "1ms", "--scrub-rate", "64kb"
+    with Cluster(folder, protocol, *options) as cluster:
+        write(cluster.nodes, "large", "x" * 2_000_000)
+        before = [node.status()["scrub"] for node in cluster.nodes]
+        assert scrub(cluster.nodes[0]) == []
+        for node, earlier in zip(cluster.nodes, before):
+            now = node.status()["scrub"]
+            assert now["passes"] > earlier["passes"], now
+            assert now["compared_bytes"] >= earlier["compared_bytes"] + 2_000_000, now
 
 
 def main():
@@ -152,6 +176,8 @@ def main():
             check_wrong_data(cluster)
     with tempfile.TemporaryDirectory() as folder:
         check_alone(folder)
+    with tempfile.TemporaryDirectory() as folder:
+        check_without_pauses(folder, protocol)
 
 
 if __name__ == "__main__":

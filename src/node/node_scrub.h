@@ -33,6 +33,7 @@ struct scrub_status {
     bool reads;                  /* a pass over the files is due or under way, */
     uint32_t files_left;         /* and has so many to go */
     uint32_t groups_left;        /* that are being compared, or are due and not led by another node */
+    bool asked_left;             /* some of these files or groups belong to a pass that was asked for */
     uint32_t unrepaired;         /* files that are known to be damaged */
     uint32_t groups_outvoted;    /* in which this node's member differs from a majority, and cannot be spared yet */
     uint32_t groups_disputed;    /* in which members differ, and no majority agrees */

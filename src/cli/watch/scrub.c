@@ -122,6 +122,15 @@ static bool is_being_refilled(const json_t *node)
     return false;
 }
 
+/* With a short --scrub-interval the nodes may never all be idle, so only the first whole pass after the request is
+ * waited for. An older node does not tell that from later ones. */
+static bool is_in_pass(const json_t *node)
+{
+    if (figure_at(node, "scrub.asked_left") != NULL)
+        return figure_holds(node, "scrub.asked_left");
+    return figure_holds(node, "scrub.reads") || figure_holds(node, "scrub.groups_left");
+}
+
 /* What the pass waits for at that node; empty: nothing. */
 static struct phrase work_left(const struct scrubbing *run, const json_t *node)
 {
@@ -129,7 +138,7 @@ static struct phrase work_left(const struct scrubbing *run, const json_t *node)
     if (!scrubs(node))
         return scrubs(figure_find(run->before, "node", id)) ? phrase_of("node %u does not answer", id)
                                                             : (struct phrase){0};
-    if (figure_holds(node, "scrub.reads") || figure_holds(node, "scrub.groups_left"))
+    if (is_in_pass(node))
         return phrase_of("node %u has %.0f files and %.0f groups to go", id, figure(node, "scrub.files_left"),
                          figure(node, "scrub.groups_left"));
     if (figure_holds(node, "scrub.unrepaired"))

@@ -6,6 +6,7 @@
  * changes that were acknowledged before. Any number of connections wait for one question. */
 #include "base/time.h"
 #include "front/front_internal.h"
+#include "front/front_users.h"
 
 static const int64_t POLL_NS = NS_PER_S, AGAIN_NS = 50 * NS_PER_MS;
 
@@ -217,6 +218,12 @@ static void keep(struct front *front)
     const struct front_host *host = &front->options.host;
     bool kept = host->users == NULL || host->users->keep(host->context, buffer_span(&front->rights.users.table));
     front->rights.keep_ns = kept ? INT64_MAX : front->now_ns + 10 * POLL_NS;
+}
+
+void front_users_keep_again(struct front *front)
+{
+    if (front->rights.users.version != 0)
+        front->rights.keep_ns = front->now_ns;
 }
 
 void rights_turn(struct front *front)

@@ -303,6 +303,7 @@ void host_complain(struct real_host *host)
     tell_maxmemory(host);
     host->complain_at_ns = now_ns + LOOK_MS * NS_PER_MS;
     host_tls_watch(host, now_ns);
+    host_follow_scrubbing(host);
     groups_log_turn(&host->groups_log, &host->report, host->node, now_ns);
     clients_log_turn(&host->clients_log, &host->report, now_ns);
     waits(host, now_ns);

@@ -166,7 +166,7 @@ struct real_host {
     int64_t progress_told_ns; /* how far the start is */
     int64_t waits_told_ns;    /* what the node waits for was told the log */
     uint32_t findings_told;
-    uint64_t scrub_reports_told;
+    uint64_t scrub_reports_told, scrub_passes_seen;
     uint32_t level_told, level_spoken_told;
     int64_t room_ns; /* when it was seen last that the disk has room */
     bool full_told;
@@ -338,6 +338,7 @@ void host_tell_findings(struct real_host *host);
 
 /* host_scrub.c */
 void host_tell_scrubbing(struct real_host *host);
+void host_follow_scrubbing(struct real_host *host);
 void host_print_scrubbing(const struct real_host *host, struct buffer *out);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/time.h"
 #include "front/front_text.h"
+#include "front/front_users.h"
 #include "host/real/host_internal.h"
 #include "node/node_scrub.h"
 
@@ -14,6 +15,15 @@ void host_tell_scrubbing(struct real_host *host)
             report(&host->report, found->news == SCRUB_REPAIRED ? REPORT_NOTICE : REPORT_WARNING, "scrubbing: %s",
                    found->text);
     }
+}
+
+/* The file `users` is the host's, so the node does not read it. Writing it again undoes any damage, in a mirror too. */
+void host_follow_scrubbing(struct real_host *host)
+{
+    uint64_t passes = node_scrub_status(host->node).counters.passes;
+    if (passes != host->scrub_passes_seen)
+        front_users_keep_again(host->front);
+    host->scrub_passes_seen = passes;
 }
 
 static void print_reports(const struct node *node, struct buffer *out)
@@ -57,6 +67,7 @@ void host_print_scrubbing(const struct real_host *host, struct buffer *out)
         {"refills", counters->refills},
         {"files_left", status.files_left},
         {"groups_left", status.groups_left},
+        {"asked_left", status.asked_left},
         {"groups_below_level", status.groups_below_level},
         {"unrepaired", status.unrepaired},
         {"groups_outvoted", status.groups_outvoted},

@@ -37,6 +37,7 @@ struct reading {
     uint64_t mended_blocks;   /* by the mirror, when the pass began */
     struct scrub_file *files; /* that this pass has yet to read, the next one last; an array of base/array.h */
     uint32_t file_count, file_capacity;
+    bool is_asked; /* the pass that is due or under way was asked for */
     bool is_open, is_fetching, has_fetched;
     uint32_t handle;
     struct file_check check;
@@ -73,6 +74,7 @@ struct member_scrub {
 
     struct mark *marks;           /* MARKS_KEPT of them, by their number; NULL until the first */
     uint64_t mark_count, settled; /* all, and those that have been judged */
+    uint64_t asked_marks;         /* mark_count after the pass that was asked for; UINT64_MAX until its last slice */
     uint32_t late;                /* members that the last mark has waited for in vain */
     uint32_t reported;            /* members that have been reported as differing in this pass */
     bool is_sound;                /* a majority has agreed with all slices of this pass */
@@ -117,6 +119,12 @@ static inline struct scrub *scrub_of(const struct node *node)
 static inline struct member_scrub *member_scrub_of(const struct member *member)
 {
     return member->parts[PART_scrub];
+}
+
+/* Is the pass of the last node_scrub_ask yet to be judged? */
+static inline bool member_owes_pass(const struct member *member)
+{
+    return member_scrub_of(member)->settled < member_scrub_of(member)->asked_marks;
 }
 
 /* Would a start read the member's checkpoint file of that index? */

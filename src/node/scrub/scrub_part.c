@@ -52,10 +52,12 @@ struct scrub_status node_scrub_status(const struct node *node)
     struct scrub_status status = {.counters = scrub->counters,
                                   .reads = scrub->reading.piece != NULL || scrub->reading.due_ns <= node->now_ns,
                                   .files_left = scrub->reading.file_count,
+                                  .asked_left = scrub->reading.is_asked,
                                   .unrepaired = scrub->repair_count,
                                   .last_report_seen = scrub->last_report_seen};
     for (uint32_t i = 0; i < node->member_count; i++) {
         status.groups_left += is_left(node->members[i]);
+        status.asked_left |= is_left(node->members[i]) && member_owes_pass(node->members[i]);
         status.groups_below_level += member_has_equals(node->members[i]) && !member_is_comparable(node->members[i]);
         status.groups_outvoted += member_scrub_of(node->members[i])->is_outvoted;
         status.groups_disputed += member_scrub_of(node->members[i])->is_disputed;
@@ -87,6 +89,7 @@ void node_scrub_ask_files(struct node *node, uint64_t rate_bytes)
 {
     scrub_of(node)->reading.due_ns = node->now_ns;
     scrub_of(node)->reading.rate_bytes = rate_bytes;
+    scrub_of(node)->reading.is_asked = true;
 }
 
 void node_scrub_ask(struct node *node, uint64_t rate_bytes)
@@ -100,6 +103,7 @@ void node_scrub_ask(struct node *node, uint64_t rate_bytes)
         struct member *member = node->members[i];
         member_scrub_of(member)->due_ns = node->now_ns;
         member_scrub_of(member)->is_asked = true;
+        member_scrub_of(member)->asked_marks = UINT64_MAX;
         member->rest.calm = false;
     }
 }
@@ -164,6 +168,7 @@ static void member_replaced(struct member *member)
     *state = (struct member_scrub){.due_ns = state->due_ns,
                                    .is_asked = state->is_asked,
                                    .marks = state->marks,
+                                   .asked_marks = member_owes_pass(member) ? UINT64_MAX : 0,
                                    .plea = state->plea,
                                    .save = state->save};
 }

@@ -161,9 +161,11 @@ static void take_slice(struct member *member, const struct delivery *delivery, s
         state->due_ns = scrub_due_ns(node);
     scrub->counters.compared_bytes += slice.bytes;
     scrub_mark(member, delivery->index, &slice, is_first);
+    if (slice.is_last && !state->is_asked && state->asked_marks == UINT64_MAX)
+        state->asked_marks = state->mark_count;
     if (is_driven(member) && delivery->asked_here) {
         scrub->awaits_ns = 0;
-        scrub->slice_ns += scrub_pause_ns(node, slice.bytes, scrub->asked_rate_bytes);
+        scrub->slice_ns += scrub_pause_ns(node, slice.bytes, member_owes_pass(member) ? scrub->asked_rate_bytes : 0);
     }
     if (member->orderer == member->spec->self)
         scrub->look_ns = node->now_ns;
