@@ -386,25 +386,50 @@ def a_gateway_gets_new_keys(cluster):
     assert not cluster.nodes[new].said("of gateway 5 whose proof")
 
 
-def the_founders_change_options(cluster):
-    """They drop a gateway and begin to sign."""
+def settings_of(node):
+    listed = json.loads(ask(node.port, "MEMBER.LIST"))
+    return listed["signatures"], {gateway["node"]: gateway["key"] for gateway in listed["gateways"]}
+
+
+def all_change_options(cluster):
+    """The nodes drop a gateway and begin to sign, and one of them has joined."""
     cluster.found(4, gateway=True)
     new, = cluster.join()
-    cluster.do("member", "add", new)
-    cluster.do("leader", "transfer", 1)
+    cluster.do("member", "replace", 4, new)
+    cluster.see_end(4)
+    joined, keys = cluster.nodes[new], os.path.join(cluster.gateway.data, "keys")
+    other = os.path.join(cluster.root, "other")
+    run("keys", "new", "--dir", other, "--id", "101")
+    shutil.copy(os.path.join(other, "node-101"), os.path.join(joined.data, "keys"))
+    both = {5: run("keys", "show", "--dir", keys), 101: run("keys", "show", "--dir", other)}
     cluster.end()
-    joined = cluster.nodes.pop(new)
+    for options, expected in [("--gateways 101 --signatures yes", (False, both)),
+                              ("--gateways 101,5 --override-joined yes", (False, both)),
+                              ("--gateways 101 --signatures yes --override-joined yes", (True, {101: both[101]}))]:
+        joined.start(*options.split())
+        until("it listens", lambda: joined.process.poll() is not None or ask(joined.port, "PING") == "PONG")
+        assert joined.process.poll() is None and settings_of(joined) == expected, options
+        joined.kill()
+    assert joined.said("serves gateway 5")
+    assert "node-102" in refused(*joined.arguments, "--override-joined", "yes", "--gateways", "102")
+
     for node in cluster.nodes.values():
-        node.arguments = [*node.arguments[:node.arguments.index("--gateways")], "--signatures", "yes"]
-    cluster.restart_all()
-    joined.start("--signatures", "yes")
-    until("it complains", lambda: works(cluster.contact()) and joined.said("whose proof is not"))
-    assert joined.said("takes --signatures from its file joined")
-    joined.kill()
-    os.remove(os.path.join(joined.data, "joined"))
-    cluster.start(joined)
-    key = run("keys", "show", "--dir", os.path.join(cluster.gateway.data, "keys"))
-    assert key not in str(ask(joined.port, "MEMBER.LIST"))
+        kept = node.arguments if node is joined else node.arguments[:node.arguments.index("--gateways")]
+        node.arguments = [*kept, "--signatures", "yes", "--override-joined", "yes"]
+    cluster.start(*cluster.nodes.values())
+    cluster.do("leader", "transfer", new)
+    later, = cluster.join()
+    assert settings_of(cluster.nodes[later]) == settings_of(joined) == (True, {})
+
+    # The stored key must not stand in the way of a new one. Without node 3, a quorum needs the node that has joined.
+    for name in "secret", "node-5":
+        os.remove(os.path.join(keys, name))
+    run("keys", "new", "--dir", keys, "--id", "5")
+    assert ask(joined.port, "GROUP.ENROL", 5, run("keys", "show", "--dir", keys)) == "OK"
+    cluster.nodes.pop(3).kill()
+    cluster.gateway.arguments = [*cluster.gateway.arguments, "--signatures", "yes"]
+    cluster.start(cluster.gateway)
+    assert not joined.said("of gateway 5 whose proof")
 
 
 def the_only_copy_tries_to_join(cluster):
@@ -562,7 +587,7 @@ TESTS = {one_to_seven_and_back: "raft paxos", four_to_seven_and_back: "pbft", al
          refusals: "raft", a_leader_steps_down: "raft paxos", probes_and_a_new_process: "raft",
          with_tls_and_a_password: "raft", with_users: "raft", up_copes: "raft",
          a_founder_tries_to_join: "raft", the_only_copy_tries_to_join: "raft", a_founder_joins_after_k_fell: "raft",
-         a_gateway_gets_new_keys: "pbft", the_founders_change_options: "pbft"}
+         a_gateway_gets_new_keys: "pbft", all_change_options: "pbft"}
 
 
 def attempt(test, protocol):

@@ -98,6 +98,9 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"gateways", 0, OPTION_LIST, "101,102,...", AT(clients), .also = "clients", .only = "server",
      .help = "the ids of the gateways that the node knows from the start; under PBFT each needs its file node-N among "
              "the keys. GROUP.ENROL adds others later"},
+    {"override-joined", 0, OPTION_YES_NO, "yes|no", AT(overrides_joined), .only = "server",
+     .help = "make a node that has joined use only its own --signatures and --gateways, as a founder does. Otherwise "
+             "it keeps the values that it got from the cluster, and its --gateways adds to them"},
     {"adversary", 0, OPTION_TEXT, "FILE", AT(adversary), .only = "server",
      .help = "a script that makes this node Byzantine; only builds for tests accept it"},
     {"init", 0, OPTION_YES_NO, "yes|no", AT(init), .only = "server",

@@ -73,7 +73,9 @@ static void unproven(struct real_host *host, uint32_t place, const struct node_p
         report(&host->report, REPORT_WARNING,
                "dropped %" PRIu64 " messages of %s %" PRIu32 " whose proof is not their sender's: %s%s", peer->unproven,
                peer->client ? "gateway" : "node", peer->node, remedy,
-               host->joins ? ". This node takes --signatures from its file joined, and ignores the option" : "");
+               host->joins && !host->options.overrides_joined
+                   ? ". This node has joined, so its own --signatures counts only with --override-joined yes"
+                   : "");
 }
 
 /* Where lies are masked a gateway asks all nodes as soon as they are connected, and those that cannot believe it say

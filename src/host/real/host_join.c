@@ -187,21 +187,38 @@ static void take_members(struct real_host *host)
     }
 }
 
-static void add_gateway(struct real_host *host, uint32_t node)
+static bool has_gateway(const struct real_host *host, uint32_t node)
 {
     for (uint32_t i = 0; i < host->client_count; i++)
         if (host->client_ids[i] == node)
-            return;
-    if (host->client_count < DIRECTORY_CLIENTS_MAX)
+            return true;
+    return false;
+}
+
+/* Whoever has taken a gateway out of --gateways may believe that it is gone. */
+static void tell_unlisted_gateways(struct real_host *host)
+{
+    const struct joining *joining = &host->joining;
+    for (uint32_t i = 0; i < joining->gateway_count; i++)
+        if (!has_gateway(host, joining->gateways[i].node))
+            report(&host->report, REPORT_NOTICE,
+                   "node %u serves gateway %u, as its cluster did when it joined; with --override-joined yes, its own "
+                   "--gateways and --signatures count instead",
+                   joining->node, joining->gateways[i].node);
+}
+
+static void add_gateway(struct real_host *host, uint32_t node)
+{
+    if (!has_gateway(host, node) && host->client_count < DIRECTORY_CLIENTS_MAX)
         host->client_ids[host->client_count++] = node;
 }
 
-/* Those that it was told of come first, then those of its own options. */
+/* Those that it was told of come first, unless they are overridden, and then those of its own options. */
 static void take_gateways(struct real_host *host)
 {
     uint32_t own[DIRECTORY_CLIENTS_MAX], own_count = host->client_count;
     memcpy(own, host->client_ids, sizeof own);
-    host->client_count = host->joining.gateway_count;
+    host->client_count = host->options.overrides_joined ? 0 : host->joining.gateway_count;
     for (uint32_t i = 0; i < host->client_count; i++)
         host->client_ids[i] = host->joining.gateways[i].node;
     for (uint32_t i = 0; i < own_count; i++)
@@ -218,7 +235,10 @@ int host_join(struct real_host *host, char *why, size_t why_size)
     options->id = joining->node;
     options->cluster_name = joining->name;
     options->protocol = joining->protocol;
-    options->signatures = joining->signatures;
+    if (!options->overrides_joined) {
+        options->signatures = joining->signatures;
+        tell_unlisted_gateways(host);
+    }
     options->init = false;
     take_members(host);
     take_gateways(host);

@@ -195,6 +195,15 @@ static bool has_key_file(const char *directory, uint32_t node)
     return access(path, F_OK) == 0;
 }
 
+/* NULL if the node was not told of that gateway. */
+static const uint8_t *told_key(const struct joining *joining, uint32_t gateway)
+{
+    for (uint32_t i = 0; i < joining->gateway_count; i++)
+        if (joining->gateways[i].node == gateway)
+            return joining->gateways[i].key;
+    return NULL;
+}
+
 /* A node that has joined needs files for its secret, and for gateways that it was not told of. A gateway's file
  * overrides what it was told, since nothing else tells it that the gateway's keys were replaced. */
 static int open_told_keys(struct real_host *host, const char *path, char *why, size_t why_size)
@@ -203,7 +212,7 @@ static int open_told_keys(struct real_host *host, const char *path, char *why, s
     uint8_t own[PROOF_KEY_SIZE], from_file[PROOF_KEY_SIZE];
     uint32_t with_files[DIRECTORY_CLIENTS_MAX], count = 0;
     for (uint32_t i = 0; i < host->client_count; i++)
-        if (i >= joining->gateway_count || has_key_file(path, host->client_ids[i]))
+        if (told_key(joining, host->client_ids[i]) == NULL || has_key_file(path, host->client_ids[i]))
             with_files[count++] = host->client_ids[i];
     int status = proof_sodium_show(path, own, why, why_size);
     if (status == OK)
@@ -212,9 +221,11 @@ static int open_told_keys(struct real_host *host, const char *path, char *why, s
         return status;
     for (uint32_t i = 0; i < joining->member_count; i++)
         proof_sodium_set(host->keys, joining->members[i].node, joining->members[i].key);
-    for (uint32_t i = 0; i < joining->gateway_count; i++)
-        if (!proof_sodium_key(host->keys, joining->gateways[i].node, from_file))
-            proof_sodium_set(host->keys, joining->gateways[i].node, joining->gateways[i].key);
+    for (const uint32_t *gateway = host->client_ids; gateway < host->client_ids + host->client_count; gateway++) {
+        const uint8_t *told = told_key(joining, *gateway);
+        if (told != NULL && !proof_sodium_key(host->keys, *gateway, from_file))
+            proof_sodium_set(host->keys, *gateway, told);
+    }
     proof_sodium_set(host->keys, joining->node, own);
     return OK;
 }
