@@ -41,6 +41,8 @@ enum goal_kind {
     GOAL_DRAIN, /* of that node */
     GOAL_MOVE,  /* of that group: then a u32 for each member */
     GOAL_PIN,   /* that group was moved on request */
+    /* A split was once requested: any byte. It is never deleted, so the version of the goals cannot return to 0. */
+    GOAL_SPLIT_MARK,
 };
 
 enum balance_setting {

@@ -104,6 +104,53 @@ static void equal_splits_both_succeed(void **state)
     assert_int_equal(node_directory(node_at(1))->shard_count, 3);
 }
 
+/* Returns a node that has heard nothing of that split, which is finished. No other request was ever stored. */
+static uint32_t split_unheard(const char *request)
+{
+    found();
+    make_shard();
+    balancer = node_group_leader(node_at(1), 0);
+    uint32_t late = NODES;
+    while (late == balancer || late == node_group_leader(node_at(1), SHARD))
+        late--;
+    struct connection *admin = connect_to(balancer);
+    send_to(admin, request);
+    for (int hops = 0; hops < HOPS_MAX; hops++)
+        hop(late);
+    hears(admin, "+OK");
+    assert_int_equal(node_directory(node_at(balancer))->shard_count, 2);
+    assert_int_equal(node_directory(node_at(late))->shard_count, 1);
+    return late;
+}
+
+static void split_into_three_at(uint32_t id)
+{
+    struct connection *admin = connect_to(id);
+    send_to(admin, "SHARD.SPLIT INTO 3");
+    pass(6000);
+    assert_int_equal(node_directory(node_at(id))->shard_count, 2);
+    hears(admin, "-TRYAGAIN*");
+    ask(admin, "SHARD.SPLIT INTO 3", "+OK");
+    pass(4000);
+    assert_int_equal(node_directory(node_at(id))->shard_count, 3);
+}
+
+static void a_split_at_a_lagging_node_does_not_add_up(void **state)
+{
+    (void)state;
+    split_into_three_at(split_unheard("SHARD.SPLIT INTO 2"));
+}
+
+static void nor_at_one_that_has_just_caught_up(void **state)
+{
+    (void)state;
+    uint32_t late = split_unheard("SHARD.SPLIT shard-1");
+    (void)bench_carry(bench, balancer, late);
+    assert_int_equal(node_goals_version(node_at(late)), node_goals_version(node_at(balancer)));
+    assert_int_equal(node_directory(node_at(late))->shard_count, 1);
+    split_into_three_at(late);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -111,6 +158,8 @@ int main(void)
         cmocka_unit_test_teardown(nor_is_a_rebalancing, tear_down),
         cmocka_unit_test_teardown(rival_splits_do_not_add_up, tear_down),
         cmocka_unit_test_teardown(equal_splits_both_succeed, tear_down),
+        cmocka_unit_test_teardown(a_split_at_a_lagging_node_does_not_add_up, tear_down),
+        cmocka_unit_test_teardown(nor_at_one_that_has_just_caught_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,6 +6,7 @@
 #include "front/front_group.h"
 #include "front/front_text.h"
 #include "front/shards/shards.h"
+#include "node/node_copy.h"
 
 const struct shard_setting shard_settings[] = {
     {"copies", BALANCE_COPIES, 1, PLACEMENT_COPIES_MAX},    {"moves", BALANCE_MOVES, 1, 64},
@@ -76,6 +77,13 @@ static struct placement_node *read_node(struct request *request, uint32_t place)
     return node;
 }
 
+/* The goals are read from the state, but the node adopts that state's directory only once it has noted it. */
+static bool shards_lag_behind_goals(const struct node *node)
+{
+    uint64_t version;
+    return node_copy_directory_version(node, 0, &version) && version > node_directory(node)->version;
+}
+
 static bool split(struct request *request)
 {
     const struct front_call *call = request->call;
@@ -103,13 +111,15 @@ static bool split(struct request *request)
     const struct directory *directory = node_directory(request->node);
     if (directory->count - directory->shard_count + placement_divide(cluster, 0, SLOT_COUNT, 0) > DIRECTORY_GROUPS_MAX)
         return refuse(request, "ERR a cluster has at most %d shards and other groups together", DIRECTORY_GROUPS_MAX);
+    if (whole && shards_lag_behind_goals(request->node))
+        return refuse(request, "TRYAGAIN this node's list of shards is not up to date; repeat the command");
     /* These cuts give that many shards only if no rival's cuts are stored before them. */
     if (whole && !goal_append_condition(&request->goals, node_goals_version(request->node)))
         return refuse(request, no_memory);
     bool good = delete_all(request, GOAL_FAILURE);
     for (uint32_t slot = shard->first_slot; slot < shard->end_slot && good; slot++)
         good = !placement_is_cut(&cluster->goals.cuts, slot) || put(request, GOAL_CUT, slot, "1", 1);
-    return good;
+    return good && put(request, GOAL_SPLIT_MARK, 0, "1", 1);
 }
 
 /* The slots at which a shard begins, or is to begin. */
