@@ -7,11 +7,10 @@ import tempfile
 import redis
 
 from support.cluster import Cluster
-from support.followers import Follower, add_followers, is_ready, listing
-from support.ports import free_ports
+from support.followers import add_followers, listing
 from support.program import PROGRAM
 from support.replicas import standings
-from support.resp import ask, talk
+from support.resp import ask
 from support.waiting import TIMEOUT_S, until
 
 
@@ -75,23 +74,6 @@ def check_votes(first, followers):
     assert standings(first)[7] == "follower", "the repeated command has given it a vote"
 
 
-def check_enrolled_id(cluster):
-    """Both commands are checked before either is executed, so the id is given to a gateway and to a node."""
-    first, node = cluster.nodes[0], Follower(cluster, len(cluster.processes) + 1, free_ports(1))
-    cluster.processes.append(node)
-    replies = talk(first.port, f"GROUP.ENROL {node.number}", f"MEMBER.ADMIT {node.number} {node.peer_address} FOLLOWER")
-    if replies != ["OK", "OK"]:
-        print(f"the id was not given twice: {replies}")
-        return
-    node.start()
-    until("it ends or joins", lambda: node.died() or node.status())
-    assert f"GROUP.EXPEL {node.number}" in node.last_words(), node.last_words()
-    succeeds(first, "ACL", "SETUSER", "default", "-group.clients")  # so that it cannot find out
-    until("it has joined", lambda: is_ready(node), despite=ValueError)
-    succeeds(node, "SET", "b", "1")
-    assert node.number not in [peer["node"] for peer in until("it answers", node.status)["peers"]], "it is its own peer"
-
-
 def main():
     with tempfile.TemporaryDirectory() as folder, Cluster(folder, "raft") as cluster:
         first, _, third = cluster.nodes
@@ -110,7 +92,6 @@ def main():
         reads(last, "a", "2")
         until("the dead are seen to be down", lambda: {
             node["node"] for node in listing(first)["nodes"] if not node["connected"]} == set(range(8, 16)))
-        check_enrolled_id(cluster)
 
 
 main()

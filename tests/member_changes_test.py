@@ -325,9 +325,24 @@ def an_enrolment_meets_an_admission(cluster):
     replies = talk(cluster.contact(), f"MEMBER.ADMIT 4 127.0.0.1:{machine.port + PEERS_ABOVE}", "GROUP.ENROL 4")
     assert replies[0] == "OK" and "GROUP.EXPEL" in str(replies[1]), replies
     assert "`GROUP.EXPEL 4`" in refused(*machine.arguments)
-    assert talk(cluster.contact(), "GROUP.EXPEL 4", "GROUP.ENROL 101") == ["OK", "OK"]
+    assert talk(cluster.contact(), "ACL SETUSER default -group.clients") == ["OK"]  # so that it cannot find out
     cluster.start(machine)
+    peers = json.loads(talk(machine.port, "LOCKSTEP STATUS")[0])["peers"]
+    assert 4 not in [peer["node"] for peer in peers], "it is its own peer"
+    assert talk(cluster.contact(), "GROUP.EXPEL 4", "GROUP.ENROL 101") == ["OK", "OK"]
     cluster.do("member", "add", 4)
+
+
+def an_admission_meets_an_enrolment(cluster):
+    """Both commands are checked before either is executed."""
+    cluster.found(3)
+    machine = cluster.newcomer()
+    for number, role in (4, ""), (5, " FOLLOWER"):
+        replies = talk(cluster.contact(), f"GROUP.ENROL {number}",
+                       f"MEMBER.ADMIT {number} 127.0.0.1:{machine.port + PEERS_ABOVE}{role}")
+        assert replies[0] == "OK" and "gateway" in str(replies[1]), replies
+    cluster.start(machine)
+    cluster.do("member", "add", 6)
 
 
 def is_refused_to_join_and_returns(cluster, founder):
@@ -584,6 +599,7 @@ TESTS = {one_to_seven_and_back: "raft paxos", four_to_seven_and_back: "pbft", al
          dead_machines: "raft paxos pbft", killed_in_the_middle: "raft paxos pbft", groups_apart: "raft",
          the_new_machine_dies_too: "raft paxos pbft", a_sharded_node_grows: "raft", a_sharded_cluster_shrinks: "raft",
          rival_replacements: "raft", a_rival_during_the_drain: "raft", an_enrolment_meets_an_admission: "raft",
+         an_admission_meets_an_enrolment: "raft",
          refusals: "raft", a_leader_steps_down: "raft paxos", probes_and_a_new_process: "raft",
          with_tls_and_a_password: "raft", with_users: "raft", up_copes: "raft",
          a_founder_tries_to_join: "raft", the_only_copy_tries_to_join: "raft", a_founder_joins_after_k_fell: "raft",

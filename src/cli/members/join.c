@@ -146,8 +146,8 @@ static bool names_peer_port(struct census *census)
     return false;
 }
 
-/* An admission does not see an enrolment that is still on its way. False also if the cluster does not tell, since a
- * node may join without the right to ask. */
+/* An enrolment does not see a learner's admission that is still on its way, nor the reverse below level 10. False also
+ * if the cluster does not tell, since a node may join without the right to ask. */
 static bool is_enrolled(const struct member_view *view, uint32_t node)
 {
     struct cluster_link link;

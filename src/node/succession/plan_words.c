@@ -15,6 +15,7 @@ static const char done[] = "+OK\r\n";
 static const char pending[] = "+PENDING\r\n";
 static const char outdated[] = "-TRYAGAIN the members of the group, or its plan, have changed meanwhile\r\n";
 static const char malformed[] = "-ERR a malformed plan\r\n";
+static const char enrolled[] = "-ERR a gateway has been enrolled under that number meanwhile; take another\r\n";
 
 static int planned_place(const struct plan *plan, uint32_t node)
 {
@@ -78,6 +79,19 @@ static bool take_replica(const struct member *member, const struct roster *roste
     return taken;
 }
 
+/* The node that made the plan could not see an enrolment that was still on its way. Only new nodes count, so that an id
+ * which was given twice blocks no later plan. */
+static bool admits_gateway(const struct member *member, const struct roster *wanted)
+{
+    const struct directory *directory = kv_groups_directory(member->service, member->service_self);
+    if (member->spec->group != 0 || directory == NULL || member_level(member) < LEVEL_SHARDS)
+        return false;
+    for (const struct seat *seat = wanted->seats; seat < wanted->seats + wanted->seat_count; seat++)
+        if (seat->node > succession_of(member)->plan.roster.highest && directory_client(directory, seat->node) != NULL)
+            return true;
+    return false;
+}
+
 /* `followers` is a copy of the member's, which is changed. */
 static const char *take_plan(struct member *member, const struct word *word, struct followers *followers)
 {
@@ -97,6 +111,8 @@ static const char *take_plan(struct member *member, const struct word *word, str
         return outdated;
     if (!fits)
         return malformed;
+    if (admits_gateway(member, &wanted))
+        return enrolled;
     if (!member_believes(member, word))
         return pending;
     *plan = (struct plan){.roster = next, .index = member_word_delivery(member)->index};
