@@ -217,6 +217,22 @@ static void only_a_route_that_remains_creates_the_dropped_broker_again(void **st
     ask(client, "XLEN s", ":1");
 }
 
+/* Each is the first message of its broker, and the inbox still has the serial of the earlier one. */
+static void a_message_of_a_new_broker_is_not_taken_for_one_of_the_dropped_broker(void **state)
+{
+    (void)state;
+    struct connection *client = found();
+    ask(client, "ROUTE.SET in FROM MQTT t TO STREAM s;ROUTE.SET out FROM QUEUE q TO MQTT t", "+OK +OK");
+    pass(2000);
+    ask(client, "QUEUE.PUT q one", ":1");
+    pass(1000);
+    ask(client, "XLEN s;GROUP.DROP mqtt", ":1 +OK");
+    pass(4000);
+    ask(client, "QUEUE.PUT q two", ":2");
+    pass(1000);
+    ask(client, "XRANGE s - +;XLEN s", "* one * two :2");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -227,6 +243,7 @@ int main(void)
         cmocka_unit_test_teardown(a_serial_from_elsewhere_turns_away_no_message_that_is_sent_again, tear_down),
         cmocka_unit_test_teardown(the_inbox_of_another_source_does_not_vouch_for_a_message, tear_down),
         cmocka_unit_test_teardown(only_a_route_that_remains_creates_the_dropped_broker_again, tear_down),
+        cmocka_unit_test_teardown(a_message_of_a_new_broker_is_not_taken_for_one_of_the_dropped_broker, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
