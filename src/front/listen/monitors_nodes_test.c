@@ -149,6 +149,27 @@ static void a_monitor_does_not_wait_for_ever(void **state)
     shows("set a:k v;");
 }
 
+static void a_monitor_misses_nothing_of_a_later_split_that_its_node_hears_of_late(void **state)
+{
+    (void)state;
+    char why[NODE_WHY_SIZE];
+    make_third_follow();
+    split_first();
+    pass(3000);
+    monitor = connect_to(3);
+    ask(monitor, "MONITOR", "+OK");
+    uint32_t parent = front_group_of_key(fronts[1], span_string("k"));
+    assert_true(node_shard_split(node_at(1), parent, slot_of_key(span_string("k")), UNHEARD, why));
+    for (int ms = 0; front_group_of_key(fronts[1], span_string("k")) == parent; ms++) {
+        assert_true(ms < 5000);
+        pass_without_third(1);
+    }
+    write_without_third("SET k early");
+    pass(2000);
+    assert_false(node_hosts(node_at(3), writer->last_write_group));
+    shows("set k early;");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -160,6 +181,7 @@ int main(void)
         TEST(a_blocking_command_over_shards_is_shown_as_it_was_sent),
         TEST(a_monitor_misses_nothing_after_its_confirmation),
         TEST(a_monitor_does_not_wait_for_ever),
+        TEST(a_monitor_misses_nothing_of_a_later_split_that_its_node_hears_of_late),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
