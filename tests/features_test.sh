@@ -101,6 +101,10 @@ mixed=transactions,shards,followers,moves,etcd,mqtt,threads,memory,departures
 mixed=shards,followers,moves,members,replicas,leases,upgrade,threads,consistency,large,stops,errors
 "$program" sim paxos --features "$mixed" --seed 704959 >"$folder/guessed" || fail "$(cat "$folder/guessed")"
 
+# All shards are full, and a DEL over several of them must free a string that there is no room to copy.
+mixed=shards,followers,leases,etcd,backups,memory,slips,increments,large,departures,errors
+"$program" sim raft --features "$mixed" --seed 779226 >"$folder/full" || fail "$(cat "$folder/full")"
+
 # The first failing seed, by its replay command.
 "$program" sim raft --features all --break owner-not-checked --seeds 1..4 --hash --resume "$folder/journal" \
     >"$folder/broken" && fail "a shard that serves the keys of others is not noticed"

@@ -3,12 +3,14 @@
 #include "service/kv/kv_meter.h"
 #include "service/kv/route/kv_route.h"
 #include "service/kv/shard/kv_shard.h"
+#include "service/kv/tx/tx.h"
 
 void kv_del(struct kv_call *call)
 {
     int64_t deleted = 0;
     for (uint32_t i = 0; i < call->argc; i++) {
-        struct spot spot = kv_call_find(call, kv_call_next(call));
+        struct span key = kv_call_next(call);
+        struct spot spot = call->kv->tx.workspace != NULL ? tx_step_find_to_delete(call, key) : kv_call_find(call, key);
         if (spot.entry == NULL)
             continue;
         if (!kv_call_delete(call, &spot))

@@ -70,6 +70,9 @@ bool tx_step_admits(struct kv_call *call);
 void tx_step_notes_failure(const struct kv_call *call, const char *error);
 /* While a step runs: a command needs that key of another group. False: the front cannot lend it, or no step runs. */
 bool tx_step_wants(struct kv *kv, uint32_t db, struct span key);
+/* While a step runs: kv_call_find for a key that the caller then deletes. A string may come without its bytes, so that
+ * a full group needs no room for a copy of it. */
+struct spot tx_step_find_to_delete(struct kv_call *call, struct span key);
 /* Has the step borrowed that key from another group? */
 bool tx_is_guest(const struct kv *kv, struct span key);
 

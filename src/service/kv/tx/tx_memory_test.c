@@ -211,6 +211,25 @@ static void test_an_open_transaction_cannot_pass_the_bound_by_reading(void **sta
     expect_step(&home, "", "", .id = 1, .flags = TX_DECIDE, .seniority = 1);
 }
 
+/* The string fills most of the bound, so there is no room for a copy of it. */
+static void test_a_step_deletes_a_string_without_copying_it(void **state)
+{
+    (void)state;
+    expect(home.test, "SETRANGE s 1900000 x", ":1900001|");
+    bound_memory();
+    group_pass(&home, 1000);
+    home.test->level = LEVEL_SHARDS - 1;
+    expect_error(run_step(&home, (struct step){.id = 1, .flags = TX_FIRST}, "DEL s"), "-OOM");
+    home.test->level = 0;
+    expect_step(&home, "DEL s none s;GET s", ":1|_|", .id = 1, .flags = TX_FIRST);
+    tell(&home, 1, TX_ABORT);
+    expect(home.test, "GETRANGE s 1900000 -1", "$1|x|");
+    expect(home.test, "SET other v", "+OK|");
+    expect_step(&home, "UNLINK s;GET other", ":1|$1|v|", .id = 2, .flags = TX_FIRST | TX_DECIDE);
+    expect(home.test, "EXISTS s", ":0|");
+    assert_in_range(kv_bytes(home.test->kv), 1, 4096);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -224,6 +243,7 @@ int main(void)
         TEST(test_a_step_is_charged_only_for_the_leaves_that_it_copies),
         TEST(test_many_removals_cannot_pass_the_bound_together),
         TEST(test_an_open_transaction_cannot_pass_the_bound_by_reading),
+        TEST(test_a_step_deletes_a_string_without_copying_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

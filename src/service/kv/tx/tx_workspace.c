@@ -30,6 +30,7 @@ struct workspace {
     struct meter_step meter;
     const char *error;
     bool receiving; /* guests */
+    bool deleting;  /* the key that is being looked for */
 };
 
 static struct item_key touched_key(uint32_t db, struct span key)
@@ -76,11 +77,15 @@ static void copy_in(struct kv *kv, struct spot *spot, const struct entry *source
     struct kv_call call = kv_call_own(kv, spot->db);
     bool undoes = kv->undo.running;
     uint8_t wanted = kv->telling.wanted;
+    bool is_empty = kv->tx.workspace->deleting && source->type == TYPE_STRING;
+    uint64_t value_size = is_empty ? 0 : entry_value_size(source);
+    int64_t deadline_ms = entry_deadline_ms(source);
     kv->undo.running = false;
     kv->telling.wanted = 0;
-    if (!kv_meter_allows(kv, kv->bytes, 0, entry_value_size(source)) ||
-        !kv_store_has_room(kv, COPIES * (uint64_t)(source->key_size + entry_value_size(source))) ||
-        kv_store_copy(&call, spot, source, entry_deadline_ms(source)) != NULL)
+    if (!kv_meter_allows(kv, kv->bytes, 0, value_size) ||
+        !kv_store_has_room(kv, COPIES * (source->key_size + value_size)) ||
+        (is_empty ? kv_store_put(&call, spot, (struct span){0}, deadline_ms)
+                  : kv_store_copy(&call, spot, source, deadline_ms)) != NULL)
         kv->tx.workspace->error = KV_ERROR_MEMORY;
     else
         count_copy(kv, spot->block);
@@ -155,6 +160,16 @@ struct spot tx_workspace_find(struct kv *kv, uint32_t db, struct span key)
         fetch(kv, &spot);
     uint8_t there = mark_unchanged(&spot);
     items_insert(&space->touched, rank, &touched, span_of(&there, 1));
+    return spot;
+}
+
+/* Undoing a script brings a deleted string back into the workspace, so a script needs its bytes. */
+struct spot tx_step_find_to_delete(struct kv_call *call, struct span key)
+{
+    struct kv *kv = call->kv;
+    kv->tx.workspace->deleting = !kv->undo.running && (kv->level == 0 || kv->level >= LEVEL_SHARDS);
+    struct spot spot = kv_call_find(call, key);
+    kv->tx.workspace->deleting = false;
     return spot;
 }
 
