@@ -90,7 +90,7 @@ static void choose(struct node *node)
             chosen = member;
     }
     if (chosen == NULL) {
-        scrub->asked_rate_bytes = 0;
+        scrub->asked_rate_bytes = 0; /* a follower may still owe its pass when it comes to lead, hours later */
         return;
     }
     scrub->drives = true;

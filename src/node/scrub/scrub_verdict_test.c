@@ -213,6 +213,71 @@ static void a_checkpoint_that_is_kept_brings_the_fault_back(void **state)
     assert_int_equal(machine_tally(at(1))->total, 41);
 }
 
+/* ---- the pass that was asked for ---- */
+
+enum { FAST_RATE = 10 * SCRUB_SLICE_BYTES, FAST_PASS_MS = SLICES * 100 };
+
+/* One pass follows the other, at a slice a second. Returns the leader, in the middle of a pass. */
+static uint32_t begin_without_pauses(void)
+{
+    uint32_t leader = begin("raft", 3);
+    for (uint32_t id = 1; id <= 3; id++) {
+        at(id)->options.scrub_interval_ns = NS_PER_MS;
+        at(id)->options.scrub_rate_bytes = SCRUB_SLICE_BYTES;
+    }
+    scrub_all();
+    pass(500);
+    return leader;
+}
+
+static uint64_t slices_within(uint32_t id, int64_t ms)
+{
+    uint64_t before = status(id).counters.slices;
+    pass(ms);
+    return status(id).counters.slices - before;
+}
+
+/* The files are read at once, so that only the group is waited for. */
+static void ask_fast(uint32_t id)
+{
+    node_scrub_ask(at(id)->node, FAST_RATE);
+    node_scrub_ask_files(at(id)->node, SCRUB_RATE_BYTES_MAX);
+}
+
+static uint64_t slices_while_asked(uint32_t id)
+{
+    uint64_t slices = 0;
+    for (int ms = 0; ms < 2 * FAST_PASS_MS && status(id).asked_left; ms += 10)
+        slices += slices_within(id, 10);
+    assert_false(status(id).asked_left);
+    return slices;
+}
+
+static void a_request_and_its_rate_end_after_one_whole_pass(void **state)
+{
+    (void)state;
+    uint32_t leader = begin_without_pauses();
+    for (uint32_t id = 1; id <= 3; id++)
+        ask_fast(id);
+    assert_int_equal(slices_while_asked(leader), SLICES);
+    /* Here time stands still between turns. On a real clock, the leader may get no idle turn that forgets the rate. */
+    scrub_of(at(leader)->node)->asked_rate_bytes = FAST_RATE;
+    assert_int_equal(slices_within(leader, 2500), 3);
+    for (uint32_t id = 1; id <= 3; id++)
+        assert_true(status(id).groups_left == 1 && !status(id).asked_left);
+}
+
+static void a_rate_that_only_a_follower_was_asked_for_is_forgotten(void **state)
+{
+    (void)state;
+    uint32_t leader = begin_without_pauses(), other = leader % 3 + 1;
+    ask_fast(other);
+    ask_fast(other % 3 + 1);
+    pass(100);
+    machine_stop(at(leader));
+    assert_in_range(slices_within(other, 5000), 1, 5);
+}
+
 int main(void)
 {
     static char raft[] = "raft", paxos[] = "paxos";
@@ -227,6 +292,8 @@ int main(void)
         cmocka_unit_test_teardown(a_member_whose_clock_is_an_hour_ahead_is_compared_too, end),
         cmocka_unit_test_teardown(with_one_witness_a_sound_member_takes_itself_for_wrong, end),
         cmocka_unit_test_teardown(a_checkpoint_that_is_kept_brings_the_fault_back, end),
+        cmocka_unit_test_teardown(a_request_and_its_rate_end_after_one_whole_pass, end),
+        cmocka_unit_test_teardown(a_rate_that_only_a_follower_was_asked_for_is_forgotten, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
