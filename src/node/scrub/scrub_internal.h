@@ -69,6 +69,7 @@ struct member_scrub {
     /* The pass, as the last slice has left it. */
     int64_t due_ns;
     bool is_asked; /* by node_scrub_ask, since the last pass began */
+    bool was_led;  /* it was a voter under another leader when it was asked */
     bool is_open;
     struct service_place next;
 
@@ -119,6 +120,11 @@ static inline struct scrub *scrub_of(const struct node *node)
 static inline struct member_scrub *member_scrub_of(const struct member *member)
 {
     return member->parts[PART_scrub];
+}
+
+static inline bool member_is_led(const struct member *member)
+{
+    return member->orderer != 0 && member->orderer != member->spec->self;
 }
 
 /* Is the pass of the last node_scrub_ask yet to be judged? */

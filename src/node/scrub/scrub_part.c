@@ -41,8 +41,7 @@ bool node_scrub_has_stopped(const struct node *node)
 static bool is_left(const struct member *member)
 {
     const struct member_scrub *state = member_scrub_of(member);
-    bool is_due = state->due_ns <= member->node->now_ns &&
-                  (member->orderer == 0 || member->orderer == member->spec->self);
+    bool is_due = state->due_ns <= member->node->now_ns && !member_is_led(member);
     return member_is_comparable(member) && (is_due || state->is_open || state->settled < state->mark_count);
 }
 
@@ -103,6 +102,7 @@ void node_scrub_ask(struct node *node, uint64_t rate_bytes)
         struct member *member = node->members[i];
         member_scrub_of(member)->due_ns = node->now_ns;
         member_scrub_of(member)->is_asked = true;
+        member_scrub_of(member)->was_led = member_is_led(member) && !member_learns(member);
         member_scrub_of(member)->asked_marks = UINT64_MAX;
         member->rest.calm = false;
     }

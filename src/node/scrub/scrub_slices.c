@@ -161,7 +161,10 @@ static void take_slice(struct member *member, const struct delivery *delivery, s
         state->due_ns = scrub_due_ns(node);
     scrub->counters.compared_bytes += slice.bytes;
     scrub_mark(member, delivery->index, &slice, is_first);
-    if (slice.is_last && !state->is_asked && state->asked_marks == UINT64_MAX)
+    /* A follower may be asked just after its leader has begun. It need not see a whole pass, since that leader waits
+     * for one, and for the digests of all voters. */
+    bool suffices = !state->is_asked || (state->was_led && member_is_led(member));
+    if (slice.is_last && suffices && state->asked_marks == UINT64_MAX)
         state->asked_marks = state->mark_count;
     if (is_driven(member) && delivery->asked_here) {
         scrub->awaits_ns = 0;

@@ -278,12 +278,26 @@ static void a_rate_that_only_a_follower_was_asked_for_is_forgotten(void **state)
     assert_in_range(slices_within(other, 5000), 1, 5);
 }
 
+static void a_follower_that_is_asked_after_its_leader_waits_for_no_second_pass(void **state)
+{
+    (void)state;
+    uint32_t leader = begin_without_pauses(), late = leader % 3 + 1;
+    ask_fast(leader);
+    assert_int_equal(slices_within(late, 90), 1);
+    ask_fast(late);
+    assert_int_equal(slices_while_asked(late), SLICES - 1);
+    assert_int_equal(slices_within(late, 500), 1);
+    assert_false(status(late).asked_left);
+}
+
 int main(void)
 {
     static char raft[] = "raft", paxos[] = "paxos";
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_prestate_setup_teardown(a_leader_that_differs_is_refilled_and_the_next_one_ends_the_pass, NULL, end, raft),
-        cmocka_unit_test_prestate_setup_teardown(a_leader_that_differs_is_refilled_and_the_next_one_ends_the_pass, NULL, end, paxos),
+        cmocka_unit_test_prestate_setup_teardown(a_leader_that_differs_is_refilled_and_the_next_one_ends_the_pass, NULL,
+                                                 end, raft),
+        cmocka_unit_test_prestate_setup_teardown(a_leader_that_differs_is_refilled_and_the_next_one_ends_the_pass, NULL,
+                                                 end, paxos),
         cmocka_unit_test_teardown(of_two_members_neither_goes, end),
         cmocka_unit_test_teardown(nobody_goes_while_the_third_is_away, end),
         cmocka_unit_test_teardown(two_of_three_that_differ_in_different_slices_both_stay, end),
@@ -294,6 +308,7 @@ int main(void)
         cmocka_unit_test_teardown(a_checkpoint_that_is_kept_brings_the_fault_back, end),
         cmocka_unit_test_teardown(a_request_and_its_rate_end_after_one_whole_pass, end),
         cmocka_unit_test_teardown(a_rate_that_only_a_follower_was_asked_for_is_forgotten, end),
+        cmocka_unit_test_teardown(a_follower_that_is_asked_after_its_leader_waits_for_no_second_pass, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
