@@ -139,11 +139,11 @@ def check_alone(folder):
         for rate in (1, (1 << 30) + 1):
             assert "takes a rate of 65536 to 1073741824" in ask(node.port, "LOCKSTEP", "SCRUB", str(rate))
         assert all(name in texts(found, "repaired") for found in [scrub(node)] for name in names)
+        check_users(node)
         node.more = ["--scrub-interval", "100ms"]
         restart_finds_nothing(node)
         flip(os.path.join(node.data, "identity"), 100)
         until("it is repaired", lambda: node.status()["scrub"]["repaired_files"] == 1, PATIENCE_S)
-        check_users(node)
     finally:
         node.kill()
 
