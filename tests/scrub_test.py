@@ -161,6 +161,18 @@ def check_without_pauses(folder, protocol):
             assert now["compared_bytes"] >= earlier["compared_bytes"] + 2_000_000, now
 
 
+def check_patience(folder, protocol):
+    """The background passes of a node that has no quorum are no progress."""
+    with Cluster(folder, protocol, "--segment-size", "1mb", "--scrub-interval", "100ms") as cluster:
+        write(cluster.nodes, "key", "value")
+        survivor = until("one leads", cluster.leader, PATIENCE_S)
+        for node in cluster.nodes:
+            if node is not survivor:
+                node.kill()
+        result = lockstep(survivor, "scrub", "--patience", "2s")
+        assert result.returncode == 1 and "makes no progress" in result.stdout, result
+
+
 def main():
     make_nodes_patient()
     parser = argparse.ArgumentParser()
@@ -178,6 +190,8 @@ def main():
         check_alone(folder)
     with tempfile.TemporaryDirectory() as folder:
         check_without_pauses(folder, protocol)
+    with tempfile.TemporaryDirectory() as folder:
+        check_patience(folder, protocol)
 
 
 if __name__ == "__main__":

@@ -158,10 +158,20 @@ static struct phrase all_work_left(const struct scrubbing *run)
     return (struct phrase){0};
 }
 
+/* Background passes go on while the one that was asked for is stuck. An older node does not count them apart. */
+static double bytes_done(const struct scrubbing *run, const json_t *node)
+{
+    if (figure_at(node, "scrub.asked_bytes") != NULL)
+        return growth(run, node, "scrub.asked_bytes");
+    return growth(run, node, "scrub.read_bytes") + growth(run, node, "scrub.compared_bytes");
+}
+
 /* Stays the same while nothing gets done. A checkpoint shows no progress until it is finished. */
 static double progress(const struct scrubbing *run)
 {
-    double sum = total_growth(run, "scrub.read_bytes") + total_growth(run, "scrub.compared_bytes");
+    double sum = 0;
+    FOR_EACH (node, run->nodes)
+        sum += bytes_done(run, node);
     FOR_EACH (node, run->nodes)
         FOR_EACH (group, figure_at(node, "groups"))
             if (work_left(run, node).text[0] != '\0' &&

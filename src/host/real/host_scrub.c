@@ -67,6 +67,7 @@ void host_print_scrubbing(const struct real_host *host, struct buffer *out)
         {"refills", counters->refills},
         {"files_left", status.files_left},
         {"groups_left", status.groups_left},
+        {"asked_bytes", counters->asked_bytes},
         {"asked_left", status.asked_left},
         {"groups_below_level", status.groups_below_level},
         {"unrepaired", status.unrepaired},

@@ -255,6 +255,7 @@ static void read_piece(struct node *node)
     size_t size = reading->check.size;
     int result = check_piece(node, file);
     scrub_of(node)->counters.read_bytes += size;
+    scrub_of(node)->counters.asked_bytes += reading->is_asked ? size : 0;
     reading->has_fetched = false;
     reading->next_ns = reading->piece_began_ns + scrub_pause_ns(node, size, reading->rate_bytes);
     if (result != OK || is_small(file) || reading->check.size == 0)

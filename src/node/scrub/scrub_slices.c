@@ -142,6 +142,16 @@ void scrub_propose(struct member *member)
 
 /* ---- at all members ---- */
 
+/* Does a pass that was asked for wait for this group, if only because another one's turn comes after it? */
+static bool is_awaited(const struct member *member)
+{
+    const struct node *node = member->node;
+    for (uint32_t i = 0; is_driven(member) && i < node->member_count; i++)
+        if (member_owes_pass(node->members[i]) && drive_ns(node->members[i]) <= node->now_ns)
+            return true;
+    return member_owes_pass(member);
+}
+
 static void take_slice(struct member *member, const struct delivery *delivery, struct span argument)
 {
     struct node *node = member->node;
@@ -160,6 +170,7 @@ static void take_slice(struct member *member, const struct delivery *delivery, s
     if (slice.is_last && !state->is_asked)
         state->due_ns = scrub_due_ns(node);
     scrub->counters.compared_bytes += slice.bytes;
+    scrub->counters.asked_bytes += is_awaited(member) ? slice.bytes : 0;
     scrub_mark(member, delivery->index, &slice, is_first);
     /* A follower may be asked just after its leader has begun. It need not see a whole pass, since that leader waits
      * for one, and for the digests of all voters. */
