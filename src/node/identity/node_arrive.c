@@ -436,7 +436,8 @@ static bool member_waits(const struct node *node, struct text *out)
             text_add_u64(out, progress.node);
         }
         if (count == 0)
-            text_add(out, "none. If this lasts, run `lockstep doctor`: the others may be too few to elect a leader");
+            text_add(out,
+                     "none. If this lasts, the other members may be too few to elect a leader; see lockstep doctor");
         return true;
     }
     return false;
