@@ -148,10 +148,17 @@ def check_alone(folder):
         node.kill()
 
 
+def cluster_with(folder, protocol, *options):
+    """The gateway of a PBFT cluster would refuse the options."""
+    cluster = Cluster(folder, protocol, "--segment-size", "1mb")
+    for node in cluster.nodes:
+        node.more = list(options)
+    return cluster
+
+
 def check_without_pauses(folder, protocol):
     """The command waits for a whole pass, and ends although the nodes are never idle."""
-    options = "--segment-size", "1mb", "--scrub-interval", "1ms", "--scrub-rate", "64kb"
-    with Cluster(folder, protocol, *options) as cluster:
+    with cluster_with(folder, protocol, "--scrub-interval", "1ms", "--scrub-rate", "64kb") as cluster:
         write(cluster.nodes, "large", "x" * 2_000_000)
         before = [node.status()["scrub"] for node in cluster.nodes]
         assert scrub(cluster.nodes[0]) == []
@@ -163,7 +170,7 @@ def check_without_pauses(folder, protocol):
 
 def check_patience(folder, protocol):
     """The background passes of a node that has no quorum are no progress."""
-    with Cluster(folder, protocol, "--segment-size", "1mb", "--scrub-interval", "100ms") as cluster:
+    with cluster_with(folder, protocol, "--scrub-interval", "100ms") as cluster:
         write(cluster.nodes, "key", "value")
         survivor = until("one leads", cluster.leader, PATIENCE_S)
         for node in cluster.nodes:
