@@ -340,14 +340,16 @@ static void note_expired(struct kv *kv, const struct spot *spot)
 }
 
 /* The old value is freed only when the new one is filled, so both need room for a moment. Growth and scratch together
- * are never more than the new value, which is all that MSET asks for before it sets its first key. */
-static bool may_grow(struct kv *kv, const struct spot *spot, uint64_t after, uint64_t bytes_max)
+ * are never more than the new value, which is all that MSET asks for before it sets its first key. A large string
+ * that only gets a deadline stays in its block, which has the field for it. */
+static bool may_grow(struct kv *kv, const struct spot *spot, uint64_t after, bool same_value, uint64_t bytes_max)
 {
     uint64_t old = kv_store_charge(kv, spot->block), growth = after > old ? after - old : 0;
     if (bytes_max == UINT64_MAX)
         return true;
     kv->pool.usage.made += growth;
-    return kv_meter_allows(kv, kv->bytes, growth, after >= LARGE_STRING_BYTES ? after - growth : 0) &&
+    bool stays = same_value && (kv->level == 0 || kv->level >= LEVEL_SHARDS);
+    return kv_meter_allows(kv, kv->bytes, growth, after >= LARGE_STRING_BYTES && !stays ? after - growth : 0) &&
            kv->bytes + after - old <= bytes_max;
 }
 
@@ -357,7 +359,7 @@ static struct entry *shape(struct kv *kv, struct spot *spot, size_t value_size, 
                            uint64_t bytes_max)
 {
     uint64_t before = block_charge(spot->block), after = entry_charge(spot->key.size, value_size, deadline_ms);
-    if (after > before && !may_grow(kv, spot, after, bytes_max))
+    if (after > before && !may_grow(kv, spot, after, keep && value_size == entry_value_size(spot->block), bytes_max))
         return NULL;
     if (value_size >= LARGE_STRING_BYTES && (after > before || checkpoint_wants(kv, spot)))
         kv_make_room(kv, value_size);

@@ -230,6 +230,23 @@ static void test_a_step_deletes_a_string_without_copying_it(void **state)
     assert_in_range(kv_bytes(home.test->kv), 1, 4096);
 }
 
+/* A pipeline whose batch is refused sends its commands alone. */
+static void test_a_string_that_no_step_can_copy_gets_a_deadline_alone(void **state)
+{
+    (void)state;
+    expect(home.test, "SETRANGE s 1900000 x", ":1900001|");
+    bound_memory();
+    group_pass(&home, 1000);
+    expect_error(run_step(&home, (struct step){.id = 1, .flags = TX_FIRST}, "EXPIRE s 100"), "-OOM");
+    home.test->level = LEVEL_SHARDS - 1;
+    expect_error(kv_test_run(home.test, "EXPIRE s 100"), "-OOM");
+    home.test->level = 0;
+    const struct entry *block = kv_store_find(home.test->kv, 0, span_string("s")).block;
+    expect(home.test, "EXPIRE s 100", ":1|");
+    assert_ptr_equal(kv_store_find(home.test->kv, 0, span_string("s")).block, block);
+    expect(home.test, "TTL s", ":100|");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -244,6 +261,7 @@ int main(void)
         TEST(test_many_removals_cannot_pass_the_bound_together),
         TEST(test_an_open_transaction_cannot_pass_the_bound_by_reading),
         TEST(test_a_step_deletes_a_string_without_copying_it),
+        TEST(test_a_string_that_no_step_can_copy_gets_a_deadline_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
