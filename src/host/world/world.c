@@ -415,7 +415,7 @@ void world_run(void *region, size_t region_size, const struct world_options *opt
         observe_end(world);
     if (!result->violated && world->names != NULL)
         names_judge(world);
-    if (!result->violated && world->workload->dialogue != NULL)
+    if (!result->violated && world->workload->dialogue != NULL && world->workload->dialogue->judge != NULL)
         world->workload->dialogue->judge(world);
     if (!world->stopped && world->healed && world->conversations != NULL)
         world->workload->conversation->judge(world);

@@ -183,7 +183,7 @@ void request_write(struct world *world, struct client *client, struct span text,
         client->transaction = false;
     } else if (world->options.workload == WORKLOAD_ALL) {
         operation = record_form(world, client, words);
-    } else if (dialogue == NULL) {
+    } else if (dialogue == NULL || dialogue->judge == NULL) { /* a dialogue without a judge only listens */
         operation = record(world, client, words);
     }
     struct words sent = *words;

@@ -44,7 +44,7 @@ struct conversation {
 };
 
 /* For clients that speak RESP, and whose next request depends on their answers. They keep their state in
- * world.clients_own, and the world keeps no history of them. */
+ * world.clients_own, and the world keeps no history of them unless `judge` is NULL. */
 struct dialogue {
     size_t size; /* of that state, which begins as zeros */
     /* Before a request is sent, whose words it may replace. The result becomes expected.note. May be NULL. */

@@ -1,5 +1,5 @@
 /* The machines are small and slow, and one client asks for too much (host/world/world_greed.h). Once all has healed, it
- * deletes its large values. */
+ * deletes its large values. No group may ever refuse its plain DEL for lack of memory. */
 #include "host/world/world_greed.h"
 #include "lab/mix/feature.h"
 
@@ -11,12 +11,25 @@ static void configure(struct mix *mix)
     mix->options.greedy = true;
 }
 
+/* The other kinds of -OOM are about a front's memory for its clients. */
+static void heard(struct world *world, struct client *client, const struct expected *expected, struct span answer)
+{
+    bool is_full = workload_begins(answer, "-OOM command not allowed") ||
+                   workload_begins(answer, "-OOM the nodes have not granted");
+    if (is_full && expected->kind == EXPECTED_ANSWER && workload_begins(expected->request, "DEL greedy"))
+        world_fail(world, "MEMORY", "a full group has refused the request %.*s of client %u",
+                   (int)expected->request.size, (const char *)expected->request.data, client->number);
+}
+
+static const struct dialogue listener = {.heard = heard};
+
 static bool is_slow, spares_memory;
 
 /* A backup gives scripts the budget of a real node, so where there is one the machines cannot be slow. A
  * broker whose memory is full refuses messages and drops wills, which its checker takes for a loss. */
 static void start(struct mix *mix)
 {
+    mix->workload.dialogue = &listener;
     clients.may_lack_memory = true;
     spares_memory = mix_has(mix, FEATURE_mqtt);
     is_slow = !mix_has(mix, FEATURE_backups);
