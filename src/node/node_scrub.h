@@ -21,7 +21,7 @@ struct scrub_counters {
     uint64_t passes;           /* over the files, that have ended */
     int64_t last_pass_wall_ns; /* when the last one did; 0: none has */
     uint64_t read_files, read_bytes;
-    uint64_t asked_bytes; /* read or compared while a pass that was asked for waited for that */
+    uint64_t asked_bytes; /* the bytes read or compared that brought a requested pass closer to its end */
     uint64_t damaged_files, repaired_files;
     uint64_t compared_groups, compared_bytes; /* of this node's members; a group counts at the end of its pass */
     uint64_t slices, slices_partial;          /* all, and those for which not every member's digest has come */

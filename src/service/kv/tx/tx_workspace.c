@@ -30,7 +30,7 @@ struct workspace {
     struct meter_step meter;
     const char *error;
     bool receiving; /* guests */
-    bool deleting;  /* the key that is being looked for */
+    bool deleting;  /* the key that is being looked for is about to be deleted */
 };
 
 static struct item_key touched_key(uint32_t db, struct span key)
