@@ -22,4 +22,5 @@ const struct subcommand cli_gateway = {
         "  lockstep gateway --protocol raft --vote 3 --id 101 --data /var/lib/gateway --listen 127.0.0.1:7001 \\\n"
         "      --peers 1=10.0.0.1:17001,2=10.0.0.2:17001,3=10.0.0.3:17001\n"
         "\n"
-        "Options may also come from the environment and from a file, as those of a server do."};
+        "Options may also come from the environment and from a file, as those of a server do. A gateway\n"
+        "serves neither MQTT nor DNS, although it accepts their options."};
