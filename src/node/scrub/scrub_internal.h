@@ -91,6 +91,10 @@ struct member_scrub {
     enum { SAVE_NONE, SAVE_WANTED, SAVE_BEGUN } save;
 };
 
+/* A follower keeps the rate that it was asked for, in case it comes to lead during the pass. If its leader was not
+ * asked, it may owe that pass for hours, so the rate is forgotten after this long without progress. */
+enum { ASKED_RATE_KEPT_S = 600 };
+
 struct scrub {
     struct scrub_counters counters;
     struct reading reading;
@@ -106,6 +110,7 @@ struct scrub {
     int64_t slice_ns;  /* no slice is proposed before */
     int64_t awaits_ns; /* until when the one that was proposed is waited for; 0: none is */
     uint64_t asked_rate_bytes;
+    int64_t asked_moved_ns; /* when a pass was last asked for, or that pass last made progress */
 
     bool has_stopped;
     uint64_t report_count, last_report_seen;

@@ -97,6 +97,7 @@ void node_scrub_ask(struct node *node, uint64_t rate_bytes)
     node_scrub_ask_files(node, rate_bytes);
     scrub->look_ns = scrub->slice_ns = node->now_ns;
     scrub->asked_rate_bytes = rate_bytes;
+    scrub->asked_moved_ns = node->now_ns;
     scrub->last_report_seen = scrub->report_count;
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member *member = node->members[i];

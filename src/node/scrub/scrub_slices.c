@@ -89,10 +89,8 @@ static void choose(struct node *node)
         else if (chosen == NULL || (chosen->spec->group <= scrub->driven && member->spec->group > scrub->driven))
             chosen = member;
     }
-    if (chosen == NULL) {
-        scrub->asked_rate_bytes = 0; /* a follower may still owe its pass when it comes to lead, hours later */
+    if (chosen == NULL)
         return;
-    }
     scrub->drives = true;
     scrub->driven = chosen->spec->group;
     member_wake(chosen);
@@ -152,6 +150,15 @@ static bool is_awaited(const struct member *member)
     return member_owes_pass(member);
 }
 
+static void note_asked_progress(struct node *node, uint64_t bytes)
+{
+    struct scrub *scrub = scrub_of(node);
+    if (node->now_ns - scrub->asked_moved_ns >= ASKED_RATE_KEPT_S * NS_PER_S)
+        scrub->asked_rate_bytes = 0;
+    scrub->asked_moved_ns = node->now_ns;
+    scrub->counters.asked_bytes += bytes;
+}
+
 static void take_slice(struct member *member, const struct delivery *delivery, struct span argument)
 {
     struct node *node = member->node;
@@ -170,7 +177,8 @@ static void take_slice(struct member *member, const struct delivery *delivery, s
     if (slice.is_last && !state->is_asked)
         state->due_ns = scrub_due_ns(node);
     scrub->counters.compared_bytes += slice.bytes;
-    scrub->counters.asked_bytes += is_awaited(member) ? slice.bytes : 0;
+    if (is_awaited(member))
+        note_asked_progress(node, slice.bytes);
     scrub_mark(member, delivery->index, &slice, is_first);
     /* A follower may be asked just after its leader has begun. It need not see a whole pass, since that leader waits
      * for one, and for the digests of all voters. */

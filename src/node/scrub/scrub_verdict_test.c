@@ -260,20 +260,34 @@ static void a_request_and_its_rate_end_after_one_whole_pass(void **state)
     for (uint32_t id = 1; id <= 3; id++)
         ask_fast(id);
     assert_int_equal(slices_while_asked(leader), SLICES);
-    /* Here time stands still between turns. On a real clock, the leader may get no idle turn that forgets the rate. */
-    scrub_of(at(leader)->node)->asked_rate_bytes = FAST_RATE;
     assert_int_equal(slices_within(leader, 2500), 3);
     for (uint32_t id = 1; id <= 3; id++)
         assert_true(status(id).groups_left == 1 && !status(id).asked_left);
 }
 
-static void a_rate_that_only_a_follower_was_asked_for_is_forgotten(void **state)
+static void a_new_leader_ends_the_pass_at_the_rate_that_was_asked_for(void **state)
 {
     (void)state;
     uint32_t leader = begin_without_pauses(), other = leader % 3 + 1;
-    ask_fast(other);
-    ask_fast(other % 3 + 1);
-    pass(100);
+    for (uint32_t id = 1; id <= 3; id++)
+        ask_fast(id);
+    uint64_t before = status(other).counters.compared_bytes;
+    pass(200);
+    machine_stop(at(leader));
+    pass(3000);
+    assert_true(status(other).counters.compared_bytes - before >= SLICES * SCRUB_SLICE_BYTES);
+}
+
+static void a_rate_that_only_a_follower_was_asked_for_is_forgotten(void **state)
+{
+    (void)state;
+    uint32_t leader = begin("raft", 3), other = leader % 3 + 1;
+    for (uint32_t id = 1; id <= 3; id++) {
+        at(id)->options.scrub_rate_bytes = SCRUB_SLICE_BYTES;
+        if (id != leader)
+            ask_fast(id);
+    }
+    pass(ASKED_RATE_KEPT_S * 1000);
     machine_stop(at(leader));
     assert_in_range(slices_within(other, 5000), 1, 5);
 }
@@ -307,6 +321,7 @@ int main(void)
         cmocka_unit_test_teardown(with_one_witness_a_sound_member_takes_itself_for_wrong, end),
         cmocka_unit_test_teardown(a_checkpoint_that_is_kept_brings_the_fault_back, end),
         cmocka_unit_test_teardown(a_request_and_its_rate_end_after_one_whole_pass, end),
+        cmocka_unit_test_teardown(a_new_leader_ends_the_pass_at_the_rate_that_was_asked_for, end),
         cmocka_unit_test_teardown(a_rate_that_only_a_follower_was_asked_for_is_forgotten, end),
         cmocka_unit_test_teardown(a_follower_that_is_asked_after_its_leader_waits_for_no_second_pass, end),
     };
