@@ -15,6 +15,7 @@ static struct {
     uint32_t faults;
     const struct feature *features[FEATURE_COUNT + 1]; /* that it has; ends with NULL */
     int64_t faults_at_ns, amnesia_at_ns;               /* INT64_MAX: never, or no more */
+    char unconverged[200]; /* what a feature waited for when all else had last settled; empty: it never had */
 } run;
 
 #define EACH_FEATURE(at) for (const struct feature *const *at = run.features; *at != NULL; at++)
@@ -89,6 +90,7 @@ static void start(struct world *world)
     tasks.kinds = mix_has(&run.mix, FEATURE_commands) ? tasks.kinds : 0;
     run.faults_at_ns = run.mix.is_sequel ? 0 : draw(3) * CALM_NS_MAX / 2;
     run.amnesia_at_ns = INT64_MAX;
+    run.unconverged[0] = '\0';
     EACH_FEATURE (at)
         if ((*at)->start != NULL)
             (*at)->start(&run.mix);
@@ -101,9 +103,12 @@ static bool has_settled(struct world *world)
             return false;
     if (!cluster_has_settled(world))
         return false;
-    EACH_FEATURE (at)
-        if ((*at)->has_converged != NULL && !(*at)->has_converged(&run.mix))
+    EACH_FEATURE (at) {
+        if ((*at)->has_converged != NULL && !(*at)->has_converged(&run.mix)) {
+            snprintf(run.unconverged, sizeof run.unconverged, "%s", unsettled);
             return false;
+        }
+    }
     return true;
 }
 
@@ -114,12 +119,21 @@ static bool has_stalled(const struct world *world)
            (world->now_ns > run.mix.backlog_ns + AFTER_BACKLOG_NS || world->now_ns > world->end_ns - NS_PER_S);
 }
 
+/* While a feature waits, each write unsettles the cluster for a moment, so the last complaint may not be the cause. */
+static void report_stall(struct world *world)
+{
+    char both[2 * sizeof run.unconverged + 32];
+    bool has_two = run.unconverged[0] != '\0' && strcmp(run.unconverged, unsettled) != 0;
+    snprintf(both, sizeof both, "%s; before that, %s", unsettled, run.unconverged);
+    world_violate_tagged(world, has_two ? both : unsettled);
+}
+
 static void end_if_settled(struct world *world)
 {
     world_undo(world, PLAN_DISK_FULL, 0); /* the world knows for its first group alone which disk may stay full */
     if (!has_settled(world)) {
         if (has_stalled(world))
-            world_violate_tagged(world, unsettled);
+            report_stall(world);
         return;
     }
     EACH_FEATURE (at)
