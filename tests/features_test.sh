@@ -34,6 +34,10 @@ mixed=commands,shards,followers,moves,members,etcd,backups,threads,distance
 mixed=shards,queues,mqtt,backups,threads,distance,waits
 "$program" sim paxos --features "$mixed" --seed 485325 >"$folder/leaderless" || fail "$(cat "$folder/leaderless")"
 
+# Distant groups join a round of markers late. Without a pause after it, they would be late for every later round.
+mixed=commands,shards,followers,moves,members,queues,etcd,mqtt,backups,distance,increments,topics,large,caches,recoveries
+"$program" sim raft --features "$mixed" --seed 864132 >"$folder/lagging" || fail "$(cat "$folder/lagging")"
+
 # A learner is to become a voter while its clients keep its requests overdue.
 mixed=transactions,shards,followers,members,mqtt,increments,topics,stops
 "$program" sim paxos --features "$mixed" --seed 468888 >"$folder/overdue" || fail "$(cat "$folder/overdue")"

@@ -41,6 +41,8 @@ struct plot {
     bool kills;       /* two members of the last group */
     int64_t lag_ns;   /* with which the leader of the last group hears that of the first */
     int64_t writes_until_ns;
+    int64_t distance_ns; /* between any two nodes, one way */
+    int64_t outage_ns;   /* after which the members that are killed come back; 0: they never do */
 };
 
 static struct {
@@ -205,8 +207,14 @@ static void rings(void *context, struct world *world, uint64_t number)
     bool busy = false;
     (void)context;
     for (uint32_t node = 4; node <= NODES && number == 0 && run.plot.kills; node++)
-        world_do(world, &(struct plan_item){
-                            .kind = PLAN_CRASH, .at_ns = 4 * NS_PER_S, .duration_ns = PLAN_FOREVER, .node = node});
+        world_do(world, &(struct plan_item){.kind = PLAN_CRASH,
+                                            .at_ns = 4 * NS_PER_S,
+                                            .duration_ns = run.plot.outage_ns > 0 ? run.plot.outage_ns : PLAN_FOREVER,
+                                            .node = node});
+    for (uint8_t place = 0; place < NODES && number == 0 && run.plot.distance_ns > 0; place++) {
+        world->network.distance_ns = run.plot.distance_ns;
+        world->network.sites[place] = place;
+    }
     for (int64_t second = 1; second <= 3 && number == 0 && run.plot.restarts; second++)
         world_do(world, &(struct plan_item){
                             .kind = PLAN_CRASH, .at_ns = second * NS_PER_S, .duration_ns = NS_PER_MS, .node = 3});
@@ -362,6 +370,15 @@ static void rounds_that_fail_become_rare_without_writes(void **state)
     assert_in_range(run_calm(45, plot).rounds, 10, 16);
 }
 
+/* The group that comes back joins a round late. It must not be as late for all that follow. */
+static void distant_groups_get_points_again_after_an_outage(void **state)
+{
+    (void)state;
+    struct plot plot = {.groups = GROUPS, .kills = true, .writes_until_ns = INT64_MAX, .distance_ns = 150 * NS_PER_MS};
+    for (plot.outage_ns = 16 * NS_PER_S; plot.outage_ns < 19 * NS_PER_S; plot.outage_ns += 250 * NS_PER_MS)
+        assert_true(run_calm(45, plot).points >= 2);
+}
+
 int main(int argc, char **argv)
 {
     if (argc == 3) {
@@ -375,6 +392,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(one_a_second_while_there_are_writes_and_groups),
         cmocka_unit_test(a_group_that_is_down_delays_the_others_once),
         cmocka_unit_test(rounds_that_fail_become_rare_without_writes),
+        cmocka_unit_test(distant_groups_get_points_again_after_an_outage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

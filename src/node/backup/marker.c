@@ -149,6 +149,17 @@ void member_marker_execute(struct member *member, const struct delivery *deliver
 
 /* ---- while it is open ---- */
 
+/* Another group may have begun this round only just now, and cannot begin the next until it has given this one up. So
+ * if the next followed at once, that group would be too late for it too, and so on for ever. Between near nodes the
+ * usual interval is pause enough. The node's own trial waits longer, so that a round that is asked for comes first. */
+static void rest_after_failure(struct member *member)
+{
+    struct marking *marking = marking_of(member);
+    marking->ask_ns = member->node->now_ns + marker_patience_ns(&marking->last);
+    if (marking->begin_ns < marking->ask_ns + MARKER_INTERVAL_MS * NS_PER_MS)
+        marking->begin_ns = marking->ask_ns + MARKER_INTERVAL_MS * NS_PER_MS;
+}
+
 static void close_round(struct member *member, enum marker_phase phase)
 {
     struct marking *marking = marking_of(member);
@@ -159,6 +170,8 @@ static void close_round(struct member *member, enum marker_phase phase)
     marking->last.phase = phase;
     if (marker_is_whole(&marking->last))
         member_note_whole_round(member);
+    if (phase == MARKER_GIVEN_UP && member->node->farthest_ns > 0)
+        rest_after_failure(member);
     buffer_init(&marking->held, held.heap);
     member->held_after = 0;
     marking->news = true;

@@ -70,6 +70,7 @@ struct marking {
     struct buffer ready;           /* u64 by place in the directory: a bit for each member that said so */
     uint64_t spoken[MARKER_NUDGE]; /* by kind: the last round for which this node has */
     int64_t begin_ns, nudge_ns;    /* monotone: it says these no earlier */
+    int64_t ask_ns;                /* monotone: it ignores node_marker_ask until then */
     struct whole_rounds rounds;
 };
 

@@ -84,7 +84,9 @@ static void propose_round(struct member *first, uint32_t hold_ms)
 bool node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms)
 {
     struct member *first = node->members[0];
-    if (takes_part(first) && round == marking_of(first)->last.round + 1 && marking_of(first)->last.phase != MARKER_OPEN)
+    const struct marking *marking = marking_of(first);
+    if (takes_part(first) && round == marking->last.round + 1 && marking->last.phase != MARKER_OPEN &&
+        marking->ask_ns <= node->now_ns)
         propose_round(first, hold_ms);
     return member_level(first) >= LEVEL_OPERATED;
 }

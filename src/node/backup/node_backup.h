@@ -48,7 +48,7 @@ bool directory_needs_markers(const struct directory *directory);
 
 /* Between rounds, with so many groups beside the first: each round wakes them all. */
 int64_t marker_interval_ns(uint32_t groups);
-/* Proposes that round, if it is the next. False: the level does not allow for markers. */
+/* Proposes that round, if it is the next and may begin now. False: the level does not allow for markers. */
 bool node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms);
 /* The round that this delivery proposes to begin, or 0. Its group may decline, and begin that round later. */
 uint64_t marker_round_proposed(const struct stream_delivery *delivery);
