@@ -370,7 +370,8 @@ static void rounds_that_fail_become_rare_without_writes(void **state)
     assert_in_range(run_calm(45, plot).rounds, 10, 16);
 }
 
-/* The group that comes back joins a round late. It must not be as late for all that follow. */
+/* The group that comes back joins a round late. It must not stay late for the following rounds. How late it is
+ * depends on when it comes back, so the outages end at all stages of a round. */
 static void distant_groups_get_points_again_after_an_outage(void **state)
 {
     (void)state;

@@ -15,7 +15,7 @@ static struct {
     uint32_t faults;
     const struct feature *features[FEATURE_COUNT + 1]; /* that it has; ends with NULL */
     int64_t faults_at_ns, amnesia_at_ns;               /* INT64_MAX: never, or no more */
-    char unconverged[200]; /* what a feature waited for when all else had last settled; empty: it never had */
+    char unconverged[200]; /* the reason given by the last has_converged that failed; empty if none has */
 } run;
 
 #define EACH_FEATURE(at) for (const struct feature *const *at = run.features; *at != NULL; at++)
