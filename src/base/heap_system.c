@@ -77,6 +77,16 @@ struct heap *heap_create_system(size_t reserve)
     return heap;
 }
 
+struct heap *heap_create_sparse(size_t reserve)
+{
+    struct heap *heap = heap_create_system(reserve);
+#ifdef MADV_HUGEPAGE
+    if (heap != NULL)
+        (void)madvise(heap, reserve, MADV_NOHUGEPAGE);
+#endif
+    return heap;
+}
+
 void heap_destroy_system(struct heap *heap)
 {
     if (heap == NULL)

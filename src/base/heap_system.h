@@ -14,8 +14,11 @@
  * refuses. Ends with heap_destroy_system. */
 struct heap *heap_create_system(size_t reserve);
 
+/* The same without huge pages, for a heap of which little is touched, such as one that holds the regions of others. */
+struct heap *heap_create_sparse(size_t reserve);
+
 /* Returns the whole region, with every block in it, to the system; NULL is ignored. Only for heaps that
- * heap_create_system made. */
+ * the functions above made. */
 void heap_destroy_system(struct heap *heap);
 
 #endif

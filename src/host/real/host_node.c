@@ -336,10 +336,7 @@ struct heap *host_make_heap(size_t size)
 
 struct heap *host_make_sparse_heap(size_t size)
 {
-    struct heap *heap = size < address_space_left() / 2 ? heap_create_system(size) : NULL;
-    if (heap != NULL)
-        (void)madvise(heap, size, MADV_NOHUGEPAGE);
-    return heap;
+    return size < address_space_left() / 2 ? heap_create_sparse(size) : NULL;
 }
 
 /* In pieces, since the loop's own requests for memory wait while one is given back. */

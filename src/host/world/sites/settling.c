@@ -41,7 +41,7 @@ static bool is_at_rest(struct world *world, const struct process *process, const
 static struct node *level_member(struct world *world, const struct directory_group *group, bool compares_states)
 {
     struct node *first = NULL;
-    uint64_t index = 0;
+    uint64_t index = 0, digest = 0;
     for (struct process *at = world->processes; at < world->processes + world->member_count; at++) {
         struct node_group_status status;
         struct roster roster;
@@ -53,11 +53,12 @@ static struct node *level_member(struct world *world, const struct directory_gro
                      UNSETTLED("PROGRESS node %u is not level with the others in %s", at->id, group->name);
         if (!level || !is_at_rest(world, at, group))
             return NULL;
-        if (compares_states && first != NULL &&
-            node_digest(at->node, group->number) != node_digest(first, group->number))
+        uint64_t own = compares_states ? node_digest(at->node, group->number) : 0;
+        if (first != NULL && own != digest)
             world_fail(world, "DIGEST", "nodes %u and %u differ in %s", node_id(first), at->id, group->name);
         first = at->node;
         index = status.state_index;
+        digest = own;
     }
     return first;
 }

@@ -73,7 +73,7 @@ static void add(struct survivors *survivors, const struct process *process, stru
 void survivors_open(struct survivors *survivors, struct world *world, place_set places)
 {
     *survivors = (struct survivors){
-        .heap = heap_create_system(DISKS_BYTES + world->member_count * world->processes[0].region_size)};
+        .heap = heap_create_sparse(DISKS_BYTES + world->member_count * world->processes[0].region_size)};
     invariant(survivors->heap != NULL, "there is address space for a recovery (see ulimit -v)");
     struct node *nodes[8 * sizeof places] = {0};
     for (uint32_t place = 0; place < world->member_count; place++)
