@@ -323,13 +323,12 @@ def an_enrolment_meets_an_admission(cluster):
     cluster.found(3)
     machine = cluster.newcomer()
     replies = talk(cluster.contact(), f"MEMBER.ADMIT 4 127.0.0.1:{machine.port + PEERS_ABOVE}", "GROUP.ENROL 4")
-    assert replies[0] == "OK" and "GROUP.EXPEL" in str(replies[1]), replies
-    assert "`GROUP.EXPEL 4`" in refused(*machine.arguments)
-    assert talk(cluster.contact(), "ACL SETUSER default -group.clients") == ["OK"]  # so that it cannot find out
+    assert replies[0] == "OK" and "no node" in str(replies[1]), replies
+    cluster.restart_all()
+    for node in cluster.nodes.values():
+        assert ask(node.port, "GROUP.CLIENTS") == []
     cluster.start(machine)
-    peers = json.loads(talk(machine.port, "LOCKSTEP STATUS")[0])["peers"]
-    assert 4 not in [peer["node"] for peer in peers], "it is its own peer"
-    assert talk(cluster.contact(), "GROUP.EXPEL 4", "GROUP.ENROL 101") == ["OK", "OK"]
+    assert ask(cluster.contact(), "GROUP.ENROL", 101) == "OK"
     cluster.do("member", "add", 4)
 
 

@@ -47,9 +47,10 @@ import unittest.mock
 
 import redis
 
-from gateway_cluster import Process, Up, connect, run, status, works
+from gateway_cluster import Process, Up, connect, refused, run, status, works
+from support.ports import PEERS_ABOVE
 from support.program import PROGRAM, SOURCE
-from support.resp import Client, ask
+from support.resp import Client, ask, talk
 from support.waiting import until
 from transactions_test import until_waiting
 
@@ -709,10 +710,33 @@ def increments_wait_for_level_10(root: str, _protocol: str, _version: int) -> No
         cluster.kill()
 
 
+def an_id_is_given_twice_below_level_10(root: str, _protocol: str, _version: int) -> None:
+    """Members of the release before would record the enrolment, so all do. It is reported, and the node has the id."""
+    with unittest.mock.patch.dict(os.environ, LOCKSTEP_HOLD_LEVEL="yes"):
+        cluster = Up(root, PORT)
+    port, data = PORT + 4, os.path.join(root, "joining")
+    node = Process(data + ".log", "server", "--data", data, "--listen", f"127.0.0.1:{port}",
+                   "--join", f"127.0.0.1:{PORT}")
+    try:
+        wait_served("raft")
+        replies = talk(PORT, f"MEMBER.ADMIT 20 127.0.0.1:{port + PEERS_ABOVE}", "GROUP.ENROL 20")
+        assert replies[0] == "OK" and "GROUP.EXPEL" in str(replies[1]), replies
+        assert "`GROUP.EXPEL 20`" in refused(*node.arguments)
+        assert talk(PORT, "ACL SETUSER default -group.clients") == ["OK"]  # so that it cannot find out
+        node.start()
+        until("it serves", lambda: works(port))
+        peers = json.loads(talk(port, "LOCKSTEP STATUS")[0])["peers"]
+        assert 20 not in [peer["node"] for peer in peers], "it is its own peer"
+        assert talk(PORT, "GROUP.EXPEL 20") == ["OK"]
+    finally:
+        node.kill()
+        cluster.kill()
+
+
 def check(archive: str, protocol: str, version: int) -> None:
     held = [stays_at_its_level] * (version == 4) + [streams_wait_for_level_9] * (version == 7)
     held += [is_saved_before_the_level_rises] * (version == 1 and protocol == "raft")
-    held += [increments_wait_for_level_10] * (version == 8)
+    held += [increments_wait_for_level_10, an_id_is_given_twice_below_level_10] * (version == 8)
     special = {9: [shards_open, shards_are_restored],
                10: [increments_open, increments_are_restored, increments_open_without_identity]}
     for part in special.get(version, [opens_whole, opens_alone, *held]):

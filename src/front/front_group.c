@@ -161,7 +161,7 @@ enum front_outcome front_group_enrol(struct front_call *call)
         return front_group_error(call, bad_number);
     struct roster roster;
     if (node_roster(call->front->node, 0, &roster) && roster_place(&roster, client.node) >= 0 &&
-        !roster_has(&roster, client.node, SEAT_MEMBER)) /* the directory knows the members only */
+        !roster_has(&roster, client.node, SEAT_MEMBER)) /* below level 10, the directory knows the members only */
         return front_group_error(call, bad_number);
     if (call->words.count == 3 && !front_group_key(call_argument(call, 2), client.key))
         return front_group_error(call, "ERR the public keys are 128 hexadecimal digits: the 64 bytes of the client's "
@@ -169,7 +169,7 @@ enum front_outcome front_group_enrol(struct front_call *call)
     return front_group_update(call, encode_enrol, &client);
 }
 
-/* The directory does not know of a learner that was admitted after the check above. */
+/* Below level 10, the directory does not know of a learner that was admitted after the check above. */
 const char *front_group_enrol_objection(struct front *front)
 {
     struct command command;

@@ -146,7 +146,7 @@ static bool names_peer_port(struct census *census)
     return false;
 }
 
-/* An enrolment does not see a learner's admission that is still on its way, nor the reverse below level 10. False also
+/* Below level 10, an enrolment and an admission that are on their way together do not see each other. False also
  * if the cluster does not tell, since a node may join without the right to ask. */
 static bool is_enrolled(const struct member_view *view, uint32_t node)
 {

@@ -1,6 +1,7 @@
 /* Succession's messages, and its part of a turn. */
 #include "base/array.h"
 #include "node/succession/succession_internal.h"
+#include "service/directory/kv_groups_seats.h"
 
 static const struct field ask_fields[] = {MESSAGE_FIELDS(fill_ask, FILL_ASK_FIELDS)};
 static const struct field batch_fields[] = {MESSAGE_FIELDS(fill_batch, FILL_BATCH_FIELDS)};
@@ -21,11 +22,17 @@ static const struct message_type messages[SUCCESSION_MESSAGES_END] = {
     [READ_INDEX] = MESSAGE_TYPE("READ-INDEX", read_index, read_index_fields),
 };
 
+static bool has_seat(const void *roster, uint32_t node)
+{
+    return roster_place(roster, node) >= 0;
+}
+
 void member_succession_init(struct member *member)
 {
     struct succession *state = succession_of(member);
     struct heap *heap = member->node->heap;
     member->instance.roster = &state->plan.roster;
+    kv_groups_set_seats(member->service, member->service_self, (struct kv_groups_seats){&state->plan.roster, has_seat});
     state->early.heap = state->replay.heap = heap;
 }
 

@@ -15,6 +15,7 @@
 #include "service/commands.h"
 #include "service/directory/directory_keys.h"
 #include "service/directory/directory_shards.h"
+#include "service/directory/kv_groups_seats.h"
 #include "service/kv/kv.h"
 #include "service/kv/kv_bound.h"
 #include "service/kv/shard/kv_shard_rules.h"
@@ -33,6 +34,7 @@ struct kv_groups {
     const struct group_spec *spec; /* borrowed */
     const uint32_t *followers;     /* borrowed */
     uint32_t follower_count;
+    struct kv_groups_seats seats;
     void *kv;
     struct directory directory;
     struct buffer bytes;  /* of the directory */
@@ -89,6 +91,12 @@ void kv_groups_set_followers(const struct service *service, void *self, const ui
         return;
     groups->followers = nodes;
     groups->follower_count = count;
+}
+
+void kv_groups_set_seats(const struct service *service, void *self, struct kv_groups_seats seats)
+{
+    if (service == &kv_groups_service)
+        ((struct kv_groups *)self)->seats = seats;
 }
 
 static bool is_node(const struct kv_groups *self, uint32_t node)
@@ -240,9 +248,16 @@ static bool key_is_needed(const struct kv_groups *self)
     return self->spec->protocol != NULL && self->spec->protocol->masks > MASKS_TIMING;
 }
 
-static void enrol_client(struct kv_groups *self, const struct command *command, struct buffer *reply)
+/* The front that took an enrolment could not see an admission that was still on its way. */
+static bool is_number_of_node(const struct kv_groups *self, uint32_t number, uint32_t level)
 {
-    struct span rest = command->arguments, key;
+    bool knows_seats = self->seats.has != NULL && (level == 0 || level >= LEVEL_SHARDS);
+    return is_node(self, number) || (knows_seats && self->seats.has(self->seats.context, number));
+}
+
+static void enrol_client(struct kv_groups *self, const struct delivery *delivery, struct buffer *reply)
+{
+    struct span rest = delivery->command.arguments, key;
     struct directory_client client;
     char why[WHY_SIZE];
     if (!take_number(&rest, &client.node) || !argument_next(&rest, &key) || key.size != DIRECTORY_KEY_SIZE ||
@@ -251,11 +266,11 @@ static void enrol_client(struct kv_groups *self, const struct command *command, 
         return;
     }
     memcpy(client.key, key.data, DIRECTORY_KEY_SIZE);
+    bool taken = is_number_of_node(self, client.node, delivery->level);
     if (key_is_needed(self) && !directory_client_has_key(&client))
         (void)reply_error(reply, "ERR the group default masks arbitrary failures, so a client needs a key: the 64 "
                                  "bytes of its file node-N in hexadecimal digits");
-    else if (directory_enrol(&self->directory, &client, &client.node, is_node(self, client.node), why, sizeof why) !=
-             OK)
+    else if (directory_enrol(&self->directory, &client, &client.node, taken, why, sizeof why) != OK)
         (void)reply_error(reply, why);
     else
         (void)reply_simple(reply, "OK");
@@ -428,7 +443,7 @@ static void deliver_own(struct kv_groups *self, const struct delivery *delivery,
     else if (is_prefix_step(op))
         take_prefix_step(self, delivery, reply);
     else if (op == OP_GROUP_ENROL)
-        enrol_client(self, &delivery->command, reply);
+        enrol_client(self, delivery, reply);
     else
         expel_client(self, &delivery->command, reply);
     encode(self);
