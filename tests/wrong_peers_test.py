@@ -12,6 +12,7 @@ import tempfile
 
 from gateway_cluster import Process, refused, run, works
 from members_cluster import Cluster, ask
+from support.cluster import Cluster as Servers
 from support.ports import PEERS_ABOVE
 from support.program import SOURCE
 from support.waiting import until
@@ -150,16 +151,34 @@ def a_lower_limit_than_the_log_needs(cluster):
     first = cluster.nodes[1] = cluster.machine("server", *higher)
     cluster.start(first)
     assert ask(first.port, "SET", "large", "x" * (79 << 20)) == "OK"
-    second = cluster.newcomer().start()
+    # With so little memory, it takes no command above its own limit.
+    second = cluster.newcomer().start("--memory-limit", "256mb")
     until("it names the option", lambda: second.said("--max-value-size"))
     second.kill()
-    second.start(*higher)
+    second.start("--memory-limit", "1gb")
     until("it catches up", lambda: ask(second.port, "STRLEN", "large") == 79 << 20)
+
+
+def a_return_with_a_lower_limit(cluster):
+    for protocol in "raft", "paxos", "pbft":
+        servers = Servers(tempfile.mkdtemp(dir=cluster.root), protocol, "--election-timeout", "4s",
+                          "--request-timeout", "30s", "--memory-limit", "4gb")  # fmt: skip
+        for node in servers.nodes:
+            node.more = ["--max-value-size", "80mb", "--log-size", "1gb"]
+        with servers:
+            leader = until("a node leads", servers.leader)
+            late = next(node for node in servers.nodes if node is not leader)
+            late.kill()
+            assert ask(leader.port, "SET", "large", "x" * (79 << 20)) == "OK"
+            late.more = []
+            late.start()
+            until(f"it catches up under {protocol}", lambda: ask(late.port, "STRLEN", "large") == 79 << 20)
 
 
 def main():
     tests = [stored_directories, a_lone_server, changed_members, a_lost_file_of_groups, an_empty_directory,
-             a_gateway_with_fewer_nodes, a_higher_limit_at_one_node, a_lower_limit_than_the_log_needs]  # fmt: skip
+             a_gateway_with_fewer_nodes, a_higher_limit_at_one_node, a_lower_limit_than_the_log_needs,
+             a_return_with_a_lower_limit]  # fmt: skip
     chosen = [test for test in tests if len(sys.argv) == 1 or test.__name__ in sys.argv]
     assert chosen, __doc__
     for test in chosen:

@@ -492,7 +492,7 @@ static void queue_input(struct node *node, struct peer *peer, const uint8_t *byt
     node->inputs[node->input_count++] = (struct input){.peer = peer, .bytes = bytes, .assembly = assembly};
 }
 
-/* A node drops messages above its own limit, so a command that only some nodes take would block the log. The default
+/* A node may drop messages above its own limit, so a command that only some nodes take could block the log. The default
  * limit is the lowest that options can give, so a lying node cannot push the result below it. */
 uint64_t node_command_bytes_max(const struct node *node)
 {
@@ -506,10 +506,27 @@ uint64_t node_command_bytes_max(const struct node *node)
     return bytes;
 }
 
-static size_t message_bytes_max(const struct node *node)
+/* The log may hold a command from a time when the limit was higher than this node's is now. Such a command may take as
+ * much of the memory as a client's request. Where nodes may lie, a correct one must still have that higher limit. */
+static bool may_be_earlier_command(const struct node *node, uint64_t bytes)
+{
+    enum { HIGHEST_LIMIT_BYTES = 513 << 20 /* that options can give */, MEMORY_PARTS = 8 };
+    if (bytes <= COMMAND_BYTES_DEFAULT || bytes > HIGHEST_LIMIT_BYTES ||
+        bytes > node->options->memory_bytes / MEMORY_PARTS || bytes > node->options->working_bytes / MEMORY_PARTS)
+        return false;
+    const struct group_spec *spec = node->member_count > 0 ? node->members[0]->spec : &node->options->groups[0];
+    uint32_t higher = 0;
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        higher += peer_is_node(&node->peers[i]) && (uint64_t)node->peers[i].card.command_mib >= bytes >> 20;
+    return !spec_proven(spec) || higher > spec->k;
+}
+
+static bool is_too_large(const struct node *node, const struct peer *peer, uint64_t size)
 {
     const struct tuning *tuning = &node->options->groups[0].tuning;
-    return tuning->command_bytes_max + tuning->append_bytes_max + NODE_FRAME_SIZE_MAX;
+    uint64_t beside_command = tuning->append_bytes_max + NODE_FRAME_SIZE_MAX;
+    return size > tuning->command_bytes_max + beside_command &&
+           !(peer_is_node(peer) && may_be_earlier_command(node, size - beside_command));
 }
 
 /* The whole message inside a stream of fragments is checked like one that came in one piece. */
@@ -541,7 +558,7 @@ static void fragment(struct node *node, struct peer *peer, const struct header *
         drop_assembling(node, peer);
         if (header->synced == 0 && header->length == 0)
             return; /* cancel_stream */
-        if (header->synced <= HEADER_SIZE || header->synced > message_bytes_max(node)) {
+        if (header->synced <= HEADER_SIZE || is_too_large(node, peer, header->synced)) {
             node_reject(node, REJECT_LENGTH);
             return;
         }

@@ -458,6 +458,37 @@ static void the_node_with_the_lowest_limit_bounds_commands(void **state)
     assert_int_equal(node_command_bytes_max(machine->node), COMMAND_BYTES_DEFAULT);
 }
 
+static bool refuses_message_of(struct bench *bench, uint64_t mib)
+{
+    struct header header = header_to_2(bench);
+    uint64_t before = rejected(bench, 2, REJECT_LENGTH);
+    header.kind = HEADER_FRAGMENT;
+    header.synced = mib << 20;
+    assert_true(receive(bench, header, span_of(empty_note, sizeof empty_note)) > 0);
+    return rejected(bench, 2, REJECT_LENGTH) > before;
+}
+
+static void a_message_above_the_own_limit_needs_memory_and_trust(void **state)
+{
+    static struct protocol lying = {.masks = MASKS_ARBITRARY};
+    struct machine *machine = bench_machine(*state, 2);
+    machine->options.working_bytes = (size_t)8 << 30;
+    machine->options.memory_bytes = 1 << 30;
+    assert_false(refuses_message_of(*state, 100));
+    assert_true(refuses_message_of(*state, 200));
+    machine->options.memory_bytes = UINT64_C(64) << 30;
+    assert_true(refuses_message_of(*state, 600));
+    machine->spec.served_by = &lying;
+    machine->spec.k = 1;
+    struct greeting other;
+    node_greeting_of(bench_machine(*state, 1)->node, &other);
+    other.card.command_mib = 128;
+    node_peer_connected(machine->node, &other);
+    assert_true(refuses_message_of(*state, 100));
+    machine->spec.k = 0;
+    assert_false(refuses_message_of(*state, 100));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -477,6 +508,7 @@ int main(void)
         TEST(a_forged_inside_of_fragments_is_rejected),
         TEST(a_greeting_tells_who_it_is),
         TEST(the_node_with_the_lowest_limit_bounds_commands),
+        TEST(a_message_above_the_own_limit_needs_memory_and_trust),
         TEST(who_is_not_known_there_is_told_so),
         TEST(who_looks_for_another_node_is_told_so),
         TEST(greetings_are_refused_with_a_reason),

@@ -226,19 +226,13 @@ void pbft_known_forget_before(struct pbft *self, uint64_t position)
     }
 }
 
-static bool open_any_size(const struct pbft *self, struct span bytes, struct bundle *out)
+bool pbft_request_open(const struct pbft *self, struct span bytes, struct bundle *out)
 {
     if (bytes.size < BUNDLE_HEADER_SIZE || !bundle_open(bytes, out) || out->first_number == 0 || out->node == 0)
         return false;
     /* A barrier is a member's: clients' reads are looks, or get a place in the order as updates. */
     bool barrier = bytes.size == BUNDLE_HEADER_SIZE && spec_member_place(self->spec, out->node) >= 0;
     return out->first_number <= UINT64_MAX - out->count && (out->count > 0 || barrier);
-}
-
-bool pbft_request_open(const struct pbft *self, struct span bytes, struct bundle *out)
-{
-    return bytes.size <= self->spec->tuning.command_bytes_max + self->spec->tuning.append_bytes_max &&
-           open_any_size(self, bytes, out);
 }
 
 /* An origin repeats a request that takes long, and hashing each copy would make it take longer still. Only an origin
@@ -258,9 +252,7 @@ struct pbft_known *pbft_known_add(struct pbft *self, uint32_t origin, struct spa
                                   uint64_t position, bool vouched, struct effects *out)
 {
     struct bundle bundle;
-    /* A request in the own log may have been taken under a higher limit than that of this start. */
-    bool opens = position != 0 ? open_any_size(self, bytes, &bundle) : pbft_request_open(self, bytes, &bundle);
-    if (!opens || (bundle.node != origin && !vouched))
+    if (!pbft_request_open(self, bytes, &bundle) || (bundle.node != origin && !vouched))
         return NULL;
     struct pbft_known fresh = {
         .barrier = bundle.count == 0,

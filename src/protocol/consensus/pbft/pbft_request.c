@@ -10,10 +10,17 @@
  * (pbft_look.c). */
 #include "protocol/consensus/pbft/pbft_internal.h"
 
+/* The limit is for new requests. One that is vouched for, or in the own log, may have been taken under a higher one. */
+static bool is_within_limit(const struct pbft *self, struct span bytes)
+{
+    return bytes.size <= self->spec->tuning.command_bytes_max + self->spec->tuning.append_bytes_max;
+}
+
 /* Keeps a request that no number is known to wait for, if there is room. */
 static bool take(struct pbft *self, uint32_t origin, struct span bytes, bool vouched, struct effects *out)
 {
-    return pbft_has_room(self, bytes.size) && pbft_known_add(self, origin, bytes, NULL, 0, vouched, out) != NULL;
+    return pbft_has_room(self, bytes.size) && is_within_limit(self, bytes) &&
+           pbft_known_add(self, origin, bytes, NULL, 0, vouched, out) != NULL;
 }
 
 /* ---- own clients ---- */
@@ -199,7 +206,7 @@ void pbft_on_body(struct pbft *self, const struct event *event, struct effects *
     pbft_digest(request.bundle, digest);
     if (!pbft_has_room(self, request.bundle.size) && !pbft_takes_next(self, digest, request.bundle.size))
         return;
-    if (bundle.node == event->message.from.node) {
+    if (bundle.node == event->message.from.node && is_within_limit(self, request.bundle)) {
         /* As good as a REQUEST: its origin says so itself. It is taken even if all of it was executed before, in
          * another bundle: it has got a number, which must be filled. */
         if (pbft_known_add(self, bundle.node, request.bundle, digest, 0, true, out) != NULL)
