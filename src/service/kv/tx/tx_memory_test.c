@@ -230,6 +230,28 @@ static void test_a_step_deletes_a_string_without_copying_it(void **state)
     assert_in_range(kv_bytes(home.test->kv), 1, 4096);
 }
 
+static void test_a_step_asks_about_a_key_without_copying_its_string(void **state)
+{
+    (void)state;
+    expect(home.test, "SETRANGE s 1900000 x", ":1900001|");
+    expect(home.test, "EXPIRE s 101", ":1|");
+    expect(home.test, "SET small v", "+OK|");
+    bound_memory();
+    group_pass(&home, 1000);
+    home.test->level = LEVEL_SHARDS - 1;
+    expect_error(run_step(&home, (struct step){.id = 1, .flags = TX_FIRST}, "TOUCH s"), "-OOM");
+    home.test->level = 0;
+    expect_step(&home, "TOUCH s none small;EXISTS s s;TYPE s;TTL s", ":2|:2|+string|:100|", .id = 1, .flags = TX_FIRST);
+    expect(home.test, "DEL s", SERVICE_DEFERRED);
+    expect_step(&home, "EXISTS small;APPEND small w", ":1|:2|", .id = 1);
+    expect_step(&home, "TOUCH small", ":1|", .id = 1, .flags = TX_DECIDE);
+    expect_step(&home, "TOUCH s", ":1|", .id = 2, .flags = TX_FIRST | TX_DECIDE);
+    expect(home.test, "GETRANGE s 1900000 -1", "$1|x|");
+    expect(home.test, "GET small", "$2|vw|");
+    expect_step(&home, "EXISTS s;DEL s;EXISTS s", ":1|:1|:0|", .id = 3, .flags = TX_FIRST | TX_DECIDE);
+    expect(home.test, "EXISTS s", ":0|");
+}
+
 /* A pipeline whose batch is refused sends its commands alone. */
 static void test_a_string_that_no_step_can_copy_gets_a_deadline_alone(void **state)
 {
@@ -261,6 +283,7 @@ int main(void)
         TEST(test_many_removals_cannot_pass_the_bound_together),
         TEST(test_an_open_transaction_cannot_pass_the_bound_by_reading),
         TEST(test_a_step_deletes_a_string_without_copying_it),
+        TEST(test_a_step_asks_about_a_key_without_copying_its_string),
         TEST(test_a_string_that_no_step_can_copy_gets_a_deadline_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -31,6 +31,7 @@ struct workspace {
     const char *error;
     bool receiving; /* guests */
     bool deleting;  /* the key that is being looked for is about to be deleted */
+    bool keys_only; /* no command of the step needs the bytes of a string */
 };
 
 static struct item_key touched_key(uint32_t db, struct span key)
@@ -77,7 +78,7 @@ static void copy_in(struct kv *kv, struct spot *spot, const struct entry *source
     struct kv_call call = kv_call_own(kv, spot->db);
     bool undoes = kv->undo.running;
     uint8_t wanted = kv->telling.wanted;
-    bool is_empty = kv->tx.workspace->deleting && source->type == TYPE_STRING;
+    bool is_empty = (kv->tx.workspace->deleting || kv->tx.workspace->keys_only) && source->type == TYPE_STRING;
     uint64_t value_size = is_empty ? 0 : entry_value_size(source);
     int64_t deadline_ms = entry_deadline_ms(source);
     kv->undo.running = false;
@@ -494,11 +495,27 @@ static bool names_wanted_keys(struct kv_call *call)
     return true;
 }
 
+/* Such a step leaves each key unchanged or deletes it, so an empty string can stand in for the real one. */
+static bool needs_keys_only(const struct kv *kv, const struct tx_step *step)
+{
+    if ((kv->level != 0 && kv->level < LEVEL_SHARDS) || step->parcel.size > 0)
+        return false;
+    struct command command;
+    for (struct span rest = step->commands, bytes; argument_next(&rest, &bytes) && command_next(&bytes, &command);) {
+        uint16_t op = command.op;
+        if (op != OP_DEL && op != OP_UNLINK && op != OP_EXISTS && op != OP_TOUCH && op != OP_TYPE && op != OP_TTL &&
+            op != OP_PTTL && op != OP_EXPIRETIME && op != OP_PEXPIRETIME)
+            return false;
+    }
+    return true;
+}
+
 bool workspace_run(struct kv_call *call, const struct tx_step *step, struct tx_part *part)
 {
     struct kv *kv = call->kv;
     struct workspace space = {
         .step = step, .touched.pool = &kv->pool, .guests.pool = &kv->pool, .wanted.heap = kv->heap};
+    space.keys_only = needs_keys_only(kv, step);
     space.meter.bytes_before = kv->bytes;
     space.excerpts = (struct excerpts){.borrowed.pool = &kv->pool, .wanted = &space.wanted};
     struct kv_telling telling = kv->telling;
