@@ -74,18 +74,22 @@ static bool stop_for_work(struct kv *kv)
     return stop(kv, METER_FAILED, error);
 }
 
-static bool stop_for_memory(struct kv *kv, uint64_t needed_bytes)
+static bool stop_for_memory(struct kv *kv, uint64_t needed_bytes, bool grows)
 {
     char error[sizeof kv->meter.error];
     struct text text = text_begin(error, sizeof error);
     text_add(&text, "OOM command not allowed: it needs more than the ");
     text_add_u64(&text, kv->memory.bound);
     text_add(&text, " bytes that the nodes' memory allows for this group; ");
-    uint32_t node = kv->level == 0 || kv->level >= LEVEL_SHARDS ? kv_bound_limiting_node(kv, needed_bytes) : 0;
+    bool explains = kv->level == 0 || kv->level >= LEVEL_SHARDS;
+    uint32_t node = explains ? kv_bound_limiting_node(kv, needed_bytes) : 0;
     if (node != 0) {
         text_add(&text, "node ");
         text_add_u64(&text, node);
         text_add(&text, " has no room: delete keys, give it more memory, or remove it if lost");
+    } else if (explains && !grows && (kv->undo.running || kv->tx.workspace != NULL)) {
+        /* Its locks or copies do not fit, and it may itself be an attempt to delete keys. */
+        text_add(&text, "name fewer keys, or use large values outside transactions and scripts");
     } else {
         text_add(&text, "delete keys, or give the nodes more memory");
     }
@@ -141,7 +145,7 @@ bool kv_meter_allows(struct kv *kv, uint64_t data_bytes, uint64_t growth, uint64
     if (!is_bounded(kv))
         return true;
     uint64_t needed = bound_needed(kv, data_bytes, growth, scratch);
-    return needed <= kv->meter.bytes_max || stop_for_memory(kv, needed);
+    return needed <= kv->meter.bytes_max || stop_for_memory(kv, needed, growth > 0);
 }
 
 bool kv_meter_has_room(const struct kv *kv, uint64_t growth)

@@ -269,6 +269,25 @@ static void test_a_string_that_no_step_can_copy_gets_a_deadline_alone(void **sta
     expect(home.test, "TTL s", ":100|");
 }
 
+static void test_a_refused_deletion_is_not_told_to_delete_keys(void **state)
+{
+    (void)state;
+    static char many[32768] = "DEL";
+    for (int i = 0; i < 5000; i++)
+        snprintf(many + strlen(many), sizeof many - strlen(many), i % 500 == 499 ? ";DEL %d" : " %d", i);
+    expect(home.test, "SETRANGE s 1900000 x", ":1900001|");
+    bound_memory();
+    for (int is_old = 0; is_old < 2; is_old++) {
+        const char *advice = is_old ? "; delete keys" : "; name fewer keys";
+        home.test->level = is_old ? LEVEL_SHARDS - 1 : 0;
+        group_pass(&home, 1000);
+        assert_non_null(strstr(run_step(&home, (struct step){.id = 1, .flags = TX_FIRST}, many), advice));
+        assert_non_null(strstr(run_step(&home, (struct step){.id = 1, .flags = TX_FIRST}, "EXPIRE s 9"), advice));
+        assert_non_null(strstr(kv_test_run(home.test, "EVAL redis.call('del','s') 0"), advice));
+        assert_non_null(strstr(kv_test_run(home.test, "EVAL redis.call('setbit','t',4e6,1) 0"), "; delete keys"));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -285,6 +304,7 @@ int main(void)
         TEST(test_a_step_deletes_a_string_without_copying_it),
         TEST(test_a_step_asks_about_a_key_without_copying_its_string),
         TEST(test_a_string_that_no_step_can_copy_gets_a_deadline_alone),
+        TEST(test_a_refused_deletion_is_not_told_to_delete_keys),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
