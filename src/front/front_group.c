@@ -4,9 +4,13 @@
  * decides is checked there. All that only look are linearizable reads of the whole directory, of which
  * front_group_answer makes what the client gets. GROUP.CREATE is in front_group_create.c. */
 #include "front/front_group.h"
+#include "access/broker_link.h"
+#include "contract/reply_read.h"
+#include "front/front_errand.h"
 #include "front/front_text.h"
 #include "front/members/membership.h"
 #include "front/tx/tx.h"
+#include "service/broker/broker.h"
 #include "service/directory/kv_groups.h"
 
 static const char no_directory[] =
@@ -79,12 +83,8 @@ static enum front_outcome drop(struct front_call *call)
     return front_group_update(call, encode_drop, call);
 }
 
-enum front_outcome front_group_drop(struct front_call *call)
+static enum front_outcome drop_unless_busy(struct front_call *call)
 {
-    if (call->words.count > 3 || (call->words.count == 3 && !front_same(call_argument(call, 2), "force")))
-        return front_group_error(call, "ERR syntax error; it is GROUP.DROP name [FORCE]");
-    if (span_equal(call_argument(call, 1), span_string("default")))
-        return front_group_error(call, "ERR the group default holds the directory of groups and cannot be dropped");
     const struct directory_group *group = directory_find(node_directory(call->front->node), call_argument(call, 1));
     if (group != NULL && directory_is_shard(group))
         return drop(call); /* for the directory's refusal, without closing the shard to transactions */
@@ -92,6 +92,55 @@ enum front_outcome front_group_drop(struct front_call *call)
         return front_group_error(call, "ERR the members of that group are being changed; wait for that, or give it up "
                                        "with `lockstep member cancel`");
     return group != NULL ? tx_before_drop(call, group->number, drop) : drop(call);
+}
+
+/* `route` is an element of the reply to ROUTE.LIST. */
+static bool has_mqtt_end(struct span route)
+{
+    for (struct span rest = resp_elements(route), field; (field = resp_bulk(resp_next(&rest))).size > 0;) {
+        struct span value = resp_bulk(resp_next(&rest));
+        if ((front_same(field, "from") || front_same(field, "to")) && front_same(value, "mqtt"))
+            return true;
+    }
+    return false;
+}
+
+/* Below the level of routes the command is unknown, and there are none. */
+static enum front_outcome routes_listed(struct front_call *call)
+{
+    struct span answer = buffer_span(&call->connection->errand->parts[0].answer);
+    if (answer.data[0] == '-' && !span_equal(answer, span_string("-" KV_ERROR_UNKNOWN "\r\n")))
+        return front_refuse_with(call, answer);
+    for (struct span rest = resp_elements(answer), route; (route = resp_next(&rest)).size > 0;)
+        if (has_mqtt_end(route))
+            return front_group_error(call,
+                                     "ERR routes from or to MQTT have their sessions in that group, and could lose "
+                                     "or repeat messages; stop their senders, wait until the routes in "
+                                     "ROUTE.LIST have moved all messages, and then add FORCE");
+    errand_free(call->connection);
+    return drop_unless_busy(call);
+}
+
+/* This node may not have heard of the group yet. */
+static bool may_be_broker(const struct front *front, struct span name)
+{
+    const struct directory_group *group = directory_find(node_directory(front->node), name);
+    return span_equal(name, span_string(BROKER_GROUP)) &&
+           (group == NULL || strcmp(group->service, BROKER_SERVICE) == 0);
+}
+
+enum front_outcome front_group_drop(struct front_call *call)
+{
+    if (call->words.count > 3 || (call->words.count == 3 && !front_same(call_argument(call, 2), "force")))
+        return front_group_error(call, "ERR syntax error; it is GROUP.DROP name [FORCE]");
+    if (span_equal(call_argument(call, 1), span_string("default")))
+        return front_group_error(call, "ERR the group default holds the directory of groups and cannot be dropped");
+    if (call->words.count == 3 || !may_be_broker(call->front, call_argument(call, 1)))
+        return drop_unless_busy(call);
+    /* `default` is asked for the routes, because this node's copy may lag, and a gateway has none. */
+    if (!errand_begin(call->connection, &(uint32_t){0}, 1))
+        return FRONT_STALL;
+    return errand_look(call, OP_ROUTE_LIST, routes_listed);
 }
 
 /* ---- clients ---- */
@@ -156,7 +205,8 @@ enum front_outcome front_group_enrol(struct front_call *call)
     if (!front_group_has_directory(call))
         return front_group_error(call, no_directory);
     if (call->words.count > 3)
-        return front_group_error(call, "ERR syntax error; it is GROUP.ENROL number [public keys in hexadecimal digits]");
+        return front_group_error(call,
+                                 "ERR syntax error; it is GROUP.ENROL number [public keys in hexadecimal digits]");
     if (!front_group_node(call_argument(call, 1), &client.node))
         return front_group_error(call, bad_number);
     struct roster roster;

@@ -82,6 +82,17 @@ static void a_transaction_may_be_repeated_if_its_node_joins_the_lagging_group_me
     ask(client, transaction, "+OK +QUEUED +QUEUED ?2 :1 +OK");
 }
 
+static void below_the_level_of_routes_a_drop_goes_on(void **state)
+{
+    (void)state;
+    found();
+    struct connection *client = connect_to(1);
+    let_peers_speak(LEVEL_SHARDS - 1);
+    for (uint32_t id = 1; id <= NODES; id++)
+        node_member_of(node_at(id), 0)->sessions.level = LEVEL_SHARDS - 1;
+    ask(client, "ROUTE.LIST;GROUP.DROP mqtt", "-TRYAGAIN this needs level* -ERR there is no group*");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -90,6 +101,7 @@ int main(void)
         cmocka_unit_test_teardown(a_new_member_sends_its_group_no_command_above_its_level, tear_down),
         cmocka_unit_test_teardown(a_transaction_may_be_repeated_if_its_node_joins_the_lagging_group_meanwhile,
                                   tear_down),
+        cmocka_unit_test_teardown(below_the_level_of_routes_a_drop_goes_on, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

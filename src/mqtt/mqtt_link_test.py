@@ -88,7 +88,7 @@ class Creation(unittest.TestCase):
             return until("the group is there", lambda: [group["protocol"] for group in own.nodes[0].status()["groups"]
                                                         if group["name"] == "mqtt"])
         self.assertEqual(protocol(), ["paxos"])
-        self.assertEqual(admin("GROUP.DROP mqtt"), "OK")
+        self.assertEqual(admin("GROUP.DROP mqtt FORCE"), "OK")
         self.assertEqual(protocol(), ["paxos"])
 
 

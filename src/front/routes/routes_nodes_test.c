@@ -210,7 +210,7 @@ static void only_a_route_that_remains_creates_the_dropped_broker_again(void **st
     assert_int_equal(routes_next_ns(leader_front()), INT64_MAX);
     ask(client, "ROUTE.SET in FROM MQTT t TO STREAM s;ROUTE.SET out FROM QUEUE q TO MQTT t", "+OK +OK");
     pass(2000);
-    ask(client, "GROUP.DROP mqtt", "+OK");
+    ask(client, "GROUP.DROP mqtt FORCE", "+OK");
     pass(4000);
     ask(client, "QUEUE.PUT q one", ":1");
     pass(1000);
@@ -226,11 +226,47 @@ static void a_message_of_a_new_broker_is_not_taken_for_one_of_the_dropped_broker
     pass(2000);
     ask(client, "QUEUE.PUT q one", ":1");
     pass(1000);
-    ask(client, "XLEN s;GROUP.DROP mqtt", ":1 +OK");
+    ask(client, "XLEN s;GROUP.DROP mqtt FORCE", ":1 +OK");
     pass(4000);
     ask(client, "QUEUE.PUT q two", ":2");
     pass(1000);
     ask(client, "XRANGE s - +;XLEN s", "* one * two :2");
+}
+
+static void a_careless_drop_of_the_broker_loses_no_message(void **state)
+{
+    (void)state;
+    struct connection *client = found();
+    ask(client, "SET route:in text;ROUTE.SET in FROM MQTT t TO STREAM s", "+OK +OK");
+    pass(2000);
+    ask(client, "ROUTE.SET out FROM QUEUE q TO MQTT t;QUEUE.PUT q one", "+OK :1");
+    pass(1000);
+    assert_int_equal(broker_now().queued, 1);
+    ask(client, "ROUTE.DEL out;GROUP.DROP mqtt;DEL route:in", ":1 * :1");
+    pass(4000);
+    ask(client, "XLEN s", ":1");
+}
+
+static void only_routes_with_mqtt_at_an_end_keep_the_broker(void **state)
+{
+    (void)state;
+    struct connection *client = found();
+    ask(client, "ROUTE.SET mqtt FROM QUEUE mqtt TO STREAM to;ROUTE.SET out FROM QUEUE q TO MQTT t", "+OK +OK");
+    pass(2000);
+    struct connection *other = connect_to(2);
+    ask(other, "GROUP.DROP mqtt", "-ERR routes from or to MQTT*FORCE");
+    ask(client, "ROUTE.DEL out", ":1");
+    ask(client, "ROUTE.SET in FROM MQTT t TO STREAM s;GROUP.DROP mqtt", "+OK -ERR routes from or to MQTT*");
+    ask(client, "ROUTE.DEL in;GROUP.DROP mqtt", ":1 +OK");
+}
+
+static void routes_do_not_keep_another_group_of_the_brokers_name(void **state)
+{
+    (void)state;
+    struct connection *client = found();
+    ask(client, "GROUP.CREATE mqtt PROTOCOL raft PREFIX m:;ROUTE.SET in FROM MQTT t TO STREAM s", "+OK +OK");
+    pass(2000);
+    ask(client, "GROUP.DROP mqtt", "+OK");
 }
 
 int main(void)
@@ -244,6 +280,9 @@ int main(void)
         cmocka_unit_test_teardown(the_inbox_of_another_source_does_not_vouch_for_a_message, tear_down),
         cmocka_unit_test_teardown(only_a_route_that_remains_creates_the_dropped_broker_again, tear_down),
         cmocka_unit_test_teardown(a_message_of_a_new_broker_is_not_taken_for_one_of_the_dropped_broker, tear_down),
+        cmocka_unit_test_teardown(a_careless_drop_of_the_broker_loses_no_message, tear_down),
+        cmocka_unit_test_teardown(only_routes_with_mqtt_at_an_end_keep_the_broker, tear_down),
+        cmocka_unit_test_teardown(routes_do_not_keep_another_group_of_the_brokers_name, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
