@@ -5,11 +5,17 @@
 usage: scrub_test.py [--protocol raft|paxos|pbft]
 """
 import argparse
+import contextlib
 import json
 import os
 import pathlib
+import select
+import socket
+import socketserver
 import subprocess
 import tempfile
+import threading
+import time
 
 from support.cluster import Cluster
 from support.program import PROGRAM
@@ -168,6 +174,39 @@ def check_without_pauses(folder, protocol):
             assert now["compared_bytes"] >= earlier["compared_bytes"] + 2_000_000, now
 
 
+class DelaysRequest(socketserver.BaseRequestHandler):
+    """Relays to a node, and holds LOCKSTEP SCRUB back for long enough that the leader can end its pass."""
+
+    def handle(self):
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.server.node.port)) as node:
+            while data := (source := select.select([self.request, node], [], [])[0][0]).recv(1 << 16):
+                if b"\r\nSCRUB\r\n" in data:
+                    self.server.has_delayed = True
+                    time.sleep(0.5)
+                (self.request if source is node else node).sendall(data)
+
+
+def check_late_request(folder):
+    """A follower that is asked after its leader's pass does not make the command wait for the next one."""
+    cluster = cluster_with(folder, "raft", "--scrub-interval", "1ms", "--scrub-rate", "64kb")
+    first, _, late = cluster.nodes
+
+    def passes_awaited():
+        until("it leads", lambda: lockstep(first, "leader", "transfer", "1").returncode == 0, PATIENCE_S)
+        result = lockstep(first, "scrub", "-o", "json", "--rate", "256mb")
+        return json.loads(result.stdout)["nodes"][-1]["compared_groups"] if result.returncode == 0 else None
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), DelaysRequest) as relay:
+        relay.node, relay.has_delayed, relay.daemon_threads = late, False, True
+        late.more += ["--advertise", f"127.0.0.1:{relay.server_address[1]}"]
+        threading.Thread(target=relay.serve_forever, daemon=True).start()
+        with cluster:
+            for number in range(16):
+                write(cluster.nodes, f"key:{number}", "x" * 40_000)
+            assert any(passes_awaited() == 1 for _ in range(4)) and relay.has_delayed
+        relay.shutdown()
+
+
 def check_patience(folder, protocol):
     """The background passes of a node that has no quorum are no progress."""
     with cluster_with(folder, protocol, "--scrub-interval", "100ms") as cluster:
@@ -197,6 +236,8 @@ def main():
         check_alone(folder)
     with tempfile.TemporaryDirectory() as folder:
         check_without_pauses(folder, protocol)
+    with tempfile.TemporaryDirectory() as folder:
+        check_late_request(folder)
     with tempfile.TemporaryDirectory() as folder:
         check_patience(folder, protocol)
 

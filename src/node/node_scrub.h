@@ -22,6 +22,7 @@ struct scrub_counters {
     int64_t last_pass_wall_ns; /* when the last one did; 0: none has */
     uint64_t read_files, read_bytes;
     uint64_t asked_bytes; /* the bytes read or compared that brought a requested pass closer to its end */
+    uint64_t comparisons; /* the passes over a group that have begun here, which are numbered from 1 in that order */
     uint64_t damaged_files, repaired_files;
     uint64_t compared_groups, compared_bytes; /* of this node's members; a group counts at the end of its pass */
     uint64_t slices, slices_partial;          /* all, and those for which not every member's digest has come */
@@ -40,6 +41,9 @@ struct scrub_status {
     uint32_t groups_disputed;    /* in which members differ, and no majority agrees */
     uint32_t groups_below_level; /* that cannot be compared until the cluster has been upgraded */
     uint64_t last_report_seen;   /* the latest report when a pass was asked for last */
+    /* If all that is left of the request are groups that other nodes lead, each of them has ended a whole comparison
+     * with at least this number. Otherwise it is 0. */
+    uint64_t left_compared;
 };
 struct scrub_status node_scrub_status(const struct node *node);
 

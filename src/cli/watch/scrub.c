@@ -122,6 +122,14 @@ static bool is_being_refilled(const json_t *node)
     return false;
 }
 
+/* The nodes are asked one after the other. One that is asked after a group's leader may have had its part in that
+ * leader's pass already, and takes the next background pass for the one that it owes. */
+static bool was_compared_already(const struct scrubbing *run, const json_t *node)
+{
+    return former(run, node) != NULL && figure_holds(node, "scrub.left_compared") &&
+           figure(node, "scrub.left_compared") > figure(former(run, node), "scrub.comparisons");
+}
+
 /* With a short --scrub-interval the nodes may never all be idle, so only the first whole pass after the request is
  * waited for. An older node does not tell that from later ones. */
 static bool is_in_pass(const json_t *node)
@@ -138,7 +146,7 @@ static struct phrase work_left(const struct scrubbing *run, const json_t *node)
     if (!scrubs(node))
         return scrubs(figure_find(run->before, "node", id)) ? phrase_of("node %u does not answer", id)
                                                             : (struct phrase){0};
-    if (is_in_pass(node))
+    if (is_in_pass(node) && !was_compared_already(run, node))
         return phrase_of("node %u has %.0f files and %.0f groups to go", id, figure(node, "scrub.files_left"),
                          figure(node, "scrub.groups_left"));
     if (figure_holds(node, "scrub.unrepaired"))

@@ -69,6 +69,8 @@ void host_print_scrubbing(const struct real_host *host, struct buffer *out)
         {"groups_left", status.groups_left},
         {"asked_bytes", counters->asked_bytes},
         {"asked_left", status.asked_left},
+        {"comparisons", counters->comparisons},
+        {"left_compared", status.left_compared},
         {"groups_below_level", status.groups_below_level},
         {"unrepaired", status.unrepaired},
         {"groups_outvoted", status.groups_outvoted},

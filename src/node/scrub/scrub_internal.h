@@ -55,6 +55,7 @@ struct repair {
 /* The digests of one slice. Masks have a bit for each place in the group's specification. */
 struct mark {
     uint64_t index, digest;
+    uint64_t comparison; /* as in struct member_scrub */
     int64_t settles_ns; /* when it is judged although digests are missing */
     uint32_t instance;
     uint32_t heard, agree; /* this member is in both, if it has a place */
@@ -72,10 +73,12 @@ struct member_scrub {
     bool was_led;  /* it was a voter under another leader when it was asked */
     bool is_open;
     struct service_place next;
+    uint64_t comparison; /* its number (scrub_counters.comparisons); 0: this member has missed some of it */
 
     struct mark *marks;           /* MARKS_KEPT of them, by their number; NULL until the first */
     uint64_t mark_count, settled; /* all, and those that have been judged */
     uint64_t asked_marks;         /* mark_count after the pass that was asked for; UINT64_MAX until its last slice */
+    uint64_t compared;            /* the `comparison` of the last pass that has been judged to its end */
     uint32_t late;                /* members that the last mark has waited for in vain */
     uint32_t reported;            /* members that have been reported as differing in this pass */
     bool is_sound;                /* a majority has agreed with all slices of this pass */

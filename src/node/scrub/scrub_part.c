@@ -45,6 +45,18 @@ static bool is_left(const struct member *member)
     return member_is_comparable(member) && (is_due || state->is_open || state->settled < state->mark_count);
 }
 
+static uint64_t left_compared(const struct node *node)
+{
+    uint64_t least = UINT64_MAX;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        const struct member *member = node->members[i];
+        uint64_t compared = member_is_led(member) ? member_scrub_of(member)->compared : 0;
+        if (is_left(member) && member_owes_pass(member) && compared < least)
+            least = compared;
+    }
+    return scrub_of(node)->reading.is_asked || least == UINT64_MAX ? 0 : least;
+}
+
 struct scrub_status node_scrub_status(const struct node *node)
 {
     const struct scrub *scrub = scrub_of(node);
@@ -52,6 +64,7 @@ struct scrub_status node_scrub_status(const struct node *node)
                                   .reads = scrub->reading.piece != NULL || scrub->reading.due_ns <= node->now_ns,
                                   .files_left = scrub->reading.file_count,
                                   .asked_left = scrub->reading.is_asked,
+                                  .left_compared = left_compared(node),
                                   .unrepaired = scrub->repair_count,
                                   .last_report_seen = scrub->last_report_seen};
     for (uint32_t i = 0; i < node->member_count; i++) {

@@ -171,6 +171,10 @@ static void take_slice(struct member *member, const struct delivery *delivery, s
     if (bytes == 0 || bytes > SLICE_BYTES_MAX)
         return;
     const struct service_slice slice = member->service->slice(member->service_self, from, bytes);
+    if (is_first)
+        state->comparison = ++scrub->counters.comparisons;
+    else if (!state->is_open)
+        state->comparison = 0;
     state->is_asked &= !is_first;
     state->is_open = !slice.is_last;
     state->next = slice.next;

@@ -144,6 +144,7 @@ static void settle_oldest(struct member *member)
     if (!mark->is_last)
         return;
     counters->compared_groups++;
+    state->compared = mark->comparison;
     state->reported = 0;
     if (state->is_sound) /* what differed has been overwritten or refilled since */
         state->is_disputed = state->is_outvoted = false;
@@ -175,6 +176,7 @@ void scrub_mark(struct member *member, uint64_t index, const struct service_slic
     struct mark *mark = &state->marks[state->mark_count++ % MARKS_KEPT];
     *mark = (struct mark){.index = index,
                           .digest = hash_mix(slice->digest, end),
+                          .comparison = state->comparison,
                           .settles_ns = node->now_ns + SETTLE_MS * NS_PER_MS + 2 * member_round_trip_ns(member),
                           .instance = member->spec->instance,
                           .heard = bit_of(member, member->spec->self),

@@ -304,6 +304,22 @@ static void a_follower_that_is_asked_after_its_leader_waits_for_no_second_pass(v
     assert_false(status(late).asked_left);
 }
 
+static void a_follower_tells_of_the_pass_that_ended_before_it_was_asked(void **state)
+{
+    (void)state;
+    uint32_t leader = begin_without_pauses(), late = leader % 3 + 1;
+    uint64_t before = status(late).counters.comparisons;
+    ask_fast(leader);
+    slices_while_asked(leader);
+    ask_fast(late);
+    assert_int_equal(status(late).left_compared, 0); /* its files are left too */
+    pass(500);
+    assert_int_equal(status(late).left_compared, before + 1);
+    ask_fast(leader);
+    pass(500);
+    assert_int_equal(status(leader).left_compared, 0);
+}
+
 int main(void)
 {
     static char raft[] = "raft", paxos[] = "paxos";
@@ -324,6 +340,7 @@ int main(void)
         cmocka_unit_test_teardown(a_new_leader_ends_the_pass_at_the_rate_that_was_asked_for, end),
         cmocka_unit_test_teardown(a_rate_that_only_a_follower_was_asked_for_is_forgotten, end),
         cmocka_unit_test_teardown(a_follower_that_is_asked_after_its_leader_waits_for_no_second_pass, end),
+        cmocka_unit_test_teardown(a_follower_tells_of_the_pass_that_ended_before_it_was_asked, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
