@@ -14,6 +14,7 @@ enum { SLICES = 12, TOTAL_AT = 2, TICKS_AT = 9 };
 static struct bench *bench;
 static struct service sliced;
 static const char *rules_off[2];
+static bool has_two_groups;
 
 static struct service_slice slice(void *self, struct service_place from, uint64_t bytes)
 {
@@ -66,6 +67,19 @@ static struct scrub_status status(uint32_t id)
     return node_scrub_status(at(id)->node);
 }
 
+/* Node 1 comes to lead both. */
+static void add_second_group(uint32_t id)
+{
+    static struct group_spec specs[BENCH_NODES_MAX][2];
+    struct group_spec *own = specs[id - 1];
+    at(id)->spec.tuning.election_timeout_ns *= id == 1 ? 1 : 4;
+    own[0] = own[1] = at(id)->spec;
+    own[1].group = BENCH_GROUP + 1;
+    own[1].name = "second";
+    at(id)->options.groups = own;
+    at(id)->options.group_count = 2;
+}
+
 /* Returns the leader. */
 static uint32_t begin(const char *protocol, uint32_t nodes)
 {
@@ -78,6 +92,8 @@ static uint32_t begin(const char *protocol, uint32_t nodes)
         at(id)->options.allow_ablations = true;
         at(id)->spec.rules_off = rules_off;
         at(id)->spec.k = (nodes - 1) / 2;
+        if (has_two_groups)
+            add_second_group(id);
         start(id, true);
     }
     pass(2000);
@@ -92,6 +108,7 @@ static int end(void **state)
     (void)state;
     bench_free(bench);
     rules_off[0] = NULL;
+    has_two_groups = false;
     return 0;
 }
 
@@ -320,6 +337,49 @@ static void a_follower_tells_of_the_pass_that_ended_before_it_was_asked(void **s
     assert_int_equal(status(leader).left_compared, 0);
 }
 
+/* Returns the leader of both, which has just been asked for a pass. */
+static uint32_t begin_with_two_groups(void)
+{
+    has_two_groups = true;
+    uint32_t leader = begin_without_pauses();
+    assert_int_equal(at(leader)->node->members[1]->orderer, leader);
+    ask_fast(leader);
+    return leader;
+}
+
+static uint64_t progress_within(uint32_t id, int64_t ms)
+{
+    uint64_t before = status(id).counters.asked_bytes;
+    assert_true(slices_within(id, ms) > 0);
+    return status(id).counters.asked_bytes - before;
+}
+
+static bool loses_second_group(struct bench *same, const struct header *header)
+{
+    (void)same;
+    return header->group == BENCH_GROUP + 1;
+}
+
+/* The second group misses its turn, because it has no quorum. Then it has to wait for a background pass of the first.
+ */
+static void a_background_pass_is_progress_only_while_a_request_waits_behind_it(void **state)
+{
+    (void)state;
+    uint32_t leader = begin_with_two_groups();
+    struct member *const *members = at(leader)->node->members;
+    bench->lose = loses_second_group;
+    pass(3000);
+    assert_true(!member_owes_pass(members[0]) && members[1]->orderer != leader && status(leader).asked_left);
+    assert_int_equal(progress_within(leader, 2000), 0);
+    bench->lose = NULL;
+    pass(3000);
+    assert_true(members[1]->orderer == leader && member_owes_pass(members[1]));
+    assert_int_equal(progress_within(leader, 2000), 2 * SCRUB_SLICE_BYTES);
+    pass(SLICES * 1000);
+    assert_false(status(leader).asked_left);
+    assert_int_equal(progress_within(leader, 2000), 0);
+}
+
 int main(void)
 {
     static char raft[] = "raft", paxos[] = "paxos";
@@ -341,6 +401,7 @@ int main(void)
         cmocka_unit_test_teardown(a_rate_that_only_a_follower_was_asked_for_is_forgotten, end),
         cmocka_unit_test_teardown(a_follower_that_is_asked_after_its_leader_waits_for_no_second_pass, end),
         cmocka_unit_test_teardown(a_follower_tells_of_the_pass_that_ended_before_it_was_asked, end),
+        cmocka_unit_test_teardown(a_background_pass_is_progress_only_while_a_request_waits_behind_it, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
