@@ -54,6 +54,8 @@ static struct {
     uint64_t seen[GROUPS], needs[GROUPS][GROUPS], written;
     int64_t longest_ns; /* that a client of the first two groups has waited once there were markers */
     uint32_t stalls;    /* rounds that the first group held and gave up */
+    int64_t given_up_ns;           /* when it gave up the last one; 0: the next has begun since */
+    uint32_t pauses, short_pauses; /* after such rounds: all, and those shorter than the round was allowed to take */
 } run;
 
 static uint64_t first_seed = 1, last_seed = 3;
@@ -129,8 +131,20 @@ static void note_needs(uint32_t group, struct span bytes)
     }
 }
 
+static void note_pause(const struct marker *before, const struct marker *after, int64_t time_ns)
+{
+    if (before->phase == MARKER_OPEN && after->phase == MARKER_GIVEN_UP)
+        run.given_up_ns = time_ns;
+    if (after->round == before->round || run.given_up_ns == 0)
+        return;
+    run.pauses++;
+    run.short_pauses += time_ns - run.given_up_ns < before->hold_ms * NS_PER_MS;
+    run.given_up_ns = 0;
+}
+
 static void apply(uint32_t group, const struct stream_delivery *delivery)
 {
+    const struct marker before = revival_status(run.revivals[group]).marker;
     assert_null(revival_apply(run.revivals[group], delivery));
     note_needs(group, delivery->bundle);
     struct revival_status status = revival_status(run.revivals[group]);
@@ -141,6 +155,8 @@ static void apply(uint32_t group, const struct stream_delivery *delivery)
                                .keys = revival_items(run.revivals[group])};
         memcpy(cut->needs, run.needs[group], sizeof cut->needs);
     }
+    if (group == 0)
+        note_pause(&before, &status.marker, delivery->time_ns);
     cut->whole = marker_is_whole(&status.marker);
     run.stalls += group == 0 && status.marker.round > 3 && status.marker.end == delivery->index &&
                   status.marker.hold_ms > 0 && !cut->whole;
@@ -380,6 +396,15 @@ static void distant_groups_get_points_again_after_an_outage(void **state)
         assert_true(run_calm(45, plot).points >= 2);
 }
 
+static void distant_nodes_pause_after_a_failed_round_although_the_next_is_asked_for(void **state)
+{
+    (void)state;
+    run_calm(25,
+             (struct plot){.groups = GROUPS, .hold_ms = MARKER_HOLD_MS, .kills = true, .distance_ns = 150 * NS_PER_MS});
+    assert_true(run.pauses >= 3);
+    assert_int_equal(run.short_pauses, 0);
+}
+
 int main(int argc, char **argv)
 {
     if (argc == 3) {
@@ -394,6 +419,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_group_that_is_down_delays_the_others_once),
         cmocka_unit_test(rounds_that_fail_become_rare_without_writes),
         cmocka_unit_test(distant_groups_get_points_again_after_an_outage),
+        cmocka_unit_test(distant_nodes_pause_after_a_failed_round_although_the_next_is_asked_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
