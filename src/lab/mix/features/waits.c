@@ -1,14 +1,23 @@
 /* A client at each node follows its writes with WAIT.
  *
- *     WAIT  the count of copies is at least two, and includes no node that was down or paused all along,
- *           and no read replica
+ *     WAIT  the count of copies is more than the k failures that the key's group masks, and includes no node that was
+ *           down or paused all along, and no read replica
  *
  * Once all has healed, a client at a node that votes in the key's group must be told of three copies. */
+#include "access/route.h"
 #include "lab/mix/feature.h"
 
-enum { THINK_MS = 600, OTHERS = MIX_FOUNDERS - 1 };
+enum { THINK_MS = 600, OTHERS = MIX_FOUNDERS - 1, K_MIN = OTHERS / 2 };
+
+/* What a node knows of a key's group. It may be behind, but it can promise only what it knows. */
+struct promise {
+    uint64_t group_changes;
+    uint32_t instance, k;
+};
 
 struct waiter {
+    const char *tag;        /* of its key */
+    struct promise promise; /* of its node, when it asked */
     uint32_t awaited; /* replies */
     bool has_written;
     int64_t asked_ns;
@@ -41,12 +50,40 @@ static uint32_t nodes_that_may_have_it(const struct mix *mix, const struct waite
     return count;
 }
 
+static struct promise promise_of(const struct process *process, const char *tag)
+{
+    struct node_group_status status;
+    struct roster roster;
+    if (!process->up)
+        return (struct promise){0};
+    uint32_t group = route_group_of_key(node_directory(process->node), span_string(tag));
+    if (node_group_status(process->node, group, &status))
+        return (struct promise){node_group_changes(process->node), status.spec->instance, status.spec->k};
+    if (node_roster(process->node, group, &roster))
+        return (struct promise){node_group_changes(process->node), roster.instance, roster.k};
+    return (struct promise){0};
+}
+
+/* If the groups or their members have changed meanwhile, the write may have gone to a group of the smallest size. A
+ * node that has restarted goes through such changes again. */
+static uint32_t others_promised(const struct process *process, const struct waiter *waiter)
+{
+    const struct promise then = waiter->promise, now = promise_of(process, waiter->tag);
+    bool has_lasted = process->life == waiter->lives[process->place] && now.group_changes == then.group_changes &&
+                      now.instance == then.instance && now.k == then.k;
+    return has_lasted && now.k > K_MIN ? now.k : K_MIN;
+}
+
 static void hear_count(struct mix *mix, const struct process *process, const char *reply)
 {
     uint32_t others = 0, most = nodes_that_may_have_it(mix, &run.waiters[process->place]);
     if (sscanf(reply, ":%u", &others) != 1)
         return;
-    if (others == 0 || others >= most)
+    uint32_t least = others_promised(process, &run.waiters[process->place]);
+    if (others < least)
+        world_fail(mix->world, "WAIT", "node %u counts %u more copies of a write, although %u are promised",
+                   process->id, others, least);
+    else if (others >= most)
         world_fail(mix->world, "WAIT", "node %u counts %u more copies of a write, which %u nodes may have", process->id,
                    others, most);
     run.fell_short |= others < OTHERS;
@@ -60,9 +97,10 @@ static void ask(const struct world *world, struct line *line, struct waiter *wai
         waiter->paused_until_ns[place] = world->processes[place].paused_until_ns;
         waiter->lives[place] = world->processes[place].life;
     }
-    const char *tag = prefixes[draw(GROUPS)];
+    waiter->tag = prefixes[draw(GROUPS)];
+    waiter->promise = promise_of(line->site->process, waiter->tag);
     int64_t timeout_ms = 100 + 2 * world_round_trip_ns(world) / NS_PER_MS;
-    line_say(line, "INCR %swaited\nWAIT %u %lld\n", tag, OTHERS + draw(2), (long long)timeout_ms);
+    line_say(line, "INCR %swaited\nWAIT %u %lld\n", waiter->tag, OTHERS + draw(2), (long long)timeout_ms);
 }
 
 static void talk(struct mix *mix, struct line *line, uint32_t which)
