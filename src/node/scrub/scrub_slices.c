@@ -192,6 +192,8 @@ static void take_slice(struct member *member, const struct delivery *delivery, s
     if (is_driven(member) && delivery->asked_here) {
         scrub->awaits_ns = 0;
         scrub->slice_ns += scrub_pause_ns(node, slice.bytes, member_owes_pass(member) ? scrub->asked_rate_bytes : 0);
+        if (slice.is_last && !state->is_asked)
+            let_go(node); /* by the next turn this group may be due again, and would keep the others waiting */
     }
     if (member->orderer == member->spec->self)
         scrub->look_ns = node->now_ns;

@@ -380,6 +380,23 @@ static void a_background_pass_is_progress_only_while_a_request_waits_behind_it(v
     assert_int_equal(progress_within(leader, 2000), 0);
 }
 
+static bool takes_a_nanosecond(struct bench *same, const struct header *header)
+{
+    (void)header;
+    same->now_ns++;
+    return false;
+}
+
+static void a_group_that_is_due_again_at_once_lets_the_other_have_its_turn(void **state)
+{
+    (void)state;
+    uint32_t leader = begin_with_two_groups();
+    at(leader)->options.scrub_interval_ns = 1;
+    bench->lose = takes_a_nanosecond;
+    pass(3 * FAST_PASS_MS);
+    assert_false(status(leader).asked_left);
+}
+
 int main(void)
 {
     static char raft[] = "raft", paxos[] = "paxos";
@@ -402,6 +419,7 @@ int main(void)
         cmocka_unit_test_teardown(a_follower_that_is_asked_after_its_leader_waits_for_no_second_pass, end),
         cmocka_unit_test_teardown(a_follower_tells_of_the_pass_that_ended_before_it_was_asked, end),
         cmocka_unit_test_teardown(a_background_pass_is_progress_only_while_a_request_waits_behind_it, end),
+        cmocka_unit_test_teardown(a_group_that_is_due_again_at_once_lets_the_other_have_its_turn, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
