@@ -332,6 +332,9 @@ static void a_follower_tells_of_the_pass_that_ended_before_it_was_asked(void **s
     assert_int_equal(status(late).left_compared, 0); /* its files are left too */
     pass(500);
     assert_int_equal(status(late).left_compared, before + 1);
+    uint64_t asked_bytes = status(late).counters.asked_bytes;
+    pass(1000);
+    assert_int_equal(status(late).counters.asked_bytes - asked_bytes, SCRUB_SLICE_BYTES);
     ask_fast(leader);
     pass(500);
     assert_int_equal(status(leader).left_compared, 0);
