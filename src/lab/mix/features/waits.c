@@ -129,7 +129,7 @@ static bool has_settled(struct mix *mix)
     for (uint32_t place = 0; place < mix->world->node_count; place++)
         if (run.waiters[place].awaited > 0 && !process_is_shunned(&mix->world->processes[place]))
             return UNSETTLED("PROGRESS node %u does not answer WAIT", place + 1);
-    return run.all_have_it || UNSETTLED("PROGRESS WAIT never counts all members");
+    return run.all_have_it || UNSETTLED("PROGRESS WAIT never counts three copies");
 }
 
 const struct feature waits_feature = {.name = "waits",
