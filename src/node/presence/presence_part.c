@@ -26,9 +26,12 @@ static int64_t next_ns(const struct node *node)
     return due_ns > node->now_ns ? due_ns : node->now_ns;
 }
 
+/* Gossip is one node's word. A cluster whose nodes may lie has no followers, so no correct node sends any there. */
 static void receive(struct node *node, struct peer *from, const struct header *header, struct span body)
 {
-    if (header->type == PRESENCE_IDLE)
+    if (node_doubts(node))
+        node_reject(node, REJECT_ROLE);
+    else if (header->type == PRESENCE_IDLE)
         presence_hears_idle(node, from);
     else
         presence_receive(node, from, header, body);

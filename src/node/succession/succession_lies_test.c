@@ -1,4 +1,5 @@
 /* One member of a group that masks lies says to the others what a test wants, under its own good proofs. */
+#include "node/presence/presence.h"
 #include "node/succession/succession_testing.h"
 
 enum { LIAR = 1, CHUNK = 3 };
@@ -284,6 +285,21 @@ static void questions_cost_a_checkpoint_only_when_the_group_stands_still(void **
     assert_int_equal(holder->saving.began_ns, began_ns);
 }
 
+static void gossip_about_an_absent_node_is_not_believed(void **state)
+{
+    set_up(state);
+    machine_stop(bench_machine(bench, 4));
+    pass(100);
+    const struct peer *absent = node_peer_of(node_at(2), 4);
+    assert_false(absent->connected);
+    node_peer_of(node_at(LIAR), 4)->card.level = LEVEL_OLDEST;
+    const uint8_t question[4] = {4}; /* the liar answers it, though nobody has asked */
+    presence_receive(node_at(LIAR), node_peer_of(node_at(LIAR), 2), &(struct header){.type = PRESENCE_ASK},
+                     span_of(question, sizeof question));
+    bench_settle(bench);
+    assert_int_equal(absent->card.level, LEVEL_NEWEST);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -300,6 +316,7 @@ int main(void)
         cmocka_unit_test_teardown(members_that_restart_without_a_quorum_fill_the_others, tear_down),
         cmocka_unit_test_teardown(a_restarted_member_returns_to_the_state_of_the_other, tear_down),
         cmocka_unit_test_teardown(questions_cost_a_checkpoint_only_when_the_group_stands_still, tear_down),
+        cmocka_unit_test_teardown(gossip_about_an_absent_node_is_not_believed, tear_down),
     };
     protocol_name = "pbft";
     return cmocka_run_group_tests(tests, NULL, NULL);
