@@ -586,9 +586,9 @@ static void heard_card(struct node *node, struct peer *from, const struct header
  * after our greeting, and would then count what this directory says as the word of that life. */
 static void heard_own_life(struct node *node, struct peer *from, uint64_t since)
 {
-    if (since <= node->identity.since || node->arriving)
+    if (since <= node->identity.since || node->arriving || node_doubts(node))
         return;
-    if (since == node->incarnation || !misses(node->identity.starts, since) || node_doubts(node) ||
+    if (since == node->incarnation || !misses(node->identity.starts, since) ||
         rule_is_off(&node->options->groups[0], ABLATION_PAST_UNNOTICED)) {
         learn_own_life(node, since);
         return;

@@ -1,4 +1,5 @@
 /* One member of a group that masks lies says to the others what a test wants, under its own good proofs. */
+#include "node/identity/identity_internal.h"
 #include "node/presence/presence.h"
 #include "node/succession/succession_testing.h"
 
@@ -300,6 +301,16 @@ static void gossip_about_an_absent_node_is_not_believed(void **state)
     assert_int_equal(absent->card.level, LEVEL_NEWEST);
 }
 
+static void one_member_cannot_tell_another_that_it_has_lost_its_disk(void **state)
+{
+    set_up(state);
+    uint8_t life[4 + 8] = {2};
+    store_u64(life + 4, node_at(2)->incarnation);
+    identity_receive(node_at(2), node_peer_of(node_at(2), LIAR), &(struct header){.type = NODE_LIFE},
+                     span_of(life, sizeof life));
+    assert_int_equal(node_at(2)->identity.since, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -317,6 +328,7 @@ int main(void)
         cmocka_unit_test_teardown(a_restarted_member_returns_to_the_state_of_the_other, tear_down),
         cmocka_unit_test_teardown(questions_cost_a_checkpoint_only_when_the_group_stands_still, tear_down),
         cmocka_unit_test_teardown(gossip_about_an_absent_node_is_not_believed, tear_down),
+        cmocka_unit_test_teardown(one_member_cannot_tell_another_that_it_has_lost_its_disk, tear_down),
     };
     protocol_name = "pbft";
     return cmocka_run_group_tests(tests, NULL, NULL);
