@@ -302,9 +302,19 @@ static const struct identity_life *listed(const struct identity *identity, uint3
     return NULL;
 }
 
+/* Where nodes may lie, a correct one must be waiting for the beginning too. Otherwise a list could make a node that has
+ * lost its disk vote as a new one, or bind it to a cluster that does not exist. A true list is sent again. */
+static bool may_be_beginning(const struct node *node)
+{
+    uint32_t waiting = 0;
+    for (const struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
+        waiting += counts(node, peer) && (is_new(peer) || (peer->connected && peer->card.standing == STANDING_BORN));
+    return !node_doubts(node) || waiting >= node_witnesses(node);
+}
+
 void node_arrive_birth(struct node *node, const struct node_birth *birth)
 {
-    if (!node->arriving || node->identity.standing != STANDING_NEW)
+    if (!node->arriving || node->identity.standing != STANDING_NEW || !may_be_beginning(node))
         return;
     if (birth->lives.size % LIFE_SIZE != 0 || birth->lives.size / LIFE_SIZE > IDENTITY_LIVES_MAX ||
         birth->level < LEVEL_LIVES || birth->level > LEVEL_NEWEST || birth->cluster == 0) {

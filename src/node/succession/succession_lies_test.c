@@ -311,6 +311,30 @@ static void one_member_cannot_tell_another_that_it_has_lost_its_disk(void **stat
     assert_int_equal(node_at(2)->identity.since, 0);
 }
 
+/* It would vote as if it had promised nothing before. */
+static void one_member_cannot_tell_an_empty_node_that_the_cluster_is_new(void **state)
+{
+    (void)state;
+    prepare(FOUNDERS);
+    bench_machine(bench, 1)->options.founds = true;
+    for (uint32_t id = 1; id <= FOUNDERS; id++)
+        start(id, false);
+    pass(1000);
+    add(4, 1);
+    machine_stop(bench_machine(bench, 4));
+    lose_files(4, "");
+    start(4, false);
+    bench_connect(bench, LIAR, 4);
+    uint8_t lives[4 + 8] = {4};
+    store_u64(lives + 4, node_at(4)->incarnation);
+    const struct node_birth birth = {
+        .cluster = node_at(LIAR)->identity.cluster, .level = LEVEL_NEWEST, .lives = {lives, sizeof lives}};
+    identity_send(node_at(LIAR), node_peer_of(node_at(LIAR), 4), NODE_BIRTH, &birth);
+    pass(1000);
+    assert_false(node_at(4)->arriving);
+    assert_int_equal(member_at(4)->start.kind, START_AMNESIAC);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -329,6 +353,7 @@ int main(void)
         cmocka_unit_test_teardown(questions_cost_a_checkpoint_only_when_the_group_stands_still, tear_down),
         cmocka_unit_test_teardown(gossip_about_an_absent_node_is_not_believed, tear_down),
         cmocka_unit_test_teardown(one_member_cannot_tell_another_that_it_has_lost_its_disk, tear_down),
+        cmocka_unit_test_teardown(one_member_cannot_tell_an_empty_node_that_the_cluster_is_new, tear_down),
     };
     protocol_name = "pbft";
     return cmocka_run_group_tests(tests, NULL, NULL);
