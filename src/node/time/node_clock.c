@@ -62,6 +62,13 @@ static void node_clock_greeted(struct node *node, struct peer *peer)
     peer_clock_of(node, peer)->clock_ask_ns = clocks_of(node)->clock_ask_ns = node->now_ns;
 }
 
+/* A peer may tell any time. Within these bounds, the differences between clocks do not overflow. */
+static int64_t bounded(int64_t wall_ns)
+{
+    const int64_t earliest_ns = -NTP_TIME_NS_MAX / 2;
+    return wall_ns < earliest_ns ? earliest_ns : wall_ns > NTP_TIME_NS_MAX ? NTP_TIME_NS_MAX : wall_ns;
+}
+
 static void node_clock_turn(struct node *node)
 {
     int64_t own_ns = node->wall_ns - node->now_ns, moved_ns = own_ns - clocks_of(node)->clock_ahead_ns;
@@ -77,7 +84,7 @@ static void node_clock_turn(struct node *node)
         if (!is_asked(node, peer))
             continue;
         if (peer_clock_of(node, peer)->clock_new) {
-            peer_clock_of(node, peer)->clock_ahead_ns = peer->card.wall_ns - node->now_ns;
+            peer_clock_of(node, peer)->clock_ahead_ns = bounded(peer->card.wall_ns) - node->now_ns;
             peer_clock_of(node, peer)->clock_new = false;
             node->clocks_changed++;
         }
@@ -113,7 +120,7 @@ static void node_clock_told(struct node *node, struct peer *from, const struct n
     node_late(node, false, late_ns);
     if (late_ns > ROUND_TRIP_MS_MAX * NS_PER_MS)
         return;
-    peer_clock_of(node, from)->clock_ahead_ns = answer->wall_ns + took_ns / 2 - node->now_ns;
+    peer_clock_of(node, from)->clock_ahead_ns = bounded(answer->wall_ns) + took_ns / 2 - node->now_ns;
     node->clocks_changed++;
 }
 

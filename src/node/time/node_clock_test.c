@@ -68,6 +68,19 @@ static void one_wrong_clock_says_nothing(void **state)
     }
 }
 
+static void the_earliest_time_of_all_counts_as_behind(void **state)
+{
+    struct bench *bench = *state;
+    struct machine *machine = bench_machine(bench, 1);
+    struct greeting greeting;
+    start(bench, 3);
+    node_greeting_of(bench_machine(bench, 2)->node, &greeting);
+    greeting.card.wall_ns = INT64_MIN;
+    node_peer_connected(machine->node, &greeting);
+    assert_int_equal(ahead_s(machine), 0);
+    assert_true(node_clock_error_ns(machine->node, 2) < 0);
+}
+
 static void the_wrong_clock_is_named_by_all(void **state)
 {
     struct bench *bench = *state;
@@ -225,6 +238,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(one_wrong_clock_says_nothing),
+        TEST(the_earliest_time_of_all_counts_as_behind),
         TEST(the_wrong_clock_is_named_by_all),
         TEST(a_clock_that_jumps_is_asked_again),
         TEST(who_has_slept_is_no_earlier),
