@@ -1,21 +1,24 @@
 #!/bin/sh
 # test: long computes unsanitized with=asan timeout=2400
+# test: long computes unsanitized with=asan timeout=2400 --simulated
 # test: long unsanitized with=asan timeout=900 --real
 # test: extra computes unsanitized with=asan timeout=7200 --searches
 # The unit tests once more, and a short campaign, under the address and undefined-behaviour sanitizers.
 #
 # usage: sanitizers_test.sh [--real]        only the tests of the real host, which use ports and the clock
+#        sanitizers_test.sh [--simulated]   only the tests of whole simulated clusters, and the campaign
 #        sanitizers_test.sh [--searches]    only the long searches, which are otherwise left out
 set -eu
 
 build=$LOCKSTEP_BUILD
 plain=$build/../.. # the build that runs this test
 cd "$LOCKSTEP_SOURCE"
+# Another ctest may be at work in the build's folder, so this one keeps its notes elsewhere.
+notes=$build/notes${1-}
+mkdir -p "$notes"
+echo "subdirs(\"$build\")" >"$notes/CTestTestfile.cmake"
 if [ "${1-}" = --real ]; then
-    # Another ctest may be at work in that folder, so this one keeps its notes elsewhere.
-    mkdir -p "$build/real"
-    echo "subdirs(\"$build\")" >"$build/real/CTestTestfile.cmake"
-    exec ctest --test-dir "$build/real" --output-on-failure --no-tests=error -L host_real
+    exec ctest --test-dir "$notes" --output-on-failure --no-tests=error -L host_real
 fi
 # These long searches would take minutes here, and other tests run the same code.
 searches='campaign|cards|detectors|explore|explore_rounds|liveness|mutants|shrink|synchrony_crashes|turned'
@@ -25,14 +28,22 @@ searches="$searches|world|world_queues|world_marker|facts_run|simulated_logging"
 searches="$searches|world_log_size|world_embedded|world_gateway|world_birth|world_refusal|succession_heir"
 searches="$searches|mirror_crash|wal_crash|scenario|object_check|plan_simulate|explore_synod"
 if [ "${1-}" = --searches ]; then
-    exec ctest --test-dir "$build" --output-on-failure --no-tests=error -j "$(nproc)" -R "^($searches)_test\$"
+    exec ctest --test-dir "$notes" --output-on-failure --no-tests=error -j "$(nproc)" -R "^($searches)_test\$"
 fi
 # These take seeds, and get two.
 shortened='answers|balance|handover|listening|locks|once|participants|prefixes|remote|replicas|rights|shards|topics'
 shortened="$shortened|transactions"
-ctest --test-dir "$build" --output-on-failure --no-tests=error -LE 'scripts|host_real' -j "$(nproc)" \
-    -E "^($searches|world_($shortened))_test\$"
-echo "$shortened" | tr '|' '\n' | xargs -P "$(nproc)" -I NAME env "$build/unit/world_NAME_test" 1 2
+unit_tests() {
+    ctest --test-dir "$notes" --output-on-failure --no-tests=error -LE 'scripts|host_real' -j "$(nproc)" "$@"
+}
+if [ "${1-}" = --simulated ]; then
+    unit_tests -R '^world_' -E "^($searches|world_($shortened))_test\$"
+    echo "$shortened" | tr '|' '\n' | xargs -P "$(nproc)" -I NAME env "$build/unit/world_NAME_test" 1 2
+    "$build/lockstep" sim raft --nodes 5 --seeds 1..12 --time 20s
+    "$build/lockstep" sim raft --service desk --seeds 1..10 --time 20s
+    exit
+fi
+unit_tests -E "^($searches|world_.*)_test\$"
 modules='testing front access node placement storage service mqtt_codec protocol contract base'
 # with_threads FILE...: a test under the thread sanitizer, which sees these files and all copying; the rest is linked.
 with_threads() {
@@ -49,5 +60,3 @@ with_threads() {
 with_threads src/host/real/crew_test.c src/host/real/crew.c
 with_threads src/front/front_threads_test.c src/front/front_preview.c src/front/front_route.c src/front/resp_parser.c \
     src/node/kernel/node_ahead.c src/service/kv/kv.c src/base/heap.c src/base/buffer.c
-"$build/lockstep" sim raft --nodes 5 --seeds 1..12 --time 20s
-"$build/lockstep" sim raft --service desk --seeds 1..10 --time 20s
