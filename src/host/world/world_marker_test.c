@@ -52,8 +52,8 @@ static struct {
     struct revival *revivals[GROUPS];
     struct marked cuts[ROUNDS_MAX][GROUPS];
     uint64_t seen[GROUPS], needs[GROUPS][GROUPS], written;
-    int64_t longest_ns; /* that a client of the first two groups has waited once there were markers */
-    uint32_t stalls;    /* rounds that the first group held and gave up */
+    int64_t longest_ns;            /* that a client of the first two groups has waited once there were markers */
+    uint32_t stalls;               /* rounds that the first group held and gave up */
     int64_t given_up_ns;           /* when it gave up the last one; 0: the next has begun since */
     uint32_t pauses, short_pauses; /* after such rounds: all, and those shorter than the round was allowed to take */
 } run;

@@ -56,7 +56,7 @@ struct repair {
 struct mark {
     uint64_t index, digest;
     uint64_t comparison; /* as in struct member_scrub */
-    int64_t settles_ns; /* when it is judged although digests are missing */
+    int64_t settles_ns;  /* when it is judged although digests are missing */
     uint32_t instance;
     uint32_t heard, agree; /* this member is in both, if it has a place */
     struct variant {

@@ -18,7 +18,7 @@ struct promise {
 struct waiter {
     const char *tag;        /* of its key */
     struct promise promise; /* of its node, when it asked */
-    uint32_t awaited; /* replies */
+    uint32_t awaited;       /* replies */
     bool has_written;
     int64_t asked_ns;
     int64_t paused_until_ns[MIX_NODES_MAX]; /* of each node, when it asked */
