@@ -1,0 +1,18 @@
+# A build that is ready sooner (LOCKSTEP_QUICK_COMPILE). It leaves out passes of gcc's -O1 from which this code gains
+# little. The compiler then needs about a fifth less time, and the simulator runs about a tenth slower.
+if(NOT CMAKE_C_COMPILER_ID STREQUAL GNU OR CMAKE_C_COMPILER_VERSION VERSION_LESS 11)
+  return()
+endif()
+add_compile_options(
+  # analyses of pointers
+  -fno-tree-pta -fno-ipa-modref
+  # branches
+  -fno-tree-dominator-opts -fno-thread-jumps -fno-if-conversion -fno-if-conversion2
+  # loops
+  -fno-tree-loop-optimize -fno-tree-ch -fno-move-loop-invariants
+  # expressions
+  -fno-tree-reassoc -fno-tree-slsr -fno-tree-bit-ccp -fno-tree-sink
+  # registers and the stack
+  -fno-dse -fno-forward-propagate -fno-cprop-registers -fno-shrink-wrap -fira-region=one -fira-algorithm=priority
+  # Without the passes on branches, gcc gives this warning for paths that cannot be taken.
+  -Wno-maybe-uninitialized)
