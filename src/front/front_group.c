@@ -115,8 +115,8 @@ static enum front_outcome routes_listed(struct front_call *call)
         if (has_mqtt_end(route))
             return front_group_error(call,
                                      "ERR routes from or to MQTT have their sessions in that group, and could lose "
-                                     "or repeat messages; stop their senders, wait until the routes in "
-                                     "ROUTE.LIST have moved all messages, and then add FORCE");
+                                     "or repeat messages. Unless the group is lost, stop their senders and wait until "
+                                     "the routes in ROUTE.LIST have moved all messages. Then add FORCE");
     errand_free(call->connection);
     return drop_unless_busy(call);
 }
