@@ -108,7 +108,8 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
              "cluster it does nothing: an empty directory then counts as a lost disk, and is filled from the other "
              "nodes"},
     {"init-without", 0, OPTION_LIST, "3,4,...", AT(init_without), .only = "server",
-     .help = "the nodes that --init need not wait for; they are filled from the others when they start"},
+     .help = "the nodes that --init need not wait for; they are filled from the others when they start. A list "
+             "that leaves no quorum is ignored"},
     {"accept-loss", 0, OPTION_TEXT, "WORD", AT(accept_loss), .only = "server",
      .help = "start a cluster of one although its data is damaged, and give up the damaged part; WORD is in the error "
              "with which the node refused to start"},

@@ -45,12 +45,33 @@ static uint32_t others(const struct node *node)
     return count;
 }
 
-static bool is_missing(const struct node *node, uint32_t id)
+static bool is_named(const struct node *node, uint32_t id)
 {
     for (uint32_t i = 0; i < node->options->missing_count; i++)
         if (node->options->missing[i] == id)
             return true;
     return false;
+}
+
+static uint32_t first_quorum(const struct node *node)
+{
+    const struct group_spec *spec = &node->options->groups[0];
+    return (spec_proven(spec) ? quorum_byzantine : quorum_majority)(others(node) + 1, spec->k);
+}
+
+/* Nodes that come late count as having lost their disks, and only a quorum of the others can fill them. So a cluster
+ * that began without a quorum would never serve. */
+static bool names_too_many(const struct node *node)
+{
+    uint32_t named = 0;
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        named += counts(node, &node->peers[i]) && is_named(node, node->peers[i].id);
+    return named > 0 && others(node) + 1 - named < first_quorum(node);
+}
+
+static bool is_missing(const struct node *node, uint32_t id)
+{
+    return is_named(node, id) && !names_too_many(node);
 }
 
 /* One of a build that knows no lives is taken for a member: it cannot say otherwise. */
@@ -410,6 +431,20 @@ static void list_silent(const struct node *node, struct text *out)
         text_add(out, "none");
 }
 
+static void advise_on_silent(const struct node *node, struct text *out)
+{
+    if (!names_too_many(node)) {
+        text_add(out, ". If they are gone for good and the cluster is new, start the node with the lowest number with "
+                      "--init --init-without and their numbers");
+        return;
+    }
+    text_add(out, ". --init-without is ignored, because a cluster of ");
+    text_add_u64(out, others(node) + 1);
+    text_add(out, " nodes needs ");
+    text_add_u64(out, first_quorum(node));
+    text_add(out, " of them to begin: start the other nodes, or name fewer");
+}
+
 /* A member that may have forgotten promises does not count before it was filled. */
 static bool member_waits(const struct node *node, struct text *out)
 {
@@ -476,10 +511,7 @@ bool node_waits(const struct node *node, char *out, size_t size)
     } else {
         text_add(&text, "It is not known yet whether its cluster is new; missing answers of nodes: ");
         list_silent(node, &text);
-        text_add(
-            &text,
-            ". If they are gone for good and the cluster is new, start the node with the lowest number with --init "
-            "--init-without and their numbers");
+        advise_on_silent(node, &text);
     }
     return true;
 }

@@ -104,6 +104,22 @@ static void the_missing_are_named_and_come_later(void **state)
     assert_true(third->node->identity.cluster == first->node->identity.cluster);
 }
 
+static void a_cluster_does_not_begin_without_a_quorum(void **state)
+{
+    struct bench *bench = *state;
+    static const uint32_t missing[] = {2, 3};
+    struct machine *first = bench_machine(bench, 1);
+    first->options.missing = missing;
+    first->options.missing_count = 2;
+    (void)start(bench, 1, true);
+    expect_waits(first, "--init-without is ignored, because a cluster of 3 nodes needs 2 of them to begin");
+    (void)start(bench, 2, false);
+    expect_waits(first, "missing answers of nodes: 3");
+    (void)start(bench, 3, false);
+    for (uint32_t id = 1; id <= 3; id++)
+        assert_int_equal(kind_of(bench_machine(bench, id)), START_FIRST);
+}
+
 /* Node 1 is down, 2 and 3 acknowledge a write, 3 loses its disk and comes back with --init while 2 is down. */
 static void init_left_in_a_start_command_forgets_nothing(void **state)
 {
@@ -365,6 +381,7 @@ int main(void)
         TEST(a_cluster_begins_with_all_its_nodes),
         TEST(somebody_must_begin_it),
         TEST(the_missing_are_named_and_come_later),
+        TEST(a_cluster_does_not_begin_without_a_quorum),
         TEST(init_left_in_a_start_command_forgets_nothing),
         TEST(a_crash_while_the_cluster_begins),
         TEST(a_new_life_is_later_than_the_old_ones),
