@@ -76,8 +76,9 @@ def measure(bench: Bench, lockstep: type[System], singles: list[type[System]],
                   "Valkey with `appendfsync always`, whichever is faster in that test. The last rows have the "
                   "[baseline](#a-minimal-baseline) in lockstep's place. The systems alternate for "
                   f"{bench.options.rounds} runs of about {bench.options.seconds / TURNS_A_POINT:.2f} s, and the "
-                  "figures are medians. *Relative* divides a write's ratio by that of lockstep's SET, and a read's by "
-                  "that of its GET. In these tests SADD, SPOP, ZADD and ZPOPMIN change nothing, so no system writes "
+                  "figures are medians. *Ratio* is the median of the runs' ratios, so it can differ from the ratio of "
+                  "the two columns. *Relative* is that ratio divided by the one of SET for a write, or of GET for a "
+                  "read. In these tests SADD, SPOP, ZADD and ZPOPMIN change nothing, so no system writes "
                   "them to disk. Each test uses a single key, and values have "
                   f"{VALUE_SIZE} bytes. Redis and Valkey do not rewrite their logs here, while lockstep writes its "
                   "checkpoints as usual.",

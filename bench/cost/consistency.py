@@ -99,6 +99,6 @@ def measure(bench: Bench, kind: Kind, valkey: type[System]) -> None:
         "[first table](#throughput-and-latency). Rates over one connection vary widely between turns, so the two "
         "tables can differ by a third. "
         "Nobody writes meanwhile. A replica follows a cluster of one, through a relay that delays all bytes. "
-        "lockstep [polls](../operating/server.md#cores) before it sleeps and Valkey does not, which favours lockstep "
-        "over one connection.",
+        "lockstep [polls](../operating/server.md#cores) before it sleeps and Valkey does not, which helps lockstep "
+        "in the columns with one connection.",
         ["read", *found, "p50, 1 connection"], rows)

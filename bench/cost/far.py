@@ -100,13 +100,13 @@ def measure(bench: Bench, kinds: Kinds, free_ports: Callable[[int], int]) -> Non
     bench.section(
         "Nodes that are apart",
         f"Three servers reach each other through a relay with a round trip of {trip_us / 1e3:.2f} ms, and each sync of "
-        f"a disk is drawn out to {disk_us / 1e3:.2f} ms. No write that is durable on two servers can take less than "
-        "the sum of these, which the last column compares with. Clients write values of 100 bytes at the leader, "
+        f"a disk is made to last at least {disk_us / 1e3:.2f} ms. No write that is durable on two servers can take "
+        "less than the sum of these, and the last column divides the median latency by that sum. "
+        "Clients write values of 100 bytes at the leader, "
         "without a relay. The table shows writes per second, and the latency in milliseconds, as medians of "
         f"{TURNS * bench.options.rounds} runs. The [baseline](#a-minimal-baseline) goes through the same relay. Valkey "
         "has two replicas and `appendfsync always`. Its clients send SET, `WAIT 1 0` and `WAITAOF 1 1 0` together, "
-        "because WAITAOF alone waits for a report that replicas send once a second. etcd runs under strace, which "
-        "delays its syncs and costs it some processor time. A write at Valkey takes two round trips this way. etcd "
-        "runs alone, and strace adds a fixed time to each of its syncs, whereas the others' syncs are only filled up "
-        "to a minimum. So a sync that is slow anyway costs etcd more.",
+        "because WAITAOF alone waits for a report that replicas send once a second. A write at Valkey takes two "
+        "round trips this way. etcd runs alone and under strace, which costs it some processor time. strace adds a "
+        "fixed time to every sync, so a sync that is slow anyway costs etcd more than the others.",
         ["load, system", "writes/s", "p50 / p99", "p50 / (round trip + sync)"], rows)

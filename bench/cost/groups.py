@@ -206,7 +206,8 @@ def speed(bench: Bench, folder: str) -> None:
         "Process groups",
         "Three processes on loopback multicast messages of 1 KiB, each with 256 in flight. They run the same libcpg "
         "program, linked with either Corosync's library or lockstep's. The table shows the messages that each member "
-        "delivers per second, and their ratio to Corosync's, which has only agreed order. It also shows p50 / p99 in "
+        "delivers per second, and their ratio to Corosync's. Corosync has only agreed order, so the safe rows are "
+        "compared with that too. The table also shows p50 / p99 in "
         "milliseconds from sending to delivery at another member, under that load and with one message at a time. "
         "Corosync runs three daemons on knet with `window_size` 300 and `max_messages` 100, at normal priority. In "
         "the encrypted rows Corosync uses AES-256 with HMAC-SHA-256, and lockstep uses XChaCha20-Poly1305. The "

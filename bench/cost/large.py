@@ -169,9 +169,9 @@ def measure(bench: Bench, kinds: list[type[System]]) -> None:
                   f"{other.noise()} for Redis, which runs each event once. "
                   "A checkpoint is BGSAVE on all nodes at once. Checkpoints and "
                   "the expiry of many keys take about ten seconds, so they run into more stalls of the disk than a "
-                  "quiet period does. The row *nothing* shows the effect of those stalls alone. Redis' pauses for DEL "
-                  "and expiry of the set come from its defaults: with UNLINK or its `lazyfree` settings it frees the "
-                  "set on another thread. It does not rewrite its log here.",
+                  "quiet period does. The row *nothing* is one period of that length without an event. Redis' pauses "
+                  "for DEL and expiry of the set come from its defaults: with UNLINK or its `lazyfree` settings it "
+                  "frees the set on another thread. It does not rewrite its log here.",
                   ["event", "lockstep, each run", "rise", "redis, rise"],
                   [[name, " / ".join(f"{each:,.1f}" for each in runs), own.rise(name), other.rise(name)]
                    for name, runs in own.events.items()])

@@ -42,7 +42,8 @@ def measure(bench: Bench, kinds: list[type[System]]) -> None:
             rows[-1] += [f"{own:,.0f}", f"{other:,.0f}", f"{own / other:.2f}" if other > 0 else ""]
     bench.section("Memory of small values",
                   f"One fresh server holds {bench.options.million:,} keys with names of {len(KEY)} bytes. The table "
-                  "shows its resident memory, and the bytes that each key of the second half added. Redis runs "
-                  "without its log, and lockstep with its own. A stream with one entry is Redis' worst case, because "
+                  "shows its resident memory, and its growth per key while the second half of the keys was written. "
+                  "Redis' append-only file is off, and lockstep's log is on. "
+                  "A stream with one entry is Redis' worst case, because "
                   "it reserves 4 KiB (`stream-node-max-bytes`) that further entries would fill.",
                   ["value", "lockstep, MiB", "redis", "ratio", "lockstep, bytes a key", "redis", "ratio"], rows)

@@ -104,7 +104,7 @@ def measure(bench: Bench, kinds: list[Any], free_port: Callable[[], int]) -> Non
         "Reconfiguration",
         "One client increments a counter continuously and checks each reply. The table shows its longest wait during "
         f"a change, in milliseconds: the median of {bench.options.strikes} trials, and the maximum in parentheses. "
-        "The columns *no change* show the same for an equally long period right afterwards. That much of the wait is "
-        "due to the machine, where all nodes share one disk.",
+        "The columns *no change* show the same for an equally long period right afterwards. All nodes share one disk, "
+        "so a wait of that length occurs without any change.",
         ["change", *(title for kind in kinds for title in (kind.name, "no change"))],
         [[name, *row] for name, row in cells.items()])

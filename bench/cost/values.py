@@ -45,8 +45,8 @@ def measure(bench: Bench, lockstep: type[System], singles: list[type[System]],
     bench.section(
         "Writing large values",
         f"The table shows MiB of values per second, for SETs that overwrite {DATA_SIZE // MIB} MiB of data. lockstep "
-        "runs three nodes on one disk. The [baseline](#a-minimal-baseline) shows what that disk and loopback allow for "
-        "three copies, without checksums and checkpoints. Redis and Valkey write one copy with `appendfsync always`, "
+        "runs three nodes on one disk. The [baseline](#a-minimal-baseline) also writes three copies to that disk, but "
+        "without checksums and checkpoints. Redis and Valkey write one copy with `appendfsync always`, "
         f"and *single* is the faster of them. The systems alternate for {TURNS * bench.options.rounds} runs of "
         f"{bench.options.seconds / TURNS:.2g} s. A ratio is the median of those runs' ratios, with its 95% interval. "
         "A checkpoint that is under way at the end of a run finishes before the next run, so the table has only a part "

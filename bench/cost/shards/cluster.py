@@ -48,8 +48,8 @@ def rates(bench: Bench, kind: Kind, valkey: type[System] | None) -> None:
     bench.section(
         "Shards: cluster clients",
         f"{CONNECTIONS} connections go to the masters that `CLUSTER SLOTS` names, and send pipelines of {PIPELINE} "
-        f"commands. Each command has a random one of its master's keys, out of {KEYS:,} with values of 100 bytes, so a "
-        "pipeline mixes all shards that the node leads. lockstep runs three nodes with `--client-mode cluster`. "
+        f"commands. Each command uses a random key that its master owns, out of {KEYS:,} with values of 100 bytes, so "
+        "a pipeline mixes all shards that the node leads. lockstep runs three nodes with `--client-mode cluster`. "
         + ("Valkey is a cluster of three masters with two replicas each and `appendfsync always`; it does not wait "
            "for its replicas. Its nine processes each sync a log on the shared cores and disk, where lockstep has "
            "three. " if valkey else "") +
