@@ -17,7 +17,8 @@ import tempfile
 import threading
 import time
 
-from support.cluster import Cluster
+from support.cluster import Cluster, Node
+from support.ports import free_ports
 from support.program import PROGRAM
 from support.resp import Client, ask, talk
 from support.rot import falsify_log, flip, places
@@ -207,6 +208,48 @@ def check_late_request(folder):
         relay.shutdown()
 
 
+class Replica(Node):
+    """Joins the cluster without a vote."""
+
+    def __init__(self, cluster):
+        super().__init__(cluster, 1)
+        self.port = free_ports(1)
+        self.data, self.log = os.path.join(cluster.folder, "replica"), os.path.join(cluster.folder, "replica.log")
+
+    def command(self):
+        first = f"127.0.0.1:{self.cluster.ports[0]}"
+        return ["server", "--data", self.data, "--listen", f"127.0.0.1:{self.port}", "--join", first, "--replica"]
+
+
+def check_lagging_replica(folder):
+    """A replica that executes a pass of 300 slices only after the voters have ended it still finds their digests."""
+    with Cluster(folder, "raft") as cluster, contextlib.ExitStack() as stack:
+        replica = Replica(cluster)
+        replica.start()
+        stack.callback(replica.kill)
+        for number in range(300):
+            write(cluster.nodes[:1], f"key:{number}", "x" * 66_000)
+        write([*cluster.nodes, replica], "last", "value")
+
+        def counter(node, name):
+            return node.status()["scrub"][name]
+
+        def partial_slices():
+            before = replica.status()["scrub"]
+            leader = until("one leads", cluster.leader, PATIENCE_S)
+            passes = counter(leader, "compared_groups")
+            replica.stop()
+            assert ask(leader.port, "LOCKSTEP", "SCRUB", str(256 << 20)) == "OK"
+            until("the leader ends its pass", lambda: counter(leader, "compared_groups") > passes, PATIENCE_S)
+            replica.resume()
+            until("the replica ends it", lambda: counter(replica, "compared_groups") > before["compared_groups"],
+                  PATIENCE_S)
+            assert counter(replica, "slices") >= before["slices"] + 300
+            return counter(replica, "slices_partial") - before["slices_partial"]
+
+        assert any(partial_slices() == 0 for _ in range(4))  # on a busy machine an answer may come too late
+
+
 def check_patience(folder, protocol):
     """The background passes of a node that has no quorum are no progress."""
     with cluster_with(folder, protocol, "--scrub-interval", "100ms") as cluster:
@@ -238,6 +281,8 @@ def main():
         check_without_pauses(folder, protocol)
     with tempfile.TemporaryDirectory() as folder:
         check_late_request(folder)
+    with tempfile.TemporaryDirectory() as folder:
+        check_lagging_replica(folder)
     with tempfile.TemporaryDirectory() as folder:
         check_patience(folder, protocol)
 

@@ -249,8 +249,9 @@ static void judge_node(struct scrubbing *run, const json_t *node)
     else if (figure_holds(node, "scrub.groups_disputed"))
         add_problem(run, "node %u differs from another, and no majority decides; see lockstep doctor", id);
     else if (growth(run, node, "scrub.slices_partial") > 0)
-        add_problem(run, "node %u has compared %.0f of %.0f slices with only some of the members; scrub again", id,
-                    growth(run, node, "scrub.slices_partial"), growth(run, node, "scrub.slices"));
+        add_problem(run, "node %u has compared %.0f of %.0f slices with only some of the members; scrub again%s", id,
+                    growth(run, node, "scrub.slices_partial"), growth(run, node, "scrub.slices"),
+                    figure_holds(node, "replica") ? " with a lower --rate, so that this replica keeps up" : "");
 }
 
 /* A side that is not current is no copy, however sound the other one is. */

@@ -15,8 +15,9 @@
 /* Of HEADER_NODE. */
 enum scrub_message { SCRUB_DIGEST = 60, SCRUB_MAY_I_GO, SCRUB_YOU_MAY, SCRUB_MESSAGES_END };
 
-/* A voter has few marks unsettled, but keeps more, so that a replica which lags still finds its own. */
-enum { MARKS_KEPT = 64, VOTER_MARKS_OPEN_MAX = 8, MARK_VARIANTS_MAX = 3 };
+/* A voter has few marks unsettled. But it keeps those of a whole pass, up to MARKS_KEPT_MAX, because no pass waits for
+ * a replica, and one that lags must still find the voters' digests. */
+enum { MARKS_KEPT_MIN = 64, MARKS_KEPT_MAX = 1024, VOTER_MARKS_OPEN_MAX = 8, MARK_VARIANTS_MAX = 3 };
 
 /* ---- files ---- */
 
@@ -75,7 +76,8 @@ struct member_scrub {
     struct service_place next;
     uint64_t comparison; /* its number (scrub_counters.comparisons); 0: this member has missed some of it */
 
-    struct mark *marks;           /* MARKS_KEPT of them, by their number; NULL until the first */
+    struct mark *marks;           /* a ring, by their number; NULL until the first. An unused one has the index 0. */
+    uint32_t mark_capacity;       /* of that ring */
     uint64_t mark_count, settled; /* all, and those that have been judged */
     uint64_t asked_marks;         /* mark_count after the pass that was asked for; UINT64_MAX until its last slice */
     uint64_t compared;            /* the `comparison` of the last pass that has been judged to its end */
@@ -128,6 +130,11 @@ static inline struct scrub *scrub_of(const struct node *node)
 static inline struct member_scrub *member_scrub_of(const struct member *member)
 {
     return member->parts[PART_scrub];
+}
+
+static inline struct mark *mark_at(const struct member_scrub *state, uint64_t number)
+{
+    return &state->marks[number % state->mark_capacity];
 }
 
 static inline bool member_is_led(const struct member *member)

@@ -179,9 +179,9 @@ static void member_freed(struct member *member)
 static void member_replaced(struct member *member)
 {
     struct member_scrub *state = member_scrub_of(member);
+    heap_free(member->node->heap, state->marks);
     *state = (struct member_scrub){.due_ns = state->due_ns,
                                    .is_asked = state->is_asked,
-                                   .marks = state->marks,
                                    .asked_marks = member_owes_pass(member) ? UINT64_MAX : 0,
                                    .plea = state->plea,
                                    .save = state->save};
@@ -202,10 +202,10 @@ static int64_t member_deadline_ns(const struct member *member)
 static const char *member_check(struct member *member)
 {
     const struct member_scrub *state = member_scrub_of(member);
-    if (state->mark_count - state->settled > MARKS_KEPT)
+    if (state->mark_count - state->settled > state->mark_capacity)
         return "SCRUB-1 the digests of a slice were forgotten before they were judged";
     for (uint64_t number = state->settled; number < state->mark_count; number++)
-        if ((state->marks[number % MARKS_KEPT].agree & ~state->marks[number % MARKS_KEPT].heard) != 0)
+        if ((mark_at(state, number)->agree & ~mark_at(state, number)->heard) != 0)
             return "SCRUB-2 a member counts as agreeing although its digest has not come";
     return NULL;
 }

@@ -21,7 +21,7 @@
 #include "contract/message.h"
 #include "node/scrub/scrub_internal.h"
 
-enum { SETTLE_MS = 1000, ASK_AGAIN_MS = 50, PLEAD_AGAIN_MS = 500, PLACES_MAX = 32 };
+enum { SETTLE_MS = 1000, ASK_AGAIN_MS = 50, ASK_AGAIN_MARKS_MAX = 64, PLEAD_AGAIN_MS = 500, PLACES_MAX = 32 };
 
 /* Members whose hashes of keys differ have other slices, and say nothing about each other. */
 #define DIGEST_FIELDS(FIELD, S) FIELD(S, U64, index) FIELD(S, U64, digest) FIELD(S, U64, hashing) FIELD(S, U8, asks)
@@ -131,7 +131,7 @@ static void settle_oldest(struct member *member)
 {
     struct member_scrub *state = member_scrub_of(member);
     struct scrub_counters *counters = &scrub_of(member->node)->counters;
-    const struct mark *mark = &state->marks[state->settled++ % MARKS_KEPT];
+    const struct mark *mark = mark_at(state, state->settled++);
     bool is_current = mark->instance == member->spec->instance; /* else its masks mean other nodes */
     bool is_confirmed = is_current && is_majority(member, mark->agree);
     state->late = is_current ? everybody(member) & ~mark->heard : 0;
@@ -156,24 +156,47 @@ static int64_t settles_ns(const struct member *member)
     const struct member_scrub *state = member_scrub_of(member);
     if (state->settled == state->mark_count)
         return INT64_MAX;
-    const struct mark *mark = &state->marks[state->settled % MARKS_KEPT];
+    const struct mark *mark = mark_at(state, state->settled);
     uint32_t excused = is_majority(member, mark->agree) && !mark->is_last ? state->late : 0;
     return (mark->heard | excused) == everybody(member) ? member->node->now_ns : mark->settles_ns;
+}
+
+/* Would the next mark overwrite one of its own pass? */
+static bool needs_more_marks(const struct member_scrub *state)
+{
+    if (state->marks == NULL)
+        return true;
+    const struct mark *oldest = mark_at(state, state->mark_count);
+    return state->mark_capacity < MARKS_KEPT_MAX && oldest->index != 0 && oldest->comparison == state->comparison;
+}
+
+/* Without memory the ring stays as it is. */
+static void grow_marks(struct heap *heap, struct member_scrub *state)
+{
+    uint32_t capacity = state->marks == NULL ? MARKS_KEPT_MIN : 2 * state->mark_capacity;
+    struct mark *marks = heap_alloc_zero(heap, capacity * sizeof *marks);
+    if (marks == NULL)
+        return;
+    for (uint64_t age = 1; age <= state->mark_capacity; age++)
+        marks[(state->mark_count - age) % capacity] = *mark_at(state, state->mark_count - age);
+    heap_free(heap, state->marks);
+    state->marks = marks;
+    state->mark_capacity = capacity;
 }
 
 void scrub_mark(struct member *member, uint64_t index, const struct service_slice *slice, bool is_first)
 {
     struct node *node = member->node;
     struct member_scrub *state = member_scrub_of(member);
-    if (state->marks == NULL)
-        state->marks = heap_alloc(node->heap, MARKS_KEPT * sizeof *state->marks);
+    if (needs_more_marks(state))
+        grow_marks(node->heap, state);
     if (state->marks == NULL)
         return;
-    while (state->mark_count - state->settled >= (member_learns(member) ? MARKS_KEPT : VOTER_MARKS_OPEN_MAX))
+    while (state->mark_count - state->settled >= (member_learns(member) ? state->mark_capacity : VOTER_MARKS_OPEN_MAX))
         settle_oldest(member);
     /* The end of the slice is part of the digest, since the next one begins where the leader's has ended. */
     uint64_t end = hash_mix(hash_mix(slice->next.table, slice->next.position), slice->next.offset);
-    struct mark *mark = &state->marks[state->mark_count++ % MARKS_KEPT];
+    struct mark *mark = mark_at(state, state->mark_count++);
     *mark = (struct mark){.index = index,
                           .digest = hash_mix(slice->digest, end),
                           .comparison = state->comparison,
@@ -200,8 +223,9 @@ static void ask_again(struct member *member)
 {
     struct member_scrub *state = member_scrub_of(member);
     state->ask_ns = member->node->now_ns + ASK_AGAIN_MS * NS_PER_MS + member_round_trip_ns(member);
-    for (uint64_t number = state->settled; number < state->mark_count; number++) {
-        const struct mark *mark = &state->marks[number % MARKS_KEPT];
+    for (uint64_t number = state->settled; number < state->mark_count && number < state->settled + ASK_AGAIN_MARKS_MAX;
+         number++) {
+        const struct mark *mark = mark_at(state, number);
         const struct scrub_digest message = digest_of(member, mark, true);
         for (uint32_t i = 0; i < member->spec->member_count; i++)
             if ((mark->heard & bit_of(member, member->spec->members[i])) == 0)
@@ -212,10 +236,14 @@ static void ask_again(struct member *member)
 static struct mark *find_mark(const struct member *member, uint64_t index)
 {
     const struct member_scrub *state = member_scrub_of(member);
-    for (uint64_t age = 1; age <= MARKS_KEPT && age <= state->mark_count; age++) {
-        struct mark *mark = &state->marks[(state->mark_count - age) % MARKS_KEPT];
+    for (uint64_t age = 1; age <= state->mark_capacity && age <= state->mark_count; age++) {
+        struct mark *mark = mark_at(state, state->mark_count - age);
+        if (mark->index == 0)
+            break;
         if (mark->index == index || rule_is_off(member->spec, SCRUB_ANY_INDEX))
             return mark;
+        if (mark->index < index)
+            break;
     }
     return NULL;
 }
