@@ -232,14 +232,15 @@ def check_lagging_replica(folder):
         write([*cluster.nodes, replica], "last", "value")
 
         def counter(node, name):
-            return node.status()["scrub"][name]
+            return until("it answers", node.status, PATIENCE_S)["scrub"][name]
 
         def partial_slices():
             before = replica.status()["scrub"]
             leader = until("one leads", cluster.leader, PATIENCE_S)
             passes = counter(leader, "compared_groups")
             replica.stop()
-            assert ask(leader.port, "LOCKSTEP", "SCRUB", str(256 << 20)) == "OK"
+            for node in cluster.nodes:
+                assert ask(node.port, "LOCKSTEP", "SCRUB", str(256 << 20)) == "OK"
             until("the leader ends its pass", lambda: counter(leader, "compared_groups") > passes, PATIENCE_S)
             replica.resume()
             until("the replica ends it", lambda: counter(replica, "compared_groups") > before["compared_groups"],

@@ -15,12 +15,13 @@ static struct bench *bench;
 static struct service sliced;
 static const char *rules_off[2];
 static bool has_two_groups;
+static uint64_t slice_count = SLICES;
 
 static struct service_slice slice(void *self, struct service_place from, uint64_t bytes)
 {
     const struct tally *tally = self;
     uint64_t digest = from.position == TOTAL_AT ? (uint64_t)tally->total : from.position == TICKS_AT ? tally->ticks : 0;
-    return (struct service_slice){digest, bytes, from.position + 1 == SLICES, {.position = from.position + 1}};
+    return (struct service_slice){digest, bytes, from.position + 1 == slice_count, {.position = from.position + 1}};
 }
 
 static struct machine *at(uint32_t id)
@@ -109,6 +110,7 @@ static int end(void **state)
     bench_free(bench);
     rules_off[0] = NULL;
     has_two_groups = false;
+    slice_count = SLICES;
     return 0;
 }
 
@@ -151,6 +153,38 @@ static void nobody_goes_while_the_third_is_away(void **state)
     start(away, false);
     uint32_t gone = pass(1000); /* its digests of the marks that it has missed may decide it already */
     assert_int_equal(gone | scrub_all(), 1u << wrong);
+}
+
+static void expect_pass_kept(uint32_t leader, uint64_t slices, uint64_t kept)
+{
+    uint64_t passes = status(leader).counters.compared_groups;
+    slice_count = slices;
+    node_scrub_ask(at(leader)->node, UINT64_C(1) << 30);
+    for (uint32_t turns = 0; status(leader).counters.compared_groups == passes; turns++) {
+        assert_true(turns < 10000);
+        assert_int_equal(pass(10), 0);
+    }
+    const struct member_scrub *state = member_scrub_of(at(leader)->node->members[0]);
+    uint64_t index = 0;
+    for (uint64_t number = state->mark_count - kept; number < state->mark_count; number++) {
+        assert_true(mark_at(state, number)->index > index);
+        assert_int_equal(mark_at(state, number)->comparison, state->comparison);
+        index = mark_at(state, number)->index;
+    }
+}
+
+static void the_marks_of_one_pass_are_kept_up_to_a_limit(void **state)
+{
+    (void)state;
+    uint32_t leader = begin("raft", 3);
+    const struct member_scrub *scrub = member_scrub_of(at(leader)->node->members[0]);
+    for (uint32_t i = 0; i < 7; i++) /* the ring wraps */
+        expect_pass_kept(leader, SLICES, SLICES);
+    assert_int_equal(scrub->mark_capacity, MARKS_KEPT_MIN);
+    expect_pass_kept(leader, 200, 200);
+    assert_int_equal(scrub->mark_capacity, 256);
+    expect_pass_kept(leader, MARKS_KEPT_MAX + 100, MARKS_KEPT_MAX);
+    assert_int_equal(scrub->mark_capacity, MARKS_KEPT_MAX);
 }
 
 static bool loses_pleas(struct bench *same, const struct header *header)
@@ -410,6 +444,7 @@ int main(void)
                                                  end, paxos),
         cmocka_unit_test_teardown(of_two_members_neither_goes, end),
         cmocka_unit_test_teardown(nobody_goes_while_the_third_is_away, end),
+        cmocka_unit_test_teardown(the_marks_of_one_pass_are_kept_up_to_a_limit, end),
         cmocka_unit_test_teardown(two_of_three_that_differ_in_different_slices_both_stay, end),
         cmocka_unit_test_teardown(two_of_five_that_agree_with_each_other_are_both_refilled, end),
         cmocka_unit_test_teardown(nothing_is_ordered_below_the_level, end),
