@@ -144,6 +144,7 @@ struct wait {
     uint64_t index;
     int64_t deadline_ns; /* INT64_MAX: none */
     int64_t poll_ns;     /* when to ask again */
+    int64_t pause_ns;    /* between the last two questions */
     bool with_local;     /* WAITAOF */
     bool asked;          /* a count is under way */
 };

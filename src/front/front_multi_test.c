@@ -222,14 +222,17 @@ static void test_wait_polls(void **state)
     fake_world_turn(&f.w);
     client_expect(f.c, "+OK\r\n");
     assert_true(connection_wants_read(f.c));
-    assert_true(front_next_timer_ns(f.w.front) == f.w.now_ns + 10 * NS_PER_MS);
-    uint64_t asked = f.w.node->counts_asked;
-    f.w.now_ns += 9 * NS_PER_MS;
-    fake_world_turn(&f.w);
-    assert_int_equal(f.w.node->counts_asked, asked);
-    f.w.now_ns += 1 * NS_PER_MS;
-    fake_world_turn(&f.w);
-    assert_int_equal(f.w.node->counts_asked, asked + 1);
+    for (int64_t question = 1; question <= 12; question++) {
+        int64_t pause_ns = (question < 10 ? question : 10) * NS_PER_MS;
+        assert_true(front_next_timer_ns(f.w.front) == f.w.now_ns + pause_ns);
+        uint64_t asked = f.w.node->counts_asked;
+        f.w.now_ns += pause_ns - 1;
+        fake_world_turn(&f.w);
+        assert_int_equal(f.w.node->counts_asked, asked);
+        f.w.now_ns += 1;
+        fake_world_turn(&f.w);
+        assert_int_equal(f.w.node->counts_asked, asked + 1);
+    }
     f.w.node->stored_by = 2;
     f.w.now_ns += 10 * NS_PER_MS;
     fake_world_turn(&f.w);

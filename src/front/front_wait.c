@@ -2,7 +2,7 @@
  * it: what Redis calls replicas.
  *
  * Every acknowledged write is stored by a quorum already, so WAIT asks for more than the promise: for a copy on slow or
- * returning members too. The node asks the member that orders; here the question is put again every 10 ms until enough
+ * returning members too. The node asks the member that orders; here the question is repeated after pauses until enough
  * have it or the time is up. A connection that has written nothing yet gets the number of members that are connected.
  * At a gateway, which is no member, the answer comes from the quorum that had each write before it was answered. */
 #include "base/number.h"
@@ -11,7 +11,7 @@
 #include "node/node_members.h"
 #include "node/node_shards.h"
 
-static const int64_t POLL_NS = 10 * NS_PER_MS;
+static const int64_t PAUSE_NS_MAX = 10 * NS_PER_MS; /* the pauses grow by a millisecond each, up to this */
 
 void front_wait_free(struct connection *connection)
 {
@@ -166,7 +166,9 @@ void front_wait_answer(struct connection *connection, uint32_t sequence, const s
     wait->asked = false;
     if (answer->kind == ANSWER_COUNT && answer->count > wait->seen + 1)
         wait->seen = answer->count - 1; /* the one that ordered it is no replica */
-    wait->poll_ns = connection->front->now_ns + POLL_NS;
+    if (wait->pause_ns < PAUSE_NS_MAX)
+        wait->pause_ns += NS_PER_MS;
+    wait->poll_ns = connection->front->now_ns + wait->pause_ns;
     const struct directory *directory = node_directory(connection->front->node);
     bool dropped = wait->group != 0 && wait->group < directory->next_number && /* after a handover it may be behind */
                    directory_find_number(directory, wait->group) == NULL;
