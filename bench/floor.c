@@ -6,10 +6,10 @@
  * redis-benchmark have. The followers dial LEADER_PORT, which is PORT or a relay to it. The first follower serves
  * clients at PORT + 1, and passes their requests on to the leader.
  *
- * A batch goes to both followers and to three disks, and is answered when two have it; reads wait for one round trip
- * to another node. The log is one file that is written round and round, the data an array, and what to do on the loop
- * and when to sleep is decided as in a node. There are no checksums, sessions, elections or checkpoints, and nothing is
- * ever read back. */
+ * A batch goes to both followers and to three disks, and is answered when two have it. The second follower gets several
+ * small batches at a time, as under thrifty replication. Reads wait for one round trip to another node. The log is one
+ * file that is written round and round, the data an array, and what to do on the loop and when to sleep is decided as
+ * in a node. There are no checksums, sessions, elections or checkpoints, and nothing is ever read back. */
 #include <err.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -22,12 +22,14 @@
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/prctl.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "host/real/clock.h"
 #include "host/real/demand.h"
 #include "host/real/vigil.h"
 #include "loopback.h"
+#include "protocol/consensus/shared/thrift.h"
 
 enum {
     GET_SIZE = 36,              /* of a request, */
@@ -369,6 +371,23 @@ static void take_passed_on(int follower, const struct head *head, const char *re
         (void)send(follower, &(struct head){.gets = head->gets}, sizeof *head, 0);
 }
 
+/* No follower fails here, so what is withheld can wait for the next batch, and needs no timer. */
+static void send_thriftily(int follower, const void *message, size_t size)
+{
+    static char withheld[THRIFT_BYTES_MAX];
+    static size_t withheld_size;
+    static int64_t due_ns;
+    int64_t now_ns = clock_monotone_ns();
+    if (now_ns < due_ns && withheld_size + size <= sizeof withheld) {
+        memcpy(withheld + withheld_size, message, size);
+        withheld_size += size;
+        return;
+    }
+    (void)!writev(follower, (struct iovec[]){{withheld, withheld_size}, {(void *)message, size}}, 2);
+    withheld_size = 0;
+    due_ns = now_ns + THRIFT_USUAL_NS - THRIFT_USUAL_NS / 4;
+}
+
 static void send_batch(void)
 {
     bool asks = waits_beyond(&gets, out.head.round) && links[0].heard.round == out.head.round;
@@ -379,7 +398,7 @@ static void send_batch(void)
     uint64_t round = out.head.round;
     out.head.round = 0;
     if (out.head.size > 0)
-        (void)send(links[1].fd, &out, sizeof out.head + out.head.size, 0);
+        send_thriftily(links[1].fd, &out, sizeof out.head + out.head.size);
     execute(out.bytes, out.head.size);
     wal.unwritten += out.head.size;
     out.head = (struct head){.batch = out.head.batch, .round = round};

@@ -130,6 +130,7 @@ VERDICTS = {
     "max-connections": Verdict("100", safe="10"),
     "threads": Verdict("2", safe="3"),
     "poll-time": Verdict("0", safe="10us"),
+    "thrifty-delay": Verdict("2ms", safe=["0", "50ms"]),
     "logfile": Verdict(safe="{root}/other.log"),
     "loglevel": Verdict("notice", safe="verbose"),
     "log-format": Verdict("text", safe="json"),

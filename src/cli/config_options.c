@@ -231,6 +231,9 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"poll-time", 0, OPTION_TIME, "TIME", AT(poll_ns), 0, NS_PER_MS,
      .help = "how long a node with few clients polls for input before it sleeps; it polls only while input keeps "
              "arriving within that time. 0 turns polling off"},
+    {"thrifty-delay", 0, OPTION_TIME, "TIME", AT(thrift_ns), 0, 50 * NS_PER_MS, .only = "server",
+     .help = "how long a busy Raft or Paxos leader may gather writes for the followers that its majority does not "
+             "need. 0 sends each write to all followers at once"},
     {"logfile", 0, OPTION_TEXT, "FILE", AT(log_file),
      .help = "a file that gets the log messages in addition to standard error; if it is moved away, the node creates "
              "it again"},

@@ -16,6 +16,7 @@ enum { COMMAND_BYTES_DEFAULT = 65 << 20 }; /* Redis' largest useful values, and 
 struct tuning {
     int64_t heartbeat_ns;          /* between two signs of life of who orders */
     int64_t election_timeout_ns;   /* silence after which a member acts; drawn from [1, 2) times this */
+    int64_t thrift_ns;             /* how long a leader may withhold entries from followers that no majority needs */
     uint64_t append_bytes_max;     /* of records in one message */
     uint32_t append_inflight_max;  /* unanswered messages with records to one member */
     uint32_t log_entries_max;      /* entries that a member keeps after its last checkpoint, at most */
@@ -58,7 +59,7 @@ struct group_spec {
     uint32_t first_slot;
 };
 
-/* Fills in the tuning of production. */
+/* Fills in the tuning of production, except for thrift_ns, which the real host sets. */
 void spec_defaults(struct tuning *out);
 
 /* Checks that there are members enough for k, that the protocol accepts the settings, and that the service gets from

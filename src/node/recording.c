@@ -110,8 +110,8 @@ static void put_group(struct recorder *recorder, const struct group_spec *spec)
     for (uint32_t i = 0; i < spec->member_count; i++) put_u32(recorder, spec->members[i]);
     put_u32(recorder, spec->instance);
     put_u32(recorder, spec->first);
-    if (spec->settings != NULL && spec->settings[0] != '\0')
-        put_span(recorder, span_string(spec->settings));
+    put_span(recorder, span_string(spec->settings != NULL ? spec->settings : ""));
+    put_u64(recorder, (uint64_t)spec->tuning.thrift_ns);
     item_end(recorder);
 }
 

@@ -158,6 +158,8 @@ int recording_group(struct span item, struct recording_group *group, char *why, 
     spec->settings = group->settings;
     if (reader.rest.size > 0 && settings_add_all(group->settings, take_span(&reader)) != NULL)
         reader.short_of = true;
+    if (reader.rest.size > 0)
+        spec->tuning.thrift_ns = (int64_t)take_u64(&reader);
     bool client = group->served_by[0] != 0;
     if (reader.short_of || (client && spec_member_place(spec, spec->self) >= 0))
         return refuse(why, why_size, ERROR_CORRUPT, "a group of the recording is malformed");

@@ -21,6 +21,7 @@
 #include "node/node_scrub.h"
 #include "node/node_members.h"
 #include "node/node_ports.h"
+#include "protocol/consensus/shared/thrift.h"
 
 enum { WHY_SIZE_MAX = 1024 };
 
@@ -52,6 +53,7 @@ void host_options_default(struct host_options *out)
         .memory_bytes_max = tuning.service_bytes_max,
         .disk_inline_bytes_max = REAL_DISK_INLINE_BYTES_MAX,
         .disk_slow_ns = REAL_DISK_SLOW_NS,
+        .thrift_ns = THRIFT_USUAL_NS,
         .poll_ns = VIGIL_USUAL_NS,
         .clients_max = front.clients_max,
         .threads = 1,

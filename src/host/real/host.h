@@ -111,7 +111,8 @@ struct host_options {
     const char *memory_policy; /* maxmemory-policy; NULL: as the cluster has it */
     uint64_t disk_inline_bytes_max;
     int64_t disk_slow_ns;
-    int64_t poll_ns; /* of a vigil (vigil.h); 0: none are kept */
+    int64_t thrift_ns; /* --thrifty-delay */
+    int64_t poll_ns;   /* of a vigil (vigil.h); 0: none are kept */
     uint32_t clients_max;
     bool outage_waits;
     const char *consistency; /* NULL: linearizable */

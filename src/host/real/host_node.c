@@ -102,6 +102,7 @@ static void fill_spec(struct real_host *host, const struct protocol *protocol, u
     spec_defaults(tuning);
     tuning->heartbeat_ns = options->heartbeat_ns;
     tuning->election_timeout_ns = options->election_timeout_ns;
+    tuning->thrift_ns = options->thrift_ns > 0 ? options->thrift_ns : 1; /* 0 would leave commits to heartbeats */
     tuning->service_bytes_max = options->memory_bytes_max;
     tuning->service_heap_bytes = DATA_SPACE;
     tuning->signatures = options->signatures;

@@ -142,6 +142,10 @@ static void draw_tuning(struct world *world)
     tuning->append_bytes_max = (uint64_t)APPEND_BYTES_MIN << random_below(&random, APPEND_DOUBLINGS);
     tuning->append_inflight_max = (uint32_t)(1 + random_below(&random, APPENDS_INFLIGHT_MAX));
     tuning->checkpoint_log_bytes = UINT64_C(2048) << random_below(&random, 7);
+    if (random_below(&random, 2) == 0) {
+        uint64_t halvings = random_below(&random, 6);
+        tuning->thrift_ns = halvings < 5 ? tuning->heartbeat_ns >> halvings : 1; /* as with --thrifty-delay 0 */
+    }
 }
 
 int64_t world_election_timeout_ns(const struct world *world, uint32_t place)

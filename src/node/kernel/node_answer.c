@@ -66,8 +66,7 @@ static void tell(struct member *member, uint64_t cookie, const struct answer *an
     }
     if (member->role->answered != NULL)
         member->role->answered(member, cookie, answer);
-    if (cookie != NODE_COOKIE_OWN)
-        node_answer(member->node, cookie, answer);
+    node_answer(member->node, cookie, answer);
 }
 
 static void tell_tie(struct member *member, uint64_t connection, const struct answer *answer)

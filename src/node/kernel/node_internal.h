@@ -400,7 +400,7 @@ static inline const struct node_door *node_door_of(const struct node *node, uint
 static inline void node_answer(struct node *node, uint64_t cookie, const struct answer *answer)
 {
     const struct node_door *door = node_door_of(node, cookie);
-    if (door->answer != NULL)
+    if (door->answer != NULL && cookie != NODE_COOKIE_OWN)
         door->answer(door->context, cookie, answer);
 }
 void node_fail(struct node *node, const char *format, const char *what, int error);

@@ -227,6 +227,9 @@ static void stop_turn(struct member *member)
         member->instance.stop_position = member_trail_store(member, RECORD_STOPPED);
         if (member->orderer == spec->self) /* followers hear of a commit with the next entry */
             (void)member_say(member, &(struct word){.op = OP_READY}, NODE_COOKIE_OWN);
+        /* Counting the copies makes a thrifty leader send what it has withheld, which its end would leave unsent. */
+        if (member->orderer == spec->self && spec->tuning.thrift_ns != 0 && !spec_proven(spec))
+            node_request_count(node, spec->group, member->state_index, NODE_COOKIE_OWN);
     }
     uint8_t bytes[ROSTER_BYTES_MAX + 4 + ROSTER_MEMBERS_MAX * CERTIFICATE_VOTE_SIZE];
     struct span certificate = roster_encode(&state->plan.roster, bytes);

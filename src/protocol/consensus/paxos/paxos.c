@@ -340,6 +340,7 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     election_timer_create(&self->timer, &self->random, spec->tuning.election_timeout_ns, PAXOS_SLOT,
                           PAXOS_TIMER_ELECTION);
     self->refill.peers = &self->peers;
+    self->peers.thrift = (struct thrift){.disk = &self->disk, .period_ns = spec->tuning.thrift_ns};
     paxos_request_create(self);
     return self;
 }
@@ -380,9 +381,11 @@ static bool progress(const void *member, uint32_t place, struct member_progress 
     return true;
 }
 
+_Static_assert((int)PAXOS_TIMER_READ < THRIFT_TIMER, "the timers have different numbers");
 static const struct timer_kind timers[] = {{"election", PAXOS_TIMER_ELECTION, false},
                                            {"heartbeat", PAXOS_TIMER_HEARTBEAT, false},
                                            {"read", PAXOS_TIMER_READ, false},
+                                           {"thrift", THRIFT_TIMER, false},
                                            {0}};
 
 static const char *const ablations[] = {

@@ -98,6 +98,10 @@ void paxos_checkpoint(struct paxos *self, struct effects *out)
      * what it was filled with is there. */
     if (self->state_dirty || self->state_position > self->disk.stored)
         return;
+    if (thrift_end(&self->peers)) { /* else a deferred follower might have to fetch the checkpoint */
+        effect_again(out);
+        return;
+    }
     uint64_t keep = keep_slot(self);
     const struct paxos_part part = {
         .owner = self->peers.self_node,

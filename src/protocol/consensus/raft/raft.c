@@ -328,6 +328,7 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     election_timer_create(&self->timer, &self->random, spec->tuning.election_timeout_ns, RAFT_SLOT,
                           RAFT_TIMER_ELECTION);
     self->refill.peers = &self->peers;
+    self->peers.thrift = (struct thrift){.disk = &self->disk, .period_ns = spec->tuning.thrift_ns};
     raft_request_create(self);
     return self;
 }
@@ -424,9 +425,11 @@ bool raft_entry_at(const void *member, uint64_t index, uint64_t *term, uint64_t 
     return true;
 }
 
+_Static_assert((int)RAFT_TIMER_READ < THRIFT_TIMER, "the timers have different numbers");
 static const struct timer_kind timers[] = {{"election", RAFT_TIMER_ELECTION, false},
                                            {"heartbeat", RAFT_TIMER_HEARTBEAT, false},
                                            {"read", RAFT_TIMER_READ, false},
+                                           {"thrift", THRIFT_TIMER, false},
                                            {0}};
 
 static const char *const ablations[] = {

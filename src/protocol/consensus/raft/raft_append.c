@@ -6,7 +6,7 @@
  *
  * Invariants. A leader never cuts its log (RAFT-2). Only entries of the own term are committed by counting (3.6.2); a
  * no-op begins each term so that there is one. Deviation: the commit index is pushed at once to the member whose client
- * waits for it, to all when it is the group's own client; the others learn it with the next message. */
+ * waits for it, to all when it is the group's own client; thrift.h says when the others learn it. */
 #include "protocol/consensus/raft/raft_internal.h"
 
 enum { RAFT_ENTRY_HEAD_SIZE = 36 }; /* encoded fields before the bundle */

@@ -74,6 +74,10 @@ void raft_checkpoint(struct raft *self, struct effects *out)
      * what it was filled with is there. */
     if (self->hard_dirty || self->hard_position > self->disk.stored)
         return;
+    if (thrift_end(&self->peers)) { /* else a deferred follower might have to fetch the checkpoint */
+        effect_again(out);
+        return;
+    }
     uint64_t keep = keep_ordinal(self);
     const struct raft_part part = {
         .node = self->peers.self_node,

@@ -180,6 +180,8 @@ static void on_count_request(const struct intake *intake, struct intake_role rol
 {
     const struct leader_wire *wire = intake->order->wire;
     const struct leader_count count = {.number = event->request.first_number, .index = event->request.index};
+    if (role.leads)
+        thrift_urge_all(intake->peers);
     if (role.leads || role.leader == 0)
         reply_count(count.number, intake->order->count_stored(intake->self, count.index), out);
     else
@@ -193,6 +195,7 @@ static void on_count(const struct intake *intake, struct intake_role role, const
     const struct leader_count *count = event->message.body;
     if (!role.leads)
         return;
+    thrift_urge_all(intake->peers);
     const struct leader_count_ack ack = {.number = count->number,
                                          .count = intake->order->count_stored(intake->self, count->index)};
     effect_send_one(out, wire->table, wire->slot, wire->count_ack, &ack, event->message.from.node)->to_incarnation =

@@ -18,7 +18,7 @@ void pacing_probe(struct peer *peer, uint64_t next)
 {
     peer->pace = PACE_PROBE;
     peer->paused = false;
-    peer->probe_records = false;
+    peer->probe_records = peer->deferred = peer->was_deferred = false;
     peer->next = next;
     peer->flight_count = 0;
     peer->flight_bytes = peer->sent_bytes = 0;
@@ -31,7 +31,7 @@ static bool wants_records(const struct turn *turn, const struct peer *peer)
         return false; /* it has no room; or what it needs is about to go: it waits for what becomes of the checkpoint */
     if (peer->pace == PACE_PROBE)
         return turn->source->probe_sends && !peer->paused;
-    if (peer->pace == PACE_INSTALL || !turn->source->has(turn->self, peer->next))
+    if (peer->pace == PACE_INSTALL || peer->deferred || !turn->source->has(turn->self, peer->next))
         return false;
     return peer->flight_count < turn->peers->flight_max &&
            peer->flight_bytes < PACING_FULL_FLIGHTS * turn->bounds->tuning->append_bytes_max;
@@ -96,6 +96,10 @@ static bool send_pass(const struct turn *turn)
     for (uint32_t i = 0; i < peers->count; i++)
         if (peers->list[i].picked)
             book(turn, &peers->list[i], run);
+    if (run.next > peers->unsent) {
+        peers->unsent = run.next;
+        thrift_sent(peers, turn->bounds->now_ns, run.last, run.bytes, turn->out);
+    }
     return true;
 }
 
@@ -149,6 +153,8 @@ static void begin_turn(const struct turn *turn)
         peer->served = false;
         if (i == peers->self_place)
             continue;
+        if (peer->told)
+            thrift_urge(peer);
         if (peers->heartbeat_due && !(peer->pace == PACE_PROBE && peer->probe_records && on_its_way(turn, peer)))
             peer->paused = false;
         bool sent_to = peer->pace == PACE_STREAM || (peer->pace == PACE_PROBE && turn->source->probe_sends);
@@ -189,6 +195,7 @@ void pacing_turn(struct peers *peers, const struct pacing_source *source, void *
         peers->beat_due = true;
     }
     begin_turn(&turn);
+    thrift_turn(peers, bounds->now_ns, source->has(self, peers->unsent), out);
     uint32_t passes = 0;
     while (passes < PACING_SENDS_MAX && send_pass(&turn))
         passes++;
@@ -196,6 +203,7 @@ void pacing_turn(struct peers *peers, const struct pacing_source *source, void *
         effect_again(out);
     if (peers->heartbeat_due)
         expect_receipt(&turn);
+    thrift_announce(peers, bounds->commit);
     if (peers->beat_due || peers->told_due)
         send_light(&turn);
 }
@@ -207,6 +215,8 @@ void pacing_answered(const struct peers *peers, struct peer *peer, uint64_t mark
         peer->flight_first = (peer->flight_first + 1) % peers->flight_max;
         peer->flight_count--;
     }
+    if (peer->flight_count == 0 && peer->sent_bytes > PACING_LARGE_BYTES)
+        peer->commit_sent = 0; /* a mark that overtook the entries was of no use to it */
     if (peer->flight_count == 0)
         peer->sent_bytes = 0;
 }

@@ -7,6 +7,8 @@
  * than what was sent before the heartbeat, sending begins anew from there. What is large travels in pieces, and
  * heartbeats overtake it, so it is not thought lost because one of them came first.
  *
+ * thrift.h may withhold entries from some members for a moment.
+ *
  * Entries are named by numbers that rise by one: the protocol knows what they are. */
 #ifndef LOCKSTEP_PROTOCOL_CONSENSUS_PACING_H
 #define LOCKSTEP_PROTOCOL_CONSENSUS_PACING_H

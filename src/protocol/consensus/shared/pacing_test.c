@@ -283,6 +283,24 @@ static void a_beat_asks_the_quick_ones(void **state)
     assert_true(sent_count == 1 && sent[0].count == 1 && sent[0].to[0] == 1);
 }
 
+static void a_commit_that_overtook_large_entries_is_announced_again(void **state)
+{
+    (void)state;
+    static const struct own_disk disk;
+    group.peers.thrift = (struct thrift){.disk = &disk, .period_ns = 1};
+    entry_bytes = PACING_LARGE_BYTES + 1;
+    last = 1;
+    turn();
+    bounds.commit = 1;
+    turn();
+    assert_true(sent_count == 1 && sent[0].kind == 'l' && sent[0].count == 4);
+    pacing_answered(&group.peers, peer(5), 1);
+    turn();
+    assert_true(sent_count == 1 && sent[0].kind == 'l' && sent[0].count == 1 && sent[0].to[0] == 5);
+    turn();
+    assert_int_equal(sent_count, 0);
+}
+
 int main(void)
 {
 #define test(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -297,6 +315,7 @@ int main(void)
         test(a_heartbeat_does_not_ride_on_large_entries),
         test(what_is_lost_shows_at_the_heartbeat),
         test(a_beat_asks_the_quick_ones),
+        test(a_commit_that_overtook_large_entries_is_announced_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

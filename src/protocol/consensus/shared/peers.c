@@ -98,6 +98,7 @@ void peers_lead(struct peers *peers, uint64_t next, int64_t since_ns, int64_t ti
 {
     peers_expect(peers, since_ns, timeout_ns);
     peers->beat = 0;
+    peers->unsent = next;
     peers->beat_due = peers->heartbeat_due = peers->told_due = false;
     for (uint32_t i = 0; i < peers->count; i++) {
         struct peer *peer = &peers->list[i];
@@ -122,6 +123,7 @@ static void suspect(struct peer *peer, uint32_t level, struct effects *out)
 
 void peers_unlead(struct peers *peers, struct effects *out)
 {
+    (void)thrift_end(peers);
     for (uint32_t i = 0; i < peers->count; i++)
         suspect(&peers->list[i], 0, out);
 }

@@ -19,6 +19,7 @@
 #include "contract/spec.h"
 #include "contract/text.h"
 #include "protocol/consensus/shared/quorum.h"
+#include "protocol/consensus/shared/thrift.h"
 #include "protocol/detect/detector.h"
 
 enum { PEERS_FLIGHTS_MAX = 4096 }; /* bound of tuning.append_inflight_max */
@@ -69,6 +70,10 @@ struct peer {
     uint64_t sent_bytes; /* unanswered when records were last sent */
     int64_t sent_ns;     /* … and when that was */
 
+    /* thrifty replication (thrift.h) */
+    bool deferred, was_deferred; /* now, and at the end of the last period */
+    uint8_t urgent_heartbeats;
+
     /* its reads (reads.h) */
     bool quick; /* it was among the majority that answered the last read's beat first */
     uint64_t read_gathered, read_flying; /* its READ, waiting for a beat or in one; 0: none */
@@ -91,6 +96,8 @@ struct peers {
     bool beat_due, heartbeat_due, told_due;
     bool commit_due; /* what a majority has on disk may have risen */
     int64_t window_end_ns;
+    uint64_t unsent; /* the first entry that no follower has been sent */
+    struct thrift thrift;
     const struct detector *detector;
     void *detector_state;
 };

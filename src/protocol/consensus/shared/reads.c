@@ -87,6 +87,7 @@ void reads_on_question(struct reads *reads, struct peer *peer, const struct lead
         return; /* doubled on the way, or no number at all */
     reads->remote_gathered += peer->read_gathered == 0;
     peer->read_gathered = number;
+    thrift_urge(peer);
 }
 
 static void answer(const struct reads *reads, struct peers *peers, const struct peer *peer,

@@ -174,6 +174,7 @@ static inline void set_up(struct driver *driver, uint64_t seed, uint32_t ablatio
         replicas.tuning.append_inflight_max = 3;
         replicas.tuning.checkpoint_log_bytes = 1200;
     }
+    replicas.tuning.thrift_ns = ablations == 0 && seed % 7 < 3 ? 10 * NS_PER_MS : 0;
     driver->untold = seed % 5 < 2;
     for (uint32_t i = 0; i < driver->member_count; i++)
         replica_start(driver, i, START_FIRST);
