@@ -142,12 +142,15 @@ static struct world_result run_seed(unsigned long long seed, const char *rule_of
 static void no_key_is_hidden(void **state)
 {
     (void)state;
+    bool must_see_all = last_seed - first_seed >= 7;
     for (unsigned long long seed = first_seed; seed <= last_seed; seed++)
+        sites_expect_sound("world_prefixes_test", seed, run_seed(seed, NULL));
+    /* Only about one seed in five ends with a creation that has died. */
+    for (unsigned long long seed = last_seed + 1; must_see_all && seen.left_over == 0 && seed < first_seed + 50; seed++)
         sites_expect_sound("world_prefixes_test", seed, run_seed(seed, NULL));
     print_message("%u created, %u refused for keys, %u dropped; %u runs waited for a creation that had died\n",
                   seen.created, seen.refused, seen.dropped, seen.left_over);
-    assert_true((seen.created > 0 && seen.refused > 0 && seen.dropped > 0 && seen.left_over > 0) ||
-                last_seed - first_seed < 7);
+    assert_true((seen.created > 0 && seen.refused > 0 && seen.dropped > 0 && seen.left_over > 0) || !must_see_all);
 }
 
 static void each_rule_is_needed(void **state)
