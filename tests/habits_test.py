@@ -27,8 +27,8 @@ def until(what, condition, seconds=TIMEOUT_S):
 class Server:
     """One node. `shell` runs before it, in the same process: ulimit."""
 
-    def __init__(self, folder, *options, shell="true", environment=None):
-        self.port, self.folder = free_ports(1), folder
+    def __init__(self, folder, *options, shell="true", environment=None, port=None):
+        self.port, self.folder = port or free_ports(1), folder
         self.log = open(os.path.join(folder, f"log-{self.port}"), "w+", encoding="utf-8")
         command = [PROGRAM, "server", "--listen", f"127.0.0.1:{self.port}",
                    "--data", os.path.join(folder, f"data-{self.port}")]
@@ -132,6 +132,22 @@ def check_descriptors(folder):
             assert f"not able to handle the specified number of clients, try with {most}" in str(error), error
         for guest in guests:
             guest.close()
+
+
+def check_long_log(folder):
+    """A log with more files than the process has descriptors takes writes, is replayed, and can be cut."""
+    options = "--segment-size", "1mb", "--log-size", "1gb"
+    value, count = os.urandom(600000), 140  # each fills a file
+    with Server(folder, *options, shell="ulimit -n 128").wait() as server:
+        client = server.client()
+        for number in range(count):
+            assert client.set(f"long:{number}", value), number
+        assert sum(name.startswith("log-") for _, _, names in os.walk(folder) for name in names) > 128
+        server.process.kill()
+    with Server(folder, *options, shell="ulimit -n 128", port=server.port).wait() as server:
+        client = server.client()
+        assert all(client.get(f"long:{number}") == value for number in range(count))
+        assert client.save() and client.set("after", 1)
 
 
 def check_large_answers(folder):

@@ -1,7 +1,7 @@
 /* The real disk (disk.h).
  *
- * A handle is a place in a table of open files. A file that is closed while an operation on it is under way stays open
- * until that is done: its descriptor would else be given to another file, which the operation would then write to.
+ * A file that is closed while an operation on it is under way stays open until that is done: its descriptor would else
+ * be given to another file, which the operation would then write to.
  *
  * A fetch usually leaves its bytes in the page cache. The log's files and temporary ones bypass that, so their bytes
  * are kept with the handle until they have been read. Other files cannot, because another handle may overwrite them
@@ -25,14 +25,13 @@
 #include <unistd.h>
 
 #include "base/error.h"
-#include "base/panic.h"
 #include "host/real/clock.h"
 #include "host/real/disk_file.h"
 #include "host/real/disk_home.h"
+#include "host/real/disk_table.h"
 #include "host/real/disk_worker.h"
 
 enum {
-    FILES_MAX = 4096,
     FREED_AT_ONCE_MAX = 1 << 20,
     NEARLY_FULL_BYTES = 32 << 20,
     ROOM_AGE_MS = 50,
@@ -40,26 +39,11 @@ enum {
     AVERAGE_SHIFT = 3, /* the moving average takes an eighth of each new measurement */
 };
 
-struct fetched {
-    uint64_t offset, size; /* 0: nothing is kept */
-    int status;
-    void *bytes;
-};
-
-struct file {
-    int fd; /* -1: the place is free */
-    bool synced, temporary;
-    bool closing;
-    uint32_t pending;
-    struct fetched fetched;
-};
-
 struct real_disk {
     struct disk door; /* first: the door's functions get a pointer to it */
     struct real_disk_options options;
     struct disk_home home;
-    struct file *files;
-    uint32_t file_count; /* places in use so far */
+    struct disk_table files;
     struct disk_worker *log_worker, *worker;
     uv_poll_t wake;
     int bell; /* an eventfd, which the threads ring */
@@ -101,10 +85,9 @@ int64_t real_disk_awaited_ns(const struct real_disk *disk)
 
 /* ---- files ---- */
 
-static struct file *file_of(struct real_disk *disk, uint32_t handle)
+static struct disk_entry *file_of(struct real_disk *disk, uint32_t handle)
 {
-    invariant(handle < disk->file_count && disk->files[handle].fd >= 0, "a disk handle is open");
-    return &disk->files[handle];
+    return disk_table_entry(&disk->files, handle);
 }
 
 static struct disk_job *job_take(struct real_disk *disk)
@@ -147,45 +130,23 @@ static void close_descriptor(struct real_disk *disk, int fd)
         close(fd);
 }
 
-static void forget_fetched(struct file *file)
-{
-    free(file->fetched.bytes);
-    file->fetched = (struct fetched){0};
-}
-
-static void file_close_if_idle(struct real_disk *disk, struct file *file)
+static void file_close_if_idle(struct real_disk *disk, struct disk_entry *file)
 {
     if (!file->closing || file->pending > 0)
         return;
-    close_descriptor(disk, file->fd);
-    forget_fetched(file);
-    *file = (struct file){.fd = -1};
+    int fd = disk_table_release(&disk->files, file);
+    if (fd >= 0)
+        close_descriptor(disk, fd);
 }
 
 static int door_open(struct disk *door, const char *name, bool create, uint32_t *handle)
 {
-    struct real_disk *disk = real(door);
-    if (!disk_name_is_valid(name))
-        return ERROR_INVALID;
-    uint32_t place = 0;
-    while (place < disk->file_count && disk->files[place].fd >= 0)
-        place++;
-    if (place == FILES_MAX)
-        return ERROR_BUSY;
-    bool synced;
-    int fd = disk_file_open(disk->home.directory, name, create, &synced);
-    if (fd < 0)
-        return fd;
-    if (place == disk->file_count)
-        disk->file_count++;
-    disk->files[place] = (struct file){.fd = fd, .synced = synced, .temporary = disk_name_is_temporary(name)};
-    *handle = place;
-    return OK;
+    return disk_name_is_valid(name) ? disk_table_open(&real(door)->files, name, create, handle) : ERROR_INVALID;
 }
 
 static void door_close(struct disk *door, uint32_t handle)
 {
-    struct file *file = file_of(real(door), handle);
+    struct disk_entry *file = file_of(real(door), handle);
     file->closing = true;
     file_close_if_idle(real(door), file);
 }
@@ -193,25 +154,34 @@ static void door_close(struct disk *door, uint32_t handle)
 static int door_size(struct disk *door, uint32_t handle, uint64_t *size_bytes)
 {
     struct stat stat;
-    if (fstat(file_of(real(door), handle)->fd, &stat) != 0)
+    int fd = disk_table_descriptor(&real(door)->files, file_of(real(door), handle));
+    if (fd < 0)
+        return fd;
+    if (fstat(fd, &stat) != 0)
         return disk_error_from_errno(errno);
     *size_bytes = (uint64_t)stat.st_size;
     return OK;
 }
 
+static int read_file(struct real_disk *disk, struct disk_entry *file, uint64_t offset, void *data, size_t size)
+{
+    int fd = disk_table_descriptor(&disk->files, file);
+    return fd < 0 ? fd : disk_file_read(fd, offset, data, size);
+}
+
 static int door_read(struct disk *door, uint32_t handle, uint64_t offset, void *data, size_t size)
 {
-    struct file *file = file_of(real(door), handle);
-    const struct fetched *fetched = &file->fetched;
+    struct disk_entry *file = file_of(real(door), handle);
+    const struct disk_fetched *fetched = &file->fetched;
     uint64_t end = fetched->offset + fetched->size;
     bool is_within = size > 0 && offset >= fetched->offset && offset + size <= end;
     /* A part of what failed may be readable, and a part of a log may have been written since. */
     bool is_kept = is_within && (size == fetched->size || (fetched->status == OK && file->temporary));
-    int status = is_kept ? fetched->status : disk_file_read(file->fd, offset, data, size);
+    int status = is_kept ? fetched->status : read_file(real(door), file, offset, data, size);
     if (is_kept && status == OK)
         memcpy(data, (const uint8_t *)fetched->bytes + (offset - fetched->offset), size);
     if (!is_kept || offset + size == end)
-        forget_fetched(file);
+        disk_entry_forget_fetched(file);
     return status;
 }
 
@@ -312,13 +282,13 @@ static int job_fill(struct real_disk *disk, struct disk_job *job, const struct d
         .token = request->token,
     };
     if (disk_op_takes_handle(request->op)) {
-        struct file *file = file_of(disk, request->handle);
+        struct disk_entry *file = file_of(disk, request->handle);
         job->handle = request->handle;
-        job->fd = file->fd;
+        job->fd = disk_table_descriptor(&disk->files, file);
         job->synced = file->synced;
         if (file->temporary)
-            forget_fetched(file); /* this may overwrite it */
-        return OK;
+            disk_entry_forget_fetched(file); /* this may overwrite it */
+        return job->fd < 0 ? job->fd : OK;
     }
     if (!disk_name_is_valid(request->name) || (request->op == DISK_RENAME && !disk_name_is_valid(request->name_to)))
         return ERROR_INVALID;
@@ -346,8 +316,10 @@ static int door_now(struct disk *door, const struct disk_request *request)
     int status = job_fill(disk, &job, request);
     if (status != OK)
         return status;
+    disk_table_job_begins(&disk->files, &job);
     int removed = job.op == DISK_REMOVE ? disk_file_hold(job.directory, job.name) : -1;
     disk_job_run(&job);
+    disk_table_job_ends(&disk->files, &job);
     if (removed >= 0)
         close_descriptor(disk, removed);
     note_room_change(disk, &job);
@@ -387,15 +359,16 @@ static int submit_to_thread(struct real_disk *disk, const struct disk_request *r
     if (job == NULL)
         return ERROR_NO_MEMORY;
     int status = job_fill(disk, job, request);
-    if (status == OK && job->op == DISK_FETCH && (job->synced || disk->files[job->handle].temporary) &&
+    if (status == OK && job->op == DISK_FETCH && (job->synced || file_of(disk, job->handle)->temporary) &&
         posix_memalign(&job->fetched, DISK_ALIGNMENT, request->size) != 0)
         status = ERROR_NO_MEMORY;
     if (status != OK) {
         free(job);
         return status;
     }
+    disk_table_job_begins(&disk->files, job);
     if (job->fd >= 0)
-        disk->files[job->handle].pending++;
+        file_of(disk, job->handle)->pending++;
     disk->pending++;
     if (job->op == DISK_WRITE_DURABLE) {
         if (disk->log_pending++ == 0)
@@ -418,11 +391,11 @@ static int door_submit(struct disk *door, const struct disk_request *request)
     return status == OK ? DISK_DONE : status;
 }
 
-static void keep_fetched(struct file *file, const struct disk_job *job)
+static void keep_fetched(struct disk_entry *file, const struct disk_job *job)
 {
-    forget_fetched(file);
+    disk_entry_forget_fetched(file);
     if (job->fetched != NULL || job->status == ERROR_IO)
-        file->fetched = (struct fetched){job->offset, job->size, job->status, job->fetched};
+        file->fetched = (struct disk_fetched){job->offset, job->size, job->status, job->fetched};
 }
 
 /* The file's name is gone. Freeing a large one takes seconds, and a checkpoint that waited for it would keep the log
@@ -444,6 +417,7 @@ static void finish(struct real_disk *disk, struct disk_job *job, bool tell)
 {
     if (job->remains && !removal_is_complete(disk, job))
         return;
+    disk_table_job_ends(&disk->files, job);
     disk->unawaited_bytes -= job->unawaited_bytes;
     measure(disk, job);
     disk->pending--;
@@ -451,7 +425,7 @@ static void finish(struct real_disk *disk, struct disk_job *job, bool tell)
     if (job->op == DISK_WRITE_DURABLE)
         disk->counters.awaited_ns = --disk->log_pending > 0 ? clock_monotone_ns() : 0;
     if (job->fd >= 0) {
-        struct file *file = &disk->files[job->handle];
+        struct disk_entry *file = file_of(disk, job->handle);
         file->pending--;
         if (job->op == DISK_FETCH)
             keep_fetched(file, job);
@@ -531,14 +505,11 @@ int real_disk_open(struct real_disk **out, uv_loop_t *loop, const struct real_di
                    size_t why_size)
 {
     struct real_disk *disk = calloc(1, sizeof *disk);
-    struct file *files = calloc(FILES_MAX, sizeof *files);
-    if (disk == NULL || files == NULL) {
-        free(disk);
-        free(files);
+    if (disk == NULL) {
         snprintf(why, why_size, "there is no memory to open data directory %s", options->path);
         return ERROR_NO_MEMORY;
     }
-    *disk = (struct real_disk){.door = door, .options = *options, .files = files};
+    *disk = (struct real_disk){.door = door, .options = *options};
     int status = disk_home_open(&disk->home, options->path, why, why_size);
     if (status == OK) {
         status = start_workers(disk, loop);
@@ -547,10 +518,10 @@ int real_disk_open(struct real_disk **out, uv_loop_t *loop, const struct real_di
     }
     if (status != OK) {
         disk_home_close(&disk->home);
-        free(files);
         free(disk);
         return status;
     }
+    disk_table_init(&disk->files, disk->home.directory);
     *out = disk;
     return OK;
 }
@@ -632,12 +603,7 @@ void real_disk_close(struct real_disk *disk)
     real_disk_stop(disk);
     uv_close((uv_handle_t *)&disk->wake, NULL);
     close(disk->bell);
-    for (uint32_t i = 0; i < disk->file_count; i++) {
-        forget_fetched(&disk->files[i]);
-        if (disk->files[i].fd >= 0)
-            close(disk->files[i].fd);
-    }
-    disk->file_count = 0;
+    disk_table_free(&disk->files);
     disk_home_close(&disk->home);
 }
 
@@ -648,6 +614,5 @@ void real_disk_free(struct real_disk *disk)
         disk->free_jobs = job->next;
         free(job);
     }
-    free(disk->files);
     free(disk);
 }

@@ -11,6 +11,7 @@
 /* One operation with everything it needs, so that it can run on another thread. */
 struct disk_job {
     struct disk_job *next;
+    struct disk_job *next_unlinking; /* for disk_table.h */
     enum disk_op op;
     int directory;        /* descriptor of the data directory */
     int fd;               /* WRITE_DURABLE, WRITE, SYNC */

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -511,7 +512,112 @@ static void a_write_that_spans_a_pause_of_the_process_is_not_measured(void **sta
     fixture->door->close(fixture->door, request.handle);
 }
 
+/* ---- a log with more files than the process has descriptors ---- */
+
+enum { FEW_DESCRIPTORS = 64, SEGMENTS = 80, MANY_HANDLES = 5000 };
+static struct rlimit usual_limit;
+static uint32_t segments[SEGMENTS];
+
+/* Each segment begins with its number. */
+static int setup_long_log(void **state)
+{
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual_limit), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){FEW_DESCRIPTORS, usual_limit.rlim_max}), 0);
+    setup(state);
+    struct fixture *fixture = *state;
+    for (unsigned i = 0; i < SEGMENTS; i++) {
+        char name[DISK_NAME_SIZE_MAX];
+        snprintf(name, sizeof name, "log-%02u", i);
+        assert_int_equal(fixture->door->open(fixture->door, name, true, &segments[i]), OK);
+    }
+    for (unsigned i = 0; i < SEGMENTS; i++) {
+        struct disk_request write = {DISK_WRITE_DURABLE, segments[i], .data = fixture->memory, .size = PAGE};
+        fixture->memory[0] = (uint8_t)i;
+        assert_int_equal(submit(fixture, write), DISK_DONE);
+    }
+    return 0;
+}
+
+static int teardown_long_log(void **state)
+{
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual_limit), 0);
+    return teardown(state);
+}
+
+static int first_byte(struct fixture *fixture, uint32_t handle)
+{
+    int status = fixture->door->read(fixture->door, handle, 0, fixture->memory, PAGE);
+    return status == OK ? fixture->memory[0] : status;
+}
+
+static void expect_all_segments(struct fixture *fixture)
+{
+    for (int i = 0; i < SEGMENTS; i++)
+        assert_int_equal(first_byte(fixture, segments[i]), i);
+}
+
+static void a_long_log_leaves_descriptors_for_checkpoints(void **state)
+{
+    struct fixture *fixture = *state;
+    uint32_t handle;
+    uint64_t size;
+    for (int i = 0; i < MANY_HANDLES; i++)
+        assert_int_equal(fixture->door->open(fixture->door, "log-07", false, &handle), OK);
+    assert_int_equal(first_byte(fixture, handle), 7);
+    assert_int_equal(fixture->door->open(fixture->door, "checkpoint.tmp", true, &handle), OK);
+    expect_all_segments(fixture);
+    assert_int_equal(fixture->door->size(fixture->door, segments[0], &size), OK);
+    assert_int_equal(size, PAGE);
+}
+
+static void old_segments_are_read_when_others_have_taken_all_descriptors(void **state)
+{
+    int taken[FEW_DESCRIPTORS], count = 0;
+    while ((taken[count] = dup(STDERR_FILENO)) >= 0)
+        count++;
+    expect_all_segments(*state);
+    while (count > 0)
+        close(taken[--count]);
+}
+
+static void old_segments_stay_readable_when_they_lose_their_names(void **state)
+{
+    struct fixture *fixture = *state;
+    struct disk_request replace = {.op = DISK_RENAME, .name = "log-01", .name_to = "log-02"};
+    uint32_t late;
+    assert_int_equal(fixture->door->now(fixture->door, &replace), OK);
+    assert_int_equal(submit(fixture, (struct disk_request){.op = DISK_REMOVE, .name = "log-03"}), DISK_PENDING);
+    replace = (struct disk_request){.op = DISK_RENAME, .name = "log-04", .name_to = "log-05"};
+    assert_int_equal(submit(fixture, replace), DISK_PENDING);
+    assert_int_equal(fixture->door->open(fixture->door, "log-05", false, &late), OK);
+    int before = first_byte(fixture, late); /* of either file, since the rename is under way */
+    wait_for(fixture, 2);
+    expect_all_segments(fixture);
+    assert_int_equal(first_byte(fixture, late), before);
+}
+
+static void an_old_segment_keeps_its_descriptor_while_a_thread_needs_it(void **state)
+{
+    struct fixture *fixture = *state;
+    for (int i = 0; i < 8; i++)
+        assert_int_equal(submit(fixture, (struct disk_request){DISK_FETCH, segments[i], .size = PAGE}), DISK_PENDING);
+    wait_for(fixture, 8);
+    expect_all_segments(fixture);
+}
+
+static void an_old_segment_that_has_disappeared_is_unreadable(void **state)
+{
+    struct fixture *fixture = *state;
+    char path[128];
+    snprintf(path, sizeof path, "%s/log-00", fixture->path);
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(first_byte(fixture, segments[0]), ERROR_IO);
+    assert_int_equal(submit(fixture, (struct disk_request){DISK_FETCH, segments[0], .size = PAGE}), ERROR_IO);
+    fixture->door->close(fixture->door, segments[0]);
+}
+
 #define DISK_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define LONG_LOG_TEST(name) cmocka_unit_test_setup_teardown(name, setup_long_log, teardown_long_log)
 
 int main(void)
 {
@@ -535,6 +641,11 @@ int main(void)
         DISK_TEST(awaited_writes_are_done_and_complete_later),
         DISK_TEST(a_directory_has_one_user),
         DISK_TEST(stopping_drops_what_waits),
+        LONG_LOG_TEST(a_long_log_leaves_descriptors_for_checkpoints),
+        LONG_LOG_TEST(old_segments_are_read_when_others_have_taken_all_descriptors),
+        LONG_LOG_TEST(old_segments_stay_readable_when_they_lose_their_names),
+        LONG_LOG_TEST(an_old_segment_keeps_its_descriptor_while_a_thread_needs_it),
+        LONG_LOG_TEST(an_old_segment_that_has_disappeared_is_unreadable),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

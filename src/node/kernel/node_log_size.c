@@ -19,7 +19,7 @@ enum {
     LOOK_MS = 1000,
     AFTER_FAILURE_S = 5,
     SPACING_LOGS_MAX = 4,
-    SPACING_SEGMENTS_MAX = 128, /* each is an open file */
+    SPACING_SEGMENTS_MAX = 128, /* each is a file that a restart reads */
     LARGE_COMMAND_BYTES = 1024, /* on average */
     CROWDED_OPEN_MAX = 4,
     HURRY_BYTES_A_NUMBER = 4096,

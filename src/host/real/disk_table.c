@@ -1,0 +1,181 @@
+/* The open files of a real disk (disk_table.h). */
+#include "host/real/disk_table.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "base/error.h"
+#include "base/panic.h"
+
+enum {
+    LOG_SHARE = 16,           /* the log gets one in so many of the descriptors that the process may have */
+    LOG_DESCRIPTORS_MIN = 24, /* enough for its spares and for the segments that are being written */
+    LOG_DESCRIPTORS_MAX = 4096,
+};
+
+void disk_table_init(struct disk_table *table, int directory)
+{
+    struct rlimit limit;
+    uint64_t share = getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur / LOG_SHARE : LOG_DESCRIPTORS_MAX;
+    share = share < LOG_DESCRIPTORS_MIN ? LOG_DESCRIPTORS_MIN : share;
+    share = share > LOG_DESCRIPTORS_MAX ? LOG_DESCRIPTORS_MAX : share;
+    *table = (struct disk_table){.directory = directory, .log_descriptors_max = (uint32_t)share};
+}
+
+void disk_table_free(struct disk_table *table)
+{
+    for (uint32_t i = 0; i < table->capacity; i++) {
+        int fd = table->entries[i].used ? disk_table_release(table, &table->entries[i]) : -1;
+        if (fd >= 0)
+            close(fd);
+    }
+    free(table->entries);
+    *table = (struct disk_table){.directory = -1};
+}
+
+/* ---- the log's share ---- */
+
+/* The names of the log's files ascend with time. False: no file but `needed` can do without its descriptor. */
+static bool close_oldest(struct disk_table *table, const struct disk_entry *needed)
+{
+    struct disk_entry *oldest = NULL;
+    for (uint32_t i = 0; i < table->capacity; i++) {
+        struct disk_entry *entry = &table->entries[i];
+        if (entry->fd >= 0 && entry->name[0] != '\0' && entry->pending == 0 && entry != needed &&
+            (oldest == NULL || strcmp(entry->name, oldest->name) < 0))
+            oldest = entry;
+    }
+    if (oldest == NULL)
+        return false;
+    close(oldest->fd);
+    oldest->fd = -1;
+    table->log_descriptors--;
+    return true;
+}
+
+static void give_descriptor(struct disk_table *table, struct disk_entry *entry, int fd)
+{
+    entry->fd = fd;
+    table->log_descriptors += entry->synced;
+    while (table->log_descriptors > table->log_descriptors_max)
+        if (!close_oldest(table, entry))
+            return;
+}
+
+/* To its user the file is open, so one that has disappeared is one that cannot be read or written. */
+int disk_table_descriptor(struct disk_table *table, struct disk_entry *entry)
+{
+    if (entry->fd >= 0)
+        return entry->fd;
+    if (entry->name[0] == '\0')
+        return ERROR_IO;
+    int fd;
+    do
+        fd = disk_file_open(table->directory, entry->name, false, &entry->synced);
+    while (fd == ERROR_BUSY && close_oldest(table, entry));
+    if (fd >= 0)
+        give_descriptor(table, entry, fd);
+    return fd == ERROR_NOT_FOUND ? ERROR_IO : fd;
+}
+
+/* ---- files that lose their names ---- */
+
+static bool unlinks(const struct disk_job *job)
+{
+    return job->op == DISK_RENAME || job->op == DISK_REMOVE;
+}
+
+static bool has_name(const struct disk_job *job, const char *name)
+{
+    return name[0] != '\0' && (strcmp(job->name, name) == 0 || strcmp(job->name_to, name) == 0);
+}
+
+static bool is_being_unlinked(const struct disk_table *table, const char *name)
+{
+    for (const struct disk_job *job = table->unlinking; job != NULL; job = job->next_unlinking)
+        if (has_name(job, name))
+            return true;
+    return false;
+}
+
+void disk_table_job_begins(struct disk_table *table, struct disk_job *job)
+{
+    if (!unlinks(job))
+        return;
+    job->next_unlinking = table->unlinking;
+    table->unlinking = job;
+    for (uint32_t i = 0; i < table->capacity; i++) {
+        struct disk_entry *entry = &table->entries[i];
+        if (!has_name(job, entry->name))
+            continue;
+        (void)disk_table_descriptor(table, entry); /* if this fails, so does each later use of the handle */
+        entry->name[0] = '\0';
+    }
+}
+
+void disk_table_job_ends(struct disk_table *table, const struct disk_job *job)
+{
+    for (struct disk_job **link = &table->unlinking; unlinks(job) && *link != NULL; link = &(*link)->next_unlinking)
+        if (*link == job) {
+            *link = job->next_unlinking;
+            return;
+        }
+}
+
+/* ---- places ---- */
+
+static bool grow(struct disk_table *table)
+{
+    uint32_t capacity = 2 * table->capacity + 64;
+    struct disk_entry *entries = realloc(table->entries, capacity * sizeof *entries);
+    if (entries == NULL)
+        return false;
+    table->entries = entries;
+    while (table->capacity < capacity)
+        entries[table->capacity++] = (struct disk_entry){.fd = -1};
+    return true;
+}
+
+int disk_table_open(struct disk_table *table, const char *name, bool create, uint32_t *handle)
+{
+    uint32_t place = 0;
+    while (place < table->capacity && table->entries[place].used)
+        place++;
+    if (place == table->capacity && !grow(table))
+        return ERROR_NO_MEMORY;
+    bool synced;
+    int fd = disk_file_open(table->directory, name, create, &synced);
+    if (fd < 0)
+        return fd;
+    struct disk_entry *entry = &table->entries[place];
+    *entry = (struct disk_entry){.used = true, .synced = synced, .temporary = disk_name_is_temporary(name)};
+    if (synced && !is_being_unlinked(table, name))
+        snprintf(entry->name, sizeof entry->name, "%s", name);
+    give_descriptor(table, entry, fd);
+    *handle = place;
+    return OK;
+}
+
+struct disk_entry *disk_table_entry(struct disk_table *table, uint32_t handle)
+{
+    invariant(handle < table->capacity && table->entries[handle].used, "a disk handle is open");
+    return &table->entries[handle];
+}
+
+void disk_entry_forget_fetched(struct disk_entry *entry)
+{
+    free(entry->fetched.bytes);
+    entry->fetched = (struct disk_fetched){0};
+}
+
+int disk_table_release(struct disk_table *table, struct disk_entry *entry)
+{
+    int fd = entry->fd;
+    table->log_descriptors -= entry->synced && fd >= 0;
+    disk_entry_forget_fetched(entry);
+    *entry = (struct disk_entry){.fd = -1};
+    return fd;
+}
