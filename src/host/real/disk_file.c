@@ -66,7 +66,7 @@ bool disk_name_is_temporary(const char *name)
     return length > 4 && strcmp(name + length - 4, ".tmp") == 0;
 }
 
-static bool is_log(const char *name)
+bool disk_name_is_log(const char *name)
 {
     return strncmp(name, "log-", 4) == 0;
 }
@@ -115,7 +115,7 @@ static int drop_cache(int fd)
 int disk_file_open(int directory, const char *name, bool create, bool *synced)
 {
     int flags = O_RDWR | O_CLOEXEC | (create ? O_CREAT : 0);
-    *synced = is_log(name);
+    *synced = disk_name_is_log(name);
     int fd = *synced ? open_direct(directory, name, flags | O_DSYNC) : openat(directory, name, flags, 0640);
     if (fd < 0)
         return open_error();

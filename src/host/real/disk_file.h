@@ -55,5 +55,6 @@ int disk_file_read(int fd, uint64_t offset, void *data, size_t size);
 bool disk_name_is_valid(const char *name);
 /* Such a file is known only to its writer, who renames it when it is complete. */
 bool disk_name_is_temporary(const char *name);
+bool disk_name_is_log(const char *name);
 
 #endif

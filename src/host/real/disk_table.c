@@ -14,14 +14,18 @@ enum {
     LOG_SHARE = 16,           /* the log gets one in so many of the descriptors that the process may have */
     LOG_DESCRIPTORS_MIN = 24, /* enough for its spares and for the segments that are being written */
     LOG_DESCRIPTORS_MAX = 4096,
+    /* Under a low limit, the default number of clients may take all descriptors that process_clients_max does not keep
+     * back. Both sides of a mirror must then fit into those. */
+    LOW_LIMIT = 16384,
+    LOW_LOG_DESCRIPTORS_MAX = 64,
 };
 
 void disk_table_init(struct disk_table *table, int directory)
 {
-    struct rlimit limit;
-    uint64_t share = getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur / LOG_SHARE : LOG_DESCRIPTORS_MAX;
-    share = share < LOG_DESCRIPTORS_MIN ? LOG_DESCRIPTORS_MIN : share;
-    share = share > LOG_DESCRIPTORS_MAX ? LOG_DESCRIPTORS_MAX : share;
+    struct rlimit files;
+    uint64_t limit = getrlimit(RLIMIT_NOFILE, &files) == 0 ? files.rlim_cur : UINT64_MAX;
+    uint64_t share = limit / LOG_SHARE, most = limit < LOW_LIMIT ? LOW_LOG_DESCRIPTORS_MAX : LOG_DESCRIPTORS_MAX;
+    share = share < LOG_DESCRIPTORS_MIN ? LOG_DESCRIPTORS_MIN : share > most ? most : share;
     *table = (struct disk_table){.directory = directory, .log_descriptors_max = (uint32_t)share};
 }
 
@@ -38,14 +42,27 @@ void disk_table_free(struct disk_table *table)
 
 /* ---- the log's share ---- */
 
-/* The names of the log's files ascend with time. False: no file but `needed` can do without its descriptor. */
+static bool has_name(const struct disk_job *job, const char *name)
+{
+    return name[0] != '\0' && (strcmp(job->name, name) == 0 || strcmp(job->name_to, name) == 0);
+}
+
+static bool is_being_unlinked(const struct disk_table *table, const char *name)
+{
+    for (const struct disk_job *job = table->unlinking; job != NULL; job = job->next_unlinking)
+        if (has_name(job, name))
+            return true;
+    return false;
+}
+
+/* The names of the log's files ascend with time. False: no other file than `needed` can be closed. */
 static bool close_oldest(struct disk_table *table, const struct disk_entry *needed)
 {
     struct disk_entry *oldest = NULL;
     for (uint32_t i = 0; i < table->capacity; i++) {
         struct disk_entry *entry = &table->entries[i];
         if (entry->fd >= 0 && entry->name[0] != '\0' && entry->pending == 0 && entry != needed &&
-            (oldest == NULL || strcmp(entry->name, oldest->name) < 0))
+            (oldest == NULL || strcmp(entry->name, oldest->name) < 0) && !is_being_unlinked(table, entry->name))
             oldest = entry;
     }
     if (oldest == NULL)
@@ -65,7 +82,7 @@ static void give_descriptor(struct disk_table *table, struct disk_entry *entry, 
             return;
 }
 
-/* To its user the file is open, so one that has disappeared is one that cannot be read or written. */
+/* The caller believes that the file is open, so a missing file is reported as ERROR_IO. */
 int disk_table_descriptor(struct disk_table *table, struct disk_entry *entry)
 {
     if (entry->fd >= 0)
@@ -88,19 +105,6 @@ static bool unlinks(const struct disk_job *job)
     return job->op == DISK_RENAME || job->op == DISK_REMOVE;
 }
 
-static bool has_name(const struct disk_job *job, const char *name)
-{
-    return name[0] != '\0' && (strcmp(job->name, name) == 0 || strcmp(job->name_to, name) == 0);
-}
-
-static bool is_being_unlinked(const struct disk_table *table, const char *name)
-{
-    for (const struct disk_job *job = table->unlinking; job != NULL; job = job->next_unlinking)
-        if (has_name(job, name))
-            return true;
-    return false;
-}
-
 void disk_table_job_begins(struct disk_table *table, struct disk_job *job)
 {
     if (!unlinks(job))
@@ -109,10 +113,22 @@ void disk_table_job_begins(struct disk_table *table, struct disk_job *job)
     table->unlinking = job;
     for (uint32_t i = 0; i < table->capacity; i++) {
         struct disk_entry *entry = &table->entries[i];
+        if (has_name(job, entry->name) && disk_table_descriptor(table, entry) < 0)
+            entry->name[0] = '\0'; /* the name may soon be another file's */
+    }
+}
+
+/* A rename that found no room has changed nothing. After any other failure, nobody knows which file has the name. */
+static void update_names(struct disk_table *table, const struct disk_job *job)
+{
+    if (job->op == DISK_RENAME && job->status == ERROR_NO_SPACE)
+        return;
+    for (uint32_t i = 0; i < table->capacity; i++) {
+        struct disk_entry *entry = &table->entries[i];
         if (!has_name(job, entry->name))
             continue;
-        (void)disk_table_descriptor(table, entry); /* if this fails, so does each later use of the handle */
-        entry->name[0] = '\0';
+        bool is_renamed = job->status == OK && disk_name_is_log(job->name_to) && strcmp(entry->name, job->name) == 0;
+        snprintf(entry->name, sizeof entry->name, "%s", is_renamed ? job->name_to : "");
     }
 }
 
@@ -121,6 +137,7 @@ void disk_table_job_ends(struct disk_table *table, const struct disk_job *job)
     for (struct disk_job **link = &table->unlinking; unlinks(job) && *link != NULL; link = &(*link)->next_unlinking)
         if (*link == job) {
             *link = job->next_unlinking;
+            update_names(table, job);
             return;
         }
 }
@@ -152,7 +169,7 @@ int disk_table_open(struct disk_table *table, const char *name, bool create, uin
         return fd;
     struct disk_entry *entry = &table->entries[place];
     *entry = (struct disk_entry){.used = true, .synced = synced, .temporary = disk_name_is_temporary(name)};
-    if (synced && !is_being_unlinked(table, name))
+    if (synced)
         snprintf(entry->name, sizeof entry->name, "%s", name);
     give_descriptor(table, entry, fd);
     *handle = place;

@@ -2,8 +2,8 @@
  *
  * The log has a handle for each of its segments, and grows with the data. If it took all descriptors of the process,
  * the checkpoint that would shorten it could not be opened. So the log gets only a share of them. Beyond that share its
- * oldest files give up their descriptors, and are opened again by name when they are used. That loses neither data nor
- * errors, because each write to such a file is durable when it returns. */
+ * oldest files give up their descriptors, and are opened again by name when they are used. Closing one hides no
+ * failed write, because each write to the log is durable when it returns. */
 #ifndef LOCKSTEP_HOST_REAL_DISK_TABLE_H
 #define LOCKSTEP_HOST_REAL_DISK_TABLE_H
 
@@ -46,7 +46,7 @@ int disk_table_descriptor(struct disk_table *table, struct disk_entry *entry);
 int disk_table_release(struct disk_table *table, struct disk_entry *entry);
 void disk_entry_forget_fetched(struct disk_entry *entry);
 
-/* Call these around each job, so that a file that it renames, replaces or removes keeps its descriptor. */
+/* Call these around each job, so that the handles of files that it renames, replaces or removes stay valid. */
 void disk_table_job_begins(struct disk_table *table, struct disk_job *job);
 void disk_table_job_ends(struct disk_table *table, const struct disk_job *job);
 

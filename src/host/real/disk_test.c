@@ -596,6 +596,19 @@ static void old_segments_stay_readable_when_they_lose_their_names(void **state)
     assert_int_equal(first_byte(fixture, late), before);
 }
 
+static void renamed_segments_give_up_their_descriptors_too(void **state)
+{
+    struct fixture *fixture = *state;
+    char name[DISK_NAME_SIZE_MAX], name_to[DISK_NAME_SIZE_MAX];
+    const struct disk_request rename = {.op = DISK_RENAME, .name = name, .name_to = name_to};
+    for (unsigned i = 0; i < SEGMENTS; i++) {
+        snprintf(name, sizeof name, "log-%02u", i);
+        snprintf(name_to, sizeof name_to, "log-9%02u", i);
+        assert_int_equal(fixture->door->now(fixture->door, &rename), OK);
+    }
+    expect_all_segments(fixture);
+}
+
 static void an_old_segment_keeps_its_descriptor_while_a_thread_needs_it(void **state)
 {
     struct fixture *fixture = *state;
@@ -644,6 +657,7 @@ int main(void)
         LONG_LOG_TEST(a_long_log_leaves_descriptors_for_checkpoints),
         LONG_LOG_TEST(old_segments_are_read_when_others_have_taken_all_descriptors),
         LONG_LOG_TEST(old_segments_stay_readable_when_they_lose_their_names),
+        LONG_LOG_TEST(renamed_segments_give_up_their_descriptors_too),
         LONG_LOG_TEST(an_old_segment_keeps_its_descriptor_while_a_thread_needs_it),
         LONG_LOG_TEST(an_old_segment_that_has_disappeared_is_unreadable),
     };
