@@ -135,6 +135,21 @@ def tools_report_each_failed_sync(machine):
             assert run.returncode == 0, (words, run.stderr)
 
 
+def large_files_go_to_the_disk_in_steps(machine):
+    """One sync at the end would stall a node on the same disk. That sync does not repeat the failure of a step."""
+    with machine.server(f"{machine.folder}/large") as client:
+        for key in range(40):
+            until("it takes a write", lambda key=key: client(("SET", str(key), os.urandom(200000).hex())) == "OK")
+        for words in (["export"], ["backup", "save"]):
+            path = f"{machine.folder}/large-{words[0]}"
+            machine.fail(f"sync_file_range {path}*")
+            run = machine.run(*words, path, "-p", str(machine.port))
+            assert run.returncode == 1 and "cannot write" in run.stderr, run.stderr
+            machine.fail("")
+            assert machine.run(*words, path, "-p", str(machine.port)).returncode == 0
+            assert sum(line.startswith(f"sync_file_range {path}") for line in machine.calls()) > 2, words
+
+
 def output_that_is_cut_short_is_a_failure(machine):
     with open("/dev/full", "w", encoding="utf-8") as full:
         run = machine.run("protocols", stdout=full)
@@ -197,6 +212,7 @@ def main():
         machine = Machine(os.path.realpath(folder))
         for test in (a_checkpoint_with_a_failed_write_is_given_up, the_name_of_a_new_data_directory_is_synced,
                      replacing_a_file_reports_each_failed_sync, tools_report_each_failed_sync,
+                     large_files_go_to_the_disk_in_steps,
                      output_that_is_cut_short_is_a_failure, listeners_pause_while_there_is_no_descriptor,
                      a_port_listens_only_when_it_stays_open, the_log_waits_while_there_is_no_descriptor):
             test(machine)

@@ -58,6 +58,7 @@ struct backup_writer {
     struct archive_place place, saved;
     uint64_t checked; /* bytes of a plain file that were read back, */
     uint32_t crc;     /* and of those since */
+    size_t cached;    /* for durable_write_behind */
 };
 
 /* Goes on behind the last SAVED. "-" is standard output; what is printed from then on goes to standard error. What

@@ -227,7 +227,7 @@ static void put(struct backup_writer *writer, struct span bytes)
 {
     for (size_t done = 0; done < bytes.size;) {
         ssize_t count = write(writer->file, bytes.data + done, bytes.size - done);
-        require(count > 0, "write", writer->name);
+        require(count > 0 && durable_write_behind(writer->file, (size_t)count, &writer->cached), "write", writer->name);
         writer->crc = crc32c(writer->crc, bytes.data + done, (size_t)count);
         done += (size_t)count;
     }

@@ -22,6 +22,7 @@ struct exporting {
     bool only_strings; /* the cluster is below LEVEL_TYPES, and has no DUMP */
     const char *path;
     FILE *file;
+    size_t cached; /* for durable_write_behind */
     struct rdb_writer writer;
     uint64_t checksum, keys;
 };
@@ -85,6 +86,7 @@ static void drain(struct exporting *exporting)
     moving_require_memory(!exporting->writer.failed);
     exporting->checksum = rdb_checksum(exporting->checksum, buffer_span(out));
     require_written(exporting, fwrite(out->data, 1, out->size, exporting->file) == out->size);
+    require_written(exporting, durable_write_behind(fileno(exporting->file), out->size, &exporting->cached));
     buffer_clear(out);
 }
 

@@ -297,12 +297,6 @@ void disk_job_give_up(struct disk_job *job)
     job->status = ERROR_CLOSED;
 }
 
-/* The system lacks sync_file_range, or does not allow it. Nothing is lost by that. */
-static bool is_unsupported(int error)
-{
-    return error == ENOSYS || error == ENOTSUP || error == EINVAL || error == ESPIPE || error == EPERM;
-}
-
 /* What is written without being synced goes to the disk at once, a piece at a time: left to one sync at the end, a
  * large checkpoint would flood the disk, and the log's writes would wait behind all of it.
  *
@@ -320,10 +314,7 @@ static int write_behind(const struct disk_job *job)
     if (status != OK || job->size < WRITE_BEHIND_SIZE)
         return status;
     unsigned flags = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
-    while (sync_file_range(job->fd, (off_t)job->offset, (off_t)job->size, flags) != 0)
-        if (errno != EINTR)
-            return is_unsupported(errno) ? OK : disk_error_from_errno(errno);
-    return OK;
+    return durable_write_out(job->fd, job->offset, job->size, flags) ? OK : disk_error_from_errno(errno);
 }
 
 /* A file that is no log goes through the cache. Its callers read it back, and after a failure they read it to learn

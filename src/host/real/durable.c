@@ -1,4 +1,5 @@
-/* Making names and small files durable (durable.h). */
+/* Making names and files durable (durable.h). */
+#define _GNU_SOURCE /* sync_file_range */
 #include "host/real/durable.h"
 
 #include <errno.h>
@@ -11,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { PARENT_MODE = 0750 };
+enum { PARENT_MODE = 0750, WRITE_BEHIND_STEP = 2 << 20 };
 
 static bool copy_path(char out[PATH_MAX], const char *path, const char *ending)
 {
@@ -134,4 +135,28 @@ bool durable_replace(const char *path, struct span bytes, mode_t mode)
     (void)unlink(beside);
     errno = error;
     return false;
+}
+
+/* The system lacks sync_file_range, or does not allow it. Nothing is lost by that. */
+static bool is_unsupported(int error)
+{
+    return error == ENOSYS || error == ENOTSUP || error == EINVAL || error == ESPIPE || error == EPERM;
+}
+
+bool durable_write_out(int fd, uint64_t offset, uint64_t size, unsigned flags)
+{
+    while (sync_file_range(fd, (off_t)offset, (off_t)size, flags) != 0)
+        if (errno != EINTR)
+            return is_unsupported(errno);
+    return true;
+}
+
+/* It waits only for the previous step, so the disk writes this one while the caller produces the next. */
+bool durable_write_behind(int fd, size_t written, size_t *cached)
+{
+    *cached += written;
+    if (*cached < WRITE_BEHIND_STEP)
+        return true;
+    *cached = 0;
+    return durable_write_out(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
 }

@@ -1,4 +1,4 @@
-/* Making names and small files durable. A file's contents and its name are synced separately: a new or renamed file
+/* Making names and files durable. A file's contents and its name are synced separately: a new or renamed file
  * survives a power failure only after its directory was synced, and a new directory only after its parent was.
  *
  * Every function returns false with errno when it fails. */
@@ -23,5 +23,12 @@ bool durable_make_directory(const char *path, mode_t mode);
 /* Replaces or creates a file, so that a crash leaves either the old contents or the new ones. A symbolic link is
  * followed. An existing file keeps its permissions, and a new one gets `mode`. */
 bool durable_replace(const char *path, struct span bytes, mode_t mode);
+
+/* As sync_file_range, but it is no failure when the system or the file does not support that. */
+bool durable_write_out(int fd, uint64_t offset, uint64_t size, unsigned flags);
+/* Call this after each write to a large file, with `*cached` at 0 the first time. It hands the bytes to the disk in
+ * small steps, because one sync of all of them would stall a node on the same disk. The file still needs that sync,
+ * which does not report a failure again that was reported here. */
+bool durable_write_behind(int fd, size_t written, size_t *cached);
 
 #endif
