@@ -1,4 +1,5 @@
 """Samples of each node's memory, disk space and file descriptors, and whether they are level in the second half."""
+import contextlib
 import os
 import re
 import statistics
@@ -9,11 +10,25 @@ GROWTH_MAX = 1.2
 MEASURES = {"memory": ("MiB", 4), "disk": ("MiB", 8), "descriptors": ("", 8)}
 
 
+def open_files(node):
+    for link in Path(f"/proc/{node.process.pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):  # it was closed meanwhile
+            yield os.readlink(link)
+
+
 def measure(node):
+    """None while the node is starting: it opens its log only after it has loaded its checkpoints.
+
+    One descriptor for each segment of the log is not counted. Their number swings by hundreds between checkpoints,
+    which would hide a leak, and a log that keeps growing shows in the disk space. A deleted segment does count."""
+    files = list(open_files(node))
+    segments = {path for path in files if re.search(r"/log-\d+$", path)}
+    if not segments:
+        return None
     status = Path(f"/proc/{node.process.pid}/status").read_text()
     return {"memory": sum(map(int, re.findall(r"Rss(?:Anon|Shmem):\s+(\d+)", status))) / 1024,
             "disk": node.machine.used_bytes() / (1 << 20),
-            "descriptors": len(os.listdir(f"/proc/{node.process.pid}/fd"))}
+            "descriptors": len(files) - len(segments)}
 
 
 class Resources:
@@ -29,13 +44,15 @@ class Resources:
         self.cluster.check_alive()
         with open(self.file, "a", encoding="utf-8") as file:
             for node in self.cluster.serving():
-                values = measure(node)
+                if (values := measure(node)) is None:
+                    continue
                 self.samples.append((progress, node, values))
                 print(f"{progress:.4f}", node.number, *(f"{value:.1f}" for value in values.values()), sep="\t",
                       file=file)
 
     def latest(self):
-        last = [values for _, _, values in self.samples[-len(self.cluster.serving()):]]
+        newest = {node.number: values for _, node, values in self.samples}
+        last = [newest[node.number] for node in self.cluster.serving() if node.number in newest]
         return "; ".join(f"{name} {' '.join(f'{values[name]:.0f}' for values in last)} {unit}".strip()
                          for name, (unit, _) in MEASURES.items())
 
