@@ -69,6 +69,14 @@ void node_fail(struct node *node, const char *format, const char *what, int erro
     snprintf(node->failure, sizeof(node->failure), format, what, error_text(error));
 }
 
+void member_fail_to_read(const struct member *member, int error)
+{
+    node_fail(member->node,
+              "a record of group %s could not be read back from the log (%s). Start the node again: it then checks "
+              "whether a file log-* is damaged or missing",
+              member->spec->name, error);
+}
+
 const char *node_failure(const struct node *node) { return node->failed ? node->failure : NULL; }
 
 bool node_begins_anew(const struct node *node)

@@ -461,7 +461,7 @@ void member_deliver(struct member *member, const struct effect_deliver *deliver)
     struct span bytes = deliver->bundle;
     int error = deliver->record != 0 ? member_bundle_at(member, deliver->record, &bytes) : OK;
     if (error < 0)
-        node_fail(member->node, "a committed record could not be read back: %s (%s)", "log", error);
+        member_fail_to_read(member, error);
     if (member->node->failed) return;
     if (bytes.size > LARGE_BYTES && deliver->record != 0)
         wal_delivered(member->node->wal, member->spec->group, deliver->record);

@@ -38,7 +38,7 @@ static bool copy_records(struct member *member, const struct effect_send *send, 
         struct span body;
         int error = wal_read(member->node->wal, member->spec->group, position, &slot, &type, &body);
         if (error < 0) {
-            node_fail(member->node, "a stored record could not be read back: %s (%s)", "log", error);
+            member_fail_to_read(member, error);
             return false;
         }
         invariant(room >= RECORD_PREFIX_SIZE + body.size, "a record has the size that the log told");

@@ -404,6 +404,8 @@ static inline void node_answer(struct node *node, uint64_t cookie, const struct 
         door->answer(door->context, cookie, answer);
 }
 void node_fail(struct node *node, const char *format, const char *what, int error);
+/* Stops the node, because wal_read has failed for a record of this member. */
+void member_fail_to_read(const struct member *member, int error);
 
 /* node_notice.c */
 /* Without a delivery: of news. */

@@ -301,7 +301,7 @@ void member_divide(struct member *member, const struct effect_deliver *deliver)
     struct span bundle = deliver->bundle;
     int error = deliver->record != 0 ? member_bundle_at(member, deliver->record, &bundle) : OK;
     if (error < 0) {
-        node_fail(member->node, "a committed record could not be read back: %s (%s)", "log", error);
+        member_fail_to_read(member, error);
         return;
     }
     int64_t time_ns = deliver->time_ns;
