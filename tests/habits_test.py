@@ -4,6 +4,7 @@ a password. Real processes on loopback; nothing here depends on how long somethi
 
 usage: habits_test.py [WORD]...   (only the checks whose names have one of the words)
 """
+import glob
 import os
 import signal
 import socket
@@ -132,6 +133,37 @@ def check_descriptors(folder):
             assert f"not able to handle the specified number of clients, try with {most}" in str(error), error
         for guest in guests:
             guest.close()
+
+
+def check_start_without_descriptors(folder):
+    """Whichever part finds no descriptor, the message says so."""
+    for limit in range(10, 17):
+        with Server(folder, shell=f"ulimit -n {limit}") as server:
+            assert server.process.wait(TIMEOUT_S) == 1 and "file descriptor" in server.said(), limit
+
+
+def open_segments(server):
+    links = glob.glob(f"/proc/{server.process.pid}/fd/*")
+    return sum("/log-" in path and path != server.log.name for path in map(os.path.realpath, links))
+
+
+def check_log_yields_to_clients(folder):
+    """A long log keeps its files open only while no client can need their descriptors."""
+    value, count, mirror = os.urandom(600000), 80, os.path.join(folder, "mirror")
+    os.mkdir(mirror)
+    for sides, more in ((1, ()), (2, ("--mirror", mirror))):
+        options = "--segment-size", "1mb", "--log-size", "1gb", *more
+        with Server(folder, *options, "--maxclients", "100", shell="ulimit -n 2048").wait() as server:
+            client = server.client()
+            for number in range(count):
+                assert client.set(f"long:{number}", value), number
+            assert open_segments(server) >= sides * count
+            assert client.config_set("maxclients", 2048 - 256)
+            until("the log has closed its old files", lambda sides=sides: open_segments(server) <= sides * 64)
+            server.process.kill()
+        with Server(folder, *options, shell="ulimit -n 2048", port=server.port).wait() as server:
+            until("the log has closed its old files", lambda sides=sides: open_segments(server) <= sides * 64)
+            assert server.client().get("long:0") == value
 
 
 def check_long_log(folder):

@@ -81,7 +81,7 @@ struct front_host {
     bool (*expect_nodes)(void *context, const char *local, char *why, size_t why_size);
     /* Number and key of the place-th gateway that is known beside those of the directory; false behind the last. */
     bool (*gateway)(void *context, uint32_t place, struct seat *out);
-    /* How many of `wanted` clients it could serve. */
+    /* How many of `wanted` clients it could serve. If all of them, it makes room for them. */
     uint32_t (*clients)(void *context, uint32_t wanted);
     /* For the log: a parameter was set that changes nothing here. */
     void (*ignored)(void *context, const char *parameter);

@@ -3,14 +3,12 @@
  *
  * All of it may come many times a second from one liar, so a sentence about the same comes every ten seconds at most,
  * with the number so far. */
-#include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <unistd.h>
 
 #include "base/error.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
+#include "host/real/process.h"
 #include "node/node_clocks.h"
 #include "node/node_maxmemory.h"
 
@@ -182,10 +180,7 @@ static bool lacks_descriptors(struct real_host *host, int64_t now_ns)
     uint64_t refused = node_wal_counters(host->node)->allocations_refused;
     if (refused == 0)
         return false;
-    int fd = open("/", O_RDONLY | O_CLOEXEC);
-    bool lacks = fd < 0 && (errno == EMFILE || errno == ENFILE);
-    if (fd >= 0)
-        close(fd);
+    bool lacks = process_lacks_descriptors(1);
     if (lacks && due(&host->descriptors, host->options.id, refused, now_ns))
         report(&host->report, REPORT_WARNING,
                "node %" PRIu32 " has no file descriptor left for its log, and refuses writes once that is full; raise "

@@ -343,6 +343,11 @@ bool real_disk_gathers(const struct real_disk *disk, size_t size, int64_t now_ns
            now_ns - disk->counters.awaited_ns < disk->counters.average_ns;
 }
 
+void real_disk_limit_log(struct real_disk *disk, uint32_t unclaimed)
+{
+    disk_table_limit_log(&disk->files, unclaimed);
+}
+
 void real_disk_spare_loop(struct real_disk *disk, bool on)
 {
     disk->spares_loop = on;

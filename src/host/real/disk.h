@@ -61,6 +61,9 @@ struct real_disk_space {
     bool in_memory; /* nothing on it survives a boot */
 };
 struct real_disk_space real_disk_space(const struct real_disk *disk);
+/* From now on the log uses at most `unclaimed` descriptors more than are always kept from the clients for it. A later
+ * call cannot raise that limit. */
+void real_disk_limit_log(struct real_disk *disk, uint32_t unclaimed);
 /* Operations submitted and not yet complete. */
 uint32_t real_disk_pending(const struct real_disk *disk);
 /* Returns when the durable writes that were submitted are done. Their completions follow from the loop, as usual. */

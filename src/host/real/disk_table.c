@@ -14,18 +14,16 @@ enum {
     LOG_SHARE = 16,           /* the log gets one in so many of the descriptors that the process may have */
     LOG_DESCRIPTORS_MIN = 24, /* enough for its spares and for the segments that are being written */
     LOG_DESCRIPTORS_MAX = 4096,
-    /* Under a low limit, the default number of clients may take all descriptors that process_clients_max does not keep
-     * back. Both sides of a mirror must then fit into those. */
-    LOW_LIMIT = 16384,
-    LOW_LOG_DESCRIPTORS_MAX = 64,
+    LOG_DESCRIPTORS_KEPT = 64, /* process_clients_max keeps enough from the clients for two such logs, as of a mirror */
 };
 
 void disk_table_init(struct disk_table *table, int directory)
 {
     struct rlimit files;
     uint64_t limit = getrlimit(RLIMIT_NOFILE, &files) == 0 ? files.rlim_cur : UINT64_MAX;
-    uint64_t share = limit / LOG_SHARE, most = limit < LOW_LIMIT ? LOW_LOG_DESCRIPTORS_MAX : LOG_DESCRIPTORS_MAX;
-    share = share < LOG_DESCRIPTORS_MIN ? LOG_DESCRIPTORS_MIN : share > most ? most : share;
+    uint64_t share = limit / LOG_SHARE;
+    share = share < LOG_DESCRIPTORS_MIN ? LOG_DESCRIPTORS_MIN : share;
+    share = share > LOG_DESCRIPTORS_MAX ? LOG_DESCRIPTORS_MAX : share;
     *table = (struct disk_table){.directory = directory, .log_descriptors_max = (uint32_t)share};
 }
 
@@ -73,13 +71,25 @@ static bool close_oldest(struct disk_table *table, const struct disk_entry *need
     return true;
 }
 
+static void close_surplus(struct disk_table *table, const struct disk_entry *needed)
+{
+    while (table->log_descriptors > table->log_descriptors_max)
+        if (!close_oldest(table, needed))
+            return;
+}
+
+void disk_table_limit_log(struct disk_table *table, uint32_t unclaimed)
+{
+    if (table->log_descriptors_max > (uint64_t)LOG_DESCRIPTORS_KEPT + unclaimed)
+        table->log_descriptors_max = LOG_DESCRIPTORS_KEPT + unclaimed;
+    close_surplus(table, NULL);
+}
+
 static void give_descriptor(struct disk_table *table, struct disk_entry *entry, int fd)
 {
     entry->fd = fd;
     table->log_descriptors += entry->synced;
-    while (table->log_descriptors > table->log_descriptors_max)
-        if (!close_oldest(table, entry))
-            return;
+    close_surplus(table, entry);
 }
 
 /* The caller believes that the file is open, so a missing file is reported as ERROR_IO. */

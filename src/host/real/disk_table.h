@@ -35,6 +35,8 @@ struct disk_table {
 };
 
 void disk_table_init(struct disk_table *table, int directory);
+/* As real_disk_limit_log. */
+void disk_table_limit_log(struct disk_table *table, uint32_t unclaimed);
 /* Closes all files. */
 void disk_table_free(struct disk_table *table);
 

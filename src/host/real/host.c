@@ -262,10 +262,15 @@ static uint32_t resp_clients_max(const struct real_host *host, uint32_t wanted, 
     return wanted < left ? wanted : left;
 }
 
+/* The log gives up the descriptors that so many clients would need. */
 static uint32_t front_clients(void *context, uint32_t wanted)
 {
     uint64_t limit;
-    return resp_clients_max(context, wanted, &limit);
+    uint32_t most = resp_clients_max(context, UINT32_MAX, &limit);
+    if (most < wanted)
+        return most;
+    host_disks_limit_logs(context, most - wanted);
+    return wanted;
 }
 
 static uint32_t clients_max(struct real_host *host)
@@ -289,7 +294,7 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     const struct host_options *options = &host->options;
     struct front_options front;
     front_options_default(&front);
-    front.clients_max = clients_max(host);
+    front.clients_max = front_clients(host, clients_max(host));
     front.outage_waits = options->outage_waits;
     /* Whose first group is of lab maturity has chosen to study. */
     front.lab = options->lab || host->spec.protocol->maturity == MATURITY_LAB;
@@ -494,6 +499,17 @@ int real_host_check(const struct host_options *options, char *why, size_t why_si
     return status;
 }
 
+/* Nearly every part opens a file or a socket, and may take the lack of a descriptor for another fault. The part that
+ * failed has closed a few again. */
+static void blame_descriptors(char *why, size_t why_size)
+{
+    enum { FEW = 6 };
+    size_t used = strnlen(why, why_size);
+    if (process_lacks_descriptors(FEW))
+        snprintf(why + used, why_size - used,
+                 " (the likely cause is that the process has too few file descriptors; raise `ulimit -n`)");
+}
+
 int real_host_create(struct real_host **out, const struct host_options *options, char *why, size_t why_size)
 {
     struct real_host *host = calloc(1, sizeof *host);
@@ -515,6 +531,7 @@ int real_host_create(struct real_host **out, const struct host_options *options,
     if (status == OK)
         status = make_parts(host, why, why_size);
     if (status != OK) {
+        blame_descriptors(why, why_size);
         real_host_destroy(host);
         reword(options, why, why_size);
         return status;

@@ -1,6 +1,7 @@
 /* Looked up anew at each call: INFO is rare, and nothing else asks (process.h). */
 #include "host/real/process.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
@@ -54,9 +55,8 @@ void process_look(struct front_process *out)
     }
 }
 
-/* The log has some thirty files open, some 200 with gigabytes of data; peers two connections each at times. Where
- * little is allowed, half is kept, and never less than a node alone needs: without a descriptor for its log it would
- * stop. */
+/* These descriptors are for the log (disk_table.h), for checkpoints, and for peers, which at times have two connections
+ * each. Where little is allowed, half is kept, and never less than a node alone needs. */
 enum { DESCRIPTORS_OWN_MIN = 96, DESCRIPTORS_OWN_MAX = 256 };
 
 static uint32_t descriptors_kept;
@@ -77,6 +77,16 @@ uint32_t process_clients_max(uint32_t wanted, uint64_t *limit)
     own += descriptors_kept;
     uint64_t left = *limit > own ? *limit - own : 1;
     return wanted < left ? wanted : (uint32_t)left;
+}
+
+bool process_lacks_descriptors(uint32_t count)
+{
+    int fd = open("/", O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return errno == EMFILE || errno == ENFILE;
+    bool lacks = count > 1 && process_lacks_descriptors(count - 1);
+    close(fd);
+    return lacks;
 }
 
 uint64_t process_boot_of_machine(void)

@@ -14,6 +14,9 @@ uint32_t process_clients_max(uint32_t wanted, uint64_t *limit);
 /* So many more are kept from clients, for something else in this process. Before its node is made. */
 void process_keep_descriptors(uint32_t count);
 
+/* True if the process cannot open `count` more files, which is a small number. */
+bool process_lacks_descriptors(uint32_t count);
+
 /* A number that differs after each boot; 0: not known. In a container it is the machine's. */
 uint64_t process_boot_of_machine(void);
 

@@ -70,6 +70,7 @@ struct host_mirror {
     struct side sides[MIRROR_SIDES];
     uv_timer_t timer;
     bool ticks;
+    uint32_t unclaimed;  /* descriptors for each side, as for real_disk_limit_log */
     const char *hanging; /* the directory that the log has called so; NULL: none, or that has ended */
     int64_t hang_told_ns;
 };
@@ -148,6 +149,8 @@ static int side_open(struct side *side, char *why, size_t why_size)
     const struct real_disk_options options = {
         .path = side->path, .inline_bytes_max = inline_max, .complete = on_side_complete, .context = side};
     int status = open_directory(side->host, &side->disk, options, why, why_size);
+    if (status == OK)
+        real_disk_limit_log(side->disk, side->host->mirror->unclaimed);
     (void)side_look(side);
     return status;
 }
@@ -491,6 +494,7 @@ static int open_pair(struct real_host *host, char *why, size_t why_size)
     struct host_mirror *pair = host->mirror = calloc(1, sizeof *pair);
     if (pair == NULL || (pair->heap = host_make_heap(HEAP_BYTES)) == NULL)
         return ERROR_NO_MEMORY;
+    pair->unclaimed = UINT32_MAX;
     struct mirror_options options = {.names = {host->options.data, host->options.mirror},
                                      .pair = host_draw_seed(),
                                      .complete = on_node_complete,
@@ -572,6 +576,20 @@ int host_disks_begin(struct real_host *host, char *why, size_t why_size)
 }
 
 /* ---- the end ---- */
+
+void host_disks_limit_logs(struct real_host *host, uint32_t unclaimed)
+{
+    struct host_mirror *pair = host->mirror;
+    if (pair == NULL) {
+        real_disk_limit_log(host->disk, unclaimed);
+        return;
+    }
+    if (pair->unclaimed > unclaimed / MIRROR_SIDES)
+        pair->unclaimed = unclaimed / MIRROR_SIDES;
+    for (unsigned place = 0; place < MIRROR_SIDES; place++)
+        if (pair->sides[place].disk != NULL)
+            real_disk_limit_log(pair->sides[place].disk, pair->unclaimed);
+}
 
 void host_disks_stop(struct real_host *host)
 {
