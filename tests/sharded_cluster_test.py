@@ -8,6 +8,7 @@ import json
 import os
 import subprocess
 import tempfile
+import time
 import unittest
 
 import redis
@@ -88,9 +89,18 @@ def replica_reads_writes(nodes):
     """It is not promised, so one try may fail. A replica that reads before it hears of the commit fails nearly all."""
     first = shards(nodes[0].port)[0]
     leader = Client(nodes[first["leader"] - 1].port)
-    replica = Client(nodes[next(number for number in first["members"] if number != first["leader"]) - 1].port)
-    replica("READONLY")
-    return all(leader(f"SET {{k2}} {number}") == "OK" and replica("GET {k2}") == str(number) for number in range(10))
+    replicas = [Client(nodes[number - 1].port) for number in first["members"] if number != first["leader"]]
+    for replica in replicas:
+        replica("READONLY")
+
+    def is_read(number):
+        return leader(f"SET {{k2}} {number}") == "OK" and all(each("GET {k2}") == str(number) for each in replicas)
+
+    def is_read_after_pause(number):
+        time.sleep(0.15)  # a thrifty leader then sends the first write to all, and withholds the second from one
+        return leader("SET {k2} first") == "OK" and is_read(number)
+
+    return all(map(is_read, range(10))) and all(map(is_read_after_pause, range(10)))
 
 
 def has_one_subscriber(port, nodes):
@@ -210,4 +220,5 @@ with contextlib.ExitStack() as ending:
     subprocess.run([PROGRAM, "certificates", "--hosts", "127.0.0.1"], cwd=folder, check=True, stdout=subprocess.DEVNULL)
     TLS = ["--tls-cluster", "yes", "--tls-cert-file", f"{folder}/tls/node-1.crt", "--tls-key-file",
            f"{folder}/tls/node-1.key", "--tls-ca-cert-file", f"{folder}/tls/ca.crt"]
+    os.environ["LOCKSTEP_THRIFTY_DELAY"] = "40ms"  # so that the leader withholds writes on a slow disk too
     check(ending.enter_context(Cluster(folder, "raft", "--client-mode", "cluster", *TLS)), ending)

@@ -27,8 +27,9 @@ enum { GUEST_DOOR = NODE_DOORS_MAX - 2 };
 bool node_reach_group(struct node *node, uint32_t group);
 /* Would a request for that group leave this node at once? Not while the node knows no leader of it. */
 bool node_knows_orderer(const struct node *node, uint32_t group);
-/* Has this node's replica received updates from a leader that it has not executed yet? */
-bool node_has_unexecuted(const struct node *node, uint32_t group);
+/* Has this node's replica received updates from a leader that it has not executed yet, or may a thrifty leader be
+ * withholding some from it? */
+bool node_expects_updates(const struct node *node, uint32_t group);
 /* Can this node do without a replica of that group, so that its clients need not go when it leaves the group? */
 bool node_reaches_remotely(const struct node *node, uint32_t group);
 /* How the data stands to maxmemory at the node that executes this node's requests for that group. A remote member

@@ -283,7 +283,7 @@ bool node_memory_varies(const struct node *node)
     return false;
 }
 
-bool node_has_unexecuted(const struct node *node, uint32_t group)
+bool node_expects_updates(const struct node *node, uint32_t group)
 {
     (void)node, (void)group;
     return false;

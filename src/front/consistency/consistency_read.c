@@ -67,7 +67,7 @@ static bool answer_here(struct front_call *call, uint32_t group, uint64_t index)
 static bool is_about_to_change(const struct connection *connection, uint32_t group)
 {
     return connection->readonly && cluster_speaks_for_itself(connection) &&
-           node_has_unexecuted(connection->front->node, group);
+           node_expects_updates(connection->front->node, group);
 }
 
 bool consistency_takes_read(struct front_call *call, uint32_t group, enum front_outcome *outcome)

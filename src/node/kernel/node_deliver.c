@@ -329,6 +329,7 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
     uint64_t last = deliver->index + (bundle.count > 0 ? bundle.count - 1 : 0);
     if (last > member->state_index) member->state_index = last;
     if (deliver->time_ns > member->state_time_ns) member->state_time_ns = deliver->time_ns;
+    member->executed_ns = member->node->now_ns;
     member_time_heard(member, deliver->time_ns);
     after_bundle(member, deliver);
 }

@@ -295,6 +295,7 @@ struct member {
     struct session_table sessions;
     uint64_t state_index;
     int64_t state_time_ns;
+    int64_t executed_ns; /* monotone: when it last executed updates */
     struct agreed agreed;
     int64_t tick_at_ns;
     bool tick_pending;

@@ -370,12 +370,15 @@ enum node_memory node_group_memory(const struct node *node, uint32_t group)
     return remote != NULL ? remote->memory : MEMORY_ROOM;
 }
 
-bool node_has_unexecuted(const struct node *node, uint32_t group)
+bool node_expects_updates(const struct node *node, uint32_t group)
 {
     const struct member *replica = node_member_of(node, group);
     struct member_status status;
     if (replica == NULL || replica->orderer == 0 || replica->orderer == node->options->id || !replica->started)
         return false;
+    /* A leader withholds updates only for one period after some that went to all. Its timer may be late. */
+    if (node->now_ns - replica->executed_ns < 2 * replica->spec->tuning.thrift_ns)
+        return true;
     member_status(replica, &status);
     return status.last_index > status.applied_index;
 }
