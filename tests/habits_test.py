@@ -4,8 +4,9 @@ a password. Real processes on loopback; nothing here depends on how long somethi
 
 usage: habits_test.py [WORD]...   (only the checks whose names have one of the words)
 """
-import glob
+import contextlib
 import os
+import resource
 import signal
 import socket
 import subprocess
@@ -14,6 +15,7 @@ import tempfile
 
 import redis
 
+from soak.resources import open_files
 from support import waiting
 from support.ports import free_ports
 
@@ -143,27 +145,43 @@ def check_start_without_descriptors(folder):
 
 
 def open_segments(server):
-    links = glob.glob(f"/proc/{server.process.pid}/fd/*")
-    return sum("/log-" in path and path != server.log.name for path in map(os.path.realpath, links))
+    return sum("/log-" in path and path != server.log.name for path in open_files(server))
 
 
 def check_log_yields_to_clients(folder):
     """A long log keeps its files open only while no client can need their descriptors."""
+    if resource.getrlimit(resource.RLIMIT_NOFILE)[1] < 16384:
+        print("skipped: the check of a long log beside many clients needs a hard limit of 16,384 file descriptors")
+        return
     value, count, mirror = os.urandom(600000), 80, os.path.join(folder, "mirror")
     os.mkdir(mirror)
     for sides, more in ((1, ()), (2, ("--mirror", mirror))):
         options = "--segment-size", "1mb", "--log-size", "1gb", *more
-        with Server(folder, *options, "--maxclients", "100", shell="ulimit -n 2048").wait() as server:
+        with Server(folder, *options, shell="ulimit -n 16384").wait() as server:
             client = server.client()
             for number in range(count):
                 assert client.set(f"long:{number}", value), number
+            with contextlib.suppress(redis.exceptions.ResponseError):
+                client.config_set("maxclients", 16000, "loglevel", "nonsense")  # is refused, and must change nothing
             assert open_segments(server) >= sides * count
-            assert client.config_set("maxclients", 2048 - 256)
+            assert client.config_set("maxclients", 13000)  # leaves fewer descriptors than TLS handshakes may take
             until("the log has closed its old files", lambda sides=sides: open_segments(server) <= sides * 64)
             server.process.kill()
-        with Server(folder, *options, shell="ulimit -n 2048", port=server.port).wait() as server:
+        with Server(folder, *options, "--maxclients", "16000", shell="ulimit -n 16384", port=server.port).wait() as server:
             until("the log has closed its old files", lambda sides=sides: open_segments(server) <= sides * 64)
             assert server.client().get("long:0") == value
+
+
+def check_handshakes_yield_to_mqtt(folder):
+    """Of 256 descriptors for clients, MQTT has 192. Unfinished TLS handshakes must make do with the other 64."""
+    subprocess.run([PROGRAM, "certificates", "--hosts", "127.0.0.1"], cwd=folder, check=True, stdout=subprocess.DEVNULL)
+    port = free_ports(3)
+    options = ("--tls-port", str(port + 1), "--mqtt-port", str(port + 2), "--tls-cert-file", f"{folder}/tls/node-1.crt",
+               "--tls-key-file", f"{folder}/tls/node-1.key", "--tls-ca-cert-file", f"{folder}/tls/ca.crt")
+    with Server(folder, *options, shell="ulimit -n 512", port=port).wait() as server, contextlib.ExitStack() as guests:
+        for _ in range(100):
+            guests.enter_context(socket.create_connection(("127.0.0.1", port + 1), timeout=10))
+        until("the oldest handshakes are dropped", lambda: "under this ulimit -n" in server.said())
 
 
 def check_long_log(folder):

@@ -81,8 +81,8 @@ struct front_host {
     bool (*expect_nodes)(void *context, const char *local, char *why, size_t why_size);
     /* Number and key of the place-th gateway that is known beside those of the directory; false behind the last. */
     bool (*gateway)(void *context, uint32_t place, struct seat *out);
-    /* How many of `wanted` clients it could serve. If all of them, it makes room for them. */
-    uint32_t (*clients)(void *context, uint32_t wanted);
+    /* How many of `wanted` clients it could serve. With `commit`, it also reserves their descriptors. */
+    uint32_t (*clients)(void *context, uint32_t wanted, bool commit);
     /* For the log: a parameter was set that changes nothing here. */
     void (*ignored)(void *context, const char *parameter);
     struct log_settings *log_settings; /* log/log_settings.h */

@@ -275,10 +275,10 @@ static bool fits_command(const struct front *front, uint64_t bytes, uint64_t fra
     return bytes <= most;
 }
 
-static bool has_clients(const struct front *front, uint32_t wanted, char *why)
+static bool has_clients(const struct front *front, uint32_t wanted, bool commit, char *why)
 {
     const struct front_host *host = &front->options.host;
-    uint32_t most = host->clients != NULL ? host->clients(host->context, wanted) : wanted;
+    uint32_t most = host->clients != NULL ? host->clients(host->context, wanted, commit) : wanted;
     if (most >= wanted)
         return true;
     snprintf(why, WHY_SIZE_MAX,
@@ -311,7 +311,8 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
     bool ok = false;
     switch (own_parameters[place].kind) {
     case PARAMETER_MAXCLIENTS:
-        ok = in_range(value, parsed, number, 1, FRONT_CLIENTS_MAX, why) && has_clients(front, (uint32_t)number, why);
+        ok = in_range(value, parsed, number, 1, FRONT_CLIENTS_MAX, why) &&
+             has_clients(front, (uint32_t)number, commit, why);
         if (ok && commit)
             front->options.clients_max = (uint32_t)number;
         return ok;

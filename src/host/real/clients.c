@@ -84,6 +84,7 @@ struct gathering {
 struct clients {
     struct client_ports ports;
     struct tls_lobby lobby;
+    uint32_t left_to_others; /* descriptors of the other fronts */
     bool stopped;
     const struct users *guard; /* NULL: other machines are served even without a password */
     const struct users *users; /* who count the connections of a front beside RESP; else NULL */
@@ -580,11 +581,17 @@ static void accepted(void *context, int fd, const struct socket_address *from, e
         tls_lobby_enter(&clients->lobby, fd, from, CLIENTS_GUESTS_MAX, false);
         return;
     }
-    /* Guests must leave the log its descriptors, as clients do. */
+    /* Guests must leave the log and the other fronts their descriptors, as clients do. */
     uint64_t limit;
-    uint32_t most = process_clients_max(UINT32_MAX, &limit), present = front_counters(clients->resp)->clients;
-    tls_lobby_enter(&clients->lobby, fd, from, most > present + GUESTS_MIN ? most - present : GUESTS_MIN,
+    uint32_t most = process_clients_max(UINT32_MAX, &limit);
+    uint32_t taken = front_counters(clients->resp)->clients + clients->left_to_others;
+    tls_lobby_enter(&clients->lobby, fd, from, most > taken + GUESTS_MIN ? most - taken : GUESTS_MIN,
                     kind == PORT_EITHER);
+}
+
+void clients_leave_descriptors(struct clients *clients, uint32_t count)
+{
+    clients->left_to_others = count;
 }
 
 int clients_listen(struct clients *clients, const struct tls_settings *settings, char *why, size_t why_size)

@@ -31,6 +31,8 @@ int clients_create(struct clients **out, uv_loop_t *loop, const struct node *nod
 /* Listens on the ports that the settings name, which are borrowed until the next ones; connections stay. After an error
  * all is as it was. */
 int clients_listen(struct clients *clients, const struct tls_settings *settings, char *why, size_t why_size);
+/* For RESP: its unfinished handshakes leave so many descriptors to the other fronts. */
+void clients_leave_descriptors(struct clients *clients, uint32_t count);
 /* For a front beside RESP, whose ports are its own: the settings by which its next handshakes go. Borrowed likewise. */
 void clients_secure(struct clients *clients, const struct tls_settings *settings);
 /* For such a front: its connections count against maxclients-per-address, together with those of all others, and

@@ -61,8 +61,7 @@ struct real_disk_space {
     bool in_memory; /* nothing on it survives a boot */
 };
 struct real_disk_space real_disk_space(const struct real_disk *disk);
-/* From now on the log uses at most `unclaimed` descriptors more than are always kept from the clients for it. A later
- * call cannot raise that limit. */
+/* Limits the log to the descriptors that are always reserved for it, plus `unclaimed`. The limit never rises. */
 void real_disk_limit_log(struct real_disk *disk, uint32_t unclaimed);
 /* Operations submitted and not yet complete. */
 uint32_t real_disk_pending(const struct real_disk *disk);

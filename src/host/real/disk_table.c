@@ -14,7 +14,7 @@ enum {
     LOG_SHARE = 16,           /* the log gets one in so many of the descriptors that the process may have */
     LOG_DESCRIPTORS_MIN = 24, /* enough for its spares and for the segments that are being written */
     LOG_DESCRIPTORS_MAX = 4096,
-    LOG_DESCRIPTORS_KEPT = 64, /* process_clients_max keeps enough from the clients for two such logs, as of a mirror */
+    LOG_DESCRIPTORS_KEPT = 64, /* process_clients_max reserves this many for each side of a mirror */
 };
 
 void disk_table_init(struct disk_table *table, int directory)

@@ -18,6 +18,7 @@
 #include "host/real/process.h"
 #include "host/real/promotion/promotion.h"
 #include "host/real/socket.h"
+#include "host/real/tls/tls_lobby.h"
 #include "node/node_scrub.h"
 #include "node/node_members.h"
 #include "node/node_ports.h"
@@ -262,14 +263,16 @@ static uint32_t resp_clients_max(const struct real_host *host, uint32_t wanted, 
     return wanted < left ? wanted : left;
 }
 
-/* The log gives up the descriptors that so many clients would need. */
-static uint32_t front_clients(void *context, uint32_t wanted)
+/* The log gives up the descriptors that so many clients would need, and those of unfinished TLS handshakes, since TLS
+ * can be turned on at any time. */
+static uint32_t front_clients(void *context, uint32_t wanted, bool commit)
 {
     uint64_t limit;
     uint32_t most = resp_clients_max(context, UINT32_MAX, &limit);
     if (most < wanted)
         return most;
-    host_disks_limit_logs(context, most - wanted);
+    if (commit)
+        host_disks_limit_logs(context, most - wanted > TLS_LOBBY_GUESTS_MAX ? most - wanted - TLS_LOBBY_GUESTS_MAX : 0);
     return wanted;
 }
 
@@ -286,7 +289,7 @@ static uint32_t clients_max(struct real_host *host)
                " open files, and some are kept for "
                "its own and for other nodes; raise that limit for more (ulimit -n, or LimitNOFILE= of systemd)",
                most, wanted, limit);
-    return most;
+    return most < FRONT_CLIENTS_MAX ? most : FRONT_CLIENTS_MAX;
 }
 
 static int make_front(struct real_host *host, char *why, size_t why_size)
@@ -294,7 +297,7 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     const struct host_options *options = &host->options;
     struct front_options front;
     front_options_default(&front);
-    front.clients_max = front_clients(host, clients_max(host));
+    front.clients_max = front_clients(host, clients_max(host), true);
     front.outage_waits = options->outage_waits;
     /* Whose first group is of lab maturity has chosen to study. */
     front.lab = options->lab || host->spec.protocol->maturity == MATURITY_LAB;
@@ -451,6 +454,7 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
         ports->host.v6_only = host->options.more_hosts != NULL;
         ports->more_hosts = host->more_hosts;
         ports->more_host_count = host->more_host_count;
+        clients_leave_descriptors(host->clients, host_fronts_descriptors(&host->options));
         status = clients_listen(host->clients, host->tls, why, why_size);
     }
     if (status == OK && host->clients != NULL && host->options.cluster_port != 0)
@@ -499,8 +503,7 @@ int real_host_check(const struct host_options *options, char *why, size_t why_si
     return status;
 }
 
-/* Nearly every part opens a file or a socket, and may take the lack of a descriptor for another fault. The part that
- * failed has closed a few again. */
+/* A part may report a lack of descriptors as another error. It has closed its own by now, so this tests for several. */
 static void blame_descriptors(char *why, size_t why_size)
 {
     enum { FEW = 6 };

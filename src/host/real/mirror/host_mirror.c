@@ -575,8 +575,6 @@ int host_disks_begin(struct real_host *host, char *why, size_t why_size)
     return OK;
 }
 
-/* ---- the end ---- */
-
 void host_disks_limit_logs(struct real_host *host, uint32_t unclaimed)
 {
     struct host_mirror *pair = host->mirror;
@@ -590,6 +588,8 @@ void host_disks_limit_logs(struct real_host *host, uint32_t unclaimed)
         if (pair->sides[place].disk != NULL)
             real_disk_limit_log(pair->sides[place].disk, pair->unclaimed);
 }
+
+/* ---- the end ---- */
 
 void host_disks_stop(struct real_host *host)
 {
