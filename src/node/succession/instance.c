@@ -225,7 +225,7 @@ static void stop_turn(struct member *member)
     struct succession *state = succession_of(member);
     if (member->instance.stop_position == 0) {
         member->instance.stop_position = member_trail_store(member, RECORD_STOPPED);
-        if (member->orderer == spec->self) /* followers hear of a commit with the next entry */
+        if (member->orderer == spec->self) /* followers may hear of a commit only with the next entry */
             (void)member_say(member, &(struct word){.op = OP_READY}, NODE_COOKIE_OWN);
         /* Counting the copies makes a thrifty leader send what it has withheld, which its end would leave unsent. */
         if (member->orderer == spec->self && spec->tuning.thrift_ns != 0 && !spec_proven(spec))
