@@ -18,6 +18,8 @@ async function connect(more) {
             rootNodes: seeds.map((seed) => ({ url: `redis://${seed}` })),
             useReplicas: true,
             topologyRefreshOnReconnectionAttemptStrategy: 300,
+            // Without a limit, it never loads the map again if a node dies while it is opening a connection there.
+            defaults: { socket: { reconnectStrategy: (retries) => retries < 50 && 100 } },
         });
     client.on("error", () => {});
     return isIoredis ? client : client.connect();
