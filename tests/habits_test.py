@@ -164,7 +164,7 @@ def check_log_yields_to_clients(folder):
             with contextlib.suppress(redis.exceptions.ResponseError):
                 client.config_set("maxclients", 16000, "loglevel", "nonsense")  # is refused, and must change nothing
             assert open_segments(server) >= sides * count
-            assert client.config_set("maxclients", 13000)  # leaves fewer descriptors than TLS handshakes may take
+            assert client.config_set("maxclients", 13000)  # TLS handshakes may take all that is left
             until("the log has closed its old files", lambda sides=sides: open_segments(server) <= sides * 64)
             server.process.kill()
         with Server(folder, *options, "--maxclients", "16000", shell="ulimit -n 16384", port=server.port).wait() as server:
