@@ -9,6 +9,7 @@
 #include "testing/node_testing.h"
 #include "protocol/consensus/raft/raft.h"
 #include "protocol/detect/heartbeat.h"
+#include "protocol/detect/ping.h"
 #include "protocol/detect/silence.h"
 
 static void start(struct bench *bench, uint32_t id, const struct detector *detector, bool init)
@@ -94,6 +95,29 @@ static void nobody_is_suspected_while_nodes_change_their_detector(void **state)
     bench_free(bench);
 }
 
+/* An answer travels for an election timeout, so each one comes too late for its ping. In the end the peer is near. */
+static void ping_does_not_judge_a_distant_peer(void **state)
+{
+    (void)state;
+    struct bench *bench = three(&puppet_protocol, &ping_detector);
+    int64_t timeout_ns = bench_machine(bench, 1)->spec.tuning.election_timeout_ns;
+    for (uint32_t step = 0; step < 2000; step++) {
+        bench->now_ns += timeout_ns / 10;
+        for (uint32_t id = 1; id <= 3; id++)
+            machine_settle(bench_machine(bench, id));
+        for (uint32_t pair = 0; pair < 6; pair++) {
+            uint32_t from = pair % 3 + 1, to = (pair + pair / 3 + 1) % 3 + 1;
+            if (step % 20 == (from < to ? 0 : 10))
+                (void)bench_carry(bench, from, to);
+        }
+    }
+    assert_null(peer_at(bench, 1, 3).watched_by);
+    assert_int_equal(peer_at(bench, 1, 3).suspicion, 0);
+    bench_advance(bench, 60 * NS_PER_S);
+    assert_non_null(peer_at(bench, 1, 3).watched_by);
+    bench_free(bench);
+}
+
 /* ---- elections, under a detector that thinks what it is told ---- */
 
 static uint32_t condemned;
@@ -140,6 +164,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_detector_finds_the_silent_and_trusts_again),
         cmocka_unit_test(nobody_is_suspected_while_nodes_change_their_detector),
+        cmocka_unit_test(ping_does_not_judge_a_distant_peer),
         cmocka_unit_test(elections_follow_the_detector),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -417,6 +417,44 @@ static void a_twin_asks_again_for_the_checkpoint_that_makes_room(void **state)
     assert_true(directory_is_sharded(node_directory(node_at(1))));
 }
 
+/* ---- a checkpoint that fits only when another group's split has ended ---- */
+
+enum { NODE_BYTES = 64 << 20, SIZE_STEP = 10000 };
+
+/* The width of the range of sizes for which `group` would put off a checkpoint. */
+static uint64_t sizes_put_off(void)
+{
+    uint64_t width = 0;
+    for (uint64_t size = 0; size < 2 * NODE_BYTES; size += SIZE_STEP)
+        width += node_twin_awaits_other_split(node_at(1), group, size) ? SIZE_STEP : 0;
+    return width;
+}
+
+static void a_checkpoint_waits_only_for_room_that_a_split_will_free(void **state)
+{
+    (void)state;
+    found_cluster(1);
+    create(1);
+    submit(1, DEFAULT, OP_SETRANGE, (struct span[]){span_string("b"), span_string("600000"), span_string("x")}, 3);
+    assert_string_equal(answer_at(1), ":600001\r\n");
+    struct machine *machine = bench_machine(bench, 1);
+    machine->options.memory_bytes = NODE_BYTES;
+    pass(1000);
+    assert_int_equal(sizes_put_off(), 0);
+    machine->disk.completes_later = true; /* so that the split takes several steps */
+    assert_true(node_shard_split(node_at(1), DEFAULT, 0, ++cookie, why));
+    for (int ms = 0; ms < 2000 && sizes_put_off() < 600000; ms++) {
+        bench->now_ns += NS_PER_MS;
+        machine_disk(machine);
+        machine_settle(machine);
+    }
+    assert_in_range(sizes_put_off(), 600000, 2 * 600000);
+    machine->disk.completes_later = false;
+    machine_disk(machine);
+    pass(7000);
+    assert_int_equal(sizes_put_off(), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -433,6 +471,7 @@ int main(void)
         cmocka_unit_test_teardown(shards_that_default_has_forgotten_are_given_up, tear_down),
         cmocka_unit_test(a_shard_takes_back_the_slots_of_forgotten_heirs),
         cmocka_unit_test_teardown(a_twin_asks_again_for_the_checkpoint_that_makes_room, tear_down),
+        cmocka_unit_test_teardown(a_checkpoint_waits_only_for_room_that_a_split_will_free, tear_down),
     };
     int failed = 0;
     for (const char *const *name = (const char *[]){"raft", "paxos", NULL}; *name != NULL; name++)
