@@ -6,6 +6,7 @@ usage: habits_test.py [WORD]...   (only the checks whose names have one of the w
 """
 import contextlib
 import os
+import re
 import resource
 import signal
 import socket
@@ -182,6 +183,33 @@ def check_handshakes_yield_to_mqtt(folder):
         for _ in range(100):
             guests.enter_context(socket.create_connection(("127.0.0.1", port + 1), timeout=10))
         until("the oldest handshakes are dropped", lambda: "under this ulimit -n" in server.said())
+
+
+def mib_for_huge_pages(server):
+    """How much of its writable memory the kernel may back with huge pages."""
+    with open(f"/proc/{server.process.pid}/smaps", encoding="utf-8") as file:
+        mappings = re.findall(r"^Size: +(\d+).*?^VmFlags:(.*?)$", file.read(), re.M | re.S)
+    return sum(int(size) for size, flags in mappings if {"wr", "hg"} <= set(flags.split())) // 1024
+
+
+def check_holes_get_no_huge_pages(folder):
+    """Otherwise the kernel fills the holes within minutes, and takes again what deleted keys gave back."""
+    if not os.path.exists("/sys/kernel/mm/transparent_hugepage"):
+        print("skipped: this kernel has no transparent huge pages")
+        return
+    with Server(folder).wait() as server:
+        client = server.client()
+
+        def fill(keys):
+            for key in keys:
+                assert client.setrange(key, 200_000, "x")
+
+        fill(range(500))
+        full = mib_for_huge_pages(server)
+        assert client.delete(*range(0, 500, 2)) == 250
+        until("the data's heap takes no huge pages", lambda: mib_for_huge_pages(server) < full - 50)
+        fill(range(0, 500, 2))
+        until("it takes them again", lambda: mib_for_huge_pages(server) >= full)
 
 
 def check_long_log(folder):

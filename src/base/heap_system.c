@@ -87,6 +87,31 @@ struct heap *heap_create_sparse(size_t reserve)
     return heap;
 }
 
+/* About how many free bytes share a huge page with a block. Of a larger free chunk, only the two ends do. */
+static uint64_t hole_bytes(const struct heap *heap)
+{
+    uint64_t bytes = heap->free;
+    for (unsigned bin = chunk_bin(STEP_MIN); bin < BIN_LOG_COUNT * BIN_PARTS; bin++)
+        for (uint64_t at = heap->bins[bin / BIN_PARTS][bin % BIN_PARTS]; at != 0; at = heap_word(heap, at + WORD_SIZE))
+            bytes -= chunk_size(heap_word(heap, at)) - STEP_MIN;
+    return bytes;
+}
+
+/* One range for all holes, since a process may have only so many mappings. Huge pages that exist there stay. */
+void heap_choose_pages(struct heap *heap)
+{
+#ifdef MADV_HUGEPAGE
+    enum { MANY_HOLES_PARTS = 16, FEW_HOLES_PARTS = 32 };
+    if (heap->ready <= STEP_MIN)
+        return;
+    uint64_t holes = hole_bytes(heap);
+    if (holes > STEP_MIN + heap->used / MANY_HOLES_PARTS)
+        (void)madvise(heap, smaller(round_up(heap->top, STEP_MIN), heap->ready), MADV_NOHUGEPAGE);
+    else if (holes <= STEP_MIN + heap->used / FEW_HOLES_PARTS)
+        (void)madvise(heap_at(heap, STEP_MIN), heap->ready - STEP_MIN, MADV_HUGEPAGE);
+#endif
+}
+
 void heap_destroy_system(struct heap *heap)
 {
     if (heap == NULL)

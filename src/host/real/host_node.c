@@ -486,6 +486,7 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->sparse_region_make = host_make_sparse_heap;
     node->group_spare_bytes = HOST_GROUP_SPARE_BYTES;
     node->region_free = free_heap;
+    node->region_tend = heap_choose_pages;
     bound_memory(node);
     node->crew = host_crew_door(host);
     node->thread_count = node->crew.run != NULL ? options->threads : 1;

@@ -125,8 +125,11 @@ struct node_load node_load(const struct node *node)
 void node_trim(struct node *node)
 {
     enum { KEPT_BYTES = 256 << 10 };
-    for (uint32_t i = 0; i < node->member_count; i++)
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        if (node->options->region_tend != NULL)
+            node->options->region_tend(node->members[i]->service_heap);
         heap_trim_unused(node->members[i]->service_heap, KEPT_BYTES);
+    }
     /* These buffers would otherwise stay as large as they have ever been, also those of peers that have left. */
     for (struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++)
         if (peer->out.size == 0 && peer->out.capacity > KEPT_BYTES)
