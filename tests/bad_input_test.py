@@ -326,7 +326,8 @@ def wrong_directories(cluster):
 
 
 def keys_of(node):
-    return {key: value for key, value in ((key, node.client().get(key)) for key in [f"key:{n}" for n in range(300)])}
+    """A stalled disk can cause an election at any time, and a read may then be refused."""
+    return wait_for("all keys are read", lambda: {f"key:{n}": node.client().get(f"key:{n}") for n in range(300)})
 
 
 def wiped(cluster):
