@@ -168,7 +168,8 @@ def check_log_yields_to_clients(folder):
             assert client.config_set("maxclients", 13000)  # TLS handshakes may take all that is left
             until("the log has closed its old files", lambda sides=sides: open_segments(server) <= sides * 64)
             server.process.kill()
-        with Server(folder, *options, "--maxclients", "16000", shell="ulimit -n 16384", port=server.port).wait() as server:
+        options += "--maxclients", "16000"
+        with Server(folder, *options, shell="ulimit -n 16384", port=server.port).wait() as server:
             until("the log has closed its old files", lambda sides=sides: open_segments(server) <= sides * 64)
             assert server.client().get("long:0") == value
 
