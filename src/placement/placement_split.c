@@ -70,12 +70,19 @@ void split_as_requested(struct work *work, const struct placement_group *group)
         split_in_turn(work, group, PLACEMENT_REQUESTED, slot);
 }
 
+/* A capacity far below the node's data is probably a mistyped maxmemory. That can be undone, but a split cannot. */
+static uint64_t credible_capacity(const struct placement_node *node)
+{
+    bool mistyped = node->capacity_bytes != 0 && node->capacity_bytes < node->used_bytes / 2;
+    return mistyped ? node->split_capacity_bytes : node->capacity_bytes;
+}
+
 /* A shard must split while its nodes still have room for that. */
 static bool is_large(const struct work *work, const struct placement_group *group)
 {
     uint64_t limit = work->goals->split_bytes;
     for (uint32_t i = 0; i < group->members.count; i++) {
-        uint64_t quarter = account_of(work, group->members.nodes[i])->node->capacity_bytes / 4;
+        uint64_t quarter = credible_capacity(account_of(work, group->members.nodes[i])->node) / 4;
         uint64_t own = quarter > LARGE_BYTES_MIN ? quarter : LARGE_BYTES_MIN;
         if (quarter > 0 && own < limit)
             limit = own;

@@ -253,6 +253,25 @@ static void large_and_hot_shards_split_if_there_is_room(void **state)
     assert_int_equal(cluster.group_count, 7);
 }
 
+static void a_mistyped_capacity_splits_nothing(void **state)
+{
+    (void)state;
+    found(3, 1, 1);
+    shard(2);
+    for (uint32_t i = 1; i <= 2; i++)
+        fill(&groups[i], 400 * MIB);
+    nodes[0].split_capacity_bytes = 2000 * MIB;
+    nodes[0].capacity_bytes = 1000;
+    settle();
+    assert_int_equal(cluster.group_count, 1 + 2);
+    nodes[0].split_capacity_bytes = 1500 * MIB; /* the shards must still split before the memory runs out */
+    settle();
+    assert_int_equal(cluster.group_count, 1 + 4);
+    nodes[0].capacity_bytes = 700 * MIB; /* the node is merely full */
+    settle();
+    assert_int_equal(cluster.group_count, 1 + 8);
+}
+
 static void the_other_half_of_a_split_does_not_count(void **state)
 {
     (void)state;
@@ -444,6 +463,7 @@ int main(void)
         cmocka_unit_test(a_finished_move_is_not_undone_before_its_pin),
         cmocka_unit_test(a_move_to_a_node_that_is_down_is_given_up),
         cmocka_unit_test(large_and_hot_shards_split_if_there_is_room),
+        cmocka_unit_test(a_mistyped_capacity_splits_nothing),
         cmocka_unit_test(the_other_half_of_a_split_does_not_count),
         cmocka_unit_test(any_cluster_comes_to_rest),
         cmocka_unit_test(a_full_node_gives_copies_away),
