@@ -144,6 +144,8 @@ def large(operator):
         words = [word for number in range(1000) for word in (f"{batch}:{number}", "1")]
         until("MSET", lambda words=words: ask(operator.node(1).port, "MSET", *words) == "OK")
     size = wait("the size is known", lambda: (shard := operator.shards()[0])["keys"] >= 200100 and shard["bytes"])
+    status, text = operator.attempt("shard", "set", "split-bytes", 512)
+    assert status != 0 and "is the unit missing" in text, text
     operator.run("shard", "set", "split-bytes", size * 2 // 3)
     wait("the shard has split", lambda: len(operator.shards()) > 1)
     settle(operator)

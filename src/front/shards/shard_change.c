@@ -8,6 +8,8 @@
 #include "front/shards/shards.h"
 #include "node/node_copy.h"
 
+enum { SPLIT_BYTES_MIN = 1 << 20 };
+
 const struct shard_setting shard_settings[] = {
     {"copies", BALANCE_COPIES, 1, PLACEMENT_COPIES_MAX},    {"moves", BALANCE_MOVES, 1, 64},
     {"split-bytes", BALANCE_SPLIT_BYTES, 0, INT64_MAX},     {"split-ops", BALANCE_SPLIT_OPS, 0, INT32_MAX},
@@ -227,6 +229,10 @@ static bool set(struct request *request)
     bool is_read = (is_size ? config_bytes_read : front_number)(call_argument(request->call, 2), &value);
     if (is_size && !(is_read && value <= at->max))
         return refuse(request, "ERR %s takes a size such as 512mb or 2gb, or 0 for no limit", at->name);
+    if (is_size && value != 0 && value < SPLIT_BYTES_MIN)
+        return refuse(request,
+                      "ERR %s must be at least 1mb, because shards never merge; is the unit missing, as in 512mb?",
+                      at->name);
     if (!is_read || value < at->min || value > at->max)
         return refuse(request, "ERR %s takes a number from %llu to %llu", at->name, (unsigned long long)at->min,
                       (unsigned long long)at->max);
