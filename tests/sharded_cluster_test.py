@@ -6,6 +6,7 @@ import contextlib
 import hashlib
 import json
 import os
+import re
 import subprocess
 import tempfile
 import time
@@ -18,6 +19,7 @@ from support.cluster import Cluster, Gateway
 from support.followers import add_followers
 from support.ports import free_ports
 from support.program import PROGRAM
+from support.replicas import Replica
 from support.resp import Client, ask
 from support.waiting import until
 
@@ -101,6 +103,23 @@ def replica_reads_writes(nodes):
         return leader("SET {k2} first") == "OK" and is_read(number)
 
     return all(map(is_read, range(10))) and all(map(is_read_after_pause, range(10)))
+
+
+def check_read_replica(replica):
+    """Nothing is withheld from a read replica, so it need not ask the leader, which may be far away."""
+    def local_reads():
+        return int(re.search(r"local_reads:(\d+)", ask(replica.port, "INFO", "lockstep"))[1])
+
+    def are_local():
+        before = local_reads()
+        for number in range(10):
+            replies = client(f"SET {{k2}} {number}"), client("GET {k2}")
+            assert replies == ("OK", str(number)), replies  # one is -MOVED, because a node has failed
+        return local_reads() >= before + 10
+
+    client = Client(replica.port)
+    client("READONLY")
+    until("a read replica reads from its own copy during writes", are_local, despite=AssertionError)
 
 
 def has_one_subscriber(port, nodes):
@@ -213,6 +232,7 @@ def check(cluster, stack):
     until("the maps leave the dead node out", lambda: maps_name_leaders(nodes))
     until("each key still counts once", lambda: each_key_counts_once(port), despite=PASSING)
     libraries_are_well(libraries, "after the kill")
+    check_read_replica(Replica(cluster, 5, "--client-mode", "cluster"))
 
 
 with contextlib.ExitStack() as ending:

@@ -376,10 +376,10 @@ bool node_expects_updates(const struct node *node, uint32_t group)
     struct member_status status;
     if (replica == NULL || replica->orderer == 0 || replica->orderer == node->options->id || !replica->started)
         return false;
-    /* A leader withholds updates only for one period after some that went to all. Its timer may be late. */
-    if (node->now_ns - replica->executed_ns < 2 * replica->spec->tuning.thrift_ns)
-        return true;
     member_status(replica, &status);
+    /* A leader withholds updates only from voters, for one period after some that went to all. Timers can be late. */
+    if (status.voter && node->now_ns - replica->executed_ns < 2 * replica->spec->tuning.thrift_ns)
+        return true;
     return status.last_index > status.applied_index;
 }
 
