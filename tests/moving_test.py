@@ -304,6 +304,17 @@ class Moving(WithCluster):
         self.assertIn(f"there is no room for {self.file}", result.stderr)
         self.assertEqual((os.listdir(self.folder), self.file.read_bytes()), (["dump.rdb"], b"yesterday"))
 
+    def test_an_export_does_not_replace_a_backup(self):
+        key = f"{self.folder}/key"
+        subprocess.run([PROGRAM, "backup", "key", key], check=True, capture_output=True)
+        for options in ([], ["--key-file", key]):
+            subprocess.run([PROGRAM, "backup", "save", self.file, "--hold", "1s", *options, "-p", str(self.port)],
+                           check=True, capture_output=True)
+            saved = self.file.read_bytes()
+            self.ends(self.start("export", self.file), 1, "is a backup")
+            self.assertEqual(self.file.read_bytes(), saved)
+            self.file.unlink()
+
     def test_keys_of_other_groups_are_not_left_out(self):
         self.ours("GROUP.CREATE orders PROTOCOL raft PREFIX order:")
         self.addCleanup(self.ours, "GROUP.DROP orders")

@@ -8,10 +8,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/backup/pieces/pieces.h"
 #include "cli/cli.h"
 #include "cli/moving/batch.h"
 #include "cli/moving/export_value.h"
 #include "host/real/durable.h"
+#include "node/backup/archive.h"
 #include "service/kv/kv.h"
 
 enum { SCAN_COUNT = 200 };
@@ -51,11 +53,26 @@ static void require_written(const struct exporting *exporting, bool written)
         moving_fail("cannot write %s: %s", exporting->path, strerror(errno));
 }
 
+static bool is_backup(const char *path)
+{
+    char magic[sizeof ARCHIVE_MAGIC] = "";
+    FILE *file = fopen(path, "r");
+    if (file == NULL)
+        return false;
+    bool is_read = fread(magic, sizeof magic - 1, 1, file) == 1;
+    fclose(file);
+    return is_read && (strcmp(magic, ARCHIVE_MAGIC) == 0 || strcmp(magic, PIECE_MAGIC) == 0);
+}
+
 static void open_draft(struct exporting *exporting)
 {
     struct stat about;
     if (strcmp(exporting->path, "-") == 0 || (lstat(exporting->path, &about) == 0 && !S_ISREG(about.st_mode)))
         moving_fail("%s is no ordinary file", exporting->path);
+    if (is_backup(exporting->path))
+        moving_fail("%s is a backup, which the export would destroy. Name another file, or use `lockstep backup save` "
+                    "to add to this one",
+                    exporting->path);
     snprintf(draft, sizeof draft, "%s.XXXXXX", exporting->path);
     int descriptor = mkstemp(draft);
     require_written(exporting, descriptor >= 0);
