@@ -7,9 +7,12 @@
 #include "cli/watch/survey.h"
 #include "cli/watch/tally.h"
 #include "host/real/host.h"
+#include "service/broker/broker.h"
+#include "service/names/names.h"
 
 static const double NEARLY = 0.9;
 static const double FULL = 0.97;
+static const double TINY_BYTES = 1 << 20; /* a lower limit leaves hardly any room even in an empty group */
 static const double ALIKE = 1 + 1.0 / 64; /* what nodes with the same memory allow a group can differ a little */
 /* Parts of a node's memory limit: what its data may take, and a maxmemory that lets eviction begin before that. */
 static const double DATA_SHARE = 1.0 / 2, SAFE_SHARE = 3.0 / 8;
@@ -211,6 +214,35 @@ static void look_at_memory_of_others(const struct exam *exam, const json_t *node
     }
 }
 
+/* The maxmemory with which any member was started limits these groups at all nodes, whatever CONFIG SET does later. */
+static bool is_limited_by_start(const json_t *group)
+{
+    const char *service = figure_text(group, "service");
+    bool is_member = figure_at(group, "source") == NULL;
+    return is_member && (strcmp(service, NAMES_SERVICE) == 0 || strcmp(service, BROKER_SERVICE) == 0);
+}
+
+static void look_at_maxmemory_of_start(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    double limit = figure(node, "settings.maxmemory");
+    FOR_EACH (group, limit > 0 ? figure_at(node, "groups") : NULL) {
+        double bytes = figure(group, "bytes");
+        if (!is_limited_by_start(group) || !(bytes > NEARLY * limit || limit < TINY_BYTES))
+            continue;
+        struct advice advice = {
+            exam,
+            finding_add(exam, bytes > FULL * limit ? FINDING_MEMORY_FULL : FINDING_MEMORY_NEARLY_FULL, id,
+                        "node %u was started with a maxmemory of %s, which limits group %s at all nodes, and "
+                        "that group holds %s\n"
+                        "Restart the node with a higher --maxmemory; CONFIG SET does not change this limit.",
+                        id, amount_of_bytes(limit).text, figure_text(group, "name"), amount_of_bytes(bytes).text)};
+        remedy_begin(advice, "To leave only the node's memory as a limit");
+        step_restart(advice, node, SETTINGS("maxmemory", "0"));
+        step_lockstep(advice, "status --wait 10m");
+        return;
+    }
+}
+
 /* A group's limit is the least that a member allows. If all that are up allow more, it comes from one that is down.
  * Returns the members that are down in that case, and otherwise an empty array. */
 static json_t *down_and_limiting(const json_t *nodes, const json_t *group)
@@ -360,6 +392,7 @@ void findings_of_settings(const struct exam *exam)
             look_at_memory_limit(exam, node, id);
             look_at_memory_used(exam, node, id);
             look_at_memory_of_others(exam, node, id);
+            look_at_maxmemory_of_start(exam, node, id);
             look_at_dns(exam, node, id);
         }
         look_at_clients(exam, node, id);

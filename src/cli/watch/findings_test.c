@@ -315,6 +315,24 @@ static void a_maxmemory_below_the_data_is_advised_with_its_price(void **state)
     json_decref(nodes);
 }
 
+static void the_maxmemory_of_a_start_limits_the_names(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    json_t *group = json_array_get(figure_at(figure_find(nodes, "node", 3), "groups"), 0);
+    tell(nodes, 3, "{\"settings\": {\"maxmemory\": 4096}}");
+    assert_false(advises(nodes, "memory-"));
+    json_object_update_new(group, json_pack("{sssi}", "service", "names", "bytes", 100));
+    assert_true(advises(nodes, "memory-nearly-full") && advises(nodes, "node 3 was started with"));
+    tell(nodes, 3, "{\"settings\": {\"maxmemory\": 1e7}}");
+    assert_false(advises(nodes, "memory-"));
+    json_object_set_new(group, "bytes", json_integer(9900000));
+    assert_true(advises(nodes, "memory-full"));
+    json_object_set_new(group, "source", json_integer(1)); /* it is only a read replica */
+    assert_false(advises(nodes, "memory-"));
+    json_decref(nodes);
+}
+
 static void a_node_that_is_down_still_limits_its_group(void **state)
 {
     (void)state;
@@ -766,6 +784,7 @@ int main(void)
         cmocka_unit_test(a_gateway_is_not_ended_by_stopping_the_service),
         cmocka_unit_test(more_room_for_one_node_takes_none_from_another),
         cmocka_unit_test(a_maxmemory_below_the_data_is_advised_with_its_price),
+        cmocka_unit_test(the_maxmemory_of_a_start_limits_the_names),
         cmocka_unit_test(a_node_that_is_down_still_limits_its_group),
         cmocka_unit_test(a_group_that_can_come_back_is_not_dropped),
         cmocka_unit_test(members_that_cannot_reach_each_other_refill_nobody),

@@ -160,6 +160,7 @@ void host_print_figures(void *context, struct buffer *out)
                 ",\"election_timeout_us\":%" PRId64 ",\"request_timeout_us\":%" PRId64 ",\"record\":%s",
                 host->report.dropped, options->heartbeat_ns / NS_PER_US, options->election_timeout_ns / NS_PER_US,
                 options->request_timeout_ns / NS_PER_US, host->record.file >= 0 ? "true" : "false");
+    front_print(out, ",\"maxmemory\":%" PRIu64, options->memory_bytes_max);
     print_setup(host, out);
     front_print(out, "}");
 }
