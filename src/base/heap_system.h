@@ -17,7 +17,7 @@ struct heap *heap_create_system(size_t reserve);
 /* The same without huge pages, for a heap of which little is touched, such as one that holds the regions of others. */
 struct heap *heap_create_sparse(size_t reserve);
 
-/* Call this every second or so for a heap of heap_create_system. It does without new huge pages while it has many
+/* Call this every second or so for a heap of heap_create_system. A heap gets no new huge pages while it has many
  * holes, because Linux would rebuild each huge page of which any part is in use, and so undo heap_trim. */
 void heap_choose_pages(struct heap *heap);
 
