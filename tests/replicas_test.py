@@ -5,6 +5,7 @@ import os
 import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from gateway_cluster import Process
 from support.cluster import Cluster
@@ -114,6 +115,22 @@ def check_removal(first, replica):
     replica.process = None
 
 
+def check_settings_stay_local(cluster):
+    """Replicas with too little maxmemory join, first with a policy of their own, and then under the cluster's."""
+    first = cluster.nodes[0]
+    keys = [f"kept:{number}" for number in range(100)]
+    assert Client(first.port)(*(f"SET {key} {'x' * 10000}" for key in keys))[-1] == "OK"
+    for number, policy, reply in ((7, "noeviction", "-OOM"), (8, "allkeys-lru", "OK")):
+        assert ask(first.port, "CONFIG", "SET", "maxmemory-policy", policy) == "OK"
+        replica = Replica(cluster, number, "--maxmemory", "512", "--maxmemory-policy", "allkeys-random")
+        for _ in range(10):
+            assert ask(replica.port, "EXISTS", *keys) == len(keys)
+            assert ask(replica.port, "SET", "x", "2").startswith(reply)
+        assert ask(first.port, "CONFIG", "GET", "maxmemory-policy")[1] == policy
+        assert "maxmemory-policy is ignored" in Path(replica.log).read_text(encoding="utf-8")
+        check_removal(first, replica)
+
+
 def check_role_without_voters(cluster, replica):
     cluster.end()
     replica.start()
@@ -154,6 +171,7 @@ def main():
         check_faults(cluster, whole, child)
         check_other_groups(first, partial)
         check_removal(first, partial)
+        check_settings_stay_local(cluster)
         cluster.check_alive("at the end")
         check_role_without_voters(cluster, whole)
         check_gateway_of_an_unfilled_replica(cluster, whole)

@@ -177,6 +177,7 @@ def with_aclfile(node, port, file):
                      b"user app on >hush-app maxoutput=1mb %R~a* +get (+set ~b* )")
     restart(node, port, "--aclfile", file)
     admin, app = Session(port, ADMIN), Session(port, APP).expect("SET b 1", "OK").expect("SET a 1", "-NOPERM")
+    until("it says that it has set the users", lambda: node.said("now apply to the whole cluster"))
     users = admin("ACL LIST")
     admin.expect("ACL SAVE", "OK").expect("ACL SETUSER more", "OK").expect("ACL LOAD", "OK").expect("ACL LIST", users)
     app.expect("GET a", None)

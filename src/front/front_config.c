@@ -307,6 +307,11 @@ bool front_setting_is_idle(const char *name)
     return is_idle(&parameter);
 }
 
+bool front_setting_is_shared(const char *name)
+{
+    return parameter_find(NULL, span_string(name)).family == &config_shared;
+}
+
 struct front *front_create_checker(struct heap *heap, const struct front_options *options)
 {
     struct front *front = heap_alloc_zero(heap, sizeof *front);

@@ -44,6 +44,7 @@ struct rights {
     struct users_asking asking;
     struct buffer named; /* the list of this node's own file or options */
     bool overwrites;     /* it is yet to replace the cluster's */
+    bool has_brought;    /* the named users were sent to the cluster at the start */
     bool all_channels;   /* acl-pubsub-default */
 
     uint64_t client_rate_max, address_clients_max; /* 0: no limit */

@@ -104,8 +104,13 @@ static void confirm(struct front *front)
     const struct front_host *host = &front->options.host;
     rights->users.confirmed = true;
     rights_review_all(front);
-    if (rights->named.size > 0 && host->users != NULL && !are_as_named(rights))
+    if (rights->named.size == 0 || host->users == NULL)
+        return;
+    if (!are_as_named(rights))
         host->users->differ(host->context);
+    else if (rights->has_brought)
+        host->users->brought(host->context);
+    rights->has_brought = false;
 }
 
 static bool has_users_to_bring(const struct rights *rights)
@@ -143,8 +148,10 @@ static void answered(const struct ask *question, const struct answer *answer)
     asking->ended++;
     asking->failed = answer->kind != ANSWER_VALUE ||
                      !(asking->loads ? front_fate_of(answer->bytes) == FATE_DONE : read_answered(front, answer->bytes));
-    if (asking->loads && !asking->failed)
+    if (asking->loads && !asking->failed) {
         front->rights.overwrites = false;
+        front->rights.has_brought = true;
+    }
     if (!asking->failed && (asking->loads || asking->load_due))
         asking->wanted = asking->begun + 1;
     asking->next_ns = front->now_ns + (front->rights.users.confirmed ? POLL_NS : AGAIN_NS);

@@ -105,12 +105,26 @@ static void recall(struct real_host *host)
 
 /* ---- for the front ---- */
 
+static const char *source_of_users(const struct real_host *host)
+{
+    return host->options.acl_file != NULL ? host->options.acl_file : "the `user` lines of the configuration";
+}
+
 static void differ(void *context)
 {
     struct real_host *host = context;
     report(&host->report, REPORT_WARNING,
            "the cluster has other users than %s, and they stay in force; ACL LOAD at this node replaces them",
-           host->options.acl_file != NULL ? host->options.acl_file : "the `user` lines of the configuration");
+           source_of_users(host));
+}
+
+static void brought(void *context)
+{
+    struct real_host *host = context;
+    report(&host->report, REPORT_NOTICE,
+           "the users in %s now apply to the whole cluster; if they lock you out, correct them and restart this node "
+           "once with --acl-overwrite yes",
+           source_of_users(host));
 }
 
 static bool draw(uint8_t *out, size_t size)
@@ -121,7 +135,7 @@ static bool draw(uint8_t *out, size_t size)
     return true;
 }
 
-const struct front_users_host host_users_door = {file_read, file_write, keep, differ, draw};
+const struct front_users_host host_users_door = {file_read, file_write, keep, differ, brought, draw};
 
 bool host_setting_is_user(const struct front_setting *setting)
 {
