@@ -6,12 +6,14 @@
  *     SITE  a switch of sites that begins in the storm ends, and the former voters are replicas then
  *
  * Clusters alternate between shards, which split and move in the storm, and groups with prefixes. Every third
- * one switches sites. `world_replicas_test FIRST LAST` runs those seeds. */
+ * one switches sites. Every fifth is a cache in which only one replica has a maxmemory, a tiny one, and no key may be
+ * evicted. `world_replicas_test FIRST LAST` runs those seeds. */
 #define SITES_MAX 34
 
 #include "base/panic.h"
 #include "host/world/sites/copies.h"
 #include "lab/judge/shards_testing.h"
+#include "node/memory/memory_rules.h"
 #include "node/succession/succession_rules.h"
 
 enum { FOUNDERS = 3, VOTERS = 4 /* one of them is spare */, STORM_NODES = 9, SHARDS_MAX = 6, COST_WRITES = 300 };
@@ -21,7 +23,7 @@ static const uint64_t UNHEARD_COOKIE = (uint64_t)(NODE_DOORS_MAX - 1) << NODE_DO
 static struct {
     unsigned long long seed;
     enum { JOINING, FOUNDING, SETTLING, SERVING } phase;
-    bool sharded, switches, is_calm;
+    bool sharded, switches, is_cache, is_calm;
     uint32_t faults;
     int64_t again_ns, amnesia_ns;
     uint32_t asked, answered; /* in a calm run */
@@ -117,6 +119,10 @@ static void begin_storm(struct world *world)
         clients.read_across = false;
         tasks.kinds = 1u << TASK_ONCE | 1u << TASK_SLEEP;
     }
+    clients.may_lack_memory = run.is_cache; /* that replica refuses writes while it has no key that could be evicted */
+    if (run.is_cache)
+        assert_true(
+            front_set(sites.list[0].front, &(struct front_setting){"maxmemory-policy", "allkeys-random"}, NULL, 0));
     run.amnesia_ns = world->now_ns + draw(4000) * NS_PER_MS;
     world_begin_faults(world, run.faults, FAULTS_NS);
 }
@@ -318,6 +324,12 @@ static void serve(struct world *world, struct line *line)
         shards_serve(world, line);
 }
 
+static void equip(struct site *site, struct front_options *options)
+{
+    if (run.is_cache && site->process->id == STORM_NODES - 1)
+        options->memory_bytes_max = 1;
+}
+
 static void tell_seed(const char *what, void *context)
 {
     (void)context;
@@ -332,6 +344,7 @@ static struct world_result run_cluster(unsigned long long seed, uint32_t node_co
     run.is_calm = options.calm = is_calm;
     run.sharded = !is_calm && seed % 2 == 0;
     run.switches = !is_calm && seed % 3 == 0;
+    run.is_cache = !is_calm && seed % 5 == 2;
     run.faults = options.faults & ~(uint32_t)WORLD_AMNESIA;
     options.faults = 0;
     options.heal_at_ns = PLAN_FOREVER;
@@ -346,7 +359,8 @@ static struct world_result run_cluster(unsigned long long seed, uint32_t node_co
     panic_hook_set(tell_seed, NULL);
     struct world_result result = sites_run(
         options,
-        (struct sites_plot){.serve = serve, .attend = attend, .is_alone = true, .whole = is_calm, .brisk = is_calm});
+        (struct sites_plot){
+            .serve = serve, .attend = attend, .equip = equip, .is_alone = true, .whole = is_calm, .brisk = is_calm});
     panic_hook_set(NULL, NULL);
     if (run.phase == SERVING && !is_calm)
         deeds_judge(&result);
@@ -378,6 +392,13 @@ static void reads_without_the_leaders_index_are_found(void **state)
     assert_true(strcmp(result.property, "SERIAL") == 0 || strcmp(result.property, "PIPELINE") == 0);
 }
 
+static void a_replica_that_evicts_is_found(void **state)
+{
+    (void)state;
+    struct world_result result = run_cluster(2, STORM_NODES, false, REPLICA_EVICTS);
+    assert_true(strcmp(result.property, "SERIAL") == 0 || strcmp(result.property, "COVER") == 0);
+}
+
 static void thirty_cost_the_leader_at_most_twice_what_one_does(void **state)
 {
     (void)state;
@@ -405,6 +426,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(histories_are_strictly_serializable),
         cmocka_unit_test(reads_without_the_leaders_index_are_found),
+        cmocka_unit_test(a_replica_that_evicts_is_found),
         cmocka_unit_test(thirty_cost_the_leader_at_most_twice_what_one_does),
         cmocka_unit_test(without_the_tree_the_voters_feed_all),
     };

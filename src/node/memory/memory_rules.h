@@ -11,7 +11,9 @@
 #define SAFEGUARD_MEMORY_SHARED "memory:granted-twice"
 /* Clients' input and output take any amount of memory. */
 #define SAFEGUARD_CLIENT_RESERVE "answers:no-reserve"
+/* A read replica that is over its maxmemory makes all nodes evict. */
+#define REPLICA_EVICTS "replica:evicts"
 
-#define MEMORY_RULES SAFEGUARD_MEMORY_BOUND, SAFEGUARD_MEMORY_SHARED, SAFEGUARD_CLIENT_RESERVE
+#define MEMORY_RULES SAFEGUARD_MEMORY_BOUND, SAFEGUARD_MEMORY_SHARED, SAFEGUARD_CLIENT_RESERVE, REPLICA_EVICTS
 
 #endif

@@ -4,6 +4,7 @@
  * which is harmless when several say it. One proposal of a member is on its way at a time. */
 #include "base/time.h"
 #include "node/memory/memory_internal.h"
+#include "node/memory/memory_rules.h"
 #include "node/node_maxmemory.h"
 #include "node/node_members.h"
 
@@ -69,7 +70,7 @@ static enum node_memory own_memory(struct node *node, uint64_t bytes_max)
     struct member *largest = largest_that_evicts(node);
     if (largest == NULL)
         return MEMORY_FULL;
-    if (leaves_eviction_to_others(node))
+    if (leaves_eviction_to_others(node) && !rule_is_off(largest->spec, REPLICA_EVICTS))
         return cramped ? MEMORY_FULL : MEMORY_ROOM;
     uint64_t others = beyond(bytes, own_data_of(largest));
     member_wake(largest);
