@@ -5,6 +5,7 @@ Cluster. What lockstep cannot take is named first, and can be left out.
 usage: moving_newer_test.py [CLASS.test_NAME]...
 """
 import os
+import shutil
 import signal
 import unittest
 from pathlib import Path
@@ -182,6 +183,17 @@ class AppendOnly(WithServers):
             os.utime(part, (1e9, 1e9))
         self.ends(self.start("import", self.folder, "--replace"), saying="it is newer")
         self.assertEqual(self.ours("GET a"), b"3")
+
+    def test_a_dump_is_not_passed_over_silently(self):
+        self.begin(None)
+        self.theirs.lines(["SET a 1", "CONFIG SET appendonly no", "INCR a", "SAVE"])
+        for path in (*self.parts.iterdir(), self.parts.with_name("dump.rdb")):
+            os.utime(path, (4e9, 4e9))
+        self.ends(self.start("import", self.folder), saying="copied without their times")
+        shutil.rmtree(self.parts)
+        self.parts.with_name("appendonly.aof").touch()
+        self.ends(self.start("import", self.folder, "--replace"), 1, "appendonly.aof is empty")
+        self.assertEqual(self.ours("GET a"), b"1")
 
     def write_commands(self, *commands):
         self.file.write_bytes(b"".join(b"".join(self.ours.connection_pool.make_connection().pack_command(*command))

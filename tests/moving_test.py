@@ -307,6 +307,7 @@ class Moving(WithCluster):
     def test_an_export_does_not_replace_a_backup(self):
         key = f"{self.folder}/key"
         subprocess.run([PROGRAM, "backup", "key", key], check=True, capture_output=True)
+        self.ends(self.start("export", key), 1, "the key of a backup")
         for options in ([], ["--key-file", key]):
             subprocess.run([PROGRAM, "backup", "save", self.file, "--hold", "1s", *options, "-p", str(self.port)],
                            check=True, capture_output=True)

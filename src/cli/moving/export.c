@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/backup/pieces/pieces.h"
+#include "cli/backup/pieces/secret.h"
 #include "cli/cli.h"
 #include "cli/moving/batch.h"
 #include "cli/moving/export_value.h"
@@ -53,15 +53,19 @@ static void require_written(const struct exporting *exporting, bool written)
         moving_fail("cannot write %s: %s", exporting->path, strerror(errno));
 }
 
-static bool is_backup(const char *path)
+static void refuse_backup(const char *path)
 {
-    char magic[sizeof ARCHIVE_MAGIC] = "";
+    enum { KEY_DIGITS = 2 * SECRET_KEY_SIZE };
+    char head[KEY_DIGITS + 3] = "";
     FILE *file = fopen(path, "r");
     if (file == NULL)
-        return false;
-    bool is_read = fread(magic, sizeof magic - 1, 1, file) == 1;
+        return;
+    size_t size = fread(head, 1, sizeof head - 1, file);
     fclose(file);
-    return is_read && (strcmp(magic, ARCHIVE_MAGIC) == 0 || strcmp(magic, PIECE_MAGIC) == 0);
+    if (strstr(head, ARCHIVE_MAGIC) == head || strstr(head, PIECE_MAGIC) == head)
+        moving_fail("%s is a backup, which the export would destroy; name another file", path);
+    if (size <= KEY_DIGITS + 1 && strspn(head, "0123456789abcdef") == KEY_DIGITS)
+        moving_fail("%s looks like the key of a backup, which the export would destroy; name another file", path);
 }
 
 static void open_draft(struct exporting *exporting)
@@ -69,10 +73,7 @@ static void open_draft(struct exporting *exporting)
     struct stat about;
     if (strcmp(exporting->path, "-") == 0 || (lstat(exporting->path, &about) == 0 && !S_ISREG(about.st_mode)))
         moving_fail("%s is no ordinary file", exporting->path);
-    if (is_backup(exporting->path))
-        moving_fail("%s is a backup, which the export would destroy. Name another file, or use `lockstep backup save` "
-                    "to add to this one",
-                    exporting->path);
+    refuse_backup(exporting->path);
     snprintf(draft, sizeof draft, "%s.XXXXXX", exporting->path);
     int descriptor = mkstemp(draft);
     require_written(exporting, descriptor >= 0);

@@ -133,6 +133,19 @@ static void add_append_only(struct redis_files *files, const char *directory)
         add(files, opened(single));
 }
 
+/* A dump knows when it was begun. An append-only file has only its time of modification, which a copy may have lost. */
+static void pass_over_dump(const struct redis_files *files, uint32_t newer, const struct redis_file *dump)
+{
+    enum { SAVING_S = 60 };
+    if (files->count == 1 && files->list[0].bytes.size == 0)
+        moving_fail("%s is empty; to import %s instead, name that file", files->list[0].name, dump->name);
+    moving_say("%s is not used, because %s is at least as new", dump->name, files->list[newer].name);
+    if (dump->changed_s - SAVING_S > rdb_file_saved_s(dump->bytes))
+        moving_say("warning: these files seem to have been copied without their times. If that Redis last ran with "
+                   "`appendonly no`, its append-only files are outdated; then import %s instead",
+                   dump->name);
+}
+
 /* Redis loads its append-only files if `appendonly` is on, but it leaves them behind when that is turned off. So they
  * count unless the dump was begun after their last change. */
 static void add_directory(struct redis_files *files, const char *directory)
@@ -148,7 +161,7 @@ static void add_directory(struct redis_files *files, const char *directory)
     int64_t saved_s = rdb_file_saved_s(file.bytes);
     for (uint32_t i = 0; i < files->count; i++) {
         if (files->list[i].changed_s >= saved_s) {
-            moving_say("%s is not used, because %s is at least as new", dump, files->list[i].name);
+            pass_over_dump(files, i, &file);
             return;
         }
     }
