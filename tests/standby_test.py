@@ -333,6 +333,9 @@ def main():
         check_refusal(first, "west", "has no replica")
         check_refusal(first, "east", "--k 0")
         east += [Replica(cluster, number, "--site", "east") for number in EAST[1:]]
+        assert ask(east[1].port, "CONFIG", "SET", "maxmemory", "10") == "OK"
+        check_refusal(first, "east", "raise its maxmemory")
+        assert ask(east[1].port, "CONFIG", "SET", "maxmemory", "100mb") == "OK"
         switch(cluster, "east", EAST, ("", "a:"))
         check_lost_disk(east[1])
         check_switch_with_shards(cluster)

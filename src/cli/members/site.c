@@ -9,10 +9,12 @@
 #include <sodium.h>
 
 #include "admin/addresses.h"
+#include "admin/cluster.h"
 #include "cli/cli.h"
 #include "cli/members/goal.h"
 #include "cli/reach_options.h"
 #include "cli/shards/shard_client.h"
+#include "cli/watch/survey.h"
 #include "cli/words.h"
 #include "host/real/clock.h"
 #include "node/node_members.h"
@@ -165,6 +167,39 @@ static bool check_memory(struct pursuit *pursuit)
     return fits;
 }
 
+/* NULL: it does not answer, or the user may not ask. */
+static json_t *status_of(const struct member_view *view)
+{
+    enum { ANSWER_MS = 5000 };
+    struct cluster_link link = {0};
+    json_t *status = NULL;
+    cluster_link_init(&link, cluster_login_of_process(ANSWER_MS), view->address);
+    bool answered = cluster_open(&link) == CLUSTER_OK && survey_node(&link, &status) == CLUSTER_OK;
+    cluster_close(&link);
+    return answered ? status : NULL;
+}
+
+/* A replica's maxmemory begins to evict when it is promoted. A full cache is always a little over its limit. */
+static bool check_maxmemory(struct pursuit *pursuit, const struct switch_wish *wish)
+{
+    const double excess_max = 1.1;
+    const struct member_view *cluster = cluster_of(pursuit);
+    for (const struct listed_node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        const struct member_view *view = census_view_of(&pursuit->census, node->seat.node);
+        if (view == NULL || !is_heir(wish, node) || !listed_node_is_replica(node))
+            continue;
+        json_t *status = status_of(view);
+        double limit = figure(status, "info.maxmemory"), used = figure(status, "info.used_memory_dataset");
+        json_decref(status);
+        if (limit > 0 && used > excess_max * limit)
+            return pursuit_fail(pursuit,
+                                "node %u holds %.0f bytes of data, but its maxmemory is %.0f, so as a voter it would "
+                                "evict keys or refuse writes; raise its maxmemory\nNothing was changed.",
+                                node->seat.node, used, limit);
+    }
+    return true;
+}
+
 /* ---- the roles ---- */
 
 static enum asked record(struct census *census, const struct listed_node *node, const char *site, bool promoted,
@@ -268,7 +303,7 @@ static int site(int argc, char **argv)
     if (replica_site_fault(span_string(wish.former)) != NULL)
         subcommand_refuse(&cli_site, "%s", replica_site_fault(span_string(wish.former)));
     if (!pursuit_begin(pursuit) || !find_heirs(pursuit, &wish) || !check_groups(pursuit, &wish) ||
-        !check_quorums(pursuit) || !check_memory(pursuit))
+        !check_quorums(pursuit) || !check_memory(pursuit) || !check_maxmemory(pursuit, &wish))
         return CLI_FAILED;
     const struct member_view *view = cluster_of(pursuit);
     for (const struct listed_node *node = view->nodes; node < view->nodes + view->node_count; node++)
