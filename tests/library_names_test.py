@@ -20,7 +20,7 @@ OF_SERVERS = {"--adversary", "--detector", "--gateways", "--hold-level", "--join
               "--log-size", "--logfile", "--memory-limit", "--mirror", "--retry-entry", "--signatures",
               "--threads", "--vote", "--client-mode", "--cluster-client-port", "--sentinel-master-name",
               "--replica", "--replica-groups", "--site", "--tls-port", "--lease", "--latest", "--mqtt-port",
-              "--max-value-size", "--override-joined"}
+              "--max-value-size", "--override-joined", "--acl-overwrite"}
 
 STRING = re.compile(r'"(?:[^"\\\n]|\\.)*"')
 TYPED = re.compile(r"`[^`]*`")

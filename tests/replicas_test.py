@@ -5,10 +5,10 @@ import os
 import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 from gateway_cluster import Process
 from support.cluster import Cluster
+from support.followers import Follower
 from support.ports import free_ports
 from support.program import PROGRAM
 from support.replicas import Replica, create, groups_of, run, standings
@@ -116,19 +116,33 @@ def check_removal(first, replica):
 
 
 def check_settings_stay_local(cluster):
-    """Replicas with too little maxmemory join, first with a policy of their own, and then under the cluster's."""
-    first = cluster.nodes[0]
+    """Replicas and a learner join with too little maxmemory, and with a policy of their own."""
+    def policy():
+        return ask(first.port, "CONFIG", "GET", "maxmemory-policy")[1]
+
+    def check_harmless(node, own_policy, reply):
+        for _ in range(10):
+            assert ask(node.port, "EXISTS", *keys) == len(keys)
+            assert ask(node.port, "SET", "x", "2").startswith(reply)
+        assert policy() == own_policy
+
+    first, slips = cluster.nodes[0], ("--maxmemory", "512", "--maxmemory-policy", "allkeys-random")
     keys = [f"kept:{number}" for number in range(100)]
     assert Client(first.port)(*(f"SET {key} {'x' * 10000}" for key in keys))[-1] == "OK"
-    for number, policy, reply in ((7, "noeviction", "-OOM"), (8, "allkeys-lru", "OK")):
-        assert ask(first.port, "CONFIG", "SET", "maxmemory-policy", policy) == "OK"
-        replica = Replica(cluster, number, "--maxmemory", "512", "--maxmemory-policy", "allkeys-random")
-        for _ in range(10):
-            assert ask(replica.port, "EXISTS", *keys) == len(keys)
-            assert ask(replica.port, "SET", "x", "2").startswith(reply)
-        assert ask(first.port, "CONFIG", "GET", "maxmemory-policy")[1] == policy
-        assert "maxmemory-policy is ignored" in Path(replica.log).read_text(encoding="utf-8")
+    for number, own_policy, reply in ((7, "noeviction", "-OOM"), (8, "allkeys-lru", "OK")):
+        assert ask(first.port, "CONFIG", "SET", "maxmemory-policy", own_policy) == "OK"
+        replica = Replica(cluster, number, *slips)
+        check_harmless(replica, own_policy, reply)
         check_removal(first, replica)
+    learner = Follower(cluster, 9, free_ports(1))
+    learner.more = slips
+    cluster.processes = cluster.processes + [learner]
+    learner.start()
+    until("the learner serves", lambda: ask(learner.port, "SET", "x", "3") == "OK")
+    assert standings(first)[learner.number] == "learner"
+    check_harmless(learner, "allkeys-lru", "OK")
+    until("it is added", lambda: run(first, "member", "add", str(learner.number))[0] == 0)
+    until("its options count", lambda: policy() == "allkeys-random" and ask(first.port, "EXISTS", *keys) == 0)
 
 
 def check_role_without_voters(cluster, replica):

@@ -222,7 +222,7 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
              "may be exceeded under load. 0 means the limit of its container, or else the machine's memory"},
     {"maxmemory-policy", 0, OPTION_TEXT, "NAME", AT(memory_policy), .only = "server",
      .help = "which keys are evicted when memory is full, such as allkeys-lru; each start of the node sets it for the "
-             "whole cluster"},
+             "whole cluster, but a read replica or learner does so only when it becomes a member"},
     {"max-connections", 0, OPTION_NUMBER, "N", AT(clients_max), 1, 1000000, .also = "maxclients",
      .help = "how many clients may be connected at once"},
     {"threads", 0, OPTION_NUMBER, "N", AT(threads), 1, CREW_THREADS_MAX, .also = "io-threads",

@@ -146,8 +146,6 @@ void front_destroy(struct front *front);
 bool front_is_setting(const char *name, size_t name_size);
 /* Is it a parameter of Redis that front_set takes, but that has no effect here? */
 bool front_setting_is_idle(const char *name);
-/* Does front_set change it for the whole cluster? */
-bool front_setting_is_shared(const char *name);
 /* Makes a front that has no node, and serves only front_check_setting, front_users_name and front_users_check. It ends
  * with its heap. NULL: there is no memory. */
 struct front *front_create_checker(struct heap *heap, const struct front_options *options);

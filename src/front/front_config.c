@@ -307,11 +307,6 @@ bool front_setting_is_idle(const char *name)
     return is_idle(&parameter);
 }
 
-bool front_setting_is_shared(const char *name)
-{
-    return parameter_find(NULL, span_string(name)).family == &config_shared;
-}
-
 struct front *front_create_checker(struct heap *heap, const struct front_options *options)
 {
     struct front *front = heap_alloc_zero(heap, sizeof *front);
@@ -353,11 +348,7 @@ static bool wish(struct front *front, uint32_t place, struct span value, char *w
     if (route_is_gateway(&front->access) || !front_settings_choose(&front->wished, place, value, why))
         return false;
     front->wished_places |= UINT64_C(1) << place;
-    uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups);
-    for (uint32_t i = 0; i < count; i++)
-        known_group_of(&front->access, groups[i])->marks |=
-            MARK_WISH_DUE | (front_settings_need_redis_8(&front->wished) ? MARK_NEWER_WISH_DUE : 0);
-    front->upkeep_done = false;
+    front_upkeep_wish(front);
     return true;
 }
 

@@ -279,6 +279,7 @@ struct front {
         uint32_t slot; /* the first whose shard has not been told */
     } wish_round;
     int64_t upkeep_ns;       /* none before */
+    bool wishes_wait;        /* while this node only copies its groups */
     bool upkeep_done;        /* all is told, or under way, */
     uint64_t upkeep_changes; /* as of these node_group_changes */
     struct access access;
@@ -488,6 +489,8 @@ struct span front_explain_unknown(struct span value);
 struct span front_explain_setting(struct span value);
 
 /* front_upkeep.c */
+/* The settings in front.wished are to be told to the groups, but not while this node only copies them. */
+void front_upkeep_wish(struct front *front);
 void front_upkeep_turn(struct front *front);
 /* Do this node's copies show a lease that would end with it? */
 bool front_binds_leases(struct front *front);

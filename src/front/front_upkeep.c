@@ -178,8 +178,22 @@ static void tell(struct front *front, struct known_group *known)
         known->marks |= MARK_TELLING;
 }
 
+void front_upkeep_wish(struct front *front)
+{
+    front->wishes_wait = node_only_copies(front->node);
+    if (front->wishes_wait)
+        return;
+    uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups);
+    for (uint32_t i = 0; i < count; i++)
+        known_group_of(&front->access, groups[i])->marks |=
+            MARK_WISH_DUE | (front_settings_need_redis_8(&front->wished) ? MARK_NEWER_WISH_DUE : 0);
+    front->upkeep_done = false;
+}
+
 void front_upkeep_turn(struct front *front)
 {
+    if (front->wishes_wait)
+        front_upkeep_wish(front);
     uint64_t changes = node_group_changes(front->node);
     bool done = front->upkeep_done && front->upkeep_changes == changes && !front->handover.leaves;
     if (done || front->now_ns < front->upkeep_ns)

@@ -64,6 +64,12 @@ bool node_is_replica(const struct node *node, uint32_t id)
     return node_replica(node, id) != NULL;
 }
 
+bool node_only_copies(const struct node *node)
+{
+    (void)node;
+    return false;
+}
+
 bool node_copy(const struct node *node, uint32_t group, struct node_copy *out)
 {
     (void)node, (void)group, (void)out;

@@ -292,25 +292,6 @@ static uint32_t clients_max(struct real_host *host)
     return most < FRONT_CLIENTS_MAX ? most : FRONT_CLIENTS_MAX;
 }
 
-/* A node keeps --replica among its options after a promotion, and has none after a demotion. */
-static bool starts_as_replica(const struct real_host *host)
-{
-    uint32_t self = host->options.id;
-    return node_replica(host->node, self) != NULL ? node_is_replica(host->node, self) : host->options.replica;
-}
-
-static bool apply_setting(struct real_host *host, const struct front_setting *setting, char *why, size_t why_size)
-{
-    if (!front_setting_is_shared(setting->name) || !starts_as_replica(host))
-        return front_set(host->front, setting, why, why_size);
-    if (!front_check_setting(host->front, setting, false, why, why_size))
-        return false;
-    report(&host->report, REPORT_NOTICE,
-           "%s is ignored, because a read replica uses the cluster's value; CONFIG SET changes that for all nodes",
-           setting->name);
-    return true;
-}
-
 static int make_front(struct real_host *host, char *why, size_t why_size)
 {
     const struct host_options *options = &host->options;
@@ -386,7 +367,7 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     }
     for (uint32_t i = 0; i < options->setting_count; i++) {
         if (host_setting_is_user(&options->settings[i]) ||
-            apply_setting(host, &options->settings[i], reason, sizeof reason))
+            front_set(host->front, &options->settings[i], reason, sizeof reason))
             continue;
         snprintf(why, why_size, "%s: %s", options->setting_places[i], reason);
         return ERROR_INVALID;
@@ -394,7 +375,7 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     const struct front_setting texts[] = {{"maxmemory-policy", options->memory_policy},
                                           {"consistency", options->consistency}};
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        if (texts[i].value == NULL || apply_setting(host, &texts[i], reason, sizeof reason))
+        if (texts[i].value == NULL || front_set(host->front, &texts[i], reason, sizeof reason))
             continue;
         snprintf(why, why_size, "--%s", reason);
         return ERROR_INVALID;

@@ -1,7 +1,7 @@
 /* The limit of this node's data, and what it proposes to keep it (service.upkeep).
  *
- * The limit is each node's own, so any node but a read replica proposes when it is over it: a size to evict down to,
- * which is harmless when several say it. One proposal of a member is on its way at a time. */
+ * The limit is each node's own, so any node that is over it proposes: a size to evict down to, which is harmless when
+ * several say it. A read replica or learner does not. One proposal of a member is on its way at a time. */
 #include "base/time.h"
 #include "node/memory/memory_internal.h"
 #include "node/memory/memory_rules.h"
@@ -44,14 +44,6 @@ struct node_shares node_shares(const struct node *node, uint32_t group)
     return (struct node_shares){member->memory->share, member->memory->own.share};
 }
 
-/* A read replica must not delete the voters' keys. A new node knows what it is only when it has caught up. */
-static bool leaves_eviction_to_others(const struct node *node)
-{
-    uint32_t self = node->options->id;
-    struct cluster_node listed;
-    return node_is_replica(node, self) || (member_learns(node->members[0]) && !node_cluster_node(node, self, &listed));
-}
-
 static enum node_memory own_memory(struct node *node, uint64_t bytes_max)
 {
     bool cramped = false;
@@ -70,7 +62,7 @@ static enum node_memory own_memory(struct node *node, uint64_t bytes_max)
     struct member *largest = largest_that_evicts(node);
     if (largest == NULL)
         return MEMORY_FULL;
-    if (leaves_eviction_to_others(node) && !rule_is_off(largest->spec, REPLICA_EVICTS))
+    if (node_only_copies(node) && !rule_is_off(largest->spec, REPLICA_EVICTS))
         return cramped ? MEMORY_FULL : MEMORY_ROOM;
     uint64_t others = beyond(bytes, own_data_of(largest));
     member_wake(largest);

@@ -41,6 +41,17 @@ bool node_is_replica(const struct node *node, uint32_t id)
            !roster_has(node_known_roster(node, node->options->groups[0].group), id, SEAT_MEMBER);
 }
 
+bool node_only_copies(const struct node *node)
+{
+    uint32_t self = node->options->id;
+    if (followers_place(&rosters_of(node)->followers, self) >= 0)
+        return node_is_replica(node, self);
+    for (uint32_t i = 0; i < node->member_count; i++)
+        if (!member_learns(node->members[i]))
+            return false;
+    return true;
+}
+
 bool replicas_put(struct followers *followers, const struct replica *replica)
 {
     uint32_t place = place_of(followers, replica->node);
