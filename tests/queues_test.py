@@ -254,23 +254,24 @@ def sessions(cluster):
     return cluster.nodes[0].status()["fronts"][0]["sessions"]
 
 
-def a_route_takes_a_message_of_the_largest_size(cluster):
-    """The inbox gets the topic, a zero byte and the payload as one argument."""
-    client, sensor, largest = Client(cluster.ports[0]), connected(cluster.mqtt_ports[0]), (1 << 20) - len("big\0")
-    for port in cluster.ports:
-        assert ask(port, *"CONFIG SET proto-max-bulk-len 1mb".split()) == "OK"
-    assert client("ROUTE.SET big FROM MQTT big TO STREAM big") == "OK"
+def limits_for_clients_do_not_stop_a_route(cluster):
+    def limit(value, query):
+        for port in cluster.ports:
+            assert ask(port, "CONFIG", "SET", "proto-max-bulk-len", value, "client-query-buffer-limit", query) == "OK"
 
     def is_heard(size):
         sensor.publish("big", b"x" * size, qos=1)
         return sensor.expect(PUBACK).reason == 0
+
+    client, sensor = Client(cluster.ports[0]), connected(cluster.mqtt_ports[0])
+    limit("1mb", "1mb")
+    assert client("ROUTE.SET big FROM MQTT big TO STREAM big") == "OK"
     until("the route has subscribed", lambda: is_heard(1))
-    assert is_heard(largest + 1) and is_heard(largest)
-    until("only the larger one is dropped",
-          lambda: [len(fields[1]) for _, fields in client("XRANGE big - +")] == [1, largest])
+    assert is_heard(2 << 20)
+    until("both arrive", lambda: client("XLEN big") == 2)
+    assert [len(fields[1]) for _, fields in client("XRANGE big - +")] == [1, 2 << 20]
     assert client("ROUTE.DEL big", "DEL big") == [1, 1]
-    for port in cluster.ports:
-        assert ask(port, *"CONFIG SET proto-max-bulk-len 64mb".split()) == "OK"
+    limit("64mb", "65mb")
     sensor.close()
 
 
@@ -442,7 +443,7 @@ def main():
         a_long_queue_changes_no_answer_of_a_command_without_keys(cluster.ports[0])
         an_outbox_that_no_answer_can_hold_is_published_once(cluster)
         an_entry_that_the_broker_cannot_take_becomes_one_dead_letter(cluster)
-        a_route_takes_a_message_of_the_largest_size(cluster)
+        limits_for_clients_do_not_stop_a_route(cluster)
         route_from_sensors(cluster)
         each_job_is_done_once(cluster)
         each_order_was_published_once(cluster)

@@ -16,13 +16,20 @@ static bool is_lower(uint64_t limit, uint64_t than)
     return limit != 0 && limit < than;
 }
 
+/* A route moves messages that were accepted elsewhere or earlier, so the limits for clients must not stop it. */
+static const struct request_limits route_limits = {.value_bytes_max = FRONT_VALUE_BYTES_MAX,
+                                                   .query_bytes_max = 2 * FRONT_VALUE_BYTES_MAX,
+                                                   .arguments_max = FRONT_ARGUMENTS_MAX};
+
 void limits_apply(struct connection *connection)
 {
     struct front *front = connection->front;
     struct known_user *user = connection->caller.user;
     bool stranger = (connection->lacks & LACKS_LOGIN) != 0;
     connection->limits = stranger ? &stranger_limits : &front->limits;
-    if (is_lower(user->limits[USER_REQUEST], front->limits.query_bytes_max)) {
+    if (connection->of_route) {
+        connection->limits = &route_limits;
+    } else if (is_lower(user->limits[USER_REQUEST], front->limits.query_bytes_max)) {
         user->parsing = front->limits;
         user->parsing.query_bytes_max = user->limits[USER_REQUEST];
         user->parsing.of_user = true;

@@ -183,8 +183,7 @@ static uint64_t serial_of(const struct route *route, struct span arrival)
 static bool is_too_large(const struct front *front, uint64_t arrival_size)
 {
     enum { COMMAND_EXTRA_BYTES = 1024 };
-    return arrival_size + COMMAND_EXTRA_BYTES > front->access.command_bytes_max ||
-           arrival_size > ARRIVAL_HEAD_SIZE + front->limits.value_bytes_max;
+    return arrival_size + COMMAND_EXTRA_BYTES > front->access.command_bytes_max;
 }
 
 static void put_arrivals(struct route_runner *runner)

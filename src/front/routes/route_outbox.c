@@ -98,15 +98,6 @@ static uint32_t entries_of(struct span reply, struct outbox_entry out[ROUTE_BATC
     return count;
 }
 
-/* The entry may be older than the present proto-max-bulk-len. As above, the front may undo this. */
-static void allow_dead_letter(struct route_runner *runner)
-{
-    static const struct request_limits limits = {.value_bytes_max = FRONT_VALUE_BYTES_MAX,
-                                                 .query_bytes_max = 2 * FRONT_VALUE_BYTES_MAX,
-                                                 .arguments_max = 2 + ROUTE_BATCH_MAX};
-    runner->publisher.line.connection->limits = &limits;
-}
-
 /* The first call only begins to watch. The entry is then read again, and the second call moves it. */
 static void make_dead_letter(struct route_runner *runner, const struct outbox_entry *entry)
 {
@@ -117,7 +108,6 @@ static void make_dead_letter(struct route_runner *runner, const struct outbox_en
         route_line_word(line, runner->outbox);
         return;
     }
-    allow_dead_letter(runner);
     route_line_command(line, "MULTI", 0);
     route_line_command(line, "QUEUE.PUT", 5);
     route_line_word(line, runner->queue);
