@@ -331,6 +331,7 @@ static void refusals_json(const struct front *front, struct buffer *out)
     int64_t paused_ns = front->writes_paused_ns > front->now_ns ? front->writes_paused_ns - front->now_ns : 0;
     name_number(out, "writes_paused_ms", (uint64_t)(paused_ns / NS_PER_MS));
     name_boolean(out, "memory_full", front->full);
+    name_number(out, "effective_maxmemory", node_maxmemory(front->node).held);
 }
 
 static void status_json(const struct front_call *call, struct buffer *out)

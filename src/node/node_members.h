@@ -49,7 +49,7 @@ const struct replica *node_replica(const struct node *node, uint32_t id);
 /* Is it a replica to clients? A promoted one is not, nor is one that still votes in the first group. */
 bool node_is_replica(const struct node *node, uint32_t id);
 /* Is this node a read replica, or a learner that is a member of no group yet? Its options must then not change the
- * cluster's data. A new follower counts as such a learner until it has caught up, since it may be a replica. */
+ * cluster's data. A follower of the first group counts as a member once it knows that it is no replica. */
 bool node_only_copies(const struct node *node);
 /* This node's copy of a group in which it has no seat. */
 struct node_copy {

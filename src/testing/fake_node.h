@@ -347,6 +347,12 @@ bool node_leadership(const struct node *node, uint32_t group, struct node_leader
     return false;
 }
 
+struct node_maxmemory node_maxmemory(const struct node *node)
+{
+    (void)node;
+    return (struct node_maxmemory){0};
+}
+
 struct node_shares node_shares(const struct node *node, uint32_t group)
 {
     (void)node, (void)group;

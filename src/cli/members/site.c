@@ -189,12 +189,16 @@ static bool check_maxmemory(struct pursuit *pursuit, const struct switch_wish *w
         if (view == NULL || !is_heir(wish, node) || !listed_node_is_replica(node))
             continue;
         json_t *status = status_of(view);
-        double limit = figure(status, "info.maxmemory"), used = figure(status, "info.used_memory_dataset");
+        if (figure_at(status, "effective_maxmemory") == NULL)
+            fprintf(stderr, "lockstep site: warning: node %u does not tell whether its maxmemory holds all data\n",
+                    node->seat.node);
+        double limit = figure(status, "effective_maxmemory"), used = figure(status, "info.used_memory_dataset");
         json_decref(status);
         if (limit > 0 && used > excess_max * limit)
             return pursuit_fail(pursuit,
-                                "node %u holds %.0f bytes of data, but its maxmemory is %.0f, so as a voter it would "
-                                "evict keys or refuse writes; raise its maxmemory\nNothing was changed.",
+                                "node %u holds %.0f bytes of data, but its effective maxmemory is %.0f, so as a voter "
+                                "it would evict keys or refuse writes; raise its maxmemory, or its --memory-limit if "
+                                "that caps it\nNothing was changed.",
                                 node->seat.node, used, limit);
     }
     return true;

@@ -218,7 +218,7 @@ static void look_at_memory_of_others(const struct exam *exam, const json_t *node
 static bool is_limited_by_start(const json_t *group)
 {
     const char *service = figure_text(group, "service");
-    bool is_member = figure_at(group, "source") == NULL;
+    bool is_member = figure_holds(group, "member");
     return is_member && (strcmp(service, NAMES_SERVICE) == 0 || strcmp(service, BROKER_SERVICE) == 0);
 }
 

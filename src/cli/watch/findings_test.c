@@ -328,7 +328,7 @@ static void the_maxmemory_of_a_start_limits_the_names(void **state)
     assert_false(advises(nodes, "memory-"));
     json_object_set_new(group, "bytes", json_integer(9900000));
     assert_true(advises(nodes, "memory-full"));
-    json_object_set_new(group, "source", json_integer(1)); /* it is only a read replica */
+    json_object_set_new(group, "member", json_false());
     assert_false(advises(nodes, "memory-"));
     json_decref(nodes);
 }
