@@ -195,19 +195,20 @@ def status_of(node):
 
 def wrong_addresses(cluster):
     """Nodes 1 and 2 the wrong way round, and node 2 at this node's own address, in what node 3 is told."""
-    node, port = cluster.nodes[2], cluster.port
-    node.end()
-    for name, ports, here, there in (
-            ("turned", (port + 4, port + 3, port + 5), ("node 2 at", "it is node 1"),
-             ("looks for node 2 here, and this is node 1",)),
-            ("another", (port + 3, port + 4, port + 5), ("another cluster", "--cluster-name"),
-             ("another cluster", "--cluster-name"))):
-        more = ["--cluster-name", "other"] if name == "another" else []
-        lost = Node(cluster.root, name, 3, port + 2, "--peers", peers_of(ports), *more)
+    def refused(lost, here, there):
         lost.says(*here)
         cluster.nodes[0].says(*there, seconds=14)
-        shows(f"127.0.0.1:{port + 2}", *here)
+        shows(f"127.0.0.1:{lost.port}", *here)
         lost.end()
+
+    # The real node 3 still runs. Otherwise node 1 might dial this one, or use up its complaints about node 3.
+    port, spare = cluster.port, free_ports(2)
+    refused(Node(cluster.root, "turned", 3, spare, "--peers", peers_of((port + 4, port + 3, spare + 1))),
+            ("node 2 at", "it is node 1"), ("looks for node 2 here, and this is node 1",))
+    cluster.nodes[2].end()
+    words = "another cluster", "--cluster-name"
+    refused(Node(cluster.root, "another", 3, port + 2, "--peers", peers_of((port + 3, port + 4, port + 5)),
+                 "--cluster-name", "other"), words, words)
     lost = Node(cluster.root, "itself", 3, port + 2, "--peers",
                 f"1=127.0.0.1:{port + 3},2=localhost:{port + 5},3=127.0.0.1:{port + 5}")
     lost.says("node 2 at", "has this node's own number")
