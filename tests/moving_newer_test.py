@@ -189,7 +189,7 @@ class AppendOnly(WithServers):
         self.theirs.lines(["SET a 1", "CONFIG SET appendonly no", "INCR a", "SAVE"])
         for path in (*self.parts.iterdir(), self.parts.with_name("dump.rdb")):
             os.utime(path, (4e9, 4e9))
-        self.ends(self.start("import", self.folder), saying="copied without their times")
+        self.ends(self.start("import", self.folder), saying="copied without their timestamps")
         shutil.rmtree(self.parts)
         self.parts.with_name("appendonly.aof").touch()
         self.ends(self.start("import", self.folder, "--replace"), 1, "appendonly.aof is empty")

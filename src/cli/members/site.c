@@ -190,7 +190,7 @@ static bool check_maxmemory(struct pursuit *pursuit, const struct switch_wish *w
             continue;
         json_t *status = status_of(view);
         if (figure_at(status, "effective_maxmemory") == NULL)
-            fprintf(stderr, "lockstep site: warning: node %u does not tell whether its maxmemory holds all data\n",
+            fprintf(stderr, "lockstep site: warning: cannot read the maxmemory of node %u; check that its data fits\n",
                     node->seat.node);
         double limit = figure(status, "effective_maxmemory"), used = figure(status, "info.used_memory_dataset");
         json_decref(status);

@@ -141,8 +141,8 @@ static void pass_over_dump(const struct redis_files *files, uint32_t newer, cons
         moving_fail("%s is empty; to import %s instead, name that file", files->list[0].name, dump->name);
     moving_say("%s is not used, because %s is at least as new", dump->name, files->list[newer].name);
     if (dump->changed_s - SAVING_S > rdb_file_saved_s(dump->bytes))
-        moving_say("warning: these files seem to have been copied without their times. If that Redis last ran with "
-                   "`appendonly no`, its append-only files are outdated; then import %s instead",
+        moving_say("warning: these files seem to have been copied without their timestamps. If that Redis last ran "
+                   "with `appendonly no`, its append-only files are outdated; then import %s instead",
                    dump->name);
 }
 
