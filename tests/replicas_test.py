@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 # test: long
 """Read replicas on real nodes: they join, serve clients, feed each other, are named to clients, restart and leave."""
+import json
 import os
 import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from gateway_cluster import Process
 from support.cluster import Cluster
@@ -143,6 +145,39 @@ def check_settings_stay_local(cluster):
     check_harmless(learner, "allkeys-lru", "OK")
     until("it is added", lambda: run(first, "member", "add", str(learner.number))[0] == 0)
     until("its options count", lambda: policy() == "allkeys-random" and ask(first.port, "EXISTS", *keys) == 0)
+    return learner
+
+
+def check_late_replica_option(member, replica):
+    member.end()
+    member.more = ["--replica"]
+    member.start()
+    until("it warns", lambda: "is not a replica" in Path(member.log).read_text())
+    assert "is not a replica" not in Path(replica.log).read_text()
+
+
+def check_etcd_history(cluster, member):
+    """A replica's --etcd-history counts only while no member serves etcd clients."""
+    def etcdctl(*words):
+        return subprocess.run(["etcdctl", f"--endpoints=127.0.0.1:{port}", "-w", "json", *words], check=False,
+                              capture_output=True, text=True)
+
+    def put():
+        return until("a put", lambda: json.loads(etcdctl("put", "k", "v").stdout), despite=ValueError)
+
+    def read_old_revision():
+        revisions = [put()["header"]["revision"] for _ in range(8)]
+        return etcdctl("get", "k", f"--rev={revisions[0]}")
+
+    port = free_ports(2)
+    replica = Replica(cluster, 10, "--etcd-port", str(port), "--etcd-history", "2")
+    until("the replica compacts", lambda: "compacted" in read_old_revision().stderr)
+    member.end()
+    member.more = ["--etcd-port", str(port + 1)]
+    member.start()
+    until("it knows the member's port", lambda: f":{port + 1}" in etcdctl("member", "list").stdout)
+    assert read_old_revision().returncode == 0
+    check_removal(cluster.nodes[0], replica)
 
 
 def check_role_without_voters(cluster, replica):
@@ -185,7 +220,9 @@ def main():
         check_faults(cluster, whole, child)
         check_other_groups(first, partial)
         check_removal(first, partial)
-        check_settings_stay_local(cluster)
+        member = check_settings_stay_local(cluster)
+        check_late_replica_option(member, whole)
+        check_etcd_history(cluster, member)
         cluster.check_alive("at the end")
         check_role_without_voters(cluster, whole)
         check_gateway_of_an_unfilled_replica(cluster, whole)

@@ -2,6 +2,8 @@
 #include "access/names_compactor.h"
 
 #include "base/time.h"
+#include "node/node_members.h"
+#include "node/node_ports.h"
 #include "service/names/names_request.h"
 
 static const int64_t RETRY_NS = NS_PER_S;
@@ -18,10 +20,28 @@ static void on_answer(const struct ask *ask, const struct answer *answer)
         history->again_ns = answer->now_ns + RETRY_NS;
 }
 
+bool names_compactor_knows_etcd_port(struct node *node, bool of_other_member)
+{
+    uint32_t ids[ROSTER_NODES_MAX], count = node_cluster_nodes(node, ids);
+    char address[NODE_FRONT_ADDRESS_SIZE];
+    for (uint32_t i = 0; i < count; i++) {
+        if (of_other_member && (ids[i] == node_id(node) || node_is_replica(node, ids[i])))
+            continue;
+        if (node_front_address(node, ids[i], "etcd", false, address) ||
+            node_front_address(node, ids[i], "etcd", true, address))
+            return true;
+    }
+    return false;
+}
+
 void names_compactor_turn(struct names_compactor *history, struct access *access, uint32_t group)
 {
     if (history->due == 0 || history->asking || access->now_ns < history->again_ns)
         return;
+    if (node_only_copies(access->node) && names_compactor_knows_etcd_port(access->node, true)) {
+        history->due = 0;
+        return;
+    }
     struct buffer command = {.heap = access->heap};
     bool composed = names_compose_compact(&command, history->due);
     const struct ask ask = {.group = group, .command = buffer_span(&command), .done = on_answer, .context = history};

@@ -23,7 +23,10 @@ static inline void names_compactor_note(struct names_compactor *history, const s
     history->due = too_long ? answer->revision - history->kept : 0;
 }
 
-/* In each turn of the front. It may hand something in. */
+/* Does any node of the cluster serve etcd clients? With `of_other_member`, this node and the replicas do not count. */
+bool names_compactor_knows_etcd_port(struct node *node, bool of_other_member);
+/* In each turn of the front. It may hand something in. A read replica or a learner leaves compaction to the members if
+ * one of them serves etcd clients. */
 void names_compactor_turn(struct names_compactor *history, struct access *access, uint32_t group);
 
 #endif

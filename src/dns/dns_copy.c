@@ -4,8 +4,6 @@
 #include "base/time.h"
 #include "dns/dns_entries.h"
 #include "node/node_copy.h"
-#include "node/node_members.h"
-#include "node/node_ports.h"
 #include "service/names/names_answer.h"
 #include "service/names/names_request.h"
 
@@ -114,16 +112,6 @@ static void ask_quorum(struct dns_copy *copy)
     buffer_free(&command);
 }
 
-static bool knows_etcd_port(struct node *node)
-{
-    uint32_t ids[ROSTER_NODES_MAX], count = node_cluster_nodes(node, ids);
-    char address[NODE_FRONT_ADDRESS_SIZE];
-    for (uint32_t i = 0; i < 2 * count; i++)
-        if (node_front_address(node, ids[i / 2], "etcd", i % 2 == 1, address))
-            return true;
-    return false;
-}
-
 void dns_copy_turn(struct dns_copy *copy)
 {
     service_group_turn(&copy->group, copy->access);
@@ -134,7 +122,7 @@ void dns_copy_turn(struct dns_copy *copy)
     }
     if (copy->group.exists && !copy->asking && copy->ask_ns <= copy->access->now_ns)
         ask_quorum(copy);
-    if (copy->history.due != 0 && (!copy->group.exists || knows_etcd_port(copy->access->node)))
+    if (copy->history.due != 0 && (!copy->group.exists || names_compactor_knows_etcd_port(copy->access->node, false)))
         copy->history.due = 0;
     names_compactor_turn(&copy->history, copy->access, copy->number);
 }

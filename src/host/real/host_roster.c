@@ -113,6 +113,21 @@ static void tell_seat(struct real_host *host, const struct group_spec *spec, uin
                id, id, host->client_address, id, host->client_address);
 }
 
+static bool has_place(struct roster_told told)
+{
+    return told.seated || told.flags == SEAT_FOLLOWS;
+}
+
+static void tell_unused_replica_option(struct real_host *host)
+{
+    uint32_t id = host->options.id;
+    if (host->options.replica && node_replica(host->node, id) == NULL)
+        report(&host->report, REPORT_WARNING,
+               "node %u is not a replica: --replica takes effect only when a node joins. Leave the option out, or run "
+               "`lockstep member remove %u` and join again with an empty --data",
+               id, id);
+}
+
 static struct roster_told tell(struct real_host *host, const struct group_spec *spec, const struct roster *roster,
                                struct roster_told before)
 {
@@ -135,6 +150,8 @@ static struct roster_told tell(struct real_host *host, const struct group_spec *
         tell_members(host, spec, roster);
     if (now.seated && (!before.seated || now.flags != before.flags))
         tell_seat(host, spec, now.flags);
+    if (spec->group == 0 && has_place(now) && !has_place(before))
+        tell_unused_replica_option(host);
     return now;
 }
 
