@@ -532,6 +532,19 @@ class Certificates(Case):
         os.remove("tls/ca.key")
         self.assertIn("where the set was made", run(PROGRAM, "certificates", "node-4", status=1))
 
+    def test_reused_keys_and_unfit_cas_are_reported(self):
+        self.assertNotIn("warning", run(PROGRAM, "certificates", "app", "--days", 3650))
+        for name in "ca", "app":
+            os.remove(f"tls/{name}.crt")
+        said = run(PROGRAM, "certificates", "app")
+        for name in "ca", "app":
+            self.assertIn(f"tls/{name}.key already existed", said)
+        run("openssl", "req", "-x509", "-key", "tls/ca.key", "-subj", "/CN=brief", "-days", 5, "-out", "tls/ca.crt")
+        self.assertIn("ca.crt expires in 5 days", run(PROGRAM, "certificates", "late"))
+        for suffix in "crt", "key":
+            os.replace(f"tls/app.{suffix}", f"tls/ca.{suffix}")
+        self.assertIn("not the certificate of a CA", run(PROGRAM, "certificates", "another", status=1))
+
     def test_a_renewal_makes_no_ca_and_tells_of_a_new_key(self):
         self.assertNotIn("new key", run(PROGRAM, "certificates", "--renew", "node-1"))
         os.remove("tls/node-1.key")

@@ -245,6 +245,8 @@ static bool resume(struct authority *authority)
         return false;
     if (X509_check_private_key(authority->certificate, authority->key) != 1)
         return cannot(authority, "sign with", file_of("ca", "key"), "the first certificate in ca.crt has another key");
+    if (X509_check_ca(authority->certificate) == 0)
+        return cannot(authority, "sign as", file_of("ca", "crt"), "it is not the certificate of a CA; check --dir");
     return X509_cmp_current_time(X509_get0_notAfter(authority->certificate)) > 0 ||
            cannot(authority, "sign as", file_of("ca", "crt"), "it has expired; begin a new set in another directory");
 }
@@ -259,6 +261,13 @@ bool authority_open(struct authority *authority, const char *directory)
     (void)flock(authority->fd, LOCK_EX); /* two runs at once would make two CAs */
     authority->is_new = !authority_has(authority, "ca");
     return authority->is_new ? found(authority) : resume(authority);
+}
+
+uint32_t authority_days_left(const struct authority *authority)
+{
+    int days = 0, seconds = 0;
+    (void)ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(authority->certificate));
+    return days < 0 ? 0 : (uint32_t)days + (seconds > 0);
 }
 
 void authority_close(struct authority *authority)

@@ -22,6 +22,8 @@ struct authority {
 /* Makes the directory and the CA where there are none. To be closed in any case. */
 bool authority_open(struct authority *authority, const char *directory);
 void authority_close(struct authority *authority);
+/* Until the CA expires, rounded up. */
+uint32_t authority_days_left(const struct authority *authority);
 
 /* "node-7" and "gateway-101" belong to the cluster; every other name is a client's. */
 bool authority_is_node(const char *name);

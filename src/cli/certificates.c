@@ -40,10 +40,19 @@ static bool is_missing(const struct wish *wish, const char *name, const char *su
     return access(path, F_OK) != 0 && errno == ENOENT;
 }
 
-static bool issue_all(struct authority *authority, const struct wish *wish)
+/* Whoever starts again because a key was stolen must not believe that it has been replaced. */
+static void tell_reused_key(const struct wish *wish, const char *name)
+{
+    printf("warning: %s/%s.key already existed, and the new certificate uses it; for new keys, give an empty --dir\n",
+           wish->directory, name);
+}
+
+static bool issue_all(struct authority *authority, const struct wish *wish, bool had_ca_key)
 {
     if (authority->is_new)
         printf("%s/ca.crt: a new CA, for all nodes and clients; ca.key stays here\n", wish->directory);
+    if (authority->is_new && had_ca_key)
+        tell_reused_key(wish, "ca");
     for (int i = 0; i < wish->count; i++) {
         if (authority_has(authority, wish->names[i]) == wish->renew)
             continue;
@@ -54,15 +63,21 @@ static bool issue_all(struct authority *authority, const struct wish *wish)
     }
     for (int i = 0; i < wish->count; i++) {
         const char *name = wish->names[i];
-        bool rekeys = wish->renew && is_missing(wish, name, "key");
+        bool had_key = !is_missing(wish, name, "key");
         if (!authority_issue(authority, name, wish->hosts, wish->days))
             return false;
         printf("%s/%s.crt, %s.key: for a %s, %u days\n", wish->directory, name, name,
                authority_is_node(name) ? "node or gateway" : "client", wish->days);
-        if (rekeys)
+        if (!wish->renew && had_key)
+            tell_reused_key(wish, name);
+        if (wish->renew && !had_key)
             printf("%s/%s.key was missing, so this is a new key: install it together with %s.crt\n", wish->directory,
                    name, name);
     }
+    if (authority_days_left(authority) < wish->days)
+        printf("warning: %s/ca.crt expires in %u days, and these certificates stop working with it; replace the CA "
+               "before then\n",
+               wish->directory, authority_days_left(authority));
     return true;
 }
 
@@ -82,7 +97,8 @@ static int certificates(int argc, char **argv)
         return CLI_FAILED;
     }
     struct authority authority;
-    bool done = authority_open(&authority, wish.directory) && issue_all(&authority, &wish);
+    bool had_ca_key = !is_missing(&wish, "ca", "key");
+    bool done = authority_open(&authority, wish.directory) && issue_all(&authority, &wish, had_ca_key);
     if (!done)
         fprintf(stderr, "lockstep certificates: %s\n", authority.why);
     authority_close(&authority);
