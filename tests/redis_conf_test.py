@@ -147,6 +147,13 @@ class RedisConf(unittest.TestCase):
             status, said = self.check(text)
             self.assertEqual((status, "cannot write the pidfile" in said), (0, warns), said)
 
+    def test_a_pidfile_does_not_replace_other_data(self):
+        text = f"port {self.node.port}\ndata data\npidfile main.conf\nlogfile node.log\n"
+        self.node.write("main.conf", text)
+        self.node.start()
+        until("it warns", lambda: "holds other data" in self.node.text("node.log"))
+        self.assertEqual(self.node.text("main.conf"), text)
+
     def test_a_directory_of_redis_is_refused_and_the_advice_works(self):
         node = self.node
         for number, settings in enumerate((["dbfilename", "it's.rdb"], ["appendonly", "yes"])):

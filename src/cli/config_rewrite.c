@@ -150,6 +150,21 @@ static bool belongs_in_main(const struct config_lines *lines, const char *name)
            (line_find(lines, name, CONFIG_MAIN) != NULL && line_find(lines, name, CONFIG_INCLUDED) == NULL);
 }
 
+/* `port 0` closes the port that an earlier `port N` has chosen. That line must stay, since the node's address and its
+ * port for peers follow from it. */
+static void print_closed_port(const struct config_lines *lines, const struct front_setting *setting, FILE *out,
+                              const char *line_end)
+{
+    if (strcmp(setting->name, "port") != 0 || strcmp(setting->value, "0") != 0)
+        return;
+    const char *chosen = NULL;
+    for (const struct config_line *line = lines->first; line != NULL; line = line->next)
+        if (line->origin == CONFIG_MAIN && strcmp(line->name, "port") == 0 && strcmp(line->value, "0") != 0)
+            chosen = line->value;
+    if (chosen != NULL)
+        print_setting(out, "port", chosen, line_end);
+}
+
 /* Each setting takes the place of the first line with its name, or goes to the end. */
 static void print_main(struct rewriting *rewriting, FILE *out)
 {
@@ -165,10 +180,12 @@ static void print_main(struct rewriting *rewriting, FILE *out)
             line = line->next;
         const struct front_setting *setting = line != NULL && line->number == number ? change_of(rewriting, line->name)
                                                                                      : NULL;
-        if (setting == NULL || !belongs_in_main(lines, setting->name))
+        if (setting == NULL || !belongs_in_main(lines, setting->name)) {
             fprintf(out, "%.*s%s", (int)(next - text), text, next == text + size ? line_end : "");
-        else if (line == line_find(lines, setting->name, CONFIG_MAIN))
+        } else if (line == line_find(lines, setting->name, CONFIG_MAIN)) {
+            print_closed_port(lines, setting, out, line_end);
             print_setting(out, setting->name, value_to_save(lines, setting), line_end);
+        }
     }
     for (const struct front_setting *at = rewriting->changed; at < rewriting->changed + rewriting->count; at++)
         if (!lines->includes && line_find(lines, at->name, CONFIG_MAIN) == NULL)

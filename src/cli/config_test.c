@@ -310,6 +310,25 @@ static void other_names_are_understood(void **state)
     unlink(path);
 }
 
+static void closing_the_plain_port_keeps_the_address(void **state)
+{
+    (void)state;
+    static const char *const ports[] = {"0", "0", "6400"};
+    char path[] = "config-test-XXXXXX";
+    close(mkstemp(path));
+    write_file(path, "port 6400\n");
+    for (size_t i = 0; i < sizeof ports / sizeof ports[0]; i++) {
+        assert_true(config_file_rewrite(path, &(struct front_setting){"port", ports[i]}, 1, why, sizeof why));
+        struct config *config;
+        assert_int_equal(read_flags(&config, "--config", path, NULL, NULL), OK);
+        assert_string_equal(config_host_options(config)->listen, "127.0.0.1:6400");
+        const char *closed = config_host_options(config)->tls[TLS_PLAIN_PORT];
+        assert_string_equal(closed != NULL ? closed : "6400", ports[i]);
+        config_free(config);
+    }
+    unlink(path);
+}
+
 /* What is written is read as it was. */
 static void odd_values_survive_a_rewrite(void **state)
 {
@@ -421,6 +440,7 @@ int main(void)
         cmocka_unit_test(addresses_of_services_are_no_ports),
         cmocka_unit_test(files_include_files),
         cmocka_unit_test(other_names_are_understood),
+        cmocka_unit_test(closing_the_plain_port_keeps_the_address),
         cmocka_unit_test(odd_values_survive_a_rewrite),
         cmocka_unit_test(settings_are_read_and_written),
         cmocka_unit_test(each_command_takes_its_own_options),

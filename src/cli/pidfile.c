@@ -5,12 +5,25 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
+
+/* Is it a file too large to hold just a number, as when a mistyped path names the configuration? */
+static bool holds_other_data(const char *path)
+{
+    struct stat status;
+    return stat(path, &status) == 0 && S_ISREG(status.st_mode) && status.st_size > (off_t)sizeof "2147483647\n";
+}
 
 void pidfile_write(const char *path, struct report *log)
 {
     if (path == NULL)
         return;
+    if (holds_other_data(path)) {
+        report(log, REPORT_WARNING,
+               "cannot write the pidfile %s: it holds other data than a process id; the node goes on without it", path);
+        return;
+    }
     FILE *file = fopen(path, "we");
     if (file != NULL)
         fprintf(file, "%ld\n", (long)getpid());
