@@ -325,7 +325,7 @@ def mistakes_are_named(root):
     text = refused("keys", "show", "--dir", os.path.join(root, "nowhere"))
     assert "there is none; `lockstep keys new` makes one" in text, text
     text = refused(*server, "--data", data)
-    assert "node-2" in text, text
+    assert "node-2" in text and "copy that file" in text and "keys new" not in text, text
     text = refused("server", "--protocol", "pbft", "--data", data, "--peers", peers.rsplit(",", 1)[0], *server[-2:])
     assert "3k+1 = 4" in text, text
     text = refused("up", "--protocol", "pbft", "--data", os.path.join(root, "three"), "--port", str(port))

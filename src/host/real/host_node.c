@@ -259,7 +259,12 @@ static int open_keys(struct real_host *host, char *why, size_t why_size)
     int status = proof_sodium_open(&host->keys, path, options->id, nodes, count, sentence, sizeof sentence);
     if (status == OK)
         return OK;
-    if (status == ERROR_NOT_FOUND)
+    uint8_t own[PROOF_KEY_SIZE];
+    if (status == ERROR_NOT_FOUND && has_key_file(path, options->id) &&
+        proof_sodium_show(path, own, why, why_size) == OK)
+        snprintf(why, why_size, "%s; copy that file from the keys directory of the node or gateway that it names",
+                 sentence);
+    else if (status == ERROR_NOT_FOUND)
         (void)refuse_keys(host, path, sentence, why, why_size);
     else
         snprintf(why, why_size, "%s", sentence);
