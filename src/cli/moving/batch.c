@@ -40,7 +40,6 @@ void batch_open(struct batch *batch, struct remote *remote)
 {
     remote_refuse_prefixes(remote, "an import needs all in `default`"); /* no transaction reaches over several */
     *batch = (struct batch){.remote = remote, .number = watch_mark(remote)};
-    batch->sharded = remote_has_shards(remote);
     batch->word_size_max = ask_limit(remote, "proto-max-bulk-len");
     batch->request_size_max = ask_limit(remote, "client-query-buffer-limit");
     batch->piece_size = batch->word_size_max / 2 < BATCH_BYTES ? (size_t)(batch->word_size_max + 1) / 2 : BATCH_BYTES;

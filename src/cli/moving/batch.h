@@ -12,7 +12,6 @@
 struct batch {
     struct remote *remote;
     struct requests writes; /* of the next transaction; batch_select comes first */
-    bool sharded;           /* the cluster is, so a transaction cannot hold a FUNCTION command */
     bool indivisible;       /* batch_divide does nothing */
     size_t piece_size;      /* that a command should not exceed by much */
     int64_t number;         /* in the mark; 0: there is none */

@@ -259,32 +259,11 @@ static bool may_fail(const struct shard *shard, const struct request_words *word
     return request_says(words, 0, "XIDMPRECORD") || (skipped && IS_ONE_OF(words, "RENAME", "RENAMENX"));
 }
 
-/* A sharded cluster takes it only outside of a transaction, so it may be executed twice. A second DELETE then fails. */
-static void repeat_library_alone(struct shard *shard, const struct request_words *words)
-{
-    struct batch *batch = &shard->import->batch;
-    struct resp_value answers;
-    batch_commit(batch);
-    for (uint64_t since_ns = 0;; remote_pause(batch->remote, &since_ns)) {
-        if (!repeat_library(&batch->remote->requests, words))
-            requests_repeat(&batch->remote->requests, words);
-        if (remote_try(batch->remote, &answers))
-            break;
-    }
-    if (resp_value_is_error(answer_at(&answers, 0)) && !request_says(words, 1, "DELETE"))
-        moving_fail("the cluster refuses FUNCTION %s: %s", moving_quoted(words->at[1]), answer_at(&answers, 0)->text);
-    resp_value_free(&answers);
-}
-
 static void repeat_write(struct shard *shard, struct request_words *words)
 {
     struct import *import = shard->import;
     struct batch *batch = &import->batch;
     struct rewriting rewriting;
-    if (batch->sharded && request_says(words, 0, "FUNCTION")) {
-        repeat_library_alone(shard, words);
-        return;
-    }
     rewrite_command(words, &rewriting);
     import->keys_held |= rewriting.key_held;
     import->fields_held |= rewriting.fields_held;

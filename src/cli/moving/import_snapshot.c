@@ -30,16 +30,10 @@ void import_begin_writing(struct import *import)
     batch_begin(&import->batch, import->replace);
 }
 
-/* Every shard of a Redis Cluster has a copy. A sharded cluster takes it only outside of a transaction. */
+/* Every shard of a Redis Cluster has a copy. */
 static void copy_library(struct shard *shard, struct span code)
 {
     struct batch *batch = &shard->import->batch;
-    if (batch->sharded) {
-        requests_add(&batch->remote->requests, "FUNCTION LOAD REPLACE %b", code);
-        struct resp_value answers = remote_ask(batch->remote);
-        resp_value_free(&answers);
-        return;
-    }
     batch_select(batch, 0);
     requests_add(&batch->writes, shard->alone ? "FUNCTION LOAD %b" : "FUNCTION LOAD REPLACE %b", code);
 }

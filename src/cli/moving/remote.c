@@ -219,14 +219,3 @@ void remote_refuse_prefixes(struct remote *remote, const char *why)
                         why);
     resp_value_free(&cards);
 }
-
-/* Only shards have the service of `default`. */
-bool remote_has_shards(struct remote *remote)
-{
-    struct resp_value cards = ask_cards(remote);
-    bool found = false;
-    for (size_t i = 1; i < cards.count && !found; i++)
-        found = span_equal(card_field(&cards.items[i], "service"), span_string("kv+groups"));
-    resp_value_free(&cards);
-    return found;
-}

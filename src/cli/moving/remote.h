@@ -48,7 +48,6 @@ static inline struct span answer_text(const struct resp_value *answer)
 
 /* Fails if a group has keys by a prefix. */
 void remote_refuse_prefixes(struct remote *remote, const char *why);
-bool remote_has_shards(struct remote *remote);
 
 /* The level of the cluster; 0 if the node does not know it, as a gateway does not. */
 uint32_t remote_level(struct remote *remote);
