@@ -125,6 +125,18 @@ def routes_convert_and_keep_what_fails(port):
     assert any(queue[:2] == [2, "route:relay"] for queue in client("QUEUE.LIST"))
 
 
+def a_message_waits_for_a_missing_function(port):
+    client = Client(port)
+    client("QUEUE.PUT early patient ATTEMPTS 0", "QUEUE.PUT early hasty ATTEMPTS 1")
+    assert client("ROUTE.SET early FROM QUEUE early TO STREAM converted CONVERT late") == "OK"
+    assert dead_letter(client, "early")[0] == "hasty"
+    library = "#!lua name=late\nredis.register_function{function_name='late', flags={'no-writes'}, " \
+              "callback=function(_, args) return args[1] end}"
+    until("the function is loaded", lambda: ask(port, "FUNCTION", "LOAD", "REPLACE", library) == "late")
+    until("the message is moved", lambda: client("XLEN converted") == 1)
+    assert client("ROUTE.DEL early") == 1
+
+
 def a_function_that_loops_costs_other_messages_no_attempt(node):
     """The loops are in one batch, and the rests after them are together longer than its leases."""
     client, term = Client(node.port), node.status()["groups"][0]["term"]
@@ -437,6 +449,7 @@ def main():
         a_late_receipt_undoes_every_kind_of_transaction(cluster.ports[0])
         a_producer_may_only_put(cluster.ports[0])
         routes_convert_and_keep_what_fails(cluster.ports[1])
+        a_message_waits_for_a_missing_function(cluster.ports[1])
         a_function_that_loops_costs_other_messages_no_attempt(cluster.nodes[1])
         a_long_queue_stays_in_its_shard(cluster.ports[0])
         a_script_copies_neither_of_two_long_queues(cluster)

@@ -52,7 +52,7 @@ static bool is_passing(struct span error)
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
         if (has_word(error, words[i]))
             return true;
-    return false;
+    return span_equal(error, span_string("-ERR Function not found\r\n")); /* as while a library is replaced */
 }
 
 static void blame(struct route_load *load, struct span cause, bool is_dead)
