@@ -59,6 +59,19 @@ def switch(cluster, site, voters, prefixes):
             name for name, group in groups_of(node).items() if group["voter"] or group.get("lag_ms", 3000) < 3000})
 
 
+def check_switch_back_from_one_node(first):
+    status, text = run(first, "site", "switch", "east", "--k", "0")
+    assert status == 0 and "warning" not in text, text
+    status, text = run(first, "site", "switch", "main")
+    assert status == 0, text
+    for name in ("default", "a"):
+        assert f"member add NODE... --group {name} --k 1" in text, text
+        words = ["member", "add", *map(str, MAIN), "--group", name, "--k", "1"]
+        until(f"{name} has its voters", lambda words=words: run(first, *words)[0] == 0)
+    until("all groups are as before", lambda: all(
+        (group["members"], group["k"]) == ([*MAIN], 1) for group in shown(first, "member", "list")["groups"]))
+
+
 def check_switch_with_shards(cluster):
     """Two nodes of the new main site have no seat in the group `b`, and give up their copies while clients write."""
     first = cluster.nodes[0]
@@ -332,6 +345,7 @@ def main():
         east = [Replica(cluster, EAST[0], "--site", "east")]
         check_refusal(first, "west", "has no replica")
         check_refusal(first, "east", "--k 0")
+        check_switch_back_from_one_node(first)
         east += [Replica(cluster, number, "--site", "east") for number in EAST[1:]]
         assert ask(east[1].port, "CONFIG", "SET", "maxmemory", "10") == "OK"
         check_refusal(first, "east", "raise its maxmemory")

@@ -288,6 +288,25 @@ static bool move_votes(struct pursuit *pursuit, const struct switch_wish *wish)
     return pursuit_run(pursuit);
 }
 
+/* A switch never adds voters, so a group that was shrunk for a small site stays small at a larger one. */
+static void warn_of_small_groups(struct pursuit *pursuit, const struct switch_wish *wish)
+{
+    enum { TOLERANT_SIZE = 3 };
+    const struct listed_group *group;
+    bool has_small_shards = false;
+    for (uint32_t i = 0; wish->heir_count >= TOLERANT_SIZE && (group = pursuit_group(pursuit, i)) != NULL; i++) {
+        if (group->members.count >= TOLERANT_SIZE)
+            continue;
+        has_small_shards |= group->shard;
+        if (!group->shard)
+            printf("warning: group %s has too few voters to survive a failure; give it three with `lockstep member add "
+                   "NODE... --group %s --k 1`\n",
+                   group->name, group->name);
+    }
+    if (has_small_shards)
+        puts("warning: shards have too few copies to survive a failure; run `lockstep shard set copies 3`");
+}
+
 /* ---- the command ---- */
 
 static int site(int argc, char **argv)
@@ -319,6 +338,7 @@ static int site(int argc, char **argv)
     if (is_sharded(pursuit) && !exchange_roles(pursuit, &wish, false))
         return CLI_FAILED;
     printf("site %s has all votes, and the other nodes are replicas\n", wish.site);
+    warn_of_small_groups(pursuit, &wish);
     return CLI_OK;
 }
 
