@@ -112,6 +112,7 @@ def check_other_groups(first, replica):
 
 def check_removal(first, replica):
     until("it is removed", lambda: run(first, "member", "remove", str(replica.number))[0] == 0)
+    assert not any(peer["gateway"] for node in first.cluster.nodes for peer in node.status()["peers"])
     until("it ends", replica.died)
     assert replica.process.returncode == 0 and replica.number not in standings(first)
     replica.process = None

@@ -228,8 +228,10 @@ static void peers_json(const struct front_call *call, struct buffer *out)
     front_print_clock(&clocks, out);
     front_print(out, ",\"gateway\":%s,\"peers\":[", gateway ? "true" : "false");
     struct node_peer_status peer;
-    for (uint32_t place = 0; node_peer_status(front->node, place, &peer); place++) {
-        front_print(out, "%s{\"node\":%u,\"connected\":%s,", place > 0 ? "," : "", peer.node,
+    for (uint32_t place = 0, shown = 0; node_peer_status(front->node, place, &peer); place++) {
+        if (peer.stranger)
+            continue;
+        front_print(out, "%s{\"node\":%u,\"connected\":%s,", shown++ > 0 ? "," : "", peer.node,
                     peer.connected ? "true" : "false");
         /* Rather a port of the other kind than none: who tries it is told what is wrong. */
         bool tls = peer.tls_address.size > 0 &&

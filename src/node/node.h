@@ -519,6 +519,7 @@ struct node_contact {
 struct node_peer_status {
     uint32_t node;
     bool client;
+    bool stranger; /* a node that is not in the roster here, as one that was just removed; `client` is set too */
     bool connected;
     bool heard; /* it has sent a message since it was connected */
     uint64_t incarnation;

@@ -625,6 +625,7 @@ bool node_peer_status(const struct node *node, uint32_t place, struct node_peer_
     const struct peer *peer = &node->peers[at];
     *out = (struct node_peer_status){.node = peer->id,
                                      .client = !peer_is_node(peer),
+                                     .stranger = peer->kind == PEER_KIND_STRANGER,
                                      .connected = peer->connected || peer_is_dormant(peer),
                                      .heard = peer->heard || peer_is_dormant(peer),
                                      .incarnation = peer->incarnation,
