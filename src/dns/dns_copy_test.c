@@ -64,6 +64,25 @@ uint32_t node_cluster_nodes(const struct node *node, uint32_t out[ROSTER_NODES_M
     return 2;
 }
 
+uint32_t node_id(const struct node *node)
+{
+    (void)node;
+    return 1;
+}
+
+bool node_is_replica(const struct node *node, uint32_t id)
+{
+    (void)node;
+    (void)id;
+    return false;
+}
+
+bool node_only_copies(const struct node *node)
+{
+    (void)node;
+    return false;
+}
+
 bool node_front_address(struct node *node, uint32_t id, const char *front, bool tls, char out[NODE_FRONT_ADDRESS_SIZE])
 {
     (void)node;
