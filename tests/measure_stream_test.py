@@ -75,6 +75,7 @@ class Stream(unittest.TestCase):
         (self.folder / "cut.wav").write_bytes(self.wav.read_bytes()[:1000])
         for words, says in [
             (["stream", "--wav", self.folder / "none.wav"], "none.wav cannot be read: No such file"),
+            (["stream", "--wav", self.wav, "--plot", self.wav], "would destroy"),
             (["stream", "--wav", self.folder], "cannot be read: Is a directory"),
             (["stream", "--wav", self.folder / "song.wav"], "song.wav does not begin with RIFF and WAVE"),
             (["stream", "--wav", self.folder / "cut.wav"], "cut short: a chunk should have 160074 bytes, and 956 are"),

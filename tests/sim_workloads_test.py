@@ -43,10 +43,16 @@ class Workloads(unittest.TestCase):
                 Path(folder, "sound.lua").write_text(re.sub(r'breaks = \{.*?\},|violates ".*', "", script), "utf-8")
                 lockstep(f"run {folder}/sound.lua")
 
+    def test_a_large_group_has_started_before_its_rounds_begin(self):
+        self.assertIn(" 0 violations", lockstep("sim byzantine-vectors --nodes 48 --time 1s --faults none --seed 1"))
+
     def test_what_does_not_go_together(self):
         for options, says in [("swim --workload locks", "under raft, paxos and pbft"),
                               ("raft --workload locks --gateways 1", "neither gateways nor founders"),
                               ("raft --workload transactions --faults amnesia", "cannot be judged under"),
+                              ("raft --mirror yes --faults amnesia", "none of these --faults would occur"),
+                              ("oral-messages --nodes 13", "at most 12"),
+                              ("signed-messages --nodes 17", "at most 16"),
                               ("raft --workload lock", "transactions, locks")]:
             self.assertIn(says, lockstep("sim " + options, 2))
 

@@ -60,6 +60,7 @@ static int measure(int argc, char **argv)
     if (subcommand_read(&cli_measure, &arguments, argc, argv) != 1)
         subcommand_refuse(&cli_measure, "name one measurement; `lockstep measure --help` lists them");
     const struct measurement *measurement = named(argv[1]);
+    subcommand_spare_files(&cli_measure, arguments.wav, &arguments.plot, 1);
     prepare_sound(&arguments, measurement);
     arguments.options.quick |= arguments.options.brief;
     if (arguments.plot != NULL && (arguments.options.plot = fopen(arguments.plot, "w")) == NULL)

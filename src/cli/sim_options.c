@@ -9,6 +9,7 @@
 #include "cli/cli.h"
 #include "cli/picture_options.h"
 #include "cli/words.h"
+#include "host/world/world_mirror.h"
 #include "lab/own/own.h"
 #include "lab/search/mutants.h"
 #include "protocol/detect/detector.h"
@@ -207,7 +208,7 @@ static const struct option sim_table[] = {
     {"clients", 0, OPTION_NUMBER, "N", AT(campaign.world.client_count), 1, CLIENTS_MAX,
      .help = "how many simulated clients there are"},
     {"time", 0, OPTION_SECONDS, "TIME", AT(campaign.world.time_ns), 100 * NS_PER_MS, 24 * 3600 * NS_PER_S,
-     .help = "the virtual time of a run, such as 500ms or 5m"},
+     .help = "the virtual time of a run, such as 5m; faults end at 70% of it, and at least 10s follow"},
     {"faults", 0, OPTION_OWN, "LIST", 0, 0, .take = take_faults,
      .help = "the kinds of faults, separated by commas, or `all` or `none`; `lockstep help sim` lists them (default: "
              "all that the protocol claims to survive)"},
@@ -281,6 +282,8 @@ static void check_together(const struct sim_options *options)
         {world->scrub != SCRUB_NEVER && !(world->protocol->traits.one_log && strcmp(world->service->name, "kv") == 0),
          "--scrub is for the service kv under raft, paxos and pbft"},
         {world->mirrored && world->founders > 0, "--mirror and --founders do not go together"},
+        {world->mirrored && world->faults != 0 && (world->faults & ~(uint32_t)WORLD_NOT_MIRRORED) == 0,
+         "runs with --mirror leave out rot, amnesia and byzantine, so none of these --faults would occur"},
         {world->k > world->node_count, "--k is more than there are nodes"},
         {world->dead > world->node_count, "--dead is more than there are nodes"},
         {!world_gateways_fit(world, gateways, sizeof gateways), gateways},

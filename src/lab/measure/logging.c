@@ -255,6 +255,8 @@ static const char *add_row(struct table *table, struct ring *ring, const struct 
 
 static const char *run(const struct measure_options *options)
 {
+    if (options->plot != NULL)
+        return "logging has nothing to draw; leave out --plot";
     struct table table = {0};
     const char *wrong = NULL;
     table_row(&table, "scheme\tlogged at\thop ms\ttheory\toutput ms\tpackets\tpiggyback B\twrites\tdisk B\tmemory KiB\t"

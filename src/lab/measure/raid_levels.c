@@ -93,6 +93,8 @@ static const char *add_level(struct table *table, const struct level *level, str
 
 static const char *run(const struct measure_options *options)
 {
+    if (options->plot != NULL)
+        return "raid has nothing to draw; leave out --plot";
     struct table table = {0};
     struct random random;
     const char *wrong = NULL;

@@ -30,6 +30,8 @@ static enum stable_copy outcome(const struct variant *variant, unsigned written,
 
 static const char *run(const struct measure_options *options)
 {
+    if (options->plot != NULL)
+        return "stable has nothing to draw; leave out --plot";
     struct table table = {0};
     const char *wrong = NULL;
     table_row(&table, "variant\tcases\told value\tnew value\tlost\ttheory");

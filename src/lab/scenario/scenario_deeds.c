@@ -4,6 +4,8 @@
 
 #include <lauxlib.h>
 
+#include "host/world/world_act.h"
+#include "host/world/world_mirror.h"
 #include "lab/scenario/scenario_stage.h"
 
 /* ---- by node and time ---- */
@@ -67,6 +69,8 @@ static void want_setting(lua_State *state, enum plan_kind kind)
                      kind == PLAN_POWER_CUT;
     if (of_mirror && !options->mirrored)
         luaL_error(state, "%s needs `mirror = true` in group", plan_kind_name(kind));
+    if (options->mirrored && (contract_class_of(kind) & WORLD_NOT_MIRRORED) != 0)
+        luaL_error(state, "%s does not go with `mirror = true`; use side_fail or side_rot", plan_kind_name(kind));
     if ((kind == PLAN_ADMIT || kind == PLAN_MEMBERS) && options->founders == 0)
         luaL_error(state, "%s needs `founders` in group", plan_kind_name(kind));
 }

@@ -301,6 +301,7 @@ static void faults_that_could_do_nothing_are_refused(void **state)
     comes_to(SCENARIO_ERROR, RAFT3 "admit(3)", "admit needs `founders`");
     comes_to(SCENARIO_ERROR, RAFT3 "side_fail(1, 2, '1s')", "side-fail needs `mirror = true`");
     comes_to(SCENARIO_ERROR, RAFT3 "power_cut(1, '1s', 20)", "power-cut needs `mirror = true`");
+    comes_to(SCENARIO_ERROR, "group { protocol = 'raft', mirror = true } amnesia(1, '10ms')", "does not go with");
     comes_to(SCENARIO_ERROR, RAFT3 "lose('1 sends VOTE', '1s')", "lose takes no time");
     agrees("group { protocol = 'raft', mirror = true } side_fail(1, 2, '1s')");
     agrees("group { protocol = 'raft', founders = 2 } admit(3)");

@@ -360,6 +360,7 @@ const struct protocol oral_messages_protocol = {
     .durable = false,
     .masks = MASKS_ARBITRARY,
     .members_for_k = MEMBERS_3K_PLUS_1,
+    .members_max = ORAL_MEMBERS_MAX,
     .maturity = MATURITY_LAB,
     .messages = {.types = message_types, .count = ORAL_MESSAGES},
     .timers = rounds_timers,

@@ -278,6 +278,7 @@ const struct protocol signed_messages_protocol = {
     .durable = false,
     .masks = MASKS_ARBITRARY,
     .members_for_k = MEMBERS_K_PLUS_1,
+    .members_max = SIGNED_MEMBERS_MAX,
     .maturity = MATURITY_LAB,
     .messages = {.types = message_types, .count = SIGNED_MESSAGES},
     .timers = rounds_timers,
