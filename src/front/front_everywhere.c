@@ -349,8 +349,9 @@ enum front_outcome front_everywhere(struct front_call *call)
     struct front *front = call->front;
     if ((call->spec->op == OP_SWAPDB && has_prefix_groups(front) && !suits_transaction(call)) ||
         front_multi_open(call->connection))
-        return front_refuse(call, "CROSSGROUP this concerns several groups, which cannot act at one instant as SWAPDB "
-                                  "and transactions must; nothing was executed");
+        return front_refuse(call,
+                            "CROSSGROUP this concerns several groups, and cannot be atomic over them, as SWAPDB and "
+                            "the commands of a MULTI must be; nothing was executed");
     const struct directory_group *missing = covers_prefix_groups(call) ? group_elsewhere(call->connection) : NULL;
     if (missing != NULL && (call->spec->key_flags & KEYS_OF_ALL_GROUPS) != 0) {
         buffer_clear(&front->text);

@@ -93,7 +93,7 @@ static void note_set(struct station_host *host)
     if (in_the_way != 0 && in_the_way != host->in_the_way)
         report(&host->report, REPORT_WARNING,
                "station %u waits to join, since station %u of the set has its id or its address. Choose another, or "
-               "have a member call lockstep_station_remove for that one",
+               "have a member call lockstep_station_remove for that one, which needs a majority of the set",
                host->self.node, in_the_way);
     host->in_the_way = in_the_way;
 }
