@@ -52,6 +52,7 @@ class Workloads(unittest.TestCase):
                               ("raft --workload transactions --faults amnesia", "cannot be judged under"),
                               ("raft --mirror yes --faults amnesia", "none of these --faults would occur"),
                               ("oral-messages --nodes 13", "at most 12"),
+                              ("chandy-lamport --nodes 62", "at most 61"),
                               ("signed-messages --nodes 17", "at most 16"),
                               ("raft --workload lock", "transactions, locks")]:
             self.assertIn(says, lockstep("sim " + options, 2))
