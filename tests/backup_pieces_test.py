@@ -231,6 +231,18 @@ def damaged_heads_of_pieces(site):
     assert "backup repair" in refused(*save) and files[1].read_bytes() == before
 
 
+def deleted_file(site):
+    port = site.serve(site.folder(), 1, *PATIENT)
+    for form in (), secret(site, KEY):
+        file = site.folder() + "/backup"
+        follower = site.start("backup", "save", file, "-p", str(port), "--follow", *form)
+        until("it follows", lambda follower=follower: follower.said("following"))
+        os.remove(file)
+        ask(port, "INCR", "late")
+        assert follower.process.wait(60) == 1
+        assert follower.said("was deleted") and not follower.said("saved before can be restored")
+
+
 def make_stored(folder):
     with Site() as site:
         port = site.serve(site.folder())
@@ -245,5 +257,6 @@ if __name__ == "__main__":
     if sys.argv[1:2] == ["--make"]:
         make_stored(sys.argv[2])
     else:
-        for test in (pieces, one_file, stored_format, series, damaged_beginnings, damaged_heads_of_pieces):
+        for test in (pieces, one_file, stored_format, series, deleted_file, damaged_beginnings,
+                     damaged_heads_of_pieces):
             tried(test)

@@ -256,6 +256,11 @@ static void read_back(struct backup_writer *writer)
         sync_and_drop_cache(writer);
     if (writer->stream)
         return;
+    struct stat status;
+    if (fstat(writer->file, &status) == 0 && status.st_nlink == 0) {
+        moving_leaves("what it held is lost; save again");
+        moving_fail("%s was deleted while it was written", writer->name);
+    }
     for (ssize_t count; (count = pread(writer->file, block, sizeof block, (off_t)writer->checked)) != 0;) {
         require(count > 0, "read back", writer->name);
         crc = crc32c(crc, block, (size_t)count);

@@ -33,6 +33,11 @@ struct heap *moving_heap(void)
     return heap;
 }
 
+void moving_leaves(const char *sentence)
+{
+    (void)sentence;
+}
+
 void moving_fail(const char *format, ...)
 {
     va_list arguments;

@@ -134,8 +134,10 @@ static void read_back(struct pieces *pieces, struct stripe_place from, struct st
     for (struct piece_file *file = pieces->files; file < pieces->files + pieces->file_count; file++) {
         uint8_t head[PIECE_HEAD_SIZE];
         struct stat status;
-        if (fstat(file->file, &status) == 0 && status.st_nlink == 0)
-            moving_fail("%s was deleted while it was written; `lockstep backup repair` makes it anew", file->path);
+        if (fstat(file->file, &status) == 0 && status.st_nlink == 0) {
+            moving_leaves("if enough other pieces remain, `lockstep backup repair` makes it anew; if not, save again");
+            moving_fail("%s was deleted while it was written", file->path);
+        }
         if (!piece_read_at(file, 0, head, sizeof head) || memcmp(head, file->head, sizeof head) != 0)
             fail_to_read_back(file);
     }
