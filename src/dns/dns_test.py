@@ -432,6 +432,23 @@ class Records(Served):
         self.assertTrue(any("is registered" in line for line in process.stderr))
         return process
 
+    def test_a_registration_neither_renews_nor_deletes_another_with_its_id(self):
+        def ports():
+            return [record.split()[2] for record in self.dig("twin.service", "SRV").data]
+
+        first = self.registered("twin", "--id", "a", "--port", "81", "--lease", "2")
+        self.registered("twin", "--id", "a", "--port", "82", "--lease", "2").kill()
+        until("the living one is back", lambda: ports() == ["81"])
+        end(first)
+        old, _ = (self.registered("twin", "--id", "a", "--port", port, "--lease", "1h") for port in ("83", "84"))
+        old.terminate()
+        self.assertIn("its own --id", old.stderr.read())
+        self.assertEqual(ports(), ["84"])
+
+    def test_times_that_would_have_no_effect_are_refused(self):
+        for option, value in ("--lease", "5s"), ("--ttl", "500ms"):
+            self.assertIn(option, self.name("set", "u.example.org", "A", "10.0.0.1", option, value, status=2))
+
     def test_a_registration_has_a_ttl_only_on_request(self):
         for service, words, ttl in ("brief", [], 0), ("cached", ["--ttl", "7s"], 7):
             self.registered(service, "--port", "85", "--lease", "1h", *words)

@@ -24,7 +24,8 @@ static const struct {
 static int name(int argc, char **argv)
 {
     static struct name_client client;
-    struct name_wish wish = {.priority = 10, .weight = 100, .lease_ns = 10 * NS_PER_S, .ttl_ns = -1};
+    const int64_t usual_lease_ns = 10 * NS_PER_S;
+    struct name_wish wish = {.priority = 10, .weight = 100, .lease_ns = usual_lease_ns, .ttl_ns = -1};
     int count = subcommand_read(&cli_name, &wish, argc, argv);
     argv[count + 1] = NULL;
     for (size_t i = 0; count > 0 && i < sizeof verbs / sizeof verbs[0]; i++) {
@@ -34,6 +35,10 @@ static int name(int argc, char **argv)
             subcommand_refuse(&cli_name, "expected %s %s", verbs[i].name, verbs[i].usage);
         if (wish.port != 0 && verbs[i].run != name_register)
             subcommand_refuse(&cli_name, "--port is the port of a service to register; name a node with -p or -a");
+        if (wish.lease_ns != usual_lease_ns && verbs[i].run != name_register)
+            subcommand_refuse(&cli_name, "--lease is only for `register`; other records stay until you remove them");
+        if (wish.ttl_ns > 0 && wish.ttl_ns % NS_PER_S != 0)
+            subcommand_refuse(&cli_name, "--ttl takes whole seconds, as DNS does");
         if (wish.ttl_ns < 0)
             wish.ttl_ns = verbs[i].run == name_register ? 0 : 60 * NS_PER_S;
         name_client_init(&client);

@@ -31,6 +31,7 @@ struct registration {
     bool touched; /* it may have been set */
     bool sick;    /* the last check has failed */
     bool away;    /* the last command to the cluster has failed */
+    bool yields;  /* the key has the value of another process with the same --id */
     pid_t child;  /* 0: there is none */
 };
 
@@ -88,26 +89,58 @@ static bool describe(struct registration *self, const struct name_wish *wish, co
 
 /* ---- keeping it ---- */
 
+static void note_outcome(struct registration *self, enum cluster_outcome outcome)
+{
+    bool told = outcome == CLUSTER_OK;
+    if (!told && !self->away)
+        name_complain(self->client, outcome, "trying again");
+    if (told && self->away) {
+        fprintf(stderr, "lockstep name: %s answers\n", self->client->link.address);
+        name_client_discover(self->client, NULL);
+    }
+    self->away = !told;
+}
+
 /* Negative if it has failed, and else the number that the cluster answers, or 0. */
 static int64_t tell(struct registration *self, const char *const *words)
 {
     struct resp_value answer;
     enum cluster_outcome outcome = name_try(self->client, words, &answer);
-    bool told = outcome == CLUSTER_OK, was_away = self->away;
-    int64_t number = told ? answer.integer : -1;
-    if (!told && !was_away)
-        name_complain(self->client, outcome, "trying again");
-    if (told && was_away) {
-        fprintf(stderr, "lockstep name: %s answers\n", self->client->link.address);
-        name_client_discover(self->client, NULL);
-    }
-    self->away = !told;
+    int64_t number = outcome == CLUSTER_OK ? answer.integer : -1;
+    note_outcome(self, outcome);
     resp_value_free(&answer);
     return number;
 }
 
+/* If another process has registered under the same name since, the key is that one's to renew and to delete. False: the
+ * cluster is away. A user who may not read the key goes on without knowing. */
+static bool look_at_owner(struct registration *self)
+{
+    struct resp_value answer;
+    enum cluster_outcome outcome = name_try(self->client, (const char *const[]){"NAME.LIST", self->key, NULL}, &answer);
+    if (cluster_may_pass(outcome)) {
+        note_outcome(self, outcome);
+        return false;
+    }
+    bool yields = outcome == CLUSTER_OK && answer.count >= 2 && answer.items[0].text != NULL &&
+                  answer.items[1].text != NULL && strcmp(answer.items[0].text, self->key) == 0 &&
+                  strcmp(answer.items[1].text, self->value) != 0;
+    if (yields && !self->yields)
+        fprintf(stderr,
+                "lockstep name: another process has registered %s, so this one waits until that has gone; give each "
+                "instance its own --id\n",
+                self->name);
+    self->yields = yields;
+    resp_value_free(&answer);
+    return true;
+}
+
 static bool enter(struct registration *self)
 {
+    if (self->listed && !look_at_owner(self))
+        return false;
+    if (self->listed && self->yields)
+        return true;
     int64_t left = self->listed ? tell(self, (const char *const[]){"NAME.RENEW", self->key, NULL}) : 0;
     if (left != 0)
         return left > 0;
@@ -120,7 +153,10 @@ static bool enter(struct registration *self)
 
 static bool leave(struct registration *self)
 {
-    self->listed = false;
+    if (self->listed && !look_at_owner(self))
+        return false;
+    self->touched &= !self->yields;
+    self->listed = self->yields = false;
     if (self->touched && tell(self, (const char *const[]){"NAME.DEL", self->key, NULL}) >= 0)
         self->touched = false;
     return !self->touched;
