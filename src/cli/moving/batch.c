@@ -164,6 +164,8 @@ static bool try_commit(struct batch *batch, int64_t number, bool *too_much)
     if (happened) {
         pass_over_allowed_errors(batch, results->items + 1);
         remote_refuse_errors(&batch->writes, answer_at(results, 1), count);
+    } else {
+        snprintf(batch->remote->why, sizeof batch->remote->why, "the cluster has aborted a transaction");
     }
     resp_value_free(&answers);
     return happened;

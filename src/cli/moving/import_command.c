@@ -291,5 +291,7 @@ void import_command(struct shard *shard, struct request_words *words)
         import_value(shard->import, &record);
     } else if (!repeat_deletion(shard, words)) {
         repeat_write(shard, words);
+        if (request_says(words, 0, "FUNCTION") && !shard->import->batch.indivisible)
+            batch_commit(&shard->import->batch); /* as for a library of a snapshot */
     }
 }

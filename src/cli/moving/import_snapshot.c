@@ -36,6 +36,7 @@ static void copy_library(struct shard *shard, struct span code)
     struct batch *batch = &shard->import->batch;
     batch_select(batch, 0);
     requests_add(&batch->writes, shard->alone ? "FUNCTION LOAD %b" : "FUNCTION LOAD REPLACE %b", code);
+    batch_commit(batch); /* each shard compiles it, and many at once would outlast a transaction */
 }
 
 void import_copy_snapshot(struct shard *shard, struct rdb_file *file)
