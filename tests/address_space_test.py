@@ -55,6 +55,7 @@ def tools_of_a_node():
             client = until("the node listens", lambda: connect(port))
             until("it takes a write", lambda: client("SET key 1") == "OK")
             assert client(("EVAL", "return redis.call('INCR', KEYS[1])", "1", "key")) == 2
+            assert {each.stat().st_mode & 0o007 for each in os.scandir("recordings")} == {0}
             expect(f"export dump.rdb -p {port}")
             expect(f"import dump.rdb --replace -p {port}")
             assert client("GROUP.CREATE other PROTOCOL raft PREFIX other:") == "OK"
