@@ -143,7 +143,8 @@ class RedisConf(unittest.TestCase):
             self.assertIn(named, said)
 
     def test_the_check_warns_of_a_pidfile_as_a_start_would(self):
-        for text, warns in (("pidfile none/pid", True), ("pidfile pid", False), ("dir new\npidfile pid", False)):
+        for text, warns in (("pidfile none/pid", True), ("pidfile pid", False), ("dir new\npidfile pid", False),
+                            ("pidfile checked.conf", True)):
             status, said = self.check(text)
             self.assertEqual((status, "cannot write the pidfile" in said), (0, warns), said)
 

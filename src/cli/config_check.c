@@ -11,6 +11,7 @@
 
 #include "base/error.h"
 #include "cli/cli.h"
+#include "cli/pidfile.h"
 #include "cli/watch/watch.h"
 
 /* Could this process write the file or directory, or create it? A node creates the parents of a directory too. */
@@ -44,7 +45,9 @@ static void check_pidfile(const char *path, const char *data, struct report *not
         return;
     size_t size = data != NULL ? strlen(data) : 0;
     bool in_data = size > 0 && strncmp(path, data, size) == 0 && strrchr(path, '/') == path + size;
-    if (!can_write(path, false) && !(in_data && errno == ENOENT))
+    if (pidfile_holds_other_data(path))
+        report(notes, REPORT_WARNING, "cannot write the pidfile %s: it holds other data than a process id", path);
+    else if (!can_write(path, false) && !(in_data && errno == ENOENT))
         report(notes, REPORT_WARNING, "cannot write the pidfile %s: %s; the node would go on without it", path,
                strerror(errno));
 }

@@ -8,8 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Is it a file too large to hold just a number, as when a mistyped path names the configuration? */
-static bool holds_other_data(const char *path)
+bool pidfile_holds_other_data(const char *path)
 {
     struct stat status;
     return stat(path, &status) == 0 && S_ISREG(status.st_mode) && status.st_size > (off_t)sizeof "2147483647\n";
@@ -19,7 +18,7 @@ void pidfile_write(const char *path, struct report *log)
 {
     if (path == NULL)
         return;
-    if (holds_other_data(path)) {
+    if (pidfile_holds_other_data(path)) {
         report(log, REPORT_WARNING,
                "cannot write the pidfile %s: it holds other data than a process id; the node goes on without it", path);
         return;

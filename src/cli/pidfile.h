@@ -4,6 +4,8 @@
 
 #include "host/real/report.h"
 
+/* Is it a file too large to hold just a number, as when a mistyped path names the configuration? */
+bool pidfile_holds_other_data(const char *path);
 /* As in Redis, a failure is logged and the node goes on. */
 void pidfile_write(const char *path, struct report *log);
 /* Leaves the file alone if it names another process, which has taken over. */
