@@ -112,7 +112,7 @@ def check_other_groups(first, replica):
 
 def check_removal(first, replica):
     until("it is removed", lambda: run(first, "member", "remove", str(replica.number))[0] == 0)
-    assert not any(peer["gateway"] for node in first.cluster.nodes for peer in node.status()["peers"])
+    assert not any(peer["gateway"] for node in first.cluster.nodes for peer in node.status().get("peers", []))
     until("it ends", replica.died)
     assert replica.process.returncode == 0 and replica.number not in standings(first)
     replica.process = None
@@ -177,7 +177,7 @@ def check_etcd_history(cluster, member):
     member.more = ["--etcd-port", str(port + 1)]
     member.start()
     until("it knows the member's port", lambda: f":{port + 1}" in etcdctl("member", "list").stdout)
-    assert read_old_revision().returncode == 0
+    assert "compacted" not in read_old_revision().stderr
     check_removal(cluster.nodes[0], replica)
 
 

@@ -327,10 +327,11 @@ static void section_lockstep(struct front *front, struct buffer *out)
     /* What a gateway's core suspects is who gave wrong answers, and how often. */
     const char *suspicion = route_is_gateway(&front->access) ? "wrong_answers" : "suspicion";
     for (uint32_t place = 0; node_peer_status(front->node, place, &peer); place++)
-        front_print(out, "peer%u:connected=%d,address=%.*s,%s=%u,clock_error_ms=%lld\r\n", peer.node,
-                    peer.connected ? 1 : 0, (int)peer.client_address.size,
-                    peer.client_address.data == NULL ? "" : (const char *)peer.client_address.data, suspicion,
-                    peer.suspicion, (long long)(node_clock_error_ns(front->node, peer.node) / NS_PER_MS));
+        if (!peer.stranger)
+            front_print(out, "peer%u:connected=%d,address=%.*s,%s=%u,clock_error_ms=%lld\r\n", peer.node,
+                        peer.connected ? 1 : 0, (int)peer.client_address.size,
+                        peer.client_address.data == NULL ? "" : (const char *)peer.client_address.data, suspicion,
+                        peer.suspicion, (long long)(node_clock_error_ns(front->node, peer.node) / NS_PER_MS));
 }
 
 static const struct {
