@@ -24,8 +24,9 @@ python3 -c 'import sys, xml.dom.minidom; xml.dom.minidom.parse(sys.argv[1])' "$w
 says 2 "no measurement 'feeback'" measure feeback
 says 2 "name one measurement" measure
 for name in raid logging stable; do
-    says 1 "nothing to draw" measure "$name" --plot "$work/none.svg"
+    says 1 "nothing to draw" measure "$name" --plot "$work/one.svg"
 done
+cmp "$work/one.svg" "$work/other.svg"
 says 1 "cannot write the plot" measure feedback --plot "$work/no/such.svg"
 
 says 0 " 0 differ" explore ack-multicast --requests 1 --crashes 1 --audit

@@ -46,11 +46,16 @@ class Workloads(unittest.TestCase):
     def test_a_large_group_has_started_before_its_rounds_begin(self):
         self.assertIn(" 0 violations", lockstep("sim byzantine-vectors --nodes 48 --time 1s --faults none --seed 1"))
 
+    def test_members_that_stay_dead(self):
+        for options in ("raft --nodes 3 --gateways 1 --faults none", "anti-entropy"):
+            self.assertIn(" 0 violations", lockstep(f"sim {options} --dead 1 --time 8s --seeds 1..6"))
+
     def test_what_does_not_go_together(self):
         for options, says in [("swim --workload locks", "under raft, paxos and pbft"),
                               ("raft --workload locks --gateways 1", "neither gateways nor founders"),
                               ("raft --workload transactions --faults amnesia", "cannot be judged under"),
                               ("raft --mirror yes --faults amnesia", "none of these --faults would occur"),
+                              ("pbft --increments", "under raft and paxos"),
                               ("oral-messages --nodes 13", "at most 12"),
                               ("chandy-lamport --nodes 62", "at most 61"),
                               ("signed-messages --nodes 17", "at most 16"),

@@ -1,5 +1,6 @@
 /* lockstep measure: figures of protocols with up to thousands of members, beside theory. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,6 +38,21 @@ static int cannot_write(const char *path)
     return CLI_FAILED;
 }
 
+/* An existing file keeps its contents unless a plot is drawn. */
+static FILE *plot_open(const char *path)
+{
+    int file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    return file >= 0 ? fdopen(file, "w") : NULL;
+}
+
+static bool plot_close(FILE *plot)
+{
+    bool written = fflush(plot) == 0 && !ferror(plot);
+    long size = ftell(plot); /* not positive for a pipe or /dev/null */
+    written = written && (size <= 0 || ftruncate(fileno(plot), size) == 0);
+    return fclose(plot) == 0 && written;
+}
+
 /* What `stream` alone takes. Bad input ends the process before anything is written. */
 static void prepare_sound(struct arguments *arguments, const struct measurement *measurement)
 {
@@ -63,14 +79,14 @@ static int measure(int argc, char **argv)
     subcommand_spare_files(&cli_measure, arguments.wav, &arguments.plot, 1);
     prepare_sound(&arguments, measurement);
     arguments.options.quick |= arguments.options.brief;
-    if (arguments.plot != NULL && (arguments.options.plot = fopen(arguments.plot, "w")) == NULL)
+    if (arguments.plot != NULL && (arguments.options.plot = plot_open(arguments.plot)) == NULL)
         return cannot_write(arguments.plot);
     const char *wrong = measurement->run(&arguments.options);
     free(arguments.sound.bytes);
     measure_progress(&arguments.options, "%s", "");
     if (wrong != NULL)
         fprintf(stderr, "lockstep measure: %s\n", wrong);
-    if (arguments.plot != NULL && (ferror(arguments.options.plot) || fclose(arguments.options.plot) != 0))
+    if (arguments.plot != NULL && !plot_close(arguments.options.plot))
         return cannot_write(arguments.plot);
     return wrong != NULL ? CLI_FAILED : CLI_OK;
 }

@@ -147,7 +147,7 @@ static void percent(char out[NUMBER_SIZE], double unavailable)
         snprintf(out, NUMBER_SIZE, "100 %% less %.2g %%", 100 * unavailable);
     else
         snprintf(out, NUMBER_SIZE, "%.*f %%", unavailable > 0.1 ? 1 : (int)ceil(-log10(unavailable)),
-                 100 * (1 - unavailable));
+                 100 * fmax(0, 1 - unavailable));
 }
 
 /* "fails after 4 years and is back in 2 h" */

@@ -321,6 +321,8 @@ uint64_t world_requests(const struct world *world, uint32_t client);
 /* Which members are faulty now, as bits by place: down, paused, slow, cut off from a majority, with an ill disk, or
  * under a fault of their own. Drift and jumps of clocks do not count: no protocol here trusts them. */
 place_set world_faulty(const struct world *world);
+/* The members that world_options.dead keeps down once all else has healed. */
+place_set world_dead(const struct world *world);
 
 /* Virtual time since the world began. */
 int64_t world_now_ns(const struct world *world);

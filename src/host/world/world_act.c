@@ -291,11 +291,16 @@ void acts_item(struct world *world, const struct plan_item *item, bool to_free)
 static void draw_dead(struct world *world)
 {
     struct random random = world_dice(world->options.seed, KEY_DEAD, 0, 0);
-    for (uint32_t left = world->options.dead; left > 0 && left <= world->node_count;) {
-        place_set bit = place_set_of((uint32_t)random_below(&random, world->node_count));
+    for (uint32_t left = world->options.dead; left > 0 && left <= world->member_count;) {
+        place_set bit = place_set_of((uint32_t)random_below(&random, world->member_count));
         left -= (world->acts.dead & bit) == 0;
         world->acts.dead |= bit;
     }
+}
+
+place_set world_dead(const struct world *world)
+{
+    return world->acts.dead;
 }
 
 void acts_init(struct world *world)
@@ -337,6 +342,7 @@ void acts_heal(struct world *world)
     network_heal(&world->network);
     network_well(&world->network);
     fates_free(&world->network.fates);
+    world->acts.powerless &= ~world->acts.dead; /* a power cut excuses only those that come back */
     for (uint32_t i = 0; i < world->node_count; i++) {
         if ((world->acts.dead >> i & 1) == 0)
             heal_process(&world->processes[i]);

@@ -99,6 +99,12 @@ static const char *applied(void *context, uint32_t place, const struct delivery 
 
 /* ---- the end ---- */
 
+/* A member that stays dead may take its last updates with it. */
+static uint64_t excused(const struct facts_run *run, const struct world *world)
+{
+    return run->turned | (uint64_t)world_dead(world);
+}
+
 static bool check_member(const struct facts_run *run, struct world *world, uint32_t place)
 {
     char sentence[160];
@@ -114,7 +120,7 @@ static bool check_member(const struct facts_run *run, struct world *world, uint3
     }
     for (uint32_t origin = 0; origin < run->facts.member_count; origin++) {
         uint64_t number = till_updates(run->members[place].service, origin + 1);
-        if ((run->turned >> origin & 1) != 0 || number >= *answered(run, origin))
+        if ((excused(run, world) >> origin & 1) != 0 || number >= *answered(run, origin))
             continue;
         snprintf(sentence, sizeof sentence, "member %u lacks updates of member %u that were answered: %llu of %llu",
                  place + 1, origin + 1, (unsigned long long)(*answered(run, origin) - number),
@@ -131,7 +137,7 @@ static void finish(void *self, struct world *world)
     uint32_t first = run->facts.member_count;
     uint64_t updates = 0;
     for (uint32_t place = 0; place < run->facts.member_count; place++) {
-        if ((run->turned >> place & 1) != 0)
+        if ((excused(run, world) >> place & 1) != 0)
             continue;
         if (!check_member(run, world, place))
             return;
@@ -141,7 +147,7 @@ static void finish(void *self, struct world *world)
             world_violate(world, "CAP-AP", "members are in different states, long after everything healed");
         updates += *answered(run, place);
     }
-    if (updates == 0 && run->turned == 0)
+    if (updates == 0 && excused(run, world) == 0)
         world_violate(world, "CAP-AP", "nobody was ever answered");
 }
 
