@@ -53,6 +53,10 @@ mixed=transactions,shards,queues,etcd,threads,slips,increments,large,stops
 # A node that is short of memory fills a twin whose parent's log, before its checkpoint, has a large value.
 "$program" sim raft --features shards,memory --seed 225 >"$folder/twin" || fail "$(cat "$folder/twin")"
 
+# A parent's checkpoint keeps a deleted large value, while the parent and its twin both write another.
+mixed=shards,backups,threads,memory,increments,errors
+"$program" sim raft --features "$mixed" --seed 928557 >"$folder/kept" || fail "$(cat "$folder/kept")"
+
 # Distant replicas are never level with the members while the publishers and the wandering clients write.
 "$program" sim raft --features shards,followers,moves,members,replicas,etcd,threads,distance,topics,consistency \
     --seed 18247 >"$folder/distant" || fail "$(cat "$folder/distant")"

@@ -616,9 +616,24 @@ static void give_up_checkpoint(struct member *member)
     const struct service *service = member->service;
     service->checkpoint_end(member->service_self);
     member->memory->checkpoint_given_up = true;
-    while (heap_used(member->service_heap) > data_of(member) + MIB && service->tidy != NULL &&
+    uint64_t slack = smaller(MIB, member->node->options->memory_bytes / 64);
+    while (heap_used(member->service_heap) > data_of(member) + slack && service->tidy != NULL &&
            service->tidy(member->service_self))
         continue;
+}
+
+/* A twin cannot refuse what its parent has written. The parent's checkpoint may have taken the room for that, with the
+ * old versions of keys that those same commands replaced. */
+static void make_room_for_twin(const struct member *twin)
+{
+    const struct node *node = twin->node;
+    struct member *parent = member_twin_parent(twin);
+    if (parent == NULL || !parent->checkpointing.service_open || parent->memory->checkpoint_given_up)
+        return;
+    uint64_t to_come = beyond(data_of(parent), data_of(twin)), much = node->options->memory_bytes / 16;
+    if (to_come > 0 && heap_used(parent->service_heap) > data_of(parent) + much &&
+        node_load(node).heap_bytes + to_come > node_heaps_max(node))
+        give_up_checkpoint(parent);
 }
 
 /* A quorum grants the memory of deleted data anew when its own checkpoints are done. This node's may still run. */
@@ -631,6 +646,7 @@ void member_grant_before_update(struct member *member)
     uint64_t spare = beyond(member->memory->bound, data_of(member));
     if (spare < memory / 64)
         return;
+    make_room_for_twin(member);
     for (struct member *other = node->awake; other != NULL; other = other->rest.next)
         if (other != member && keeps_deleted(other) && node_load(node).heap_bytes + spare > heaps_allowed(node))
             give_up_checkpoint(other);
