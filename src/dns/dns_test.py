@@ -541,6 +541,23 @@ class Rights(Served):
                         "--domain", "job", "--", "true"], env={**os.environ, "REDISCLI_AUTH": "pw"},
                        capture_output=True, check=True, timeout=60)
 
+    def test_a_registration_that_may_not_read_is_renewed_while_another_node_is_down(self):
+        def calls(command):
+            found = re.search(rf"cmdstat_{command}:calls=(\d+)", ask(self.port, "INFO", "commandstats"))
+            return int(found[1]) if found else 0
+
+        ask(self.port, "ACL", "SETUSER", "cron", "on", ">pw", "+name.put", "+name.renew", "+name.del", "~/skydns/*")
+        down = self.enterContext(socket.socket())
+        down.bind((HOST, 0))
+        addresses = f"{HOST}:{self.port},{HOST}:{down.getsockname()[1]}"
+        before = calls("name.renew")
+        command = [PROGRAM, "name", "-a", addresses, "--user", "cron", "register", "a", "--port", "80", "--domain",
+                   "cron", "--lease", "2"]
+        process = self.enterContext(subprocess.Popen(command, env={**os.environ, "REDISCLI_AUTH": "pw"},
+                                                     stderr=subprocess.DEVNULL))
+        self.addCleanup(end, process)
+        until("it has renewed three times", lambda: calls("name.renew") >= before + 3)
+
     def test_a_machine_over_its_rate_is_sent_to_tcp(self):
         def truncated(client):
             client.sendto(message(), (HOST, self.dns_port))

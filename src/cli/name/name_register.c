@@ -32,6 +32,7 @@ struct registration {
     bool sick;    /* the last check has failed */
     bool away;    /* the last command to the cluster has failed */
     bool yields;  /* the key has the value of another process with the same --id */
+    bool blind;   /* the user may not read the key */
     pid_t child;  /* 0: there is none */
 };
 
@@ -113,15 +114,19 @@ static int64_t tell(struct registration *self, const char *const *words)
 }
 
 /* If another process has registered under the same name since, the key is that one's to renew and to delete. False: the
- * cluster is away. A user who may not read the key goes on without knowing. */
+ * cluster is away. A user who may not read the key goes on without knowing. It does not ask again, because each refusal
+ * sends the client on to the next node, which may be down. */
 static bool look_at_owner(struct registration *self)
 {
+    if (self->blind)
+        return true;
     struct resp_value answer;
     enum cluster_outcome outcome = name_try(self->client, (const char *const[]){"NAME.LIST", self->key, NULL}, &answer);
     if (cluster_may_pass(outcome)) {
         note_outcome(self, outcome);
         return false;
     }
+    self->blind = outcome == CLUSTER_DENIED && cluster_error_is(&self->client->link, "NOPERM");
     bool yields = outcome == CLUSTER_OK && answer.count >= 2 && answer.items[0].text != NULL &&
                   answer.items[1].text != NULL && strcmp(answer.items[0].text, self->key) == 0 &&
                   strcmp(answer.items[1].text, self->value) != 0;
