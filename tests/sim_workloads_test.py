@@ -46,6 +46,15 @@ class Workloads(unittest.TestCase):
     def test_a_large_group_has_started_before_its_rounds_begin(self):
         self.assertIn(" 0 violations", lockstep("sim byzantine-vectors --nodes 48 --time 1s --faults none --seed 1"))
 
+    def test_scenarios_of_large_groups_run_as_released(self):
+        with tempfile.TemporaryDirectory() as folder:
+            for protocol, nodes, command, sent in (("flooding", 17, "PROPOSE 1", "PROPOSAL"),
+                                                   ("chandy-lamport", 62, "SNAPSHOT", "DATA")):
+                script = (f'group {{ protocol = "{protocol}", nodes = {nodes} }} wait "250ms" ask(1, "{command}") '
+                          f'wait "50ms" expect "1 sends {sent}"')
+                Path(folder, "large.lua").write_text(script, "utf-8")
+                lockstep(f"run {folder}/large.lua")
+
     def test_members_that_stay_dead(self):
         for options in ("raft --nodes 3 --gateways 1 --faults none", "anti-entropy"):
             self.assertIn(" 0 violations", lockstep(f"sim {options} --dead 1 --time 8s --seeds 1..6"))
@@ -57,7 +66,7 @@ class Workloads(unittest.TestCase):
                               ("raft --mirror yes --faults amnesia", "none of these --faults would occur"),
                               ("pbft --increments", "under raft and paxos"),
                               ("oral-messages --nodes 13", "at most 12"),
-                              ("chandy-lamport --nodes 62", "at most 61"),
+                              ("chandy-lamport --nodes 63", "at most 62"),
                               ("signed-messages --nodes 17", "at most 16"),
                               ("raft --workload lock", "transactions, locks")]:
             self.assertIn(says, lockstep("sim " + options, 2))

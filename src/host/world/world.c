@@ -119,6 +119,17 @@ void world_tuning_largest(struct tuning *out)
     out->command_bytes_max = 64 << 10;
 }
 
+/* A protocol of rounds assumes that all members start within a few rounds. Connecting to each other node takes a node
+ * some milliseconds, so a large group needs longer rounds. */
+static void lengthen_rounds(struct tuning *tuning, uint32_t node_count)
+{
+    int64_t missing_ns = (int64_t)node_count * 3 * NS_PER_MS - tuning->heartbeat_ns;
+    if (missing_ns <= 0)
+        return;
+    tuning->heartbeat_ns += missing_ns;
+    tuning->election_timeout_ns += 3 * missing_ns;
+}
+
 /* Small bounds, so that a minute sees many checkpoints, adoptions and cut messages; drawn, so that no run of luck in
  * one choice hides something. */
 static void draw_tuning(struct world *world)
@@ -138,6 +149,8 @@ static void draw_tuning(struct world *world)
     }
     tuning->election_timeout_ns = random_between(&random, 150, 600) * NS_PER_MS;
     tuning->heartbeat_ns = tuning->election_timeout_ns / random_between(&random, 3, 6);
+    if (world->options.timed_rounds)
+        lengthen_rounds(tuning, world->options.node_count);
     tuning->signatures = world_key(world->options.seed, KEY_TUNING, 1, 0) & 1; /* of messages that bear proofs */
     tuning->append_bytes_max = (uint64_t)APPEND_BYTES_MIN << random_below(&random, APPEND_DOUBLINGS);
     tuning->append_inflight_max = (uint32_t)(1 + random_below(&random, APPENDS_INFLIGHT_MAX));

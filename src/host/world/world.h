@@ -201,6 +201,7 @@ struct world_options {
     char fronts[WORLD_FRONTS_TEXT_SIZE];
     bool greedy;        /* machines are small and slow (world_greed.h), also where that is not drawn */
     bool increments;    /* checkpoints may be incremental, however little data there is */
+    bool timed_rounds;  /* the protocol relies on known bounds: its rounds end by time */
     int64_t time_ns;    /* of the run; the healed phase adds to it where it would be too short */
     uint32_t faults;    /* enum world_fault, those that may be drawn */
     uint32_t claims;    /* enum world_fault, those that are inside the contract; 0: those that the card claims */

@@ -180,6 +180,7 @@ void campaign_defaults(const struct protocol *protocol, struct world_options *ou
         .service = own_service(protocol) != NULL ? own_service(protocol) : service_find(exhibit->service),
         .node_count = NODES,
         .client_count = CLIENTS,
+        .timed_rounds = exhibit->terms.rounds,
         .time_ns = RUN_S * NS_PER_S,
         .faults = exhibit->faults,
         .claims = exhibit->faults | (own_dead(protocol) > 0 ? WORLD_CRASH : 0),

@@ -442,7 +442,7 @@ const struct protocol chandy_lamport_protocol = {
     .durable = false,
     .masks = MASKS_NOTHING,
     .members_for_k = MEMBERS_ANY,
-    .members_max = 61, /* a member has 64 timers: one for each channel, and three of its own */
+    .members_max = 62, /* a member has 64 timers: one for each other member, and three of its own */
     .maturity = MATURITY_LAB,
     .records = {.types = record_types, .count = CL_RECORDS},
     .timers = timers,

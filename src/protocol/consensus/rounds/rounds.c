@@ -49,13 +49,6 @@ static void arm(int64_t at_ns, struct effects *out)
     effect_arm(out, 0, ROUNDS_TIMER, 0, at_ns);
 }
 
-/* Within this time all members start. The nodes of a large group take longer for that. */
-static int64_t start_ns(const struct rounds *rounds)
-{
-    uint32_t members = rounds->spec->member_count;
-    return (members <= 16 ? ROUNDS_START : members / 4) * rounds->length_ns;
-}
-
 static void begin(struct rounds *rounds, struct effects *out)
 {
     rounds->state = ROUNDS_RUNNING;
@@ -129,7 +122,7 @@ static void on_timeout(struct rounds *rounds, const struct event_timeout *timeou
         return;
     case ROUNDS_STARTING:
         rounds->state = ROUNDS_READY;
-        arm(rounds->now_ns + start_ns(rounds), out);
+        arm(rounds->now_ns + ROUNDS_START * rounds->length_ns, out);
         break;
     case ROUNDS_READY:
     case ROUNDS_IDLE:
@@ -288,7 +281,7 @@ static void on_start(struct rounds *rounds, const struct event_start *start, str
         effect_note(out, rounds->too_many != NULL ? "out: the group is too large" : "out: it crashed", 0);
         return;
     }
-    arm(rounds->now_ns + start_ns(rounds), out);
+    arm(rounds->now_ns + ROUNDS_START * rounds->length_ns, out);
 }
 
 void rounds_step(struct rounds *rounds, const struct event *event, struct effects *out)

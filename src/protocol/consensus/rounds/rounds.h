@@ -14,7 +14,7 @@
  * After an instance a member rests for one round, so that it ends everywhere before the next begins anywhere. All
  * members start for the first time within ROUNDS_START rounds of each other. So who is ROUNDS_START rounds old
  * joins what others begin, and who is twice as old may begin: then all others can join at once. (Nobody may be a
- * traitor before.) In a group of more than 16, one round for every four members takes the place of ROUNDS_START.
+ * traitor before.)
  *
  * Crash is for ever, as in the model: a member that restarts takes no part any more (its node may still serve). Nothing
  * is stored.
