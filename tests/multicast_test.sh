@@ -27,6 +27,8 @@ for name in raid logging stable; do
     says 1 "nothing to draw" measure "$name" --plot "$work/one.svg"
 done
 cmp "$work/one.svg" "$work/other.svg"
+says 1 "nothing to draw" measure raid --plot "$work/none.svg"
+test ! -e "$work/none.svg"
 says 1 "cannot write the plot" measure feedback --plot "$work/no/such.svg"
 
 says 0 " 0 differ" explore ack-multicast --requests 1 --crashes 1 --audit

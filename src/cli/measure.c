@@ -39,17 +39,22 @@ static int cannot_write(const char *path)
 }
 
 /* An existing file keeps its contents unless a plot is drawn. */
-static FILE *plot_open(const char *path)
+static FILE *plot_open(const char *path, bool *is_new)
 {
+    struct stat status;
+    *is_new = lstat(path, &status) != 0;
     int file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
     return file >= 0 ? fdopen(file, "w") : NULL;
 }
 
-static bool plot_close(FILE *plot)
+/* A new file is removed again if nothing was drawn. */
+static bool plot_close(FILE *plot, const char *path, bool is_new)
 {
     bool written = fflush(plot) == 0 && !ferror(plot);
     long size = ftell(plot); /* not positive for a pipe or /dev/null */
     written = written && (size <= 0 || ftruncate(fileno(plot), size) == 0);
+    if (is_new && size == 0)
+        (void)unlink(path);
     return fclose(plot) == 0 && written;
 }
 
@@ -79,14 +84,15 @@ static int measure(int argc, char **argv)
     subcommand_spare_files(&cli_measure, arguments.wav, &arguments.plot, 1);
     prepare_sound(&arguments, measurement);
     arguments.options.quick |= arguments.options.brief;
-    if (arguments.plot != NULL && (arguments.options.plot = plot_open(arguments.plot)) == NULL)
+    bool is_new = false;
+    if (arguments.plot != NULL && (arguments.options.plot = plot_open(arguments.plot, &is_new)) == NULL)
         return cannot_write(arguments.plot);
     const char *wrong = measurement->run(&arguments.options);
     free(arguments.sound.bytes);
     measure_progress(&arguments.options, "%s", "");
     if (wrong != NULL)
         fprintf(stderr, "lockstep measure: %s\n", wrong);
-    if (arguments.plot != NULL && !plot_close(arguments.options.plot))
+    if (arguments.plot != NULL && !plot_close(arguments.options.plot, arguments.plot, is_new))
         return cannot_write(arguments.plot);
     return wrong != NULL ? CLI_FAILED : CLI_OK;
 }

@@ -283,7 +283,7 @@ static void check_together(const struct sim_options *options)
          "--scrub is for the service kv under raft, paxos and pbft"},
         {world->increments &&
              !(world->protocol->maturity == MATURITY_PRODUCTION && world->service->checkpoint_begin_base != NULL),
-         "--increments is for the service kv under raft and paxos"},
+         "--increments and the rules increment:* are for the service kv under raft and paxos"},
         {world->mirrored && world->founders > 0, "--mirror and --founders do not go together"},
         {world->mirrored && world->faults != 0 && (world->faults & ~(uint32_t)WORLD_NOT_MIRRORED) == 0,
          "runs with --mirror leave out rot, amnesia and byzantine, so none of these --faults would occur"},
