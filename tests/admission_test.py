@@ -3,7 +3,8 @@
 """A small write overtakes a flood of large ones, through RESP and etcd's API, and all of them succeed.
 
 The writes go to one node while the other nodes are stopped. That node has long timeouts, so it takes this for a
-slow group. The order of execution then shows how much it has admitted, however slow the machine is.
+slow group. The order of execution then shows how much it has admitted. But TCP gives up a connection that has been
+blocked for some seconds, and a node that has lost its leader admits everything. A flood that took so long is repeated.
 """
 import base64
 import contextlib
@@ -16,6 +17,7 @@ from support.cluster import Cluster
 from support.ports import free_ports
 from support.waiting import TIMEOUT_S, until
 
+FLOODS_MAX = 5
 WRITERS = 600  # a node admits 16 MiB, which is 373 of them
 LARGE, SMALL = b"v" * 45000, b"v"  # one read of the node takes a whole request, even in base64
 
@@ -66,6 +68,7 @@ def resume(cluster):
 
 
 def flood(cluster, kind, port):
+    """False if the node has lost a leader meanwhile."""
     with contextlib.ExitStack() as stack:
         pinger = stack.enter_context(contextlib.closing(resp.Client(cluster.ports[-1])))
         until("the node knows its leaders", lambda: stop_others(cluster))
@@ -75,12 +78,14 @@ def flood(cluster, kind, port):
             writers[-1].write(value)
             for _ in range(3):  # the node's loop accepts the connection, reads it, and takes a turn
                 assert pinger("PING") == "PONG"
+        kept_leaders = knows_leaders(cluster.nodes[-1])
         resume(cluster)
         *large, small = [writer.place() for writer in writers]
     ahead = sum(place < small for place in large)
     print(f"{kind.__name__}: {ahead} of {WRITERS} large writes were executed before the small one")
     assert len(set(large)) == WRITERS
-    assert ahead < WRITERS * 3 // 4
+    assert ahead < WRITERS * 3 // 4 or not kept_leaders
+    return kept_leaders
 
 
 def takes_put(port):
@@ -95,8 +100,8 @@ def main():
         cluster.nodes[-1].more += ["--election-timeout", "200s", "--etcd-port", str(etcd_port)]
         with cluster:
             until("the etcd port serves", lambda: takes_put(etcd_port))
-            flood(cluster, RespWriter, cluster.ports[-1])
-            flood(cluster, EtcdWriter, etcd_port)
+            for kind, port in (RespWriter, cluster.ports[-1]), (EtcdWriter, etcd_port):
+                assert any(flood(cluster, kind, port) for _ in range(FLOODS_MAX)), "each flood has cost a leader"
 
 
 if __name__ == "__main__":
