@@ -14,5 +14,6 @@ add_compile_options(
   -fno-tree-reassoc -fno-tree-slsr -fno-tree-bit-ccp -fno-tree-sink
   # registers and the stack
   -fno-dse -fno-forward-propagate -fno-cprop-registers -fno-shrink-wrap -fira-region=one -fira-algorithm=priority
-  # Without the passes on branches, gcc gives this warning for paths that cannot be taken.
-  -Wno-maybe-uninitialized)
+  # Warnings are left to the builds for development, since without those passes some would be false. Not looking for
+  # them, and passing the assembler its input through a pipe, saves another twentieth of the time.
+  -w -ftrack-macro-expansion=0 -pipe)
