@@ -19,6 +19,8 @@
  *   9   the key-value service has the commands and options of Redis 8.8 and Valkey 9.1; nodes tell each other their
  *       ports for clients of Redis Cluster
  *  10   shards; incremental checkpoints; scrubbing; read replicas, consistency levels and leased reads
+ *  11   the cluster's settings and the failures that it shall survive are stored once; each service has a reserve of
+ *       memory; large work goes in steps; MQTT sessions have owners; routes pass on whatever a function returns
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
@@ -43,7 +45,14 @@ enum {
     LEVEL_REPLICAS = 10,
     LEVEL_CONSISTENCY = 10,
     LEVEL_LEASES = 10,
-    LEVEL_NEWEST = 10,
+    LEVEL_CLUSTER_SETTINGS = 11,
+    LEVEL_TOLERANCE = 11,
+    LEVEL_RESERVES = 11,
+    LEVEL_MAXMEMORY = 11, /* writes that arrive together do not pass it, and a full group still deletes */
+    LEVEL_STEPS = 11,
+    LEVEL_SESSION_OWNERS = 11,
+    LEVEL_ROUTE_RESULTS = 11,
+    LEVEL_NEWEST = 11,
 };
 
 #endif

@@ -15,7 +15,7 @@
 
 #define FEATURE_PLACE(name) FEATURE_##name,
 enum feature_place { MIX_FEATURES(FEATURE_PLACE) FEATURE_COUNT };
-#define FEATURE_BIT(name) (UINT32_C(1) << FEATURE_##name)
+#define FEATURE_BIT(name) (UINT64_C(1) << FEATURE_##name)
 
 /* The nodes are numbered in this order: founders, followers, replicas. */
 enum { MIX_FOUNDERS = 3, MIX_FOLLOWERS_MAX = 2, MIX_REPLICAS_MAX = 2, MIX_SHARDS_MAX = 5, MIX_MOMENT_MS = 20 };
@@ -24,7 +24,7 @@ enum { MIX_NODES_MAX = MIX_FOUNDERS + MIX_FOLLOWERS_MAX + MIX_REPLICAS_MAX };
 #define MIX_UNHEARD ((uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT)
 
 struct mix {
-    uint32_t features;
+    uint64_t features;
     bool is_sequel;               /* this run goes on from what an earlier one has left (feature.has_sequel) */
     struct world_options options; /* `configure` may change these, */
     uint32_t followers, replicas; /* and how many nodes join; one that is to leave counts no more */
@@ -38,7 +38,7 @@ struct feature {
     const char *name;
     const char *evidence; /* what has_occurred looks for, as the summary prints it */
     uint32_t percent;     /* of the seeds that have what it needs draw it */
-    uint32_t needs;       /* features */
+    uint64_t needs;       /* features */
     bool lasts;           /* a sequel has it too */
 
     void (*configure)(struct mix *mix);

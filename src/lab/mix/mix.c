@@ -147,7 +147,7 @@ static void note_occurrences(void)
     for (uint32_t place = 0; place < FEATURE_COUNT; place++)
         if (((run.mix.features & ~run.outcome->occurred) >> place & 1) != 0 &&
             mix_features[place]->has_occurred(&run.mix))
-            run.outcome->occurred |= UINT32_C(1) << place;
+            run.outcome->occurred |= UINT64_C(1) << place;
 }
 
 static void attend(struct world *world)
@@ -174,7 +174,7 @@ struct world_options mix_largest(const struct protocol *protocol)
                                   .time_ns = 2 * PATIENCE_NS};
 }
 
-static void configure(const struct world_options *base, uint32_t features, bool is_sequel, bool is_traced)
+static void configure(const struct world_options *base, uint64_t features, bool is_sequel, bool is_traced)
 {
     struct mix *mix = &run.mix;
     struct world_options *options = &mix->options;
@@ -201,9 +201,9 @@ static void configure(const struct world_options *base, uint32_t features, bool 
 }
 
 /* Returns the features of the sequel, or 0 if there is none. */
-static uint32_t run_world(void *region, size_t region_size, struct world_result *result, struct world **made)
+static uint64_t run_world(void *region, size_t region_size, struct world_result *result, struct world **made)
 {
-    uint32_t lasting = 0;
+    uint64_t lasting = 0;
     bool has_sequel = false;
     uint32_t more_lines = mix_first_line(&run.mix, FEATURE_COUNT) - SITE_LINES;
     sites_begin(&run.mix.options, (struct sites_plot){.serve = serve, .attend = attend, .more_lines = more_lines},
@@ -217,7 +217,7 @@ static uint32_t run_world(void *region, size_t region_size, struct world_result 
         const struct feature *feature = mix_features[place];
         if (!mix_has(&run.mix, place))
             continue;
-        lasting |= (uint32_t)feature->lasts << place;
+        lasting |= (uint64_t)feature->lasts << place;
         has_sequel |= feature->has_sequel != NULL && feature->has_sequel(&run.mix);
     }
     return has_sequel ? lasting : 0;
@@ -229,7 +229,7 @@ void mix_run(void *region, size_t region_size, const struct world_options *base,
     run.outcome = outcome;
     run.faults = base->faults;
     configure(base, outcome->drawn, false, !traces_sequel);
-    uint32_t lasting = run_world(region, region_size, result, made);
+    uint64_t lasting = run_world(region, region_size, result, made);
     if (lasting == 0)
         return;
     const struct world_result first = *result;

@@ -10,12 +10,12 @@
 #include "host/world/world.h"
 
 /* A set of features has a bit for each, by its place in feature_list.h. */
-enum { MIX_FEATURES_MAX = 32, MIX_LIST_SIZE = 256 };
+enum { MIX_FEATURES_MAX = 64, MIX_LIST_SIZE = 384 };
 
 /* All zeros: the campaign is not one of features. */
 struct mix_choice {
     bool draws;        /* each seed draws its own features */
-    uint32_t features; /* or all seeds have these */
+    uint64_t features; /* or all seeds have these */
 };
 
 static inline bool mix_is_chosen(struct mix_choice choice)
@@ -24,7 +24,7 @@ static inline bool mix_is_chosen(struct mix_choice choice)
 }
 
 struct mix_outcome {
-    uint32_t drawn, occurred;
+    uint64_t drawn, occurred;
 };
 
 uint32_t mix_feature_count(void);
@@ -36,9 +36,9 @@ const char *mix_feature_evidence(uint32_t place);
  * without its end. */
 bool mix_choose(const char *text, struct mix_choice *out, char *why, size_t why_size);
 /* The names of a set, as mix_choose reads them. */
-void mix_list(uint32_t features, char out[MIX_LIST_SIZE]);
+void mix_list(uint64_t features, char out[MIX_LIST_SIZE]);
 /* The features of that seed. A run with just these chosen is the same run. */
-uint32_t mix_draw(struct mix_choice choice, uint64_t seed);
+uint64_t mix_draw(struct mix_choice choice, uint64_t seed);
 
 /* Options whose region (world_region_size_min) is large enough for any run. */
 struct world_options mix_largest(const struct protocol *protocol);

@@ -27,7 +27,7 @@ const char *mix_feature_evidence(uint32_t place)
     return mix_features[place]->evidence;
 }
 
-void mix_list(uint32_t features, char out[MIX_LIST_SIZE])
+void mix_list(uint64_t features, char out[MIX_LIST_SIZE])
 {
     struct text text = text_begin(out, MIX_LIST_SIZE);
     for (uint32_t place = 0; place < FEATURE_COUNT; place++) {
@@ -54,24 +54,24 @@ bool mix_choose(const char *text, struct mix_choice *out, char *why, size_t why_
         uint32_t place = find(span_of(text, size));
         if (place == FEATURE_COUNT) {
             char all[MIX_LIST_SIZE];
-            mix_list(UINT32_MAX, all);
+            mix_list(UINT64_MAX, all);
             snprintf(why, why_size, "there is no feature '%.*s'; give all, or some of %s", (int)size, text, all);
             return false;
         }
-        out->features |= UINT32_C(1) << place | mix_features[place]->needs;
+        out->features |= UINT64_C(1) << place | mix_features[place]->needs;
         text += size;
         more = *text == ',';
     }
     return true;
 }
 
-uint32_t mix_draw(struct mix_choice choice, uint64_t seed)
+uint64_t mix_draw(struct mix_choice choice, uint64_t seed)
 {
-    uint32_t features = choice.features;
+    uint64_t features = choice.features;
     for (uint32_t place = 0; choice.draws && place < FEATURE_COUNT; place++) {
         const struct feature *feature = mix_features[place];
         if ((feature->needs & ~features) == 0 && world_key(seed, KEY_OUTSIDE, 3, place) % 100 < feature->percent)
-            features |= UINT32_C(1) << place;
+            features |= UINT64_C(1) << place;
     }
     return features != 0 ? features : FEATURE_BIT(transactions);
 }

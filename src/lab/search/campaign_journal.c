@@ -40,8 +40,8 @@ void campaign_describe(const struct campaign_options *options, char *out, size_t
              options->print_hashes ? ", hashes" : "", options->violations_max > 0 ? "at most " : "without limit ",
              options->violations_max);
     if (mix_is_chosen(options->features))
-        snprintf(out + strlen(out), size - strlen(out), ", features %" PRIx32,
-                 options->features.draws ? UINT32_MAX : options->features.features);
+        snprintf(out + strlen(out), size - strlen(out), ", features %" PRIx64,
+                 options->features.draws ? UINT64_MAX : options->features.features);
     if (world->workload > WORKLOAD_ALL)
         snprintf(out + strlen(out), size - strlen(out), ", %s", world_workload_name(world->workload));
     if (world->scrub != SCRUB_NEVER)
