@@ -143,6 +143,15 @@ class Replies(Case):
 
 
 class OneNode(Case):
+    def test_info_does_not_pass_the_node_off_as_a_sentinel(self):
+        port = self.single_node()
+        client = self.client(port)
+        self.assertEqual(client("INFO SENTINEL", "info sentinel"), ["", ""])
+        self.assertRegex(client("INFO server sentinel"), r"(?s)^# Server.*\r\n\r\n# Sentinel.*name=mymaster,status=ok")
+        client(f"{ADDRESS} mymaster")
+        self.assertRegex(client("INFO sentinel"), r"(?s)^# Sentinel.*name=mymaster,status=ok")
+        self.assertEqual(self.client(port)("INFO SENTINEL"), "")
+
     def test_names(self):
         port = self.single_node("--cluster-name", "orders", "--advertise", "[fd00::1]:7001")
         client = self.client(port)

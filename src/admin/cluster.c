@@ -149,7 +149,8 @@ static enum cluster_outcome log_in(struct cluster_link *link)
     enum cluster_outcome outcome = exchange(link, words, NULL, &answer);
     resp_value_free(&answer);
     /* The first wants no password. The second knows no users yet, and gives its status to anyone. */
-    if (cluster_error_is(link, "ERR AUTH") || cluster_error_is(link, "CLUSTERDOWN") || outcome == CLUSTER_UNKNOWN)
+    if (cluster_error_is(link, "ERR AUTH") || cluster_error_is(link, "CLUSTERDOWN") ||
+        cluster_error_is(link, "LOADING") || outcome == CLUSTER_UNKNOWN)
         return CLUSTER_OK;
     if (!login->from_environment || !cluster_error_is(link, "WRONGPASS"))
         return outcome;

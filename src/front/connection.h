@@ -223,6 +223,7 @@ struct connection {
     bool of_route : 1;    /* it has no socket, and the host does not know it (routes/routes.h) */
 
     bool counts_as_waiting : 1; /* share.held is part of reserve.waiting */
+    bool asked_sentinel : 1;    /* it has sent SENTINEL */
 
     bool head_awaited; /* the request before the deferred ones has had its turn */
     uint16_t lists;    /* a bit for each that it is in */

@@ -12,6 +12,7 @@
 #include "front/front_text.h"
 #include "front/sentinel/sentinel.h"
 #include "front/tx/tx.h"
+#include "node/node_loading.h"
 
 typedef void info_section(struct front *front, struct buffer *out);
 
@@ -170,10 +171,10 @@ static void section_persistence(struct front *front, struct buffer *out)
     struct service_figures figures;
     (void)front_service_figures(front, &figures);
     front_print(out,
-                "# Persistence\r\nloading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:%llu\r\n"
+                "# Persistence\r\nloading:%d\r\nasync_loading:0\r\nrdb_changes_since_last_save:%llu\r\n"
                 "rdb_bgsave_in_progress:%d\r\nrdb_last_save_time:%lld\r\nrdb_last_bgsave_status:%s\r\n",
-                (unsigned long long)figures.changes, any.asked || any.writing, (long long)last_save_s(front),
-                any.failed ? "err" : "ok");
+                node_is_loading(front->node), (unsigned long long)figures.changes, any.asked || any.writing,
+                (long long)last_save_s(front), any.failed ? "err" : "ok");
     bool ended = saving->saved_wall_ns != 0 || saving->failed;
     front_print(out, "rdb_last_bgsave_time_sec:%lld\r\nrdb_current_bgsave_time_sec:%lld\r\nrdb_saves:%llu\r\n",
                 ended ? (long long)(saving->took_ns / NS_PER_S) : -1LL,
@@ -386,10 +387,6 @@ void front_print_info(struct front *front, struct buffer *out)
 void front_info(struct front_call *call, struct buffer *reply)
 {
     struct buffer *text = &call->front->text;
-    if (call->words.count == 2 && front_same(call_argument(call, 1), "sentinel")) {
-        sentinel_info(call, reply);
-        return;
-    }
     bool replica = sentinel_expects_replica(call);
     buffer_clear(text);
     for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
@@ -402,5 +399,10 @@ void front_info(struct front_call *call, struct buffer *reply)
         else if (!print_for_client(sections[i].print, call->connection, text))
             sections[i].print(call->front, text);
     }
+    for (uint32_t i = 1; i < call->words.count; i++)
+        if (front_same(call_argument(call, i), "sentinel")) {
+            sentinel_print_info(call, text);
+            break;
+        }
     (void)reply_verbatim(reply, buffer_span(text));
 }

@@ -166,7 +166,7 @@ bool front_login(struct connection *connection, struct span name, struct span pa
     uint8_t hash[USER_HASH_SIZE];
     user_hash(password, hash);
     if (user == NULL && rights_unknown(front)) {
-        (void)reply_error(reply, RIGHTS_UNCONFIRMED);
+        (void)reply_error(reply, rights_unconfirmed(front));
     } else if (!users_admit(&front->rights.users, user, hash)) {
         rights_log(front, connection, name, DENIED_LOGIN, span_string("AUTH"));
         audit_failed_login(front, connection->peer, name);

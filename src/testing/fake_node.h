@@ -8,6 +8,7 @@
 #include "node/node_admission.h"
 #include "node/node_leadership.h"
 #include "node/node_links.h"
+#include "node/node_loading.h"
 #include "node/node_maxmemory.h"
 #include "node/node_copy.h"
 #include "node/node_clocks.h"
@@ -260,6 +261,12 @@ uint32_t node_birth_level(const struct node *node)
 struct node_levels node_levels(const struct node *node)
 {
     return (struct node_levels){.agreed = node->level, .spoken = LEVEL_NEWEST};
+}
+
+bool node_is_loading(const struct node *node)
+{
+    (void)node;
+    return false;
 }
 
 void node_scrub_ask(struct node *node, uint64_t rate_bytes)

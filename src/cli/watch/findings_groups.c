@@ -279,6 +279,13 @@ static void add_no_leader(const struct exam *exam, const json_t *node, const jso
 static void add_no_read(const struct exam *exam, const json_t *node, const json_t *groups)
 {
     uint32_t id = figure_id(node, "node");
+    if (figure_holds(node, "info.loading")) {
+        (void)finding_add(exam, FINDING_NO_READ, id,
+                          "node %u is replaying its log after a restart, and does not serve %s yet\n"
+                          "Wait, as with `lockstep doctor --wait 10m`. Another restart would begin the replay again.",
+                          id, tally_groups(groups).text);
+        return;
+    }
     struct advice advice = {exam, finding_add(exam, FINDING_NO_READ, id,
                                               "a read through node %u fails in %s, although it knows a leader: %s\n"
                                               "The node may be catching up, or its disk or network is slow. Look at "

@@ -197,7 +197,7 @@ static bool is_null(const struct answer *answer)
 /* Does the answer say that nothing has happened, for a reason that passes? */
 static bool is_passing(const struct answer *answer)
 {
-    static const char *const words[] = {"TRYAGAIN", "CLUSTERDOWN", "ABORTED", "DEADLOCK"};
+    static const char *const words[] = {"TRYAGAIN", "CLUSTERDOWN", "LOADING", "ABORTED", "DEADLOCK"};
     struct span error = answer->bytes;
     if (answer->kind == ANSWER_VALUE && (error.size == 0 || *span_take(&error, 1) != '-'))
         return false;

@@ -84,9 +84,8 @@ bool rights_await_cluster(struct connection *connection);
 bool rights_cluster_answers(const struct front *front);
 /* Has this node no idea who the users are? */
 bool rights_unknown(const struct front *front);
-#define RIGHTS_UNCONFIRMED                                                                                             \
-    "CLUSTERDOWN too few nodes have answered since this one started, so it cannot tell who may do what; it has not "   \
-    "been executed"
+/* The error for a command whose rights cannot be judged yet. */
+const char *rights_unconfirmed(const struct front *front);
 
 /* ---- rights_guard.c ---- */
 

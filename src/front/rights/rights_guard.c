@@ -7,6 +7,7 @@
 #include "front/front_text.h"
 #include "front/front_wrapper.h"
 #include "front/members/membership.h"
+#include "node/node_loading.h"
 #include "service/directory/directory_borders.h"
 
 /* ---- before the users are confirmed ---- */
@@ -191,12 +192,20 @@ static bool judge_transaction(struct connection *connection, struct buffer *repl
     return true;
 }
 
+const char *rights_unconfirmed(const struct front *front)
+{
+    if (node_is_loading(front->node))
+        return NODE_LOADING;
+    return "CLUSTERDOWN too few nodes have answered since this one started, so it cannot tell who may do what; it has "
+           "not been executed";
+}
+
 bool rights_allow(struct front_call *call, struct buffer *reply)
 {
     struct connection *connection = call->connection;
     if (!can_be_judged(call)) {
         const char *refusal = superseded_refusal(call);
-        (void)reply_error(reply, refusal != NULL ? refusal : RIGHTS_UNCONFIRMED);
+        (void)reply_error(reply, refusal != NULL ? refusal : rights_unconfirmed(call->front));
         return false;
     }
     if (!limits_allow(call, reply))

@@ -55,8 +55,9 @@ front_control sentinel_command;
 /* Once front->sentinel_ns has come. */
 void sentinel_turn(struct front *front);
 void sentinel_free(struct front *front);
-/* INFO sentinel */
-front_plain sentinel_info;
+/* Appends the section `sentinel` of INFO. Programs such as Ray ask for that section alone to tell a sentinel from a
+ * server with data. So it is left out then, unless the connection has already used SENTINEL. */
+void sentinel_print_info(const struct front_call *call, struct buffer *out);
 
 /* Is it a change of subscriptions to events only, or a PING of such a subscriber? These need no permission. */
 bool sentinel_takes(const struct front_call *call);

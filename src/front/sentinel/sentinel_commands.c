@@ -291,6 +291,7 @@ enum front_outcome sentinel_command(struct front_call *call)
     uint16_t op = call->spec->op;
     if (front->options.sentinel_login && (call->connection->lacks & LACKS_LOGIN) != 0)
         return front_refuse(call, "NOAUTH Authentication required.");
+    call->connection->asked_sentinel = true;
     const struct sentinel *sentinel = sentinel_look(front);
     if (sentinel == NULL)
         return front_group_error(call, "OOM no memory left to hold the request");
@@ -325,11 +326,13 @@ static void print_info(const struct connection *connection, struct buffer *out)
     }
 }
 
-void sentinel_info(struct front_call *call, struct buffer *reply)
+void sentinel_print_info(const struct front_call *call, struct buffer *out)
 {
+    if (call->connection == NULL || (call->words.count == 2 && !call->connection->asked_sentinel))
+        return;
     if (call->preview != NULL)
         (void)sentinel_look(call->front);
-    buffer_clear(&call->front->text);
-    print_info(call->connection, &call->front->text);
-    (void)reply_verbatim(reply, buffer_span(&call->front->text));
+    if (out->size > 0)
+        front_print(out, "\r\n");
+    print_info(call->connection, out);
 }

@@ -121,7 +121,10 @@ bool node_knows_orderer(const struct node *node, uint32_t group)
 
 bool lane_is_held(const struct member *member, const struct lane *lane)
 {
-    return lane->read ? lane->awaits_order : member_holds_client(member, member->cutting.admitted);
+    if (lane->read)
+        return lane->awaits_order;
+    /* An update that was handed in behind a long replay would end as INDETERMINATE. */
+    return member_holds_client(member, member->cutting.admitted) || member_is_loading(member);
 }
 
 /* Must the next bundle wait for the answers to large ones before it? Here it takes memory only once. */

@@ -173,6 +173,10 @@ void lane_free(struct member *member, struct lane *lane);
 struct buffer node_buffer_take(struct node *node);
 void node_buffer_give(struct node *node, struct buffer *buffer);
 
+/* node_loading.c */
+void member_loading_begin(struct member *member);
+bool member_is_loading(const struct member *member);
+
 /* node_overdue.c */
 /* The error for a read or a count whose time has run out. */
 const char *member_why_unread(const struct member *member);

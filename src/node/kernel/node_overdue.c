@@ -16,6 +16,7 @@
 #include "node/kernel/node_lane.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_peer.h"
+#include "node/node_loading.h"
 #include "node/node_rules.h"
 
 enum { REVIEW_MS = 100 }; /* how often the fronts are asked whether their clients still wait */
@@ -29,6 +30,8 @@ static const char too_few[] =
     "CLUSTERDOWN too few nodes of the cluster can be reached for an answer; it has not been executed";
 static const char held_back[] =
     "CLUSTERDOWN this node holds writes back until its checkpoint catches up; it has not been executed";
+static const char being_filled[] =
+    "CLUSTERDOWN this node is copying the group's data from another member; it has not been executed" ELSEWHERE;
 static const char no_turn[] = "CLUSTERDOWN the request has waited too long for its turn; it has not been executed";
 static const char no_leader_read[] = "CLUSTERDOWN no leader: the read could not be confirmed in time" ELSEWHERE;
 static const char late_read[] = "CLUSTERDOWN the read could not be confirmed in time" ELSEWHERE;
@@ -234,8 +237,16 @@ static bool refuse_unsent(struct member *member, struct lane *lane)
     return any;
 }
 
+/* NULL unless the member itself lacks the group's state. */
+static const char *why_behind(const struct member *member)
+{
+    return member_is_loading(member) ? NODE_LOADING : member->adopting.phase != ADOPT_NONE ? being_filled : NULL;
+}
+
 const char *member_why_unread(const struct member *member)
 {
+    if (why_behind(member) != NULL)
+        return why_behind(member);
     return member->orderer != 0 ? late_read : no_leader_read;
 }
 
@@ -244,7 +255,7 @@ static const char *why_refused(const struct member *member, const struct lane *l
 {
     if (member->spec->served_by != NULL)
         return too_few;
-    if (lane->read)
+    if (lane->read || why_behind(member) != NULL)
         return member_why_unread(member);
     if (lane_is_held(member, lane))
         return held_back;

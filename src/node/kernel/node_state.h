@@ -294,6 +294,7 @@ struct member {
 
     struct session_table sessions;
     uint64_t state_index;
+    uint64_t loads_until; /* the last index that its log had at the start (node_loading.c) */
     int64_t state_time_ns;
     int64_t executed_ns; /* monotone: when it last executed updates */
     struct agreed agreed;

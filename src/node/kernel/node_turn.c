@@ -511,6 +511,7 @@ void member_start(struct member *member)
     struct event event = {.kind = EVENT_START, .start = member->start};
     member_step(member, &event);
     member_time_restored(member);
+    member_loading_begin(member);
     member->room_told = UINT64_MAX; /* it has heard nothing of a full disk yet */
     member->cutting.held_from = member->cutting.admitted = 0;
     member_start_service(member);

@@ -333,7 +333,7 @@ bool touch_hear(struct touch *touch, struct span value)
 bool has_had_no_effect(struct span error)
 {
     static const char *const codes[] = {"-ABORTED ",    "-DEADLOCK ",  "-TRYAGAIN ", "-CLUSTERDOWN ",
-                                        "-CROSSGROUP ", "-EXECABORT ", "-MISCONF ",  "-MOVED "};
+                                        "-CROSSGROUP ", "-EXECABORT ", "-MISCONF ",  "-MOVED ", "-LOADING "};
     for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++)
         if (says(error, codes[i]))
             return true;

@@ -88,7 +88,8 @@ static void hear_as_publisher(struct world *world, struct user *user, const char
         user->topics += text[0] == '*';
     } else if (text[0] == ':') {
         run->messages[user->number].may_be_late = false;
-    } else if (strncmp(text, "-CLUSTERDOWN", strlen("-CLUSTERDOWN")) == 0) {
+    } else if (strncmp(text, "-CLUSTERDOWN", strlen("-CLUSTERDOWN")) == 0 ||
+               strncmp(text, "-LOADING", strlen("-LOADING")) == 0) {
         run->messages[user->number].refused = true;
         judge_fate(world, user->number);
     }
