@@ -81,6 +81,10 @@ def main():
         assert text.startswith("usage: lockstep"), text
         wrong = subprocess.run([PROGRAM, name, "--frob"], capture_output=True, text=True, check=False, timeout=20)
         assert name == "help" or (wrong.returncode == 2 and wrong.stderr.count("\n") == 1), (name, wrong)
+    for check in "status -h db1", "doctor -p 1 -h db1", "status -h -p 1", "-h 127.0.0.1 status", "-h server status":
+        wrong = subprocess.run([PROGRAM, *check.split()], capture_output=True, text=True, check=False, timeout=20)
+        assert wrong.returncode == 2 and "--address" in wrong.stderr and not wrong.stdout, (check, wrong)
+    assert output(PROGRAM, "backup", "save", "-h").startswith("usage: lockstep")
     return subprocess.call([f"{SOURCE}/tools/gen_man.py", PROGRAM, "--check"])
 
 

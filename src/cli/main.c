@@ -75,7 +75,7 @@ static int unknown(const char *name)
 
 static int help(int argc, char **argv)
 {
-    if (argc < 2 || argv[1][0] == '-') {
+    if (argc < 2 || (argc == 2 && argv[1][0] == '-')) {
         print_commands(stdout);
         return CLI_OK;
     }
@@ -132,6 +132,11 @@ int main(int argc, char **argv)
         name = "help";
     else if (strcmp(name, "--version") == 0 || strcmp(name, "-v") == 0)
         name = "version";
+    /* `lockstep -h HOST status` is a mistake even if the host is called like a subcommand. */
+    if (strcmp(argv[1], "-h") == 0 && argc > 3) {
+        fputs("lockstep: -h asks for help; name a host after the subcommand, with --address HOST:PORT\n", stderr);
+        return CLI_USAGE;
+    }
     const struct subcommand *found = command_find(name);
     return found != NULL ? check_output(name, found->run(argc - 1, argv + 1)) : unknown(name);
 }

@@ -74,6 +74,11 @@ static bool argument_read(const struct subcommand *command, void *into, int argc
     char *name = argv[*at], text[OPTION_EXPECTED_SIZE];
     int size = (int)strcspn(name, "=");
     const struct option *option = option_of(command, name, (size_t)size);
+    if (option == NULL && strcmp(name, "-h") == 0)
+        return refuse(why, why_size, "-h asks for help, and nothing may follow it%s",
+                      option_of(command, "--address", strlen("--address")) != NULL
+                          ? "; name a host with --address HOST:PORT"
+                          : "");
     if (option == NULL)
         return refuse(why, why_size, "there is no option '%.*s'", size, name);
     if (!subcommand_takes(command, option))
@@ -189,12 +194,13 @@ static void help_print(const struct subcommand *command, const void *into)
         command->more();
 }
 
-/* -h may be an option of its own: then it asks for help when it is alone. */
+/* -h asks for help only as the last word, because `-h HOST`, as redis-cli takes it, must not pass for a success. Where
+ * it is an option of its own, it must be the only word. */
 static bool asks_for_help(const struct subcommand *command, int argc, char **argv)
 {
     for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++)
         if (strcmp(argv[i], "--help") == 0 ||
-            (strcmp(argv[i], "-h") == 0 && (argc == 2 || option_of(command, "-h", 2) == NULL)))
+            (strcmp(argv[i], "-h") == 0 && (argc == 2 || (i == argc - 1 && option_of(command, "-h", 2) == NULL))))
             return true;
     return false;
 }
