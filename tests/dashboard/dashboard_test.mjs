@@ -66,8 +66,9 @@ const other = status(6 - leader - watched).pid;
 process.kill(other, "SIGSTOP");
 const answer = ask(watched, "SET", "lonely", "1");
 process.kill(other, "SIGKILL");
-await shows("#findings article:nth-child(3)", "no quorum");
-await page.locator("#findings article:nth-child(3) summary").click();
+await shows("#findings article:nth-child(2)", "no quorum");
+await shows("#findings article:nth-child(1) summary", /Also node \d/); // the two dead nodes share a card
+await page.locator("#findings article:nth-child(2) summary").click();
 await shows("#findings code", "lockstep recover");
 if (answer.startsWith("INDETERMINATE")) await shows("#doubts", "answered INDETERMINATE");
 else assert.match(answer, /^CLUSTERDOWN/);

@@ -107,13 +107,31 @@ function remedyBlock({ when, steps }) {
 // The findings whose commands the user has opened. They stay open when the page is updated.
 const opened = new Set();
 
-function findingCard({ severity, name, node, what, advice, remedies, variables }) {
+// Findings with the same name and advice share a card, so that one cause does not fill the page once for each node.
+function gatherFindings(findings) {
+  const cards = new Map();
+  for (const finding of findings) {
+    const key = `${finding.name} ${finding.advice.replace(/[\d.]+/g, "")}`;
+    cards.set(key, [...(cards.get(key) ?? []), finding]);
+  }
+  return [...cards.values()];
+}
+
+function findingCard(alike) {
+  const [{ severity, name, node, what, advice }, ...others] = alike;
   const card = element("article", { className: severity }, pill(severity, name), " ", what, element("p", {}, advice));
-  if (remedies.length === 0) return card;
+  const variables = Object.assign({}, ...alike.map((finding) => finding.variables));
   const legend = Object.entries(variables).map(([word, meaning]) => element("p", {}, `$${word} is ${meaning}.`));
+  const blocks = alike.flatMap((finding) => [
+    ...(others.length === 0 ? [] : [element("p", {}, element("b", {}, finding.what))]),
+    ...finding.remedies.map(remedyBlock),
+  ]);
+  if (blocks.length === 0) return card;
+  const nodes = [...new Set(others.map((finding) => finding.node))].filter((id) => id && id !== node);
+  const also = nodes.length === 0 ? `${others.length} more` : `node${nodes.length > 1 ? "s" : ""} ${nodes.join(", ")}`;
+  const summary = element("summary", {}, others.length === 0 ? "Commands" : `Also ${also}: details and commands`);
   const key = `${name} ${node}`;
-  const parts = [element("summary", {}, "Commands"), ...remedies.map(remedyBlock), ...legend];
-  const details = element("details", { open: opened.has(key) }, ...parts);
+  const details = element("details", { open: opened.has(key) }, summary, ...blocks, ...legend);
   details.dataset.key = key;
   details.ontoggle = () => (details.open ? opened.add(key) : opened.delete(key));
   card.append(details);
@@ -301,12 +319,13 @@ function showVerdict(tone, text) {
 
 function show(overview) {
   const { findings, queues, shards = [] } = overview;
+  const cards = gatherFindings(findings);
   byId("queues").parentElement.hidden = queues.length === 0;
   for (const id of ["map", "shards"]) byId(id).parentElement.hidden = shards.length === 0;
   const shardNames = new Set(shards.map(({ name }) => name));
   const parts = {
     cluster: [new Text(overview.cluster)],
-    findings: findings.map(findingCard),
+    findings: cards.map(findingCard),
     members: overview.members.map((member) => memberCard(member, overview)),
     map: shards.length === 0 ? [] : shardMap(shards, overview.balancer),
     changes: changeLines(shards),
@@ -319,7 +338,7 @@ function show(overview) {
   };
   for (const [id, children] of Object.entries(parts)) update(byId(id), children);
   if (findings.length === 0) showVerdict("good", "healthy");
-  else showVerdict(findings[0].severity, findings.length === 1 ? "1 finding" : `${findings.length} findings`);
+  else showVerdict(findings[0].severity, cards.length === 1 ? "1 finding" : `${cards.length} findings`);
 }
 
 function showTrouble(text) {
