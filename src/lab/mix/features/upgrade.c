@@ -1,6 +1,6 @@
-/* The cluster was founded at the level before the newest. Its founders hold that level, as if they ran the former
- * release, until an operator has restarted them one after the other. What needs the newest level is refused meanwhile.
- */
+/* The cluster was founded at an earlier level, with or without shards. Its founders hold that level, as if they ran a
+ * former release, until an operator has restarted them one after the other. What needs a higher level is refused
+ * meanwhile. */
 #include "base/error.h"
 #include "base/panic.h"
 #include "contract/level.h"
@@ -10,13 +10,13 @@
 static uint32_t upgraded; /* founders */
 
 /* A node writes its identity when it is created, and nothing else before its first turn. */
-static void found_at_former_level(struct process *process)
+static void found_at_level(struct process *process, uint32_t level)
 {
     struct identity identity;
     process->options.holds_level = true;
     process_boot(process);
     bool read = process->up && identity_read(process->options.disk, process->heap, &identity) == OK;
-    identity.level = identity.birth_level = LEVEL_NEWEST - 1;
+    identity.level = identity.birth_level = level;
     invariant(read && identity_write(process->options.disk, process->heap, &identity) == OK,
               "the identity of a new node can be rewritten");
     process_crash(process, NS_PER_MS, 0);
@@ -25,8 +25,9 @@ static void found_at_former_level(struct process *process)
 static void start(struct mix *mix)
 {
     upgraded = 0;
+    uint32_t level = LEVEL_SHARDS - 1 + mix_setting(mix, FEATURE_upgrade, LEVEL_NEWEST - LEVEL_SHARDS + 1);
     for (uint32_t place = 0; place < world_founders(&mix->options); place++)
-        found_at_former_level(&mix->world->processes[place]);
+        found_at_level(&mix->world->processes[place], level);
 }
 
 static void act(struct mix *mix)
