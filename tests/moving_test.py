@@ -321,7 +321,18 @@ class Moving(WithCluster):
         self.addCleanup(self.ours, "GROUP.DROP orders")
         self.ours.lines(f"SET {kind}:{number} x" for kind in ("order", "user") for number in range(3))
         self.ends(self.start("export", self.file))
-        self.same(self.ours, self.start_redis().client)
+        theirs = self.start_redis()
+        self.same(self.ours, theirs.client)
+        self.ours("SET order:old x")
+        self.ends(self.start("import", self.file, "--replace"))
+        self.same(self.ours, theirs.client)
+        process = self.follow("--replace", url=theirs.url)
+        theirs.client.lines(["SET order:1 y EX 10000", "RPUSH order:list a b", "SET user:1 y EX 10000",
+                             "RENAME user:2 order:moved", "SUNIONSTORE order:none user:none"])
+        self.ends(process, given=b"\n")
+        self.same(self.ours, theirs.client)
+        self.ours("CONFIG SET database-scope default-group")
+        self.addCleanup(self.ours, "CONFIG SET database-scope all-groups")
         self.ends(self.start("import", self.file, "--replace"), 1, '"orders" has keys')
 
     def test_following_repeats_all_kinds_of_writes(self):

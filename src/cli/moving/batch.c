@@ -38,7 +38,8 @@ static int64_t ask_limit(struct remote *remote, const char *name)
 
 void batch_open(struct batch *batch, struct remote *remote)
 {
-    remote_refuse_prefixes(remote, "an import needs all in `default`"); /* no transaction reaches over several */
+    if (remote_misses_groups(remote))
+        remote_refuse_prefixes(remote, "an import must see them; run CONFIG SET database-scope all-groups at each node");
     *batch = (struct batch){.remote = remote, .number = watch_mark(remote)};
     batch->word_size_max = ask_limit(remote, "proto-max-bulk-len");
     batch->request_size_max = ask_limit(remote, "client-query-buffer-limit");

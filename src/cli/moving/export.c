@@ -125,19 +125,6 @@ static bool has_only_strings(struct remote *remote)
     return refused;
 }
 
-/* In a cluster that began with the first release, a plain SCAN leaves out the groups with a prefix. */
-static bool scan_misses_groups(struct remote *remote)
-{
-    requests_add(&remote->requests, "CONFIG GET database-scope");
-    requests_add(&remote->requests, "GROUP.LIST");
-    struct resp_value answers = remote_ask(remote);
-    const struct resp_value *scope = answer_at(&answers, 0);
-    bool covers = scope->count == 2 && span_equal(answer_text(&scope->items[1]), span_string("all-groups"));
-    bool misses = !covers && answer_at(&answers, 1)->count > 1;
-    resp_value_free(&answers);
-    return misses;
-}
-
 static void write_functions(struct exporting *exporting)
 {
     requests_add(&exporting->remote.requests, "FUNCTION DUMP");
@@ -173,7 +160,7 @@ static void write_key(struct exporting *exporting, struct span key, const struct
 static void write_database(struct exporting *exporting, int64_t db)
 {
     struct remote *remote = &exporting->remote;
-    struct remote_scan scan = {.db = db, .count = SCAN_COUNT, .all_groups = scan_misses_groups(remote)};
+    struct remote_scan scan = {.db = db, .count = SCAN_COUNT, .all_groups = remote_misses_groups(remote)};
     const struct resp_value *keys = remote_scan(remote, &scan);
     if (keys == NULL)
         return;

@@ -210,6 +210,18 @@ static struct resp_value ask_cards(struct remote *remote)
     return remote_ask(remote);
 }
 
+bool remote_misses_groups(struct remote *remote)
+{
+    requests_add(&remote->requests, "CONFIG GET database-scope");
+    requests_add(&remote->requests, "GROUP.LIST");
+    struct resp_value answers = remote_ask(remote);
+    const struct resp_value *scope = answer_at(&answers, 0);
+    bool covers = scope->count == 2 && span_equal(answer_text(&scope->items[1]), span_string("all-groups"));
+    bool misses = !covers && answer_at(&answers, 1)->count > 1;
+    resp_value_free(&answers);
+    return misses;
+}
+
 void remote_refuse_prefixes(struct remote *remote, const char *why)
 {
     struct resp_value cards = ask_cards(remote);

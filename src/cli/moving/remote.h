@@ -46,6 +46,8 @@ static inline struct span answer_text(const struct resp_value *answer)
     return span_of(answer->text, answer->size);
 }
 
+/* In a cluster that began with the first release, SCAN, DBSIZE and FLUSHALL leave out the groups with a prefix. */
+bool remote_misses_groups(struct remote *remote);
 /* Fails if a group has keys by a prefix. */
 void remote_refuse_prefixes(struct remote *remote, const char *why);
 
