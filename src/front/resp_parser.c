@@ -370,7 +370,7 @@ static enum resp_status inline_command(struct resp_parser *parser, struct resp_s
     const uint8_t *end = size > parser->at ? memchr(base + parser->at, '\n', size - parser->at) : NULL;
     size_t line_size = end == NULL ? size : (size_t)(end - base);
     if (line_size > RESP_LINE_SIZE_MAX)
-        return bad(scratch, "too big inline request");
+        return bad(scratch, "too big inline request (limit 65536 bytes)");
     if (end == NULL) {
         parser->at = size;
         return RESP_MORE;

@@ -150,7 +150,7 @@ static void test_endless_lines(void **state)
     (void)state;
     expect_filled("*", '1', 65536, "ERR Protocol error: too big mbulk count string");
     expect_filled("*1\r\n$", '1', 65536, "ERR Protocol error: too big bulk count string");
-    expect_filled("", 'a', 65537, "ERR Protocol error: too big inline request");
+    expect_filled("", 'a', 65537, "ERR Protocol error: too big inline request (limit 65536 bytes)");
     expect_filled("", 'a', 65536, "");
 }
 

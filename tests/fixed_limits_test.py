@@ -1,0 +1,230 @@
+#!/usr/bin/python3
+# test: long --only small
+# test: extra alone timeout=3000 --only large
+"""The fixed limits of docs/operating/limits.md: each works when it is reached, and one more gets an error.
+
+The large cases need about 12 GiB of memory and 20,000 file descriptors. Not tried here: 524,288 connections and 65,536
+blocked clients, which need more descriptors; and 2,000 shards, which tests/address_space_test.py has.
+"""
+import argparse
+import contextlib
+import json
+import os
+import resource
+import socket
+import subprocess
+import tempfile
+
+from support.cluster import Cluster
+from support.ports import free_ports
+from support.program import PROGRAM
+from support.resp import Client, ask
+from support.waiting import make_nodes_patient, until
+
+MIB = 1 << 20
+
+
+def accepted(reply):
+    assert reply == "OK", str(reply)[:300]
+
+
+def refused(reply, *words):
+    assert str(reply).startswith("-") and all(word in reply for word in words), str(reply)[:300]
+
+
+def raw_reply(port, data):
+    """The node may close the connection before it has read all."""
+    with contextlib.closing(Client(port)) as client:
+        with contextlib.suppress(ConnectionError):
+            client.socket.sendall(data)
+        return client.hear()
+
+
+def restart_all(cluster):
+    for node in cluster.nodes:
+        node.kill()
+    for node in cluster.nodes:
+        node.start()
+    cluster.wait_whole("the nodes are back", 300)
+
+
+@contextlib.contextmanager
+def up(folder, nodes, *options):
+    port, log = free_ports(nodes), os.path.join(folder, "up.log")
+    with open(log, "w", encoding="utf-8") as out:
+        process = subprocess.Popen([PROGRAM, "up", "--nodes", str(nodes), "--port", str(port), "--no-http",
+                                    "--no-restart", "--data", os.path.join(folder, "data"), *options],
+                                   stdout=out, stderr=out)
+    try:
+        until("the cluster is ready", lambda: "ready" in open(log, encoding="utf-8").read() or process.poll(), 900)
+        assert process.poll() is None, open(log, encoding="utf-8").read()[-2000:]
+        yield port
+    finally:
+        process.terminate()
+        process.wait()
+
+
+def names_and_words(folder):
+    with Cluster(folder, "raft") as cluster:
+        port = cluster.nodes[0].port
+        client = Client(port)
+        accepted(raw_reply(port, b"SET k " + b"x" * (65536 - 8) + b"\r\n"))
+        refused(raw_reply(port, b"SET k " + b"x" * 65536 + b"\r\n"), "65536")
+        assert client("SELECT 15", "SET k v", "SELECT 0") == ["OK"] * 3
+        refused(ask(port, "SELECT", "16"), "out of range")
+        accepted(client(f"GROUP.CREATE {'n' * 31} PROTOCOL raft PREFIX {'p' * 32}"))
+        refused(client(f"GROUP.CREATE {'n' * 32} PROTOCOL raft"), "31")
+        refused(client(f"GROUP.CREATE longer PROTOCOL raft PREFIX {'q' * 33}"), "32")
+        accepted(client(f"SET {'p' * 32}k v"))
+        assert client(*[f"GROUP.ENROL {101 + place}" for place in range(16)]) == ["OK"] * 16
+        refused(client("GROUP.ENROL 117"), "16")
+        accepted(client("GROUP.CREATE front PROTOCOL raft SERVICE desk"))
+        refused(client(["GROUP.ASK", "front", "CALL", "0", "k" * 32768]), "32")
+        assert isinstance(client(["GROUP.ASK", "front", "CALL", "0", "k" * 32000]), int)
+        restart_all(cluster)
+        assert ask(port, "GET", "p" * 32 + "k") == "v"
+
+
+def requests_in_progress(folder):
+    """Twice what a connection, and what a node, keeps in progress. The rest waits, and is answered in order."""
+    with Cluster(folder, "raft") as cluster:
+        clients = [Client(cluster.nodes[1].port) for _ in range(32)]
+        for command in "INCR", "GET":
+            for place, client in enumerate(clients):
+                client.send(*[f"{command} n{place}"] * 2048)
+            wanted = list(range(1, 2049)) if command == "INCR" else ["2048"] * 2048
+            for client in clients:
+                assert [client.hear() for _ in range(2048)] == wanted
+
+
+def arguments(folder):
+    with Cluster(folder, "raft") as cluster:
+        port = cluster.nodes[0].port
+        assert Client(port, 120)(["RPUSH", "list", *["x"] * (MIB - 2)]) == MIB - 2
+        refused(raw_reply(port, b"*%d\r\n" % (MIB + 1)), "multibulk")
+        restart_all(cluster)
+        assert ask(port, "LLEN", "list") == MIB - 2
+
+
+def one_argument(folder, size, *options):
+    with Cluster(folder, "raft", "--request-timeout", "120s", *options) as cluster:
+        port = cluster.nodes[0].port
+        accepted(Client(port, 300)(["SET", "k", b"x" * size]))
+        refused(raw_reply(port, b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n" % (size + 1)), "bulk")
+        restart_all(cluster)
+        assert Client(cluster.nodes[2].port, 300).call("GET k") == b"x" * size
+
+
+def default_argument(folder):
+    one_argument(folder, 64 * MIB)
+
+
+def largest_argument(folder):
+    one_argument(folder, 512 * MIB, "--max-value-size", "512mb")
+
+
+def largest_reply(folder):
+    with up(folder, 1) as port:
+        client = Client(port, 300)
+        accepted(client(["SET", "k", b"x" * (MIB - 16)]))
+        assert len(client.call(["MGET", *["k"] * 256])) == 256
+        refused(client(["MGET", *["k"] * 257]), str(256 * MIB))
+        accepted(client("CONFIG SET client-output-buffer-max 2gb"))
+        assert len(client.call(["MGET", *["k"] * 1024])) == 1024
+        refused(client(["MGET", *["k"] * 1025]), str(1024 * MIB))
+
+
+def connections(folder):
+    """They all block, and one push serves them."""
+    with Cluster(folder, "raft") as cluster:
+        port = cluster.nodes[0].port
+        until("the test's earlier connections are gone", lambda: "connected_clients:1\r" in ask(port, "INFO"))
+        first, *others = [Client(port) for _ in range(10000)]
+        for client in others:
+            client.send("BLPOP jobs 0")
+        until("all are blocked", lambda: "blocked_clients:9999\r" in first("INFO clients"), 120)
+        refused(raw_reply(port, b""), "max number of clients")
+        assert ask(cluster.nodes[1].port, "RPUSH", "jobs", *map(str, range(9999))) == 9999
+        assert sorted(int(client.hear()[1]) for client in others) == list(range(9999))
+        for client in first, *others:
+            client.close()
+
+
+def desk_clients(folder):
+    with Cluster(folder, "raft") as cluster:
+        port = cluster.nodes[0].port
+        accepted(ask(port, "GROUP.CREATE", "front", "PROTOCOL", "raft", "SERVICE", "desk"))
+        clients = [Client(port) for _ in range(4096 - len(cluster.nodes) + 1)]
+        for client in clients:
+            client.send("GROUP.ASK front LISTEN")
+        errors = [(place, reply) for place, client in enumerate(clients) if str(reply := client.hear()).startswith("-")]
+        assert len(errors) == 1, errors[:5]
+        refused(errors[0][1], "4096")
+        for client in clients:
+            client.close()
+
+
+def groups(folder):
+    with Cluster(folder, "raft") as cluster:
+        client = Client(cluster.nodes[0].port, 120)
+        for place in range(1000):
+            accepted(client(f"GROUP.CREATE g{place} PROTOCOL raft PREFIX g{place}:"))
+        refused(client("GROUP.CREATE more PROTOCOL raft"), "1000")
+        for place in range(1000):
+            accepted(client(f"SET g{place}:k {place}"))
+        restart_all(cluster)
+        client = Client(cluster.nodes[1].port, 120)
+        assert [client(f"GET g{place}:k") for place in range(1000)] == list(map(str, range(1000)))
+
+
+def members(folder):
+    with up(folder, 16, "--log-size", "16mb") as port:
+        assert json.loads(ask(port, "LOCKSTEP", "STATUS"))["groups"][0]["members"] == 16
+        accepted(ask(port, "SET", "a", "1"))
+        assert ask(port + 15, "GET", "a") == "1"
+
+
+def copies(folder):
+    with up(folder, 8, "--shards", "2", "--log-size", "16mb") as port:
+        client = Client(port, 120)
+        tool = [PROGRAM, "shard", "set", "-p", str(port), "copies"]
+        subprocess.run([*tool, "7"], check=True)
+        assert "7" in subprocess.run([*tool, "8"], check=False, capture_output=True, text=True).stderr
+        until("each shard has 7 copies", lambda: all(
+            len(shard["members"]) == 7 for shard in json.loads(client("LOCKSTEP STATUS"))["shards"]), 300)
+        assert client("MSET a 1 b 2") == "OK" and ask(port + 7, "MGET", "a", "b") == ["1", "2"]
+
+
+def nodes(folder):
+    with up(folder, 160, "--shards", "8") as port:
+        accepted(Client(port + 159, 120)("MSET a 1 b 2"))
+        assert all(Client(port + place, 120)("MGET a b") == ["1", "2"] for place in range(160))
+        with socket.create_server(("127.0.0.1", 0)) as taken:
+            free = taken.getsockname()[1]
+        more = subprocess.run([PROGRAM, "server", "--join", f"127.0.0.1:{port}", "--listen", f"127.0.0.1:{free}",
+                               "--peer-listen", f"127.0.0.1:{free + 1}", "--data", os.path.join(folder, "more")],
+                              check=False, capture_output=True, text=True, timeout=300)
+        assert more.returncode != 0 and "160" in more.stderr, more
+
+
+SMALL = [names_and_words, requests_in_progress, arguments]
+LARGE = [default_argument, largest_argument, largest_reply, connections, desk_clients, groups, members, copies,
+         nodes]
+
+
+def main():
+    cases = {"small": SMALL, "large": LARGE, **{case.__name__: [case] for case in SMALL + LARGE}}
+    parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
+    parser.add_argument("--only", choices=cases, default="small")
+    chosen = cases[parser.parse_args().only]
+    make_nodes_patient()
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    for case in chosen:
+        print(case.__name__, flush=True)
+        with tempfile.TemporaryDirectory() as folder:
+            case(folder)
+
+
+if __name__ == "__main__":
+    main()
