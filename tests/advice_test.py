@@ -41,9 +41,9 @@ def case(function):
     return function
 
 
-def join(site, number):
+def join(site, number, options=""):
     node = site[number]
-    node.start(f"--join {site[1].address}")
+    node.start(f"--join {site[1].address} {options}")
     until("it is a learner", lambda: node.status().get("groups", [{}])[0].get("applied"), PATIENCE_S)
     site.listed.append(node)
     return node
@@ -672,6 +672,14 @@ def maxmemory_is_above_the_limit(site):
 def maxmemory_differs(site):
     site.start(3)[1].insist("CONFIG", "SET", "maxmemory", "100mb")
     site.follow("maxmemory-differs", "value")
+
+
+@case
+def a_node_joins_with_the_options_of_a_cache(site):
+    site.start(3)
+    join(site, 4, "--maxmemory 2mb --maxmemory-policy allkeys-lru")
+    site.follow("learner", "another member")
+    site.follow("options-ignored", "cluster's values")
 
 
 def reach_memory_limit(site):

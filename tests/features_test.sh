@@ -125,6 +125,10 @@ grep -vxFf "$folder/broken" "$folder/replayed" && fail "$replay is another run"
     without_speed >"$folder/resumed"
 without_speed <"$folder/broken" | diff - "$folder/resumed" || fail "the journal gives another report"
 
+"$program" sim raft --features options --break newcomer-decides --seeds 1..2 >"$folder/foreign" &&
+    fail "a node that brings its options into the cluster is not noticed"
+grep -Eq 'SETTING|EVICTED' "$folder/foreign" || fail "$(cat "$folder/foreign")"
+
 # A trace does not change the run.
 "$program" sim raft --features backups --seed 1 --hash | without_speed >"$folder/untraced"
 "$program" sim raft --features backups --seed 1 --hash --trace "$folder/trace" | without_speed |

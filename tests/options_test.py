@@ -124,7 +124,7 @@ VERDICTS = {
     "scrub-interval": Verdict("60m", safe="1s"),
     "scrub-rate": Verdict("1mb", safe="1gb"),
     "max-value-size": Verdict("1mb", safe=["1kb", "512mb"]),
-    "maxmemory": Verdict("256mb", safe="1gb", apart="1kb"),
+    "maxmemory": Verdict("256mb", safe=["1gb", "128mb"]),
     "memory-limit": Verdict("1gb", safe="256mb"),
     "maxmemory-policy": Verdict("noeviction", safe="volatile-lru"),
     "max-connections": Verdict("100", safe="10"),

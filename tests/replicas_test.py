@@ -123,19 +123,19 @@ def check_settings_stay_local(cluster):
     def policy():
         return ask(first.port, "CONFIG", "GET", "maxmemory-policy")[1]
 
-    def check_harmless(node, own_policy, reply):
+    def check_harmless(node, own_policy):
         for _ in range(10):
             assert ask(node.port, "EXISTS", *keys) == len(keys)
-            assert ask(node.port, "SET", "x", "2").startswith(reply)
+            assert ask(node.port, "SET", "x", "2") == "OK"
         assert policy() == own_policy
 
     first, slips = cluster.nodes[0], ("--maxmemory", "512", "--maxmemory-policy", "allkeys-random")
     keys = [f"kept:{number}" for number in range(100)]
     assert Client(first.port)(*(f"SET {key} {'x' * 10000}" for key in keys))[-1] == "OK"
-    for number, own_policy, reply in ((7, "noeviction", "-OOM"), (8, "allkeys-lru", "OK")):
+    for number, own_policy in ((7, "noeviction"), (8, "allkeys-lru")):
         assert ask(first.port, "CONFIG", "SET", "maxmemory-policy", own_policy) == "OK"
         replica = Replica(cluster, number, *slips)
-        check_harmless(replica, own_policy, reply)
+        check_harmless(replica, own_policy)
         check_removal(first, replica)
     learner = Follower(cluster, 9, free_ports(1))
     learner.more = slips
@@ -143,9 +143,9 @@ def check_settings_stay_local(cluster):
     learner.start()
     until("the learner serves", lambda: ask(learner.port, "SET", "x", "3") == "OK")
     assert standings(first)[learner.number] == "learner"
-    check_harmless(learner, "allkeys-lru", "OK")
+    check_harmless(learner, "allkeys-lru")
     until("it is added", lambda: run(first, "member", "add", str(learner.number))[0] == 0)
-    until("its options count", lambda: policy() == "allkeys-random" and ask(first.port, "EXISTS", *keys) == 0)
+    check_harmless(learner, "allkeys-lru")
     return learner
 
 
@@ -158,7 +158,7 @@ def check_late_replica_option(member, replica):
 
 
 def check_etcd_history(cluster, member):
-    """A replica's --etcd-history counts only while no member serves etcd clients."""
+    """A replica's --etcd-history compacts nothing, and a member's new one does."""
     def etcdctl(*words):
         return subprocess.run(["etcdctl", f"--endpoints=127.0.0.1:{port}", "-w", "json", *words], check=False,
                               capture_output=True, text=True)
@@ -170,14 +170,13 @@ def check_etcd_history(cluster, member):
         revisions = [put()["header"]["revision"] for _ in range(8)]
         return etcdctl("get", "k", f"--rev={revisions[0]}")
 
-    port = free_ports(2)
+    port = free_ports(1)
     replica = Replica(cluster, 10, "--etcd-port", str(port), "--etcd-history", "2")
-    until("the replica compacts", lambda: "compacted" in read_old_revision().stderr)
+    assert read_old_revision().returncode == 0
     member.end()
-    member.more = ["--etcd-port", str(port + 1)]
+    member.more = ["--etcd-history", "3"]
     member.start()
-    until("it knows the member's port", lambda: f":{port + 1}" in etcdctl("member", "list").stdout)
-    assert "compacted" not in read_old_revision().stderr
+    until("the replica compacts", lambda: "compacted" in read_old_revision().stderr)
     check_removal(cluster.nodes[0], replica)
 
 

@@ -35,6 +35,8 @@ struct front_setup {
     uint64_t secret[2];        /* random bits that no client can know; in the simulator they follow from the seed */
     /* What another front's option NAME-protocol chooses for the group that both use, or NULL; borrowed likewise. */
     const char *shared_protocol;
+    /* The cluster's etcd-history, which may change; borrowed likewise. NULL: the front's own option counts. */
+    const int64_t *etcd_history;
 };
 
 enum { FRONT_FIGURES_MAX = 16 };

@@ -215,14 +215,14 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
     {"max-value-size", 0, OPTION_BYTES, "SIZE", AT(value_bytes_max), 1024, FRONT_VALUE_BYTES_MAX,
      .help = "the largest size of one argument of a command"},
     {"maxmemory", 0, OPTION_BYTES, "SIZE", AT(memory_bytes_max), 0, FRONT_MAXMEMORY_MAX, .only = "server",
-     .help = "the size of the data beyond which keys are evicted, or writes are refused with OOM; with 0, only "
-             "--memory-limit applies"},
+     .help = "the size of a node's data beyond which keys are evicted, or writes are refused with OOM; with 0, only "
+             "--memory-limit applies. It is a setting of the cluster, like --maxmemory-policy"},
     {"memory-limit", 0, OPTION_BYTES, "SIZE", AT(memory_limit), 0, 65536 * GIB,
      .help = "the memory that the whole process may use, at least 64mb; half of it is for data. Below 256mb it "
              "may be exceeded under load. 0 means the limit of its container, or else the machine's memory"},
     {"maxmemory-policy", 0, OPTION_TEXT, "NAME", AT(memory_policy), .only = "server",
-     .help = "which keys are evicted when memory is full, such as allkeys-lru; each start of the node sets it for the "
-             "whole cluster, but a read replica or learner does so only when it becomes a member"},
+     .help = "which keys are evicted when memory is full, such as allkeys-lru; it changes the cluster's setting "
+             "only if the node founds the cluster, or had another value at its previous start"},
     {"max-connections", 0, OPTION_NUMBER, "N", AT(clients_max), 1, 1000000, .also = "maxclients",
      .help = "how many clients may be connected at once"},
     {"threads", 0, OPTION_NUMBER, "N", AT(threads), 1, CREW_THREADS_MAX, .also = "io-threads",

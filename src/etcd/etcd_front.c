@@ -253,6 +253,11 @@ static void look_at_history(struct etcd_front *front)
     enum { LOOKS_PER_HISTORY = 100 };
     struct names_answer answer;
     uint64_t index;
+    if (front->cluster_history != NULL && front->history.kept != *front->cluster_history) {
+        front->history.kept = *front->cluster_history;
+        front->history.due = 0;
+        front->history_index = 0;
+    }
     if (front->history.kept == 0 || !etcd_copy_index(front, &index) ||
         index - front->history_index <= (uint64_t)front->history.kept / LOOKS_PER_HISTORY)
         return;
@@ -354,6 +359,7 @@ static void *create(const struct front_setup *setup)
     access_open(&front->access, &setup->access);
     service_group_init(&front->group, &names_group_kind, setup->values[ETCD_OPTION_PROTOCOL]);
     front->values = setup->values;
+    front->cluster_history = setup->etcd_history;
     front->history.kept = revisions_kept(setup->values[ETCD_OPTION_HISTORY]);
     front->tokens = (struct token_maker){.secret = {setup->secret[0], setup->secret[1]},
                                          .life_ns = token_life_ns(setup->values[ETCD_OPTION_TOKEN_TTL])};
@@ -399,8 +405,8 @@ const struct front_kind etcd_front_kind = {
                                           "milliseconds between progress notifications to an idle watch that asks for "
                                           "them"},
                 [ETCD_OPTION_HISTORY] = {"etcd-history", "N", "1000000",
-                                         "how many revisions to keep; older ones are compacted. With 0, only clients "
-                                         "compact"},
+                                         "how many revisions the cluster keeps; older ones are compacted. With 0, only "
+                                         "clients compact"},
                 [ETCD_OPTION_TOKEN_TTL] = {"etcd-token-ttl", "SECONDS", "300",
                                            "how long the token from a login at this node is valid for new calls"}},
     .connections_max = ETCD_CONNECTIONS_MAX,

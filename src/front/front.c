@@ -16,6 +16,7 @@
 #include "front/cluster/cluster.h"
 #include "front/front_errand.h"
 #include "front/front_internal.h"
+#include "front/settings/cluster_settings.h"
 #include "front/topics/topics.h"
 #include "front/front_trial.h"
 #include "front/members/membership.h"
@@ -130,6 +131,7 @@ void front_destroy(struct front *front)
     sentinel_free(front);
     listening_free(front);
     rights_free(front);
+    heap_free(front->heap, front->cluster_settings);
     resp_scratch_free(&front->parse);
     buffer_free(&front->value);
     buffer_free(&front->text);
@@ -330,6 +332,7 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     front->wall_ns = wall_ns;
     bool requested = front->access.handed_in;
     access_begin_turn(&front->access, now_ns);
+    cluster_settings_turn(front);
     front_look_at_memory(front);
     front_rates_turn(front);
     if (front->audit.scripted != 0)
@@ -396,6 +399,8 @@ int64_t front_next_timer_ns(const struct front *front)
         next = front->listening.order.round_end_ns;
     if (routes_next_ns(front) < next)
         next = routes_next_ns(front);
+    if (cluster_settings_next_ns(front) < next)
+        next = cluster_settings_next_ns(front);
     if (rights_next_ns(front) < next)
         next = rights_next_ns(front);
     if (front->queues[LIST_POSTPONED].first != NULL && front->wake_ns < next)

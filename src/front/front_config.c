@@ -10,6 +10,7 @@
 #include "front/cluster/cluster.h"
 #include "front/front_errand.h"
 #include "front/front_text.h"
+#include "front/settings/cluster_settings.h"
 
 /* ---- the host's family ---- */
 
@@ -108,7 +109,7 @@ void front_config_get(struct front_call *call, struct buffer *reply)
 
 static enum front_outcome settings_fetched(struct front_call *call)
 {
-    front_settings_heard(call->front, buffer_span(&call->connection->errand->parts[0].answer));
+    (void)front_settings_read(buffer_span(&call->connection->errand->parts[0].answer), &call->front->heard);
     return front_execute_plain(call, front_config_get);
 }
 
@@ -243,12 +244,15 @@ bool front_config_is_usual(const struct front_call *call)
 bool front_config_encode(const struct front_call *call, struct buffer *out)
 {
     struct shared_settings settings;
-    return shared_part(call, &settings) && front_settings_encode(&settings, out);
+    if (!shared_part(call, &settings))
+        return false;
+    cluster_settings_expect(call->front, &settings);
+    return front_settings_encode(&settings, out);
 }
 
 /* ---- the file ---- */
 
-/* A replicated setting outlives a restart by itself, unless the file sets it back. */
+/* A replicated setting outlives a restart by itself. It is written only where the options name it already. */
 static bool belongs_in_file(const struct front *front, const struct parameter *parameter)
 {
     if (parameter->family == &config_shared)
@@ -341,14 +345,13 @@ bool front_check_setting(struct front *front, const struct front_setting *settin
     return refuse_setting(setting, reason, why, why_size);
 }
 
-/* The groups are told as soon as they can be (front_upkeep.c). */
+/* Whether the cluster gets it is decided in settings/cluster_settings.h. */
 static bool wish(struct front *front, uint32_t place, struct span value, char *why)
 {
     snprintf(why, WHY_SIZE_MAX, "%s", NOT_OF_GATEWAY);
     if (route_is_gateway(&front->access) || !front_settings_choose(&front->wished, place, value, why))
         return false;
     front->wished_places |= UINT64_C(1) << place;
-    front_upkeep_wish(front);
     return true;
 }
 

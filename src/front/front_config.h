@@ -34,7 +34,9 @@ bool front_settings_encode(const struct shared_settings *settings, struct buffer
 bool front_settings_need_redis_8(const struct shared_settings *settings);
 /* All of them, as this node's copy of `default` has them; without one, as it last heard. */
 struct shared_settings front_settings_now(struct front *front);
-/* An answer to OP_SETTINGS. */
-void front_settings_heard(struct front *front, struct span answer);
+/* Chooses the settings in an answer to OP_SETTINGS. False: it is an error. */
+bool front_settings_read(struct span answer, struct shared_settings *out);
+/* Appends a value as CONFIG GET shows it. */
+void front_settings_print(uint32_t setting, int64_t value, struct buffer *out);
 
 #endif

@@ -7,6 +7,7 @@
 #include "front/front_config.h"
 #include "front/front_text.h"
 #include "front/log/log_config.h"
+#include "front/settings/cluster_settings.h"
 
 enum { MIB = 1 << 20 };
 
@@ -436,6 +437,7 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
              is_within_agreed(front, number, why);
         if (ok && commit) {
             front->options.memory_bytes_max = number;
+            cluster_settings_own_maxmemory(front);
             front_look_at_memory(front);
         }
         return ok;

@@ -5,6 +5,7 @@
 #include "base/time.h"
 #include "front/front_config.h"
 #include "front/front_text.h"
+#include "front/settings/cluster_settings.h"
 
 /* Their places are behind those of the settings. */
 static const struct {
@@ -114,15 +115,18 @@ bool front_settings_need_redis_8(const struct shared_settings *settings)
     return false;
 }
 
-void front_settings_heard(struct front *front, struct span answer)
+bool front_settings_read(struct span answer, struct shared_settings *out)
 {
+    if (answer.size == 0 || answer.data[0] != '%')
+        return false;
     for (struct span rest = resp_elements(answer); rest.size > 0;) {
         struct span name = resp_content(resp_next(&rest)), text = resp_content(resp_next(&rest));
         char why[WHY_SIZE_MAX];
         for (uint32_t i = 0; i < KV_SETTING_COUNT; i++)
             if (front_same(name, kv_setting_specs[i].name))
-                front->heard.chosen[i] = number_read(i, text, &front->heard.values[i], why);
+                out->chosen[i] = number_read(i, text, &out->values[i], why);
     }
+    return true;
 }
 
 struct shared_settings front_settings_now(struct front *front)
@@ -130,7 +134,7 @@ struct shared_settings front_settings_now(struct front *front)
     struct buffer answer;
     buffer_init(&answer, front->heap);
     if (access_read_here(&front->access, 0, OP_SETTINGS, NULL, &answer))
-        front_settings_heard(front, buffer_span(&answer));
+        (void)front_settings_read(buffer_span(&answer), &front->heard);
     buffer_free(&answer);
     struct shared_settings now;
     for (uint32_t i = 0; i < KV_SETTING_COUNT; i++) {
@@ -162,21 +166,27 @@ static void events_print(int64_t events, struct buffer *out)
     }
 }
 
-static void shared_print(struct front *front, uint32_t place, struct buffer *out)
+void front_settings_print(uint32_t setting, int64_t value, struct buffer *out)
 {
-    int64_t value = front_settings_now(front).values[setting_at(place)];
-    if (place == KV_EVENTS)
+    if (setting == KV_EVENTS)
         events_print(value, out);
-    else if (place == KV_POLICY)
+    else if (setting == KV_POLICY)
         front_print(out, "%s", policies[value]);
     else
         front_print(out, "%lld", (long long)value);
+}
+
+static void shared_print(struct front *front, uint32_t place, struct buffer *out)
+{
+    front_settings_print(setting_at(place), front_settings_now(front).values[setting_at(place)], out);
 }
 
 /* The groups have taken it by the time that it is committed. */
 static bool shared_set(struct front *front, uint32_t place, struct span value, bool commit, char *why)
 {
     struct shared_settings tried;
+    if (commit)
+        cluster_settings_were_set(front);
     return front_settings_choose(commit ? &front->heard : &tried, place, value, why);
 }
 

@@ -24,6 +24,7 @@
  *     front_member.c       who else is there, for INFO ROLE WAIT
  *     front_command.c      COMMAND
  *     front_config*.c      CONFIG
+ *     settings/            the cluster's settings, and what the node's options may do to them
  *     front_multi.c        MULTI EXEC DISCARD
  *     front_watch.c        WATCH UNWATCH
  *     tx/                  transactions that stay open or span groups
@@ -154,9 +155,8 @@ struct shared_settings {
 /* known_group.marks (front_upkeep.c) */
 enum group_mark {
     MARK_INHERITED = 1 << 0,
-    MARK_WISH_DUE = 1 << 1,
+    MARK_SETTINGS_DIFFER = 1 << 1, /* from those of `default`, at the last look (settings/settings_groups.c) */
     MARK_TELLING = 1 << 2,
-    MARK_NEWER_WISH_DUE = 1 << 3, /* the wished settings that need LEVEL_REDIS_8; they are told after the others */
     MARK_UNBINDING = 1 << 4,      /* front_unbind_in_shards has asked it, */
     MARK_UNBOUND = 1 << 5,        /* and has had an answer or an error */
 };
@@ -274,12 +274,8 @@ struct front {
     char idle[FRONT_IDLE_MAX][FRONT_IDLE_SIZE]; /* values of config_idle; empty: not set */
     struct shared_settings heard, wished;       /* from `default`; by this node's options */
     uint64_t wished_places;                     /* bits: the names that those used */
-    struct wish_round {                         /* shards/shard_wishes.c */
-        bool due, asks, at_default;
-        uint32_t slot; /* the first whose shard has not been told */
-    } wish_round;
+    struct cluster_settings *cluster_settings;  /* settings/cluster_settings.h; may be NULL */
     int64_t upkeep_ns;       /* none before */
-    bool wishes_wait;        /* while this node only copies its groups */
     bool upkeep_done;        /* all is told, or under way, */
     uint64_t upkeep_changes; /* as of these node_group_changes */
     struct access access;
@@ -489,8 +485,6 @@ struct span front_explain_unknown(struct span value);
 struct span front_explain_setting(struct span value);
 
 /* front_upkeep.c */
-/* The settings in front.wished are to be told to the groups, but not while this node only copies them. */
-void front_upkeep_wish(struct front *front);
 void front_upkeep_turn(struct front *front);
 /* Do this node's copies show a lease that would end with it? */
 bool front_binds_leases(struct front *front);

@@ -2,6 +2,7 @@
 #include "front/front_memory.h"
 
 #include "front/front_wrapper.h"
+#include "front/settings/cluster_settings.h"
 #include "node/node_shards.h"
 
 static uint16_t flags_of(enum node_memory memory)
@@ -12,6 +13,8 @@ static uint16_t flags_of(enum node_memory memory)
 void front_look_at_memory(struct front *front)
 {
     enum node_memory memory = node_memory(front->node, front->options.memory_bytes_max);
+    if (memory == MEMORY_EVICTS && !cluster_settings_allow_eviction(front))
+        memory = node_memory(front->node, front_data_bytes(front) / 8 * 9 + 1024);
     front->full = memory == MEMORY_FULL;
     front->memory_flags = flags_of(memory);
     front->memory_varies = node_memory_varies(front->node);

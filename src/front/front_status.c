@@ -8,6 +8,7 @@
 #include "front/front_text.h"
 #include "front/members/membership.h"
 #include "front/sentinel/sentinel.h"
+#include "front/settings/cluster_settings.h"
 #include "front/shards/shard_status.h"
 #include "front/tx/tx.h"
 #include "node/node_copy.h"
@@ -372,6 +373,7 @@ static void status_json(const struct front_call *call, struct buffer *out)
     front_print(out, "]");
     shard_print_status(front, out);
     tx_print_status(front, out);
+    cluster_settings_print_status(front, out);
     peers_json(call, out);
     node_counters_json(node_counters(front->node), out);
     front_counters_json(&front->counters, out);

@@ -1,11 +1,10 @@
-/* What a node tells its groups unasked, once after it has started or they were made: to each, the replicated settings
- * that its options name; to those beside `default`, the settings and functions of that one, which a group takes only
- * the first time (OP_INHERIT). This is handed in before anything of this node's clients that could depend on it.
+/* What a node tells its groups unasked, once after it has started or they were made: to those beside `default`, the
+ * settings and functions of that one, which a group takes only the first time (OP_INHERIT). This is handed in before
+ * anything of this node's clients that could depend on it.
  *
  * And before a handover: that the leases of its clients are not to end with it, however long it stays away. */
 #include "base/time.h"
 #include "front/front_config.h"
-#include "front/shards/all_shards.h"
 #include "node/node_copy.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
@@ -120,11 +119,6 @@ static bool is_to_inherit(const struct known_group *known)
     return known->number != 0 && (known->marks & MARK_INHERITED) == 0;
 }
 
-static bool is_untold(const struct known_group *known)
-{
-    return is_to_inherit(known) || (known->marks & (MARK_WISH_DUE | MARK_NEWER_WISH_DUE)) != 0;
-}
-
 static void told(const struct ask *ask, const struct answer *answer)
 {
     struct front *front = ask->context;
@@ -134,22 +128,9 @@ static void told(const struct ask *ask, const struct answer *answer)
     known->marks &= (uint16_t)~MARK_TELLING;
     if (answer->kind != ANSWER_VALUE)
         front->upkeep_ns = front->now_ns + AGAIN_NS;
-    else if (is_to_inherit(known))
-        known->marks |= MARK_INHERITED;
-    else if ((known->marks & MARK_WISH_DUE) != 0)
-        known->marks &= (uint16_t)~MARK_WISH_DUE;
     else
-        known->marks &= (uint16_t)~MARK_NEWER_WISH_DUE;
-    front->upkeep_done &= !is_untold(known);
-}
-
-/* Either the settings that need LEVEL_REDIS_8, or the others. */
-static bool wish_encode(const struct front *front, bool newer, struct buffer *out)
-{
-    struct shared_settings wished = front->wished;
-    for (uint32_t i = 0; i < KV_SETTING_COUNT; i++)
-        wished.chosen[i] &= newer == (i >= KV_SETTING_REDIS_8_FIRST);
-    return front_settings_encode(&wished, out);
+        known->marks |= MARK_INHERITED;
+    front->upkeep_done &= !is_to_inherit(known);
 }
 
 static bool encode(struct front *front, const struct known_group *known, struct buffer *out)
@@ -157,11 +138,6 @@ static bool encode(struct front *front, const struct known_group *known, struct 
     buffer_clear(out);
     if (is_to_inherit(known))
         return inheritance_encode(front, known->number, out);
-    if ((known->marks & MARK_WISH_DUE) != 0)
-        return wish_encode(front, false, out);
-    if ((known->marks & MARK_NEWER_WISH_DUE) != 0 &&
-        known_group_has_level(&front->access, known->number, LEVEL_REDIS_8))
-        return wish_encode(front, true, out);
     return front->handover.leaves && unbinding_encode(front, known->number, out);
 }
 
@@ -169,7 +145,7 @@ static bool encode(struct front *front, const struct known_group *known, struct 
 static void tell(struct front *front, struct known_group *known)
 {
     uint32_t group = known->number;
-    if ((known->marks & MARK_TELLING) != 0 || !(is_untold(known) || front->handover.leaves) ||
+    if ((known->marks & MARK_TELLING) != 0 || !(is_to_inherit(known) || front->handover.leaves) ||
         !known_group_has_level(&front->access, group, LEVEL_TYPES) || !node_request_room(front->node, group, false) ||
         (is_to_inherit(known) && !can_bequeath(front, group)) || !encode(front, known, &front->other))
         return;
@@ -178,33 +154,19 @@ static void tell(struct front *front, struct known_group *known)
         known->marks |= MARK_TELLING;
 }
 
-void front_upkeep_wish(struct front *front)
-{
-    front->wishes_wait = node_only_copies(front->node);
-    if (front->wishes_wait)
-        return;
-    uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups);
-    for (uint32_t i = 0; i < count; i++)
-        known_group_of(&front->access, groups[i])->marks |=
-            MARK_WISH_DUE | (front_settings_need_redis_8(&front->wished) ? MARK_NEWER_WISH_DUE : 0);
-    front->upkeep_done = false;
-}
-
 void front_upkeep_turn(struct front *front)
 {
-    if (front->wishes_wait)
-        front_upkeep_wish(front);
     uint64_t changes = node_group_changes(front->node);
     bool done = front->upkeep_done && front->upkeep_changes == changes && !front->handover.leaves;
     if (done || front->now_ns < front->upkeep_ns)
         return;
-    uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups), untold = shard_wishes_tell(front);
+    uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups), untold = 0;
     for (uint32_t i = 0; i < count; i++) {
         struct known_group *known = known_group_of(&front->access, groups[i]);
         if (groups[i] != 0 && directory_is_shard(directory_find_number(node_directory(front->node), groups[i])))
             known->marks |= MARK_INHERITED; /* it has its parent's settings and functions */
         tell(front, known);
-        untold += (known->marks & MARK_TELLING) == 0 && is_untold(known);
+        untold += (known->marks & MARK_TELLING) == 0 && is_to_inherit(known);
     }
     front->upkeep_done = untold == 0 || route_is_gateway(&front->access); /* which has nothing to tell */
     front->upkeep_changes = changes;

@@ -12,6 +12,9 @@ struct node_maxmemory {
     uint64_t held;   /* lower if the node has too little memory for that */
 };
 struct node_maxmemory node_maxmemory(const struct node *node);
+/* From now on the node's grants name this limit of a service's data (contract/memory.h), and not that of its groups'
+ * specifications. 0: no limit. */
+void node_limit_services(struct node *node, uint64_t bytes);
 
 /* The most data that a group may ever have, as its log says. A cap counts (memory/node_cap.c). 0: not known. */
 struct node_shares {

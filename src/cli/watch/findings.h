@@ -48,6 +48,7 @@
     X(ELECTION_TIMEOUT, "election-timeout-short", "setting", "warning")                                                \
     X(MAXMEMORY_ABOVE_LIMIT, "maxmemory-above-limit", "setting", "warning")                                            \
     X(MAXMEMORY_DIFFERS, "maxmemory-differs", "setting", "warning")                                                    \
+    X(OPTIONS_IGNORED, "options-ignored", "setting", "warning")                                                        \
     X(MEMORY_NEARLY_FULL, "memory-nearly-full", "setting", "warning")                                                  \
     X(MAXCLIENTS, "maxclients-nearly-used", "setting", "warning")                                                      \
     X(NAME_TAKEN, "group-name-taken", "setting", "warning")                                                            \

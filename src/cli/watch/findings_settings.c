@@ -301,6 +301,56 @@ static void look_at_limits_of_down(const struct exam *exam)
     json_decref(tally);
 }
 
+/* The other settings of the cluster can stand only in a configuration file. */
+static bool is_flag(const char *name)
+{
+    return strcmp(name, "maxmemory") == 0 || strcmp(name, "maxmemory-policy") == 0 || strcmp(name, "etcd-history") == 0;
+}
+
+static void add_users_ignored(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    struct advice advice = {
+        exam, finding_add(exam, FINDING_OPTIONS_IGNORED, id,
+                          "the users in the options of node %u apply at that node only, and the cluster has none\n"
+                          "Give them to the cluster with ACL LOAD at that node, or take them out of its options.",
+                          id)};
+    remedy_begin(advice, "If all nodes are to have these users");
+    step_redis(advice, node, "ACL LOAD");
+}
+
+static void look_at_ignored_options(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    enum { FLAGS_MAX = 3 };
+    const char *flags[2 * FLAGS_MAX + 1] = {NULL};
+    size_t flag_count = 0;
+    struct phrase list = {""};
+    FOR_EACH (option, figure_at(node, "ignored_options")) {
+        const char *name = figure_text(option, "name"), *kept = figure_text(option, "cluster_value");
+        if (strcmp(name, "users") == 0) {
+            add_users_ignored(exam, node, id);
+            continue;
+        }
+        phrase_add(&list, "%s%s is %s, not %s", list.text[0] != '\0' ? "; " : "", name, kept,
+                   figure_text(option, "value"));
+        if (is_flag(name) && flag_count < FLAGS_MAX) {
+            flags[2 * flag_count] = name;
+            flags[2 * flag_count++ + 1] = kept;
+        }
+    }
+    if (list.text[0] == '\0')
+        return;
+    struct advice advice = {
+        exam, finding_add(exam, FINDING_OPTIONS_IGNORED, id,
+                          "the cluster has kept its settings against the options of node %u: %s\n"
+                          "Restart the node without these options, or with the cluster's values. Any other new value "
+                          "would change the cluster's.",
+                          id, list.text)};
+    if (flag_count == 0)
+        return;
+    remedy_begin(advice, "To give the node the cluster's values");
+    step_restart(advice, node, flags);
+}
+
 static void look_at_clients(const struct exam *exam, const json_t *node, uint32_t id)
 {
     double clients = figure(node, "info.connected_clients"), clients_max = figure(node, "info.maxclients");
@@ -393,6 +443,7 @@ void findings_of_settings(const struct exam *exam)
             look_at_memory_used(exam, node, id);
             look_at_memory_of_others(exam, node, id);
             look_at_maxmemory_of_start(exam, node, id);
+            look_at_ignored_options(exam, node, id);
             look_at_dns(exam, node, id);
         }
         look_at_clients(exam, node, id);

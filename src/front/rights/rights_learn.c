@@ -7,6 +7,7 @@
 #include "base/time.h"
 #include "front/front_internal.h"
 #include "front/front_users.h"
+#include "front/settings/cluster_settings.h"
 
 static const int64_t POLL_NS = NS_PER_S, AGAIN_NS = 50 * NS_PER_MS;
 
@@ -113,9 +114,11 @@ static void confirm(struct front *front)
     rights->has_brought = false;
 }
 
-static bool has_users_to_bring(const struct rights *rights)
+static bool has_users_to_bring(struct front *front)
 {
-    return rights->named.size > 0 && (rights->users.version == 0 || rights->overwrites);
+    const struct rights *rights = &front->rights;
+    return rights->named.size > 0 &&
+           (rights->overwrites || (rights->users.version == 0 && cluster_settings_allow_users(front)));
 }
 
 /* False: it is of no use. */
@@ -126,7 +129,7 @@ static bool read_answered(struct front *front, struct span answer)
     /* The first answer counts whatever its version: what was kept may be of a cluster that this one was restored of. */
     if (!below_level && !(first ? table_take(front, table_in(answer)) : rights_heard(front, answer)))
         return false;
-    rights->asking.load_due = !below_level && has_users_to_bring(rights);
+    rights->asking.load_due = !below_level && has_users_to_bring(front);
     if (first && !rights->asking.load_due)
         confirm(front);
     return true;
@@ -238,7 +241,7 @@ void rights_turn(struct front *front)
     struct rights *rights = &front->rights;
     struct users_asking *asking = &rights->asking;
     bool follows = rights_look_here(front) || front->options.users_patience_ns == 0;
-    bool polls = !follows || !rights->users.confirmed || asking->failed || has_users_to_bring(rights);
+    bool polls = !follows || !rights->users.confirmed || asking->failed || has_users_to_bring(front);
     if (asking->wanted > asking->begun || (polls && asking->next_ns <= front->now_ns && rights_cluster_answers(front)))
         ask(front);
     if (asking->wake_ns <= front->now_ns)

@@ -5,7 +5,6 @@
  *
  *     all_shards.c       that errand
  *     join.c             from the answers of all to one
- *     shard_wishes.c     the replicated settings that a node's options name
  *     shard_figures.c    INFO keyspace and DEBUG DIGEST
  *     shard_scripts.c    EVALSHA and SCRIPT EXISTS of a script that only some shards have seen */
 #ifndef LOCKSTEP_FRONT_SHARDS_ALL_SHARDS_H
@@ -43,10 +42,6 @@ struct covered {
     struct span answer;
 };
 struct covered all_shards_covered(struct span answer);
-
-/* Takes over the telling of the wished settings to `default` if that may have been split, and goes on to all shards.
- * True: it has more to submit, and needs another turn. */
-bool shard_wishes_tell(struct front *front);
 
 /* Is it an INFO keyspace or a DEBUG DIGEST that this node cannot answer from its own copies? */
 bool shard_figures_are_wanted(const struct front_call *call);

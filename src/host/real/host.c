@@ -14,6 +14,7 @@
 #include "base/heap_system.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
+#include "host/real/host_options_note.h"
 #include "host/real/host_users.h"
 #include "host/real/process.h"
 #include "host/real/promotion/promotion.h"
@@ -430,6 +431,7 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
         host_recall_members(host);
     if (status == OK)
         status = host_crew_open(host, why, why_size);
+    enum settings_past past = status == OK ? host_directory_past(host) : PAST_UNKNOWN;
     if (status == OK)
         status = host_make_node(host, why, why_size);
     if (status == ERROR_WRONG_CLUSTER && asks_to_join && host->joining.node != 0)
@@ -440,6 +442,8 @@ static int make_parts(struct real_host *host, char *why, size_t why_size)
         status = make_front(host, why, why_size);
     if (status == OK)
         status = host_users_begin(host, why, why_size);
+    if (status == OK)
+        status = host_options_note_begin(host, past, why, why_size);
     if (status == OK)
         status = make_transport(host, why, why_size);
     if (status == OK && host->options.listen != NULL)

@@ -9,6 +9,7 @@
 #include "access/service_group.h"
 #include "base/error.h"
 #include "base/heap_system.h"
+#include "front/settings/cluster_settings.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
 #include "host/real/process.h"
@@ -198,7 +199,8 @@ static int open_front(struct real_host *host, uint32_t place, char *why, size_t 
                                            .now_ns = clock_monotone_ns(),
                                            .clock_ns = read_clock},
                                 .values = host->options.fronts[place].values,
-                                .shared_protocol = host_fronts_protocol(host, kind->group)};
+                                .shared_protocol = host_fronts_protocol(host, kind->group),
+                                .etcd_history = cluster_settings_etcd_history(host->front)};
     if (getrandom(setup.secret, sizeof setup.secret, 0) != (ssize_t)sizeof setup.secret) {
         heap_destroy_system(heap);
         snprintf(why, why_size, "the system gives no random bytes for the front of --%s", kind->port.name);

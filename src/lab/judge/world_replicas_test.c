@@ -11,6 +11,7 @@
 #define SITES_MAX 34
 
 #include "base/panic.h"
+#include "front/settings/cluster_settings.h"
 #include "host/world/sites/copies.h"
 #include "lab/judge/shards_testing.h"
 #include "node/memory/memory_rules.h"
@@ -109,6 +110,31 @@ static bool groups_rest(const struct world *world)
     return true;
 }
 
+static void ignore_limit(void *context, uint64_t bytes)
+{
+    (void)context, (void)bytes;
+}
+
+static bool drop_note(void *context, struct span note)
+{
+    (void)context, (void)note;
+    return true;
+}
+
+static void drop_sentence(void *context, bool warns, const char *sentence)
+{
+    (void)context, (void)warns, (void)sentence;
+}
+
+/* As the options of a founder do. */
+static void make_cache(struct front *front)
+{
+    const struct settings_setup setup = {.host = {.limit = ignore_limit, .keep = drop_note, .log = drop_sentence},
+                                         .past = PAST_FOUNDER};
+    assert_true(front_set(front, &(struct front_setting){"maxmemory-policy", "allkeys-random"}, NULL, 0));
+    assert_true(cluster_settings_begin(front, &setup));
+}
+
 static void begin_storm(struct world *world)
 {
     sites.random = world_dice(run.seed, KEY_OUTSIDE, 1, 0);
@@ -121,8 +147,7 @@ static void begin_storm(struct world *world)
     }
     clients.may_lack_memory = run.is_cache; /* that replica refuses writes while it has no key that could be evicted */
     if (run.is_cache)
-        assert_true(
-            front_set(sites.list[0].front, &(struct front_setting){"maxmemory-policy", "allkeys-random"}, NULL, 0));
+        make_cache(sites.list[0].front);
     run.amnesia_ns = world->now_ns + draw(4000) * NS_PER_MS;
     world_begin_faults(world, run.faults, FAULTS_NS);
 }

@@ -35,7 +35,8 @@
     FEATURE(sentinels) \
     FEATURE(stops) \
     FEATURE(errors) \
-    FEATURE(recoveries)
+    FEATURE(recoveries) \
+    FEATURE(options)
 /* clang-format on */
 
 #endif

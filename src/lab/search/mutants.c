@@ -8,6 +8,7 @@
 #include "base/time.h"
 #include "front/consistency/consistency_rules.h"
 #include "front/listen/listen_rules.h"
+#include "front/settings/settings_rules.h"
 #include "front/shards/shards_rules.h"
 #include "lab/exhibit/exhibit.h"
 #include "lab/own/own.h"
@@ -41,7 +42,8 @@ enum { NODES = 5, NODES_3K_PLUS_1 = 4, CLIENTS = 5, RUN_S = 60, GATEWAYS = 2 };
 static const char *const other_rules[] = {KV_RULES,      KV_SHARD_RULES, FRONT_SHARD_RULES, LISTEN_RULES,
                                           STORAGE_RULES, READS_RULES,    PBFT_RULES,        SYNCHRONY_VIEW_RULES,
                                           MIRROR_RULES,  LEASE_RULES,    CONSISTENCY_RULES, NAMES_RULES,
-                                          BROKER_RULES,  TX_RULES,       LOCK_GUARD_UNCHECKED};
+                                          BROKER_RULES,  TX_RULES,       LOCK_GUARD_UNCHECKED,
+                                          SETTINGS_NEWCOMER_DECIDES};
 
 bool mutant_is(const struct mutant *mutant, const char *name)
 {
@@ -204,6 +206,7 @@ static const struct exhibit_spare sharded_spares[] = {
     {"consistency", "takes clients that choose a level: the scenarios of consistency levels find it"},
     {"revision-reused", "takes a restore: world_names_test.c finds it"},
     {"outage-counts", "no history tells it from a slow client: the scenario etcd-lease-outlasts-outage finds it"},
+    {"settings", "takes a node with foreign options: features_test.sh finds it"},
     {"presence", "takes followers of default: follower_source_test.c finds it"},
     {"one-threshold", "takes shards: placement_test.c finds it"},
     {"balance", "takes shards: world_balance_test.c finds it"},

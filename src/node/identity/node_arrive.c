@@ -20,6 +20,7 @@
 #include "contract/text.h"
 #include "node/identity/identity_internal.h"
 #include "node/identity/identity_rules.h"
+#include "node/node_arrival.h"
 
 enum { AGAIN_MS = 100, LIFE_SIZE = 12 };
 
@@ -412,6 +413,11 @@ void node_arrive_turn(struct node *node)
 int64_t node_arrive_next_ns(const struct node *node)
 {
     return node->arriving ? identity_of(node)->arrive_again_ns : INT64_MAX;
+}
+
+enum node_arrival node_arrival(const struct node *node)
+{
+    return node->arriving ? ARRIVAL_PENDING : node->identity.since == 0 ? ARRIVAL_FOUNDED : ARRIVAL_LATER;
 }
 
 /* ---- what it waits for ---- */

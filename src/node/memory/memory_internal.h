@@ -40,6 +40,8 @@ struct node_grants {
     uint64_t maxmemory;  /* as the front said last */
     uint64_t heap_bytes; /* in the heaps of all services */
     uint64_t surplus_bytes;
+    bool has_service_limit; /* node_limit_services */
+    uint64_t service_limit;
     int64_t fit_ns; /* grants are not fitted to the budget again before this */
 };
 

@@ -54,6 +54,25 @@ static uint64_t share_of(const struct member *member)
     return smaller(node_data_share(member->node), heap_size(member->service_heap) / 8 * 5);
 }
 
+static uint64_t data_max_of(const struct member *member)
+{
+    const struct node_grants *grants = grants_of(member->node);
+    return grants->has_service_limit ? grants->service_limit : member->spec->tuning.service_bytes_max;
+}
+
+void node_limit_services(struct node *node, uint64_t bytes)
+{
+    struct node_grants *grants = grants_of(node);
+    if (grants->has_service_limit && grants->service_limit == bytes)
+        return;
+    grants->has_service_limit = true;
+    grants->service_limit = bytes;
+    for (uint32_t i = 0; i < node->member_count; i++) {
+        grant_of(node->members[i])->settled = false;
+        member_wake(node->members[i]);
+    }
+}
+
 /* Each thread may run a script at the same time. */
 static uint64_t scratch_of(const struct node *node)
 {
@@ -324,7 +343,7 @@ static void propose_answering(struct member *member, uint64_t bytes, uint64_t wa
                                        .share = share,
                                        .scratch = scratch_of(node),
                                        .answers = wanted_index,
-                                       .data_max = member->spec->tuning.service_bytes_max,
+                                       .data_max = data_max_of(member),
                                        .command_max = member->spec->tuning.command_bytes_max};
     state->proposed = grant;
     state->next_ns = state->again_ns = node->now_ns + AGAIN_MS * NS_PER_MS;
@@ -508,7 +527,7 @@ static bool is_outdated(const struct member *member, uint64_t share)
     uint64_t slack = share / 64;
     return memory->own.share > share + slack || memory->own.share + slack < share ||
            memory->own.scratch != scratch_of(member->node) || memory->instance != member->spec->instance ||
-           memory->own.data_max != member->spec->tuning.service_bytes_max ||
+           memory->own.data_max != data_max_of(member) ||
            memory->own.command_max != member->spec->tuning.command_bytes_max;
 }
 

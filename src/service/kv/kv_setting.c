@@ -1,5 +1,8 @@
 /* Replicated settings (kv_setting.h). Those that were set are items of the own row "settings": name, decimal value. */
-#include "service/kv/kv_value.h"
+#include "service/kv/kv_row.h"
+
+#define RECORD_ROW "settings-record"
+enum { RECORD_SIZE_MAX = 1024 };
 
 #define SPEC(constant, ...) [constant] = {__VA_ARGS__},
 const struct kv_setting_spec kv_setting_specs[KV_SETTING_COUNT] = {KV_SETTING_LIST(SPEC)};
@@ -63,4 +66,27 @@ void kv_settings(struct kv_call *call)
         kv_call_bulk(call, span_string(kv_setting_specs[i].name));
         kv_call_count(call, call->kv->settings[i]);
     }
+}
+
+static struct span record_of(const struct kv *kv)
+{
+    struct span bytes;
+    return kv_row_get(kv, RECORD_ROW, (struct item_key){0}, &bytes) ? bytes : span_string("");
+}
+
+void kv_settings_record(struct kv_call *call)
+{
+    kv_call_bulk(call, record_of(call->kv));
+}
+
+void kv_settings_replace(struct kv_call *call)
+{
+    struct span before = kv_call_next(call), after = kv_call_next(call);
+    if (after.size > RECORD_SIZE_MAX) {
+        kv_call_error(call, "ERR the record of settings has at most 1024 bytes");
+        return;
+    }
+    if (span_equal(before, record_of(call->kv)))
+        kv_row_put(call->kv, RECORD_ROW, (struct item_key){0}, after);
+    kv_call_bulk(call, record_of(call->kv));
 }

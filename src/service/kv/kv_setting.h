@@ -1,7 +1,13 @@
 /* Settings that decide what commands do, and so are part of the replicated state.
  *
  *     OP_CONFIGURE   arguments: name, value in decimal; repeated. Sets all or none
- *     OP_SETTINGS    a read; answers a map of all names to integers */
+ *     OP_SETTINGS    a read; answers a map of all names to integers
+ *
+ * From LEVEL_CLUSTER_SETTINGS on, `default` also keeps a record for the settings that nodes act on. The service does
+ * not look into it (front/settings/settings_record.c).
+ *
+ *     OP_SETTINGS_RECORD    a read; answers its bytes, which are none at first
+ *     OP_SETTINGS_REPLACE   arguments: the bytes that it must have, and its new ones. Answers the bytes afterwards */
 #ifndef LOCKSTEP_SERVICE_KV_SETTING_H
 #define LOCKSTEP_SERVICE_KV_SETTING_H
 

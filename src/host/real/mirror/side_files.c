@@ -15,6 +15,7 @@
 
 #include "host/real/disk_home.h"
 #include "host/real/durable.h"
+#include "host/real/host_options_note.h"
 #include "host/real/kept_users.h"
 #include "host/real/promotion/promotion.h"
 #include "storage/mirror/mirror.h"
@@ -207,10 +208,9 @@ static bool copy_keys(const char *from, const char *to, bool replace)
     return good;
 }
 
-/* Nothing removes this file, so a side without it has lost it, and the other side's copy is the only one. */
-static bool copy_backup_time(const char *from, const char *to, bool replace)
+/* Nothing removes such a file, so a side without it has lost it, and the other side's copy is the only one. */
+static bool copy_lasting(const char *from, const char *to, const char *name, bool replace)
 {
-    static const char name[] = "last-backup";
     return !exists(from, name) || (!replace && exists(to, name)) || side_copy_file(from, to, name);
 }
 
@@ -223,5 +223,6 @@ bool side_copy_all(const char *from, const char *to, bool replace)
         return false;
     if ((replace || !exists(to, SUPERSEDED_FILE)) && !side_copy_file(from, to, SUPERSEDED_FILE))
         return false;
-    return copy_keys(from, to, replace) && copy_backup_time(from, to, replace);
+    return copy_keys(from, to, replace) && copy_lasting(from, to, "last-backup", replace) &&
+           copy_lasting(from, to, OPTIONS_NOTE_FILE, replace);
 }

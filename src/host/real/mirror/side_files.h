@@ -19,7 +19,7 @@ bool side_has_stranger(const char *directory, char *name, size_t name_size);
 bool side_copy_file(const char *from, const char *to, const char *name);
 /* Copies all files of the host that `to` lacks, or with `replace` all that differ. A key is never removed, and
  * is replaced only by one that was written later. The file `predecessor` is copied only with `replace`, and
- * `last-backup` is never removed. Damaged users count as lacking if `from` has whole ones. */
+ * `last-backup` and `options` are never removed. Damaged users count as lacking if `from` has whole ones. */
 bool side_copy_all(const char *from, const char *to, bool replace);
 
 #endif
