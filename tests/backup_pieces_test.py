@@ -243,6 +243,34 @@ def deleted_file(site):
         assert follower.said("was deleted") and not follower.said("saved before can be restored")
 
 
+def lost_disk(site):
+    """A follower goes on without one of its 2+1 disks, also in a new file and after a restart, but not without two."""
+    port = site.serve(site.folder(), 1, *PATIENT)
+    disks = [pathlib.Path(site.folder()) for _ in range(3)]
+    save = "backup", "save", *map(str, disks), "--pieces", "2+1", "-p", str(port), "--follow"
+    shutil.rmtree(disks[1])
+    assert "cannot list the directory" in refused(*save)  # without a backup, that is more likely a slip
+    disks[1].mkdir()
+    follower = site.start(*save)
+    until("it follows", lambda: follower.said("following"))
+    shutil.rmtree(disks[1])
+    until("it warns", lambda: follower.said("goes on with 2 of its 3 pieces"))
+    ask(port, "SET", "meanwhile", "1")
+    disks[1].mkdir()
+    until("it uses the disk again", lambda: follower.said("is whole again"))
+    shutil.rmtree(disks[0])
+    follower.process.terminate()
+    assert follower.process.wait(60) == 0 and follower.said("lacks 1 of its pieces")
+    assert ask(restored(site, *disks), "GET", "meanwhile") == b"1"
+
+    follower = site.start(*save, "--new-file-every", "1s")
+    until("it begins a new file", lambda: follower.said("following in"))
+    assert follower.said("goes on with 2 of its 3 pieces")
+    disks[1].rename(f"{disks[1]}.gone")
+    assert follower.process.wait(60) == 1 and follower.said("Too few pieces are left")
+    assert ask(restored(site, f"{disks[1]}.gone", disks[2]), "GET", "meanwhile") == b"1"
+
+
 def make_stored(folder):
     with Site() as site:
         port = site.serve(site.folder())
@@ -257,6 +285,6 @@ if __name__ == "__main__":
     if sys.argv[1:2] == ["--make"]:
         make_stored(sys.argv[2])
     else:
-        for test in (pieces, one_file, stored_format, series, deleted_file, damaged_beginnings,
+        for test in (pieces, one_file, stored_format, series, deleted_file, lost_disk, damaged_beginnings,
                      damaged_heads_of_pieces):
             tried(test)

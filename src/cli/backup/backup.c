@@ -54,7 +54,9 @@ static int backup(int argc, char **argv)
         return CLI_OK;
     }
     wish.paths = backup_paths_of(argv + 2, count - 1, verb == SAVE ? NULL : &wish.secret);
-    struct series *series = series_open(&wish.paths, verb != SAVE);
+    struct piece_disks disks = {0};
+    wish.form.disks = wish.follow && wish.form.m > 0 ? &disks : NULL;
+    struct series *series = series_open(&wish.paths, verb != SAVE, wish.form.disks != NULL ? wish.form.m : 0);
     if (series == NULL && wish.new_file_ns > 0)
         moving_fail("%s is no directory; --new-file-every needs one, in which it names the files", argv[2]);
     secret_read(&wish.secret);

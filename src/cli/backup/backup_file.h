@@ -48,6 +48,7 @@ void backup_refuse_foreign(const struct pieces *pieces, bool must_exist);
 struct backup_form {
     uint32_t k, m; /* 1+0 for one file */
     const struct secret *secret;
+    struct piece_disks *disks; /* NULL: all pieces are needed; else up to m may be lost while it is written */
 };
 
 struct backup_writer {
@@ -72,6 +73,8 @@ void backup_write(struct backup_writer *writer, enum archive_kind kind, uint32_t
 void backup_commit(struct backup_writer *writer, int64_t time_ns);
 /* Gives up what does not count yet; a stream goes on with a new chapter. */
 void backup_abandon(struct backup_writer *writer);
+/* Between two saves: spends up to that long on the pieces that are lost (pieces_regain). */
+void backup_regain(struct backup_writer *writer, int64_t duration_ns);
 /* The bytes that count, in all of its files together. */
 uint64_t backup_size(const struct backup_writer *writer);
 void backup_write_end(struct backup_writer *writer);

@@ -171,7 +171,8 @@ void backup_refuse_foreign(const struct pieces *pieces, bool must_exist)
         if (file->state == PIECE_PLAIN)
             moving_fail("%s is neither encrypted nor a piece; name it alone, without a key, a passphrase or --pieces",
                         file->path);
-        if (file->state != PIECE_ABSENT && file->state != PIECE_BLANK && pieces_trouble(pieces, file, text))
+        if (file->state != PIECE_ABSENT && file->state != PIECE_BLANK && file->state != PIECE_LOST &&
+            pieces_trouble(pieces, file, text))
             moving_fail("%s. It is left as it is", text);
         exists = exists || file->state == PIECE_BLANK;
     }

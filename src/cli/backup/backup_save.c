@@ -523,6 +523,9 @@ static struct saving *saving_begin(const struct backup_wish *wish, struct donors
 static void saving_end(struct saving *saving)
 {
     tell_saved(saving);
+    if (saving->writer.packed != NULL && pieces_lost_count(saving->writer.packed->pieces) > 0)
+        moving_warn("%s lacks %" PRIu32 " of its pieces; run `lockstep backup repair` once all its disks are back",
+                    saving->writer.name, pieces_lost_count(saving->writer.packed->pieces));
     backup_write_end(&saving->writer);
     series_paths_free(&saving->paths);
     directory_free(&saving->offers.directory);
@@ -550,6 +553,16 @@ static struct saving *begin_new_file(struct saving *former)
     return saving;
 }
 
+static void pause_between_saves(struct saving *saving)
+{
+    uint64_t until_ns = uv_hrtime() + FOLLOW_MS * NS_PER_MS;
+    backup_regain(&saving->writer, FOLLOW_MS * NS_PER_MS);
+    if (saving->series != NULL && saving->wish->form.disks != NULL)
+        series_follow_losses(saving->series, saving->writer.packed->pieces);
+    while (uv_hrtime() < until_ns && !interrupted)
+        uv_sleep(AGAIN_MS);
+}
+
 void backup_save(const struct backup_wish *wish, struct series *series)
 {
     static struct donors donors;
@@ -566,8 +579,7 @@ void backup_save(const struct backup_wish *wish, struct series *series)
         moving_say("following, until Ctrl-C");
     }
     for (bool last = !wish->follow; !last;) {
-        for (int slept_ms = 0; slept_ms < FOLLOW_MS && !interrupted; slept_ms += AGAIN_MS)
-            uv_sleep(AGAIN_MS);
+        pause_between_saves(saving);
         last = interrupted;
         save(saving, last || wish->hold_ns > MARKER_HOLD_MS * NS_PER_MS);
         watch_points(saving);

@@ -137,7 +137,7 @@ static bool go_on_plain(struct backup_writer *writer, const struct backup_paths 
 static bool lacks_only_files(const struct pieces *pieces)
 {
     for (const struct piece_file *file = pieces->files; file < pieces->files + pieces->file_count; file++)
-        if (file->state != PIECE_OURS && file->state != PIECE_ABSENT &&
+        if (file->state != PIECE_OURS && file->state != PIECE_ABSENT && file->state != PIECE_LOST &&
             (file->state != PIECE_BLANK || file->size >= PIECE_HEAD_SIZE))
             return false;
     return true;
@@ -152,6 +152,9 @@ static bool go_on_packed(struct backup_writer *writer, const struct backup_paths
     if (busy != NULL)
         refuse_second_writer(busy);
     writer->name = pieces->name;
+    pieces->disks = form->disks;
+    if (pieces->label.k == 0)
+        pieces_spare_missing(pieces, form->k, true);
     if (pieces->label.k == 0 && may_decline && !lacks_only_files(pieces)) {
         pieces_tell_troubles(pieces);
         pieces_close(pieces);
@@ -169,7 +172,9 @@ static bool go_on_packed(struct backup_writer *writer, const struct backup_paths
     if (!take_scan(writer, &reader, may_decline))
         return false;
     bool anew = writer->saved.size == 0 && lacks_only_files(pieces);
-    if (!anew && pieces_whole_count(pieces) < pieces->file_count) {
+    if (!may_decline) /* a series begins a new file instead */
+        pieces_spare_missing(pieces, form->k, anew);
+    if (!anew && pieces_whole_count(pieces) + pieces_lost_count(pieces) < pieces->file_count) {
         if (!may_decline)
             moving_fail("not all pieces of %s are whole; run `lockstep backup repair` first, or save to new files",
                         pieces->name);
@@ -300,6 +305,12 @@ void backup_abandon(struct backup_writer *writer)
     writer->crc = 0;
     require(ftruncate(writer->file, (off_t)writer->checked) == 0 && lseek(writer->file, 0, SEEK_END) >= 0, "cut",
             writer->name);
+}
+
+void backup_regain(struct backup_writer *writer, int64_t duration_ns)
+{
+    if (writer->packed != NULL)
+        pieces_regain(writer->packed->pieces, duration_ns);
 }
 
 uint64_t backup_size(const struct backup_writer *writer)

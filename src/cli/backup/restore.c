@@ -168,7 +168,7 @@ static int restore(int argc, char **argv)
         subcommand_refuse(&cli_restore, "name one backup, and a new directory with --data");
     moving_begin_small("restore");
     const struct backup_paths paths = backup_paths_of(argv + 1, count, &wish.secret);
-    struct series *series = series_open(&paths, true);
+    struct series *series = series_open(&paths, true, 0);
     secret_read(&wish.secret);
     if (series == NULL)
         backup_read(&reader, &paths, &wish.secret);

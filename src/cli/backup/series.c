@@ -101,13 +101,12 @@ static void insert(struct series *series, int64_t time_ns)
     series->times[place] = time_ns;
 }
 
-static void list_directory(struct series *series, const char *path, bool reads)
+/* False with errno. */
+static bool list_directory(struct series *series, const char *path)
 {
     DIR *directory = opendir(path);
-    if (directory == NULL && (!reads || errno == ENOTDIR || series->directories.count == 1))
-        moving_fail("cannot list the directory %s: %s", path, strerror(errno));
     if (directory == NULL)
-        return; /* each of its pieces is reported when it is needed */
+        return false;
     for (const struct dirent *entry; (entry = readdir(directory)) != NULL;) {
         int64_t time_ns;
         uint64_t cluster;
@@ -122,6 +121,29 @@ static void list_directory(struct series *series, const char *path, bool reads)
         insert(series, time_ns);
     }
     closedir(directory);
+    return true;
+}
+
+/* Each piece in a directory that is lost is reported when it is needed. */
+static void list_directories(struct series *series, bool reads)
+{
+    const struct backup_paths *paths = &series->directories;
+    const char *lost = NULL;
+    uint32_t lost_count = 0;
+    int error = 0;
+    series->count = 0;
+    for (uint32_t i = 0; i < paths->count; i++) {
+        if (list_directory(series, paths->list[i]))
+            continue;
+        if (errno == ENOTDIR || paths->count == 1)
+            moving_fail("cannot list the directory %s: %s", paths->list[i], strerror(errno));
+        if (lost_count++ == 0) {
+            lost = paths->list[i];
+            error = errno;
+        }
+    }
+    if (!reads && lost_count > (series->count > 0 ? series->spare_count : 0))
+        moving_fail("cannot list the directory %s: %s", lost, strerror(error));
 }
 
 static bool is_directory(const char *path)
@@ -132,7 +154,7 @@ static bool is_directory(const char *path)
     return path[strlen(path) - 1] == '/' || (stat(path, &status) == 0 && S_ISDIR(status.st_mode));
 }
 
-struct series *series_open(const struct backup_paths *paths, bool reads)
+struct series *series_open(const struct backup_paths *paths, bool reads, uint32_t spare_count)
 {
     bool any = false;
     for (uint32_t i = 0; i < paths->count; i++)
@@ -141,8 +163,8 @@ struct series *series_open(const struct backup_paths *paths, bool reads)
         return NULL;
     struct series *series = moving_allocate(sizeof *series);
     series->directories = *paths;
-    for (uint32_t i = 0; i < paths->count; i++)
-        list_directory(series, paths->list[i], reads);
+    series->spare_count = spare_count;
+    list_directories(series, reads);
     if (reads && series->count == 0)
         moving_fail("the directory %s has no file that `lockstep backup save` has named; name the backup's file itself",
                     paths->list[0]);
@@ -151,30 +173,53 @@ struct series *series_open(const struct backup_paths *paths, bool reads)
 
 /* ---- writing ---- */
 
-/* The descriptors stay open, and hold the locks until the process ends. */
-static void lock_directories(const struct backup_paths *directories)
+/* The descriptor holds the lock. -1 with errno: the directory cannot be opened. */
+static int lock_directory(const char *path)
 {
-    struct stat statuses[PIECES_MAX];
+    int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0 || flock(directory, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
+        return directory;
+    close(directory);
+    errno = EWOULDBLOCK;
+    return -1;
+}
+
+static void lock_directories(struct series *series)
+{
+    const struct backup_paths *directories = &series->directories;
+    struct stat statuses[PIECES_MAX] = {0};
     for (uint32_t i = 0; i < directories->count; i++) {
         const char *path = directories->list[i];
-        int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (directory < 0 || fstat(directory, &statuses[i]) != 0)
-            moving_fail("cannot open %s: %s", path, strerror(errno));
-        for (uint32_t j = 0; j < i; j++)
+        bool exists = stat(path, &statuses[i]) == 0;
+        for (uint32_t j = 0; exists && j < i; j++)
             if (statuses[i].st_dev == statuses[j].st_dev && statuses[i].st_ino == statuses[j].st_ino)
                 moving_fail("%s and %s are the same directory; each piece needs its own", directories->list[j], path);
-        if (flock(directory, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        series->locks[i] = lock_directory(path);
+        if (series->locks[i] < 0 && errno == EWOULDBLOCK)
             moving_fail("another `lockstep backup save` is writing to %s", path);
+        if (series->locks[i] < 0 && series->spare_count == 0)
+            moving_fail("cannot open %s: %s", path, strerror(errno));
+    }
+}
+
+void series_follow_losses(struct series *series, const struct pieces *pieces)
+{
+    for (uint32_t i = 0; i < series->directories.count; i++) {
+        bool is_lost = pieces->files[i].state == PIECE_LOST;
+        if (is_lost && series->locks[i] >= 0)
+            close(series->locks[i]);
+        if (is_lost || series->locks[i] < 0)
+            series->locks[i] = is_lost ? -1 : lock_directory(series->directories.list[i]);
     }
 }
 
 void series_take(struct series *series, uint64_t cluster, const struct backup_form *form)
 {
     struct backup_paths paths = {0};
-    lock_directories(&series->directories);
-    series->count = 0;
-    for (uint32_t i = 0; i < series->directories.count; i++)
-        list_directory(series, series->directories.list[i], false);
+    lock_directories(series);
+    list_directories(series, false);
+    if (form->disks != NULL)
+        form->disks->are_known = series->count > 0;
     if (series->count > 0 && series->cluster != cluster)
         moving_fail("%s has backups of another cluster (a restored one is another, too); save to a new directory",
                     series->directories.list[0]);
@@ -196,11 +241,13 @@ int64_t series_add(struct series *series, int64_t now_ns)
     return time_ns;
 }
 
-static bool delete_files(const struct backup_paths *paths)
+static bool delete_files(const struct series *series, const struct backup_paths *paths)
 {
     bool deleted = true;
     for (uint32_t i = 0; i < paths->count; i++) {
-        if (unlink(paths->list[i]) != 0 && errno != ENOENT) {
+        if (series->locks[i] < 0) {
+            deleted = false; /* its disk may return */
+        } else if (unlink(paths->list[i]) != 0 && errno != ENOENT) {
             moving_warn("cannot delete %s: %s", paths->list[i], strerror(errno));
             deleted = false;
         }
@@ -215,7 +262,7 @@ void series_drop(struct series *series, int64_t needed_ns)
     uint32_t kept = 0;
     for (uint32_t place = 0; place < series->count; place++) {
         series_paths(series, series->times[place], &paths);
-        if (place + 1 < series->count && series->times[place + 1] <= needed_ns && delete_files(&paths))
+        if (place + 1 < series->count && series->times[place + 1] <= needed_ns && delete_files(series, &paths))
             moving_say("dropped %s%s, which --keep no longer needs", paths.list[0],
                        paths.count > 1 ? " and its other pieces" : "");
         else

@@ -15,8 +15,8 @@
  * has a save which was later given up.
  *
  * A block with "SAVE" for its size is a mark. It has no share, and repeats the previous tag. Marks are written when all
- * before them is durable in all pieces, so one whole copy of a mark is enough. What cannot be read is a torn end if no
- * mark follows, and damage if one does.
+ * before them is durable in all pieces that are not lost, so one whole copy of a mark is enough. What cannot be read is
+ * a torn end if no mark follows, and damage if one does.
  *
  * Nothing here needs the key. An encrypted backup in one file has 1+0 pieces. Later versions keep the head's first
  * twelve bytes and its CRC where they are. */
@@ -57,7 +57,14 @@ enum piece_state {
     PIECE_NEWER,
     PIECE_OF_ANOTHER,
     PIECE_TWICE,
+    PIECE_LOST, /* a writer does without it; see `error` */
 };
+
+/* Before a stripe. */
+struct stripe_place {
+    uint64_t offset, previous;
+};
+#define STRIPE_FIRST ((struct stripe_place){.offset = PIECE_HEAD_SIZE})
 
 struct piece_flaws {
     uint64_t blocks, first_at; /* that are damaged */
@@ -73,13 +80,17 @@ struct piece_file {
     uint32_t number;
     uint64_t size;
     struct piece_flaws seen, counted; /* so far; and up to the last mark, behind which a save may be under way */
+
+    /* While it is lost. Its file is open only while it is being written again. */
+    struct stripe_place sound; /* it is whole up to here */
+    int64_t try_ns, warn_ns;
 };
 
-/* Before a stripe. */
-struct stripe_place {
-    uint64_t offset, previous;
+/* What a writer that outlasts the loss of m disks knows of them, in the order of the paths. */
+struct piece_disks {
+    bool are_known;              /* the paths have had a backup, so one that fails is no slip of the operator's */
+    uint32_t depths[PIECES_MAX]; /* how many directories of each path were on its file system; 0: not known */
 };
-#define STRIPE_FIRST ((struct stripe_place){.offset = PIECE_HEAD_SIZE})
 
 struct stripe {
     struct stripe_place place;
@@ -103,6 +114,7 @@ struct pieces {
     struct stripe_place saved; /* behind the last mark */
     bool damaged;
 
+    struct piece_disks *disks;   /* borrowed; NULL: a writer needs all pieces */
     bool stream;                 /* one file, which cannot be read back */
     struct stripe_place written; /* behind the last stripe */
     uint64_t started_at;         /* the disks have been told to write up to here */
@@ -140,7 +152,7 @@ void pieces_damage_text(const struct pieces *pieces, const struct stripe *last, 
 
 /* Empties or creates the files, and begins a backup with that label. If they have one, it must be the same. */
 void pieces_begin(struct pieces *pieces, const struct pieces_label *label);
-/* Cuts off what follows the last mark, and writes from there. All pieces must be whole. */
+/* Cuts off what follows the last mark, and writes from there. All pieces must be whole, or lost. */
 void pieces_cut(struct pieces *pieces);
 /* The next stripe, with a new tag. The caller puts its bytes into `bytes`, and then has it written. */
 struct stripe pieces_next(const struct pieces *pieces, uint32_t size, bool goes_on);
@@ -153,5 +165,14 @@ void pieces_sync(struct pieces *pieces);
 /* After a scan that found no damage beyond repair: writes the missing pieces and the blocks that are not whole, and
  * reads them back. It changes no whole block, and fails if a file is neither a piece of this backup nor absent. */
 void pieces_repair(struct pieces *pieces);
+
+/* ---- writing while disks are lost (pieces_lost.c) ---- */
+
+/* Before writing, if `disks` allows it: does without the files that cannot be opened, as long as k are left. With
+ * `is_new`, files that are merely absent are still to be created. */
+void pieces_spare_missing(struct pieces *pieces, uint32_t k, bool is_new);
+/* Between two saves: tries the lost pieces again, and spends up to that long on writing what they lack. */
+void pieces_regain(struct pieces *pieces, int64_t duration_ns);
+uint32_t pieces_lost_count(const struct pieces *pieces);
 
 #endif

@@ -48,4 +48,18 @@ bool piece_has_block(struct pieces *pieces, struct piece_file *file, uint32_t nu
 /* Computes the shares in `bytes` that `have` lacks. */
 void pieces_complete(struct pieces *pieces, uint64_t have, size_t share);
 
+/* These return false with errno. */
+bool piece_put_head(const struct pieces *pieces, struct piece_file *file);
+/* Its share of the stripe in `bytes`. */
+bool piece_put_block(struct pieces *pieces, struct piece_file *file, const struct stripe *stripe);
+bool piece_sync(const struct pieces *pieces, const struct piece_file *file);
+
+/* A writer cannot use that file, as the sentence says. It goes on without it if it may, and otherwise fails. */
+__attribute__((format(printf, 3, 4))) void piece_lose(struct pieces *pieces, struct piece_file *file,
+                                                      const char *format, ...);
+/* Is there a piece that it may still do without? */
+bool pieces_may_lose(const struct pieces *pieces);
+/* Notes on which file systems the pieces are. */
+void pieces_note_disks(const struct pieces *pieces);
+
 #endif

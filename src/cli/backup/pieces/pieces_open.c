@@ -261,6 +261,7 @@ bool pieces_trouble(const struct pieces *pieces, const struct piece_file *file, 
         return say(out, file,
                    file->size < PIECE_HEAD_SIZE ? "is cut short within its head" : "has a damaged beginning");
     case PIECE_UNREADABLE:
+    case PIECE_LOST:
         return say(out, file, "cannot be used: %s", strerror(file->error));
     case PIECE_FOREIGN:
         return say(out, file,

@@ -11,6 +11,7 @@
 
 #include "base/heap_system.h"
 
+#include "cli/backup/pieces/pieces_lost.c"
 #include "cli/backup/pieces/pieces_open.c"
 #include "cli/backup/pieces/pieces_read.c"
 #include "cli/backup/pieces/pieces_write.c"

@@ -12,19 +12,24 @@
 
 enum { START_STEP = 2 << 20 }; /* the disks write while the next stripes are fetched */
 
-static void require(bool done, const char *verb, const struct piece_file *file)
+#define EACH_KEPT(file, pieces)                                                                                        \
+    for (struct piece_file *file = (pieces)->files; file < (pieces)->files + (pieces)->file_count; file++)             \
+        if (file->state != PIECE_LOST)
+
+static void require(struct pieces *pieces, bool done, const char *verb, struct piece_file *file)
 {
     if (!done)
-        moving_fail("cannot %s %s: %s", verb, file->path, strerror(errno));
+        piece_lose(pieces, file, "cannot %s %s: %s", verb, file->path, strerror(errno));
 }
 
-static void put(const struct pieces *pieces, struct piece_file *file, uint64_t offset, struct span head,
+static bool put(const struct pieces *pieces, struct piece_file *file, uint64_t offset, struct span head,
                 struct span share)
 {
     struct iovec parts[] = {{(void *)(uintptr_t)head.data, head.size}, {(void *)(uintptr_t)share.data, share.size}};
     while (parts[0].iov_len + parts[1].iov_len > 0) {
         ssize_t count = pieces->stream ? writev(file->file, parts, 2) : pwritev(file->file, parts, 2, (off_t)offset);
-        require(count > 0, "write", file);
+        if (count <= 0)
+            return false;
         offset += (size_t)count;
         for (struct iovec *part = parts; count > 0; part++) {
             size_t taken = (size_t)count < part->iov_len ? (size_t)count : part->iov_len;
@@ -33,32 +38,43 @@ static void put(const struct pieces *pieces, struct piece_file *file, uint64_t o
         }
     }
     file->size = offset > file->size ? offset : file->size;
+    return true;
+}
+
+bool piece_put_head(const struct pieces *pieces, struct piece_file *file)
+{
+    piece_head_encode(&pieces->label, file->number, file->head);
+    return put(pieces, file, 0, span_of(file->head, PIECE_HEAD_SIZE), (struct span){0});
 }
 
 static void put_head(struct pieces *pieces, struct piece_file *file)
 {
-    piece_head_encode(&pieces->label, file->number, file->head);
-    put(pieces, file, 0, span_of(file->head, PIECE_HEAD_SIZE), (struct span){0});
     file->state = PIECE_OURS;
     pieces->numbered[file->number] = file;
+    require(pieces, piece_put_head(pieces, file), "write", file);
 }
 
-/* Into the pieces that the stripe's `have` lacks. */
-static void put_blocks(struct pieces *pieces, const struct stripe *stripe)
+bool piece_put_block(struct pieces *pieces, struct piece_file *file, const struct stripe *stripe)
 {
     uint8_t head[BLOCK_HEAD_SIZE];
     size_t size = share_size(pieces, stripe->size);
+    struct span share = span_of(pieces->bytes + file->number * size, size);
     store_u32(head + BLOCK_SIZE_AT, stripe->size | (stripe->goes_on ? BLOCK_GOES_ON : 0));
     if (stripe->is_mark)
         memcpy(head + BLOCK_SIZE_AT, BLOCK_MARK, 4);
     store_u64(head + BLOCK_TAG_AT, stripe->tag);
     store_u64(head + BLOCK_PREVIOUS_AT, stripe->place.previous);
+    store_u32(head, block_crc(pieces, file->number, stripe->place.offset, head, share));
+    return put(pieces, file, stripe->place.offset, span_of(head, sizeof head), share);
+}
+
+/* Into the pieces that the stripe's `have` lacks. */
+static void put_blocks(struct pieces *pieces, const struct stripe *stripe)
+{
     for (uint32_t number = 0; number < piece_count(pieces); number++) {
-        struct span share = span_of(pieces->bytes + number * size, size);
-        if ((stripe->have >> number & 1) != 0)
-            continue;
-        store_u32(head, block_crc(pieces, number, stripe->place.offset, head, share));
-        put(pieces, pieces->numbered[number], stripe->place.offset, span_of(head, sizeof head), share);
+        struct piece_file *file = pieces->numbered[number];
+        if (file != NULL && (stripe->have >> number & 1) == 0)
+            require(pieces, piece_put_block(pieces, file, stripe), "write", file);
     }
 }
 
@@ -75,25 +91,25 @@ static void create_absent(struct pieces *pieces)
         if (file->state != PIECE_ABSENT)
             continue;
         file->file = open(file->path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        require(file->file >= 0, "create", file);
         file->error = 0;
         file->state = PIECE_BLANK;
+        require(pieces, file->file >= 0, "create", file);
     }
     const char *busy = pieces_lock(pieces);
     if (busy != NULL)
         moving_fail("another `lockstep backup` is writing %s", busy);
 }
 
-static void sync_names(const struct pieces *pieces)
+static void sync_names(struct pieces *pieces)
 {
-    for (const struct piece_file *file = pieces->files; file < pieces->files + pieces->file_count; file++)
-        require(durable_sync_name(file->path), "sync the directory of", file);
+    EACH_KEPT (file, pieces)
+        require(pieces, durable_sync_name(file->path), "sync the directory of", file);
 }
 
 static void cut_all(struct pieces *pieces, uint64_t size)
 {
-    for (struct piece_file *file = pieces->files; file < pieces->files + pieces->file_count; file++) {
-        require(ftruncate(file->file, (off_t)size) == 0, "cut", file);
+    EACH_KEPT (file, pieces) {
+        require(pieces, ftruncate(file->file, (off_t)size) == 0, "cut", file);
         file->size = size;
     }
     pieces->started_at = pieces->end = size;
@@ -108,44 +124,56 @@ static void start_disks(struct pieces *pieces)
     pieces->started_at = pieces->written.offset;
 }
 
+bool piece_sync(const struct pieces *pieces, const struct piece_file *file)
+{
+    if (fdatasync(file->file) != 0 && !(pieces->stream && errno == EINVAL))
+        return false;
+    errno = posix_fadvise(file->file, 0, 0, POSIX_FADV_DONTNEED);
+    return errno == 0 || errno == ENOSYS || errno == EINVAL || pieces->stream;
+}
+
 void pieces_sync(struct pieces *pieces)
 {
     start_disks(pieces);
-    for (const struct piece_file *file = pieces->files; file < pieces->files + pieces->file_count; file++) {
-        if (file->state != PIECE_OURS)
-            continue;
-        require(fdatasync(file->file) == 0 || (pieces->stream && errno == EINVAL), "sync", file);
-        errno = posix_fadvise(file->file, 0, 0, POSIX_FADV_DONTNEED);
-        require(errno == 0 || errno == ENOSYS || errno == EINVAL || pieces->stream, "read back", file);
+    for (struct piece_file *file = pieces->files; file < pieces->files + pieces->file_count; file++)
+        if (file->state == PIECE_OURS)
+            require(pieces, piece_sync(pieces, file), "sync", file);
+}
+
+static void fail_to_read_back(struct pieces *pieces, struct piece_file *file)
+{
+    piece_lose(pieces, file, "%s does not read back as it was written; check its disk", file->path);
+}
+
+static void check_file(struct pieces *pieces, struct piece_file *file)
+{
+    uint8_t head[PIECE_HEAD_SIZE];
+    struct stat status;
+    if (fstat(file->file, &status) == 0 && status.st_nlink == 0) {
+        if (!pieces_may_lose(pieces))
+            moving_leaves("if enough other pieces remain, `lockstep backup repair` makes it anew; if not, save again");
+        piece_lose(pieces, file, "%s was deleted while it was written", file->path);
+    } else if (!piece_read_at(file, 0, head, sizeof head) || memcmp(head, file->head, sizeof head) != 0) {
+        fail_to_read_back(pieces, file);
     }
 }
 
-static _Noreturn void fail_to_read_back(const struct piece_file *file)
-{
-    moving_fail("%s does not read back as it was written; check its disk", file->path);
-}
-
+/* A stripe that cannot be read has too few whole blocks, so losing the other pieces is a failure. */
 static void read_back(struct pieces *pieces, struct stripe_place from, struct stripe_place to)
 {
-    uint64_t all = erasure_first(piece_count(pieces));
     pieces_sync(pieces);
     if (pieces->stream)
         return;
-    for (struct piece_file *file = pieces->files; file < pieces->files + pieces->file_count; file++) {
-        uint8_t head[PIECE_HEAD_SIZE];
-        struct stat status;
-        if (fstat(file->file, &status) == 0 && status.st_nlink == 0) {
-            moving_leaves("if enough other pieces remain, `lockstep backup repair` makes it anew; if not, save again");
-            moving_fail("%s was deleted while it was written", file->path);
-        }
-        if (!piece_read_at(file, 0, head, sizeof head) || memcmp(head, file->head, sizeof head) != 0)
-            fail_to_read_back(file);
+    EACH_KEPT (file, pieces)
+        check_file(pieces, file);
+    for (struct stripe stripe; from.offset < to.offset;) {
+        (void)pieces_read(pieces, &from, &stripe);
+        EACH_KEPT (file, pieces)
+            if ((stripe.have >> file->number & 1) == 0)
+                fail_to_read_back(pieces, file);
     }
-    for (struct stripe stripe; from.offset < to.offset;)
-        if (!pieces_read(pieces, &from, &stripe) || stripe.have != all)
-            fail_to_read_back(pieces->numbered[__builtin_ctzll(~stripe.have)]);
     if (from.previous != to.previous)
-        fail_to_read_back(pieces->files);
+        moving_fail("%s does not read back as it was written; check its disk", pieces->files->path);
 }
 
 /* ---- saving ---- */
@@ -153,25 +181,27 @@ static void read_back(struct pieces *pieces, struct stripe_place from, struct st
 void pieces_begin(struct pieces *pieces, const struct pieces_label *label)
 {
     pieces_adopt(pieces, label);
+    pieces->written = pieces->saved = STRIPE_FIRST;
+    memset(pieces->numbered, 0, sizeof pieces->numbered);
+    for (uint32_t number = 0; number < pieces->file_count; number++)
+        pieces->files[number].number = number;
     if (!pieces->stream) {
         create_absent(pieces);
         cut_all(pieces, 0);
         sync_names(pieces);
     }
-    for (uint32_t number = 0; number < pieces->file_count; number++) {
-        pieces->files[number].number = number;
-        put_head(pieces, &pieces->files[number]);
-    }
-    pieces->written = pieces->saved = STRIPE_FIRST;
+    EACH_KEPT (file, pieces)
+        put_head(pieces, file);
     if (!pieces->stream)
         pieces_sync(pieces); /* else a power failure could leave files that nothing shows to be ours */
+    pieces_note_disks(pieces);
 }
 
 static void complete_last_mark(struct pieces *pieces)
 {
     struct stripe mark = mark_at((struct stripe_place){pieces->saved.offset - BLOCK_HEAD_SIZE, pieces->saved.previous});
     for (uint32_t number = 0; number < piece_count(pieces); number++)
-        if (pieces->numbered[number]->size >= pieces->saved.offset)
+        if (pieces->numbered[number] != NULL && pieces->numbered[number]->size >= pieces->saved.offset)
             mark.have |= UINT64_C(1) << number;
     put_blocks(pieces, &mark);
 }
@@ -182,6 +212,7 @@ void pieces_cut(struct pieces *pieces)
     cut_all(pieces, pieces->saved.offset);
     sync_names(pieces);
     pieces->written = pieces->saved;
+    pieces_note_disks(pieces);
 }
 
 struct stripe pieces_next(const struct pieces *pieces, uint32_t size, bool goes_on)
