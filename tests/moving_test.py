@@ -3,6 +3,7 @@
 
 usage: moving_test.py [Moving.test_NAME]...     LOCKSTEP_REDIS names another program than redis-server, such as Valkey
 """
+import base64
 import contextlib
 import gzip
 import os
@@ -308,6 +309,13 @@ class Moving(WithCluster):
         key = f"{self.folder}/key"
         subprocess.run([PROGRAM, "backup", "key", key], check=True, capture_output=True)
         self.ends(self.start("export", key), 1, "the key of a backup")
+        raw = bytes(range(200, 232))
+        for content in (raw, base64.b64encode(raw) + b"\r\n", raw.hex().upper().encode("utf-16"), raw * 2,
+                        b"-----BEGIN CERTIFICATE-----\n" * 100 + b"-----BEGIN EC PRIVATE KEY-----\n"):
+            self.file.write_bytes(content)
+            self.ends(self.start("export", self.file), 1, "key of a")
+            self.assertEqual(self.file.read_bytes(), content)
+        self.file.unlink()
         for options in ([], ["--key-file", key]):
             subprocess.run([PROGRAM, "backup", "save", self.file, "--hold", "1s", *options, "-p", str(self.port)],
                            check=True, capture_output=True)

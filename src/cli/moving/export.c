@@ -53,10 +53,16 @@ static void require_written(const struct exporting *exporting, bool written)
         moving_fail("cannot write %s: %s", exporting->path, strerror(errno));
 }
 
-static void refuse_backup(const char *path)
+static bool is_export(const char *head)
 {
-    enum { KEY_DIGITS = 2 * SECRET_KEY_SIZE };
-    char head[KEY_DIGITS + 3] = "";
+    return strstr(head, "REDIS0") == head || strstr(head, "VALKEY0") == head;
+}
+
+/* These cannot be made again. A private key may follow a chain of certificates. */
+static void refuse_backup_or_key(const char *path)
+{
+    enum { NODE_KEY_SIZE = 64, HEAD_SIZE = 32 << 10 };
+    char head[HEAD_SIZE] = "";
     FILE *file = fopen(path, "r");
     if (file == NULL)
         return;
@@ -64,8 +70,12 @@ static void refuse_backup(const char *path)
     fclose(file);
     if (strstr(head, ARCHIVE_MAGIC) == head || strstr(head, PIECE_MAGIC) == head)
         moving_fail("%s is a backup, which the export would destroy; name another file", path);
-    if (size <= KEY_DIGITS + 1 && strspn(head, "0123456789abcdef") == KEY_DIGITS)
+    if (is_export(head))
+        return;
+    if (secret_is_key(span_of(head, size)))
         moving_fail("%s looks like the key of a backup, which the export would destroy; name another file", path);
+    if (size == NODE_KEY_SIZE || strstr(head, "PRIVATE KEY-----") != NULL)
+        moving_fail("%s looks like a key of a node or of TLS, which the export would destroy; name another file", path);
 }
 
 static void open_draft(struct exporting *exporting)
@@ -73,7 +83,7 @@ static void open_draft(struct exporting *exporting)
     struct stat about;
     if (strcmp(exporting->path, "-") == 0 || (lstat(exporting->path, &about) == 0 && !S_ISREG(about.st_mode)))
         moving_fail("%s is no ordinary file", exporting->path);
-    refuse_backup(exporting->path);
+    refuse_backup_or_key(exporting->path);
     snprintf(draft, sizeof draft, "%s.XXXXXX", exporting->path);
     int descriptor = mkstemp(draft);
     require_written(exporting, descriptor >= 0);

@@ -30,6 +30,8 @@ struct secret {
 
 /* Reads the file that the options name, if any. It comes before all else in this folder. */
 void secret_read(struct secret *secret);
+/* Would --key-file take a file with those bytes? */
+bool secret_is_key(struct span bytes);
 /* Writes a new key file. It overwrites nothing. */
 void secret_write_key(const char *path);
 

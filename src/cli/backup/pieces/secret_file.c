@@ -98,6 +98,26 @@ static void take_passphrase(struct secret *secret, struct span text, bool is_tex
     secret->size = text.size;
 }
 
+/* In any of the forms that a key file may have. */
+static bool find_key(struct secret *secret, struct span bytes, struct span text, bool is_text)
+{
+    if (bytes.size != SECRET_KEY_SIZE || (is_text && !is_raw_key(bytes)))
+        return is_text && take_key(secret, text);
+    memcpy(secret->bytes, bytes.data, secret->size = bytes.size);
+    return true;
+}
+
+bool secret_is_key(struct span bytes)
+{
+    uint8_t converted[2 * FILE_SIZE_MAX];
+    struct secret secret;
+    struct span text = {0};
+    if (bytes.size >= FILE_SIZE_MAX)
+        return false;
+    bool is_text = to_utf8(bytes, converted, &text);
+    return find_key(&secret, bytes, text, is_text);
+}
+
 void secret_read(struct secret *secret)
 {
     uint8_t raw[FILE_SIZE_MAX], converted[2 * FILE_SIZE_MAX];
@@ -113,9 +133,7 @@ void secret_read(struct secret *secret)
     bool is_text = to_utf8(bytes, converted, &text);
     if (secret->kind == SECRET_PASSPHRASE)
         take_passphrase(secret, text, is_text);
-    else if (bytes.size == SECRET_KEY_SIZE && (!is_text || is_raw_key(bytes)))
-        memcpy(secret->bytes, bytes.data, secret->size = bytes.size);
-    else if (!is_text || !take_key(secret, text))
+    else if (!find_key(secret, bytes, text, is_text))
         moving_fail("%s has no key: expected 64 hexadecimal digits and nothing else, as `lockstep backup key` writes "
                     "them, or 32 random bytes, raw or in base64. For a passphrase, use --passphrase-file",
                     secret->key_file);
