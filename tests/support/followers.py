@@ -35,7 +35,7 @@ def admit(first: Node, node: Follower) -> None:
 
 
 def is_ready(node: Node) -> bool:
-    if node.died():  # it gives up joining if the cluster is slow
+    if node.died():  # an older release gives up joining if the cluster is slow
         node.start()
     return any(each["node"] == node.number and each["ready"] for each in listing(node)["nodes"])
 

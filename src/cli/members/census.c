@@ -31,7 +31,7 @@ static enum asked judge_failure(struct census *census, const struct cluster_link
     if (outcome != CLUSTER_REFUSED)
         return cluster_may_pass(outcome) ? ASKED_AGAIN : ASKED_REFUSED;
     bool lasts = cluster_error_is(link, "ERR") || cluster_error_is(link, "NO") || cluster_error_is(link, "DENIED");
-    return lasts ? ASKED_REFUSED : ASKED_AGAIN;
+    return lasts && !cluster_error_is(link, "ERR max number of clients") ? ASKED_REFUSED : ASKED_AGAIN;
 }
 
 static void note_local(struct census *census, int fd)

@@ -12,11 +12,11 @@
 #include "admin/cluster.h"
 #include "base/error.h"
 #include "cli/members/census.h"
-#include "host/real/clock.h"
 #include "host/real/proof_sodium.h"
 #include "host/real/tls/tls_context.h"
 
 enum { PEER_PORT_MS = 1000, GATEWAYS_MS = 3000 };
+enum { QUICK_ATTEMPTS = 30, SLOW_PAUSES = 10 }; /* after so many attempts, there are so many pauses between two */
 
 static bool is_loopback(const char *text)
 {
@@ -101,7 +101,9 @@ static enum asked admit(struct census *census, const struct join_wish *wish, con
     if (asked == ASKED_REFUSED && wish->replica && strstr(census->why, "syntax error") == census->why)
         snprintf(census->why, sizeof census->why,
                  "a member runs a release that has no replicas; upgrade all nodes first, and let the level rise to 10");
-    return asked == ASKED_DONE ? ASKED_AGAIN : asked; /* the next look shows it */
+    if (asked == ASKED_DONE) /* the next look shows it */
+        snprintf(census->why, sizeof census->why, "it has been admitted as node %u, but is not listed yet", own->node);
+    return asked == ASKED_DONE ? ASKED_AGAIN : asked;
 }
 
 static void take_over(const struct member_view *view, uint32_t node, struct joining *out)
@@ -208,6 +210,18 @@ static enum asked attempt(struct census *census, const struct join_wish *wish, s
     return ASKED_DONE;
 }
 
+/* The nodes that have answered before may have other addresses by now. */
+static enum asked attempt_by_contact(struct census *census, const struct join_wish *wish, struct joining *out)
+{
+    uint32_t known = census->count;
+    census->count = 0;
+    enum asked asked = attempt(census, wish, out);
+    if (census->count > 0)
+        return asked;
+    census->count = known;
+    return known == 0 && names_peer_port(census) ? ASKED_REFUSED : asked;
+}
+
 static int join_ask(const struct join_wish *wish, struct joining *out, char *why, size_t why_size)
 {
     struct census *census = calloc(1, sizeof *census);
@@ -215,18 +229,17 @@ static int join_ask(const struct join_wish *wish, struct joining *out, char *why
         return ERROR_NO_MEMORY;
     census->contact = wish->contact;
     census->skips_followers = true;
-    int64_t until_ns = clock_monotone_ns() + CENSUS_PATIENCE_S * NS_PER_S;
-    enum asked asked = attempt(census, wish, out);
-    if (census->count == 0 && names_peer_port(census))
-        asked = ASKED_REFUSED;
-    while (asked == ASKED_AGAIN && clock_monotone_ns() < until_ns) {
-        census_pause();
-        asked = attempt(census, wish, out);
+    enum asked asked = attempt_by_contact(census, wish, out);
+    for (uint32_t failures = 1; asked == ASKED_AGAIN; failures++) {
+        wish->waits(wish->context, census->why);
+        for (uint32_t i = 0; i < (failures < QUICK_ATTEMPTS ? 1 : SLOW_PAUSES); i++)
+            census_pause();
+        asked = failures % QUICK_ATTEMPTS == 0 ? attempt_by_contact(census, wish, out) : attempt(census, wish, out);
     }
     if (asked != ASKED_DONE)
         snprintf(why, why_size, "cannot join the cluster at %s: %s", wish->contact, census->why);
     free(census);
-    return asked == ASKED_DONE ? OK : asked == ASKED_REFUSED ? ERROR_PERMISSION : ERROR_TIMEOUT;
+    return asked == ASKED_DONE ? OK : ERROR_PERMISSION;
 }
 
 void join_prepare(struct host_options *options)

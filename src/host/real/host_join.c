@@ -8,6 +8,7 @@
 
 #include "base/error.h"
 #include "base/heap_system.h"
+#include "host/real/clock.h"
 #include "host/real/host_internal.h"
 #include "node/node_members.h"
 #include "storage/note.h"
@@ -161,13 +162,42 @@ int host_recall_joining(struct real_host *host, char *why, size_t why_size)
 
 /* ---- after that ---- */
 
+struct waiting {
+    struct real_host *host;
+    int64_t began_ns, tell_ns;
+};
+
+/* The pauses between the lines double, up to a minute. */
+static void tell_waiting(void *context, const char *reason)
+{
+    enum { PAUSE_S_MAX = 60 };
+    struct waiting *waiting = context;
+    const struct host_options *options = &waiting->host->options;
+    int64_t now_ns = clock_monotone_ns(), waited_ns = now_ns - waiting->began_ns;
+    if (options->starting != NULL)
+        options->starting("waits to join its cluster");
+    if (now_ns < waiting->tell_ns)
+        return;
+    waiting->tell_ns = now_ns + (waited_ns < PAUSE_S_MAX * NS_PER_S ? waited_ns : PAUSE_S_MAX * NS_PER_S);
+    report(&waiting->host->report, REPORT_WARNING, "this node cannot join the cluster at %s yet, and keeps trying: %s",
+           options->join, reason);
+}
+
 static int ask(struct real_host *host, char *why, size_t why_size)
 {
     const struct host_options *options = &host->options;
     char keys[HOST_PATH_SIZE];
-    struct join_wish wish = {options->join, host->peer_address,     host_keys_path(options, keys),
-                             options->id,   host->data_cluster,     options->replica,
-                             options->site, options->replica_groups};
+    struct waiting waiting = {host, clock_monotone_ns(), clock_monotone_ns() + 2 * NS_PER_S};
+    struct join_wish wish = {.contact = options->join,
+                             .address = host->peer_address,
+                             .keys = host_keys_path(options, keys),
+                             .node = options->id,
+                             .cluster = host->data_cluster,
+                             .replica = options->replica,
+                             .site = options->site,
+                             .groups = options->replica_groups,
+                             .waits = tell_waiting,
+                             .context = &waiting};
     int status = options->ask_to_join(&wish, &host->joining, why, why_size);
     if (status != OK)
         return status;

@@ -16,6 +16,9 @@ struct join_wish {
     uint64_t cluster;    /* that its data is of; 0: it has none */
     bool replica;
     const char *site, *groups; /* of a replica; may be NULL */
+    /* Is told after each attempt that is to be repeated why it has failed. */
+    void (*waits)(void *context, const char *reason);
+    void *context;
 };
 
 struct joining {
@@ -28,8 +31,8 @@ struct joining {
     struct seat gateways[DIRECTORY_CLIENTS_MAX]; /* of their --gateways */
 };
 
-/* Has the node admitted. Asked again after a crash, it finds the same seat. 0, or a negative error with a sentence:
- * ERROR_PERMISSION if asking again would not help. */
+/* Has the node admitted, however long that takes. Asked again after a crash, it finds the same seat. 0, or a negative
+ * error with a sentence: ERROR_PERMISSION if the cluster has refused it. */
 typedef int join_asker(const struct join_wish *wish, struct joining *out, char *why, size_t why_size);
 
 #endif
