@@ -60,6 +60,9 @@ enum wal_use wal_use_of(const struct wal *wal, uint32_t number);
 void wal_list_files(const struct wal *wal, void (*visit)(void *context, uint32_t number), void *context);
 /* From now on `renamed` is told when a file gets another number, as a recycled segment does. */
 void wal_watch_renames(struct wal *wal, void (*renamed)(void *context, uint32_t from, uint32_t to), void *context);
+/* From now on `unreadable` is told when wal_read fails because the file of that segment is damaged or gone. */
+typedef void wal_unreadable_fn(void *context, uint32_t segment, uint32_t group, uint64_t position, int error);
+void wal_watch_reads(struct wal *wal, wal_unreadable_fn *unreadable, void *context);
 
 /* Of a spare or a segment: the records that are durable now, and then the rest of the file. */
 void file_check_segment(struct file_check *out, const struct wal *wal, uint32_t number);
@@ -71,6 +74,10 @@ bool file_check_avoid_writes(struct file_check *check, const struct wal *wal, ui
 /* Would a start take a spare with that first block for a damaged segment? */
 bool wal_spare_head_misleads(const uint8_t block[DISK_ALIGNMENT]);
 void wal_segment_name(char out[DISK_NAME_SIZE_MAX], uint32_t number);
+/* False unless that is the name of a segment or a spare. */
+bool wal_segment_of(const char *name, uint32_t *number);
+/* True if the file of one of the youngest segments has been cut short. `number` is then the youngest of those. */
+bool wal_find_truncated(const struct wal *wal, uint32_t *number);
 /* The number of the place-th segment in use, the oldest first. False behind the last. */
 bool wal_segment_number(const struct wal *wal, uint32_t place, uint32_t *number);
 bool wal_has_segment(const struct wal *wal, uint32_t number);

@@ -3,6 +3,7 @@
 #define LOCKSTEP_STORAGE_WAL_INTERNAL_H
 
 #include "storage/disk_memory.h"
+#include "storage/file_check.h"
 #include "storage/wal.h"
 
 enum {
@@ -18,7 +19,8 @@ enum {
 };
 
 #define WAL_RECORD_SIZE_MAX (UINT64_C(1) << 30) /* bytes of a body */
-#define WAL_OVERSIZE_UNIT (UINT64_C(1) << 20)   /* segments for larger records are multiples of this */
+#define WAL_OVERSIZE_MIN (UINT64_C(1) << 20)    /* segments for larger records have at least this size, */
+#define WAL_OVERSIZE_UNIT (UINT64_C(1) << 17)   /* and are multiples of this */
 #define WAL_NUMBER_MAX (UINT64_MAX / 2)         /* of sequences and positions; higher ones are damage */
 #define WAL_RETRY_NS (INT64_C(200) * 1000 * 1000)
 
@@ -143,6 +145,8 @@ struct wal {
     uint32_t next_number;
     void (*renamed)(void *context, uint32_t from, uint32_t to); /* may be NULL */
     void *renamed_context;
+    wal_unreadable_fn *unreadable; /* may be NULL */
+    void *unreadable_context;
     struct wal_range holes[WAL_HOLES_MAX];
     uint32_t hole_count;
 

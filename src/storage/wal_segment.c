@@ -260,7 +260,8 @@ int wal_segment_begin(struct wal *wal, uint64_t record_span)
     uint64_t size = wal->options.segment_bytes;
     uint64_t overhead = WAL_BLOCK_SIZE + HEADER_SIZE;
     if (record_span + overhead > size)
-        size = wal_round_up(record_span + overhead, WAL_OVERSIZE_UNIT);
+        size = wal_round_up(record_span + overhead,
+                            record_span + overhead < WAL_OVERSIZE_MIN ? WAL_OVERSIZE_MIN : WAL_OVERSIZE_UNIT);
     uint32_t number, handle = 0;
     int result = wal_spare_take(wal, size, &number, &handle);
     bool unfiled = result == ERROR_NO_SPACE;

@@ -5,6 +5,14 @@
 #include "node/node_shards.h"
 
 enum { WINDOW_MESSAGES = 16 }; /* twice what a leader sends ahead (PACING_FULL_FLIGHTS), so it never runs dry */
+enum { LOG_SHARE = 16, LOG_SHARE_BYTES_MIN = 1 << 20 };
+
+/* Back-pressure holds writes back only when they are in the log already, those of all nodes. */
+static uint64_t log_share_bytes(const struct node *node)
+{
+    uint64_t share = node->options->log_bytes != 0 ? node->options->log_bytes / LOG_SHARE : UINT64_MAX;
+    return share > LOG_SHARE_BYTES_MIN ? share : LOG_SHARE_BYTES_MIN;
+}
 
 /* Less is admitted than may be under way, so that bundles seldom wait in the lane for earlier answers. A backup holds
  * those answers until its closing marker arrives, and that marker would be stuck behind the waiting bundles. */
@@ -12,6 +20,8 @@ uint64_t member_admission_bytes(const struct member *member)
 {
     uint64_t bytes = WINDOW_MESSAGES * member->spec->tuning.append_bytes_max;
     uint64_t most = node_under_way_bytes_max(member->node) / 2;
+    if (most > log_share_bytes(member->node))
+        most = log_share_bytes(member->node);
     return bytes < most ? bytes : most;
 }
 

@@ -62,6 +62,19 @@ static void an_answer_admits_the_next_update(void **state)
     assert_true(admits(*state));
 }
 
+static void a_small_log_admits_less(void **state)
+{
+    static const uint8_t update[UPDATE_BYTES];
+    struct machine *machine = *state;
+    machine->options.log_bytes = 16 * UPDATE_BYTES;
+    assert_true(buffer_append(node_request_begin(machine->node, BENCH_GROUP, false), update, sizeof update));
+    node_request_commit(machine->node, BENCH_GROUP, false, 1);
+    machine_settle(machine);
+    assert_false(admits(machine));
+    machine->options.log_bytes *= 2;
+    assert_true(admits(machine));
+}
+
 static void a_small_update_is_handed_in_beside_a_full_window(void **state)
 {
     struct machine *machine = *state;
@@ -131,6 +144,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(an_answer_admits_the_next_update),
+        TEST(a_small_log_admits_less),
         TEST(a_small_update_is_handed_in_beside_a_full_window),
         TEST(in_an_outage_all_are_admitted_so_that_they_can_time_out),
         TEST(a_full_window_gets_more_time_before_it_is_repeated),

@@ -27,7 +27,7 @@ static enum intake_load load(void *member)
     paxos_make_room(self);
     if (paxos_window_room(&self->window) <= PAXOS_ROOM_RESERVED)
         return INTAKE_TABLE_FULL;
-    uint64_t bytes_max = self->spec->tuning.append_bytes_max * self->peers.flight_max;
+    uint64_t bytes_max = intake_window_bytes(&self->intake, &self->spec->tuning);
     return self->open_bytes > bytes_max ? INTAKE_WINDOW_FULL : INTAKE_HAS_ROOM;
 }
 

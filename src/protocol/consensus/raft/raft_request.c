@@ -26,7 +26,7 @@ static enum intake_load load(void *member)
     raft_log_make_room(self);
     if (raft_log_room(&self->log) <= RAFT_ROOM_RESERVED)
         return INTAKE_TABLE_FULL;
-    uint64_t bytes_max = self->spec->tuning.append_bytes_max * self->peers.flight_max;
+    uint64_t bytes_max = intake_window_bytes(&self->intake, &self->spec->tuning);
     return self->uncommitted_bytes > bytes_max ? INTAKE_WINDOW_FULL : INTAKE_HAS_ROOM;
 }
 

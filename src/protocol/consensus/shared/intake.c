@@ -43,6 +43,14 @@ static void forward(const struct intake *intake, uint32_t leader, struct span bu
         ->to_incarnation = peers_find(intake->peers, leader)->incarnation;
 }
 
+uint64_t intake_window_bytes(const struct intake *intake, const struct tuning *tuning)
+{
+    enum { LOG_BYTES_MIN = 4 << 20 };
+    uint64_t flights = tuning->append_bytes_max * intake->peers->flight_max;
+    uint64_t log = tuning->checkpoint_log_bytes > LOG_BYTES_MIN ? tuning->checkpoint_log_bytes : LOG_BYTES_MIN;
+    return tuning->checkpoint_log_bytes == 0 || flights < log ? flights : log;
+}
+
 static bool is_open(struct intake_role role)
 {
     return role.leads && role.full_node == 0 && !role.waits;

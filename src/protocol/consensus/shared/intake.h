@@ -72,4 +72,8 @@ const char *intake_on_message(struct intake *intake, struct intake_role role, co
 
 void intake_canonical(const struct intake *intake, struct canon *out);
 
+/* How many bytes a leader may have in entries that are not committed. No checkpoint can drop those, so they are no more
+ * than the log between two checkpoints. */
+uint64_t intake_window_bytes(const struct intake *intake, const struct tuning *tuning);
+
 #endif

@@ -293,6 +293,15 @@ static void counts_are_asked_of_the_leader(void **state)
     assert_true(ack.number == 8 && ack.count == 4);
 }
 
+static void the_window_is_no_larger_than_the_log_between_two_checkpoints(void **state)
+{
+    (void)state;
+    struct tuning tuning = {.append_bytes_max = 16 << 20, .checkpoint_log_bytes = 1 << 30};
+    assert_int_equal(intake_window_bytes(&intake, &tuning), group.peers.flight_max * tuning.append_bytes_max);
+    tuning.checkpoint_log_bytes = 8 << 20;
+    assert_int_equal(intake_window_bytes(&intake, &tuning), 8 << 20);
+}
+
 int main(void)
 {
 #define test(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -306,6 +315,7 @@ int main(void)
         test(a_follower_insists_only_on_what_it_repeats_and_was_dropped),
         test(bad_and_useless_forwards_are_dropped),
         test(each_member_may_forward_a_little_beyond_a_full_window),
+        test(the_window_is_no_larger_than_the_log_between_two_checkpoints),
         test(foreign_sessions_are_never_answered),
         test(counts_are_asked_of_the_leader),
     };
