@@ -6,7 +6,7 @@ enum { REPLICA = 2, SEGMENT_BYTES = 256 << 10, WRITES_A_SEGMENT = SEGMENT_BYTES 
 enum { FAR_SEGMENTS = 14 };
 
 /* One voter, which writes checkpoints only to keep its log that short, and one replica. */
-static void grow(uint64_t log_bytes, const char *const *rules_off)
+static void grow_with(uint64_t segment_bytes, uint64_t log_bytes, const char *const *rules_off)
 {
     protocol_name = "raft";
     prepare(1);
@@ -15,6 +15,7 @@ static void grow(uint64_t log_bytes, const char *const *rules_off)
         machine->spec.tuning.log_entries_max = 1 << 14;
         machine->options.allow_ablations = true;
         machine->options.log_bytes = log_bytes;
+        machine->options.wal_segment_bytes = segment_bytes;
     }
     found();
     assert_true(node_admit_replica(node_at(1), &(struct seat){.node = REPLICA}, &(struct replica){.node = REPLICA},
@@ -22,6 +23,11 @@ static void grow(uint64_t log_bytes, const char *const *rules_off)
     start(REPLICA, false);
     pass(3000);
     add(REPLICA, 1);
+}
+
+static void grow(uint64_t log_bytes, const char *const *rules_off)
+{
+    grow_with(SEGMENT_BYTES, log_bytes, rules_off);
 }
 
 /* The most that the voter reads from its disk in one millisecond while the replica catches up. */
@@ -55,6 +61,8 @@ static void without_the_rule_it_reads_all_at_once(void **state)
     assert_true(most_cold_reads(RULE_LIST(REPLICA_READS_UNPACED)) > 1);
 }
 
+static uint64_t reads_in_turns; /* for which the voter's loop has waited */
+
 /* Messages take half a round trip, and the voter's disk completes its fetches in between. */
 static int round_trips_to_catch_up(void)
 {
@@ -72,6 +80,7 @@ static int round_trips_to_catch_up(void)
         node_peer_of(voter->node, REPLICA)->round_trip_ns = ROUND_TRIP_MS * NS_PER_MS;
         uint64_t before = *reads;
         machine_settle(voter);
+        reads_in_turns += *reads - before;
         machine_disk(voter);
         machine_settle(learner);
         assert_true(*reads - before <= 1);
@@ -102,6 +111,15 @@ static void so_does_a_far_learner_with_a_seat(void **state)
     join(REPLICA);
     add(REPLICA, 1);
     assert_in_range(round_trips_to_catch_up(), 1, FAR_SEGMENTS / 2);
+}
+
+static void a_source_does_not_wait_for_its_disk(void **state)
+{
+    (void)state;
+    grow_with(1 << 20, 64 << 20, NULL); /* shorter segments are not fetched in the background */
+    reads_in_turns = 0;
+    assert_in_range(round_trips_to_catch_up(), 1, FAR_SEGMENTS / 2);
+    assert_int_equal(reads_in_turns, 0);
 }
 
 static void a_replica_gets_a_checkpoint_rather_than_a_longer_log(void **state)
@@ -145,6 +163,7 @@ int main(void)
         cmocka_unit_test_teardown(without_the_rule_it_reads_all_at_once, tear_down),
         cmocka_unit_test_teardown(a_far_replica_gets_several_reads_from_the_disk_in_a_batch, tear_down),
         cmocka_unit_test_teardown(so_does_a_far_learner_with_a_seat, tear_down),
+        cmocka_unit_test_teardown(a_source_does_not_wait_for_its_disk, tear_down),
         cmocka_unit_test_teardown(a_replica_gets_a_checkpoint_rather_than_a_longer_log, tear_down),
         cmocka_unit_test_teardown(a_save_that_cannot_begin_at_once_begins_later, tear_down),
     };

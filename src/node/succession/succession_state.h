@@ -37,6 +37,7 @@ struct fellow {
     bool follows; /* it had no seat when it asked last */
     uint64_t after;
     int64_t cold_ns;   /* when the log may be read from the disk for it; 0: it does not wait for that */
+    bool awaits_fetch; /* it has had its turn, and the disk is reading in the background */
     struct gathering { /* of its next batch, over several reads from the disk */
         struct buffer bytes;
         uint64_t last_index;

@@ -148,7 +148,7 @@ static int append_delivery(struct member *member, const struct trail_step *step,
     return OK;
 }
 
-/* A read from the disk stops the event loop, and delays the disk's writes. So the followers of all groups queue for
+/* A read from the disk delays the disk's writes, even in the background. So the followers of all groups queue for
  * such reads. There is at most one in a turn, and the slower the disk, the longer is the pause between two. */
 static bool takes_cold_read(struct node *node, struct fellow *follower)
 {
@@ -179,12 +179,18 @@ static bool may_read(struct member *member, struct fellow *reader, const struct 
 {
     struct node *node = member->node;
     uint32_t group = member->spec->group;
-    if (reader != NULL && reader->follows)
-        return !wal_is_cold(node->wal, group, step->position) || rule_is_off(member->spec, REPLICA_READS_UNPACED) ||
-               ((is_first || is_read_in_time(node, reader)) && takes_cold_read(node, reader));
+    if (reader != NULL && reader->follows && !reader->awaits_fetch) {
+        if (!wal_is_cold(node->wal, group, step->position) || rule_is_off(member->spec, REPLICA_READS_UNPACED))
+            return true;
+        if (!(is_first || is_read_in_time(node, reader)) || !takes_cold_read(node, reader))
+            return false;
+    }
     bool is_there = wal_fetch(node->wal, group, step->position);
-    if (!is_there && reader != NULL)
-        reader->cold_ns = node->now_ns + FETCH_POLL_MS * NS_PER_MS;
+    if (reader == NULL)
+        return is_there;
+    if (!is_there || reader->follows)
+        reader->cold_ns = is_there ? 0 : node->now_ns + FETCH_POLL_MS * NS_PER_MS;
+    reader->awaits_fetch = !is_there;
     return is_there;
 }
 
