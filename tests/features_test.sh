@@ -113,6 +113,9 @@ mixed=shards,followers,moves,members,replicas,leases,upgrade,threads,consistency
 mixed=shards,followers,leases,etcd,backups,memory,slips,increments,large,departures,errors
 "$program" sim raft --features "$mixed" --seed 779226 >"$folder/full" || fail "$(cat "$folder/full")"
 
+"$program" sim raft --features deletions --break unreadable-stops --seeds 1..60 | grep -q '^seed.*STOP' ||
+    fail "a leader that stops because of a deleted segment is not noticed"
+
 # The first failing seed, by its replay command.
 "$program" sim raft --features all --break owner-not-checked --seeds 1..4 --hash --resume "$folder/journal" \
     >"$folder/broken" && fail "a shard that serves the keys of others is not noticed"

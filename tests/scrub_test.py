@@ -77,7 +77,7 @@ def damage_everything(nodes, node):
     assert len(hurt) >= 2, hurt
     for path, offset in [*hurt, (data / "identity", 4096 + 100)]:
         flip(path, offset)
-    os.remove(data / "groups")
+    flip(data / "groups", 20)
     return [path.name for path, _ in hurt] + ["identity", "groups"]
 
 

@@ -52,6 +52,9 @@ struct scrub_status node_scrub_status(const struct node *node);
 void node_scrub_ask(struct node *node, uint64_t rate_bytes);
 /* The same for the half that reads the files. */
 void node_scrub_ask_files(struct node *node, uint64_t rate_bytes);
+/* Looks whether a file has been deleted, or the end of the log truncated, and begins its repair. It reads no file, so a
+ * host may call it once a second, between turns. */
+void node_scrub_find_missing(struct node *node);
 
 enum scrub_news { SCRUB_DAMAGED, SCRUB_REPAIRED, SCRUB_DIFFERS, SCRUB_OUTVOTED, SCRUB_DISPUTED, SCRUB_REFILLED };
 

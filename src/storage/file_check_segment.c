@@ -213,9 +213,34 @@ void wal_watch_renames(struct wal *wal, void (*renamed)(void *context, uint32_t 
     wal->renamed_context = context;
 }
 
+void wal_watch_reads(struct wal *wal, wal_unreadable_fn *unreadable, void *context)
+{
+    wal->unreadable = unreadable;
+    wal->unreadable_context = context;
+}
+
 void wal_segment_name(char out[DISK_NAME_SIZE_MAX], uint32_t number)
 {
     wal_name(out, "log", number);
+}
+
+bool wal_segment_of(const char *name, uint32_t *number)
+{
+    return wal_name_parse(name, "log", number);
+}
+
+/* The files of older segments may be closed, to spare descriptors. */
+bool wal_find_truncated(const struct wal *wal, uint32_t *number)
+{
+    enum { YOUNGEST = 8 };
+    for (size_t age = 1; age <= YOUNGEST && age <= wal->segment_count; age++) {
+        const struct wal_segment *segment = wal->segments[wal->segment_count - age];
+        uint64_t size;
+        *number = segment->number;
+        if (!segment->unfiled && wal->disk->size(wal->disk, segment->handle, &size) == OK && size < segment->size)
+            return true;
+    }
+    return false;
 }
 
 bool wal_segment_number(const struct wal *wal, uint32_t place, uint32_t *number)

@@ -105,10 +105,14 @@ int wal_read(struct wal *wal, uint32_t group, uint64_t position, uint8_t *slot, 
     const struct wal_segment *segment = wal_segment_find(wal, entry->segment);
     *slot = entry->slot;
     *type = entry->type;
-    if (segment->image == NULL)
-        return read_cold(wal, segment, entry, group, position, body);
-    *body = span_of(segment->image + (uint64_t)entry->place * 8 + HEADER_SIZE, entry->size);
-    return OK;
+    if (segment->image != NULL) {
+        *body = span_of(segment->image + (uint64_t)entry->place * 8 + HEADER_SIZE, entry->size);
+        return OK;
+    }
+    int result = read_cold(wal, segment, entry, group, position, body);
+    if ((result == ERROR_CORRUPT || result == ERROR_IO) && wal->unreadable != NULL)
+        wal->unreadable(wal->unreadable_context, segment->number, group, position, result);
+    return result;
 }
 
 bool wal_is_cold(const struct wal *wal, uint32_t group, uint64_t position)

@@ -131,7 +131,7 @@ static int spare_arrived(struct wal *wal, uint32_t number)
     uint32_t handle;
     wal_name(name, "log", number);
     int result = wal->disk->open(wal->disk, name, false, &handle);
-    if (result == ERROR_BUSY) {
+    if (result == ERROR_BUSY || result == ERROR_NOT_FOUND) { /* another is made after a pause */
         wal->disk_full = true;
         wal->counters.allocations_refused++;
         return remove_submit(wal, "log", number, false);
@@ -159,7 +159,7 @@ static int allocate_complete(struct wal *wal, uint32_t number, int status)
 static int rename_complete(struct wal *wal, const struct wal_request *request, int status)
 {
     wal->spares_coming--;
-    if (status == ERROR_NO_SPACE || (status == ERROR_NOT_FOUND && request->recycles)) { /* somebody has deleted it */
+    if (status == ERROR_NO_SPACE || status == ERROR_NOT_FOUND) { /* somebody has deleted it */
         uint32_t number = 0;
         const char *prefix = wal_name_parse(request->name, "log", &number) ? "log" : "new";
         (void)wal_name_parse(request->name, prefix, &number);
@@ -364,7 +364,7 @@ int wal_spare_give(struct wal *wal, uint64_t size, uint32_t number, uint32_t *ha
     spare_drop(wal, 0);
     if (result < 0) {
         wal->disk->close(wal->disk, spare.handle);
-        return disk_failed(wal, result);
+        return result == ERROR_NOT_FOUND ? make_now(wal, size, number, handle) : disk_failed(wal, result);
     }
     *handle = spare.handle;
     tell_renamed(wal, spare.number, number);

@@ -18,6 +18,7 @@
 #include "host/real/promotion/promotion.h"
 #include "node/node_leadership.h"
 #include "node/node_members.h"
+#include "node/node_scrub.h"
 
 enum {
     ROUNDS_PER_TURN_MAX = 4, /* then new inputs are gathered before more is done */
@@ -203,12 +204,14 @@ static void on_limit(uv_timer_t *limit)
     (void)limit; /* it ends a wait; nothing is to be done */
 }
 
-static void on_trim(uv_timer_t *timer)
+static void on_second(uv_timer_t *timer)
 {
     enum { KEPT_BYTES = 2 << 20 };
     struct real_host *host = timer->data;
     if (host->stopped || host->node == NULL)
         return;
+    if (!host_has_mirror(&host->options)) /* a mirror watches its sides itself */
+        node_scrub_find_missing(host->node);
     node_trim(host->node);
     heap_trim_unused(host->node_heap, KEPT_BYTES);
     heap_trim_unused(host->front_heap, KEPT_BYTES);
@@ -248,7 +251,7 @@ int loop_open(struct real_host *host)
     host->handles_open = true;
     host->prepare.data = host->check.data = host->idle.data = host->timer.data = host->limit.data = host;
     host->trim.data = host;
-    uv_timer_start(&host->trim, on_trim, TRIM_MS, TRIM_MS);
+    uv_timer_start(&host->trim, on_second, TRIM_MS, TRIM_MS);
     host->timer_at_ns = INT64_MAX;
     uv_prepare_start(&host->prepare, on_prepare);
     uv_check_start(&host->check, on_check);

@@ -554,7 +554,11 @@ static void fail_process(struct process *process)
 {
     struct world *world = process->world;
     trace_mark(world, process, WORLD_MARK_FAULT, "stops itself: %s", node_failure(process->node));
-    bool excused = process->disk.manner.unreadable_permille > 0 || process->disk.medium.ill || process->turned;
+    /* A node that has peers does not stay down because of a record that it cannot read. */
+    bool gives_up = !node_begins_anew(process->node) && world->options.founders != 1 && world->member_count > 1 &&
+                    strstr(node_failure(process->node), "read back from the log") != NULL;
+    bool is_ill = process->disk.manner.unreadable_permille > 0 || process->disk.medium.ill;
+    bool excused = (is_ill && !gives_up) || process->turned;
     excused |= node_begins_anew(process->node) && !process->whole &&
                !node_scrub_has_stopped(process->node); /* it has lost something, and found out */
     excused |= scrub_stopped(process);

@@ -36,7 +36,8 @@
     FEATURE(stops) \
     FEATURE(errors) \
     FEATURE(recoveries) \
-    FEATURE(options)
+    FEATURE(options) \
+    FEATURE(deletions)
 /* clang-format on */
 
 #endif

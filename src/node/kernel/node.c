@@ -71,11 +71,17 @@ void node_fail(struct node *node, const char *format, const char *what, int erro
 
 void member_fail_to_read(const struct member *member, int error)
 {
+    struct node *node = member->node;
     const char *format = "a record of group %s could not be read back from the log (%s). Start the node again: it "
                          "then checks whether a file log-* is damaged or missing";
     if (error == ERROR_BUSY)
         format = "there is no file descriptor to read a record of group %s back from the log; raise `ulimit -n`";
-    node_fail(member->node, format, member->spec->name, error);
+    if ((error == ERROR_CORRUPT || error == ERROR_IO) && !node->failed && !node_is_alone(node)) {
+        format = "a record that group %s has yet to execute could not be read back from the log (%s). It must start "
+                 "again to get it from the other nodes. A server does that by itself";
+        node->begins_anew = true;
+    }
+    node_fail(node, format, member->spec->name, error);
 }
 
 const char *node_failure(const struct node *node) { return node->failed ? node->failure : NULL; }

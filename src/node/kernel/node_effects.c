@@ -28,7 +28,8 @@ static size_t records_size(struct member *member, const struct effect_send *send
     return size;
 }
 
-/* Copies the records that the message names to `out`, which has room for `room` bytes. */
+/* Copies the records that the message names to `out`, which has room for `room` bytes. If one cannot be read, the
+ * message is lost, as any may be. Scrubbing then has the log cut behind it, so that the receiver gets a checkpoint. */
 static bool copy_records(struct member *member, const struct effect_send *send, uint8_t *out, size_t room)
 {
     if (send->records_first == 0) return room == 0;
@@ -37,10 +38,10 @@ static bool copy_records(struct member *member, const struct effect_send *send, 
         uint16_t type;
         struct span body;
         int error = wal_read(member->node->wal, member->spec->group, position, &slot, &type, &body);
-        if (error < 0) {
+        if (error == ERROR_NOT_FOUND)
             member_fail_to_read(member, error);
+        if (error < 0)
             return false;
-        }
         invariant(room >= RECORD_PREFIX_SIZE + body.size, "a record has the size that the log told");
         record_prefix_write(out, (uint32_t)body.size, type, slot ^ member_record_slot(member));
         wal_move_body(member->node->wal, out + RECORD_PREFIX_SIZE, body);

@@ -1,6 +1,7 @@
 /* The part that scrubs (node/node_scrub.h).
  *     scrub_part.c     where the kernel calls it; status and reports
  *     scrub_read.c     reading the files back
+ *     scrub_missing.c  noticing between passes that one is gone
  *     scrub_repair.c   replacing those that are damaged
  *     scrub_slices.c   the commands at which members take digests
  *     scrub_verdict.c  comparing these, and what a member does that differs */
@@ -94,6 +95,12 @@ struct member_scrub {
 
     /* While one of its checkpoints is damaged: */
     enum { SAVE_NONE, SAVE_WANTED, SAVE_BEGUN } save;
+
+    /* From when to when records could not be read, while the member has stayed at this index. */
+    struct {
+        uint64_t index;
+        int64_t since_ns, last_ns;
+    } unreadable;
 };
 
 /* A follower keeps the rate that it was asked for, in case it comes to lead during the pass. If its leader was not
@@ -106,6 +113,7 @@ struct scrub {
     struct repair *repairs; /* an array of base/array.h */
     uint32_t repair_count, repair_capacity;
     int64_t repair_ns;
+    int64_t missing_ns;   /* the directory is not listed again before */
     struct buffer joined; /* the host's note of how this node joined, which never changes; empty: there is none */
 
     /* A node has one of the groups that it leads compared at a time. */
@@ -164,10 +172,17 @@ int64_t scrub_pause_ns(const struct node *node, uint64_t bytes, uint64_t rate_by
 
 /* scrub_read.c */
 void scrub_file_name(const struct scrub_file *file, char out[DISK_NAME_SIZE_MAX]);
+/* Does the node depend on that file, or hold it ready? An older checkpoint counts as long as its group is here. */
+bool scrub_file_is_in_use(const struct node *node, const struct scrub_file *file);
+/* Is that checkpoint missed if it is gone? The member may be NULL. */
+bool scrub_needs_checkpoint(const struct member *member, uint64_t index);
 void scrub_read_turn(struct node *node);
 int64_t scrub_read_next_ns(const struct node *node);
 void scrub_read_complete(struct node *node, uint64_t token, int status);
 void scrub_read_close(struct node *node);
+
+/* scrub_missing.c */
+wal_unreadable_fn scrub_note_unreadable; /* its context is the node */
 
 /* scrub_repair.c */
 /* `error` says what is wrong with it. */

@@ -139,6 +139,7 @@ static void node_made(struct node *node)
 
 static void turn(struct node *node)
 {
+    wal_watch_reads(node->wal, scrub_note_unreadable, node);
     scrub_read_turn(node);
     scrub_repair_turn(node);
     scrub_drive_turn(node);

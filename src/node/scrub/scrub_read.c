@@ -50,8 +50,7 @@ static void list_file(struct node *node, enum file_kind kind, uint32_t group, ui
                        (struct scrub_file){kind, group, number});
 }
 
-/* Such a file is missed if it is gone. */
-static bool is_needed(const struct member *member, uint64_t index)
+bool scrub_needs_checkpoint(const struct member *member, uint64_t index)
 {
     return member != NULL && member->adopting.phase == ADOPT_NONE && member_starts_from(member, index);
 }
@@ -61,7 +60,7 @@ static void list_older_checkpoint(void *context, const char *name)
     struct node *node = context;
     uint32_t group;
     uint64_t index;
-    if (checkpoint_file_of(name, &group, &index) && !is_needed(node_member_of(node, group), index))
+    if (checkpoint_file_of(name, &group, &index) && !scrub_needs_checkpoint(node_member_of(node, group), index))
         list_file(node, FILE_CHECKPOINT, group, index);
 }
 
@@ -91,9 +90,9 @@ static void list_files(struct node *node)
     (void)node->disk->list(node->disk, list_older_checkpoint, node);
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *member = node->members[i];
-        if (is_needed(member, member->checkpoint_index))
+        if (scrub_needs_checkpoint(member, member->checkpoint_index))
             list_file(node, FILE_CHECKPOINT, member->spec->group, member->checkpoint_index);
-        if (is_needed(member, member->checkpoint_head.base.index))
+        if (scrub_needs_checkpoint(member, member->checkpoint_head.base.index))
             list_file(node, FILE_CHECKPOINT, member->spec->group, member->checkpoint_head.base.index);
     }
     if (node_point_is_in_file(node))
@@ -116,7 +115,7 @@ static bool is_small(const struct scrub_file *file)
     return file->kind <= FILE_JOINED;
 }
 
-static bool is_in_use(const struct node *node, const struct scrub_file *file)
+bool scrub_file_is_in_use(const struct node *node, const struct scrub_file *file)
 {
     switch (file->kind) {
     case FILE_IDENTITY:
@@ -182,7 +181,7 @@ static void open_file(struct node *node)
         reading->check = (struct file_check){.size = (size_t)size / DISK_ALIGNMENT * DISK_ALIGNMENT};
     }
     bool was_removed = result == ERROR_NOT_FOUND && file->kind == FILE_CHECKPOINT &&
-                       !is_needed(node_member_of(node, file->group), file->number);
+                       !scrub_needs_checkpoint(node_member_of(node, file->group), file->number);
     if (result != OK)
         end_file(node, was_removed ? OK : result);
 }
@@ -325,7 +324,7 @@ void scrub_read_turn(struct node *node)
         begin_pass(node);
     } else if (reading->file_count == 0) {
         end_pass(node);
-    } else if (!is_in_use(node, current_file(node))) {
+    } else if (!scrub_file_is_in_use(node, current_file(node))) {
         end_file(node, OK);
     } else if (is_changing(node, current_file(node))) {
         reading->next_ns = node->now_ns + AGAIN_MS * NS_PER_MS;

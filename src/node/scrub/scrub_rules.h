@@ -12,7 +12,9 @@
 #define SCRUB_CHECKPOINT_KEPT "scrub:checkpoint-kept"
 /* A damaged file counts as repaired, and stays. */
 #define SCRUB_DAMAGE_KEPT "scrub:damage-kept"
+/* A node stops when it cannot read a record, even one that it has executed. */
+#define SCRUB_UNREADABLE_STOPS "scrub:unreadable-stops"
 
-#define SCRUB_RULES SCRUB_ANY_INDEX, SCRUB_ONE_WITNESS, SCRUB_CHECKPOINT_KEPT, SCRUB_DAMAGE_KEPT
+#define SCRUB_RULES SCRUB_ANY_INDEX, SCRUB_ONE_WITNESS, SCRUB_CHECKPOINT_KEPT, SCRUB_DAMAGE_KEPT, SCRUB_UNREADABLE_STOPS
 
 #endif
