@@ -116,6 +116,11 @@ mixed=shards,followers,leases,etcd,backups,memory,slips,increments,large,departu
 "$program" sim raft --features deletions --break unreadable-stops --seeds 1..60 | grep -q '^seed.*STOP' ||
     fail "a leader that stops because of a deleted segment is not noticed"
 
+# One service fills the memory, with and without the reserves of the others.
+"$program" sim raft --features reserves --seeds 1..4 >"$folder/reserves" || fail "$(cat "$folder/reserves")"
+"$program" sim raft --features reserves --seeds 1..2 --break services-starve >"$folder/starved" || true
+grep -q RESERVE "$folder/starved" || fail "services that starve each other are not noticed"
+
 # The first failing seed, by its replay command.
 "$program" sim raft --features all --break owner-not-checked --seeds 1..4 --hash --resume "$folder/journal" \
     >"$folder/broken" && fail "a shard that serves the keys of others is not noticed"

@@ -8,6 +8,8 @@ tests/stored/names-1.tar.xz was written by --make. It has a checkpoint with keys
 a lease, and more of each in the log behind it. A later format gets an archive of its own, and this one stays.
 """
 import contextlib
+import http.client
+import json
 import os
 import subprocess
 import sys
@@ -17,7 +19,7 @@ import tempfile
 from gateway_cluster import Process
 from support.etcd import ALL_KEYS, Client, Refused, await_serving
 from support.ports import free_ports
-from support.program import SOURCE
+from support.program import PROGRAM, SOURCE
 from support.resp import ask
 from support.waiting import make_nodes_patient
 
@@ -76,6 +78,23 @@ def stored_data_opens(folder):
         assert client("LeaseRevoke", id=7)["header"]["revision"] == 9 and len(keys()) == 1
 
 
+def health(port, query=""):
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port + 1, timeout=60)) as connection:
+        connection.request("GET", "/health" + query)
+        response = connection.getresponse()
+        return response.status, json.loads(response.read())["reason"]
+
+
+def alarms(port):
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port + 1, timeout=60)) as connection:
+        connection.request("POST", "/v3/maintenance/alarm", "{}")
+        return [alarm["alarm"] for alarm in json.loads(connection.getresponse().read()).get("alarms", [])]
+
+
+def doctor(port):
+    return subprocess.run([PROGRAM, "doctor", "--address", f"127.0.0.1:{port}"], capture_output=True, text=True).stdout
+
+
 def full_memory_passes(folder):
     """The node has 32 MiB for data."""
     def put(key):
@@ -91,7 +110,13 @@ def full_memory_passes(folder):
         except Refused as refusal:
             assert refusal.args == ("RESOURCE_EXHAUSTED", "etcdserver: mvcc: database space exceeded"), refusal
         assert client("Range", count_only=1, **ALL_KEYS)["count"] > 20
+        assert health(port) == (503, "ALARM NOSPACE") and alarms(port) == ["NOSPACE"]
+        assert health(port, "?serializable=true&exclude=NOSPACE") == (200, "")
+        assert ask(port, "SET", "redis", "x" * 2000000) == "OK"
+        advice = doctor(port)
+        assert "the name service (group names)" in advice and "(keys: 2" in advice and "lru" not in advice, advice
         assert client("DeleteRange", key=b"key 00", range_end=b"key 03")["deleted"] == 3
+        assert health(port) == (200, "") and alarms(port) == []
         revision = put(b"small")
         assert watch.hear()["events"][0]["kv"]["mod_revision"] == revision
         client("Compact", revision=revision)

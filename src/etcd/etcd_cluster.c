@@ -85,6 +85,7 @@ static void take_member_list(struct etcd_call *call, const ProtobufCMessage *req
 static void status_answered(struct etcd_call *call, struct names_answer *answer)
 {
     static char version[] = ETCD_VERSION, no_leader[] = "etcdserver: no leader";
+    char alarm[48], *errors[2];
     const struct etcd_front *front = call->front;
     struct names_status status;
     struct node_group_status group = {0};
@@ -103,8 +104,12 @@ static void status_answered(struct etcd_call *call, struct names_answer *answer)
     response.raftterm = header.raft_term;
     response.raftappliedindex = group.state_index;
     response.islearner = is_learner(front, node_id(front->access.node));
-    response.errors = (char *[]){no_leader};
-    response.n_errors = is_here && group.member.orderer == 0 && !route_is_gateway(&front->access);
+    response.errors = errors;
+    if (is_here && group.member.orderer == 0 && !route_is_gateway(&front->access))
+        errors[response.n_errors++] = no_leader;
+    snprintf(alarm, sizeof alarm, "memberID:%u alarm:NOSPACE ", node_id(front->access.node));
+    if (status.refuses)
+        errors[response.n_errors++] = alarm;
     etcd_call_send(call, &response.base);
 }
 
@@ -114,7 +119,24 @@ static void take_status(struct etcd_call *call, const ProtobufCMessage *request)
     etcd_call_ask_composed(call, names_compose_status(&call->front->command), ETCD_READ_HERE, status_answered);
 }
 
+static void health_answered(struct etcd_call *call, struct names_answer *answer)
+{
+    struct names_status status;
+    if (!names_take_status(&answer->rest, &status))
+        etcd_call_misanswered(call);
+    else if (status.refuses)
+        etcd_call_finish(call, GRPC_RESOURCE_EXHAUSTED, "ALARM NOSPACE");
+    else
+        etcd_respond_with_header(call, answer);
+}
+
 static void take_health(struct etcd_call *call, const ProtobufCMessage *request)
+{
+    (void)request;
+    etcd_call_ask_composed(call, names_compose_status(&call->front->command), ETCD_READ, health_answered);
+}
+
+static void take_health_without_alarm(struct etcd_call *call, const ProtobufCMessage *request)
 {
     (void)request;
     etcd_call_ask_composed(call, names_compose_status(&call->front->command), ETCD_READ, etcd_respond_with_header);
@@ -130,10 +152,34 @@ static void take_nothing_to_do(struct etcd_call *call, const ProtobufCMessage *r
     etcd_response_send(call, &writer);
 }
 
+/* The alarm is the whole group's, and each node names itself. */
+static void alarm_answered(struct etcd_call *call, struct names_answer *answer)
+{
+    struct names_status status;
+    if (!names_take_status(&answer->rest, &status)) {
+        etcd_call_misanswered(call);
+        return;
+    }
+    Etcdserverpb__ResponseHeader header = etcd_header(call->front, answer->revision);
+    Etcdserverpb__AlarmMember alarm = ETCDSERVERPB__ALARM_MEMBER__INIT;
+    Etcdserverpb__AlarmResponse response = ETCDSERVERPB__ALARM_RESPONSE__INIT;
+    alarm.memberid = node_id(call->front->access.node);
+    alarm.alarm = ETCDSERVERPB__ALARM_TYPE__NOSPACE;
+    response.header = &header;
+    response.alarms = (Etcdserverpb__AlarmMember *[]){&alarm};
+    response.n_alarms = status.refuses;
+    etcd_call_send(call, &response.base);
+}
+
+/* The alarm ends by itself, so there is nothing to disarm. */
 static void take_alarm(struct etcd_call *call, const ProtobufCMessage *request)
 {
-    if (((const Etcdserverpb__AlarmRequest *)request)->action == ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__ACTIVATE)
-        etcd_call_finish(call, GRPC_UNIMPLEMENTED, "lockstep has no alarms; `lockstep doctor` reports what is wrong");
+    Etcdserverpb__AlarmRequest__AlarmAction action = ((const Etcdserverpb__AlarmRequest *)request)->action;
+    if (action == ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__ACTIVATE)
+        etcd_call_finish(call, GRPC_UNIMPLEMENTED,
+                         "lockstep has no alarms that a client could raise; `lockstep doctor` reports what is wrong");
+    else if (action == ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__GET && call->front->group.exists)
+        etcd_call_ask_composed(call, names_compose_status(&call->front->command), ETCD_READ_HERE, alarm_answered);
     else
         take_nothing_to_do(call, request);
 }
@@ -173,6 +219,8 @@ static void take_refused(struct etcd_call *call, const ProtobufCMessage *request
 #define REFUSED(name) METHOD(name, empty, empty, .groupless = true, .take = take_refused)
 
 const struct etcd_method etcd_health_method = METHOD("Health", empty, header_response, .take = take_health);
+const struct etcd_method etcd_health_without_alarm_method = METHOD("Health", empty, header_response,
+                                                                   .take = take_health_without_alarm);
 
 const struct etcd_method etcd_cluster_methods[] = {
     METHOD("Cluster/MemberList", member_list_request, member_list_response, .groupless = true,

@@ -13,6 +13,7 @@
 #include "front/sentinel/sentinel.h"
 #include "front/tx/tx.h"
 #include "node/node_loading.h"
+#include "node/node_maxmemory.h"
 
 typedef void info_section(struct front *front, struct buffer *out);
 
@@ -140,7 +141,8 @@ static void section_memory(struct front *front, struct buffer *out)
         print_bytes(out, "used_memory_lua", figures.script_bytes);
         front_print(out, "number_of_cached_scripts:%llu\r\n", (unsigned long long)figures.scripts);
     }
-    front_print(out, "mem_not_counted_for_evict:%llu\r\n", (unsigned long long)overhead);
+    front_print(out, "mem_not_counted_for_evict:%llu\r\n",
+                (unsigned long long)(overhead + node_maxmemory(front->node).uncounted));
     print_bytes(out, "maxmemory", front->options.memory_bytes_max);
     front_print(out, "maxmemory_policy:");
     config_shared.print(front, KV_POLICY, out);

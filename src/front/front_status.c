@@ -123,6 +123,30 @@ static void configuration_json(const struct front *front, uint32_t group, struct
         name_seats(out, "leaving_ids", &roster, SEAT_LEAVES);
 }
 
+static void service_json(const struct node_shares *shares, struct buffer *out)
+{
+    const struct row_contents *contents = &shares->contents;
+    name_number(out, "reserve_bytes", shares->reserve_bytes);
+    name_number(out, "limit_bytes", shares->limit_bytes);
+    name_number(out, "maxmemory", contents->data_max);
+    name_number(out, "history_bytes", shares->history_bytes);
+    front_print(out, ",\"contents\":[");
+    for (const struct row_content *kind = contents->kinds; kind < contents->kinds + ROW_CONTENT_KINDS; kind++) {
+        front_print(out, "%s{", kind > contents->kinds ? "," : "");
+        name_text(out, "name", kind->name);
+        name_number(out, "count", kind->count);
+        name_number(out, "bytes", kind->bytes);
+        front_print(out, "}");
+    }
+    front_print(out, "]");
+    if (contents->largest_bytes == 0)
+        return;
+    front_print(out, ",\"large_queue\":{");
+    name_text(out, "client", contents->largest);
+    name_number(out, "bytes", contents->largest_bytes);
+    front_print(out, "}");
+}
+
 static void shares_json(const struct front *front, uint32_t group, struct buffer *out)
 {
     struct node_shares shares = node_shares(front->node, group);
@@ -130,6 +154,10 @@ static void shares_json(const struct front *front, uint32_t group, struct buffer
         return;
     name_number(out, "bytes_max", shares.group_bytes);
     name_number(out, "own_bytes_max", shares.own_bytes);
+    if (shares.refuses)
+        name_boolean(out, "refuses_writes", true);
+    if (shares.is_service)
+        service_json(&shares, out);
 }
 
 static void group_json(const struct front *front, uint32_t group, const struct node_group_status *status,
@@ -334,7 +362,10 @@ static void refusals_json(const struct front *front, struct buffer *out)
     int64_t paused_ns = front->writes_paused_ns > front->now_ns ? front->writes_paused_ns - front->now_ns : 0;
     name_number(out, "writes_paused_ms", (uint64_t)(paused_ns / NS_PER_MS));
     name_boolean(out, "memory_full", front->full);
-    name_number(out, "effective_maxmemory", node_maxmemory(front->node).held);
+    const struct node_maxmemory limit = node_maxmemory(front->node);
+    name_number(out, "effective_maxmemory", limit.held);
+    name_number(out, "service_bytes", limit.uncounted);
+    name_number(out, "key_bytes_max", limit.keys_max);
 }
 
 static void status_json(const struct front_call *call, struct buffer *out)

@@ -5,11 +5,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "service/row_contents.h"
+
 struct node;
 
 struct node_maxmemory {
-    uint64_t wanted; /* as node_memory was last told; 0: no limit */
-    uint64_t held;   /* lower if the node has too little memory for that */
+    uint64_t wanted;    /* as node_memory was last told; 0: no limit */
+    uint64_t held;      /* lower if the node has too little memory for that */
+    uint64_t uncounted; /* of node_data_bytes: the data of the groups `names` and `mqtt`. The rest is keys */
+    uint64_t keys_max;  /* what the memory for data leaves to keys now, whatever maxmemory says; 0: no limit */
 };
 struct node_maxmemory node_maxmemory(const struct node *node);
 /* From now on the node's grants name this limit of a service's data (contract/memory.h), and not that of its groups'
@@ -20,6 +24,13 @@ void node_limit_services(struct node *node, uint64_t bytes);
 struct node_shares {
     uint64_t group_bytes; /* what its members allow together */
     uint64_t own_bytes;   /* what this node allows */
+    bool refuses;         /* writes have been refused for lack of memory, and no room has been made since */
+    /* The rest is for the groups `names` and `mqtt` (memory/node_services.c). */
+    bool is_service;
+    uint64_t reserve_bytes;
+    uint64_t limit_bytes;   /* the most that it can get beside the present data of the other groups */
+    uint64_t history_bytes; /* of its data; they give way before it refuses anything */
+    struct row_contents contents;
 };
 struct node_shares node_shares(const struct node *node, uint32_t group);
 

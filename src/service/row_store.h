@@ -8,6 +8,7 @@
 
 #include "service/bound.h"
 #include "service/kv/items.h"
+#include "service/row_contents.h"
 
 enum {
     ROW_STORE_MAGIC_SIZE = 8,
@@ -20,10 +21,14 @@ struct row_layout {
     const char *magic;         /* with which a checkpoint begins */
     const void *first_numbers; /* those of an empty state: a struct whose fields are all i64 */
     uint32_t number_count;
-    uint32_t row_count;    /* the last row is the store's own, and holds the grants of memory by node */
+    uint32_t row_count;    /* the last row is the store's own, and holds the grants of memory by node, and the notes */
     size_t item_bytes_max; /* of a key and a value together */
     /* Whether a checkpoint may have these numbers with so many items in each row. May be NULL. */
     bool (*is_sound)(const void *numbers, const uint64_t *counts);
+    /* What the bound counts; the part of that which is history (may be NULL); and `kinds` and `largest`. */
+    uint64_t (*bytes)(const void *self);
+    uint64_t (*history_bytes)(const void *self);
+    void (*contents)(void *self, struct row_contents *out);
 };
 
 struct row_store {
@@ -32,6 +37,7 @@ struct row_store {
     const struct group_spec *spec;
     struct item_pool pool;
     struct service_memory memory;
+    uint32_t level; /* of the present command, which the service sets; 0: the newest */
 
     /* The replicated state. The first two point into the service. */
     void *numbers;
@@ -89,5 +95,26 @@ uint64_t row_store_bytes_max(const struct row_store *store);
 bool row_store_grant(struct row_store *store, uint32_t node, struct span argument, int64_t now_ms);
 /* Fills `memory` from the state. */
 void row_store_bound_load(struct row_store *store);
+
+static inline bool row_store_has_reserves(const struct row_store *store)
+{
+    return store->level == 0 || store->level >= LEVEL_RESERVES;
+}
+
+/* A *note* is a struct of up to BOUND_WORDS fields of 8 bytes. It is replicated state that the bound does not count,
+ * and may be set from LEVEL_RESERVES on. */
+enum row_note { ROW_NOTE_ALARM, ROW_NOTE_OWN /* the service's */ };
+/* False: there is none, and `out` is all 0. */
+bool row_store_note_get(struct row_store *store, enum row_note note, void *out, size_t words);
+void row_store_note_set(struct row_store *store, enum row_note note, const void *in, size_t words);
+void row_store_note_remove(struct row_store *store, enum row_note note);
+
+/* ---- row_store_alarm.c ---- */
+
+/* An update tells what has become of each write that needs memory. */
+void row_store_refused(struct row_store *store, uint64_t more_bytes, int64_t now_ms);
+void row_store_accepted(struct row_store *store, int64_t now_ms);
+/* Has a write been refused for lack of memory, and would it be refused again? */
+bool row_store_refuses(struct row_store *store);
 
 #endif

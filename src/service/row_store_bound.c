@@ -1,4 +1,4 @@
-/* Where a store of rows keeps the grants of memory and their bound (row_store.h). */
+/* Where a store of rows keeps the grants of memory, their bound, and its notes (row_store.h). */
 #include "service/row_store.h"
 
 static struct items *grants_of(struct row_store *store)
@@ -6,22 +6,59 @@ static struct items *grants_of(struct row_store *store)
     return &store->rows[store->layout->row_count - 1];
 }
 
-static struct item_key key_of(uint32_t node)
+/* The keys of notes lie behind those of all nodes. */
+static const uint64_t FIRST_NOTE = UINT64_C(1) << 32;
+
+static struct item_key key_of(uint64_t node)
 {
     struct item_key key = {.head_size = 0};
     item_key_add(&key, node, 8);
     return key;
 }
 
+static bool get(struct row_store *store, uint64_t number, void *out, size_t words)
+{
+    const struct item_key key = key_of(number);
+    struct item item;
+    uint64_t rank;
+    bool found = items_search(grants_of(store), &key, &rank, &item);
+    return bound_words_load(found ? item.value : (struct span){0}, out, words);
+}
+
+static void set(struct row_store *store, uint64_t number, struct span value)
+{
+    const struct item_key key = key_of(number);
+    uint64_t rank;
+    if (items_search(grants_of(store), &key, &rank, NULL))
+        items_assign(grants_of(store), rank, value);
+    else
+        items_insert(grants_of(store), rank, &key, value);
+}
+
+bool row_store_note_get(struct row_store *store, enum row_note note, void *out, size_t words)
+{
+    return get(store, FIRST_NOTE + note, out, words);
+}
+
+void row_store_note_set(struct row_store *store, enum row_note note, const void *in, size_t words)
+{
+    uint8_t bytes[8 * BOUND_WORDS];
+    set(store, FIRST_NOTE + note, bound_words_store(bytes, in, words));
+}
+
+void row_store_note_remove(struct row_store *store, enum row_note note)
+{
+    const struct item_key key = key_of(FIRST_NOTE + note);
+    uint64_t rank;
+    if (items_search(grants_of(store), &key, &rank, NULL))
+        items_erase(grants_of(store), rank, 1);
+}
+
 /* All 0 if the node has made none. */
 static struct memory_grant find(struct row_store *store, uint32_t node)
 {
-    const struct item_key key = key_of(node);
-    struct memory_grant grant = {0};
-    struct item item;
-    uint64_t rank;
-    if (items_search(grants_of(store), &key, &rank, &item))
-        (void)bound_words_load(item.value, &grant, GRANT_WORDS);
+    struct memory_grant grant;
+    (void)get(store, node, &grant, GRANT_WORDS);
     return grant;
 }
 
@@ -40,6 +77,8 @@ static void compute(struct row_store *store, uint64_t bytes_max, int64_t now_ms)
     for (uint64_t rank = items_count(row); rank-- > 0;) {
         uint8_t bytes[8 * GRANT_WORDS];
         struct item item = items_at(row, rank);
+        if (item_key_number(item.key, 0, 8) >= FIRST_NOTE)
+            continue;
         if (spec_member_place(store->spec, (uint32_t)item_key_number(item.key, 0, 8)) < 0 ||
             count == BOUND_MEMBERS_MAX || !bound_words_load(item.value, &grants[count], GRANT_WORDS)) {
             items_erase(row, rank, 1);
@@ -57,17 +96,11 @@ static void compute(struct row_store *store, uint64_t bytes_max, int64_t now_ms)
 
 bool row_store_grant(struct row_store *store, uint32_t node, struct span argument, int64_t now_ms)
 {
-    struct items *row = grants_of(store);
-    uint64_t rank;
-    const struct item_key key = key_of(node);
     struct memory_grant grant, before = find(store, node);
     if (!bound_grant_read(store->spec, node, argument, &grant))
         return false;
     bool lowers = bound_grant_lowers(store->spec, &before, &grant, store->bound.wanted_index);
-    if (items_search(row, &key, &rank, NULL))
-        items_assign(row, rank, argument);
-    else
-        items_insert(row, rank, &key, argument);
+    set(store, node, argument);
     if (grant.answers == 0)
         (void)bound_forget_answered_want(&store->bound);
     compute(store, lowers ? grant.bytes : UINT64_MAX, now_ms);

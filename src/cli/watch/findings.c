@@ -181,6 +181,7 @@ static void look_at_rest(const struct exam *exam)
     findings_of_disks(exam);
     findings_of_groups(exam);
     findings_of_members(exam);
+    findings_of_memory(exam);
     findings_of_network(exam);
     findings_of_scrubbing(exam);
     findings_of_settings(exam);

@@ -79,6 +79,8 @@ bool disk_is_stalled(const json_t *node);
 
 /* ---- between the files of findings ---- */
 
+#define FINDING_NEARLY 0.9 /* of a limit */
+
 /* One look at a cluster. */
 struct exam {
     const json_t *nodes;
@@ -105,6 +107,7 @@ bool cluster_is_unformed(const json_t *nodes);
 void findings_of_disks(const struct exam *exam);
 void findings_of_groups(const struct exam *exam);
 void findings_of_members(const struct exam *exam);
+void findings_of_memory(const struct exam *exam);
 void findings_of_network(const struct exam *exam);
 void findings_of_scrubbing(const struct exam *exam);
 void findings_of_settings(const struct exam *exam);

@@ -118,13 +118,60 @@ static void the_maxmemory_of_a_start_limits_the_names(void **state)
     tell(nodes, 3, "{\"settings\": {\"maxmemory\": 4096}}");
     assert_false(advises(nodes, "memory-"));
     json_object_update_new(group, json_pack("{sssi}", "service", "names", "bytes", 100));
-    assert_true(advises(nodes, "memory-nearly-full") && advises(nodes, "node 3 was started with"));
+    assert_true(advises(nodes, "memory-nearly-full") && advises(nodes, "the --maxmemory of the start"));
     tell(nodes, 3, "{\"settings\": {\"maxmemory\": 1e7}}");
     assert_false(advises(nodes, "memory-"));
     json_object_set_new(group, "bytes", json_integer(9900000));
     assert_true(advises(nodes, "memory-full"));
     json_object_set_new(group, "member", json_false());
     assert_false(advises(nodes, "memory-"));
+    json_decref(nodes);
+}
+
+static void tell_group(json_t *nodes, uint32_t id, uint32_t number, const char *figures)
+{
+    json_t *group = figure_find(figure_at(figure_find(nodes, "node", id), "groups"), "group", number);
+    assert_int_equal(json_object_update_new(group, json_loads(figures, 0, NULL)), 0);
+}
+
+static void a_full_service_is_named_with_what_fills_it(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    add_group(nodes, 1, "[1,2,3]");
+    tell(nodes, 2,
+         "{\"service_bytes\": 9e7, \"key_bytes_max\": 1e7,"
+         "\"info\": {\"maxmemory\": 0, \"used_memory_dataset\": 9e7, \"total_system_memory\": 1.8e8}}");
+    tell_group(nodes, 2, 1, "{\"service\": \"names\", \"bytes\": 9e7, \"limit_bytes\": 9e7, \"history_bytes\": 4e7}");
+    assert_false(advises(nodes, "memory-"));
+    tell_group(nodes, 2, 1, "{\"refuses_writes\": true}");
+    assert_true(advises(nodes, "memory-full") && advises(nodes, "name service") && advises(nodes, "etcdctl del"));
+    tell_group(
+        nodes, 2, 1,
+        "{\"service\": \"broker\", \"history_bytes\": 0, \"large_queue\": {\"client\": \"old\", \"bytes\": 1024},"
+        "\"contents\": [{\"name\": \"queued messages\", \"count\": 9, \"bytes\": 8e7},"
+        "{\"name\": \"retained messages\", \"count\": 1, \"bytes\": 1e7}]}");
+    assert_true(advises(nodes, "MQTT broker") && advises(nodes, "queued messages: 9") && advises(nodes, "old has 1"));
+    assert_false(advises(nodes, "allkeys-lru") || advises(nodes, "Remove retained"));
+    tell_group(nodes, 2, 1, "{\"contents\": [{\"name\": \"retained messages\", \"count\": 1, \"bytes\": 9e7}]}");
+    assert_true(advises(nodes, "Remove retained"));
+    json_decref(nodes);
+}
+
+static void no_group_refuses_writes_unnoticed(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    for (uint32_t id = 1; id <= 3; id++) {
+        tell(nodes, id, "{\"key_bytes_max\": 1e8, \"info\": {\"maxmemory\": 0, \"used_memory_dataset\": 1e7}}");
+        tell_group(nodes, id, 0, "{\"bytes\": 1e7, \"bytes_max\": 2e7, \"own_bytes_max\": 1e8}");
+    }
+    tell_group(nodes, 3, 0, "{\"own_bytes_max\": 2e7}");
+    assert_false(advises(nodes, "memory-"));
+    tell_group(nodes, 1, 0, "{\"refuses_writes\": true}");
+    assert_true(advises(nodes, "memory-full") && advises(nodes, "node 3 allows it at most"));
+    tell(nodes, 1, "{\"info\": {\"maxmemory\": 0, \"used_memory_dataset\": 7e7}}");
+    assert_true(advises(nodes, "node 1 has room for") && !advises(nodes, "allows it at most"));
     json_decref(nodes);
 }
 
@@ -140,7 +187,7 @@ static void a_node_that_is_down_still_limits_its_group(void **state)
     }
     assert_true(advises(nodes, "memory-full") && advises(nodes, "node 3 still limits group g0"));
     json_object_set_new(group, "own_bytes_max", json_integer(1000));
-    assert_false(advises(nodes, "memory-"));
+    assert_true(!advises(nodes, "still limits") && advises(nodes, "node 1 allows it at most"));
     tell(nodes, 2, "{\"memory_full\": true}");
     assert_false(advises(nodes, "also limits"));
     tell(nodes, 1, "{\"memory_full\": true}");
@@ -149,12 +196,6 @@ static void a_node_that_is_down_still_limits_its_group(void **state)
 }
 
 /* ---- may a node be stopped? ---- */
-
-static void tell_group(json_t *nodes, uint32_t id, uint32_t number, const char *figures)
-{
-    json_t *group = figure_find(figure_at(figure_find(nodes, "node", id), "groups"), "group", number);
-    assert_int_equal(json_object_update_new(group, json_loads(figures, 0, NULL)), 0);
-}
 
 #define can_stop(nodes, id) allows_stop(nodes, id, false)
 static bool allows_stop(const json_t *nodes, uint32_t id, bool wary)
@@ -315,6 +356,8 @@ int main(void)
         cmocka_unit_test(a_short_table_has_the_changing_and_the_busiest_shards),
         cmocka_unit_test(a_shard_has_no_leader_that_only_a_bystander_remembers),
         cmocka_unit_test(the_maxmemory_of_a_start_limits_the_names),
+        cmocka_unit_test(a_full_service_is_named_with_what_fills_it),
+        cmocka_unit_test(no_group_refuses_writes_unnoticed),
         cmocka_unit_test(a_node_that_is_down_still_limits_its_group),
         cmocka_unit_test(a_removed_node_may_be_down),
         cmocka_unit_test(hearsay_does_not_keep_a_dead_node_connected),

@@ -17,6 +17,7 @@
 #include "cli/watch/findings_disks.c"
 #include "cli/watch/findings_groups.c"
 #include "cli/watch/findings_members.c"
+#include "cli/watch/findings_memory.c"
 #include "cli/watch/findings_network.c"
 #include "cli/watch/findings_scrub.c"
 #include "cli/watch/findings_settings.c"

@@ -36,4 +36,9 @@ static inline bool survey_answered(const json_t *node)
     return node != NULL && figure_at(node, "silent") == NULL;
 }
 
+static inline bool holds_data(const json_t *node)
+{
+    return survey_answered(node) && !figure_holds(node, "gateway");
+}
+
 #endif

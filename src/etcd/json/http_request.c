@@ -149,6 +149,18 @@ struct span http_request_path(const struct http_request *request)
     return query != NULL ? span_of(path.data, (size_t)(query - path.data)) : path;
 }
 
+bool http_request_has_parameter(const struct http_request *request, const char *pair)
+{
+    struct span target = buffer_span(&request->target);
+    for (size_t start = http_request_path(request).size + 1, end = start; start < target.size; start = ++end) {
+        while (end < target.size && target.data[end] != '&')
+            end++;
+        if (span_equal(span_of(target.data + start, end - start), span_string(pair)))
+            return true;
+    }
+    return false;
+}
+
 void http_request_clear(struct http_request *request)
 {
     buffer_free(&request->target);

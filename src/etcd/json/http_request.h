@@ -30,6 +30,8 @@ void http_request_init(struct http_request *request, struct heap *heap);
 size_t http_request_read(struct http_request *request, struct span bytes);
 /* The target without its query. */
 struct span http_request_path(const struct http_request *request);
+/* Does its query have exactly that NAME=VALUE? */
+bool http_request_has_parameter(const struct http_request *request, const char *pair);
 /* Frees what it holds, and is ready for the connection's next request. */
 void http_request_clear(struct http_request *request);
 /* Sets its `failure`. */

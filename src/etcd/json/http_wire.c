@@ -94,6 +94,11 @@ static void respond_in_pieces(struct gateway *gateway, enum http_status status, 
     gateway->answered = piece.size == 0;
 }
 
+static bool is_health(const struct etcd_method *method)
+{
+    return method == &etcd_health_method || method == &etcd_health_without_alarm_method;
+}
+
 static void respond_with_error(struct gateway *gateway, enum http_status status, enum grpc_code code, const char *text)
 {
     const struct etcd_method *method = gateway->call != NULL ? gateway->call->method : NULL;
@@ -101,7 +106,7 @@ static void respond_with_error(struct gateway *gateway, enum http_status status,
     struct buffer body = {.heap = gateway->backlog.heap};
     struct json_writer writer = {.out = &body};
     char piece[160];
-    if (method == &etcd_health_method) {
+    if (is_health(method)) {
         json_write_plain(&writer, "{\"health\":\"false\",\"reason\":");
         status = HTTP_STATUS_SERVICE_UNAVAILABLE;
     } else if (streams) {
@@ -132,7 +137,7 @@ static void respond_with_error(struct gateway *gateway, enum http_status status,
 static bool send_response(struct etcd_call *call, struct span encoded)
 {
     struct gateway *gateway = call->owner;
-    if (call->method == &etcd_health_method) {
+    if (is_health(call->method)) {
         respond(gateway, HTTP_STATUS_OK, span_string("{\"health\":\"true\",\"reason\":\"\"}"));
         return true;
     }
@@ -218,7 +223,7 @@ static void begin_call(struct gateway *gateway, const struct etcd_method *method
     }
     call->token = buffer_span(&gateway->request.authorization);
     call->connection = connection;
-    call->inner = call->needs_leader = method == &etcd_health_method;
+    call->inner = call->needs_leader = is_health(method);
     gateway->unread = buffer_span(&gateway->request.body);
 }
 
@@ -233,7 +238,8 @@ static void serve(struct gateway *gateway)
         respond(gateway, HTTP_STATUS_OK,
                 span_string("{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION "\"}"));
     else if (span_equal(path, span_string("/health")))
-        begin_call(gateway, &etcd_health_method);
+        begin_call(gateway, http_request_has_parameter(request, "exclude=NOSPACE") ? &etcd_health_without_alarm_method
+                                                                                   : &etcd_health_method);
     else if (method == NULL)
         respond_with_error(gateway, HTTP_STATUS_NOT_FOUND, GRPC_NOT_FOUND,
                            "there is no such path; this port has /version, /health and etcd's API under /v3/");

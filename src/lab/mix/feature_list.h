@@ -37,7 +37,8 @@
     FEATURE(errors) \
     FEATURE(recoveries) \
     FEATURE(options) \
-    FEATURE(deletions)
+    FEATURE(deletions) \
+    FEATURE(reserves)
 /* clang-format on */
 
 #endif

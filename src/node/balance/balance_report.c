@@ -9,11 +9,12 @@
 static struct node_figures own_figures(const struct node *node)
 {
     const struct node_options *options = node->options;
-    uint64_t maxmemory = node_maxmemory(node).held;
+    const struct node_maxmemory limit = node_maxmemory(node);
+    uint64_t for_keys = limit.held != 0 ? limit.held : limit.keys_max;
     struct node_surplus surplus = node_surplus(node);
     struct node_figures own = {.node = options->id,
                                .machine = options->machine,
-                               .capacity_bytes = maxmemory != 0 ? maxmemory : options->memory_bytes / 2,
+                               .capacity_bytes = for_keys != 0 ? for_keys + limit.uncounted : 0,
                                .used_bytes = node_data_bytes(node) - surplus.duplicate_bytes,
                                .split_capacity_bytes = surplus.budget_bytes,
                                .surplus_bytes = surplus.bytes};

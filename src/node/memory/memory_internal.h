@@ -25,6 +25,11 @@ struct member_grant {
     bool has_caught_up;           /* the grants of the large groups were repeated for that want */
     int64_t next_ns;              /* when there is something to do; INT64_MAX: nothing */
     int64_t cap_look_ns;          /* when to see whether its cap can rise; 0: it has none */
+    /* Its history gives way until the data is `yields_to`, while that group has that want open. */
+    uint64_t yields_to, yields_index;
+    uint32_t yields_for;
+    int64_t refuses_until_ns; /* node_room.c */
+    uint64_t refused_room;
     /* How far a learner has got: its state, and the most bytes of a checkpoint to replace that; and when. */
     uint64_t filled_index, filled_bytes;
     int64_t filled_ns;
@@ -36,6 +41,8 @@ struct member_grant {
     int64_t surplus_ask_ns;              /* when the checkpoint that ends its surplus is asked for again; 0: never */
 };
 
+enum { SERVICE_NAMES, SERVICE_BROKER, NODE_SERVICES };
+
 struct node_grants {
     uint64_t maxmemory;  /* as the front said last */
     uint64_t heap_bytes; /* in the heaps of all services */
@@ -43,6 +50,7 @@ struct node_grants {
     bool has_service_limit; /* node_limit_services */
     uint64_t service_limit;
     int64_t fit_ns; /* grants are not fitted to the budget again before this */
+    struct member *services[NODE_SERVICES]; /* NULL: it is not hosted */
 };
 
 /* What there is to propose in order to stay below maxmemory (node_memory.c). */
@@ -111,6 +119,33 @@ static inline uint64_t node_heaps_max(const struct node *node)
 void member_upkeep_turn(struct member *member);
 int64_t member_upkeep_next_ns(const struct member *member);
 
+/* node_services.c */
+#define FOR_SERVICES(node, service)                                                                                    \
+    for (size_t service##_place = 0; service##_place < NODE_SERVICES; service##_place++)                               \
+        for (const struct member *service = grants_of(node)->services[service##_place]; service != NULL; service = NULL)
+
+static inline bool member_is_service(const struct member *member)
+{
+    struct member *const *services = grants_of(member->node)->services;
+    return member == services[SERVICE_NAMES] || member == services[SERVICE_BROKER];
+}
+
+void member_service_init(struct member *member);
+void member_service_free(struct member *member);
+/* 0 unless it is a service. */
+uint64_t member_reserve(const struct member *member);
+/* Of all services together. */
+uint64_t node_reserves(const struct node *node);
+/* The history that gives way to other groups. */
+uint64_t member_borrowed_bytes(const struct member *member);
+uint64_t node_services_bytes(const struct node *node);
+/* The most that all keys, or both services, may have together beside what the others have now. */
+uint64_t node_keys_bytes_max(const struct node *node);
+uint64_t node_services_bytes_max(const struct node *node);
+
+/* node_room.c */
+void member_note_refusal(struct member *member);
+
 /* node_surplus.c */
 uint64_t member_duplicate_bytes(const struct member *member);
 /* The share, and what is lent beside it. */
@@ -137,6 +172,8 @@ const struct member *member_splitting_parent(const struct member *member);
 /* node_grant.c */
 /* The greater of the group's bound and this node's grant, which may be on its way. */
 uint64_t member_granted(const struct member *member);
+/* The most that it could be granted once the other groups have given up all that they can. */
+uint64_t member_attainable(const struct member *member);
 void member_grant_init(struct member *member);
 void member_grant_free(struct member *member);
 /* Before the node's requests are handed to the member. */

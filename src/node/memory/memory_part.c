@@ -1,5 +1,7 @@
 /* The part that keeps a node within its memory.
  *     node_grant.c    divides the memory for data among the groups
+ *     node_services.c keeps reserves for the name service, the broker and the keys
+ *     node_room.c     tells how much room a group has left
  *     node_cap.c      limits a group in which this node is outvoted
  *     node_surplus.c  lends memory for the second copy of a split
  *     node_twins.c    keeps that copy within the memory while it follows its parent
@@ -26,6 +28,12 @@ static bool before_deliver(struct member *member, const struct effect_deliver *d
     if (deliver->kind == DELIVER_UPDATE)
         member_grant_before_update(member);
     return false;
+}
+
+static void after_bundle(struct member *member, const struct effect_deliver *deliver)
+{
+    (void)deliver;
+    member_note_refusal(member);
 }
 
 static void stepped(struct member *member)
@@ -70,5 +78,6 @@ const struct node_part memory_part = {
                   [MEMBER_SAVE_BEGUN] = member_grant_checkpoint_begun,
                   [MEMBER_SAVED] = member_grant_checkpoint_durable},
     .before_deliver = before_deliver,
+    .after_bundle = after_bundle,
     .member_next_ns = member_deadline_ns,
 };

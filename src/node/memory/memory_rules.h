@@ -13,7 +13,10 @@
 #define SAFEGUARD_CLIENT_RESERVE "answers:no-reserve"
 /* A read replica that is over its maxmemory makes all nodes evict. */
 #define REPLICA_EVICTS "replica:evicts"
+/* Keys, the name service or the broker may take all memory for data, and leave the others none. */
+#define SAFEGUARD_MEMORY_RESERVES "memory:services-starve"
 
-#define MEMORY_RULES SAFEGUARD_MEMORY_BOUND, SAFEGUARD_MEMORY_SHARED, SAFEGUARD_CLIENT_RESERVE, REPLICA_EVICTS
+#define MEMORY_RULES                                                                                                   \
+    SAFEGUARD_MEMORY_BOUND, SAFEGUARD_MEMORY_SHARED, SAFEGUARD_CLIENT_RESERVE, REPLICA_EVICTS, SAFEGUARD_MEMORY_RESERVES
 
 #endif

@@ -2,11 +2,16 @@
  *
  * Invariant: what the groups *hold* adds up to no more than the node's budget. A group holds the greatest of its bound,
  * this node's grant, and the most data that it has had since its last checkpoint, since a restart passes through that
- * again. Only the small first grant of each group is given without asking whether there is room.
+ * again. Only the small first grant of each group, and the reserve of a service (node_services.c), are given without
+ * asking whether there is room.
  *
  * A node with one group grants everything, once. With several, a grant grows ahead of the data, out of what is free.
  * When a group wants more than is free, the node first lowers the grants that other groups do not use. If that is not
  * enough, the group refuses commands for a while without asking again, unless another group frees memory meanwhile.
+ *
+ * A want stays open while unused memory is sure to come back, and the command's own deadline ends its wait. That may
+ * take a quorum of the other group, its checkpoint if its data has shrunk, or the end of this node's joining it. Of two
+ * groups that wait for the same memory, the older one gets it.
  *
  * The bound is what a quorum has granted. So if groups compete for the last room at the same moment, a node that is
  * outvoted can end up above its share; the memory that it keeps beside the data takes that. Where that would not be
@@ -45,7 +50,7 @@ uint64_t node_data_share(const struct node *node)
     uint64_t memory = node->options->memory_bytes, maxmemory = grants_of(node)->maxmemory;
     if (memory == 0)
         return UINT64_MAX;
-    return larger(memory / 2, smaller(maxmemory + maxmemory / 7, beyond(memory, 4 * GIB)));
+    return larger(memory / 2, smaller(maxmemory + maxmemory / 7 + node_reserves(node), beyond(memory, 4 * GIB)));
 }
 
 /* A region of limited address space also holds scratch memory and the heap's own waste. */
@@ -102,7 +107,7 @@ uint64_t member_granted(const struct member *member)
 
 static uint64_t used_by(const struct member *member)
 {
-    return larger(grant_of(member)->peak_bytes, data_of(member));
+    return larger(larger(grant_of(member)->peak_bytes, data_of(member)), member_reserve(member));
 }
 
 static uint64_t held(const struct member *member)
@@ -135,6 +140,17 @@ static uint64_t room_beside_default(const struct member *member)
     return beyond(follower_budget(node), others);
 }
 
+/* Makes `bytes` what a service may have, if `kept_by` says how much the other service keeps. */
+static uint64_t within_reserves(const struct member *member, uint64_t bytes, uint64_t (*kept_by)(const struct member *))
+{
+    if (!member_is_service(member))
+        return bytes;
+    uint64_t most = node_services_bytes_max(member->node);
+    FOR_SERVICES(member->node, other)
+    most = other != member ? beyond(most, kept_by(other)) : most;
+    return larger(smaller(bytes, most), smaller(member_reserve(member), share_of(member)));
+}
+
 /* The most that this group could be granted now. It must also fit when each twin has grown as far as its parent may,
  * and the node lends all that it can. As a `last_resort`, a follower counts only what `default` uses. */
 static uint64_t grantable(const struct member *member, bool last_resort)
@@ -153,7 +169,8 @@ static uint64_t grantable(const struct member *member, bool last_resort)
     }
     uint64_t now = beyond(member_data_budget(member), others);
     uint64_t later = beyond(node_budget_max(node), others_later) / copies;
-    return smaller(smaller(now, later), smaller(share_of(member), room_beside_default(member)));
+    uint64_t most = smaller(smaller(now, later), smaller(share_of(member), room_beside_default(member)));
+    return within_reserves(member, most, held);
 }
 
 static uint64_t available(const struct member *member)
@@ -169,14 +186,29 @@ static bool grants(const struct member *member)
            member->protocol->traits.one_log && member_level(member) >= LEVEL_BOUNDS;
 }
 
+static bool is_wanting(const struct member *member)
+{
+    return member->memory->own.answers < member->memory->wanted_index;
+}
+
+/* Is its history giving way to another group? */
+static bool yields(const struct member *member)
+{
+    const struct member_grant *state = grant_of(member);
+    const struct member *wanting = state->yields_to != 0 ? node_member_of(member->node, state->yields_for) : NULL;
+    return wanting != NULL && is_wanting(wanting) && wanting->memory->wanted_index == state->yields_index;
+}
+
 /* What a group keeps when another one is short of room. That includes a want which this node has granted, until a
  * quorum has answered it, since the lower grant would count as a refusal. */
 static uint64_t needed_by(const struct member *member)
 {
     const struct service_memory *memory = member->memory;
+    uint64_t data = data_of(member), least = larger(data - member_borrowed_bytes(member), member_reserve(member));
     bool is_promised = !memory->want_answered && own_grant(member) >= memory->wanted_bytes;
-    return larger(data_of(member) + data_of(member) / 32 + first_grant(member->node),
-                  is_promised ? memory->wanted_bytes : 0);
+    if (yields(member))
+        return larger(grant_of(member)->yields_to, least);
+    return larger(larger(data + data / 32 + first_grant(member->node), least), is_promised ? memory->wanted_bytes : 0);
 }
 
 static void lower(struct member *member, uint64_t bytes)
@@ -192,9 +224,10 @@ static uint64_t spare_of(const struct member *member)
     return beyond(member_granted(member), used_by(member));
 }
 
-/* A copy of a group has that group's grant too, and lent memory is taken back. Both can leave more granted than there
- * is. All groups then give up the same part of what they do not use, before any command has to wait for that. A node
- * that was outvoted may have granted less already, and repeating that would not lower the bound. */
+/* A copy of a group has that group's grant too, lent memory is taken back, and a service comes with its reserve. Each
+ * can leave more granted than there is. All groups then give up the same part of what they do not use, before any
+ * command has to wait for that. A node that was outvoted may have granted less already, and repeating that would not
+ * lower the bound. */
 static void fit_grants(struct node *node)
 {
     uint64_t all = 0, spare = 0;
@@ -216,19 +249,14 @@ static void fit_grants(struct node *node)
     }
 }
 
-static bool is_wanting(const struct member *member)
-{
-    return member->memory->own.answers < member->memory->wanted_index;
-}
-
 /* Two groups that lack memory must not wait for each other. The one with the lower number keeps what it has, unless its
- * want would not even fit beside the other groups' data. */
+ * want would not even fit beside the other groups' data, or it has history to give up. */
 static bool has_precedence(const struct member *member, const struct member *rival)
 {
     const struct service_memory *memory = member->memory;
     const struct node *node = member->node;
     return member->spec->group < rival->spec->group && is_wanting(member) && !memory->want_answered &&
-           available(member) < memory->wanted_bytes &&
+           available(member) < memory->wanted_bytes && member_borrowed_bytes(member) == 0 &&
            memory->wanted_bytes + beyond(node_data_bytes(node), data_of(member)) <= node_data_budget(node);
 }
 
@@ -272,7 +300,36 @@ static uint64_t attainable(const struct member *member)
         else
             others += can_be_lowered(other, member) ? smaller(held(other), needed_by(other)) : held(other);
     }
-    return smaller(beyond(node_data_budget(node), others), share_of(member));
+    return within_reserves(member, smaller(beyond(node_data_budget(node), others), share_of(member)), needed_by);
+}
+
+/* The name service, if it has history that could give way to this group. */
+static struct member *borrower_beside(const struct member *member)
+{
+    struct member *names = grants_of(member->node)->services[SERVICE_NAMES];
+    return names != NULL && names != member && grants(names) && member_borrowed_bytes(names) > 0 ? names : NULL;
+}
+
+uint64_t member_attainable(const struct member *member)
+{
+    const struct member *names = borrower_beside(member);
+    uint64_t more = names != NULL ? beyond(needed_by(names), data_of(names) - member_borrowed_bytes(names)) : 0;
+    return smaller(attainable(member) + more, share_of(member));
+}
+
+/* History gives way only where unused memory would not do, and then by half at least, so that this is seldom. */
+static void take_history(const struct member *member)
+{
+    const struct service_memory *memory = member->memory;
+    struct member *names = borrower_beside(member);
+    if (names == NULL || memory->want_answered || attainable(member) >= memory->wanted_bytes ||
+        member_attainable(member) < memory->wanted_bytes)
+        return;
+    uint64_t bytes = larger(memory->wanted_bytes - attainable(member), member_borrowed_bytes(names) / 2);
+    struct member_grant *state = grant_of(names);
+    state->yields_to = larger(beyond(needed_by(names), bytes), 1);
+    state->yields_for = member->spec->group;
+    state->yields_index = memory->wanted_index;
 }
 
 /* A twin executes a lower grant later than its parent. */
@@ -313,9 +370,10 @@ static bool lower_others(const struct member *member, bool urgent)
         if (other == member || !grants(other) || has_precedence(other, member))
             continue;
         uint64_t data = data_of(other), enough = larger(needed_by(other), urgent ? 0 : 2 * data + first);
-        uint64_t tolerated = urgent ? enough + data / 32 : 4 * enough + node_data_share(node) / 16;
+        uint64_t slack = yields(other) ? 0 : data / 32;
+        uint64_t tolerated = urgent ? enough + slack : 4 * enough + node_data_share(node) / 16;
         bool has_spare = member_granted(other) > tolerated;
-        bool was_larger = urgent && grant_of(other)->peak_bytes > enough + data / 32;
+        bool was_larger = urgent && grant_of(other)->peak_bytes > enough + slack;
         bool is_due = has_spare && !too_late && grant_of(other)->lower_to == 0 && !is_proposing(other);
         /* Repeating a grant that is low already would not lower the bound. It must rise first, which takes no memory
          * while it stays within the bound. */
@@ -323,7 +381,7 @@ static bool lower_others(const struct member *member, bool urgent)
             lower(other, enough);
         else if (is_due && urgent && lowers_alone(other, member) && grant_of(other)->again_ns <= node->now_ns)
             propose(other, smaller(other->memory->bound, tolerated + first));
-        if (was_larger && other->checkpointing.writer == NULL && !other->saving.asked)
+        if (was_larger && data <= tolerated && other->checkpointing.writer == NULL && !other->saving.asked)
             node_checkpoint_ask(node, other->spec->group);
         other->checkpoint_is_urgent |= was_larger;
         lowering |= has_spare || was_larger;
@@ -388,7 +446,8 @@ static uint64_t ample(const struct member *member, uint64_t most)
     uint64_t data = data_of(member), free = beyond(most, data);
     if (member->node->member_count == 1)
         return most;
-    return data + larger(smaller(larger(data, free / 64), free / 2), first_grant(member->node));
+    uint64_t bytes = data + larger(smaller(larger(data, free / 64), free / 2), first_grant(member->node));
+    return larger(bytes, member_reserve(member));
 }
 
 static void note_want(struct member *member)
@@ -458,7 +517,7 @@ static bool lowering_is_pending(const struct member *member)
             continue;
         if (is_joining(other) && !is_being_filled(other))
             continue; /* the copy or the plan may wait for a node that never comes */
-        uint64_t tolerated = needed_by(other) + data_of(other) / 32;
+        uint64_t tolerated = needed_by(other) + (yields(other) ? 0 : data_of(other) / 32);
         bool bound_will_fall = other->orderer == 0 || member_learns(other) ||
                                have_same_members(other->spec, member->spec) || lowers_alone(other, member);
         if ((bound_will_fall ? member_granted(other) : own_grant(other)) > tolerated ||
@@ -473,6 +532,12 @@ static void answer_want(struct member *member)
     struct member_grant *state = grant_of(member);
     int64_t now_ns = member->node->now_ns;
     uint64_t wanted = member->memory->wanted_bytes, most = available(member);
+    if (most < wanted)
+        take_history(member);
+    if (yields(member)) { /* it has to make room in its own history */
+        propose(member, smaller(needed_by(member), most));
+        return;
+    }
     bool lowering_suffices = most < wanted && attainable(member) >= wanted;
     /* A refusal would tell clients that the memory is full, so a wait that will end does not count. Clients have
      * deadlines of their own. */
@@ -704,8 +769,9 @@ void member_grant_turn(struct member *member)
     state->next_peak_bytes = larger(state->next_peak_bytes, data_of(member));
     state->peak_bytes = larger(state->peak_bytes, state->next_peak_bytes);
     struct node_grants *node = grants_of(member->node);
-    if (member_surplus_turn(member) && (node->fit_ns <= member->node->now_ns || !state->has_surplus)) {
-        node->fit_ns = member->node->now_ns + FIT_MS * NS_PER_MS;
+    bool has_lent = member_surplus_turn(member), is_due = node->fit_ns <= member->node->now_ns;
+    if (has_lent ? is_due || !state->has_surplus : is_due && node_reserves(member->node) > 0) {
+        node->fit_ns = member->node->now_ns + (has_lent ? FIT_MS : AGAIN_MS) * NS_PER_MS;
         fit_grants(member->node);
     }
     watch_heap(member);
@@ -753,10 +819,12 @@ bool member_lacks_first_grant(struct member *member)
 void member_grant_init(struct member *member)
 {
     grant_of(member)->next_ns = INT64_MAX;
+    member_service_init(member);
 }
 
 void member_grant_free(struct member *member)
 {
+    member_service_free(member);
     grants_of(member->node)->heap_bytes -= grant_of(member)->heap_bytes;
     grants_of(member->node)->surplus_bytes -= grant_of(member)->surplus_bytes;
     grant_of(member)->heap_bytes = grant_of(member)->surplus_bytes = 0;

@@ -1,4 +1,4 @@
-/* The limit of this node's data, and what it proposes to keep it (service.upkeep).
+/* The limit of this node's keys, and what it proposes to keep it (service.upkeep).
  *
  * The limit is each node's own, so any node that is over it proposes: a size to evict down to, which is harmless when
  * several say it. A read replica or learner does not. One proposal of a member is on its way at a time. */
@@ -32,29 +32,26 @@ static struct member *largest_that_evicts(const struct node *node)
 /* A cache is to evict before its writes meet the bound. */
 struct node_maxmemory node_maxmemory(const struct node *node)
 {
-    uint64_t wanted = grants_of(node)->maxmemory, most = node_data_share(node) / 8 * 7;
-    return (struct node_maxmemory){wanted, wanted > most + 8 ? most : wanted};
-}
-
-struct node_shares node_shares(const struct node *node, uint32_t group)
-{
-    const struct member *member = node_member_of(node, group);
-    if (member == NULL || member->memory == NULL)
-        return (struct node_shares){0};
-    return (struct node_shares){member->memory->share, member->memory->own.share};
+    uint64_t wanted = grants_of(node)->maxmemory, keys_max = node_keys_bytes_max(node), most = keys_max / 8 * 7;
+    return (struct node_maxmemory){.wanted = wanted,
+                                   .held = wanted > most + 8 ? most : wanted,
+                                   .uncounted = node_services_bytes(node),
+                                   .keys_max = node->options->memory_bytes != 0 ? keys_max : 0};
 }
 
 static enum node_memory own_memory(struct node *node, uint64_t bytes_max)
 {
     bool cramped = false;
     grants_of(node)->maxmemory = bytes_max;
-    bytes_max = node_maxmemory(node).held;
+    const struct node_maxmemory limit = bytes_max != 0 ? node_maxmemory(node) : (struct node_maxmemory){0};
+    bytes_max = limit.held;
     uint64_t bytes = node->resting_bytes;
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         upkeep_of(member)->evicting = false;
         cramped |= !member->rest.calm && member_is_cramped(member);
         bytes += member->rest.calm || bytes_max == 0 ? member->rest.bytes : data_of(member);
     }
+    bytes = beyond(bytes, limit.uncounted);
     if (bytes_max != 0 && bytes > bytes_max)
         bytes = beyond(bytes, node_surplus(node).duplicate_bytes);
     if (bytes_max == 0 || bytes <= bytes_max)

@@ -148,6 +148,7 @@ static int64_t first_deadline_ms(const struct broker *broker)
 
 static enum broker_outcome tick(struct broker *broker)
 {
+    broker_sweep(broker);
     while (first_deadline_ms(broker) <= broker->numbers.now_ms && broker->effort++ < EFFORT_MAX / 10) {
         struct span key = items_at(&broker->rows[ROW_DEADLINES], 0).key;
         uint64_t number = item_key_number(key, 16, 8);
@@ -216,6 +217,8 @@ static void begin(struct broker *broker, struct service_out *out, uint64_t index
 static void after_update(struct broker *broker, bool waits)
 {
     int64_t due_ms = waits ? broker->numbers.now_ms + WAIT_MS : first_deadline_ms(broker);
+    int64_t sweep_ms = broker_sweep_due_ms(broker);
+    due_ms = sweep_ms < due_ms ? sweep_ms : due_ms;
     broker->out->tick_at_ns = due_ms < INT64_MAX / NS_PER_MS ? due_ms * NS_PER_MS : SERVICE_NO_TICK;
     row_store_updated(&broker->store);
 }
@@ -243,6 +246,7 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
         return;
     }
     begin(broker, out, delivery->index);
+    broker->store.level = delivery->level;
     broker->passes = op == BROKER_OP_PASS;
     if (!delivery->read)
         advance(broker, delivery->time_ns);
@@ -259,6 +263,7 @@ static void hear(void *self, const struct news *news, struct service_out *out)
     if (news->kind != NEWS_LEFT)
         return;
     begin(broker, out, news->index);
+    broker->store.level = news->level;
     advance(broker, news->time_ns);
     broker_link_ended(broker, (struct link){news->left.node, news->left.connection});
     after_update(broker, false);
@@ -271,6 +276,8 @@ static const struct row_layout layout = {.magic = "broker01",
                                          .first_numbers = &first_numbers,
                                          .number_count = sizeof first_numbers / 8,
                                          .row_count = ROW_COUNT,
+                                         .bytes = broker_bytes,
+                                         .contents = broker_contents,
                                          .item_bytes_max = SIZE_MAX}; /* an entry may have any number of identifiers */
 
 static void *create(struct heap *heap, const struct group_spec *spec)
@@ -301,11 +308,6 @@ static bool tidy(void *self)
     return row_store_tidy(&broker->store);
 }
 
-static uint64_t bytes_used(const void *self)
-{
-    return broker_bytes(self);
-}
-
 static uint64_t item_count(const void *self)
 {
     const struct broker *broker = self;
@@ -332,7 +334,7 @@ const struct service broker_service = {
     .restore_end = row_store_restore_end,
     .digest = row_store_digest,
     .slice = row_store_slice,
-    .bytes_used = bytes_used,
+    .bytes_used = broker_bytes,
     .item_count = item_count,
     .tidy = tidy,
     .memory = row_store_memory,

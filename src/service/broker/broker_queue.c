@@ -237,25 +237,29 @@ static bool has_place(struct broker *broker, struct session *session, uint64_t o
     return !broker_queue_is_full(broker, session);
 }
 
-/* No index leads from a time to the entries, so they are sampled. All members draw the same ones. */
+int64_t broker_queue_expire(struct broker *broker, uint64_t rank)
+{
+    struct item item = items_at(&broker->rows[ROW_QUEUES], rank);
+    const struct found found = {broker_entry_read(item.value), item_key_number(item.key, 8, 8), rank};
+    if (found.entry.message == 0)
+        return NEVER_MS;
+    struct letter letter = broker_letter_load(broker, found.entry.message);
+    struct session session;
+    broker_session_load(broker, item_key_number(item.key, 0, 8), &session);
+    if (!drop_if_expired(broker, &session, &found, &letter))
+        return found.place < session.sent ? NEVER_MS : letter.expires_ms;
+    broker_session_save(broker, &session);
+    return NEVER_MS;
+}
+
+/* The entries are sampled. All members draw the same ones. */
 bool broker_queue_drop_any_expired(struct broker *broker)
 {
     const struct items *row = &broker->rows[ROW_QUEUES];
-    for (int i = 0; i < EXPIRED_LOOKS && items_count(row) > 0; i++) {
-        uint64_t rank = hash_mix(broker->index, broker->effort++) % items_count(row);
-        struct item item = items_at(row, rank);
-        const struct found found = {broker_entry_read(item.value), item_key_number(item.key, 8, 8), rank};
-        if (found.entry.message == 0)
-            continue;
-        struct letter letter = broker_letter_load(broker, found.entry.message);
-        struct session session;
-        broker_session_load(broker, item_key_number(item.key, 0, 8), &session);
-        if (drop_if_expired(broker, &session, &found, &letter)) {
-            broker_session_save(broker, &session);
-            return true;
-        }
-    }
-    return false;
+    uint64_t count = items_count(row);
+    for (int i = 0; i < EXPIRED_LOOKS && count > 0 && items_count(row) == count; i++)
+        (void)broker_queue_expire(broker, hash_mix(broker->index, broker->effort++) % count);
+    return items_count(row) < count;
 }
 
 bool broker_queue_offer(struct broker *broker, struct session *session, const struct letter *letter, struct entry entry)
@@ -280,6 +284,8 @@ bool broker_queue_offer(struct broker *broker, struct session *session, const st
     if (open && has_packet(broker, session, place)) {
         broker_send(broker, session, letter, &entry, packet_at(place), false);
         take_off(broker, session, place, &entry);
+    } else {
+        broker_sweep_expect(broker, letter->expires_ms);
     }
     return true;
 }

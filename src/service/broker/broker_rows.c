@@ -1,13 +1,7 @@
-/* Reaching the broker's rows by key, and counting their memory. */
+/* Reaching the broker's rows by key. */
 #include "service/broker/broker_state.h"
 
-enum {
-    SESSION_WORDS = sizeof(struct session) / 8,
-    /* A session has a connection or a deadline or neither, and a retained message may have a deadline. Each counts as
-     * if it had the largest of them, so that no connection ends or resumes for lack of memory. */
-    RESERVED_BYTES = 40,
-    DROPS_MAX = 50000, /* of expired entries, to make room for one step */
-};
+enum { SESSION_WORDS = sizeof(struct session) / 8 };
 
 bool broker_get(struct broker *broker, enum broker_row row, struct item_key key, struct span *value)
 {
@@ -103,25 +97,4 @@ void broker_deadline_move(struct broker *broker, enum deadline kind, uint64_t nu
         (void)broker_remove(broker, ROW_DEADLINES, from);
     if (to_ms != NEVER_MS)
         broker_set(broker, ROW_DEADLINES, to, (struct span){0});
-}
-
-uint64_t broker_bytes(const struct broker *broker)
-{
-    const struct items *rows = broker->rows;
-    uint64_t bytes = RESERVED_BYTES * (items_count(&rows[ROW_SESSIONS]) + items_count(&rows[ROW_RETAINED]));
-    for (size_t row = ROW_CLIENTS; row < ROW_DEADLINES; row++)
-        bytes += items_bytes(&rows[row]);
-    return bytes;
-}
-
-enum row_room broker_room(struct broker *broker, uint64_t bytes)
-{
-    if (bytes == 0)
-        return ROOM_THERE;
-    for (int drops = 0;; drops++) {
-        enum row_room room = row_store_room(&broker->store, broker_bytes(broker) + bytes, broker->index,
-                                            broker->numbers.now_ms);
-        if (room != ROOM_LACKING || drops == DROPS_MAX || !broker_queue_drop_any_expired(broker))
-            return room;
-    }
 }

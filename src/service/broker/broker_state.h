@@ -257,10 +257,18 @@ void broker_session_save(struct broker *broker, const struct session *session);
 /* Either time may be NEVER_MS. */
 void broker_deadline_move(struct broker *broker, enum deadline kind, uint64_t number, int64_t from_ms, int64_t to_ms);
 
+/* ---- broker_memory.c ---- */
+
 /* What the bound counts. It follows from the state alone, and rises only where broker_room has agreed. */
-uint64_t broker_bytes(const struct broker *broker);
+uint64_t broker_bytes(const void *self);
+void broker_contents(void *self, struct row_contents *out);
 /* Where memory is lacking, it drops expired entries of any session. So the caller must load its session afterwards. */
 enum row_room broker_room(struct broker *broker, uint64_t bytes);
+/* An entry that expires then has been queued, and is not sent yet. */
+void broker_sweep_expect(struct broker *broker, int64_t expires_ms);
+/* When a tick is to call broker_sweep, which drops some of the entries that have expired. */
+int64_t broker_sweep_due_ms(struct broker *broker);
+void broker_sweep(struct broker *broker);
 
 /* ---- broker_events.c ---- */
 
@@ -298,6 +306,8 @@ bool broker_queue_offer(struct broker *broker, struct session *session, const st
                         struct entry entry);
 /* Looks at a few entries of all queues, and drops the first that has expired unsent. False: it has found none. */
 bool broker_queue_drop_any_expired(struct broker *broker);
+/* Drops the entry with that rank if it has expired unsent. Else returns when it will, or NEVER_MS. */
+int64_t broker_queue_expire(struct broker *broker, uint64_t rank);
 /* Begins to send to a new connection. The caller saves the session. */
 void broker_queue_resume(struct broker *broker, struct session *session);
 /* Removes the entries that only wait for a PUBCOMP. The caller saves the session. */

@@ -3,6 +3,7 @@
 #include "base/test_seed.h"
 #include "service/bound.h"
 #include "service/broker/broker_testing.h"
+#include "service/row_contents.h"
 
 #define assert_heard(rig, node, text) assert_string_equal(text_take(&(rig)->links[node].heard), text)
 
@@ -546,6 +547,51 @@ static void expired_messages_give_way_to_a_session_and_its_subscriptions(void **
     assert_heard(rig, 3, "9 connected; 9 subscribed 1 x01; ");
 }
 
+/* One large message expires, among so many that last that samples would not find it. */
+static void hide_an_expiring_message(struct rig *rig)
+{
+    struct broker_step step = publishing(1, "t", filler(100000), 1);
+    step.message.expires = true;
+    step.message.expiry_s = 1;
+    join(rig, 2, connecting(2, "a"), "t", 1);
+    rig_end_link(rig, 2);
+    for (int i = 0; i < 5000; i++) {
+        rig_step(rig, 1, i == 4000 ? step : publishing(1, "t", "lasts", 1));
+        forget(rig);
+    }
+}
+
+static void a_rare_expired_message_gives_way_too(void **state)
+{
+    struct rig *rig = *state;
+    struct broker_step step = publishing(1, "r", filler(50000), 1);
+    struct row_contents contents;
+    step.message.retain = true;
+    hide_an_expiring_message(rig);
+    grant(rig, rig_status(rig).bytes, rig_status(rig).bytes);
+    rig_step(rig, 1, step);
+    assert_heard(rig, 1, "1 puback 1 x97; ");
+    row_store_contents(rig->self, &contents);
+    assert_true(contents.refuses && contents.kinds[1].count == 5000 && strcmp(contents.largest, "a") == 0);
+    rig_wait(rig, 1001);
+    rig_step(rig, 1, step);
+    assert_heard(rig, 1, "1 puback 1 x10; ");
+    row_store_contents(rig->self, &contents);
+    assert_true(!contents.refuses && contents.kinds[1].count == 4999);
+    assert_in_range(contents.kinds[2].bytes, 50000, 51000);
+}
+
+static void expired_messages_leave_their_memory_to_other_groups(void **state)
+{
+    struct rig *rig = *state;
+    hide_an_expiring_message(rig);
+    uint64_t bytes = rig_status(rig).bytes;
+    grant(rig, 2 * bytes, 2 * bytes);
+    rig_wait(rig, 30000);
+    assert_true(rig_status(rig).bytes < bytes - 100000 && rig_status(rig).dropped[BROKER_DROP_EXPIRED] == 1);
+    rig_check(rig);
+}
+
 static void a_subscriber_makes_room_in_its_own_queue(void **state)
 {
     struct rig *rig = *state;
@@ -778,6 +824,8 @@ int main(void)
         TEST(full_memory_refuses_publishers_and_lets_subscribers_drain),
         TEST(one_absent_session_does_not_fill_the_memory),
         TEST(expired_messages_give_way_to_a_publisher),
+        TEST(a_rare_expired_message_gives_way_too),
+        TEST(expired_messages_leave_their_memory_to_other_groups),
         TEST(a_restored_member_drops_the_same_expired_messages),
         TEST(expired_messages_give_way_to_a_session_and_its_subscriptions),
         TEST(a_subscriber_makes_room_in_its_own_queue),

@@ -11,44 +11,6 @@ enum {
 };
 static const int64_t REVISION_MAX = INT64_C(1) << 62, REFOUNDING_STEP = 1000000000;
 
-uint64_t names_bytes(const struct names *names)
-{
-    uint64_t bytes = (uint64_t)names->state.numbers.reserved;
-    for (size_t row = 0; row < ROW_GRANTS; row++)
-        bytes += items_bytes(&names->state.rows[row]);
-    return bytes;
-}
-
-/* The history may take half of the memory for data, so that other groups keep some. When memory lacks it gives way
- * altogether, unless even that would not make enough room. */
-static bool has_too_much_history(struct names_call *call, enum row_room room, uint64_t needed)
-{
-    struct names *names = call->names;
-    uint64_t bytes = items_bytes(names_row(names, ROW_PAST)) + items_bytes(names_row(names, ROW_HISTORY));
-    if (room != ROOM_LACKING)
-        return names->store.bound.share != 0 && bytes > names->store.bound.share / 2;
-    return call->may_wait && row_store_room(&names->store, needed - bytes, call->delivery->index,
-                                            names->state.numbers.seen_ms) != ROOM_LACKING;
-}
-
-static void halve_history(struct names_numbers *numbers)
-{
-    numbers->compacted = numbers->revision -
-                         (numbers->revision - (numbers->compacted > 0 ? numbers->compacted : 0)) / 2;
-}
-
-/* A command also waits for a compaction that is still freeing memory. */
-bool names_has_room(struct names_call *call, uint64_t bytes)
-{
-    struct names *names = call->names;
-    uint64_t needed = names_bytes(names) + bytes;
-    enum row_room room = row_store_room(&names->store, needed, call->delivery->index, names->state.numbers.seen_ms);
-    if (has_too_much_history(call, room, needed) && !names_needs_sweep(names))
-        halve_history(&names->state.numbers);
-    call->deferred = room != ROOM_THERE && call->may_wait && (room == ROOM_COMING || names_needs_sweep(names));
-    return room == ROOM_THERE;
-}
-
 /* ---- answers ---- */
 
 uint8_t *names_reply(struct names_call *call, size_t size)
@@ -131,6 +93,8 @@ static enum names_error status(struct names_call *call)
         to = wire_put_i64(to, (int64_t)items_count(names_row(names, ROW_LEASES)));
         wire_put_i64(to, (int64_t)names_bytes(names));
     }
+    if (row_store_refuses(&names->store) && (to = names_reply(call, 1)) != NULL)
+        *to = 1;
     return NAMES_OK;
 }
 
@@ -264,6 +228,7 @@ static void after_update(struct names *names, struct service_out *out)
 {
     const struct names_numbers *numbers = &names->state.numbers;
     names_clock_plan(names);
+    names_give_way(names);
     row_store_updated(&names->store);
     out->tick_at_ns = names_needs_sweep(names)                                          ? numbers->seen_ms * NS_PER_MS
                       : numbers->due_ms != 0 && numbers->due_ms < INT64_MAX / NS_PER_MS ? numbers->due_ms * NS_PER_MS
@@ -278,6 +243,7 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
         .names = names, .delivery = delivery, .reply = out->reply, .reply_max = start + built_max(delivery, out)};
     struct command command = unwrap(&call);
     (void)argument_next(&command.arguments, &call.argument.rest);
+    names->store.level = delivery->level;
     names->store.pool.usage = (struct item_usage){0};
     if (!delivery->read)
         names_clock_advance(names, delivery->time_ns / NS_PER_MS);
@@ -302,7 +268,10 @@ static const struct row_layout layout = {.magic = "names001",
                                          .number_count = sizeof first_numbers / 8,
                                          .row_count = ROW_COUNT,
                                          .item_bytes_max = 6 * (size_t)NAMES_REQUEST_BYTES_MAX,
-                                         .is_sound = is_sound};
+                                         .is_sound = is_sound,
+                                         .bytes = names_bytes,
+                                         .history_bytes = names_history_bytes,
+                                         .contents = names_contents};
 
 static void *create(struct heap *heap, const struct group_spec *spec)
 {
@@ -322,11 +291,6 @@ static bool tidy(void *self)
         if (scratch[i]->capacity > SCRATCH_KEPT_MAX)
             buffer_free(scratch[i]);
     return row_store_tidy(&names->store);
-}
-
-static uint64_t bytes_used(const void *self)
-{
-    return names_bytes(self);
 }
 
 static uint64_t item_count(const void *self)
@@ -354,7 +318,7 @@ const struct service names_service = {
     .restore_end = row_store_restore_end,
     .digest = row_store_digest,
     .slice = row_store_slice,
-    .bytes_used = bytes_used,
+    .bytes_used = names_bytes,
     .item_count = item_count,
     .tidy = tidy,
     .memory = row_store_memory,

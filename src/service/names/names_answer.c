@@ -116,6 +116,7 @@ bool names_take_status(struct span *rest, struct names_status *out)
     out->keys = (uint64_t)wire_i64(&wire);
     out->leases = (uint64_t)wire_i64(&wire);
     out->bytes = (uint64_t)wire_i64(&wire);
+    out->refuses = wire.rest.size > 0 && wire_u8(&wire) != 0;
     return taken(&wire, rest);
 }
 

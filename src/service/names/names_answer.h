@@ -60,6 +60,7 @@ bool names_take_lease_count(struct span *rest, uint32_t *out);
 struct names_status {
     uint64_t keys, leases;
     uint64_t bytes; /* of keys, history and leases, as the bound of memory counts them */
+    bool refuses;   /* a write has been refused for lack of memory, and would be again; one more byte says so */
 };
 bool names_take_status(struct span *rest, struct names_status *out);
 

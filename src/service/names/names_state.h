@@ -88,8 +88,15 @@ static inline int64_t names_latest(const struct names *names)
 /* Appends so many bytes to the answer, for the caller to fill. NULL: the answer is left unbuilt. */
 uint8_t *names_reply(struct names_call *call, size_t size);
 bool names_reply_kv(struct names_call *call, const struct names_kv *kv);
+
+/* ---- names_memory.c ---- */
+
 /* What the bound counts. It follows from the state alone, and never rises by a deletion. */
-uint64_t names_bytes(const struct names *names);
+uint64_t names_bytes(const void *self);
+uint64_t names_history_bytes(const void *self);
+void names_contents(void *self, struct row_contents *out);
+/* After each update: compacts some history if the bound has fallen below the data. */
+void names_give_way(struct names *names);
 /* Whether the state may grow by so many bytes. If not, the call may have been marked as deferred. */
 bool names_has_room(struct names_call *call, uint64_t bytes);
 

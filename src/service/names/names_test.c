@@ -270,6 +270,45 @@ static void the_history_leaves_half_of_the_memory_to_others(void **state)
     assert_in_range(most, 4 * MIB, 4 * MIB + 100000);
 }
 
+static void the_history_gives_way_to_a_lower_grant(void **state)
+{
+    (void)state;
+    for (rig.delivery.level = LEVEL_RESERVES - 1; rig.delivery.level <= LEVEL_RESERVES; rig.delivery.level++) {
+        for (uint32_t node = 1; node <= 3; node++)
+            grant_memory(node, 8 * MIB);
+        for (uint32_t i = 0; i < 80; i++)
+            assert_int_equal(put(0, 20000, 0), NAMES_OK);
+        grant_memory(1, MIB);
+        rig_wait(&rig, 0);
+        assert_int_equal(names_service.bytes_used(rig.self) <= MIB, rig.delivery.level == LEVEL_RESERVES);
+        assert_true(names_service.bytes_used(rig.self) > MIB / 2);
+    }
+}
+
+static bool has_alarm(void)
+{
+    struct names_status status;
+    assert_true(names_compose_status(&rig.command));
+    struct names_answer answer = rig_deliver(&rig, true);
+    assert_true(names_take_status(&answer.rest, &status));
+    return status.refuses;
+}
+
+static void a_refused_put_raises_the_alarm_until_it_would_fit(void **state)
+{
+    (void)state;
+    rig.spec.tuning.service_bytes_max = MIB;
+    rig.delivery.level = LEVEL_RESERVES - 1;
+    assert_true(put(0, 600000, 0) == NAMES_OK && put(1, 600000, 0) == NAMES_NO_SPACE && !has_alarm());
+    rig.delivery.level = LEVEL_RESERVES;
+    assert_true(put(1, 600000, 0) == NAMES_NO_SPACE && has_alarm());
+    assert_true(put(2, 10, 0) == NAMES_OK && has_alarm());
+    rig_wait(&rig, 11000);
+    assert_true(has_alarm() && put(2, 10, 0) == NAMES_OK && !has_alarm());
+    assert_true(put(1, 600000, 0) == NAMES_NO_SPACE && has_alarm());
+    assert_true(delete_all().error == NAMES_OK && !has_alarm());
+}
+
 static void a_full_group_deletes_and_compacts_and_then_writes_again(void **state)
 {
     (void)state;
@@ -495,6 +534,8 @@ int main(void)
         TEST(a_write_waits_for_the_grants_of_a_quorum),
         TEST(the_history_makes_room_for_puts),
         TEST(the_history_leaves_half_of_the_memory_to_others),
+        TEST(the_history_gives_way_to_a_lower_grant),
+        TEST(a_refused_put_raises_the_alarm_until_it_would_fit),
         TEST(a_full_group_deletes_and_compacts_and_then_writes_again),
         TEST(a_key_takes_little_more_memory_than_is_counted),
         TEST(a_checkpoint_is_given_up_rather_than_double_the_memory),

@@ -34,8 +34,9 @@ static struct {
 static void configure(struct mix *mix)
 {
     memset(&run, 0, sizeof run);
-    run.is_cache = !mix_has(mix, FEATURE_memory) && mix_setting(mix, FEATURE_options, 2) == 0;
-    run.maxmemory = mix_has(mix, FEATURE_memory) ? 0 : OWN_MAXMEMORY;
+    bool is_small = mix_has(mix, FEATURE_memory) || mix_has(mix, FEATURE_reserves);
+    run.is_cache = !is_small && mix_setting(mix, FEATURE_options, 2) == 0;
+    run.maxmemory = is_small ? 0 : OWN_MAXMEMORY;
     run.foreign_maxmemory = mix_has(mix, FEATURE_upgrade) ? 0 : FOREIGN_MAXMEMORY;
 }
 
