@@ -378,6 +378,30 @@ def a_replacement_was_interrupted(site):
     site.listed.pop(0).end()
 
 
+def change(site, *words):
+    until(f"{words} succeeds", lambda: lockstep(*words, "-a", site[1].address).returncode == 0, PATIENCE_S)
+
+
+@case
+def a_drain_takes_a_vote(site):
+    site.start(5)
+    change(site, "shard", "split", "--into", 1)
+    change(site, "member", "drain", 5)
+    site.follow("degraded", "drain of node 5", "set up to survive 2")
+    until("the vote returns", lambda: site[1].status().get("groups", [{}])[0].get("k") == 2, PATIENCE_S)
+    change(site, "member", "drain", 4)
+    site.follow("degraded", "need not survive more")
+
+
+@case
+def one_zone_has_a_quorum(site):
+    for number, zone in enumerate("aabc", 1):
+        site[number].configure(zone=zone)
+    site.start(3)
+    site.follow("failure-domain", "node 2 can move", "zone a")
+    replaced(site, site[2], 4)
+
+
 def stuck_reconfiguration(site):
     one, _, _ = site.start(3)
     four = join(site, 4)

@@ -299,11 +299,29 @@ def rival_replacements(cluster):
         cluster.do("member", "replace", 3, 4)
     cluster.do("member", "replace", 3, 4)
     cluster.expect([1, 2, 4], 1)
-    assert "an additional member" in cluster.do("member", "replace", 3, 5)
-    cluster.expect([1, 2, 4, 5], 1)
+    cluster.refuses("replaced or removed already", "member", "replace", 3, 5)
+    cluster.expect([1, 2, 4], 1)
     cluster.do("member", "replace", 5, 4)
     for name in "default", "side":
         cluster.expect([1, 2, 4], 1, name)
+    learner, successor = cluster.join(2)
+    cluster.do("member", "replace", learner, successor)
+    cluster.expect([1, 2, 4], 1)
+
+
+def rival_additions(cluster):
+    """The first command has changed only `default` when the second one looks which groups are on all nodes."""
+    cluster.found(1)
+    cluster.create("side")
+    cluster.join(2)
+    assert ask(cluster.contact(), "MEMBER.INTEND", "ADD", 2) == "OK"
+    cluster.do("member", "add", 2, "--group", "default")
+    cluster.do("member", "add", 3)
+    cluster.expect([1, 3], 0, "side")
+    cluster.restart_all()
+    until("doctor misses node 2", lambda: "member add 2` has begun" in cluster.begin("doctor").communicate()[0])
+    cluster.do("member", "add", 2)
+    cluster.expect([1, 2, 3], 1, "side")
 
 
 def a_rival_during_the_drain(cluster):
@@ -598,7 +616,7 @@ TESTS = {one_to_seven_and_back: "raft paxos", four_to_seven_and_back: "pbft", al
          dead_machines: "raft paxos pbft", killed_in_the_middle: "raft paxos pbft", groups_apart: "raft",
          the_new_machine_dies_too: "raft paxos pbft", a_sharded_node_grows: "raft", a_sharded_cluster_shrinks: "raft",
          rival_replacements: "raft", a_rival_during_the_drain: "raft", an_enrolment_meets_an_admission: "raft",
-         an_admission_meets_an_enrolment: "raft",
+         an_admission_meets_an_enrolment: "raft", rival_additions: "raft",
          refusals: "raft", a_leader_steps_down: "raft paxos", probes_and_a_new_process: "raft",
          with_tls_and_a_password: "raft", with_users: "raft", up_copes: "raft",
          a_founder_tries_to_join: "raft", the_only_copy_tries_to_join: "raft", a_founder_joins_after_k_fell: "raft",

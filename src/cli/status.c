@@ -385,6 +385,18 @@ static int verdict(const struct cluster *cluster)
     return leader ? CLI_OK : CLI_FAILED;
 }
 
+/* Such a cluster serves, so the exit status does not change. */
+static void print_degraded(const struct cluster *cluster)
+{
+    json_t *groups = groups_of(cluster->figures);
+    FOR_EACH (group, groups)
+        if (figure(group, "asked_k") > figure(group, "k"))
+            printf("group %s is degraded: it has k = %.0f, and was set up with k = %.0f; `lockstep doctor` says what "
+                   "to do\n",
+                   figure_text(group, "name"), figure(group, "k"), figure(group, "asked_k"));
+    json_decref(groups);
+}
+
 static void print_verdict(const struct cluster *cluster)
 {
     FOR_EACH (node, cluster->figures)
@@ -513,6 +525,7 @@ static void print_cluster(const struct cluster *cluster)
     print_clocks(cluster);
     print_wrong_answers(cluster);
     print_transactions(cluster);
+    print_degraded(cluster);
     print_verdict(cluster);
 }
 

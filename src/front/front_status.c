@@ -117,6 +117,8 @@ static void configuration_json(const struct front *front, uint32_t group, struct
     if (group == 0 && node_follows(front->node, node_id(front->node)))
         name_boolean(out, "follower", true);
     name_number(out, "k", roster.k);
+    if (group == 0)
+        name_number(out, "asked_k", node_asked_k(front->node));
     name_seats(out, "member_ids", &roster, SEAT_MEMBER);
     name_seats(out, "planned_ids", &roster, SEAT_PLANNED);
     if (group == 0)
@@ -377,7 +379,7 @@ static void status_json(const struct front_call *call, struct buffer *out)
     name_text(out, "cluster", front->options.cluster_name);
     cluster_id_json(front, out);
     refusals_json(front, out);
-    member_intent_print(&front->intent, out);
+    front_print_intents(front, out);
     front_print_replica(front, node_id(front->node), out);
     name_number(out, "incarnation", node_incarnation(front->node));
     front_print(out, ",");

@@ -16,6 +16,7 @@ struct group_figures {
     uint32_t ops, load; /* commands per second: now, and averaged over several seconds */
     uint16_t end_slot;  /* of the shard when these were measured */
     bool sheds;         /* it has split, and `bytes` still counts keys of the other half */
+    bool lags;          /* a member lacks commands that were committed over a second ago, or does not vote yet */
 };
 
 struct node_figures {
@@ -43,6 +44,8 @@ enum goal_kind {
     GOAL_PIN,   /* that group was moved on request */
     /* A split was once requested: any byte. It is never deleted, so the version of the goals cannot return to 0. */
     GOAL_SPLIT_MARK,
+    /* A `lockstep member` has not finished (front/members/member_intent.h). It does not concern the balancer. */
+    GOAL_INTENT,
 };
 
 enum balance_setting {
@@ -63,6 +66,19 @@ uint64_t node_goals_version(const struct node *node);
 uint64_t node_balance_setting(const struct node *node, enum balance_setting setting);
 /* Appends OP_GOALS_SET. False when the heap is full. */
 bool goals_command(struct buffer *out, struct span list);
+
+/* ---- whether shards would survive the failures that they were set up to survive ---- */
+
+struct shard_standard {
+    uint32_t copies;      /* the setting; unless the operator has set it, no more than the cluster has nodes */
+    bool zones, machines; /* the operator has named several, so a shard is to survive the loss of one */
+};
+
+struct shard_standard node_shard_standard(const struct node *node);
+/* True if the shard has too few copies, if one is down or has not caught up, or if one zone or machine has too many. */
+bool node_shard_is_degraded(const struct node *node, const struct shard_standard *standard, uint32_t group);
+/* Has the operator drained that node? */
+bool node_is_drained(const struct node *node, uint32_t id);
 
 /* ---- the input of placement ---- */
 

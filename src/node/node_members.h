@@ -23,6 +23,9 @@ uint64_t node_group_changes(const struct node *node);
 /* Of a group's roster, and whether this node leaves by it; both without a copy. */
 uint64_t node_roster_version(const struct node *node, uint32_t group);
 bool node_leaves_group(const struct node *node, uint32_t group);
+/* How many failures the operator has asked the first group to survive. That is the k of its roster, or more while the
+ * balancer has taken votes away. Only a plan of the operator's that names a k lowers it. */
+uint32_t node_asked_k(const struct node *node);
 /* Of the services of all groups here. */
 uint64_t node_data_bytes(const struct node *node);
 /* Has that planned member said that it is filled? Known where the group is hosted. */
@@ -85,6 +88,8 @@ struct member_plan {
     uint32_t k;
     uint32_t first; /* who is to order; 0: who does, if it stays */
     bool stay;      /* in the first group: members that are left out become followers */
+    /* In the first group: `k` is the balancer's choice, so the k that the operator asked for is remembered. */
+    bool provisional;
 };
 /* Takes the place of an earlier plan. A member of any group needs a seat in the first group, with or without a vote, so
  * it leaves that group last. */

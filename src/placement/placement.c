@@ -218,6 +218,7 @@ int placement_next(const struct placement_cluster *cluster, struct heap *heap, s
         cancel_if_hopeless(&work, &cluster->groups[i]);
     for_free_groups(&work, members_fulfil_request);
     for_free_groups(&work, members_rescue);
+    for_free_groups(&work, members_restore);
     for_free_groups(&work, split_as_requested);
     for_free_groups(&work, leave_draining_leader);
     if (applies_all_rules(&work)) {

@@ -5,7 +5,8 @@
  * predict its steps. In the order of their priority, its rules are:
  *
  *   1. A reconfiguration that waits for a node which is down is cancelled.
- *   2. What the operator has asked for is done: moves, drains and splits.
+ *   2. What the operator has asked for is done: moves, drains and splits. `default` gets back the votes that it needs
+ *      to survive as many failures as the operator asked for.
  *   3. Each shard has the wanted number of copies, and none of them is on a dead node. No machine has two copies, unless
  *      the cluster has fewer machines than a shard has copies. No zone holds so many that its loss would stop the
  *      shard, if that can be avoided. The voters of `default` follow the same rules.
@@ -113,6 +114,7 @@ struct placement_goals {
     bool thorough;        /* all rules apply, and rule 6 also evens out small differences */
     bool one_threshold;   /* for the laboratory: rules 5 and 6 have no margins */
     uint32_t copies;      /* of each shard */
+    uint32_t asked_k;     /* the failures that `default` is to survive */
     uint32_t moves_max;   /* steps that copy data at the same time */
     uint32_t groups_max;  /* beside `default` */
     uint64_t split_bytes; /* 0: no shard splits because of its size */
@@ -155,6 +157,7 @@ enum placement_reason {
     PLACEMENT_NODE_DRAINS,
     PLACEMENT_NODE_FULL,
     PLACEMENT_COPY_COUNT,
+    PLACEMENT_TOLERANCE, /* `default` survives fewer failures than were asked for */
     PLACEMENT_DOMAINS, /* zones and machines */
     PLACEMENT_LARGE,
     PLACEMENT_HOT,

@@ -108,6 +108,8 @@ void members_move(struct work *work, const struct placement_group *group, struct
 void members_fulfil_request(struct work *work, const struct placement_group *group);
 /* Replaces members that are dead or drain. */
 void members_rescue(struct work *work, const struct placement_group *group);
+/* Gives `default` the votes that it lacks to survive goals.asked_k failures. */
+void members_restore(struct work *work, const struct placement_group *group);
 /* Corrects the number of members, and their zones and machines. */
 void members_shape(struct work *work, const struct placement_group *group);
 

@@ -237,23 +237,46 @@ void members_rescue(struct work *work, const struct placement_group *group)
         members_move(work, group, step);
 }
 
-/* Four voters in three zones do not survive the loss of the zone that has two of them, but three voters do. Votes that
- * are taken away never come back, so the zones are not judged while a voter is absent. */
+/* As many voters as the group has, or more if it needs them to survive the failures that were asked for. */
+static uint32_t voters_asked(const struct work *work, const struct placement_members *present)
+{
+    uint32_t count = 2 * work->goals->asked_k + 1;
+    count = count > present->count ? count : present->count;
+    count = count > PLACEMENT_VOTERS_MIN ? count : PLACEMENT_VOTERS_MIN;
+    return count < PLACEMENT_VOTERS_MAX ? count : PLACEMENT_VOTERS_MAX;
+}
+
+/* Can usable nodes fill the set up to that size, so that it still survives the loss of a zone or machine if it does? */
+static bool grows_safely(const struct work *work, const struct placement_members *present, uint32_t size)
+{
+    struct placement_members more = *present;
+    for (uint32_t node; more.count < size && (node = best_newcomer(work, NULL, &more, size)) != 0;)
+        placement_add(&more, node);
+    struct excess before = excess_of(work, present, present->count), after = excess_of(work, &more, size);
+    return more.count == size && (before.zones > 0 || after.zones == 0) && (before.machines > 0 || after.machines == 0);
+}
+
+/* Four voters in three zones do not survive the loss of the zone that has two of them, but three voters do. A voter
+ * that is absent makes the zones look different from what they are, so no vote is taken away then. */
 static uint32_t voter_count(const struct work *work, const struct placement_members *present)
 {
-    uint32_t most = present->count < PLACEMENT_VOTERS_MIN ? PLACEMENT_VOTERS_MIN : present->count;
-    most = most > PLACEMENT_VOTERS_MAX ? PLACEMENT_VOTERS_MAX : most;
+    uint32_t most = voters_asked(work, present), kept = present->count < most ? present->count : most;
+    kept = kept > PLACEMENT_VOTERS_MIN ? kept : PLACEMENT_VOTERS_MIN;
     if (members_absent(work, present) != 0)
-        return most;
+        return most > kept && grows_safely(work, present, most) ? most : kept;
+    uint32_t possible = kept;
     for (uint32_t size = most; size >= PLACEMENT_VOTERS_MIN; size--) {
         struct placement_members ideal = ideal_members(work, size);
         struct excess excess = excess_of(work, &ideal, size);
+        if (ideal.count < size && size <= kept)
+            break;
         if (ideal.count < size)
-            return most;
+            continue;
         if ((excess.zones == 0 || work->live_zone_count < 3) && (excess.machines == 0 || work->live_machine_count < 3))
             return size;
+        possible = size > possible ? size : possible;
     }
-    return most;
+    return possible;
 }
 
 /* Exchanges one member if that lowers the cost. */
@@ -302,6 +325,18 @@ void members_shape(struct work *work, const struct placement_group *group)
         work, group,
         (struct placement_step){.reason = resizes ? PLACEMENT_COPY_COUNT : PLACEMENT_DOMAINS, .members = next});
     work->unsettled |= resizes && group->kind == PLACEMENT_SHARD && standing_of(work, group)->taken;
+}
+
+/* A drain takes a vote away even while the balancer is paused, so the vote also returns then. */
+void members_restore(struct work *work, const struct placement_group *group)
+{
+    struct standing *standing = standing_of(work, group);
+    if (group->kind != PLACEMENT_VOTERS || group->members.count > 2 * work->goals->asked_k)
+        return;
+    if (voter_count(work, &group->members) > group->members.count)
+        members_shape(work, group);
+    if (standing->obstacle.action != PLACEMENT_WAIT)
+        standing->obstacle = (struct placement_step){.action = PLACEMENT_WAIT, .reason = PLACEMENT_TOLERANCE};
 }
 
 /* ---- requests of the operator ---- */

@@ -137,6 +137,8 @@ static int print_action(const struct placement_group *group, const struct placem
     }
     if (step->reason == PLACEMENT_NO_ROOM || step->reason == PLACEMENT_TOO_MANY)
         return snprintf(out, size, "cannot split");
+    if (step->reason == PLACEMENT_TOLERANCE)
+        return snprintf(out, size, "needs more than its %" PRIu32 " voters", group->members.count);
     return snprintf(out, size, "needs a node on another machine, with room for %" PRIu64 " MiB",
                     (group->bytes >> 20) + 1);
 }
@@ -150,6 +152,7 @@ static void print_reason(const struct placement_group *group, const struct place
     static const char *const plain[PLACEMENT_TOO_MANY + 1] = {
         [PLACEMENT_REQUESTED] = "as requested",
         [PLACEMENT_COPY_COUNT] = "to have the right number of members",
+        [PLACEMENT_TOLERANCE] = "to survive as many failures as it was set up for; `lockstep doctor` says what to do",
         [PLACEMENT_DOMAINS] = "to survive the loss of a zone or machine",
         [PLACEMENT_LARGE] = "because it is large",
         [PLACEMENT_HOT] = "because it is busy",

@@ -169,6 +169,50 @@ static void default_keeps_its_voters_while_one_is_away(void **state)
     assert_true(placement_same(&groups[0].members, &voters));
 }
 
+static uint32_t voters_after(uint32_t id, bool draining)
+{
+    nodes[id - 1].draining = draining;
+    settle();
+    return groups[0].members.count;
+}
+
+static void votes_return_after_a_drain(void **state)
+{
+    (void)state;
+    for (int automatic = 0; automatic <= 1; automatic++) {
+        found(5, 1, 1);
+        shard(2);
+        cluster.goals.asked_k = 2;
+        cluster.goals.automatic = automatic;
+        assert_int_equal(voters_after(5, true), 4);
+        assert_int_equal(placement_next(&cluster, heap, steps), 1);
+        assert_true(steps[0].action == PLACEMENT_WAIT && steps[0].reason == PLACEMENT_TOLERANCE);
+        assert_int_equal(voters_after(4, true), 3);
+        assert_int_equal(voters_after(5, false), 4);
+        nodes[0].health = PLACEMENT_DOWN; /* the fifth vote is needed all the more */
+        assert_int_equal(voters_after(4, false), 5);
+    }
+}
+
+/* Zone 0 has three of the five nodes. */
+static void votes_return_only_as_the_zones_allow(void **state)
+{
+    (void)state;
+    found(5, 3, 1);
+    nodes[4].zone = 0;
+    cluster.goals.asked_k = 2;
+    shard(2);
+    assert_int_equal(groups[0].members.count, 3);
+    nodes[1].health = PLACEMENT_DOWN;
+    settle();
+    assert_int_equal(groups[0].members.count, 3);
+    nodes[1].health = PLACEMENT_UP;
+    add_nodes(1, 3, 1);
+    settle();
+    assert_int_equal(groups[0].members.count, 5);
+    assert_safe();
+}
+
 static void the_machine_of_a_replica_does_not_count(void **state)
 {
     (void)state;
@@ -392,6 +436,7 @@ static void any_cluster_comes_to_rest(void **state)
             node->capacity_bytes = random_below(&random, 8) * 200 * MIB;
         }
         cluster.goals.copies = 1 + (uint32_t)random_below(&random, PLACEMENT_COPIES_MAX);
+        cluster.goals.asked_k = (uint32_t)random_below(&random, 5);
         cluster.goals.automatic = random_below(&random, 2) == 0;
         cluster.goals.thorough = random_below(&random, 2) == 0;
         assert_true(placement_settle(&cluster, heap, count_step, &(int){0}) >= 0);
@@ -458,6 +503,8 @@ int main(void)
         cmocka_unit_test(copies_of_a_node_are_replaced_only_once_it_is_dead),
         cmocka_unit_test(a_dead_machine_does_not_put_two_copies_on_another),
         cmocka_unit_test(default_keeps_its_voters_while_one_is_away),
+        cmocka_unit_test(votes_return_after_a_drain),
+        cmocka_unit_test(votes_return_only_as_the_zones_allow),
         cmocka_unit_test(the_machine_of_a_replica_does_not_count),
         cmocka_unit_test(a_drain_and_a_move_go_on_while_paused),
         cmocka_unit_test(a_finished_move_is_not_undone_before_its_pin),

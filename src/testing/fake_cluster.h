@@ -188,6 +188,30 @@ bool node_describe_cluster(const struct node *node, struct heap *heap, struct pl
     return false;
 }
 
+struct shard_standard node_shard_standard(const struct node *node)
+{
+    (void)node;
+    return (struct shard_standard){0};
+}
+
+bool node_shard_is_degraded(const struct node *node, const struct shard_standard *standard, uint32_t group)
+{
+    (void)node, (void)standard, (void)group;
+    return false;
+}
+
+bool node_is_drained(const struct node *node, uint32_t id)
+{
+    (void)node, (void)id;
+    return false;
+}
+
+uint32_t node_asked_k(const struct node *node)
+{
+    struct roster roster;
+    return node_roster(node, 0, &roster) ? roster.k : 0;
+}
+
 bool node_figures_are_whole(const struct node *node)
 {
     (void)node;

@@ -172,20 +172,26 @@ function strip(shards, draw) {
   return shape("svg", {}, ...shards.flatMap(rectangle));
 }
 
+// Only a shard that would survive the failures that it was set up to survive is green.
+const shardTone = ({ state }) => ({ ok: "good", leaderless: "critical" })[state] ?? "warning";
+
 function barRow(shards, title, field, format) {
   const most = Math.max(0, ...shards.map((shard) => shard[field] ?? 0));
   const bar = (shard) => {
     const height = (100 * (shard[field] ?? 0)) / (most || 1);
-    return { class: "bar", y: `${100 - height}%`, height: `${height}%`, hint: format(shard[field]) };
+    const hint = `${format(shard[field])}, ${shard.state}`;
+    return { class: shardTone(shard), y: `${100 - height}%`, height: `${height}%`, hint };
   };
   return [element("b", {}, title), element("small", {}, `up to ${format(most)}`), strip(shards, bar)];
 }
 
-function copyOn(node, { members, moving, leader, replicas }) {
+function copyOn(node, { members, moving, leader, replicas, unfit }, isUp) {
   if (replicas.includes(node)) return { class: "replica", hint: "a replica's copy, which has no vote" };
   if (!members.includes(node)) return moving.includes(node) ? { class: "warning", hint: "a copy arrives" } : null;
   if (moving.length > 0 && !moving.includes(node)) return { class: "leaves", hint: "this copy leaves" };
   if (!leader) return { class: "critical", hint: "there is no leader" };
+  if (!isUp) return { class: "critical", hint: "this copy is down" };
+  if (unfit.includes(node)) return { class: "warning", hint: "this copy does not vote" };
   return node === leader ? { class: "leads", hint: "the leader" } : { class: "copy", hint: "a copy" };
 }
 
@@ -193,7 +199,7 @@ function nodeRow(shards, { node, zone, state, bytes: used, capacity }) {
   const name = element("span", {}, element("b", {}, `node ${node}`), " ", element("small", {}, zone));
   const meter = element("meter", { max: capacity, low: 0.7 * capacity, high: 0.8 * capacity, optimum: 0, value: used });
   const memory = element("span", {}, meter, " ", element("small", {}, `${bytes(used)} of ${bytes(capacity)}`));
-  const copies = strip(shards, (shard) => copyOn(node, shard));
+  const copies = strip(shards, (shard) => copyOn(node, shard, state === "up"));
   if (state !== "up") copies.classList.add("absent");
   return [name, state === "up" ? memory : element("span", {}, pill("critical", state)), copies];
 }
@@ -204,7 +210,8 @@ function shardMap(shards, { automatic, nodes }) {
   const mode = automatic ? "" : pill("warning", "balancing is paused");
   const legend = [pill("leads", "leader"), pill("", "copy"), pill("warning", "arrives"), pill("leaves", "leaves")];
   if (shards.some(({ replicas }) => replicas.length > 0)) legend.push(pill("replica", "replica"));
-  if (shards.some(({ leader }) => !leader)) legend.push(pill("critical", "no leader"));
+  if (shards.some(({ leader }) => !leader) || nodes.some(({ state }) => state !== "up"))
+    legend.push(pill("critical", "down, or no leader"));
   const byZone = nodes.toSorted((one, other) => one.zone.localeCompare(other.zone) || one.node - other.node);
   return [
     element("small", {}, `${count(shards.length)} in the order of slots`),
@@ -232,7 +239,7 @@ function changeLines(shards) {
   earlierShards = new Map(shards.map((shard) => [shard.name, shard]));
   finished = finished.slice(0, CHANGES_MAX);
   const doing = ({ state, members, moving }) => (state === "moving" ? `moving from ${members} to ${moving}` : state);
-  const changing = shards.filter(({ state }) => state !== "ok");
+  const changing = shards.filter(({ state }) => state !== "ok" && state !== "degraded");
   const running = changing.map((shard) => ["now", `${shard.name} is ${doing(shard)}`]);
   const line = ([when, what]) => element("p", {}, element("small", {}, when), " ", what);
   return [...running, ...finished].slice(0, CHANGES_MAX).map(line);
@@ -245,10 +252,10 @@ function shardTable(shards, members) {
   const copy = (shard, node) => {
     if (!shard.members.includes(node)) return pill("warning", `→ ${node}`, "a copy is moving here");
     if (silent.has(node)) return pill("critical", `${node}`, "this node does not answer");
+    if (shard.unfit.includes(node)) return pill("warning", `${node}`, "this copy does not vote");
     return node === shard.leader ? pill("leads", `${node}`, "the leader") : pill("", `${node}`);
   };
   const nodesOf = (shard) => [...new Set([...shard.members, ...shard.moving])];
-  const tones = { ok: "good", leaderless: "critical" };
   return table(shards, "", {
     name: (shard) => element("b", {}, shard.name),
     slots: (shard) => `${shard.first_slot}–${shard.last_slot}`,
@@ -256,7 +263,7 @@ function shardTable(shards, members) {
     keys: (shard) => count(shard.keys),
     data: (shard) => element("span", {}, element("meter", { max, value: shard.bytes ?? 0 }), " ", bytes(shard.bytes)),
     "commands per second": (shard) => count(shard.ops),
-    state: (shard) => pill(tones[shard.state] ?? "warning", shard.state),
+    state: (shard) => pill(shardTone(shard), shard.state),
     "": diagramLink,
   });
 }

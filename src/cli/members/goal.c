@@ -97,7 +97,8 @@ static struct node_set changed(const struct goal *goal, const struct node_set *m
 static bool is_met(const struct goal *goal, const struct listed_group *group)
 {
     struct node_set wanted = changed(goal, &group->members);
-    return node_set_equal(&wanted, &group->members) && (goal->k == PLAN_K_KEPT || goal->k == group->k) &&
+    return node_set_equal(&wanted, &group->members) &&
+           (goal->k == PLAN_K_KEPT || (goal->k == group->k && goal->k == group->asked_k)) &&
            (goal->leader == 0 || goal->leader == group->leader);
 }
 

@@ -10,8 +10,8 @@
 #include "host/real/clock.h"
 #include "node/node_members.h"
 
-enum verb { LIST, CANCEL, ADD, REMOVE, REPLACE, VERBS };
-static const char *const verbs[VERBS] = {"list", "cancel", "add", "remove", "replace"};
+enum verb { LIST, CANCEL, TOLERATE, ADD, REMOVE, REPLACE, VERBS };
+static const char *const verbs[VERBS] = {"list", "cancel", "tolerate", "add", "remove", "replace"};
 enum { ARRIVAL_S = 3, BALANCED_VOTERS = 3 };
 
 struct wish {
@@ -40,14 +40,19 @@ static struct wish read_wish(const struct pursuit *pursuit, int count, char **ar
     struct wish wish = {.count = (uint32_t)count - 1};
     while (wish.verb < VERBS && (count == 0 || strcmp(argv[1], verbs[wish.verb]) != 0))
         wish.verb++;
-    if (wish.verb == VERBS || (wish.count > 0) != (wish.verb >= ADD) || (wish.verb == REPLACE && wish.count % 2 != 0))
+    const char *named_k = wish.verb == TOLERATE && wish.count == 1 ? argv[2] : NULL;
+    wish.count -= named_k != NULL;
+    if (wish.verb == VERBS || (wish.verb == TOLERATE && named_k == NULL) || (wish.count > 0) != (wish.verb >= ADD) ||
+        (wish.verb == REPLACE && wish.count % 2 != 0))
         subcommand_refuse(&cli_member,
                           "it takes `list`, `add NODE...`, `remove NODE...`, `replace OLD NEW...` or `cancel`, "
-                          "or `drain NODE` or `undrain NODE`");
+                          "or `drain NODE`, `undrain NODE` or `tolerate K`");
     uint64_t k = PLAN_K_KEPT;
     if (pursuit->k != NULL && (wish.verb < ADD || !words_whole(pursuit->k, 0, ROSTER_MEMBERS_MAX - 1, &k)))
         subcommand_refuse(&cli_member, "--k takes a number from 0 to %d, beside add, remove or replace",
                           ROSTER_MEMBERS_MAX - 1);
+    if (named_k != NULL && !words_whole(named_k, 0, ROSTER_MEMBERS_MAX - 1, &k))
+        subcommand_refuse(&cli_member, "tolerate takes a number of failures from 0 to %d", ROSTER_MEMBERS_MAX - 1);
     wish.k = (uint32_t)k;
     read_nodes(pursuit, argv + 2, &wish);
     return wish;
@@ -112,6 +117,25 @@ static bool find_nodes(struct pursuit *pursuit, const struct wish *wish)
     return true;
 }
 
+/* Leaves a note at the nodes, from which `lockstep doctor` learns of an interruption (front/members/member_intent.h).
+ * The change does not depend on it, and nodes of an older release refuse it, or know only NONE to end it. */
+static void announce(struct pursuit *pursuit, const struct wish *wish, bool is_done)
+{
+    static const char *const none[] = {"MEMBER.INTEND", "NONE", NULL};
+    char numbers[2 * ROSTER_MEMBERS_MAX][16];
+    const char *words[2 * ROSTER_MEMBERS_MAX + 5] = {"MEMBER.INTEND", is_done ? "DONE" : verbs[wish->verb]};
+    const char **next = words + 2;
+    for (uint32_t i = 0; i < wish->count; i++) {
+        snprintf(numbers[i], sizeof numbers[i], "%u", wish->named[i]);
+        *next++ = numbers[i];
+    }
+    if (pursuit->k != NULL && !is_done) {
+        *next++ = "K";
+        *next = pursuit->k;
+    }
+    census_tell_all(&pursuit->census, wish->verb == CANCEL ? none : words, is_done ? none : NULL);
+}
+
 /* ---- goals ---- */
 
 static bool takes_part(const struct listed_group *group, uint32_t node)
@@ -148,10 +172,13 @@ static struct node_set added_voters(const struct pursuit *pursuit, const struct 
     return added;
 }
 
-/* Such a group grows with the cluster. A shard does not: the balancer gives it its number of copies. */
+/* Such a group grows with the cluster. A shard does not: the balancer gives it its number of copies. The nodes of an
+ * unfinished command are in some groups and not in others, so they do not count. */
 static bool is_on_all(const struct pursuit *pursuit, const struct wish *wish, const struct listed_group *group)
 {
     struct node_set before = node_set_without(&census_group(&pursuit->census, 0)->members, &wish->come);
+    for (uint32_t i = 0; i < pursuit->census.count; i++)
+        before = node_set_without(&before, &pursuit->census.views[i].changing);
     if (!group->shard && group->members.count < BALANCED_VOTERS && has_shards(pursuit))
         before = added_voters(pursuit, &before);
     return !group->shard && before.count > 0 && node_set_without(&before, &group->members).count == 0 &&
@@ -167,12 +194,10 @@ static struct node_set without_followers(const struct census *census, const stru
     return rest;
 }
 
-/* When the command is repeated, the old node may have left, and nothing says any more that it was a follower. Had it
- * voted, the new one would have its vote by now. */
-static bool passes_on_no_vote(const struct census *census, uint32_t old, uint32_t new)
+/* A replacement never changes the number of voters. */
+static bool has_vote_to_pass_on(const struct census *census, uint32_t old)
 {
-    return census_is_follower(census, old) ||
-           (!takes_part(census_group(census, 0), old) && census_is_follower(census, new));
+    return takes_part(census_group(census, 0), old) && !census_is_follower(census, old);
 }
 
 static void set_goal(struct pursuit *pursuit, const struct wish *wish, const struct listed_group *group)
@@ -185,8 +210,7 @@ static void set_goal(struct pursuit *pursuit, const struct wish *wish, const str
         if (!meant && !takes_part(group, wish->named[i]))
             continue;
         node_set_add(&goal.go, wish->named[i]);
-        if (wish->verb != REPLACE ||
-            (group->number == 0 && passes_on_no_vote(&pursuit->census, wish->named[i], wish->named[i + 1])))
+        if (wish->verb != REPLACE || (group->number == 0 && !has_vote_to_pass_on(&pursuit->census, wish->named[i])))
             continue;
         node_set_add(&goal.come, wish->named[i + 1]);
         if (node_set_has(&group->members, wish->named[i]))
@@ -289,6 +313,7 @@ static bool drain_leavers(struct pursuit *pursuit, const struct wish *wish)
         pursuit->has_drained = true;
         printf("node %s is being drained; `lockstep member undrain %s` undoes that\n", number, number);
     }
+    announce(pursuit, wish, false);
     if (!shard_await(&client))
         return false;
     if (census_take(census) != ASKED_DONE)
@@ -384,38 +409,28 @@ static bool check_places(const struct pursuit *pursuit, const struct wish *wish)
     return true;
 }
 
-/* This is no error: the command may be a repetition, or follow `member remove`. But a rival may have come first. */
-static void report_removed(const struct pursuit *pursuit, const struct wish *wish)
+/* If the old node is gone, the command is a repetition only if the new one has a place in `default`. Otherwise a rival
+ * has come first. */
+static bool check_removed(const struct pursuit *pursuit, const struct wish *wish)
 {
     const struct census *census = &pursuit->census;
     const struct listed_group *first = census_group(census, 0);
     if (wish->verb != REPLACE || (pursuit->group != NULL && strcmp(pursuit->group, "default") != 0))
-        return;
+        return true;
     for (uint32_t i = 0; i < wish->count; i += 2) {
         uint32_t old = wish->named[i], new = wish->named[i + 1];
         bool removed = member_view_node(census_witness(census, 0), old) == NULL || node_set_has(&first->leaving, old);
-        bool is_added = !takes_part(first, new) && !census_is_follower(census, new);
-        if (removed && !has_place(pursuit, old))
-            printf("node %u was replaced or removed already, so node %u %s\n", old, new,
-                   is_added ? "becomes an additional member of default" : "gets no further place from it");
+        if (!removed || has_place(pursuit, old))
+            continue;
+        if (!takes_part(first, new) && !census_is_follower(census, new))
+            return pursuit_fail(pursuit,
+                                "node %u was replaced or removed already, so it has no place to pass on to node %u\n"
+                                "Nothing was changed. `lockstep member add %u` makes that node one more member, and "
+                                "`lockstep member remove %u` takes it out.",
+                                old, new, new, new);
+        printf("node %u was replaced or removed already, so node %u gets no further place from it\n", old, new);
     }
-}
-
-/* Leaves a note at the nodes, from which `lockstep doctor` learns of an interruption (front/members/member_intent.h).
- * The change does not depend on it, and nodes of an older release refuse it. */
-static void announce(struct pursuit *pursuit, const struct wish *wish)
-{
-    char numbers[2 * ROSTER_MEMBERS_MAX][16];
-    const char *words[2 * ROSTER_MEMBERS_MAX + 5] = {"MEMBER.INTEND", verbs[wish->verb]}, **next = words + 2;
-    for (uint32_t i = 0; i < wish->count; i++) {
-        snprintf(numbers[i], sizeof numbers[i], "%u", wish->named[i]);
-        *next++ = numbers[i];
-    }
-    if (pursuit->k != NULL) {
-        *next++ = "K";
-        *next = pursuit->k;
-    }
-    census_tell_all(&pursuit->census, words);
+    return true;
 }
 
 static bool change(struct pursuit *pursuit, const struct wish *wish)
@@ -426,12 +441,13 @@ static bool change(struct pursuit *pursuit, const struct wish *wish)
     set_goals(pursuit, wish);
     if (!pursuit_check(pursuit))
         return false;
-    if (all_groups && wish->verb != CANCEL)
-        announce(pursuit, wish);
+    if (all_groups && wish->verb >= ADD)
+        announce(pursuit, wish, false);
     if (!pursuit_run(pursuit) || !see_off(pursuit, wish))
         return false;
-    if (all_groups)
-        census_tell_all(&pursuit->census, (const char *const[]){"MEMBER.INTEND", "NONE", NULL});
+    if (all_groups && wish->verb != TOLERATE)
+        announce(pursuit, wish, true);
+    member_table_print_shortfall(census_group(&pursuit->census, 0));
     for (uint32_t i = 0; all_groups && wish->verb == ADD && i < wish->count; i++)
         if (census_is_follower(&pursuit->census, wish->named[i]))
             printf("node %u is a follower, so it was added to no group; --group NAME adds it to one\n", wish->named[i]);
@@ -460,13 +476,12 @@ static int member(int argc, char **argv)
         return drain(pursuit, argv[2], argv[1][0] == 'u') ? CLI_OK : CLI_FAILED;
     struct wish wish = read_wish(pursuit, count, argv);
     if (!pursuit_begin(pursuit) || !check_ids(pursuit, &wish) || !find_nodes(pursuit, &wish) ||
-        !check_order(pursuit, &wish) || !check_places(pursuit, &wish))
+        !check_order(pursuit, &wish) || !check_places(pursuit, &wish) || !check_removed(pursuit, &wish))
         return CLI_FAILED;
     if (wish.verb == LIST) {
         member_table_print(pursuit);
         return CLI_OK;
     }
-    report_removed(pursuit, &wish);
     return change(pursuit, &wish) ? CLI_OK : CLI_FAILED;
 }
 
@@ -474,7 +489,7 @@ const struct subcommand cli_member = {
     "member",
     "add, remove and replace the nodes of a running cluster",
     member,
-    .argument = "list|add|remove|replace|cancel|drain|undrain [NODE]...",
+    .argument = "list|add|remove|replace|cancel|drain|undrain|tolerate [NODE]...",
     .options = pursuit_options,
     .about =
         "Changes the members of a cluster while clients go on. A new node is first started with `lockstep server --join\n"
@@ -487,5 +502,6 @@ const struct subcommand cli_member = {
         "  replace OLD NEW...  gives each NEW the place of its OLD in all groups, and removes that, dead or alive\n"
         "  cancel              gives up the plans that are under way\n"
         "  drain NODE          moves its shards to other nodes, and gives it no more until `undrain NODE`\n"
+        "  tolerate K          sets how many failures `default`, or the group in --group, is to survive\n"
         "\n"
         "All groups are checked before the first is changed. After any interruption the same command goes on."};

@@ -39,6 +39,15 @@ static void print_replicas(const struct member_view *view)
     table_clear(&table);
 }
 
+void member_table_print_shortfall(const struct listed_group *first)
+{
+    if (first->asked_k > first->k)
+        printf(
+            "group default is degraded: it has k = %u, and was set up with k = %u; undrain or join a node, or accept "
+            "that with `lockstep member tolerate %u`\n",
+            first->k, first->asked_k, first->k);
+}
+
 static void print_table(const struct pursuit *pursuit, const struct member_view *view)
 {
     const struct listed_group *group;
@@ -61,6 +70,7 @@ static void print_table(const struct pursuit *pursuit, const struct member_view 
     }
     table_write(&table, false, stdout);
     table_clear(&table);
+    member_table_print_shortfall(&view->groups[0]);
     for (view = pursuit->census.views; view < pursuit->census.views + pursuit->census.count; view++)
         for (group = view->groups; group < view->groups + view->group_count; group++)
             if (group->stays_for > 0)
@@ -77,10 +87,11 @@ static json_t *set_json(const struct node_set *set)
 
 static json_t *group_json(const struct listed_group *group)
 {
-    return json_pack("{s:s, s:s, s:I, s:I, s:I, s:o, s:o, s:o}", "name", group->name, "protocol", group->protocol, "k",
-                     (json_int_t)group->k, "leader", (json_int_t)group->leader, "successions",
-                     (json_int_t)group->instance, "members", set_json(&group->members), "planned",
-                     set_json(&group->planned), "leaving", set_json(&group->leaving));
+    return json_pack("{s:s, s:s, s:I, s:I, s:I, s:I, s:o, s:o, s:o}", "name", group->name, "protocol", group->protocol,
+                     "k", (json_int_t)group->k, "asked_k", (json_int_t)group->asked_k, "leader",
+                     (json_int_t)group->leader, "successions", (json_int_t)group->instance, "members",
+                     set_json(&group->members), "planned", set_json(&group->planned), "leaving",
+                     set_json(&group->leaving));
 }
 
 static json_t *node_json(const struct listed_group *first, const struct listed_node *node)

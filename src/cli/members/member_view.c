@@ -109,6 +109,7 @@ static void group_read(const json_t *object, struct listed_group *out)
                                  .instance = (uint32_t)number_of(object, "instance"),
                                  .k = (uint32_t)number_of(object, "k"),
                                  .planned_k = (uint32_t)number_of(object, "planned_k"),
+                                 .asked_k = (uint32_t)number_of(object, "asked_k"),
                                  .version = number_of(object, "version"),
                                  .seated = seats_of(object, NULL),
                                  .members = seats_of(object, "member"),
@@ -119,8 +120,21 @@ static void group_read(const json_t *object, struct listed_group *out)
                                  .leader = (uint32_t)number_of(object, "leader"),
                                  .stays_for = (uint32_t)number_of(object, "stays_for"),
                                  .voter = json_is_true(json_object_get(object, "voter"))};
+    if (out->asked_k < out->k) /* an older release does not tell it */
+        out->asked_k = out->k;
     copy_word(object, "name", out->name, sizeof out->name);
     copy_word(object, "protocol", out->protocol, sizeof out->protocol);
+}
+
+static struct node_set changing_nodes(const json_t *intents)
+{
+    struct node_set set = {0};
+    for (size_t i = 0; i < json_array_size(intents); i++) {
+        const json_t *nodes = json_object_get(json_array_get(intents, i), "nodes");
+        for (size_t j = 0; j < json_array_size(nodes); j++)
+            node_set_add(&set, (uint32_t)json_integer_value(json_array_get(nodes, j)));
+    }
+    return set;
 }
 
 bool member_view_read(struct member_view *out, const char *json, size_t size)
@@ -133,6 +147,7 @@ bool member_view_read(struct member_view *out, const char *json, size_t size)
                                 .directory = number_of(root, "directory"),
                                 .signatures = json_is_true(json_object_get(root, "signatures"))};
     snprintf(out->name, sizeof out->name, "%s", text_of(root, "name"));
+    out->changing = changing_nodes(json_object_get(root, "intents"));
     const json_t *list = json_object_get(root, "nodes");
     for (size_t i = 0; i < json_array_size(list) && i < ROSTER_NODES_MAX; i++)
         node_read(json_array_get(list, i), &out->nodes[out->node_count++]);

@@ -27,6 +27,7 @@ struct listed_node {
 
 struct listed_group {
     uint32_t number, instance, k, planned_k;
+    uint32_t asked_k; /* above k while the balancer has taken votes away */
     uint64_t version;
     char name[DIRECTORY_TEXT_SIZE_MAX + 1], protocol[DIRECTORY_TEXT_SIZE_MAX + 1];
     struct node_set seated, members, planned, filled, leaving;
@@ -42,6 +43,7 @@ struct member_view {
     uint32_t node, next; /* next: the number for one that joins */
     uint64_t cluster, tag, directory;
     bool signatures;
+    struct node_set changing; /* the nodes that commands are adding, removing or replacing */
     uint32_t node_count, gateway_count, group_count;
     struct listed_node nodes[ROSTER_NODES_MAX];
     struct seat gateways[DIRECTORY_CLIENTS_MAX];

@@ -39,6 +39,8 @@
     X(UNFINISHED_CHANGE, "unfinished-change", "unfinished-change", "warning")                                          \
     X(LEARNER, "learner", "no-vote", "warning")                                                                        \
     X(NO_VOTE, "no-vote", "no-vote", "warning")                                                                        \
+    X(DEGRADED, "degraded", "degraded", "warning")                                                                     \
+    X(FAILURE_DOMAIN, "failure-domain", "degraded", "warning")                                                         \
     X(LONG_TRANSACTION, "long-transaction", "long-transaction", "warning")                                             \
     X(UNCONFIRMED_TRANSACTION, "unconfirmed-transaction", "long-transaction", "warning")                               \
     X(NOT_ASKED, "not-asked", "not-asked", "warning")                                                                  \
@@ -111,6 +113,7 @@ void findings_of_memory(const struct exam *exam);
 void findings_of_network(const struct exam *exam);
 void findings_of_scrubbing(const struct exam *exam);
 void findings_of_settings(const struct exam *exam);
+void findings_of_tolerance(const struct exam *exam);
 void findings_of_transactions(const struct exam *exam);
 
 #endif

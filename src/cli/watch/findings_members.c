@@ -118,17 +118,42 @@ static bool remains(const struct exam *exam, const json_t *intent, const json_t 
     return false;
 }
 
-/* A node that has been cut off may still have the note of a command that has ended. Such a note leaves no groups to
- * change, or names a new node that has been removed since. Returns NULL if there is no other. */
+/* The first node that the command is to remove and that is still in the cluster, or 0. It may be in no group. */
+static uint32_t lingering_node(const struct exam *exam, const json_t *intent)
+{
+    const json_t *leaving = figure_at(figure_find(exam->groups, "group", 0), "leaving_ids");
+    FOR_EACH (id, figure_at(intent, "nodes")) {
+        const json_t *node = figure_find(exam->nodes, "node", id_in(id));
+        if (!is_newcomer(intent, id_place) && node != NULL && !figure_holds(node, "leaves") &&
+            !ids_have(leaving, id_in(id)))
+            return id_in(id);
+    }
+    return 0;
+}
+
+/* A node that has been cut off may still have the note of a command that has ended. Such a note leaves nothing to
+ * change, or names a new node that has been removed since. */
+static bool is_unfinished(const struct exam *exam, const json_t *intent)
+{
+    FOR_EACH (id, figure_at(intent, "nodes"))
+        if (is_newcomer(intent, id_place) && figure_find(exam->nodes, "node", id_in(id)) == NULL)
+            return false;
+    FOR_EACH (group, exam->groups)
+        if (remains(exam, intent, group))
+            return true;
+    return lingering_node(exam, intent) != 0;
+}
+
+/* The first of them, or NULL. An older release has only "intent". */
 static const json_t *unfinished_intent(const struct exam *exam)
 {
     FOR_EACH (node, exam->nodes) {
-        const json_t *intent = figure_at(node, "intent");
-        bool possible = !figure_holds(node, "gateway"); /* it may be told of the beginning, but not of the end */
-        FOR_EACH (id, figure_at(intent, "nodes"))
-            possible &= !is_newcomer(intent, id_place) || figure_find(exam->nodes, "node", id_in(id)) != NULL;
-        FOR_EACH (group, possible ? exam->groups : NULL)
-            if (remains(exam, intent, group))
+        if (figure_holds(node, "gateway")) /* it may be told of the beginning, but not of the end */
+            continue;
+        if (is_unfinished(exam, figure_at(node, "intent")))
+            return figure_at(node, "intent");
+        FOR_EACH (intent, figure_at(node, "intents"))
+            if (is_unfinished(exam, intent))
                 return intent;
     }
     return NULL;
@@ -145,10 +170,12 @@ static void add_intent(const struct exam *exam, const json_t *intent)
                                     tally_ids(ids, " ").text);
     if (figure_at(intent, "k") != NULL)
         phrase_add(&words, " --k %u", figure_id(intent, "k"));
+    struct phrase rest = json_array_size(left) > 0 ? phrase_of("changed %s", tally_groups(left).text)
+                                                   : phrase_of("removed node %u", lingering_node(exam, intent));
     struct advice advice = {exam, finding_add(exam, FINDING_UNFINISHED_CHANGE, id_in(json_array_get(ids, 0)),
-                                              "`lockstep %s` has begun, and has not changed %s yet\n"
+                                              "`lockstep %s` has begun, and has not %s yet\n"
                                               "If that command is still running, wait for it.",
-                                              words.text, tally_groups(left).text)};
+                                              words.text, rest.text)};
     remedy_begin(advice, "If it was interrupted, finish it");
     FOR_EACH (id, ids)
         if (is_newcomer(intent, id_place) && node_is_down(exam->nodes, id_in(id)))

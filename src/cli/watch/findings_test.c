@@ -99,7 +99,7 @@ static void a_shard_has_no_leader_that_only_a_bystander_remembers(void **state)
     take_down(nodes, 2);
     json_t *last = json_array_get(figure_at(json_array_get(nodes, 2), "groups"), 1);
     json_object_set_new(last, "leader", json_integer(3));
-    assert_shard(nodes, "ok", 3);
+    assert_shard(nodes, "degraded", 3);
     json_object_set_new(last, "leader", json_integer(0));
     assert_shard(nodes, "leaderless", 0);
     take_down(nodes, 3);
@@ -218,6 +218,17 @@ static void a_removed_node_may_be_down(void **state)
     assert_false(advises(nodes, "severity"));
     add_group(nodes, 1, "[1,2,4]");
     assert_true(advises(nodes, "node 4 is down"));
+    json_decref(nodes);
+}
+
+static void a_removal_that_has_only_drained_its_node_is_unfinished(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(4, "[1,2,3]");
+    tell(nodes, 1, "{\"intents\": [{\"verb\": \"add\", \"nodes\": [2]}, {\"verb\": \"remove\", \"nodes\": [4]}]}");
+    assert_true(advises(nodes, "`lockstep member remove 4` has begun, and has not removed node 4 yet"));
+    tell_group(nodes, 1, 0, "{\"leaving_ids\": [4]}");
+    assert_false(advises(nodes, "severity"));
     json_decref(nodes);
 }
 
@@ -360,6 +371,7 @@ int main(void)
         cmocka_unit_test(no_group_refuses_writes_unnoticed),
         cmocka_unit_test(a_node_that_is_down_still_limits_its_group),
         cmocka_unit_test(a_removed_node_may_be_down),
+        cmocka_unit_test(a_removal_that_has_only_drained_its_node_is_unfinished),
         cmocka_unit_test(hearsay_does_not_keep_a_dead_node_connected),
         cmocka_unit_test(a_member_of_the_first_release_must_catch_up_too),
         cmocka_unit_test(a_former_member_stays_until_its_successors_have_begun),

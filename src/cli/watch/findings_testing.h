@@ -21,6 +21,7 @@
 #include "cli/watch/findings_network.c"
 #include "cli/watch/findings_scrub.c"
 #include "cli/watch/findings_settings.c"
+#include "cli/watch/findings_tolerance.c"
 #include "cli/watch/findings_transactions.c"
 #include "cli/watch/quorums.c"
 #include "cli/watch/remedies.c"

@@ -77,24 +77,52 @@ static json_t *replicas_of(const json_t *nodes, const json_t *shard)
     return ids;
 }
 
+/* The members that answer, and do not count in the shard's quorum. */
+static json_t *unfit_members(const json_t *nodes, const json_t *shard)
+{
+    json_t *ids = json_array();
+    FOR_EACH (id, figure_at(shard, "members")) {
+        const json_t *node = figure_find(nodes, "node", id_in(id));
+        if (survey_answered(node) && member_defect(node, shard) != NULL)
+            json_array_append_new(ids, json_integer(id_in(id)));
+    }
+    return ids;
+}
+
+/* What the nodes have just said of themselves is newer than the state that the balancer's table gives. */
+static const char *state_of(const json_t *nodes, const json_t *shard, const json_t *unfit)
+{
+    bool lacks_copy = json_array_size(unfit) > 0;
+    FOR_EACH (id, figure_at(shard, "members"))
+        lacks_copy |= node_is_down(nodes, id_in(id));
+    return lacks_copy && strcmp(figure_text(shard, "state"), "ok") == 0 ? "degraded" : figure_text(shard, "state");
+}
+
 static json_t *row_of(const json_t *nodes, const json_t *shard)
 {
     static const char *const numbers[] = {"group", "first_slot", "last_slot", "keys", "bytes", "ops", NULL};
     uint32_t leader = figure_holds(shard, "leader") ? leader_of(nodes, shard) : 0;
-    const char *name = figure_text(shard, "name"), *state = leader != 0 ? figure_text(shard, "state") : "leaderless";
+    json_t *unfit = unfit_members(nodes, shard);
+    const char *name = figure_text(shard, "name"), *state = leader != 0 ? state_of(nodes, shard, unfit) : "leaderless";
     json_t *row = json_pack("{s:o, s:o, s:o, s:o}", "name", printable(name, strlen(name)), "state",
                             printable(state, strlen(state)), "members", integers_of(figure_at(shard, "members")),
                             "moving", integers_of(figure_at(shard, "moving")));
     json_object_set_new(row, "leader", json_integer(leader));
     json_object_set_new(row, "replicas", replicas_of(nodes, shard));
+    json_object_set_new(row, "unfit", unfit);
     copy_numbers(row, shard, numbers);
     return row;
+}
+
+const json_t *shards_listed(const json_t *nodes)
+{
+    return figure_at(best_informed(nodes), "shards");
 }
 
 json_t *shard_rows_of(const json_t *nodes)
 {
     json_t *rows = json_array();
-    const json_t *shards = figure_at(best_informed(nodes), "shards");
+    const json_t *shards = shards_listed(nodes);
     FOR_EACH (shard, shards)
         json_array_append_new(rows, row_of(nodes, shard));
     return rows;
@@ -112,9 +140,11 @@ json_t *shard_balancer_of(const json_t *nodes)
         json_t *row = json_pack("{s:o, s:o}", "zone", printable(zone, strlen(zone)), "state",
                                 printable(state, strlen(state)));
         copy_numbers(row, node, (const char *const[]){"node", "bytes", "capacity", NULL});
+        json_object_set_new(row, "drained", json_boolean(figure_holds(node, "drained")));
         json_array_append_new(rows, row);
     }
-    return json_pack("{s:b, s:o}", "automatic", figure_holds(balancer, "automatic"), "nodes", rows);
+    return json_pack("{s:b, s:I, s:o}", "automatic", figure_holds(balancer, "automatic"), "copies",
+                     (json_int_t)figure_id(balancer, "copies"), "nodes", rows);
 }
 
 /* Where not all rows fit, those that are not `ok` come first, and then the busiest. */

@@ -12,5 +12,7 @@ json_t *shard_rows_of(const json_t *nodes);
 json_t *shard_balancer_of(const json_t *nodes);
 /* As a table, after an empty line. Nothing is printed if there are no rows. */
 void shard_rows_print(FILE *out, const json_t *rows, size_t rows_max);
+/* The shards as the node with the newest directory lists them, borrowed; NULL without shards. */
+const json_t *shards_listed(const json_t *nodes);
 
 #endif

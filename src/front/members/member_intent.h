@@ -2,12 +2,17 @@
  *
  * That command changes one group after another. If it is interrupted between two groups, no group has a pending
  * reconfiguration, and the members could as well have been chosen on purpose. So the command leaves this note at every
- * node, and takes it away when it is done. `lockstep doctor` reads it in LOCKSTEP STATUS. The note is kept in memory,
- * and has no effect on the node. */
+ * node, and takes it away when it is done. `lockstep doctor` reads the notes in LOCKSTEP STATUS, and a rival command
+ * reads them in MEMBER.LIST. They have no effect on the node.
+ *
+ * From LEVEL_TOLERANCE on, the notes are stored among the goals in `default` (node/node_balance.h), each under the
+ * lowest id that it names. So they outlast restarts, and commands for different nodes do not displace each other's.
+ * Below that level, and at a gateway, the front keeps the latest note in memory.
+ *
+ *     stored note = u64 number of the cluster, u8 verb, u8 k or 255, u32 each node */
 #ifndef LOCKSTEP_FRONT_MEMBERS_MEMBER_INTENT_H
 #define LOCKSTEP_FRONT_MEMBERS_MEMBER_INTENT_H
 
-#include "base/buffer.h"
 #include "node/roster.h"
 
 struct member_intent {
@@ -16,8 +21,5 @@ struct member_intent {
     bool has_k;
     uint32_t k;
 };
-
-/* Adds the field "intent" to a JSON object, if there is a note. */
-void member_intent_print(const struct member_intent *intent, struct buffer *out);
 
 #endif

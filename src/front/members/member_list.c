@@ -89,6 +89,7 @@ static void put_group(const struct front *front, uint32_t group, const struct pr
         front_print(out, ",\"shard\":true");
     front_print(out, ",\"version\":%llu,\"instance\":%u,\"k\":%u,\"planned_k\":%u,\"leader\":%u",
                 (unsigned long long)roster.version, roster.instance, roster.k, roster.planned_k, status.member.orderer);
+    front_print(out, ",\"asked_k\":%u", group == 0 ? node_asked_k(front->node) : roster.k);
     front_print(out, ",\"voter\":%s,\"stays_for\":%u,\"seats\":[", truth(status.member.voter),
                 route_departure(&front->access, group) != NULL ? front_staying_count(front, group) : 0);
     for (uint32_t i = 0; i < roster.seat_count; i++) {
@@ -118,6 +119,7 @@ void front_member_list(struct front_call *call, struct buffer *reply)
                 truth(first.spec->tuning.signatures));
     put_text(out, "name", front->options.cluster_name);
     put_nodes(call, &roster, out);
+    front_print_intents(front, out);
     const struct directory *directory = node_directory(front->node);
     front_print(out, ",\"directory\":%llu,\"groups\":[", (unsigned long long)directory->version);
     put_group(front, 0, first.spec->served_by != NULL ? first.spec->served_by : first.spec->protocol, out);

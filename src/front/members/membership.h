@@ -16,6 +16,10 @@ front_plain front_member_list;
 /* Appends the fields of JSON that describe a replica; nothing for another node. */
 void front_print_replica(const struct front *front, uint32_t node, struct buffer *out);
 
+/* Appends the field "intents" with the notes of MEMBER.INTEND, and "intent" with the first; nothing if there is none.
+ */
+void front_print_intents(const struct front *front, struct buffer *out);
+
 /* Is there a plan for other members than it has? */
 bool front_members_change(const struct front *front, uint32_t group);
 

@@ -51,6 +51,7 @@ static void test_bad_words_do_not(void **state)
     HAS(client, "MEMBER.INTEND ADD K 1", "syntax");
     HAS(client, "MEMBER.INTEND REMOVE 1 K 16", "syntax");
     HAS(client, "MEMBER.INTEND REPLACE 1", "syntax");
+    HAS(client, "MEMBER.INTEND DONE", "syntax");
     HAS(client, "MEMBER.INTEND NONE 1", "syntax");
     HAS(client, "MEMBER.INTEND ADD 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1 1", "at most 32");
     assert_int_equal(world.node->plan.member_count + world.node->admitted.node, 0);

@@ -19,7 +19,8 @@ static void put_members(struct buffer *out, const char *name, const struct place
         (void)reply_integer(out, members->nodes[i]);
 }
 
-static void put_shard(struct front *front, const struct placement_group *group, struct buffer *out)
+static void put_shard(struct front *front, const struct shard_standard *standard, const struct placement_group *group,
+                      struct buffer *out)
 {
     const struct group_figures *known = node_group_figures(front->node, group->number);
     const struct group_figures figures = known != NULL ? *known : (struct group_figures){0};
@@ -30,7 +31,7 @@ static void put_shard(struct front *front, const struct placement_group *group, 
     put_number(out, "group", group->number);
     put_number(out, "first_slot", group->first_slot);
     put_number(out, "last_slot", group->end_slot - 1);
-    put_text(out, "state", leader == 0 ? "leaderless" : group->splitting ? "splitting" : moves ? "moving" : "ok");
+    put_text(out, "state", shard_state(front->node, standard, group->number, moves));
     put_members(out, "members", &group->members);
     put_number(out, "leader", leader);
     put_number(out, "bytes", figures.bytes);
@@ -51,9 +52,10 @@ void shard_reply_list(struct front *front, const struct placement_cluster *clust
             sorted[place] = sorted[place - 1];
         sorted[place] = at;
     }
+    const struct shard_standard standard = node_shard_standard(front->node);
     (void)reply_array(out, count);
     for (uint32_t i = 0; i < count; i++)
-        put_shard(front, sorted[i], out);
+        put_shard(front, &standard, sorted[i], out);
 }
 
 /* ---- steps, as sentences ---- */

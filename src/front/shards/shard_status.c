@@ -2,7 +2,7 @@
 #include "front/shards/shard_status.h"
 
 #include "front/front_text.h"
-#include "node/node_balance.h"
+#include "front/shards/shards.h"
 
 bool shard_is_reserved(const struct front *front, uint32_t group)
 {
@@ -18,7 +18,17 @@ static void print_ids(struct buffer *out, const char *name, const uint32_t *ids,
     front_print(out, "]");
 }
 
-static void print_shard(const struct node *node, const struct directory_group *shard, struct buffer *out)
+const char *shard_state(const struct node *node, const struct shard_standard *standard, uint32_t group, bool moves)
+{
+    if (node_group_leader(node, group) == 0)
+        return "leaderless";
+    if (directory_reserved_heir(node_directory(node), group) != NULL)
+        return "splitting";
+    return moves ? "moving" : node_shard_is_degraded(node, standard, group) ? "degraded" : "ok";
+}
+
+static void print_shard(const struct node *node, const struct shard_standard *standard,
+                        const struct directory_group *shard, struct buffer *out)
 {
     struct roster roster;
     uint32_t members[ROSTER_MEMBERS_MAX], planned[ROSTER_MEMBERS_MAX], leader = node_group_leader(node, shard->number);
@@ -27,8 +37,7 @@ static void print_shard(const struct node *node, const struct directory_group *s
     uint32_t planned_count = known ? roster_list(&roster, SEAT_PLANNED, planned) : 0;
     bool moves = planned_count > 0 &&
                  (planned_count != member_count || memcmp(planned, members, member_count * sizeof *members) != 0);
-    bool splits = directory_reserved_heir(node_directory(node), shard->number) != NULL;
-    const char *state = leader == 0 ? "leaderless" : splits ? "splitting" : moves ? "moving" : "ok";
+    const char *state = shard_state(node, standard, shard->number, moves);
     front_print(out, "{\"name\":");
     front_print_json(out, span_string(shard->name));
     front_print(out, ",\"group\":%u,\"first_slot\":%u,\"last_slot\":%u,\"state\":\"%s\",\"leader\":%u", shard->number,
@@ -43,11 +52,12 @@ static void print_shard(const struct node *node, const struct directory_group *s
 }
 
 /* All nodes are listed, so that the others tell the zone of one that is down. */
-static void print_balancer(const struct node *node, struct buffer *out)
+static void print_balancer(const struct node *node, const struct shard_standard *standard, struct buffer *out)
 {
     uint32_t ids[ROSTER_NODES_MAX], count = node_cluster_nodes(node, ids);
     const char *comma = "";
-    front_print(out, ",\"balancer\":{\"automatic\":%d,\"nodes\":[", node_balance_setting(node, BALANCE_AUTOMATIC) != 0);
+    front_print(out, ",\"balancer\":{\"automatic\":%d,\"copies\":%u,\"nodes\":[",
+                node_balance_setting(node, BALANCE_AUTOMATIC) != 0, standard->copies);
     for (uint32_t i = 0; i < count; i++) {
         const struct node_figures *figures = node_figures_of(node, ids[i]);
         if (figures == NULL)
@@ -56,7 +66,7 @@ static void print_balancer(const struct node *node, struct buffer *out)
                     placement_health_name((enum placement_health)figures->health),
                     (unsigned long long)figures->used_bytes, (unsigned long long)figures->capacity_bytes);
         front_print_json(out, span_string(figures->zone));
-        front_print(out, "}");
+        front_print(out, "%s}", node_is_drained(node, ids[i]) ? ",\"drained\":true" : "");
         comma = ",";
     }
     front_print(out, "]}");
@@ -68,13 +78,14 @@ void shard_print_status(const struct front *front, struct buffer *out)
     if (!directory_is_sharded(directory) || route_is_gateway(&front->access))
         return;
     front_print(out, ",\"shards\":[");
+    const struct shard_standard standard = node_shard_standard(front->node);
     const struct directory_group *shard;
     for (uint32_t slot = 0;
          slot < SLOT_COUNT && (shard = directory_find_number(directory, directory_slot_owner(directory, slot))) != NULL;
          slot = shard->shard.end_slot) {
         front_print(out, "%s", slot > 0 ? "," : "");
-        print_shard(front->node, shard, out);
+        print_shard(front->node, &standard, shard, out);
     }
     front_print(out, "]");
-    print_balancer(front->node, out);
+    print_balancer(front->node, &standard, out);
 }

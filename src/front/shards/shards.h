@@ -21,6 +21,8 @@ struct shard_setting {
 /* Ends with a NULL name. */
 extern const struct shard_setting shard_settings[];
 
+/* The word for a shard in lists. `moves`: other members are planned. */
+const char *shard_state(const struct node *node, const struct shard_standard *standard, uint32_t group, bool moves);
 void shard_reply_list(struct front *front, const struct placement_cluster *cluster, struct buffer *out);
 /* These two change `cluster`. False: no memory. */
 bool shard_reply_status(struct front *front, struct placement_cluster *cluster, struct buffer *out);

@@ -40,6 +40,15 @@ uint64_t node_balance_setting(const struct node *node, enum balance_setting sett
     return values[setting];
 }
 
+bool node_is_drained(const struct node *node, uint32_t id)
+{
+    struct goal_entry goal;
+    for (uint64_t place = 0; node_goal_at(node, place, &goal); place++)
+        if (goal.kind == GOAL_DRAIN && goal.number == id)
+            return goal.value.size == 8 && load_u64(goal.value.data) == node_cluster_number(node);
+    return false;
+}
+
 bool goals_command(struct buffer *out, struct span list)
 {
     size_t at = command_begin(out, OP_GOALS_SET, 0, 1);
@@ -71,6 +80,7 @@ static void describe_goals(const struct node *node, struct placement_cluster *ou
     out->goals = (struct placement_goals){.automatic = node_balance_setting(node, BALANCE_AUTOMATIC) != 0,
                                           .thorough = node_balance_setting(node, BALANCE_THOROUGH) != 0,
                                           .copies = (uint32_t)node_balance_setting(node, BALANCE_COPIES),
+                                          .asked_k = node_asked_k(node),
                                           .moves_max = (uint32_t)node_balance_setting(node, BALANCE_MOVES),
                                           .groups_max = DIRECTORY_GROUPS_MAX,
                                           .split_bytes = node_balance_setting(node, BALANCE_SPLIT_BYTES),

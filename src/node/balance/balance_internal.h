@@ -15,6 +15,7 @@
  *     balance_report.c   this node's figures
  *     balance_table.c    the table, made of reports or received
  *     balance_cluster.c  goals, table and rosters as the input of placement
+ *     balance_health.c   whether a shard is degraded
  *     balance_steps.c    having the steps taken, and deleting goals that are reached */
 #ifndef LOCKSTEP_NODE_BALANCE_BALANCE_INTERNAL_H
 #define LOCKSTEP_NODE_BALANCE_BALANCE_INTERNAL_H
@@ -28,6 +29,7 @@ enum {
     BALANCE_NODES_MAX = 256,
     NODE_ROW_SIZE = 48 + ZONE_SIZE,
     GROUP_ROW_SIZE = 36,
+    LAG_MS = 1000, /* for which a member may lack a committed command */
     IDLE_REPORT_MS = 1000,
     REPORT_REPEATS = 2, /* in a large cluster, of a report that has changed */
     DOWN_MS = 4000,     /* without a report, beside the time between two */
@@ -80,6 +82,9 @@ struct balance {
 struct counted {
     bool known;
     uint64_t index, reads;
+    /* At the leader: what was committed at `marked_ns`, and a second before that. The others should have the latter. */
+    uint64_t marked_index, due_index;
+    int64_t marked_ns;
 };
 
 static inline struct balance *balance_of(const struct node *node)

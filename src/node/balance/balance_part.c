@@ -56,11 +56,13 @@ int64_t balance_period_ns(const struct node *node)
     return PERIOD_MS * NS_PER_MS + (int64_t)balance_of(node)->node_count * balance_of(node)->group_count * ROW_NS;
 }
 
+/* Notes of `lockstep member` come last among the goals. */
 static bool is_wanted(const struct node *node)
 {
     const struct member *first = node->members[0];
+    struct goal_entry goal;
     return first->spec->served_by == NULL && !spec_proven(first->spec) && member_level(first) >= LEVEL_SHARDS &&
-           (directory_is_sharded(&node->directory) || node_goal_at(node, 0, &(struct goal_entry){0}));
+           (directory_is_sharded(&node->directory) || (node_goal_at(node, 0, &goal) && goal.kind != GOAL_INTENT));
 }
 
 /* While the balancer is not wanted it has no timer, and looks again in a turn that happens anyway. */

@@ -26,16 +26,52 @@ static struct node_figures own_figures(const struct node *node)
     return own;
 }
 
+/* A new leader knows nothing of the others at first, so it too gives them a second. What precedes this instance is
+ * in no member's log. */
+static bool leaves_others_behind(const struct member *member, uint64_t commit_index, struct counted *counted)
+{
+    struct node *node = member->node;
+    struct member_progress progress;
+    if (node->now_ns - counted->marked_ns >= LAG_MS * NS_PER_MS) {
+        counted->due_index = counted->marked_index;
+        counted->marked_index = commit_index;
+        counted->marked_ns = node->now_ns;
+    }
+    for (uint32_t place = 0; node_member_progress(node, member->spec->group, place, &progress); place++)
+        if (progress.stored_index < counted->due_index && counted->due_index > member->spec->before)
+            return true;
+    return false;
+}
+
+static bool finds_lag(const struct member *member, bool leads)
+{
+    const struct node *node = member->node;
+    struct counted *counted = member->parts[PART_balance];
+    struct node_group_status status;
+    struct roster roster;
+    if (member_level(node->members[0]) < LEVEL_TOLERANCE || !node_group_status(node, member->spec->group, &status))
+        return false;
+    if (leads)
+        return leaves_others_behind(member, status.member.commit_index, counted);
+    counted->marked_index = counted->due_index = 0;
+    return (!status.member.voter || status.member.doubts) && node_roster(node, member->spec->group, &roster) &&
+           roster_has(&roster, node->options->id, SEAT_MEMBER);
+}
+
 /* The leader counts the updates. Each node counts the reads of its own clients, because those stay in the node. */
 static bool append_member(struct buffer *out, struct member *member, int64_t passed_ns)
 {
-    struct counted *last = member->parts[PART_balance], now = {true, member->state_index, member->lanes[1].next_number};
+    struct counted *last = member->parts[PART_balance], now = *last;
+    now.known = true;
+    now.index = member->state_index;
+    now.reads = member->lanes[1].next_number;
     bool leads = member->orderer == member->node->options->id && member->adopting.phase == ADOPT_NONE;
     uint64_t count = now.reads > last->reads ? now.reads - last->reads : 0;
     count += leads && now.index > last->index ? now.index - last->index : 0;
     uint64_t ops = last->known && passed_ns > 0 && count < UINT32_MAX ? count * NS_PER_S / (uint64_t)passed_ns : 0;
     struct group_figures row = {.group = member->spec->group, .ops = ops < INT32_MAX ? (uint32_t)ops : INT32_MAX};
     *last = now;
+    row.lags = finds_lag(member, leads);
     if (leads) {
         const struct kv_shard *shard = node_shard(member->node, row.group);
         row.end_slot = shard != NULL ? (uint16_t)shard->end_slot : 0;
@@ -44,7 +80,7 @@ static bool append_member(struct buffer *out, struct member *member, int64_t pas
         row.bytes = member->service->bytes_used(member->service_self);
         row.keys = member->service->item_count(member->service_self);
     }
-    return (!leads && row.ops == 0) || group_row_append(out, &row);
+    return (!leads && row.ops == 0 && !row.lags) || group_row_append(out, &row);
 }
 
 /* The nodes of a large cluster take turns, so the leader gets about one such report a second. */

@@ -22,7 +22,7 @@ void balance_hears_order(struct node *node, const struct balance_order *order)
         plan.members[plan.member_count++] = load_u32(id);
     if (plan.member_count > 0 && plan.member_count != roster_list(&roster, SEAT_MEMBER, NULL))
         plan.k = (plan.member_count - 1) / 2;
-    plan.stay = order->group == 0;
+    plan.stay = plan.provisional = order->group == 0;
     (void)node_plan(node, &plan, NODE_COOKIE_OWN, why); /* after a refusal the balancer decides again */
 }
 

@@ -7,6 +7,7 @@
 #include "node/balance/balance_rules.h"
 
 enum { AVERAGE_MS = 8000 };
+enum { ROW_SHEDS = 1, ROW_LAGS = 2 /* from LEVEL_TOLERANCE on */ };
 
 /* ---- rows ---- */
 
@@ -44,15 +45,16 @@ bool group_row_append(struct buffer *out, const struct group_figures *row)
     store_u32(bytes + 24, row->ops);
     store_u32(bytes + 28, row->load);
     store_u16(bytes + 32, row->end_slot);
-    store_u16(bytes + 34, row->sheds);
+    store_u16(bytes + 34, (row->sheds ? ROW_SHEDS : 0) | (row->lags ? ROW_LAGS : 0));
     return buffer_append(out, bytes, sizeof bytes);
 }
 
 static struct group_figures group_row(const uint8_t *bytes)
 {
+    uint16_t flags = load_u16(bytes + 34);
     return (struct group_figures){load_u32(bytes),      load_u32(bytes + 4),      load_u64(bytes + 8),
                                   load_u64(bytes + 16), load_u32(bytes + 24),     load_u32(bytes + 28),
-                                  load_u16(bytes + 32), load_u16(bytes + 34) != 0};
+                                  load_u16(bytes + 32), (flags & ROW_SHEDS) != 0, (flags & ROW_LAGS) != 0};
 }
 
 /* ---- looking in ---- */
@@ -179,9 +181,11 @@ static void add_report(const struct node *node, const struct reporter *reporter,
         if (row == NULL)
             continue;
         row->ops += said.ops;
+        row->lags |= said.lags;
         if (said.leader == 0 || (row->leader != 0 && claimed_ns[row - rows] > reporter->heard_ns - node->now_ns))
             continue;
         said.ops = row->ops;
+        said.lags = row->lags;
         said.load = said.end_slot == row->end_slot ? row->load : 0; /* the load may have gone with the heir */
         *row = said;
         claimed_ns[row - rows] = reporter->heard_ns - node->now_ns;
@@ -248,7 +252,8 @@ static uint32_t digest_without_figures(struct node *node, const uint32_t *ids, u
         digest = crc32c(digest, (uint32_t[]){ids[i], reporter_of(node, ids[i])->figures.health}, 2 * sizeof(uint32_t));
     for (uint32_t i = 0; i < balance->group_count; i++) {
         const struct group_figures *row = &balance->groups[i];
-        digest = crc32c(digest, (uint32_t[]){row->group, row->leader, row->end_slot, row->sheds}, 4 * sizeof(uint32_t));
+        const uint32_t facts[] = {row->group, row->leader, row->end_slot, row->sheds, row->lags};
+        digest = crc32c(digest, facts, sizeof facts);
     }
     return digest;
 }
@@ -287,6 +292,7 @@ bool balance_make_table(struct node *node)
         const struct group_figures *before = node_group_figures(node, group);
         rows[i] = before != NULL ? *before : (struct group_figures){.group = group};
         rows[i].leader = rows[i].ops = 0;
+        rows[i].lags = false;
     }
     for (uint32_t i = 0; good && i < node_count; i++) {
         struct reporter *reporter = reporter_of(node, ids[i]);

@@ -1,5 +1,6 @@
 /* All nodes of the cluster (node_members.h): those with a seat in the first group, and its followers. */
 #include "node/succession/succession_internal.h"
+#include "placement/placement.h"
 
 uint32_t node_cluster_nodes(const struct node *node, uint32_t out[ROSTER_NODES_MAX])
 {
@@ -49,6 +50,17 @@ bool node_follows(const struct node *node, uint32_t id)
     const struct roster *cluster = node_known_roster(node, node->options->groups[0].group);
     return followers_place(&rosters_of(node)->followers, id) >= 0 ||
            (cluster != NULL && roster_has(cluster, id, SEAT_FOLLOWS) && !roster_has(cluster, id, SEAT_MEMBER));
+}
+
+/* Only the balancer lowers k without being asked, and it keeps no more than PLACEMENT_VOTERS_MAX voters. */
+uint32_t node_asked_k(const struct node *node)
+{
+    const struct member *first = node->members[0];
+    struct roster roster;
+    uint32_t k = node_roster(node, first->spec->group, &roster) ? roster.k : 0;
+    uint32_t asked_k = succession_of(first)->plan.asked_k, most = masked_among(PLACEMENT_VOTERS_MAX, false);
+    asked_k = asked_k < most ? asked_k : most;
+    return asked_k > k ? asked_k : k;
 }
 
 uint64_t node_entered_index(const struct node *node)

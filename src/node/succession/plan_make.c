@@ -31,12 +31,25 @@ static bool open_roster(const struct member *member, struct roster *out, char *w
     return true;
 }
 
-/* `replica` may be NULL. */
-static bool say(struct member *member, const struct roster *roster, const struct replica *replica, uint64_t cookie,
-                char *why)
+/* A PLAN without its bytes. `plan` is NULL if the members stay as they are. */
+static struct word plan_word(const struct member *member, const struct member_plan *plan)
+{
+    struct word word = {.op = OP_PLAN};
+    if (plan == NULL || plan->member_count == 0 || plan->k == PLAN_K_KEPT || member != member->node->members[0] ||
+        spec_proven(member->spec) || member_level(member) < LEVEL_TOLERANCE)
+        return word;
+    word.number = plan->provisional ? K_OF_BALANCER : K_OF_OPERATOR;
+    word.who = plan->k;
+    return word;
+}
+
+/* `replica` and `plan` may be NULL. */
+static bool say(struct member *member, const struct roster *roster, const struct replica *replica,
+                const struct member_plan *plan, uint64_t cookie, char *why)
 {
     uint8_t bytes[ROSTER_BYTES_MAX + REPLICA_BYTES_MAX];
-    struct word word = {.op = OP_PLAN, .bytes = roster_encode(roster, bytes)};
+    struct word word = plan_word(member, plan);
+    word.bytes = roster_encode(roster, bytes);
     if (replica != NULL)
         word.bytes.size += replica_encode(replica, bytes + word.bytes.size);
     return member_say_anyway(member, &word, cookie) ||
@@ -130,7 +143,7 @@ bool node_admit_replica(struct node *node, const struct seat *seat, const struct
     if (seat_has_key(seat))
         memcpy(given->key, seat->key, sizeof given->key);
     memcpy(given->address, seat->address, sizeof given->address - 1);
-    return say(node->members[0], &roster, replica, cookie, why);
+    return say(node->members[0], &roster, replica, NULL, cookie, why);
 }
 
 /* Is the node a member of a group beside the first, or planned to be one? Then `name` gets that group's. */
@@ -162,7 +175,7 @@ bool node_dismiss(struct node *node, uint32_t id, uint64_t cookie, char why[NODE
             return refuse_seats(why);
         seat->flags = (seat->flags & ~(uint32_t)SEAT_FOLLOWS) | SEAT_LEAVES;
     }
-    return say(node->members[0], &roster, NULL, cookie, why);
+    return say(node->members[0], &roster, NULL, NULL, cookie, why);
 }
 
 static bool plan_seats(const struct member *member, const struct member_plan *plan, struct roster *roster, char *why)
@@ -316,7 +329,7 @@ bool node_plan(struct node *node, const struct member_plan *plan, uint64_t cooki
     struct member *member = node_member_of(node, plan->group);
     struct roster roster = {0};
     return make(member, plan, &roster, why) && (plan->member_count == 0 || keeps_order(member, &roster, why)) &&
-           say(member, &roster, NULL, cookie, why);
+           say(member, &roster, NULL, plan, cookie, why);
 }
 
 bool node_plan_voters(struct node *node, const uint32_t *voters, uint32_t count, uint64_t cookie,

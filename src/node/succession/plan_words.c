@@ -1,6 +1,7 @@
 /* The words that change a roster, in their place in the order.
  *
- *     OP_PLAN    the seats and the plan of a roster (bytes) replace those of its version; a replica may follow
+ *     OP_PLAN    the seats and the plan of a roster (bytes) replace those of its version; a replica may follow;
+ *                from LEVEL_TOLERANCE on with the origin of its k (number, who)
  *     OP_READY   the speaker is filled for the plan that was made at an index (number)
  *     OP_STOP    that plan (number) is fulfilled, and a node (who) is to order first; from LEVEL_SHARDS on with starts
  *                of members that are away (bytes: u32 node and u64 start each)
@@ -9,7 +10,8 @@
 #include "node/succession/succession_internal.h"
 
 #define PLAN_MARK UINT32_C(0x4e414c50)
-enum { PLAN_HEAD_SIZE = 12 + 8 * ROSTER_MEMBERS_MAX };
+#define ASKED_K_MARK UINT32_C(0x4b4b5341)
+enum { PLAN_HEAD_SIZE = 12 + 8 * ROSTER_MEMBERS_MAX, ASKED_K_SIZE = 8 };
 
 static const char done[] = "+OK\r\n";
 static const char pending[] = "+PENDING\r\n";
@@ -92,6 +94,30 @@ static bool admits_gateway(const struct member *member, const struct roster *wan
     return false;
 }
 
+static bool has_k_from(const struct member *member, const struct word *word, enum k_origin origin)
+{
+    return word->number == origin && member_level(member) >= LEVEL_TOLERANCE;
+}
+
+/* This also holds if the plan changes nothing else, which is how the operator accepts the k that the group has now. The
+ * new version then outdates a plan with which the balancer may just be restoring the former k. */
+static void take_operators_k(struct member *member, const struct word *word)
+{
+    struct plan *plan = &succession_of(member)->plan;
+    if (!has_k_from(member, word, K_OF_OPERATOR) || word->who >= plan->asked_k)
+        return;
+    plan->asked_k = word->who;
+    changed(member);
+}
+
+static void remember_asked_k(struct member *member, const struct word *word)
+{
+    struct plan *plan = &succession_of(member)->plan;
+    if (has_k_from(member, word, K_OF_BALANCER) && plan->roster.planned_k < plan->roster.k &&
+        plan->asked_k < plan->roster.k && !node_lacks(member->node, SUCCESSION_K_FORGOTTEN))
+        plan->asked_k = plan->roster.k;
+}
+
 /* `followers` is a copy of the member's, which is changed. */
 static const char *take_plan(struct member *member, const struct word *word, struct followers *followers)
 {
@@ -115,7 +141,8 @@ static const char *take_plan(struct member *member, const struct word *word, str
         return enrolled;
     if (!member_believes(member, word))
         return pending;
-    *plan = (struct plan){.roster = next, .index = member_word_delivery(member)->index};
+    *plan = (struct plan){.roster = next, .index = member_word_delivery(member)->index, .asked_k = plan->asked_k};
+    remember_asked_k(member, word);
     member_set_followers(member, followers);
     succession_of(member)->say_ns = 0;
     succession_of(member)->planned_ns = member->node->now_ns;
@@ -127,6 +154,8 @@ static const char *execute_plan(struct member *member, const struct word *word)
 {
     struct followers *followers = member_copy_followers(member);
     const char *answer = take_plan(member, word, followers);
+    if (answer == done)
+        take_operators_k(member, word);
     heap_free(member->node->heap, followers);
     return answer;
 }
@@ -282,7 +311,7 @@ void member_plan_fulfil(struct member *member, int64_t time_ns)
     next.k = next.planned_k;
     next.first = state->stopping;
     next.planned_k = next.planned_first = 0;
-    state->plan = (struct plan){.roster = next};
+    state->plan = (struct plan){.roster = next, .asked_k = state->plan.asked_k > next.k ? state->plan.asked_k : 0};
     state->stopping = 0;
     state->say_ns = 0;
     member->instance.stopped = !member_learns(member);
@@ -333,12 +362,15 @@ bool plan_write(const struct plan *plan, struct buffer *out)
 {
     if (plan->roster.version == 0)
         return true;
-    uint8_t bytes[PLAN_HEAD_SIZE + ROSTER_BYTES_MAX];
+    uint8_t bytes[PLAN_HEAD_SIZE + ROSTER_BYTES_MAX + ASKED_K_SIZE];
     store_u32(bytes, PLAN_MARK);
     store_u64(bytes + 4, plan->index);
     for (uint32_t i = 0; i < ROSTER_MEMBERS_MAX; i++)
         store_u64(bytes + 12 + 8 * i, plan->ready[i]);
-    return buffer_append(out, bytes, PLAN_HEAD_SIZE + roster_encode(&plan->roster, bytes + PLAN_HEAD_SIZE).size);
+    size_t size = PLAN_HEAD_SIZE + roster_encode(&plan->roster, bytes + PLAN_HEAD_SIZE).size;
+    store_u32(bytes + size, ASKED_K_MARK);
+    store_u32(bytes + size + 4, plan->asked_k);
+    return buffer_append(out, bytes, size + (plan->asked_k > 0 ? ASKED_K_SIZE : 0));
 }
 
 bool plan_read(struct plan *plan, struct span *rest)
@@ -350,5 +382,9 @@ bool plan_read(struct plan *plan, struct span *rest)
     plan->index = load_u64(head + 4);
     for (uint32_t i = 0; i < ROSTER_MEMBERS_MAX; i++)
         plan->ready[i] = load_u64(head + 12 + 8 * i);
-    return roster_decode(rest, &plan->roster);
+    if (!roster_decode(rest, &plan->roster))
+        return false;
+    if (rest->size >= ASKED_K_SIZE && load_u32(rest->data) == ASKED_K_MARK)
+        plan->asked_k = load_u32(span_take(rest, ASKED_K_SIZE) + 4);
+    return true;
 }

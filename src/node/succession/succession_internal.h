@@ -130,6 +130,8 @@ uint64_t member_store_own(struct member *member, enum own_record type, struct sp
 struct fellow *member_fellow(struct member *member, uint32_t node);
 
 /* plan_words.c */
+/* The `number` of a PLAN, from LEVEL_TOLERANCE on: who has chosen its k. The operator's k is also in `who`. */
+enum k_origin { K_KEPT, K_OF_OPERATOR, K_OF_BALANCER };
 /* Returns its answer. */
 const char *member_plan_word(struct member *member, const struct word *word, uint64_t incarnation);
 /* A voter that has become a follower keeps its seat until the successor has ordered LEAVE: it may have to fill others.

@@ -28,6 +28,7 @@ struct plan {
     struct roster roster;               /* version 0: there is none */
     uint64_t index;                     /* at which it was made */
     uint64_t ready[ROSTER_MEMBERS_MAX]; /* of each planned member, the start in which it was filled; or 0 */
+    uint32_t asked_k;                   /* the k from before the balancer lowered it; 0: the roster's is as asked */
 };
 
 /* Another node, to one that is filled by it or fills it. */
