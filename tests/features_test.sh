@@ -18,6 +18,9 @@ sed -n 's/^ *FEATURE(\(.*\)).*/\1/p' "${LOCKSTEP_SOURCE:-.}/src/lab/mix/feature_
     grep -Eq "^$feature +[0-9]+ +[1-9]" "$folder/all" || fail "$feature has never occurred"
 done
 
+"$program" sim raft --features rivals --break asked-k-forgotten --seeds 1..2 >"$folder/votes" || true
+grep -q VOTERS "$folder/votes" || fail "no vote stays away without the stored k: $(cat "$folder/votes")"
+
 # A recovery finds only empty logs, because the transactions that have committed so far have only read.
 mixed=transactions,shards,followers,moves,members,leases,upgrade,threads,scrub,recoveries
 "$program" sim paxos --features "$mixed" --seed 237282 >"$folder/unwritten" || fail "$(cat "$folder/unwritten")"

@@ -38,7 +38,8 @@
     FEATURE(recoveries) \
     FEATURE(options) \
     FEATURE(deletions) \
-    FEATURE(reserves)
+    FEATURE(reserves) \
+    FEATURE(rivals)
 /* clang-format on */
 
 #endif
