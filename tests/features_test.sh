@@ -116,7 +116,7 @@ mixed=shards,followers,moves,members,replicas,leases,upgrade,threads,consistency
 mixed=shards,followers,leases,etcd,backups,memory,slips,increments,large,departures,errors
 "$program" sim raft --features "$mixed" --seed 779226 >"$folder/full" || fail "$(cat "$folder/full")"
 
-"$program" sim raft --features deletions --break unreadable-stops --seeds 1..60 | grep -q '^seed.*STOP' ||
+"$program" sim raft --features deletions --faults crash --break unreadable-stops --seeds 1..25 | grep -q '^seed.*STOP' ||
     fail "a leader that stops because of a deleted segment is not noticed"
 
 # One service fills the memory, with and without the reserves of the others.

@@ -9,7 +9,7 @@
 #include "node/node_scrub.h"
 #include "storage/wal.h"
 
-enum { BEGINS_MS = 500, LOOK_MS = 1000, AWAY_MS = 900, DELETED_MAX = 16 };
+enum { BEGINS_MS = 300, LOOK_MS = 1000, AWAY_MS = 2000, DELETED_MAX = 16, CHECKPOINT_LOG_BYTES = 128 << 10 };
 enum { YOUNG_SEGMENTS = 3 }; /* are in memory too */
 
 static struct {
@@ -26,6 +26,14 @@ static void configure(struct mix *mix)
     memset(&run, 0, sizeof run);
 }
 
+/* With more frequent checkpoints, a follower that returns would seldom be sent old records. */
+static void start(struct mix *mix)
+{
+    mix->world->tuning.checkpoint_log_bytes = CHECKPOINT_LOG_BYTES;
+    for (uint32_t place = 0; place < mix->world->node_count; place++)
+        mix->world->processes[place].spec.tuning.checkpoint_log_bytes = CHECKPOINT_LOG_BYTES;
+}
+
 static bool is_any_disk_hurt(const struct world *world)
 {
     for (uint32_t place = 0; place < world->node_count; place++)
@@ -37,9 +45,10 @@ static bool is_any_disk_hurt(const struct world *world)
 static void send_follower_away(struct world *world)
 {
     uint32_t place = draw(MIX_FOUNDERS);
-    run.delete_ns = world->now_ns + AWAY_MS * NS_PER_MS * 3 / 4;
-    if (world->processes[place].up && place != faults_orderer(world) && faults_may_strike(world, place))
-        process_crash(&world->processes[place], AWAY_MS * NS_PER_MS, random_u64(&sites.random));
+    if (!world->processes[place].up || place == faults_orderer(world) || !faults_may_strike(world, place))
+        return;
+    process_crash(&world->processes[place], AWAY_MS * NS_PER_MS, random_u64(&sites.random));
+    run.delete_ns = world->now_ns + (AWAY_MS - 2 * MIX_MOMENT_MS) * NS_PER_MS;
 }
 
 /* Names ascend with time. */
@@ -131,6 +140,7 @@ const struct feature deletions_feature = {.name = "deletions",
                                           .evidence = "a running node replaced a deleted segment",
                                           .percent = 20,
                                           .configure = configure,
+                                          .start = start,
                                           .act = act,
                                           .has_occurred = has_occurred,
                                           .has_settled = has_settled};
