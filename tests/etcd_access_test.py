@@ -3,6 +3,7 @@
 
 One cluster of three is asked by the real etcdctl and curl, and by Python's HTTP client."""
 import base64
+import contextlib
 import http.client
 import json
 import os
@@ -321,6 +322,14 @@ def check_rights(ports, admin, redis_port):
     assert log_in(ports[1], "app", "first") == BAD_LOGIN
     app.token = log_in(ports[1], "app", "second")["token"]
     assert app.count("app") == 1
+
+    # CLIENT KILL closes the connections on which a user has made a call, with their streams.
+    stolen = Gateway(ports[0], log_in(ports[0], "app", "second")["token"])
+    stream = stolen.begin("watch", {"create_request": keys("app/c")}).connection.getresponse()
+    assert json.loads(stream.readline())["result"]["created"] is True
+    assert admin("CLIENT KILL USER app") >= 1
+    with contextlib.suppress(http.client.IncompleteRead, ConnectionError):
+        assert stream.read() == b""
     watch = app.stream("watch", {"create_request": keys("app/c")})
     assert watch()["result"]["created"] is True
     admin("ACL DELUSER app")

@@ -86,6 +86,13 @@ struct front_tls_port {
     void (*secured)(void *connection, struct span name);
 };
 
+/* What a host can tell of a connection without reading it. */
+struct stream_state {
+    size_t bytes_max; /* at most so many have arrived and are not read yet; it changes whenever more arrive */
+    bool has_room;    /* so few that the client is surely not kept from sending */
+    bool is_over;     /* no more will arrive */
+};
+
 /* `front` is what `create` has returned, and `connection` what `accept` has. */
 struct front_kind {
     const char *name;
@@ -135,6 +142,12 @@ struct front_kind {
     bool (*closing)(const void *connection);
     /* Either side has closed it. The host does not name it again. */
     void (*disconnected)(void *connection);
+
+    /* Takes the next connection that is not being read, and whose state the front wants to be told; NULL at the end.
+     * Its stream counts as over once the client's machine has not answered for `patience_s`, unless that is 0. Both
+     * may be NULL, and a host need not call them. */
+    void *(*next_watched)(void *front, uint32_t *patience_s);
+    void (*watched)(void *connection, const struct stream_state *state);
 
     /* ---- datagrams; both NULL for a front that has none ---- */
 

@@ -1,6 +1,8 @@
 /* Looking into the copy of the users, and at their limits (users.h). */
 #include "access/users.h"
 
+#include <stdio.h>
+
 struct known_user *users_find(const struct users *users, struct span name)
 {
     for (uint32_t low = 0, high = users->count; low < high;) {
@@ -35,6 +37,23 @@ bool users_demand_login(const struct users *users)
 {
     static const uint8_t no_hash[USER_HASH_SIZE];
     return !users_admit(users, users_find(users, span_string(USER_DEFAULT)), no_hash);
+}
+
+void outside_client_init(struct outside_client *client, const char *address, const char *local, int64_t now_ns,
+                         bool (*kill)(struct outside_client *client))
+{
+    *client = (struct outside_client){.since_ns = now_ns, .kill = kill};
+    snprintf(client->address, sizeof client->address, "%s", address);
+    snprintf(client->local, sizeof client->local, "%s", local);
+}
+
+bool users_take_place(const struct users *users, struct outside_place *place, struct known_user *user,
+                      struct outside_client *client)
+{
+    if (!users->keeper.take_place(users->keeper.context, place, NULL, user))
+        return false;
+    place->client = client;
+    return true;
 }
 
 void users_leave_place(struct outside_place *place)

@@ -27,6 +27,18 @@ struct outside_denial {
     const char *front, *address;
 };
 
+/* A connection of a front other than RESP, as CLIENT KILL sees it. */
+struct outside_client {
+    char address[64], local[64]; /* HOST:PORT of the client, and of this node */
+    int64_t since_ns;
+    /* Ends the connection. Of all places, it may leave only the one through which it was found. False: the connection
+     * was ending already. */
+    bool (*kill)(struct outside_client *client);
+};
+
+void outside_client_init(struct outside_client *client, const char *address, const char *local, int64_t now_ns,
+                         bool (*kill)(struct outside_client *client));
+
 /* What a connection of a front other than RESP takes of the node's limits: a place among the connections of its
  * address, which the host takes for it, or among those of a user, which its front takes. It begins as zeros, and must
  * not move while it is taken. */
@@ -34,6 +46,7 @@ struct outside_place {
     struct outside_place *next, **link_in;
     const char *address;     /* HOST:PORT, borrowed; or NULL */
     struct known_user *user; /* stays valid when the copy is replaced, and becomes NULL when the user is deleted */
+    struct outside_client *client; /* of a user's place; else NULL */
 };
 
 /* The RESP front keeps the records and counts for all fronts of its node. */
@@ -87,10 +100,8 @@ static inline bool users_take_address_place(const struct users *users, struct ou
 }
 
 /* The same for the user's maxconnections. */
-static inline bool users_take_place(const struct users *users, struct outside_place *place, struct known_user *user)
-{
-    return users->keeper.take_place(users->keeper.context, place, NULL, user);
-}
+bool users_take_place(const struct users *users, struct outside_place *place, struct known_user *user,
+                      struct outside_client *client);
 
 /* It need not have been taken. */
 void users_leave_place(struct outside_place *place);

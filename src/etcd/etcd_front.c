@@ -64,9 +64,16 @@ void etcd_connection_abort(struct etcd_connection *connection)
     end_connection(connection);
 }
 
+static bool kill_client(struct outside_client *client)
+{
+    struct etcd_connection *connection = LINK_OWNER(client, struct etcd_connection, client);
+    bool was_open = !connection->closing;
+    etcd_connection_abort(connection);
+    return was_open;
+}
+
 static void *accept_connection(void *state, const char *peer, const char *local, void *data)
 {
-    (void)local;
     struct etcd_front *front = state;
     struct heap *heap = front->access.heap;
     struct etcd_connection *connection = front->connection_count < ETCD_CONNECTIONS_MAX
@@ -76,7 +83,7 @@ static void *accept_connection(void *state, const char *peer, const char *local,
         return NULL;
     *connection = (struct etcd_connection){.front = front, .host_data = data, .output.heap = heap};
     connection->reading.connection = connection->sending.connection = connection;
-    snprintf(connection->address, sizeof connection->address, "%s", peer);
+    outside_client_init(&connection->client, peer, local, access_clock_ns(&front->access), kill_client);
     etcd_connection_owes(connection, true);
     front->connection_count++;
     return connection;

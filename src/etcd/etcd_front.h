@@ -59,7 +59,7 @@ struct etcd_connection {
     struct span certified;             /* the name in the client's certificate; empty: none */
     bool secure;                       /* it has come by TLS */
     uint8_t name[USER_NAME_SIZE_MAX];  /* the bytes of `certified` */
-    char address[64];                  /* the client's */
+    struct outside_client client;      /* has its address */
     bool closing;                      /* once its output has left */
     bool paused;                       /* see etcd_connection_pause */
     uint8_t first[3], first_size;      /* bytes that have come before the wire is known */

@@ -161,6 +161,11 @@ static uint64_t kill_all(const struct front_call *call, const struct client_filt
         else
             connection_break(connection);
     }
+    for (struct outside_place *place = call->front->rights.outside, *next; place != NULL; place = next) {
+        next = place->next;
+        if (place->client != NULL && client_filter_passes_outside(call, filter, place))
+            count += place->client->kill(place->client);
+    }
     return count;
 }
 

@@ -228,3 +228,41 @@ bool client_filter_passes(const struct front_call *call, const struct client_fil
             return false;
     return !filter->skips_caller || connection != call->connection;
 }
+
+static bool matches_outside(const struct front_call *call, const struct outside_place *place,
+                            enum client_filter_kind kind, struct client_filter_values values)
+{
+    const struct outside_client *client = place->client;
+    struct span value = call_argument(call, values.first);
+    int64_t seconds;
+    switch (kind) {
+    case FILTER_ADDR:
+        return text_is(client->address, value);
+    case FILTER_LADDR:
+        return text_is(client->local, value);
+    case FILTER_IP:
+        return span_equal(host_of(client->address), value);
+    case FILTER_USER:
+        return place->user != NULL && span_equal(place->user->name, value);
+    case FILTER_TYPE:
+        return front_same(value, "normal");
+    case FILTER_MAXAGE:
+        return number_parse_i64(value, &seconds) && (call->front->now_ns - client->since_ns) / NS_PER_S >= seconds;
+    default:
+        return false;
+    }
+}
+
+bool client_filter_passes_outside(const struct front_call *call, const struct client_filter *filter,
+                                  const struct outside_place *place)
+{
+    const struct client_filter_values *wanted = filter->wanted, *unwanted = filter->unwanted;
+    if (wanted[FILTER_USER].count + wanted[FILTER_ADDR].count + wanted[FILTER_LADDR].count + wanted[FILTER_IP].count ==
+        0)
+        return false;
+    for (enum client_filter_kind kind = 0; kind < FILTER_KINDS; kind++)
+        if ((wanted[kind].count > 0 && !matches_outside(call, place, kind, wanted[kind])) ||
+            (unwanted[kind].count > 0 && matches_outside(call, place, kind, unwanted[kind])))
+            return false;
+    return true;
+}

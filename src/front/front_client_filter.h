@@ -40,6 +40,11 @@ bool client_filter_read(const struct front_call *call, struct client_filter *fil
 bool client_filter_passes(const struct front_call *call, const struct client_filter *filter,
                           const struct connection *connection);
 
+/* For a connection of another front, which has only a user, addresses and an age. It passes only filters that name its
+ * user or an address, so that TYPE normal or MAXAGE alone does not close every device. */
+bool client_filter_passes_outside(const struct front_call *call, const struct client_filter *filter,
+                                  const struct outside_place *place);
+
 /* Appends the letters of the field "flags" in CLIENT LIST. */
 void client_print_flags(const struct connection *connection, struct buffer *out);
 

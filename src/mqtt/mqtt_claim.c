@@ -1,5 +1,7 @@
 /* The claims of the MQTT front (mqtt_front.h): the rest of a large packet stays in its socket until memory is set aside
- * for all of it. */
+ * for all of it. Meanwhile the host tells what it sees of that socket, so that the will of a client that dies is not
+ * late. */
+#include "base/time.h"
 #include "mqtt/mqtt_front.h"
 
 enum {
@@ -79,5 +81,43 @@ void mqtt_review_claim(struct mqtt_connection *connection, bool wants_memory)
         mqtt_set_claim(connection, 0);
     } else if (hinders && (!wants_memory || ++connection->turn_sweeps > TURN_SWEEPS_MAX)) {
         mqtt_set_claim(connection, 0);
+    }
+}
+
+/* ---- those that wait ---- */
+
+void mqtt_watch_unread(struct mqtt_front *front)
+{
+    for (struct link *link = front->unread.next; link != &front->unread; link = link->next)
+        list_append(&front->watched, &LINK_OWNER(link, struct mqtt_connection, paused)->watched);
+}
+
+void *mqtt_next_watched(void *state, uint32_t *patience_s)
+{
+    struct link *link = list_take(&((struct mqtt_front *)state)->watched);
+    if (link == NULL)
+        return NULL;
+    struct mqtt_connection *connection = LINK_OWNER(link, struct mqtt_connection, watched);
+    *patience_s = (uint32_t)((connection->patience_ns + NS_PER_S - 1) / NS_PER_S);
+    return connection;
+}
+
+/* A packet that has come whole must be read, since a DISCONNECT behind it would withdraw the will. But it goes first,
+ * and its turn is short. */
+void mqtt_watched(void *state, const struct stream_state *stream)
+{
+    struct mqtt_connection *connection = state;
+    if (connection->phase != MQTT_SERVED)
+        return;
+    size_t missing = (size_t)mqtt_packet_size(buffer_span(&connection->input)) - connection->input.size;
+    if (stream->bytes_max != connection->in_socket)
+        mqtt_set_patience(connection, connection->patience_ns);
+    connection->in_socket = stream->bytes_max;
+    connection->could_send = stream->has_room;
+    if (stream->is_over && stream->bytes_max < missing) {
+        mqtt_input_over(connection);
+    } else if (stream->is_over) {
+        link_remove(&connection->paused);
+        list_append(connection->front->unread.next, &connection->paused);
     }
 }

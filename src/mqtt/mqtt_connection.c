@@ -11,9 +11,6 @@
 
 enum {
     PLACE_BITS = 20,
-    KEPT_BYTES = 4096, /* an empty buffer that is larger is freed */
-    UNSENT_BYTES_MAX = 256 << 20,
-    UNSENT_BYTES_SHORT = 16 << 20, /* the same while memory is short */
     MEMORY_BYTES_MAX = 512 << 20,
     STALLED_SWEEPS_MAX = 10,
 };
@@ -40,15 +37,19 @@ static bool memory_is_wanted(const struct mqtt_front *front)
     return heap_used(front->access->heap) > mqtt_memory_share(front) / 2;
 }
 
-/* Beyond this a large message closes its subscriber and stays in the queue, so that the link still finds memory. */
-static bool memory_is_spent(const struct mqtt_front *front)
+bool mqtt_memory_is_plenty(const struct mqtt_front *front)
+{
+    return heap_used(front->access->heap) < mqtt_memory_share(front) / 4;
+}
+
+bool mqtt_memory_is_spent(const struct mqtt_front *front)
 {
     return heap_used(front->access->heap) > mqtt_memory_share(front) / 2 * 3;
 }
 
 static void trim(struct buffer *buffer)
 {
-    if (buffer->size == 0 && buffer->capacity > KEPT_BYTES)
+    if (buffer->size == 0 && buffer->capacity > MQTT_KEPT_BYTES)
         buffer_free(buffer);
 }
 
@@ -85,9 +86,15 @@ void mqtt_set_patience(struct mqtt_connection *connection, int64_t patience_ns)
         list_append(&connection->front->restarted, &connection->restarted);
 }
 
+static bool kill_client(struct outside_client *client)
+{
+    struct mqtt_connection *connection = LINK_OWNER(client, struct mqtt_connection, client);
+    mqtt_fail(connection, MQTT_ADMINISTRATIVE, "an operator has closed this connection with CLIENT KILL");
+    return true;
+}
+
 void *mqtt_accept(void *state, const char *peer, const char *local, void *host_data)
 {
-    (void)local;
     struct mqtt_front *front = state;
     struct heap *heap = front->access->heap;
     if (front->connection_count == MQTT_CONNECTIONS_MAX)
@@ -108,9 +115,11 @@ void *mqtt_accept(void *state, const char *peer, const char *local, void *host_d
                                            .input.heap = heap,
                                            .greeting.heap = heap,
                                            .output.heap = heap,
+                                           .backlog.pieces.heap = heap,
+                                           .deferred.pieces.heap = heap,
                                            .certified.heap = heap,
                                            .will.heap = heap};
-    snprintf(connection->address, sizeof connection->address, "%s", peer);
+    outside_client_init(&connection->client, peer, local, access_clock_ns(front->access), kill_client);
     front->free_place = front->places[place].next_free;
     front->places[place].connection = connection;
     front->connection_count++;
@@ -128,12 +137,6 @@ struct mqtt_connection *mqtt_find(const struct mqtt_front *front, uint64_t numbe
     uint32_t place = place_of(number);
     struct mqtt_connection *connection = place < front->place_count ? front->places[place].connection : NULL;
     return connection != NULL && connection->number == number ? connection : NULL;
-}
-
-static void mark_ready(struct mqtt_connection *connection)
-{
-    if (connection->ready.next == NULL)
-        list_append(&connection->front->ready, &connection->ready);
 }
 
 void mqtt_add_step(struct mqtt_connection *connection, struct broker_step *step)
@@ -156,8 +159,9 @@ static void begin_ending(struct mqtt_connection *connection, bool told)
     connection->phase = MQTT_ENDING;
     connection->closing = !told || connection->is_over;
     users_leave_place(&connection->place);
+    mqtt_backlog_clear(&connection->deferred);
     mqtt_set_patience(connection, PARTING_NS);
-    mark_ready(connection);
+    mqtt_mark_ready(connection);
     if (connection->paused.next != NULL)
         list_append(&connection->front->resumed, &connection->paused);
 }
@@ -186,7 +190,7 @@ static bool tell_why(struct mqtt_connection *connection, uint8_t reason, const c
     if (connection->version == 0 && reason != MQTT_BAD_VERSION)
         return false;
     if (connection->version != MQTT_5)
-        return type == MQTT_CONNACK && packet.reason != 0 && mqtt_write(&connection->output, &packet, MQTT_311);
+        return type == MQTT_CONNACK && packet.reason != 0 && mqtt_add_packet(connection, &packet, MQTT_311);
     packet.reason = mqtt_reason_fits(type, reason) ? reason : reason == MQTT_UNAVAILABLE ? MQTT_BUSY : MQTT_FAILED;
     struct buffer properties = {.heap = connection->output.heap};
     const struct mqtt_property text = {.id = MQTT_REASON_STRING, .bytes = span_string(why)};
@@ -194,7 +198,7 @@ static bool tell_why(struct mqtt_connection *connection, uint8_t reason, const c
         packet.properties = buffer_span(&properties);
     if (!mqtt_client_takes(connection, &packet))
         packet.properties.size = 0;
-    bool told = mqtt_client_takes(connection, &packet) && mqtt_write(&connection->output, &packet, MQTT_5);
+    bool told = mqtt_client_takes(connection, &packet) && mqtt_add_packet(connection, &packet, MQTT_5);
     buffer_free(&properties);
     return told;
 }
@@ -230,7 +234,7 @@ void mqtt_input_over(void *state)
         return;
     mqtt_leave(connection, (struct broker_disconnect){0});
     connection->closing = true;
-    mark_ready(connection);
+    mqtt_mark_ready(connection);
 }
 
 static void take_waiting(struct mqtt_connection *connection);
@@ -248,9 +252,11 @@ void mqtt_disconnected(void *state)
     link_remove(&connection->ready);
     link_remove(&connection->paused);
     link_remove(&connection->restarted);
+    link_remove(&connection->watched);
     buffer_free(&connection->input);
     buffer_free(&connection->greeting);
-    buffer_free(&connection->output);
+    mqtt_drop_output(connection);
+    mqtt_set_walking(connection, false);
     buffer_free(&connection->certified);
     buffer_free(&connection->will);
     free_aliases(heap, &connection->its_aliases);
@@ -260,38 +266,6 @@ void mqtt_disconnected(void *state)
     front->connection_count--;
     front->claimed -= connection->claimed;
     heap_free(heap, connection);
-}
-
-/* ---- output ---- */
-
-void mqtt_send(struct mqtt_connection *connection, const struct mqtt_packet *packet)
-{
-    if (connection->phase == MQTT_ENDING)
-        return;
-    size_t unsent = mqtt_unsent(connection);
-    if (!users_allow_output(connection->front->access->users, &connection->place, unsent + packet->payload.size))
-        mqtt_fail(connection, MQTT_OVER_QUOTA, "the client has left more unread than its user's maxoutput allows");
-    else if (unsent > UNSENT_BYTES_SHORT && (unsent > UNSENT_BYTES_MAX || mqtt_memory_is_short(connection->front)))
-        mqtt_fail(connection, MQTT_OVER_QUOTA, "the client has left 256 MiB unread, or 16 MiB while memory is short");
-    else if (!mqtt_client_takes(connection, packet))
-        mqtt_fail(connection, MQTT_TOO_LARGE, "an answer is over the client's Maximum Packet Size");
-    else if ((packet->payload.size > MQTT_SMALL_BYTES && memory_is_spent(connection->front)) ||
-             !mqtt_write(&connection->output, packet, connection->version))
-        mqtt_lacks_memory(connection);
-    mark_ready(connection);
-}
-
-void mqtt_output_sent(void *state, size_t size)
-{
-    struct mqtt_connection *connection = state;
-    connection->output_sent += size;
-    if (size > 0)
-        connection->stalled_sweeps = 0;
-    if (connection->output_sent >= connection->output.size / 2) {
-        buffer_consume(&connection->output, connection->output_sent);
-        connection->output_sent = 0;
-    }
-    trim(&connection->output);
 }
 
 /* ---- input ---- */
@@ -408,6 +382,8 @@ void mqtt_receive(void *state, struct span bytes)
 
 static void resume(struct mqtt_connection *connection)
 {
+    link_remove(&connection->watched);
+    connection->could_send = false;
     list_append(&connection->front->resumed, &connection->paused);
     if (connection->phase == MQTT_SERVED)
         mqtt_set_patience(connection, connection->patience_ns);
@@ -431,19 +407,18 @@ void mqtt_take_waiting_of(struct mqtt_front *front, uint64_t client_hash)
     }
 }
 
-/* A client that is not being read cannot show that it is alive, so its keep-alive waits. */
+/* A client that is not being read may be unable to show that it is alive, and then its keep-alive waits. */
 static void time_out(struct mqtt_connection *connection)
 {
     connection->deadline_ns = INT64_MAX;
     if (connection->phase == MQTT_ENDING) {
-        buffer_free(&connection->output);
-        connection->output_sent = 0;
+        mqtt_drop_output(connection);
         connection->closing = true;
-        mark_ready(connection);
+        mqtt_mark_ready(connection);
     } else if (connection->phase == MQTT_GREETING) {
         mqtt_fail(connection, MQTT_UNAVAILABLE,
                   "this node cannot check the login, since it has no quorum; try another");
-    } else if (connection->paused.next != NULL) {
+    } else if (connection->paused.next != NULL && !connection->could_send) {
         mqtt_set_patience(connection, connection->patience_ns);
     } else {
         mqtt_fail(connection, MQTT_KEEP_ALIVE_OVER, "the client has sent nothing for 1.5 times its keep-alive");
@@ -453,14 +428,14 @@ static void time_out(struct mqtt_connection *connection)
 /* Subscribers that do not read must not keep the memory that the others need. */
 static void look_at(struct mqtt_connection *connection, bool wants_memory)
 {
+    bool users_changed = connection->front->users_version != connection->front->access->users->version;
     if (!mqtt_is_attached(connection) || !mqtt_has_user(connection))
         return;
-    bool hoards = wants_memory && mqtt_unsent(connection) > MQTT_SMALL_BYTES;
+    bool hoards = mqtt_review_output(connection, wants_memory);
     connection->stalled_sweeps = hoards ? (uint8_t)(connection->stalled_sweeps + 1) : 0;
     if (connection->stalled_sweeps > STALLED_SWEEPS_MAX)
         mqtt_fail(connection, MQTT_OVER_QUOTA, "the client has read nothing for 2 seconds while memory is short");
-    else if (connection->front->users_version != connection->front->access->users->version &&
-             !mqtt_may_leave_will(connection))
+    else if (users_changed && !mqtt_may_leave_will(connection))
         mqtt_fail(connection, MQTT_NOT_AUTHORIZED, "the user may no longer publish to the topic of the will");
 }
 
@@ -484,6 +459,7 @@ static void sweep(struct mqtt_front *front, int64_t now_ns)
     }
     front->sweep_ns = first_ns > now_ns + SWEEP_NS ? first_ns : now_ns + SWEEP_NS;
     front->users_version = front->access->users->version;
+    mqtt_watch_unread(front);
 }
 
 void mqtt_connections_turn(struct mqtt_front *front, int64_t now_ns)
@@ -519,8 +495,8 @@ void mqtt_connections_turn(struct mqtt_front *front, int64_t now_ns)
 int64_t mqtt_connections_next_ns(const struct mqtt_front *front)
 {
     bool wants_room = !list_is_empty(&front->full) || !list_is_empty(&front->large);
-    if (!list_is_empty(&front->restarted) || (wants_room && broker_link_has_room(front->link)) ||
-        mqtt_next_to_claim(front) != NULL)
+    if (!list_is_empty(&front->restarted) || !list_is_empty(&front->backlogged) ||
+        (wants_room && broker_link_has_room(front->link)) || mqtt_next_to_claim(front) != NULL)
         return front->access->now_ns;
     return !list_is_empty(&front->held) && front->retry_ns < front->sweep_ns ? front->retry_ns : front->sweep_ns;
 }

@@ -34,22 +34,10 @@ static void *next_resumed(void *front)
     return link != NULL ? LINK_OWNER(link, struct mqtt_connection, paused) : NULL;
 }
 
-static void *next_ready(void *front)
+static bool closing(const void *state)
 {
-    struct link *link = list_take(&((struct mqtt_front *)front)->ready);
-    return link != NULL ? LINK_OWNER(link, struct mqtt_connection, ready) : NULL;
-}
-
-static struct span output(void *state)
-{
-    struct mqtt_connection *connection = state;
-    size_t size = mqtt_unsent(connection);
-    return span_of(size > 0 ? connection->output.data + connection->output_sent : NULL, size);
-}
-
-static bool closing(const void *connection)
-{
-    return ((const struct mqtt_connection *)connection)->closing;
+    const struct mqtt_connection *connection = state;
+    return connection->closing && connection->backlog.bytes == 0;
 }
 
 /* ---- turns ---- */
@@ -59,6 +47,7 @@ static bool turn(void *state, int64_t now_ns, int64_t wall_ns)
     struct mqtt_front *front = state;
     front->wall_ahead_ns = wall_ns - now_ns;
     front->access->handed_in = false;
+    front->turn_bytes = 0;
     mqtt_connections_turn(front, now_ns);
     bool handed_in = front->access->handed_in; /* a login has asked for the users */
     handed_in |= broker_link_turn(front->link, now_ns);
@@ -107,9 +96,10 @@ static void *create(const struct front_setup *setup)
                                  .keep_alive_s_max = (uint16_t)number_of(setup->values[OPTION_KEEP_ALIVE], UINT16_MAX),
                                  .sweep_ns = INT64_MAX,
                                  .inbound.heap = heap,
-                                 .outbound.heap = heap};
-    struct link *lists[] = {&front->ready, &front->full,    &front->held,
-                            &front->large, &front->unread, &front->resumed, &front->restarted};
+                                 .outbound.heap = heap,
+                                 .parcels.heap = heap};
+    struct link *lists[] = {&front->ready, &front->backlogged, &front->full,    &front->held,
+                            &front->large, &front->unread, &front->watched, &front->resumed, &front->restarted};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         list_init(lists[i]);
     const struct broker_listener listener = {.context = front, .event = mqtt_on_event, .lost = mqtt_on_lost};
@@ -183,9 +173,11 @@ const struct front_kind mqtt_front_kind = {
     .input_over = mqtt_input_over,
     .wants_read = wants_read,
     .next_resumed = next_resumed,
-    .next_ready = next_ready,
-    .output = output,
+    .next_ready = mqtt_next_ready,
+    .output = mqtt_output,
     .output_sent = mqtt_output_sent,
     .closing = closing,
     .disconnected = mqtt_disconnected,
+    .next_watched = mqtt_next_watched,
+    .watched = mqtt_watched,
 };

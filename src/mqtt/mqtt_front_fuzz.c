@@ -33,8 +33,10 @@ static void reconnect(struct mqtt_connection **connection)
 
 static void take_output(struct mqtt_connection *connection)
 {
-    struct span all = kind->output(connection);
-    for (struct span rest = all; rest.size > 0;) {
+    struct buffer all = {.heap = connection->output.heap};
+    for (struct span piece; (piece = kind->output(connection)).size > 0; kind->output_sent(connection, piece.size))
+        invariant(buffer_append(&all, piece.data, piece.size), "the fuzzer has memory");
+    for (struct span rest = buffer_span(&all); rest.size > 0;) {
         struct mqtt_packet packet;
         size_t size = (size_t)mqtt_packet_size(rest);
         const uint8_t *bytes = span_take(&rest, size);
@@ -43,7 +45,7 @@ static void take_output(struct mqtt_connection *connection)
                   "the output consists of valid packets");
         invariant(size <= connection->packet_bytes_max, "no packet is larger than the client allows");
     }
-    kind->output_sent(connection, all.size);
+    buffer_free(&all);
     if (kind->closing(connection))
         reconnect(kind->host_data(connection));
 }

@@ -66,7 +66,8 @@ static void take_publish(struct mqtt_connection *connection, struct mqtt_packet 
         return;
     }
     if (!mqtt_judge(connection, OP_PUBLISH, packet->topic)) {
-        if (packet->qos > 0 && connection->version != MQTT_5) { /* its acknowledgement could only mean success */
+        /* In version 3.1.1 an acknowledgement can only mean success. But bridges publish under $SYS, and must stay. */
+        if (packet->qos > 0 && connection->version != MQTT_5 && !mqtt_is_system_topic(packet->topic)) {
             mqtt_fail(connection, MQTT_NOT_AUTHORIZED, "the user may not publish to that topic");
             return;
         }

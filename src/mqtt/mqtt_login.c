@@ -24,7 +24,7 @@ static void record(const struct mqtt_connection *connection, enum denial_kind ki
     users_record_denial(
         connection->front->access->users,
         &(struct outside_denial){
-            .kind = kind, .user = user, .object = object, .front = "mqtt", .address = connection->address});
+            .kind = kind, .user = user, .object = object, .front = "mqtt", .address = connection->client.address});
 }
 
 static struct span only_argument(const void *context, uint32_t place)
@@ -33,8 +33,17 @@ static struct span only_argument(const void *context, uint32_t place)
     return *(const struct span *)context;
 }
 
+bool mqtt_is_system_topic(struct span topic)
+{
+    size_t size = strlen("$SYS");
+    return topic.size >= size && memcmp(topic.data, "$SYS", size) == 0 &&
+           (topic.size == size || topic.data[size] == '/');
+}
+
 static struct denial denial_of(const struct known_user *user, uint16_t op, const struct span *name)
 {
+    if (op == OP_PUBLISH && mqtt_is_system_topic(*name))
+        return (struct denial){.kind = DENIED_CHANNEL, .object = *name};
     if (!user->restricted)
         return (struct denial){.kind = DENIED_NOTHING};
     return user_judge(
@@ -55,17 +64,25 @@ bool mqtt_judge(struct mqtt_connection *connection, uint16_t op, struct span nam
     return denial.kind == DENIED_NOTHING;
 }
 
+/* The flag is looked up only until the sweep has seen the change of the users. */
+static bool user_is_on(const struct mqtt_connection *connection)
+{
+    const struct mqtt_front *front = connection->front;
+    const struct known_user *user = connection->place.user;
+    return user != NULL && (front->users_version == front->access->users->version || user_has_flag(user->text, "on"));
+}
+
 bool mqtt_may_leave_will(const struct mqtt_connection *connection)
 {
     return connection->will.size == 0 ||
-           (connection->place.user != NULL && mqtt_may(connection, OP_PUBLISH, buffer_span(&connection->will)));
+           (user_is_on(connection) && mqtt_may(connection, OP_PUBLISH, buffer_span(&connection->will)));
 }
 
 bool mqtt_has_user(struct mqtt_connection *connection)
 {
-    if (connection->place.user != NULL)
+    if (user_is_on(connection))
         return true;
-    mqtt_fail(connection, MQTT_NOT_AUTHORIZED, "the user of this connection has been deleted");
+    mqtt_fail(connection, MQTT_NOT_AUTHORIZED, "the user of this connection has been deleted or switched off");
     return false;
 }
 
@@ -195,6 +212,7 @@ static void join(struct mqtt_connection *connection, const struct mqtt_packet *p
         .kind = BROKER_CONNECT,
         .connect = {.client = packet->client.size > 0 ? packet->client : make_up_identifier(connection, made_up),
                     .owner = connection->place.user->name,
+                    .replaces_owner = connection->replaces_owner,
                     .clean_start = packet->clean,
                     .has_will = packet->has_will,
                     .closes_on_failure = old,
@@ -228,6 +246,13 @@ static int64_t young_ns(const struct mqtt_connection *connection)
     return YOUNG_NS + (connection->is_forwarded ? 3 * node_travel_ns(connection->front->access->node) : 0);
 }
 
+static void log_in_again(struct mqtt_connection *connection)
+{
+    connection->will.size = 0;
+    users_leave_place(&connection->place);
+    mqtt_greet_again(connection);
+}
+
 /* If the other CONNECT seems to be much later, either this one is no longer young, or a clock was wrong. */
 void mqtt_overtaken(struct mqtt_connection *connection, const struct broker_event *event)
 {
@@ -236,10 +261,30 @@ void mqtt_overtaken(struct mqtt_connection *connection, const struct broker_even
     connection->is_outdated = other_us > latest_us && other_us <= latest_us + young_ns(connection) / NS_PER_US;
     connection->first_unknown = event->last_connect + 1;
     connection->was_overtaken = true;
-    connection->knows_users = connection->asks_for_users = false;
-    connection->will.size = 0;
-    users_leave_place(&connection->place);
-    mqtt_greet_again(connection);
+    connection->knows_users = connection->asks_for_users = connection->replaces_owner = false;
+    log_in_again(connection);
+}
+
+/* A session is not kept for a user that has been deleted. Nor is it kept for "default" while anybody can be that user,
+ * or nobody. So a device that used to connect without a login can be given a user of its own. */
+static bool protects_sessions(const struct users *users, struct span name)
+{
+    const struct known_user *owner = users_find(users, name);
+    if (owner != NULL && span_equal(name, span_string(USER_DEFAULT)))
+        return users_demand_login(users) && user_has_flag(owner->text, "on");
+    return owner != NULL;
+}
+
+/* The second CONNECT knows of no more CONNECTs than the first, so it is overtaken if the owner changes in between. */
+void mqtt_owned_by_another(struct mqtt_connection *connection, const struct broker_event *event)
+{
+    connection->replaces_owner = !protects_sessions(connection->front->access->users, event->owner);
+    if (connection->replaces_owner)
+        log_in_again(connection);
+    else
+        mqtt_dismiss(
+            connection, MQTT_BAD_CLIENT_ID,
+            "another user has a session with this client identifier; choose another, or have that user end it");
 }
 
 /* Its client has probably gone on at another node, although its close has not arrived here. If not, it connects again.
@@ -286,14 +331,19 @@ bool mqtt_take_connect(struct mqtt_connection *connection, const struct mqtt_pac
     struct known_user *user = is_given_up(connection) ? NULL : user_of(connection, packet);
     if (user == NULL)
         return true;
-    if (!users_take_place(connection->front->access->users, &connection->place, user))
+    if (!users_take_place(connection->front->access->users, &connection->place, user, &connection->client)) {
         mqtt_fail(connection, MQTT_OVER_QUOTA, "the user has as many connections as its maxconnections allows");
-    else if (packet->has_will && !mqtt_judge(connection, OP_PUBLISH, packet->topic))
+        return true;
+    }
+    /* Bridges leave a will under $SYS unless they are told not to, so that costs a client only its will. */
+    struct mqtt_packet admitted = *packet;
+    admitted.has_will = packet->has_will && mqtt_judge(connection, OP_PUBLISH, packet->topic);
+    if (packet->has_will && !admitted.has_will && !mqtt_is_system_topic(packet->topic))
         mqtt_fail(connection, MQTT_NOT_AUTHORIZED, "the user may not publish to the topic of the will");
     else if (!buffer_append(&connection->greeting, bytes.data, bytes.size))
         mqtt_lacks_memory(connection);
     else /* one that has gone gets a session of its own, which ends with its last message */
-        join(connection, connection->is_over ? &(struct mqtt_packet){.clean = true} : packet);
+        join(connection, connection->is_over ? &(struct mqtt_packet){.clean = true} : &admitted);
     return true;
 }
 

@@ -1,5 +1,5 @@
-/* What a publisher is told when the group `mqtt` lacks memory, or the link to it lacks room. `default` still has all
- * memory, from the time when it was the only group. */
+/* What clients get when the group `mqtt` or the front lacks memory, or the link between them lacks room. `default`
+ * still has all memory, from the time when it was the only group. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -318,6 +318,143 @@ static void senders_that_trickle_do_not_keep_their_turn(void **state)
     assert_int_equal(((struct mqtt_front *)rig.front)->errors, 0);
 }
 
+/* The first has all claims, and the second waits for one with most of its packet missing. */
+static struct mqtt_connection *waits_for_a_claim(void)
+{
+    static const uint8_t start[] = {MQTT_PUBLISH << 4, 0x80, 0x80, 0xc0, 0x01, 0, 1, 't', 0};
+    struct mqtt_connection *first = connected(), *second = kind->accept(rig.front, "127.0.0.1:1", "127.0.0.1:2", NULL);
+    say(second, (struct mqtt_packet){.type = MQTT_CONNECT, .clean = true, .keep_alive_s = 1});
+    pass(200);
+    hears(second, MQTT_CONNACK, MQTT_OK);
+    take_resumed();
+    first->front->claimed += mqtt_memory_share(first->front);
+    kind->receive(second, span_of(start, sizeof start));
+    assert_false(kind->wants_read(second));
+    return second;
+}
+
+static void watch(struct stream_state stream, int64_t ms)
+{
+    uint32_t patience_s;
+    for (; ms > 0; ms -= 100) {
+        pass(100);
+        for (void *connection; (connection = kind->next_watched(rig.front, &patience_s)) != NULL;)
+            kind->watched(connection, &stream);
+    }
+}
+
+static void a_client_that_dies_while_its_packet_waits_is_ended_at_once(void **state)
+{
+    (void)state;
+    struct mqtt_connection *waiting = waits_for_a_claim();
+    watch((struct stream_state){.bytes_max = 100000}, 5000);
+    watch((struct stream_state){.bytes_max = 4 << 20, .is_over = true}, 500);
+    assert_int_equal(waiting->phase, MQTT_SERVED);
+    watch((struct stream_state){.bytes_max = 100000, .is_over = true}, 500);
+    assert_true(kind->closing(waiting));
+}
+
+static void the_keep_alive_runs_while_a_waiting_client_could_send(void **state)
+{
+    (void)state;
+    struct mqtt_connection *waiting = waits_for_a_claim();
+    for (size_t bytes = 1; bytes <= 5; bytes++)
+        watch((struct stream_state){.bytes_max = bytes, .has_room = true}, 1000);
+    assert_int_equal(waiting->phase, MQTT_SERVED);
+    watch((struct stream_state){.bytes_max = 5, .has_room = true}, 1500);
+    hears(waiting, MQTT_DISCONNECT, MQTT_KEEP_ALIVE_OVER);
+}
+
+/* ---- one message for many ---- */
+
+enum { DEVICES = 300, SOCKET_BYTES = 70000 };
+
+static struct device {
+    void *connection;
+    size_t got;
+} devices[DEVICES];
+
+static void subscribe_devices(uint8_t qos)
+{
+    struct buffer list = {.heap = rig.heap};
+    assert_true(mqtt_filter_append(&list, span_string("all"), &qos));
+    bench_machine(rig.bench, 1)->options.memory_bytes = 64 << 20;
+    for (struct device *device = devices; device < devices + DEVICES; device++) {
+        *device = (struct device){.connection = kind->accept(rig.front, "127.0.0.1:1", "127.0.0.1:2", device)};
+        say(device->connection, (struct mqtt_packet){.type = MQTT_CONNECT, .clean = true});
+        say(device->connection, (struct mqtt_packet){.type = MQTT_SUBSCRIBE, .id = 1, .list = buffer_span(&list)});
+    }
+    buffer_free(&list);
+}
+
+/* Each socket takes only so much at a time. Returns the fewest bytes that a device has got so far. */
+static size_t let_devices_read(int rounds)
+{
+    size_t least = SIZE_MAX;
+    for (; rounds > 0; rounds--) {
+        pass(STEP_MS);
+        assert_true(heap_used(rig.heap) < mqtt_memory_share(rig.front));
+        for (struct device *device = devices; device < devices + DEVICES; device++) {
+            size_t size = kind->output(device->connection).size;
+            size = size < SOCKET_BYTES ? size : SOCKET_BYTES;
+            kind->output_sent(device->connection, size);
+            device->got += size;
+        }
+    }
+    for (size_t i = 0; i < DEVICES; i++)
+        least = devices[i].got < least ? devices[i].got : least;
+    assert_int_equal(((struct mqtt_front *)rig.front)->errors + ((struct mqtt_front *)rig.front)->skipped, 0);
+    assert_int_equal(((struct mqtt_front *)rig.front)->parcels.bytes, 0);
+    return least;
+}
+
+static void a_message_for_many_is_kept_once(void **state)
+{
+    (void)state;
+    static const uint8_t payload[3 * PAYLOAD_BYTES];
+    void *sender = connected();
+    subscribe_devices(2);
+    size_t got = let_devices_read(100);
+    for (uint8_t qos = 0; qos <= 2; qos++) {
+        say(sender, (struct mqtt_packet){.type = MQTT_PUBLISH,
+                                         .id = qos,
+                                         .qos = qos,
+                                         .topic = span_string("all"),
+                                         .payload = span_of(payload, sizeof payload)});
+        assert_true(let_devices_read(100) > got + (qos + 1U) * sizeof payload);
+    }
+}
+
+static void a_retained_message_for_many_is_kept_once(void **state)
+{
+    (void)state;
+    publish(connected(), "all", 3 * PAYLOAD_BYTES);
+    pass(500);
+    subscribe_devices(0);
+    assert_true(let_devices_read(200) > 3 * PAYLOAD_BYTES);
+}
+
+static void a_turn_sends_only_a_part_of_a_message_for_many(void **state)
+{
+    (void)state;
+    void *sender = connected();
+    size_t total = 0, most = 0;
+    subscribe_devices(1);
+    (void)let_devices_read(100);
+    publish(sender, "all", 3 * PAYLOAD_BYTES);
+    for (int round = 0; round < 100; round++) {
+        size_t before = total;
+        pass(STEP_MS);
+        for (void *connection; (connection = kind->next_ready(rig.front)) != NULL;) {
+            size_t size = kind->output(connection).size;
+            kind->output_sent(connection, size);
+            total += size;
+        }
+        most = total - before > most ? total - before : most;
+    }
+    assert_true(total > (size_t)DEVICES * 3 * PAYLOAD_BYTES && most < total / 4);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -330,6 +467,11 @@ int main(void)
         TEST(senders_that_stop_pass_their_turn_on_while_there_is_memory),
         TEST(hundreds_of_slow_senders_take_turns_and_those_that_stop_are_closed),
         TEST(senders_that_trickle_do_not_keep_their_turn),
+        TEST(a_client_that_dies_while_its_packet_waits_is_ended_at_once),
+        TEST(the_keep_alive_runs_while_a_waiting_client_could_send),
+        TEST(a_message_for_many_is_kept_once),
+        TEST(a_retained_message_for_many_is_kept_once),
+        TEST(a_turn_sends_only_a_part_of_a_message_for_many),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,23 +1,26 @@
 /* The broker's events become packets (mqtt_front.h).
  *
  * The broker bounds the messages with QoS 1 and 2 that a client has not acknowledged. Those with QoS 0 have no such
- * window, so they are skipped for a client that has left much unread. A slow subscriber never holds up a publisher. */
+ * window, so they are skipped for a client that has left much unread. The retained messages of a
+ * subscription are not, since they come only as the client reads. A slow subscriber never holds up a publisher. */
 #include "mqtt/mqtt_front.h"
+#include "proto/mqtt/mqtt_wire.h"
 
 enum {
     BACKLOG_BYTES_MAX = 8 << 20,
-    RETAINED_BYTES_MAX = 128 << 20, /* the same for retained messages, which a subscription brings all at once */
+    RETAINED_BYTES_MAX = 128 << 20, /* the same for retained ones, which come all at once below LEVEL_STEPS */
+    COPIED_BYTES_MAX = 16 << 10,    /* of a message that each receiver gets a copy of, while memory is plenty */
     ALIAS_SIZE = 4,                 /* that an alias can add to a packet */
     ALIASED_TOPIC_SIZE_MAX = 256,
 };
 
 /* ---- PUBLISH ---- */
 
+/* Those that follow the message's own. */
 static bool compose_properties(struct buffer *out, const struct broker_event *event)
 {
     const struct broker_message *message = &event->message;
-    buffer_clear(out);
-    bool done = message->properties.size == 0 || buffer_append(out, message->properties.data, message->properties.size);
+    bool done = true;
     if (done && message->expires)
         done = mqtt_property_append(out,
                                     &(struct mqtt_property){.id = MQTT_MESSAGE_EXPIRY, .number = message->expiry_s});
@@ -28,22 +31,21 @@ static bool compose_properties(struct buffer *out, const struct broker_event *ev
 }
 
 /* The first topics of a connection get the aliases, and keep them. */
-static void use_alias(struct mqtt_connection *connection, struct mqtt_packet *packet)
+static void use_alias(struct mqtt_connection *connection, struct span *topic)
 {
     struct mqtt_aliases *aliases = &connection->our_aliases;
     struct buffer *properties = &connection->front->outbound;
     uint32_t place = 0;
-    while (place < aliases->count && !span_equal(aliases->topics[place], packet->topic))
+    while (place < aliases->count && !span_equal(aliases->topics[place], *topic))
         place++;
     bool known = place < aliases->count;
-    if (place == connection->aliases_max || packet->topic.size > ALIASED_TOPIC_SIZE_MAX ||
+    if (place == connection->aliases_max || topic->size > ALIASED_TOPIC_SIZE_MAX ||
         !buffer_reserve(properties, ALIAS_SIZE))
         return;
-    if (known || mqtt_alias_set(connection->front, aliases, place + 1, packet->topic))
+    if (known || mqtt_alias_set(connection->front, aliases, place + 1, *topic))
         (void)mqtt_property_append(properties, &(struct mqtt_property){.id = MQTT_TOPIC_ALIAS, .number = place + 1});
-    packet->properties = buffer_span(properties);
     if (known)
-        packet->topic.size = 0;
+        topic->size = 0;
 }
 
 /* The front acknowledges it in the client's place, with a failure, so that the broker hands it on or drops it. */
@@ -59,42 +61,91 @@ static void skip(struct mqtt_connection *connection, const struct broker_event *
                                                         .reason = reason});
 }
 
-static bool is_behind(const struct mqtt_connection *connection, const struct broker_message *message)
+/* A message that is in a parcel already takes no more memory. */
+static bool is_behind(const struct mqtt_connection *connection, const struct broker_message *message, bool is_packed)
 {
-    size_t unsent = mqtt_unsent(connection) + message->payload.size;
+    size_t unsent = mqtt_unsent(connection), size = message->payload.size;
     size_t most = message->retain ? RETAINED_BYTES_MAX : BACKLOG_BYTES_MAX;
-    return unsent > MQTT_SMALL_BYTES && (unsent > most || mqtt_memory_is_short(connection->front));
+    size_t own = is_packed ? unsent - connection->backlog.shared : unsent + size;
+    return unsent + size > most || (own > MQTT_SMALL_BYTES && mqtt_memory_is_short(connection->front));
 }
 
-static void send_message(struct mqtt_connection *connection, const struct broker_event *event)
+/* The packet of MQTT 5, section 3.3, as the parts of the message and the few bytes between them. */
+struct publication {
+    struct span parts[6];
+    uint8_t head[MQTT_HEADER_SIZE_MAX + 2], middle[2 + 4];
+    size_t size;
+};
+
+static void lay_out(struct publication *out, const struct mqtt_connection *connection, const struct broker_event *event,
+                    const struct broker_message *message)
 {
-    const struct broker_message *message = &event->message;
-    if (!mqtt_may(connection, OP_SUBSCRIBE, message->topic) || (message->qos == 0 && is_behind(connection, message))) {
+    struct wire_pen head = {.at = out->head}, middle = {.at = out->middle};
+    struct span added = buffer_span(&connection->front->outbound);
+    struct span properties = connection->version == MQTT_5 ? message->properties : (struct span){0};
+    if (message->qos > 0)
+        wire_put_fixed(&middle, 2, event->packet);
+    if (connection->version == MQTT_5)
+        wire_put_variable(&middle, properties.size + added.size);
+    size_t rest = message->topic.size + middle.size + properties.size + added.size + message->payload.size;
+    wire_put_fixed(&head, 1,
+                   (uint32_t)(MQTT_PUBLISH << 4 | event->duplicate << 3 | message->qos << 1 | message->retain));
+    wire_put_variable(&head, 2 + rest);
+    wire_put_fixed(&head, 2, (uint32_t)message->topic.size);
+    const struct span parts[] = {
+        span_of(out->head, head.size), message->topic, span_of(out->middle, middle.size), properties, added,
+        message->payload};
+    memcpy(out->parts, parts, sizeof parts);
+    out->size = head.size + rest;
+}
+
+/* An alias must reach the client before its first use, so a message that is deferred gets none. */
+static void publish(struct mqtt_connection *connection, const struct broker_event *event, struct mqtt_parcel *parcel)
+{
+    struct broker_message message = event->message;
+    struct publication packet;
+    bool defers = connection->walks && message.qos == 0 && !event->is_asked_for;
+    if (parcel != NULL) {
+        message.topic = parcel->topic;
+        message.properties = parcel->properties;
+        message.payload = parcel->payload;
+    }
+    lay_out(&packet, connection, event, &message);
+    if (packet.size > connection->packet_bytes_max) {
         skip(connection, event);
         return;
     }
-    struct mqtt_packet packet = {.type = MQTT_PUBLISH,
-                                 .id = event->packet,
-                                 .topic = message->topic,
-                                 .payload = message->payload,
-                                 .qos = message->qos,
-                                 .retain = message->retain,
-                                 .dup = event->duplicate};
-    if (connection->version == MQTT_5) {
-        if (!compose_properties(&connection->front->outbound, event)) {
-            mqtt_lacks_memory(connection);
-            return;
-        }
-        packet.properties = buffer_span(&connection->front->outbound);
-        size_t size = connection->packet_bytes_max != UINT32_MAX ? mqtt_written_size(&packet, MQTT_5) : 0;
-        if (size > connection->packet_bytes_max) {
-            skip(connection, event);
-            return;
-        }
-        if (connection->aliases_max > 0 && size + ALIAS_SIZE < connection->packet_bytes_max)
-            use_alias(connection, &packet);
+    if (connection->aliases_max > 0 && !defers && packet.size + ALIAS_SIZE < connection->packet_bytes_max) {
+        use_alias(connection, &message.topic);
+        lay_out(&packet, connection, event, &message);
     }
-    mqtt_send(connection, &packet);
+    if (mqtt_may_send(connection, message.payload.size))
+        mqtt_send_parts(connection, packet.parts, sizeof packet.parts / sizeof *packet.parts, parcel, defers);
+}
+
+/* `found` is the parcel that has the message, if there is one. */
+static void send_message(struct mqtt_connection *connection, const struct broker_event *event,
+                         struct mqtt_parcel *found)
+{
+    struct mqtt_front *front = connection->front;
+    const struct broker_message *message = &event->message;
+    /* The broker may have a client's message under $SYS from a node of an older release. */
+    if (!mqtt_may(connection, OP_SUBSCRIBE, message->topic) || mqtt_is_system_topic(message->topic) ||
+        (message->qos == 0 && !event->is_asked_for && is_behind(connection, message, found != NULL))) {
+        skip(connection, event);
+        return;
+    }
+    size_t size = message->topic.size + message->properties.size + message->payload.size;
+    bool packs = found == NULL &&
+                 (size > COPIED_BYTES_MAX || (size >= MQTT_SHARED_BYTES_MIN && !mqtt_memory_is_plenty(front)));
+    bool fits = !packs || size <= MQTT_SMALL_BYTES || !mqtt_memory_is_spent(front);
+    struct mqtt_parcel *made = packs && fits ? mqtt_parcel_make(&front->parcels, event) : NULL;
+    buffer_clear(&front->outbound);
+    if ((packs && made == NULL) || (connection->version == MQTT_5 && !compose_properties(&front->outbound, event)))
+        mqtt_lacks_memory(connection);
+    else
+        publish(connection, event, packs ? made : found);
+    mqtt_parcel_release(made);
 }
 
 /* ---- acknowledgements ---- */
@@ -134,7 +185,9 @@ static const char *why_closed(uint8_t reason)
 
 void mqtt_on_event(void *state, const struct broker_event *event)
 {
-    struct mqtt_connection *connection = mqtt_find(state, event->connection);
+    struct mqtt_front *front = state;
+    struct mqtt_parcel *parcel = event->kind == BROKER_SEND_PUBLISH ? mqtt_parcel_find(&front->parcels, event) : NULL;
+    struct mqtt_connection *connection = mqtt_find(front, event->connection);
     if (connection == NULL || !mqtt_is_attached(connection) || !mqtt_has_user(connection))
         return;
     switch (event->kind) {
@@ -144,6 +197,8 @@ void mqtt_on_event(void *state, const struct broker_event *event)
             mqtt_welcome(connection, event);
         else if (event->reason == BROKER_OVERTAKEN)
             mqtt_overtaken(connection, event);
+        else if (event->reason == BROKER_OWNED)
+            mqtt_owned_by_another(connection, event);
         else
             mqtt_dismiss(connection, event->reason, why_closed(event->reason));
         break;
@@ -152,7 +207,10 @@ void mqtt_on_event(void *state, const struct broker_event *event)
         send_codes(connection, event->kind == BROKER_SUBSCRIBED ? MQTT_SUBACK : MQTT_UNSUBACK, event);
         break;
     case BROKER_SEND_PUBLISH:
-        send_message(connection, event);
+        send_message(connection, event, parcel);
+        break;
+    case BROKER_WALKING:
+        mqtt_hear_of_walk(connection, (enum broker_walking)event->reason);
         break;
     case BROKER_SEND_PUBACK:
         send_acknowledgement(connection, MQTT_PUBACK, event);
@@ -174,6 +232,7 @@ void mqtt_on_event(void *state, const struct broker_event *event)
 void mqtt_on_lost(void *state, const char *why)
 {
     struct mqtt_front *front = state;
+    mqtt_parcels_forget(&front->parcels);
     for (uint32_t i = 0; i < front->place_count; i++)
         if (front->places[i].connection != NULL && mqtt_is_attached(front->places[i].connection))
             mqtt_dismiss(front->places[i].connection, MQTT_UNAVAILABLE, why);

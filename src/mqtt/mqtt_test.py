@@ -182,6 +182,36 @@ class Packets(Test):
             reader.expect(PUBLISH)
         reader.silent()
 
+    def test_a_shared_message_arrives_whole_in_each_version_and_quality(self):
+        readers = [self.client(node=node, version=4 + node % 2) for node in range(3)] + [self.client(aliases=1)]
+        sender, topic, payload = self.client(), "shared/" + "t" * 200, bytes(range(256)) * 1500
+        for qos, reader in enumerate(readers):
+            reader.subscribe("shared/+", options=qos % 3, subscription=7)
+        for id in (1, 2):
+            sender.publish(topic, payload, 2, id=id, user_property=("a", "b" * 300))
+        for qos, reader in enumerate(readers):
+            for packet in (reader.expect(PUBLISH), reader.expect(PUBLISH)):
+                self.assertTrue(packet.rest == payload and packet.flags == qos % 3 * 2)
+                self.assertTrue(packet.topic == topic or (packet.topic, packet.properties["alias"]) == ("", 1))
+                if reader.version == 5:
+                    self.assertEqual((packet.properties["user_property"], packet.properties["subscription"]),
+                                     (("a", "b" * 300), 7))
+
+    def test_many_retained_messages_all_come_before_a_later_message(self):
+        sender, topics = self.client(), [f"many/{i:03}" for i in range(60)]
+        for topic in topics:
+            self.put(sender, topic, bytes(50000), retain=True)
+        for qos in (0, 1):
+            reader = self.client(node=2)  # its queue holds only QUEUE_MAX
+            reader.subscribe("many/#", options=qos)
+            reader.publish("many/later")
+            for topic in [*topics, "many/later"]:
+                packet = reader.expect(PUBLISH)
+                self.assertEqual(packet.topic, topic)
+                if packet.id:
+                    reader.acknowledge(PUBACK, packet.id)
+            reader.close()
+
 
 class Sessions(Test):
     def test_qos_2_is_exactly_once_when_both_ends_change_nodes(self):
@@ -306,7 +336,7 @@ class Users(Test):
     def test_a_will_ends_with_the_right_to_it(self):
         reader = self.client()
         reader.subscribe("doors/+")
-        for change in ("ACL SETUSER dan resetchannels", "ACL DELUSER dan"):
+        for change in ("ACL SETUSER dan resetchannels", "ACL SETUSER dan off", "ACL DELUSER dan"):
             dan = self.user("dan", "&doors/* +publish", will="doors/open")
             admin(change)
             self.ends(dan, 0x87)
@@ -315,6 +345,45 @@ class Users(Test):
     def test_another_user_does_not_inherit_a_session(self):
         self.client("mine", session_expiry=60).subscribe("private")
         self.assertEqual(self.user("eve", "+@all", client="mine", clean=False).welcome.flags, 0)
+
+    def test_a_session_is_kept_for_its_user_until_that_is_deleted(self):
+        owner = self.user("fay", "&* +@all", client="hers", session_expiry=60)
+        owner.subscribe("hers")
+        admin("ACL SETUSER gus on >secret &* +@all")
+        self.assertEqual(self.bare().connect("hers", login=("gus", "secret")).reason, 0x85)
+        owner.socket.sendall(framed(DISCONNECT))
+        self.assertIsNone(owner.read())
+        self.put(self.client(), "hers", b"kept")
+        self.assertEqual(self.bare(version=4).connect("hers", clean=False).reason, 2)
+        owner = self.client("hers", clean=False, login=("fay", "secret"), session_expiry=60)
+        self.assertEqual(owner.expect(PUBLISH).rest, b"kept")
+        admin("ACL DELUSER fay")
+        self.assertEqual(self.client("hers", clean=False, login=("gus", "secret")).welcome.flags, 0)
+
+    def test_client_kill_closes_those_of_a_user_or_an_address(self):
+        stolen, other = self.user("hal", "&* +@all"), self.client()
+        self.assertEqual(admin("CLIENT KILL MAXAGE 0 NOT-USER default", "CLIENT KILL USER hal TYPE pubsub"), [0, 0])
+        self.assertEqual(admin("CLIENT KILL USER hal"), 1)
+        self.ends(stolen, 0x98, "CLIENT KILL")
+        other.silent()
+        self.assertEqual(admin("CLIENT KILL %s:%d" % other.socket.getsockname()), "OK")
+        self.ends(other, 0x98)
+        idle = self.user("hal", "", node=1)
+        admin("ACL SETUSER hal off")
+        self.ends(idle, 0x87, "switched off")
+
+    def test_nobody_publishes_to_sys(self):
+        reader, new, old = self.client(), self.client(), self.client(version=4, will="$SYS/will")
+        reader.subscribe("$SYS/#", "$SYSTEM")
+        retained = figures()["retained"]
+        self.assertEqual([self.put(new, "$SYS/a", b"x", retain=True, alias=1), self.put(new, "", alias=1),
+                          self.put(new, "$SYS")], [0x87] * 3)
+        self.put(old, "$SYS/a", b"x", retain=True)
+        old.close()
+        self.put(new, "$SYSTEM")
+        self.assertEqual(reader.expect(PUBLISH).topic, "$SYSTEM")
+        self.assertEqual(figures()["retained"], retained)
+        self.assertIn("$SYS/will", str(admin("ACL LOG")))
 
     def test_limits_of_a_user(self):
         cat = self.user("cat", "&* +@all maxconnections=1 maxrate=50 maxrequest=2000")
@@ -337,10 +406,10 @@ class WithLittleMemory(Test):
     def test_subscribers_that_do_not_read_give_way(self):
         restart_first_node("--memory-limit", "256mb")
         sender, readers = self.client(), [self.client() for _ in range(12)]
-        for reader in readers:
-            reader.subscribe("hoard", options=0)
-        for _ in range(200):
-            sender.publish("hoard", bytes(60000))
+        for i, reader in enumerate(readers):
+            reader.subscribe(f"hoard/{i}", options=0)
+        for i in range(120 * 12):
+            sender.publish(f"hoard/{i % 12}", bytes(60000))
         sender.silent()
         until("they are closed", lambda: (now := figures())["connections"] < 13 and now["memory_bytes"] <= 16 << 20)
         self.assertLess(self.put(sender, "nobody", bytes(1 << 20)), 0x80)

@@ -26,10 +26,12 @@ static enum etcd_verdict refuse(struct etcd_call *call, enum grpc_code code, con
 
 static void record(const struct etcd_call *call, enum denial_kind kind, struct span user, struct span object)
 {
-    users_record_denial(
-        call->front->access.users,
-        &(struct outside_denial){
-            .kind = kind, .user = user, .object = object, .front = "etcd", .address = call->connection->address});
+    users_record_denial(call->front->access.users,
+                        &(struct outside_denial){.kind = kind,
+                                                 .user = user,
+                                                 .object = object,
+                                                 .front = "etcd",
+                                                 .address = call->connection->client.address});
 }
 
 /* ---- who ---- */

@@ -50,7 +50,7 @@ bool place_call(struct etcd_call *call, struct known_user *user)
     if (place->user == user)
         return true;
     users_leave_place(place);
-    return users_take_place(call->front->access.users, place, user) ||
+    return users_take_place(call->front->access.users, place, user, &call->connection->client) ||
            refuse(call, "nothing was executed", user, USER_CONNECTIONS, "connections to this node; close one");
 }
 

@@ -21,7 +21,7 @@ struct sender sender_of(const struct etcd_connection *connection, struct span to
                                                                 .user = user != NULL ? user->name : span_string(""),
                                                                 .object = span_string("token"),
                                                                 .front = "etcd",
-                                                                .address = connection->address});
+                                                                .address = connection->client.address});
         return (struct sender){.code = GRPC_UNAUTHENTICATED, .error = "etcdserver: invalid auth token"};
     }
     user = certified.size > 0 ? certified_user(users, certified) : NULL;

@@ -181,7 +181,7 @@ bool limits_take_outside(void *context, struct outside_place *place, const char 
         front->counters.over_limit[USER_CONNECTIONS]++;
         return false;
     }
-    *place = (struct outside_place){rights->outside, &rights->outside, address, user};
+    *place = (struct outside_place){rights->outside, &rights->outside, address, user, NULL};
     if (place->next != NULL)
         place->next->link_in = &place->next;
     rights->outside = place;

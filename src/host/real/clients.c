@@ -1,7 +1,9 @@
 /* Client connections (clients.h). */
+#define _GNU_SOURCE /* POLLRDHUP */
 #include "host/real/clients.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +30,8 @@ enum {
     GATHERED_ALONE_MAX = 32, /* and the loop without them */
     TRANSFERS_A_THREAD = 8,  /* for fewer, one would wake when all is done */
     IDLE_S = 300,
+    ROOMY_BYTES = 16 * 1024,      /* so few unread bytes do not fill the buffer of any socket */
+    TLS_HIDDEN_BYTES = 64 * 1024, /* more than TLS takes from a socket beyond what it passes on */
     GUESTS_MIN = 16, /* handshakes for which there is room when clients have all descriptors that they may */
     COMPLAINT_INTERVAL_S = 10,
 };
@@ -42,6 +46,7 @@ struct client {
     int fd;
     struct tls_stream *tls; /* NULL: it is plain */
     int events;
+    int idle_s;   /* after which the kernel probes the other side; 0: IDLE_S */
     bool blocked; /* the socket takes no more: wait until it is writable */
     bool paused;  /* the front does not want its bytes now */
     bool over;    /* it sends no more, and its answers are on the way */
@@ -433,10 +438,29 @@ static void client_resumed(struct client_door *door)
     client_poll(client);
 }
 
+/* The kernel gives up after about twice the idle time. The end is asked for first, so that the count is final then. */
+static void client_look(struct client *client, uint32_t patience_s)
+{
+    int idle_s = (int)(patience_s + 1) / 2, unread = 0;
+    struct pollfd end = {.fd = client->fd, .events = POLLRDHUP};
+    if (idle_s > 0 && idle_s < IDLE_S && idle_s != client->idle_s)
+        socket_watch(client->fd, 0, idle_s);
+    client->idle_s = idle_s;
+    if (poll(&end, 1, 0) < 0 || ioctl(client->fd, SIOCINQ, &unread) != 0)
+        return;
+    const struct stream_state state = {.bytes_max = (size_t)unread + (client->tls != NULL ? TLS_HIDDEN_BYTES : 0),
+                                       .has_room = unread < ROOMY_BYTES,
+                                       .is_over = end.revents != 0};
+    kind_of(client)->watched(client->connection, &state);
+}
+
 uint32_t clients_flush(struct clients *clients, struct open_front front)
 {
     uint32_t count = 0;
     void *connection;
+    for (uint32_t patience_s;
+         front.kind->next_watched != NULL && (connection = front.kind->next_watched(front.state, &patience_s)) != NULL;)
+        client_look(client_of(front.kind->host_data(connection)), patience_s);
     while ((connection = front.kind->next_resumed(front.state)) != NULL) {
         struct client_door *door = front.kind->host_data(connection);
         door->resumed(door);

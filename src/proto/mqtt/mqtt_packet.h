@@ -57,6 +57,7 @@ enum mqtt_reason {
     MQTT_TOO_LARGE = 0x95,
     MQTT_OVER_RATE = 0x96,
     MQTT_OVER_QUOTA = 0x97,
+    MQTT_ADMINISTRATIVE = 0x98,
     MQTT_BAD_PAYLOAD = 0x99,
 };
 

@@ -51,6 +51,9 @@ static enum broker_outcome take(struct broker *broker, struct link link, const s
     case BROKER_PUBCOMP:
         broker_queue_acknowledge(broker, number, step);
         break;
+    case BROKER_GO_ON:
+        broker_take_go_on(broker, number, step);
+        break;
     }
     return done ? BROKER_DONE : BROKER_WAITS;
 }
@@ -98,7 +101,8 @@ static struct result execute_batch(struct broker *broker, const struct delivery 
     if (!broker->passes && position != load_u64(value.data))
         return result;
     while (batch.rest.size > 0 && broker->effort < EFFORT_MAX && passed_events(broker).size < PASS_BYTES) {
-        if (!argument_next(&batch.rest, &bytes) || !broker_step_read(bytes, &step))
+        if (!argument_next(&batch.rest, &bytes) || !broker_step_read(bytes, &step) ||
+            (step.kind == BROKER_GO_ON && !broker_speaks(broker, LEVEL_STEPS)))
             result.outcome = BROKER_MALFORMED;
         else
             result.outcome = broker->passes ? pass(broker, link, &step) : take(broker, link, &step);
@@ -205,9 +209,10 @@ static struct result execute(struct broker *broker, const struct delivery *deliv
 
 /* ---- the frame around a command ---- */
 
-static void begin(struct broker *broker, struct service_out *out, uint64_t index)
+static void begin(struct broker *broker, struct service_out *out, uint64_t index, uint32_t level)
 {
     broker->out = out;
+    broker->store.level = level;
     broker->index = index;
     broker->passes = false;
     broker->effort = 0;
@@ -245,8 +250,7 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
         (void)reply_error(out->reply, "ERR this group runs the MQTT broker; reach it through --mqtt-port");
         return;
     }
-    begin(broker, out, delivery->index);
-    broker->store.level = delivery->level;
+    begin(broker, out, delivery->index, delivery->level);
     broker->passes = op == BROKER_OP_PASS;
     if (!delivery->read)
         advance(broker, delivery->time_ns);
@@ -262,8 +266,7 @@ static void hear(void *self, const struct news *news, struct service_out *out)
     struct broker *broker = self;
     if (news->kind != NEWS_LEFT)
         return;
-    begin(broker, out, news->index);
-    broker->store.level = news->level;
+    begin(broker, out, news->index, news->level);
     advance(broker, news->time_ns);
     broker_link_ended(broker, (struct link){news->left.node, news->left.connection});
     after_update(broker, false);

@@ -29,8 +29,8 @@ enum {
     BROKER_LEVELS_MAX = 200,         /* of a filter */
     BROKER_QUEUE_PARTS = 4,          /* a queue is full once its messages have that part of the group's memory */
     BROKER_WINDOW_BYTES = 1 << 20,   /* no further message is sent to a connection that has so much unacknowledged */
-    /* Once a SUBSCRIBE has had so many looks at retained messages, its further filters are refused. A message counts
-     * as one look, and as one more for each BROKER_LOOK_BYTES that it has. */
+    /* Below LEVEL_STEPS, once a SUBSCRIBE has had so many looks at retained messages, its further filters are refused.
+     * A message counts as one look, and as one more for each BROKER_LOOK_BYTES that it has. */
     BROKER_RETAINED_LOOKS_MAX = 1000000,
     BROKER_LOOK_BYTES = 64,
 };
@@ -47,6 +47,7 @@ enum broker_reason {
     BROKER_PACKET_UNKNOWN = 0x92,
     BROKER_QUOTA_EXCEEDED = 0x97, /* the group's memory is full */
     /* MQTT has no such reasons: */
+    BROKER_OWNED = 0xfd,      /* the session is another user's */
     BROKER_OVERTAKEN = 0xfe,  /* the session has had a CONNECT of which the front did not know */
     BROKER_NOT_PASSED = 0xff, /* the front has kept a message from its client */
 };
@@ -73,11 +74,15 @@ enum broker_step_kind {
     BROKER_PUBACK,      /* -> nothing */
     BROKER_PUBREC,      /* -> SEND_PUBREL, unless its reason is a failure */
     BROKER_PUBCOMP,     /* -> nothing */
+    BROKER_GO_ON,       /* answers BROKER_WALK_INVITES. -> retained messages, with about `packet` KiB of QoS 0 */
 };
 
 struct broker_connect {
     struct span client; /* not empty: the front makes one up for a client that has none */
-    struct span owner;  /* the user. A session of another owner is not resumed, but ended as by `clean_start` */
+    /* The user. A session of another owner is never resumed. It is ended if the step `replaces_owner`, and below
+     * LEVEL_SESSION_OWNERS. Otherwise it stays as it is, and the step is refused as BROKER_OWNED. */
+    struct span owner;
+    bool replaces_owner;
     bool clean_start;
     bool has_will;          /* it is the step's `message` */
     bool closes_on_failure; /* the client cannot be told that a PUBLISH has failed, so the answer to that is CLOSED */
@@ -146,6 +151,15 @@ enum broker_event_kind {
     BROKER_SEND_PUBREC,
     BROKER_SEND_PUBREL,
     BROKER_SEND_PUBCOMP,
+    BROKER_WALKING, /* reason: an enum broker_walking */
+};
+
+/* From LEVEL_STEPS on, a subscription with many retained messages gets them in steps, by a *walk*. What is published
+ * meanwhile must reach the client behind them. The broker sees to that for QoS 1 and 2, and the front for QoS 0. */
+enum broker_walking {
+    BROKER_WALK_BEGUN,   /* the session has walks. It is told again to each new connection */
+    BROKER_WALK_INVITES, /* one BROKER_GO_ON is due, as soon as the client has room */
+    BROKER_WALK_OVER,    /* the session has no walk any more */
 };
 
 /* It may name a connection that the front has ended meanwhile. */
@@ -155,11 +169,14 @@ struct broker_event {
     uint16_t packet;
     uint64_t connection;
     bool session_present, duplicate;
+    bool is_asked_for;             /* from LEVEL_STEPS on: a retained message with QoS 0 that a SUBSCRIBE has brought */
+    bool repeats;                  /* its message is that of the SEND_PUBLISH before it, whoever that was for */
     uint64_t dropped;              /* messages that the session has lost since its last CONNECTED */
     uint64_t last_connect;         /* with BROKER_OVERTAKEN: the number of the session's last CONNECT */
     int64_t last_arrived_us;       /* and its `arrived_us` */
     uint64_t bookmark;             /* the session's last, or 0 */
     struct span reasons;           /* a byte for each filter */
+    struct span owner;             /* with BROKER_OWNED */
     struct span identifiers;       /* of the subscriptions that match, a u32 (load_u32) for each */
     struct broker_message message; /* with `qos` and `retain` as they are to be sent */
     uint64_t number;               /* of a message with QoS 1 or 2: it rises, and is the same when sent again */

@@ -30,7 +30,7 @@ static bool note_use(struct broker *broker, struct census *census, uint64_t mess
 
 static const char *check_queue(struct broker *broker, struct census *census, const struct session *session)
 {
-    uint64_t queued = 0, queued_bytes = 0, in_flight = 0, flight_bytes = 0, first = 0;
+    uint64_t queued = 0, queued_bytes = 0, in_flight = 0, flight_bytes = 0, first = 0, walks = 0;
     struct items_cursor cursor = items_from(&broker->rows[ROW_QUEUES],
                                             broker_rank(broker, ROW_QUEUES, key_of(session->number)));
     for (struct item item; items_next(&cursor, &item) && item_key_number(item.key, 0, 8) == session->number;) {
@@ -41,16 +41,21 @@ static const char *check_queue(struct broker *broker, struct census *census, con
             return "BROKER-1 the entries that were sent have different packet identifiers";
         if (entry.message != 0 ? !note_use(broker, census, entry.message) : place >= session->sent || entry.qos != 2)
             return "BROKER-2 an entry has its message, unless it has QoS 2 and the client has received it";
-        if (place >= session->next && queued == in_flight + 1 && session_is_connected(session) &&
-            in_flight < session->receive_max && flight_bytes < BROKER_WINDOW_BYTES && place - first < PACKETS)
+        bool is_next = place >= session->next && queued == in_flight + 1 && session_is_connected(session);
+        walks += entry_is_walk(&entry);
+        if (entry_is_walk(&entry) && (place < session->sent || (is_next && in_flight == 0 && !session->is_invited)))
+            return "BROKER-16 a walk waits only for an acknowledgement or for the front";
+        if (is_next && !entry_is_walk(&entry) && in_flight < session->receive_max &&
+            flight_bytes < BROKER_WINDOW_BYTES && place - first < PACKETS)
             return "BROKER-3 no message waits while its client could take it";
         queued_bytes += entry.size;
         in_flight += place < session->next;
         flight_bytes += place < session->next ? entry.size : 0;
     }
     census->counts[ROW_QUEUES] += queued;
-    if (queued != session->queued || queued_bytes != session->queued_bytes || in_flight != session->in_flight ||
-        flight_bytes != session->flight_bytes || session->next > session->sent || session->sent > session->end)
+    if (queued != session->queued || walks != session->walks || queued_bytes != session->queued_bytes ||
+        in_flight != session->in_flight || flight_bytes != session->flight_bytes || session->next > session->sent ||
+        session->sent > session->end)
         return "BROKER-4 a session knows its queue";
     return in_flight <= session->receive_max ? NULL : "BROKER-5 no more is in flight than the client allows";
 }

@@ -66,6 +66,7 @@ void broker_send(struct broker *broker, const struct session *session, const str
                                  .packet = packet,
                                  .connection = session->connection,
                                  .duplicate = duplicate,
+                                 .is_asked_for = entry->is_asked_for && entry->qos == 0,
                                  .identifiers = entry->identifiers,
                                  .message = letter->message,
                                  .number = letter->number};

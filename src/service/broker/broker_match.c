@@ -201,7 +201,7 @@ static bool skip(struct span filter, struct span topic, struct buffer *bound)
 uint64_t broker_retained_next(struct broker *broker, struct retained_walk *walk)
 {
     const struct items *row = &broker->rows[ROW_RETAINED];
-    while (walk->rank < items_count(row)) {
+    while (walk->rank < items_count(row) && broker->effort < walk->effort_max) {
         struct item item = items_at(row, walk->rank);
         broker->effort++;
         if (mqtt_filter_matches(walk->filter, item.key)) {
@@ -209,9 +209,8 @@ uint64_t broker_retained_next(struct broker *broker, struct retained_walk *walk)
             return load_u64(item.value.data);
         }
         struct buffer *bound = broker_scratch(broker, SCRATCH_BOUND);
-        if (!skip(walk->filter, item.key, bound))
-            break;
-        walk->rank = broker_rank(broker, ROW_RETAINED, key_of_text(buffer_span(bound)));
+        bool goes_on = skip(walk->filter, item.key, bound);
+        walk->rank = goes_on ? broker_rank(broker, ROW_RETAINED, key_of_text(buffer_span(bound))) : items_count(row);
     }
     return 0;
 }

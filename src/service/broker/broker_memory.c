@@ -117,6 +117,11 @@ static enum row_room room_for(struct broker *broker, uint64_t bytes)
     return row_store_room(&broker->store, broker_bytes(broker) + bytes, broker->index, broker->numbers.now_ms);
 }
 
+bool broker_has_room(struct broker *broker, uint64_t bytes)
+{
+    return room_for(broker, bytes) == ROOM_THERE;
+}
+
 static enum row_room sweep_for(struct broker *broker, uint64_t bytes)
 {
     struct sweep sweep = sweep_load(broker);

@@ -259,6 +259,11 @@ static void step(struct model *model, const struct client *client, struct broker
     rig_step(&model->rig, client->node, step);
 }
 
+static bool is_newest(const struct model *model)
+{
+    return model->rig.delivery.level == 0;
+}
+
 static void do_connect(struct model *model, struct client *client)
 {
     static const uint32_t expiries[] = {0, 2, 5, BROKER_NEVER};
@@ -272,6 +277,16 @@ static void do_connect(struct model *model, struct client *client)
     connect.expiry_s = expiries[below(model, 4)];
     connect.will_delay_s = below(model, 4);
     connect.queue_max = QUEUE_MAX - below(model, 4);
+    connect.replaces_owner = below(model, 2) == 0;
+    if (is_newest(model) && client->number != 0 && !span_equal(connect.owner, client->connect.owner) &&
+        !connect.replaces_owner && (client->node != 0 || client->ends_ms > now_ms(model))) {
+        const struct client stranger = {.node = 1, .connection = ++model->connections};
+        tell(model, &stranger,
+             (struct broker_event){.kind = BROKER_CONNECTED, .reason = BROKER_OWNED, .owner = client->connect.owner});
+        step(model, &stranger,
+             (struct broker_step){.kind = BROKER_CONNECT, .connect = connect, .message = message_of(&will)});
+        return;
+    }
     if (client->node != 0) {
         tell(model, client, (struct broker_event){.kind = BROKER_CLOSED, .reason = BROKER_TAKEN_OVER});
         end_connection(model, client);
@@ -308,12 +323,23 @@ static void do_disconnect(struct model *model, struct client *client)
     settle(model, client);
 }
 
+/* The model has no walks, which broker_walk_test.c tries. */
+static bool needs_walk(const struct model *model, const struct client *client, size_t filter)
+{
+    size_t queued = client->queued;
+    for (size_t topic = 0; topic < TOPICS; topic++)
+        queued += model->retained[topic].payload[0] != '\0' && model->retained[topic].qos > 0 && matches(filter, topic);
+    return is_newest(model) && queued > client->connect.queue_max;
+}
+
 static void do_subscribe(struct model *model, struct client *client, bool ends)
 {
     size_t filter = below(model, FILTERS);
     bool existed = client->subscriptions[filter].exists;
     uint32_t identifier = below(model, 5), options = below(model, 3);
     options |= below(model, 12) << 2;
+    if (needs_walk(model, client, filter))
+        options = (options & 15) | BROKER_OPTION_RETAINED_NEVER;
     uint8_t reason = ends ? (existed ? 0 : BROKER_NO_SUBSCRIPTION) : options & 3;
     struct buffer list = {.heap = model->rig.outer_heap};
     assert_true(broker_filter_append(
@@ -496,6 +522,7 @@ static void broker_and_model_tell_the_same(void **state)
     for (int run = 0; run < RUNS; run++) {
         *model = (struct model){.random = random};
         rig_open(&model->rig);
+        model->rig.delivery.level = run % 2 == 0 ? 0 : BROKER_LEVEL;
         for (uint32_t node = 1; node <= RIG_NODES; node++)
             model->told[node].heap = model->rig.outer_heap;
         for (int i = 1; i <= STEPS; i++) {

@@ -9,6 +9,7 @@ enum {
     ENTRY_HEAD_SIZE = 26,
     EXPIRED_AN_OFFER = 2, /* that an absent session loses, so that they go faster than new ones come */
     EXPIRED_LOOKS = 16,   /* at entries of any session, for one that has expired */
+    WALK_EFFORT = 16384,  /* that the walks of a session may take in one step */
 };
 
 /* ---- letters ---- */
@@ -85,7 +86,7 @@ bool broker_letter_has_expired(const struct broker *broker, int64_t expires_ms)
 struct entry broker_entry_read(struct span value)
 {
     struct wire wire = {.rest = value};
-    struct entry entry;
+    struct entry entry = {.is_asked_for = false};
     entry.message = (uint64_t)wire_i64(&wire);
     entry.size = wire_u32(&wire);
     entry.refusals = wire_u32(&wire);
@@ -96,7 +97,7 @@ struct entry broker_entry_read(struct span value)
     return entry;
 }
 
-static void entry_save(struct broker *broker, const struct session *session, uint64_t place, const struct entry *entry)
+void broker_entry_save(struct broker *broker, const struct session *session, uint64_t place, const struct entry *entry)
 {
     struct buffer *record = broker_scratch(broker, SCRATCH_RECORD);
     uint8_t *to = scratch_grow(record, ENTRY_HEAD_SIZE + entry->identifiers.size + entry->share.size);
@@ -108,14 +109,7 @@ static void entry_save(struct broker *broker, const struct session *session, uin
     broker_set(broker, ROW_QUEUES, key_of_pair(session->number, place), buffer_span(record));
 }
 
-/* An entry in its row. */
-struct found {
-    struct entry entry;
-    uint64_t place, rank;
-};
-
-/* The first from that place on. */
-static bool entry_from(struct broker *broker, const struct session *session, uint64_t place, struct found *out)
+bool broker_entry_from(struct broker *broker, const struct session *session, uint64_t place, struct found *out)
 {
     struct item item;
     if (!broker_first(broker, ROW_QUEUES, key_of_pair(session->number, place), &out->rank, &item))
@@ -125,7 +119,7 @@ static bool entry_from(struct broker *broker, const struct session *session, uin
     return true;
 }
 
-static void entry_remove(struct broker *broker, struct session *session, const struct found *found)
+void broker_entry_remove(struct broker *broker, struct session *session, const struct found *found)
 {
     if (found->place < session->next) {
         session->in_flight--;
@@ -138,6 +132,16 @@ static void entry_remove(struct broker *broker, struct session *session, const s
         broker_letter_release(broker, found->entry.message);
     items_erase(&broker->rows[ROW_QUEUES], found->rank, 1);
     broker->effort++;
+}
+
+static void enter(struct broker *broker, struct session *session, uint64_t place, const struct letter *letter,
+                  struct entry *entry)
+{
+    entry->message = letter->number;
+    entry->size = (uint32_t)broker_message_size(&letter->message);
+    broker_entry_save(broker, session, place, entry);
+    session->queued++;
+    session->queued_bytes += entry->size;
 }
 
 static uint16_t packet_at(uint64_t place)
@@ -160,7 +164,7 @@ bool broker_queue_is_open(const struct session *session)
 
 bool broker_queue_is_full(const struct broker *broker, const struct session *session)
 {
-    return session->queued >= session->queue_max ||
+    return session->queued - session->walks >= session->queue_max ||
            session->queued_bytes > row_store_bytes_max(&broker->store) / BROKER_QUEUE_PARTS;
 }
 
@@ -168,7 +172,7 @@ bool broker_queue_is_full(const struct broker *broker, const struct session *ses
 static bool has_packet(struct broker *broker, struct session *session, uint64_t place)
 {
     struct found first;
-    if (place - session->oldest >= PACKETS && entry_from(broker, session, 0, &first))
+    if (place - session->oldest >= PACKETS && broker_entry_from(broker, session, 0, &first))
         session->oldest = first.place;
     return place - session->oldest < PACKETS;
 }
@@ -192,19 +196,42 @@ static void take_off(struct broker *broker, struct session *session, uint64_t pl
 static bool drop_if_expired(struct broker *broker, struct session *session, const struct found *found,
                             const struct letter *letter)
 {
-    if (found->place < session->sent || !broker_letter_has_expired(broker, letter->expires_ms))
+    if (found->place < session->sent || entry_is_walk(&found->entry) ||
+        !broker_letter_has_expired(broker, letter->expires_ms))
         return false;
     broker_drop(broker, session, BROKER_DROP_EXPIRED, letter->message.topic);
-    entry_remove(broker, session, found);
+    broker_entry_remove(broker, session, found);
     return true;
 }
 
-/* Sends what waits, as far as the window allows. */
-static void pump(struct broker *broker, struct session *session)
+bool broker_queue_send_ahead(struct broker *broker, struct session *session, const struct letter *letter,
+                             struct entry entry)
 {
+    uint64_t place = session->sent;
+    if (session->in_flight == 0)
+        session->oldest = place;
+    if (!has_window(session) || !has_packet(broker, session, place))
+        return false;
+    enter(broker, session, place, letter, &entry);
+    broker_letter_use(broker, letter->number);
+    broker_send(broker, session, letter, &entry, packet_at(place), false);
+    take_off(broker, session, place, &entry);
+    return true;
+}
+
+void broker_queue_pump(struct broker *broker, struct session *session, uint64_t bytes)
+{
+    struct pace pace = {.bytes = bytes, .effort_max = broker->effort + WALK_EFFORT};
     struct found found;
     while (session->in_flight < session->queued && has_window(session) &&
-           entry_from(broker, session, session->next, &found) && has_packet(broker, session, found.place)) {
+           broker_entry_from(broker, session, session->next, &found)) {
+        if (entry_is_walk(&found.entry)) {
+            if (!broker_walk_on(broker, session, found, &pace))
+                return;
+            continue;
+        }
+        if (!has_packet(broker, session, found.place))
+            return;
         if (found.entry.message == 0) {
             tell_release(broker, session, packet_at(found.place), BROKER_SUCCESS);
         } else {
@@ -222,7 +249,7 @@ static void pump(struct broker *broker, struct session *session)
 static bool drop_oldest_if_expired(struct broker *broker, struct session *session, uint64_t offered)
 {
     struct found found;
-    if (!entry_from(broker, session, session->sent, &found) || found.entry.message == offered)
+    if (!broker_entry_from(broker, session, session->sent, &found) || found.entry.message == offered)
         return false;
     struct letter letter = broker_letter_load(broker, found.entry.message);
     return drop_if_expired(broker, session, &found, &letter);
@@ -241,7 +268,7 @@ int64_t broker_queue_expire(struct broker *broker, uint64_t rank)
 {
     struct item item = items_at(&broker->rows[ROW_QUEUES], rank);
     const struct found found = {broker_entry_read(item.value), item_key_number(item.key, 8, 8), rank};
-    if (found.entry.message == 0)
+    if (found.entry.message == 0 || entry_is_walk(&found.entry))
         return NEVER_MS;
     struct letter letter = broker_letter_load(broker, found.entry.message);
     struct session session;
@@ -276,11 +303,7 @@ bool broker_queue_offer(struct broker *broker, struct session *session, const st
     }
     bool open = broker_queue_is_open(session);
     uint64_t place = session->end++;
-    entry.message = letter->number;
-    entry.size = (uint32_t)broker_message_size(&letter->message);
-    entry_save(broker, session, place, &entry);
-    session->queued++;
-    session->queued_bytes += entry.size;
+    enter(broker, session, place, letter, &entry);
     if (open && has_packet(broker, session, place)) {
         broker_send(broker, session, letter, &entry, packet_at(place), false);
         take_off(broker, session, place, &entry);
@@ -294,18 +317,19 @@ void broker_queue_resume(struct broker *broker, struct session *session)
 {
     struct found found;
     if (rule_is_off(broker->store.spec, SAFEGUARD_BROKER_AGAIN))
-        while (entry_from(broker, session, 0, &found) && found.place < session->sent)
-            entry_remove(broker, session, &found);
-    pump(broker, session);
+        while (broker_entry_from(broker, session, 0, &found) && found.place < session->sent)
+            broker_entry_remove(broker, session, &found);
+    broker_walk_announce(broker, session);
+    broker_queue_pump(broker, session, 0);
 }
 
 void broker_queue_forget_released(struct broker *broker, struct session *session)
 {
     struct found found;
-    for (uint64_t place = 0; entry_from(broker, session, place, &found) && found.place < session->sent;
+    for (uint64_t place = 0; broker_entry_from(broker, session, place, &found) && found.place < session->sent;
          place = found.place + 1)
         if (found.entry.message == 0)
-            entry_remove(broker, session, &found);
+            broker_entry_remove(broker, session, &found);
 }
 
 /* ---- handing on ---- */
@@ -342,7 +366,7 @@ static bool entry_with(struct broker *broker, const struct session *session, uin
     if (packet == 0 || session->sent < packet)
         return false;
     uint64_t place = session->sent - 1 - (session->sent - packet) % PACKETS;
-    return entry_from(broker, session, place, out) && out->place == place;
+    return broker_entry_from(broker, session, place, out) && out->place == place;
 }
 
 /* The subscriber has the message, so from now on only the PUBREL may be sent again. */
@@ -354,7 +378,7 @@ static void release(struct broker *broker, struct session *session, const struct
         session->flight_bytes -= found->entry.size;
     session->queued_bytes -= found->entry.size;
     broker_letter_release(broker, found->entry.message);
-    entry_save(broker, session, found->place, &(struct entry){.qos = 2});
+    broker_entry_save(broker, session, found->place, &(struct entry){.qos = 2});
 }
 
 /* Does the step fit the entry? A front refuses a message by either of the first two kinds. */
@@ -373,7 +397,7 @@ static void refuse(struct broker *broker, struct session *session, struct found 
     if (reason != BROKER_NOT_PASSED || !hand_on(broker, session, &found->entry, true))
         broker_drop(broker, session, BROKER_DROP_REFUSED,
                     broker_letter_load(broker, found->entry.message).message.topic);
-    (void)entry_from(broker, session, found->place, found);
+    (void)broker_entry_from(broker, session, found->place, found);
 }
 
 void broker_queue_acknowledge(struct broker *broker, uint64_t number, const struct broker_step *step)
@@ -390,9 +414,9 @@ void broker_queue_acknowledge(struct broker *broker, uint64_t number, const stru
     } else if (known) {
         if (refuses)
             refuse(broker, &session, &found, step->reason);
-        entry_remove(broker, &session, &found);
+        broker_entry_remove(broker, &session, &found);
     }
-    pump(broker, &session);
+    broker_queue_pump(broker, &session, 0);
     broker_session_save(broker, &session);
 }
 
@@ -402,12 +426,13 @@ void broker_queue_end(struct broker *broker, const struct session *session)
 {
     struct found found;
     uint64_t lost = 0;
-    for (uint64_t place = 0; entry_from(broker, session, place, &found); place = found.place + 1) {
+    for (uint64_t place = 0; broker_entry_from(broker, session, place, &found); place = found.place + 1) {
         broker->effort++;
         if (found.entry.message == 0)
             continue;
         /* A message with QoS 2 that has been sent must not reach a second member (MQTT 5, section 4.8.2). */
-        lost += (found.entry.qos == 2 && found.place < session->sent) || !hand_on(broker, session, &found.entry, false);
+        bool is_spent = found.entry.qos == 2 && found.place < session->sent;
+        lost += !entry_is_walk(&found.entry) && (is_spent || !hand_on(broker, session, &found.entry, false));
         broker_letter_release(broker, found.entry.message);
     }
     items_clear(&broker->searched);

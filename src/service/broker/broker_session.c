@@ -38,7 +38,7 @@ static void end_connection(struct broker *broker, struct session *session)
 {
     (void)broker_remove(broker, ROW_CONNECTIONS, key_of_connection(session->link, session->connection));
     session->link = (struct link){0};
-    session->connection = session->next = session->in_flight = session->flight_bytes = 0;
+    session->connection = session->next = session->in_flight = session->flight_bytes = session->is_invited = 0;
     set_times(broker, session, after_s(broker, session->expiry_s), after_s(broker, session->will_delay_s));
     broker_session_save(broker, session);
     broker->effort++;
@@ -151,12 +151,13 @@ void broker_sessions_refound(struct broker *broker)
     }
 }
 
-/* A CONNACK can be lost, so only a packet of the client shows that it has had one. A front makes DISCONNECTs and
- * refusals by itself, and a light step counts no more here than in a read. */
+/* A CONNACK can be lost, so only a packet of the client shows that it has had one. A front makes DISCONNECTs,
+ * GO_ONs and refusals by itself, and a light step counts no more here than in a read. */
 void broker_session_hear(struct broker *broker, uint64_t number, const struct broker_step *step)
 {
     struct session session;
-    if (step->kind == BROKER_DISCONNECT || step->reason >= BROKER_FAILURE || broker_step_is_light(step))
+    if (step->kind == BROKER_DISCONNECT || step->kind == BROKER_GO_ON || step->reason >= BROKER_FAILURE ||
+        broker_step_is_light(step))
         return;
     broker_session_load(broker, number, &session);
     if ((session.last_connect & SESSION_REWOUND) == 0)
@@ -167,11 +168,11 @@ void broker_session_hear(struct broker *broker, uint64_t number, const struct br
 
 /* ---- CONNECT ---- */
 
-static bool is_owner(struct broker *broker, uint64_t number, struct span owner)
+static struct span owner_of(struct broker *broker, uint64_t number)
 {
     struct wire label = label_of(broker, number);
     (void)wire_bytes(&label);
-    return span_equal(wire_bytes(&label), owner);
+    return wire_bytes(&label);
 }
 
 /* Ends the former connection, and the session too unless it is to be resumed. A will that is due goes out now, so that
@@ -195,8 +196,7 @@ static uint64_t bytes_for(const struct broker_step *step, bool is_new)
     const struct broker_connect *connect = &step->connect;
     uint64_t will = connect->has_will ? ITEM_BYTES + broker_message_size(&step->message) : 0;
     if (is_new)
-        return will + 3 * (uint64_t)ITEM_BYTES + sizeof(struct session) + 2 * connect->client.size +
-               connect->owner.size;
+        return will + 3 * (uint64_t)ITEM_BYTES + SESSION_PLAIN_SIZE + 2 * connect->client.size + connect->owner.size;
     return will > ITEM_BYTES + SMALL_WILL_BYTES ? will : 0;
 }
 
@@ -260,6 +260,22 @@ static bool is_overtaken(struct broker *broker, struct link link, const struct b
     return true;
 }
 
+/* The step has been answered then. A session whose time is over only waits for a tick to remove it. */
+static bool is_kept_for_owner(struct broker *broker, struct link link, const struct broker_step *step, uint64_t number)
+{
+    struct session session;
+    broker_session_load(broker, number, &session);
+    if (step->connect.replaces_owner || session.ends_ms <= broker->numbers.now_ms ||
+        !broker_speaks(broker, LEVEL_SESSION_OWNERS))
+        return false;
+    broker_tell(broker, link,
+                &(struct broker_event){.kind = BROKER_CONNECTED,
+                                       .reason = BROKER_OWNED,
+                                       .connection = step->connection,
+                                       .owner = owner_of(broker, number)});
+    return true;
+}
+
 bool broker_connect(struct broker *broker, struct link link, const struct broker_step *step)
 {
     const struct broker_connect *connect = &step->connect;
@@ -270,8 +286,10 @@ bool broker_connect(struct broker *broker, struct link link, const struct broker
     uint64_t number = broker_get_number(broker, ROW_CLIENTS, key_of_text(connect->client));
     if (number != 0 && is_overtaken(broker, link, step, number))
         return true;
-    if (number != 0 &&
-        !clear_the_way(broker, number, !connect->clean_start && is_owner(broker, number, connect->owner)))
+    bool is_foreign = number != 0 && !span_equal(owner_of(broker, number), connect->owner);
+    if (is_foreign && is_kept_for_owner(broker, link, step, number))
+        return true;
+    if (number != 0 && !clear_the_way(broker, number, !connect->clean_start && !is_foreign))
         return false;
     number = broker_get_number(broker, ROW_CLIENTS, key_of_text(connect->client));
     enum row_room room = broker_room(broker, bytes_for(step, number == 0));

@@ -12,7 +12,7 @@
  *     RECEIVED       session, packet identifier    (a PUBLISH with QoS 2 whose PUBREL has not come)
  *     SUBSCRIPTIONS  path, session                 u8 options, u32 identifier
  *                    path of a share, 0            u64 whose turn it is
- *     SUBSCRIBED     session, path
+ *     SUBSCRIBED     session, path                 nothing, or the u64 place of its last walk
  *     QUEUES         session, place                struct entry
  *     MESSAGES       message                       i64 time of expiry, message
  *     USES           message                       u64 entries and retained topics that name it, if more than one
@@ -94,7 +94,12 @@ struct session {
     uint64_t overflows;               /* the log has been told so, and the queue has not been empty since */
 
     int64_t arrived_us; /* of its last CONNECT. An item may end before this field, which is then 0 */
+
+    /* Its item has these only while one of them is not 0. */
+    uint64_t walks;      /* among its entries (broker_walk.c) */
+    uint64_t is_invited; /* its front owes a BROKER_GO_ON */
 };
+#define SESSION_PLAIN_SIZE offsetof(struct session, walks)
 
 /* A message in a queue. */
 struct entry {
@@ -103,8 +108,21 @@ struct entry {
     uint32_t refusals; /* by members of its share, whose fronts have not passed it on */
     uint8_t qos;
     bool retain;
+    bool is_asked_for; /* for its event; it is not stored */
     struct span identifiers;
     struct span share; /* the path through which it came, if that is a share's */
+};
+
+enum { QOS_WALK = 3 };
+static inline bool entry_is_walk(const struct entry *entry)
+{
+    return entry->qos == QOS_WALK;
+}
+
+/* An entry in its row. */
+struct found {
+    struct entry entry;
+    uint64_t place, rank;
 };
 
 /* A message at hand. */
@@ -139,6 +157,7 @@ enum scratch {
     SCRATCH_MATCHES,
     SCRATCH_PLANS,
     SCRATCH_PUSH,
+    SCRATCH_WALK,
     SCRATCH_COUNT
 };
 
@@ -158,6 +177,11 @@ struct broker {
     struct outbox *outboxes;
     uint32_t outbox_count, outbox_capacity;
 };
+
+static inline bool broker_speaks(const struct broker *broker, uint32_t level)
+{
+    return broker->store.level == 0 || broker->store.level >= level;
+}
 
 /* ---- rows ---- */
 
@@ -264,6 +288,8 @@ uint64_t broker_bytes(const void *self);
 void broker_contents(void *self, struct row_contents *out);
 /* Where memory is lacking, it drops expired entries of any session. So the caller must load its session afterwards. */
 enum row_room broker_room(struct broker *broker, uint64_t bytes);
+/* Whether there is room now. It drops nothing. */
+bool broker_has_room(struct broker *broker, uint64_t bytes);
 /* An entry that expires then has been queued, and is not sent yet. */
 void broker_sweep_expect(struct broker *broker, int64_t expires_ms);
 /* When a tick is to call broker_sweep, which drops some of the entries that have expired. */
@@ -297,6 +323,10 @@ void broker_letter_release(struct broker *broker, uint64_t number);
 bool broker_letter_has_expired(const struct broker *broker, int64_t expires_ms);
 
 struct entry broker_entry_read(struct span value);
+/* The first from that place on. */
+bool broker_entry_from(struct broker *broker, const struct session *session, uint64_t place, struct found *out);
+void broker_entry_save(struct broker *broker, const struct session *session, uint64_t place, const struct entry *entry);
+void broker_entry_remove(struct broker *broker, struct session *session, const struct found *found);
 bool broker_queue_is_full(const struct broker *broker, const struct session *session);
 /* Would a new entry be sent at once? */
 bool broker_queue_is_open(const struct session *session);
@@ -304,6 +334,12 @@ bool broker_queue_is_open(const struct session *session);
  * use. The caller saves the session unless the QoS is 0. The letter must not lie in a row. */
 bool broker_queue_offer(struct broker *broker, struct session *session, const struct letter *letter,
                         struct entry entry);
+/* For the walk that is next in the queue: sends a stored letter from a place before it. False: the window is closed. */
+bool broker_queue_send_ahead(struct broker *broker, struct session *session, const struct letter *letter,
+                             struct entry entry);
+/* Sends what waits, as far as the window allows. Walks may send so many bytes with QoS 0. The caller saves the
+ * session. */
+void broker_queue_pump(struct broker *broker, struct session *session, uint64_t bytes);
 /* Looks at a few entries of all queues, and drops the first that has expired unsent. False: it has found none. */
 bool broker_queue_drop_any_expired(struct broker *broker);
 /* Drops the entry with that rank if it has expired unsent. Else returns when it will, or NEVER_MS. */
@@ -337,10 +373,32 @@ struct match broker_match_of(struct item subscription);
 /* Goes through the retained messages that a filter matches. It uses SCRATCH_BOUND. */
 struct retained_walk {
     struct span filter;
-    uint64_t rank;
+    uint64_t rank;       /* of the next retained message to look at */
+    uint64_t effort_max; /* of the command, at which it pauses */
 };
-/* The number of the next one; 0 at the end. */
+/* The number of the next one; 0 at a pause and at the end. */
 uint64_t broker_retained_next(struct broker *broker, struct retained_walk *walk);
+static inline bool broker_retained_is_over(const struct broker *broker, const struct retained_walk *walk)
+{
+    return walk->rank == items_count(&broker->rows[ROW_RETAINED]);
+}
+
+/* ---- broker_walk.c; the caller saves the session ---- */
+
+/* What the walks of a session may still do in this step. */
+struct pace {
+    uint64_t bytes; /* of messages with QoS 0 */
+    uint64_t effort_max;
+};
+/* There must be a retained message. It replaces the walk at the place `former`, if that is still there. Returns its own
+ * place, which is not 0. */
+uint64_t broker_walk_begin(struct broker *broker, struct session *session, const struct broker_filter *filter,
+                           struct span identifiers, uint64_t former);
+/* For the walk that is next in the queue. True: it has ended, and its entry is gone. */
+bool broker_walk_on(struct broker *broker, struct session *session, struct found found, struct pace *pace);
+/* Tells the session's connection that it has walks, if it has. */
+void broker_walk_announce(struct broker *broker, const struct session *session);
+void broker_take_go_on(struct broker *broker, uint64_t number, const struct broker_step *step);
 
 /* ---- broker_publish.c ---- */
 

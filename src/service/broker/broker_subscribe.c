@@ -2,10 +2,22 @@
 #include "proto/mqtt/mqtt_packet.h"
 #include "service/broker/broker_state.h"
 
+enum {
+    AT_ONCE_EFFORT = 2048, /* of the retained messages that one SUBSCRIBE sends without a walk */
+    PEEK_EFFORT = 8,       /* beyond that, to see that a filter has none */
+};
+
 /* What is to become of one filter of a SUBSCRIBE. */
 struct plan {
     uint8_t reason;
-    bool needs_room, gets_retained;
+    bool needs_room, gets_retained, needs_walk;
+};
+
+/* What a SUBSCRIBE may still send at once. */
+struct allowance {
+    uint64_t effort_max;
+    uint64_t places; /* in the queue */
+    bool is_spent;   /* there is a walk, which nothing may overtake */
 };
 
 struct item_key broker_subscription_key(struct broker *broker, struct span path, uint64_t session)
@@ -61,19 +73,45 @@ static bool gets_retained(const struct broker_filter *filter, struct span path, 
            (is_new || (filter->options & BROKER_OPTION_RETAINED_IF_NEW) == 0);
 }
 
+static struct allowance allowance_of(struct broker *broker, struct session session)
+{
+    if (!broker_speaks(broker, LEVEL_STEPS))
+        return (struct allowance){.effort_max = UINT64_MAX, .places = UINT64_MAX};
+    session.queued_bytes += (uint64_t)AT_ONCE_EFFORT * BROKER_LOOK_BYTES;
+    return (struct allowance){.effort_max = broker->effort + AT_ONCE_EFFORT,
+                              .places = broker_queue_is_full(broker, &session) ? 0 : session.queue_max - session.queued,
+                              .is_spent = session.walks > 0};
+}
+
+/* At least what the filter's retained messages add to broker_bytes. */
+static uint64_t plan_retained(struct broker *broker, const struct session *session, const struct broker_filter *filter,
+                              struct allowance *allowance, struct plan *plan)
+{
+    struct retained_walk walk = {.filter = filter->text, .effort_max = broker->effort + PEEK_EFFORT};
+    uint64_t count = 0, entries = 0, queued = 0;
+    if (!allowance->is_spent && walk.effort_max < allowance->effort_max)
+        walk.effort_max = allowance->effort_max;
+    for (uint64_t number; (number = broker_retained_next(broker, &walk)) != 0; count++) {
+        struct letter letter = broker_letter_load(broker, number);
+        broker->effort += effort_of(&letter);
+        entries += (filter->options & BROKER_OPTION_QOS) > 0 && entries < session->queue_max;
+        queued += (filter->options & BROKER_OPTION_QOS) > 0 && letter.message.qos > 0;
+    }
+    bool is_much = allowance->is_spent || broker->effort > allowance->effort_max || queued > allowance->places;
+    plan->needs_walk = !broker_retained_is_over(broker, &walk) || (count > 0 && is_much);
+    allowance->is_spent |= plan->needs_walk;
+    allowance->places -= plan->needs_walk ? 0 : queued;
+    return plan->needs_walk ? 3 * (uint64_t)ITEM_BYTES + filter->text.size : entries * 2 * ITEM_BYTES;
+}
+
 /* At least what a valid filter adds to broker_bytes. */
-static uint64_t bytes_for(struct broker *broker, const struct session *session, const struct broker_filter *filter)
+static uint64_t bytes_for(struct broker *broker, const struct session *session, const struct broker_filter *filter,
+                          struct allowance *allowance, struct plan *plan)
 {
     struct span path = path_for(broker, filter->text);
     bool is_new = !broker_get(broker, ROW_SUBSCRIBED, own_key(session->number, path), NULL);
-    struct retained_walk walk = {.filter = filter->text};
-    uint64_t retained = 0;
-    for (uint64_t number; gets_retained(filter, path, is_new) && (number = broker_retained_next(broker, &walk)) != 0;) {
-        struct letter letter = broker_letter_load(broker, number);
-        broker->effort += effort_of(&letter);
-        retained += (filter->options & BROKER_OPTION_QOS) > 0 && retained < session->queue_max;
-    }
-    return (is_new ? 3 * (ITEM_BYTES + path.size) : 0) + retained * 2 * ITEM_BYTES;
+    return (is_new ? 3 * (ITEM_BYTES + path.size) : 0) +
+           (gets_retained(filter, path, is_new) ? plan_retained(broker, session, filter, allowance, plan) : 0);
 }
 
 /* Appends a plan for each filter, and returns the bytes that they need together. */
@@ -81,6 +119,7 @@ static uint64_t plan_all(struct broker *broker, const struct session *session, s
                          struct buffer *plans)
 {
     uint64_t bytes = 0, effort_max = broker->effort + BROKER_RETAINED_LOOKS_MAX;
+    struct allowance allowance = allowance_of(broker, *session);
     struct broker_filter filter;
     for (struct wire list = {.rest = filters}; broker_filter_next(&list, &filter);) {
         struct plan plan = {.reason = filter.options & BROKER_OPTION_QOS};
@@ -88,10 +127,10 @@ static uint64_t plan_all(struct broker *broker, const struct session *session, s
             plan.reason = filter.refusal;
         } else if (!is_valid(filter.text)) {
             plan.reason = BROKER_FILTER_INVALID;
-        } else if (broker->effort > effort_max) {
+        } else if (broker->effort > effort_max && !broker_speaks(broker, LEVEL_STEPS)) {
             plan.reason = BROKER_QUOTA_EXCEEDED;
         } else {
-            uint64_t needed = bytes_for(broker, session, &filter);
+            uint64_t needed = bytes_for(broker, session, &filter, &allowance, &plan);
             plan.needs_room = needed > 0;
             bytes += needed;
         }
@@ -110,22 +149,34 @@ static bool subscribe(struct broker *broker, uint64_t session, const struct brok
     if (is_shared(path) && !broker_get(broker, ROW_SUBSCRIPTIONS, broker_subscription_key(broker, path, 0), NULL))
         broker_set_number(broker, ROW_SUBSCRIPTIONS, broker_subscription_key(broker, path, 0), 0);
     broker_set(broker, ROW_SUBSCRIPTIONS, broker_subscription_key(broker, path, session), span_of(value, sizeof value));
-    broker_set(broker, ROW_SUBSCRIBED, own_key(session, path), (struct span){0});
+    if (is_new)
+        broker_set(broker, ROW_SUBSCRIBED, own_key(session, path), (struct span){0});
     broker->effort++;
     return gets_retained(filter, path, is_new);
 }
 
-static void send_retained(struct broker *broker, struct session *session, const struct broker_filter *filter,
-                          uint32_t identifier)
+/* A walk that the subscription still has would only send the same again. */
+static void begin_walk(struct broker *broker, struct session *session, const struct broker_filter *filter,
+                       struct span identifiers)
 {
-    struct retained_walk walk = {.filter = filter->text};
-    uint8_t granted = filter->options & BROKER_OPTION_QOS, identifiers[4];
-    store_u32(identifiers, identifier);
+    const struct item_key key = own_key(session->number, path_for(broker, filter->text));
+    struct span value = {0};
+    (void)broker_get(broker, ROW_SUBSCRIBED, key, &value);
+    uint64_t former = value.size > 0 ? load_u64(value.data) : 0;
+    broker_set_number(broker, ROW_SUBSCRIBED, key, broker_walk_begin(broker, session, filter, identifiers, former));
+}
+
+static void send_retained(struct broker *broker, struct session *session, const struct broker_filter *filter,
+                          struct span identifiers)
+{
+    struct retained_walk walk = {.filter = filter->text, .effort_max = UINT64_MAX};
+    uint8_t granted = filter->options & BROKER_OPTION_QOS;
     for (uint64_t number; (number = broker_retained_next(broker, &walk)) != 0;) {
         struct letter letter = broker_letter_copy(broker, number);
         const struct entry entry = {.qos = granted < letter.message.qos ? granted : letter.message.qos,
                                     .retain = true,
-                                    .identifiers = span_of(identifiers, identifier != 0 ? sizeof identifiers : 0)};
+                                    .is_asked_for = broker_speaks(broker, LEVEL_STEPS),
+                                    .identifiers = identifiers};
         if (!broker_letter_has_expired(broker, letter.expires_ms) &&
             broker_queue_offer(broker, session, &letter, entry))
             broker_letter_use(broker, number);
@@ -160,9 +211,14 @@ bool broker_subscribe(struct broker *broker, uint64_t number, const struct broke
     }
     tell_reasons(broker, session.link, step, BROKER_SUBSCRIBED, reasons);
     plan = (struct plan *)(void *)plans->data;
+    uint8_t identifier[4];
+    struct span identifiers = span_of(identifier, step->identifier != 0 ? sizeof identifier : 0);
+    store_u32(identifier, step->identifier);
     for (struct wire list = {.rest = step->filters}; broker_filter_next(&list, &filter); plan++)
         if (plan->gets_retained)
-            send_retained(broker, &session, &filter, step->identifier);
+            (plan->needs_walk ? begin_walk : send_retained)(broker, &session, &filter, identifiers);
+    if (session.walks > 0)
+        broker_queue_pump(broker, &session, 0);
     broker_session_save(broker, &session);
     return true;
 }

@@ -1,71 +1,8 @@
 /* What broker_model_test.c leaves out: shares, limits, memory, costs, batches, and commands that are malformed. */
 #include "base/random.h"
 #include "base/test_seed.h"
-#include "service/bound.h"
 #include "service/broker/broker_testing.h"
 #include "service/row_contents.h"
-
-#define assert_heard(rig, node, text) assert_string_equal(text_take(&(rig)->links[node].heard), text)
-
-static void forget(struct rig *rig)
-{
-    for (uint32_t node = 1; node <= RIG_NODES; node++)
-        buffer_clear(&rig->links[node].heard);
-}
-
-static struct broker_step connecting(uint64_t connection, const char *client)
-{
-    return (struct broker_step){
-        .kind = BROKER_CONNECT,
-        .connection = connection,
-        .connect = {.client = span_string(client), .receive_max = 65535, .expiry_s = 60, .queue_max = 100000}};
-}
-
-static struct broker_step publishing(uint64_t connection, const char *topic, const char *payload, uint8_t qos)
-{
-    return (struct broker_step){.kind = BROKER_PUBLISH,
-                                .connection = connection,
-                                .packet = qos > 0,
-                                .message = {.topic = span_string(topic), .payload = span_string(payload), .qos = qos}};
-}
-
-static struct broker_step plain(uint8_t kind, uint64_t connection, uint16_t packet)
-{
-    return (struct broker_step){.kind = kind, .connection = connection, .packet = packet};
-}
-
-static void add_subscribe(struct rig *rig, uint64_t connection, const char *filter, uint8_t options)
-{
-    struct buffer list = {.heap = rig->outer_heap};
-    struct broker_step step = plain(BROKER_SUBSCRIBE, connection, 1);
-    assert_true(broker_filter_append(&list, &(struct broker_filter){.text = span_string(filter), .options = options}));
-    step.filters = buffer_span(&list);
-    rig_add(rig, step);
-    buffer_free(&list);
-}
-
-static void send_all(struct rig *rig, uint32_t node)
-{
-    while (rig->steps.size > 0)
-        assert_int_equal(rig_send(rig, node, BROKER_OP_STEPS), BROKER_DONE);
-}
-
-static void join(struct rig *rig, uint32_t node, struct broker_step connect, const char *filter, uint8_t options)
-{
-    rig_add(rig, connect);
-    if (filter != NULL)
-        add_subscribe(rig, connect.connection, filter, options);
-    send_all(rig, node);
-    forget(rig);
-}
-
-static const char *filler(size_t size)
-{
-    static char text[400001];
-    memset(text, 'x', size);
-    text[size] = '\0';
-    return text;
-}
 
 static int set_up(void **state)
 {
@@ -393,16 +330,6 @@ static void wrong_topics_and_filters_are_refused(void **state)
 
 /* ---- memory ---- */
 
-static void grant(struct rig *rig, uint64_t bytes, uint64_t share)
-{
-    struct memory_grant grant = {.bytes = bytes, .share = share, .scratch = 1 << 20};
-    grant.answers = broker_service.memory(rig->self)->wanted_index;
-    for (uint32_t node = 1; node <= RIG_NODES; node++) {
-        assert_true(broker_service.grant(&grant, &rig->command));
-        assert_int_equal(rig_deliver(rig, node, false).outcome, BROKER_DONE);
-    }
-}
-
 static void a_step_waits_for_memory_and_none_overtakes_it(void **state)
 {
     struct rig *rig = *state;
@@ -698,12 +625,13 @@ static void a_large_message_is_pushed_once_for_all_its_subscribers(void **state)
     assert_in_range(rig->links[2].pushed_bytes, 400000, 410000);
 }
 
-static void repeated_filters_do_not_multiply_a_retained_message_without_end(void **state)
+static void repeated_filters_are_refused_in_the_end_at_the_first_level(void **state)
 {
     enum { SIZE = 400000, FILTERS = 10000 };
     struct rig *rig = *state;
     struct broker_step retaining = publishing(1, "t", filler(SIZE), 0), many = plain(BROKER_SUBSCRIBE, 1, 1);
     struct buffer list = {.heap = rig->outer_heap};
+    rig->delivery.level = BROKER_LEVEL;
     retaining.message.retain = true;
     rig_step(rig, 1, retaining);
     for (int i = 0; i < FILTERS; i++)
@@ -743,10 +671,10 @@ static void add_any(struct rig *rig, struct random *random)
 {
     static const char *const texts[] = {"a", "a/b", "#", "+/b", "$share/g/#", "$share/g/a", "$share/h/a/+"};
     const char *text = texts[random_below(random, sizeof texts / sizeof *texts)];
-    uint8_t kind = (uint8_t)(1 + random_below(random, BROKER_PUBCOMP + 4));
+    uint8_t kind = (uint8_t)(1 + random_below(random, BROKER_GO_ON + 4));
     uint64_t bits = random_u64(random);
     struct broker_step step = connecting(bits % 7, text);
-    step.kind = kind > BROKER_PUBCOMP ? BROKER_PUBLISH : kind;
+    step.kind = kind > BROKER_GO_ON ? BROKER_PUBLISH : kind;
     step.message = publishing(0, texts[bits >> 8 & 1], text, (uint8_t)((bits >> 16) % 3)).message;
     step.message.retain = (bits >> 24 & 1) != 0;
     step.message.expires = (bits >> 25 & 1) != 0;
@@ -832,7 +760,7 @@ int main(void)
         TEST(idle_sessions_are_small_and_cost_others_little),
         TEST(a_member_that_ends_finds_the_few_with_room_at_little_cost),
         TEST(a_large_message_is_pushed_once_for_all_its_subscribers),
-        TEST(repeated_filters_do_not_multiply_a_retained_message_without_end),
+        TEST(repeated_filters_are_refused_in_the_end_at_the_first_level),
         TEST(qos_0_needs_the_log_only_for_other_nodes),
         TEST(no_command_breaks_an_invariant),
     };

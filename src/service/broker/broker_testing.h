@@ -13,6 +13,7 @@
 #include "base/heap_system.h"
 #include "base/time.h"
 #include "contract/reply_read.h"
+#include "service/bound.h"
 #include "service/broker/broker_wire.h"
 
 enum { RIG_NODES = 3, RIG_PAYLOAD_SHOWN = 16 };
@@ -56,13 +57,17 @@ static inline const char *text_take(struct buffer *text)
 static inline void note_event(struct buffer *text, const struct broker_event *event)
 {
     static const char *const kinds[] = {"",        "connected", "closed", "subscribed", "unsubscribed",
-                                        "publish", "puback",    "pubrec", "pubrel",     "pubcomp"};
+                                        "publish", "puback",    "pubrec", "pubrel",     "pubcomp", "walking"};
     const struct broker_message *message = &event->message;
     note(text, "%u %s", (unsigned)event->connection, kinds[event->kind]);
     if (event->packet != 0)
         note(text, " %u", event->packet);
     if (event->reason != 0)
         note(text, " x%02x", event->reason);
+    if (event->kind == BROKER_CONNECTED && event->reason == BROKER_OWNED) {
+        note(text, " of %.*s; ", event->owner.size < 64 ? (int)event->owner.size : 64, event->owner.data);
+        return;
+    }
     if (event->kind == BROKER_CONNECTED && event->session_present)
         note(text, " present dropped%u", (unsigned)event->dropped);
     if (event->kind == BROKER_CONNECTED && event->bookmark != 0)
@@ -157,6 +162,7 @@ static inline void rig_end_link(struct rig *rig, uint32_t node)
     const struct news news = {.kind = NEWS_LEFT,
                               .index = ++rig->delivery.index,
                               .time_ns = rig->delivery.time_ns,
+                              .level = rig->delivery.level,
                               .left = {node, rig->links[node].tie}};
     broker_service.hear(rig->self, &news, &out);
     rig->tick_at_ns = out.tick_at_ns;
@@ -236,6 +242,80 @@ static inline struct broker_status rig_status(struct rig *rig)
     struct broker_status status;
     assert_true(broker_status_read(rig_plain(rig, 1, BROKER_OP_STATUS, true).added, &status));
     return status;
+}
+
+/* ---- steps in short ---- */
+
+#define assert_heard(rig, node, text) assert_string_equal(text_take(&(rig)->links[node].heard), text)
+
+static inline void forget(struct rig *rig)
+{
+    for (uint32_t node = 1; node <= RIG_NODES; node++)
+        buffer_clear(&rig->links[node].heard);
+}
+
+static inline struct broker_step connecting(uint64_t connection, const char *client)
+{
+    return (struct broker_step){
+        .kind = BROKER_CONNECT,
+        .connection = connection,
+        .connect = {.client = span_string(client), .receive_max = 65535, .expiry_s = 60, .queue_max = 100000}};
+}
+
+static inline struct broker_step publishing(uint64_t connection, const char *topic, const char *payload, uint8_t qos)
+{
+    return (struct broker_step){.kind = BROKER_PUBLISH,
+                                .connection = connection,
+                                .packet = qos > 0,
+                                .message = {.topic = span_string(topic), .payload = span_string(payload), .qos = qos}};
+}
+
+static inline struct broker_step plain(uint8_t kind, uint64_t connection, uint16_t packet)
+{
+    return (struct broker_step){.kind = kind, .connection = connection, .packet = packet};
+}
+
+static inline void add_subscribe(struct rig *rig, uint64_t connection, const char *filter, uint8_t options)
+{
+    struct buffer list = {.heap = rig->outer_heap};
+    struct broker_step step = plain(BROKER_SUBSCRIBE, connection, 1);
+    assert_true(broker_filter_append(&list, &(struct broker_filter){.text = span_string(filter), .options = options}));
+    step.filters = buffer_span(&list);
+    rig_add(rig, step);
+    buffer_free(&list);
+}
+
+static inline void send_all(struct rig *rig, uint32_t node)
+{
+    while (rig->steps.size > 0)
+        assert_int_equal(rig_send(rig, node, BROKER_OP_STEPS), BROKER_DONE);
+}
+
+static inline void join(struct rig *rig, uint32_t node, struct broker_step connect, const char *filter, uint8_t options)
+{
+    rig_add(rig, connect);
+    if (filter != NULL)
+        add_subscribe(rig, connect.connection, filter, options);
+    send_all(rig, node);
+    forget(rig);
+}
+
+static inline void grant(struct rig *rig, uint64_t bytes, uint64_t share)
+{
+    struct memory_grant grant = {.bytes = bytes, .share = share, .scratch = 1 << 20};
+    grant.answers = broker_service.memory(rig->self)->wanted_index;
+    for (uint32_t node = 1; node <= RIG_NODES; node++) {
+        assert_true(broker_service.grant(&grant, &rig->command));
+        assert_int_equal(rig_deliver(rig, node, false).outcome, BROKER_DONE);
+    }
+}
+
+static inline const char *filler(size_t size)
+{
+    static char text[400001];
+    memset(text, 'x', size);
+    text[size] = '\0';
+    return text;
 }
 
 #endif

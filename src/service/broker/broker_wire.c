@@ -6,7 +6,8 @@
 
 enum { HEAD_SIZE = 12, MESSAGE_HEAD_SIZE = 17, CONNECT_HEAD_SIZE = 33, CONNECTED_SIZE = 33 };
 /* Of a message. A SEND_PUBLISH has them in the place of its reason. */
-enum { FLAG_QOS = 3, FLAG_RETAIN = 4, FLAG_EXPIRES = 8, FLAG_DUPLICATE = 16, FLAG_REPEATS = 32 };
+enum { FLAG_QOS = 3, FLAG_RETAIN = 4, FLAG_EXPIRES = 8, FLAG_DUPLICATE = 16, FLAG_REPEATS = 32, FLAG_ASKED = 64 };
+enum { CONNECT_REPLACES_OWNER = 8 };
 
 static uint8_t flags_of(bool first, bool second, bool third)
 {
@@ -99,6 +100,7 @@ static void connect_put(uint8_t *to, const struct broker_step *step)
 {
     const struct broker_connect *connect = &step->connect;
     *to = flags_of(connect->clean_start, connect->has_will, connect->closes_on_failure);
+    *to |= connect->replaces_owner ? CONNECT_REPLACES_OWNER : 0;
     to = wire_put_u32(wire_put_u32(to + 1, connect->receive_max), connect->expiry_s);
     to = wire_put_u32(wire_put_u32(to, connect->will_delay_s), connect->queue_max);
     to = wire_put_i64(to, (int64_t)connect->first_unknown);
@@ -138,6 +140,7 @@ static bool connect_read(struct wire *wire, struct broker_step *step)
     connect->clean_start = (flags & 1) != 0;
     connect->has_will = (flags & 2) != 0;
     connect->closes_on_failure = (flags & 4) != 0;
+    connect->replaces_owner = (flags & CONNECT_REPLACES_OWNER) != 0;
     connect->receive_max = (uint16_t)wire_u32(wire);
     connect->expiry_s = wire_u32(wire);
     connect->will_delay_s = wire_u32(wire);
@@ -173,7 +176,7 @@ bool broker_step_read(struct span bytes, struct broker_step *out)
     out->reason = wire_u8(&wire);
     out->packet = wire_u16(&wire);
     out->connection = (uint64_t)wire_i64(&wire);
-    bool good = out->kind >= BROKER_CONNECT && out->kind <= BROKER_PUBCOMP;
+    bool good = out->kind >= BROKER_CONNECT && out->kind <= BROKER_GO_ON;
     if (out->kind == BROKER_PUBLISH) {
         broker_message_read(&wire, &out->message);
         out->bookmark = wire.rest.size > 0 ? (uint64_t)wire_i64(&wire) : 0;
@@ -213,6 +216,7 @@ static bool publish_append(struct buffer *events, const struct broker_event *eve
     if (to == NULL)
         return false;
     int flags = message_flags(&event->message) | (event->duplicate ? FLAG_DUPLICATE : 0) | (repeats ? FLAG_REPEATS : 0);
+    flags |= event->is_asked_for ? FLAG_ASKED : 0;
     to = head_put(to, event->kind, (uint8_t)flags, event->packet, event->connection);
     to = wire_put_bytes(to, event->identifiers);
     if (!repeats)
@@ -225,17 +229,24 @@ static bool has_reasons(const struct broker_event *event)
     return event->kind == BROKER_SUBSCRIBED || event->kind == BROKER_UNSUBSCRIBED;
 }
 
+static bool has_owner(const struct broker_event *event)
+{
+    return event->kind == BROKER_CONNECTED && event->reason == BROKER_OWNED;
+}
+
 bool broker_event_append(struct buffer *events, const struct broker_event *event, bool repeats)
 {
     if (event->kind == BROKER_SEND_PUBLISH)
         return publish_append(events, event, repeats);
-    size_t size = has_reasons(event) ? 4 + event->reasons.size : event->kind == BROKER_CONNECTED ? CONNECTED_SIZE : 0;
+    bool has_bytes = has_reasons(event) || has_owner(event);
+    struct span bytes = has_owner(event) ? event->owner : event->reasons;
+    size_t size = has_bytes ? 4 + bytes.size : event->kind == BROKER_CONNECTED ? CONNECTED_SIZE : 0;
     uint8_t *to = buffer_grow(events, HEAD_SIZE + size);
     if (to == NULL)
         return false;
     to = head_put(to, event->kind, event->reason, event->packet, event->connection);
-    if (has_reasons(event)) {
-        wire_put_bytes(to, event->reasons);
+    if (has_bytes) {
+        wire_put_bytes(to, bytes);
     } else if (event->kind == BROKER_CONNECTED) {
         to = wire_put_i64(wire_put_i64(to, (int64_t)event->last_connect), event->last_arrived_us);
         to = wire_put_i64(to, (int64_t)event->bookmark);
@@ -255,7 +266,9 @@ bool broker_event_next(struct wire *events, struct broker_event *event)
     if (event->kind == BROKER_SEND_PUBLISH) {
         uint8_t flags = event->reason;
         event->identifiers = wire_bytes(events);
-        if ((flags & FLAG_REPEATS) == 0) {
+        event->repeats = (flags & FLAG_REPEATS) != 0;
+        event->is_asked_for = (flags & FLAG_ASKED) != 0;
+        if (!event->repeats) {
             event->number = (uint64_t)wire_i64(events);
             broker_message_read(events, &event->message);
         }
@@ -265,6 +278,8 @@ bool broker_event_next(struct wire *events, struct broker_event *event)
         event->duplicate = (flags & FLAG_DUPLICATE) != 0;
     } else if (has_reasons(event)) {
         event->reasons = wire_bytes(events);
+    } else if (has_owner(event)) {
+        event->owner = wire_bytes(events);
     } else if (event->kind == BROKER_CONNECTED) {
         event->last_connect = (uint64_t)wire_i64(events);
         event->last_arrived_us = wire_i64(events);
@@ -272,7 +287,7 @@ bool broker_event_next(struct wire *events, struct broker_event *event)
         event->dropped = (uint64_t)wire_i64(events);
         event->session_present = wire_u8(events) != 0;
     }
-    events->bad |= event->kind < BROKER_CONNECTED || event->kind > BROKER_SEND_PUBCOMP;
+    events->bad |= event->kind < BROKER_CONNECTED || event->kind > BROKER_WALKING;
     return !events->bad;
 }
 

@@ -37,6 +37,7 @@ static void test_bad_routes_are_refused(void **state)
     expect_error(t, "ROUTE.SET r FROM MQTT a/#/b TO QUEUE b", "topic filter");
     expect_error(t, "ROUTE.SET r FROM MQTT $share/g/a TO QUEUE b", "not shared");
     expect_error(t, "ROUTE.SET r FROM QUEUE a TO MQTT a/+", "no wildcard");
+    expect_error(t, "ROUTE.SET r FROM QUEUE a TO MQTT $SYS/a", "no wildcard");
     expect_error(t, "ROUTE.SET r FROM MQTT a TO STREAM route-out:other", "belong to routes");
     expect_error(t, "ROUTE.SET r FROM MQTT a TO QUEUE route-out:other", "belong to routes");
     expect_error(t, "ROUTE.SET r FROM MQTT a TO STREAM route:other", "belong to routes");
