@@ -1,4 +1,4 @@
-"""Cases of advice_test.py in which a port is open, but cannot serve its clients."""
+"""Cases of advice_test.py in which a port is open, but cannot serve its clients, or serves too many."""
 import pathlib
 
 from advice_site import PATIENCE_S
@@ -48,4 +48,20 @@ def a_dns_port_has_no_names(site):
     site.follow("dns-without-names", "is to serve DNS")
 
 
-PORT_CASES = [a_gateway_is_older_than_shards, groups_have_the_names_of_services, a_dns_port_has_no_names]
+def other_ports_give_away_what_the_etcd_port_guards(site):
+    tls = site.folder / "tls"
+    assert lockstep("certificates", "--dir", tls, "--hosts", "127.0.0.1").returncode == 0
+    one, = site.start(1, tls_ca_cert_file=tls / "ca.crt", tls_cert_file=tls / "node-1.crt",
+                      tls_key_file=tls / "node-1.key", etcd_tls_port=site[2].port, etcd_port=site[3].port)
+    site.await_only("etcd-keys-exposed", "etcd-keys-exposed")
+    for words in "the Redis port demands neither", "leave --etcd-port out":
+        until("it is logged once", lambda words=words: (one.folder / "log").read_text().count(words) == 1, PATIENCE_S)
+    site.follow("etcd-keys-exposed", "only ports that demand")
+    site[0].type("ADMIN_PASSWORD=secret")
+    site.follow("etcd-keys-exposed", "a new user")
+    refused = lockstep("backup", "save", site.folder / "backup", "-a", one.address)
+    assert refused.returncode != 0 and "NOPERM" in refused.stderr, refused
+
+
+PORT_CASES = [a_gateway_is_older_than_shards, groups_have_the_names_of_services, a_dns_port_has_no_names,
+              other_ports_give_away_what_the_etcd_port_guards]

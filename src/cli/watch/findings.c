@@ -179,6 +179,7 @@ static void look_at_rest(const struct exam *exam)
     }
     look_at_agreed_time(exam);
     findings_of_disks(exam);
+    findings_of_exposure(exam);
     findings_of_groups(exam);
     findings_of_members(exam);
     findings_of_memory(exam);

@@ -44,6 +44,7 @@
     X(LONG_TRANSACTION, "long-transaction", "long-transaction", "warning")                                             \
     X(UNCONFIRMED_TRANSACTION, "unconfirmed-transaction", "long-transaction", "warning")                               \
     X(NOT_ASKED, "not-asked", "not-asked", "warning")                                                                  \
+    X(ETCD_EXPOSED, "etcd-keys-exposed", "setting", "warning")                                                         \
     X(RELOAD_FAILED, "certificate-not-reloaded", "certificate", "warning")                                             \
     X(CERTIFICATE, "certificate", "certificate", "warning")                                                            \
     X(REQUEST_TIMEOUT, "request-timeout-short", "setting", "warning")                                                  \
@@ -107,6 +108,7 @@ bool group_has_quorum(const json_t *nodes, const json_t *group);
 bool cluster_is_unformed(const json_t *nodes);
 
 void findings_of_disks(const struct exam *exam);
+void findings_of_exposure(const struct exam *exam);
 void findings_of_groups(const struct exam *exam);
 void findings_of_members(const struct exam *exam);
 void findings_of_memory(const struct exam *exam);

@@ -27,6 +27,7 @@ static const struct {
     {"ADDRESS", "the HOST:PORT at which clients reach that node"},
     {"CA_DIRECTORY", "the directory that `lockstep certificates` made; if it is on another machine, run that command "
                      "there and copy the files over"},
+    {"ADMIN_PASSWORD", "a strong password of your choice, such as one from ACL GENPASS"},
     {"CONNECTION", "the participant's settings, as in the option --participant"},
     {"LOCKSTEP_REQUIREPASS", "the password with which this program has logged in"},
 };

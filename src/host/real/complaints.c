@@ -7,6 +7,7 @@
 
 #include "base/error.h"
 #include "host/real/clock.h"
+#include "host/real/exposure.h"
 #include "host/real/host_internal.h"
 #include "host/real/process.h"
 #include "node/node_clocks.h"
@@ -306,6 +307,7 @@ void host_complain(struct real_host *host)
     waits(host, now_ns);
     tell_level(host);
     taken_names(host);
+    exposure_tell(host);
     http(host, now_ns);
     if (!host->options.gateway)
         oversized(host, now_ns);

@@ -11,6 +11,7 @@
 #include "front/front_text.h"
 #include "host/real/clients.h"
 #include "host/real/clock.h"
+#include "host/real/exposure.h"
 #include "host/real/host_internal.h"
 
 static void print_text(struct buffer *out, const char *name, const char *text)
@@ -153,6 +154,7 @@ void host_print_figures(void *context, struct buffer *out)
     print_tls(host, out);
     print_unproven(host, out);
     print_fronts(host, out);
+    exposure_print(host, out);
     if (!options->gateway) {
         print_backup(host, out);
         host_print_scrubbing(host, out);

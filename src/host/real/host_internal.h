@@ -167,6 +167,7 @@ struct real_host {
     int64_t progress_told_ns; /* how far the start is */
     int64_t waits_told_ns;    /* what the node waits for was told the log */
     uint32_t findings_told;
+    unsigned exposure_told;
     uint64_t scrub_reports_told, scrub_passes_seen;
     uint32_t level_told, level_spoken_told;
     int64_t room_ns; /* when it was seen last that the disk has room */
