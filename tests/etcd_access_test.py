@@ -395,6 +395,19 @@ def check_limits(port, admin, redis_port):
     assert int(stats["limit_refused_connections"]) >= 4 and int(stats["limit_refused_output"]) >= 3, stats
 
 
+def check_restart(cluster, ports):
+    """A token has no room for the password, and outlasts the node that has signed it."""
+    admin = Client(cluster.nodes[0].port)
+    admin("AUTH root secret", f"ACL SETUSER root >{'long' * 100}")
+    token = log_in(ports[1], "root", "long" * 100)["token"]
+    assert len(token) == len(log_in(ports[1], "root", "secret")["token"])
+    assert "header" in Gateway(ports[2], token)("kv/put", keys("a", value="A" * 100_000))
+    cluster.nodes[1].kill()
+    cluster.nodes[1].start()
+    until("the token works there again", lambda: "header" in Gateway(ports[1], token)("kv/range", keys("a")),
+          despite=OSError)
+
+
 def check_login(cluster, ports):
     anybody = Gateway(ports[0])
     assert log_in(ports[0], "root", "secret") == (412, 9, "etcdserver: authentication is not enabled")
@@ -473,6 +486,7 @@ def main():
             check_locks(ports)
             check_elections(ports)
             check_tls(cluster, tls, tls_ports, check_login(cluster, ports))
+            check_restart(cluster, ports)
             cluster.check_alive("at the end")
     return 0
 

@@ -34,7 +34,8 @@ static bool look_at_history(struct dns_copy *copy)
     (void)names_compose_events(&command, &(struct names_watch){.key = span_string(DNS_KEY_ROOT),
                                                                .end = span_string("/skydns0"),
                                                                .from = copy->revision + 1,
-                                                               .bytes = HISTORY_BYTES});
+                                                               .bytes = HISTORY_BYTES,
+                                                               .in_steps = true});
     bool read = read_here(copy, &command, &reply, &answer);
     if (read) {
         bool same = copy->revision > 0 && answer.revision >= copy->revision && answer.error == NAMES_OK &&

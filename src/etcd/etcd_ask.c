@@ -30,6 +30,8 @@ static const struct {
     [NAMES_TOO_LARGE] = {GRPC_INVALID_ARGUMENT, "etcdserver: request is too large"},
     [NAMES_LEASE_CHANGED] = {GRPC_UNAVAILABLE,
                              "lockstep: a key of the lease was put while the rights were judged; try again"},
+    [NAMES_BUSY] = {GRPC_UNAVAILABLE, "lockstep: nothing was executed, because an earlier deletion of many keys is "
+                                      "still being finished; try again"},
 };
 static const char no_leader[] = "etcdserver: no leader";
 

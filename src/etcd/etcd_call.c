@@ -58,20 +58,52 @@ void etcd_call_drop(struct etcd_call *call, const char *text)
 }
 
 /* A client that took this for a refusal would repeat its write. */
-static void drop_response(struct etcd_call *call)
+void etcd_call_drop_for_memory(struct etcd_call *call)
 {
     etcd_call_drop(call, "lockstep: the request was executed, but its response was dropped: this node has no memory "
                          "left for etcd's clients; ask for less at once");
 }
 
-void etcd_call_send_bytes(struct etcd_call *call, struct span response)
+static bool may_send(struct etcd_call *call, size_t size)
 {
-    if (etcd_call_is_over(call) || !etcd_is_still_admitted(call) || !etcd_may_respond(call, response.size))
-        return;
-    if (!etcd_memory_admits(call, response.size) || !call->transport->send(call, response))
-        drop_response(call);
+    if (etcd_call_is_over(call) || !etcd_is_still_admitted(call) || !etcd_may_respond(call, size))
+        return false;
+    if (!etcd_memory_admits(call, size))
+        etcd_call_drop_for_memory(call);
+    return !etcd_call_is_over(call);
+}
+
+static void after_sending(struct etcd_call *call, bool sent)
+{
+    if (!sent)
+        etcd_call_drop_for_memory(call);
     else if (!call->method->streams_out)
         etcd_call_finish(call, GRPC_OK, "");
+}
+
+void etcd_call_send_bytes(struct etcd_call *call, struct span response)
+{
+    if (may_send(call, response.size))
+        after_sending(call, call->transport->send(call, response));
+}
+
+static void send_long(struct etcd_call *call, struct pb_writer *writer)
+{
+    struct chain response = {.heap = call->front->access.heap};
+    pb_flush(writer, &response);
+    if (writer->failed)
+        etcd_call_drop_for_memory(call);
+    else if (may_send(call, response.size))
+        after_sending(call, call->transport->send_long(call, &response));
+    chain_free(&response);
+}
+
+bool etcd_send_as_long(struct etcd_call *call, struct span response)
+{
+    struct chain copy = {.heap = call->front->access.heap};
+    bool sent = chain_append(&copy, response) && call->transport->send_long(call, &copy);
+    chain_free(&copy);
+    return sent;
 }
 
 struct pb_writer etcd_response_begin(struct etcd_front *front, int64_t revision)
@@ -82,12 +114,16 @@ struct pb_writer etcd_response_begin(struct etcd_front *front, int64_t revision)
     return writer;
 }
 
-void etcd_response_send(struct etcd_call *call, const struct pb_writer *writer)
+void etcd_response_send(struct etcd_call *call, struct pb_writer *writer)
 {
+    if (writer->insert_count > 0) {
+        send_long(call, writer);
+        return;
+    }
     struct buffer response = *writer->out; /* the transport may be a method, which makes a response of its own */
     buffer_init(writer->out, response.heap);
     if (writer->failed)
-        drop_response(call);
+        etcd_call_drop_for_memory(call);
     else
         etcd_call_send_bytes(call, buffer_span(&response));
     buffer_free(writer->out);

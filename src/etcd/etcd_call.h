@@ -44,6 +44,8 @@ struct etcd_method {
 struct etcd_transport {
     /* One response in protobuf's encoding, borrowed for the call. False: there is no memory for it. */
     bool (*send)(struct etcd_call *call, struct span response);
+    /* The same for a long one (pb.h), whose blocks it takes. NULL if only methods make such calls. */
+    bool (*send_long)(struct etcd_call *call, struct chain *response);
     /* Once, and nothing follows. The text is borrowed, and empty with GRPC_OK. */
     void (*finish)(struct etcd_call *call, enum grpc_code code, const char *text);
     /* False: the client is slow. The transport wakes the call when that has changed. */
@@ -71,6 +73,8 @@ struct etcd_call {
     const struct outside_place *place;  /* the same: its connection's, among those of its user; NULL: none yet */
     uint64_t users_stamp, rights_stamp; /* the same: of the users that have admitted a call that lasts; else 0 */
     int64_t judged_revision; /* at which the rights on the keys of its lease were judged; 0: they need not be */
+    enum { SIGNER_UNSOUGHT, SIGNER_AWAITED, SIGNER_SOUGHT } signer_search; /* of its token (auth/login.h) */
+    bool has_credit;         /* it may send a large request before that search is over */
     bool hears_late;         /* the method gets the answers to its asks even when the call is over */
     bool paused;             /* the method takes no request now. It wakes the call after it has cleared this */
 
@@ -97,6 +101,8 @@ bool etcd_call_wants_request(const struct etcd_call *call);
 void etcd_call_receive(struct etcd_call *call, struct span request);
 /* The client has sent its last request, and all have been received. */
 void etcd_call_input_over(struct etcd_call *call);
+/* For a `send` that must queue behind a long response: passes a copy to the transport's `send_long`. */
+bool etcd_send_as_long(struct etcd_call *call, struct span response);
 /* Once for each call, finished or not. The transport hears no more of it. */
 void etcd_call_close(struct etcd_call *call);
 
@@ -107,6 +113,7 @@ void etcd_call_send_bytes(struct etcd_call *call, struct span response);
 void etcd_call_finish(struct etcd_call *call, enum grpc_code code, const char *text);
 /* Finishes it with ResourceExhausted in the place of a response, after the request has been executed. */
 void etcd_call_drop(struct etcd_call *call, const char *text);
+void etcd_call_drop_for_memory(struct etcd_call *call);
 /* With etcd's code and text for an error of the service. */
 void etcd_call_fail(struct etcd_call *call, enum names_error error);
 void etcd_call_lacks_memory(struct etcd_call *call);
@@ -117,7 +124,7 @@ void etcd_call_misanswered(struct etcd_call *call);
 bool etcd_call_misses_leader(struct etcd_call *call);
 /* A response that is written field by field. The first writes its header. */
 struct pb_writer etcd_response_begin(struct etcd_front *front, int64_t revision);
-void etcd_response_send(struct etcd_call *call, const struct pb_writer *writer);
+void etcd_response_send(struct etcd_call *call, struct pb_writer *writer);
 /* A method that streams sends only while this is true, and goes on in `resume`. */
 bool etcd_call_has_room(const struct etcd_call *call);
 /* Other calls fill its connection, so a method that can wait should not send a large response now. */

@@ -6,14 +6,16 @@
 #include "base/number.h"
 #include "base/time.h"
 #include "etcd/etcd_memory.h"
+#include "etcd/long_read.h"
 #include "etcd/watch/watch.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
 #include "service/names/names_request.h"
 
 enum {
-    KEPT_BYTES = 1 << 20,       /* a larger buffer of the front is freed after use */
+    KEPT_BYTES = 2 << 20,       /* a larger buffer of the front is freed after use */
     OUTPUT_KEPT_BYTES = 16384,  /* the same of a connection */
+    TURN_BYTES = 1 << 20,       /* of a connection's output; a fast reader must not keep the host from other work */
     PROGRESS_MS_MAX = 86400000, /* a day */
     TOKEN_TTL_S_MAX = 365 * 86400,
 };
@@ -153,10 +155,20 @@ static void *next_resumed(void *state)
     return link != NULL ? LINK_OWNER(link, struct etcd_connection, resumed) : NULL;
 }
 
+static bool has_had_its_share(const struct etcd_connection *connection)
+{
+    return connection->turn == connection->front->turn && connection->turn_bytes >= TURN_BYTES && !connection->closing;
+}
+
 static void *next_ready(void *state)
 {
-    for (struct link *link; (link = list_take(&((struct etcd_front *)state)->ready)) != NULL;) {
+    struct etcd_front *front = state;
+    for (struct link *link; (link = list_take(&front->ready)) != NULL;) {
         struct etcd_connection *connection = LINK_OWNER(link, struct etcd_connection, ready);
+        if (has_had_its_share(connection)) {
+            list_append(&front->next_turn, link);
+            continue;
+        }
         if (connection->wire != NULL)
             connection->wire->fill(connection);
         etcd_memory_note(connection, 0);
@@ -178,6 +190,8 @@ static void output_sent(void *state, size_t size)
     struct etcd_connection *connection = state;
     if (size == 0)
         return;
+    connection->turn_bytes = size + (connection->turn == connection->front->turn ? connection->turn_bytes : 0);
+    connection->turn = connection->front->turn;
     connection->output_sent += size;
     if (connection->output_sent >= connection->output.size / 2) {
         buffer_consume(&connection->output, connection->output_sent);
@@ -285,12 +299,16 @@ static bool turn(void *state, int64_t now_ns, int64_t wall_ns)
 {
     struct etcd_front *front = state;
     front->wall_ahead_ns = wall_ns - now_ns;
+    front->turn++;
+    for (struct link *link; (link = list_take(&front->next_turn)) != NULL;)
+        list_append(&front->ready, link);
     (void)access_turn(&front->access, now_ns);
     service_group_turn(&front->group, &front->access);
     look_at_group(front);
     while (silence_ends_ns(front) <= now_ns)
         end_connection(LINK_OWNER(front->silent.next, struct etcd_connection, silent));
     etcd_memory_turn(front);
+    long_reads_turn(front);
     etcd_calls_turn(front);
     watch_feed_turn(front->feed);
     look_at_history(front);
@@ -307,7 +325,9 @@ static int64_t next_ns(const void *state)
     const struct etcd_front *front = state;
     if (!list_is_empty(&front->resumed))
         return front->access.now_ns; /* a wire's `fill` has ended a pause, after the host has asked for those */
-    const int64_t times[] = {ask_next_ns(&front->access), service_group_next_ns(&front->group), silence_ends_ns(front),
+    if (!list_is_empty(&front->next_turn))
+        return front->access.now_ns;
+    const int64_t times[] = {long_reads_next_ns(front), ask_next_ns(&front->access), service_group_next_ns(&front->group), silence_ends_ns(front),
                              etcd_calls_next_ns(front), watch_feed_next_ns(front->feed), etcd_memory_next_ns(front)};
     int64_t first_ns = INT64_MAX;
     for (size_t i = 0; i < sizeof times / sizeof times[0]; i++)
@@ -368,12 +388,12 @@ static void *create(const struct front_setup *setup)
     front->values = setup->values;
     front->cluster_history = setup->etcd_history;
     front->history.kept = revisions_kept(setup->values[ETCD_OPTION_HISTORY]);
-    front->tokens = (struct token_maker){.secret = {setup->secret[0], setup->secret[1]},
-                                         .life_ns = token_life_ns(setup->values[ETCD_OPTION_TOKEN_TTL])};
+    memcpy(front->tokens.secret, setup->secret, sizeof front->tokens.secret);
+    front->tokens.life_ns = token_life_ns(setup->values[ETCD_OPTION_TOKEN_TTL]);
     front->command.heap = front->reply.heap = front->response.heap = heap;
     front->leaderless_ns = INT64_MAX;
     struct link *lists[] = {&front->woken, &front->asleep,  &front->closed,
-                            &front->ready, &front->resumed, &front->silent, &front->holding};
+                            &front->ready, &front->resumed, &front->silent, &front->holding, &front->next_turn, &front->long_reads};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         list_init(lists[i]);
     return front;

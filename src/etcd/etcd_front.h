@@ -5,6 +5,7 @@
  *     etcd_memory.h   what it does when unread responses or unfinished requests fill its heap
  *     grpc.h          the transport gRPC, over HTTP/2
  *     etcd_kv.c, etcd_lease.c, watch/      the methods
+ *     long_read.h     responses with many keys, which are read in steps
  *     json/           the transport for JSON, over HTTP/1.1
  *     etcd_cluster.c, lock/      the methods of Cluster and Maintenance, and of Lock and Election
  *     auth/           login, and rights on keys
@@ -65,6 +66,8 @@ struct etcd_connection {
     uint8_t first[3], first_size;      /* bytes that have come before the wire is known */
     struct etcd_hold reading, sending; /* by the client */
     int64_t silent_since_ns;
+    uint64_t turn;     /* of the front, in which the last of its output left */
+    size_t turn_bytes; /* that left in that turn */
     struct link ready, resumed, silent;
 };
 
@@ -77,6 +80,9 @@ struct etcd_front {
     struct link woken, asleep, closed;  /* calls */
     struct link ready, resumed, silent; /* connections; the last owe bytes, the longest silent first */
     struct link holding;                /* the large holds, the longest without progress first */
+    struct link next_turn;              /* connections that are ready, but have had their share of this turn */
+    struct link long_reads;             /* the oldest first */
+    uint64_t turn;
     uint32_t connection_count;
     bool starved;       /* a response or request has been dropped since memory became short */
     bool must_sweep;    /* a closed call has an `end` */
@@ -87,7 +93,8 @@ struct etcd_front {
     int64_t leaderless_ns; /* from then on the node counts as having no leader; INT64_MAX: it has one */
     int64_t wall_ahead_ns; /* of the monotone clock, in the last turn */
     bool copy_caught_up;   /* a linearizable read has been answered since the node started or got its copy */
-    struct token_maker tokens;
+    struct tokens tokens;
+    int64_t credits_paid_ns; /* for login_gives_credit */
     struct watch_feed *feed;
     struct names_compactor history;
     const int64_t *cluster_history; /* front_setup.etcd_history */

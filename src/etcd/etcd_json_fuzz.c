@@ -18,7 +18,12 @@ static bool rewrite(struct span text, const ProtobufCMessageDescriptor *descript
     if (taken) {
         ProtobufCMessage *message = protobuf_c_message_unpack(descriptor, NULL, encoded.size, encoded.data);
         invariant(message != NULL, "what is taken is valid protobuf");
-        json_write_message(&(struct json_writer){.out = out}, message);
+        buffer_clear(&encoded); /* packing leaves the defaults out, and sorts the fields */
+        size_t size = protobuf_c_message_get_packed_size(message);
+        uint8_t *packed = buffer_grow(&encoded, size + 1);
+        invariant(packed != NULL, "the heap has room");
+        json_write_message(&(struct json_writer){.out = out}, descriptor,
+                           span_of(packed, protobuf_c_message_pack(message, packed)));
         protobuf_c_message_free_unpacked(message, NULL);
     }
     buffer_free(&encoded);

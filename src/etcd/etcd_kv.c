@@ -1,5 +1,5 @@
 /* The methods of KV. Each request becomes one command of the name service, which makes all checks. */
-#include "etcd/etcd_front.h"
+#include "etcd/long_read.h"
 #include "service/names/names_request.h"
 
 /* ---- requests ---- */
@@ -21,6 +21,7 @@ static void compose_range(struct composing *composing, const Etcdserverpb__Range
                                                                 .sort_target = (uint32_t)request->sort_target,
                                                                 .keys_only = request->keys_only,
                                                                 .count_only = request->count_only,
+                                                                .in_steps = true,
                                                                 .min_mod_revision = request->min_mod_revision,
                                                                 .max_mod_revision = request->max_mod_revision,
                                                                 .min_create_revision = request->min_create_revision,
@@ -41,7 +42,8 @@ static void compose_delete(struct composing *composing, const Etcdserverpb__Dele
 {
     names_write_delete(&composing->writer, &(struct names_delete){.key = etcd_span(request->key),
                                                                   .end = etcd_span(request->range_end),
-                                                                  .prev_kv = request->prev_kv});
+                                                                  .prev_kv = request->prev_kv,
+                                                                  .in_steps = true});
 }
 
 /* An operand that does not belong to the target counts as zero. Each has the number of its target plus four. */
@@ -84,20 +86,32 @@ static void compose_txn(struct composing *composing, const Etcdserverpb__TxnRequ
 
 /* ---- responses ---- */
 
-static void write_kvs(struct pb_writer *writer, uint32_t field, struct span kvs)
+/* What is left of an answer. */
+struct unwritten {
+    struct span results;
+    struct long_result *postponed;
+};
+
+static void write_kvs(struct pb_writer *writer, uint32_t field, struct names_result *result, struct unwritten *rest)
 {
-    for (struct names_kv kv; names_take_kv(&kvs, &kv);)
+    if (result->postponed && rest->postponed != NULL) {
+        struct long_result *read = rest->postponed++;
+        result->more = read->more;
+        result->count = read->count;
+        pb_insert(writer, &read->kvs);
+        return;
+    }
+    for (struct names_kv kv; names_take_kv(&result->kvs, &kv);)
         pb_kv(writer, field, &kv);
 }
 
-static bool write_result(struct pb_writer *writer, const struct names_result *result, struct span *rest,
-                         uint32_t depth);
+static bool write_result(struct pb_writer *writer, struct names_result *result, struct unwritten *rest, uint32_t depth);
 
 /* The kinds of result have the numbers of ResponseOp's fields. */
-static bool write_operation(struct pb_writer *writer, struct span *rest, uint32_t depth)
+static bool write_operation(struct pb_writer *writer, struct unwritten *rest, uint32_t depth)
 {
     struct names_result result;
-    if (depth > PB_DEPTH_MAX || !names_take_result(rest, &result))
+    if (depth > PB_DEPTH_MAX || !names_take_result(&rest->results, &result))
         return false;
     size_t op = pb_begin(writer, 3), response = pb_begin(writer, result.kind);
     pb_header(writer, (Etcdserverpb__ResponseHeader){.revision = result.revision});
@@ -108,20 +122,20 @@ static bool write_operation(struct pb_writer *writer, struct span *rest, uint32_
 }
 
 /* All fields of a response but its header. */
-static bool write_result(struct pb_writer *writer, const struct names_result *result, struct span *rest, uint32_t depth)
+static bool write_result(struct pb_writer *writer, struct names_result *result, struct unwritten *rest, uint32_t depth)
 {
     switch (result->kind) {
     case NAMES_RANGE:
-        write_kvs(writer, 2, result->kvs);
+        write_kvs(writer, 2, result, rest);
         pb_number(writer, 3, result->more);
         pb_number(writer, 4, result->count);
         return true;
     case NAMES_PUT:
-        write_kvs(writer, 2, result->kvs);
+        write_kvs(writer, 2, result, rest);
         return true;
     case NAMES_DELETE:
         pb_number(writer, 2, result->count);
-        write_kvs(writer, 3, result->kvs);
+        write_kvs(writer, 3, result, rest);
         return true;
     case NAMES_TXN:
         pb_number(writer, 2, result->succeeded);
@@ -133,14 +147,26 @@ static bool write_result(struct pb_writer *writer, const struct names_result *re
     return false;
 }
 
-static void respond(struct etcd_call *call, struct names_answer *answer)
+static void respond(struct etcd_call *call, struct names_answer *answer, struct long_result *postponed)
 {
     struct pb_writer writer = etcd_response_begin(call->front, answer->revision);
+    struct unwritten rest = {answer->rest, postponed};
     struct names_result result;
-    if (names_take_result(&answer->rest, &result) && write_result(&writer, &result, &answer->rest, 0))
-        etcd_response_send(call, &writer);
-    else
+    if (!names_take_result(&rest.results, &result) || !write_result(&writer, &result, &rest, 0))
         etcd_call_misanswered(call);
+    etcd_response_send(call, &writer);
+}
+
+static void respond_to_read(struct etcd_call *call, struct names_answer *answer)
+{
+    if (!long_read_begin(call, answer, false, respond))
+        respond(call, answer, NULL);
+}
+
+static void respond_to_update(struct etcd_call *call, struct names_answer *answer)
+{
+    if (!long_read_begin(call, answer, true, respond))
+        respond(call, answer, NULL);
 }
 
 /* ---- the methods ---- */
@@ -160,8 +186,10 @@ static void take_operation(struct etcd_call *call, const ProtobufCMessage *reque
     bool composed = names_end(&composing.writer);
     if (composing.has_empty_operation)
         etcd_call_fail(call, NAMES_KEY_NOT_FOUND); /* as etcd does */
+    else if (composing.writer.writes)
+        etcd_call_ask_composed(call, composed, ETCD_UPDATE, respond_to_update);
     else
-        etcd_call_ask_composed(call, composed, composing.writer.writes ? ETCD_UPDATE : reading, respond);
+        etcd_call_ask_composed(call, composed, reading, respond_to_read);
 }
 
 void etcd_respond_with_header(struct etcd_call *call, struct names_answer *answer)

@@ -2,6 +2,26 @@
 #include "etcd/etcd_front.h"
 #include "service/names/names_request.h"
 
+/* A long list becomes a chain, which a transport sends in steps. */
+static void write_keys(struct pb_writer *writer, struct span keys, struct chain *chain)
+{
+    if (keys.size <= ETCD_ROOM_BYTES) {
+        for (struct span key; names_take_key(&keys, &key);)
+            pb_bytes(writer, 5, key);
+        return;
+    }
+    struct buffer block = {.heap = chain->heap};
+    struct pb_writer list = {.out = &block};
+    for (struct span key; names_take_key(&keys, &key);) {
+        pb_flush_before(&list, chain, key.size);
+        pb_bytes(&list, 5, key);
+    }
+    pb_flush(&list, chain);
+    buffer_free(&block);
+    writer->failed |= list.failed;
+    pb_insert(writer, chain);
+}
+
 /* The responses of LeaseGrant, LeaseKeepAlive and LeaseTimeToLive begin with the same fields. */
 static void respond_with_lease(struct etcd_call *call, struct names_answer *answer)
 {
@@ -13,14 +33,15 @@ static void respond_with_lease(struct etcd_call *call, struct names_answer *answ
     if (lease.keys.size > 0 && !etcd_may_see_keys(call, lease.keys))
         return;
     struct pb_writer writer = etcd_response_begin(call->front, answer->revision);
+    struct chain keys = {.heap = call->front->access.heap};
     pb_number(&writer, 2, lease.id);
     pb_number(&writer, 3, lease.ttl);
     if (call->method->response == &etcdserverpb__lease_time_to_live_response__descriptor) {
         pb_number(&writer, 4, lease.granted_ttl);
-        for (struct span key; names_take_key(&lease.keys, &key);)
-            pb_bytes(&writer, 5, key);
+        write_keys(&writer, lease.keys, &keys);
     }
     etcd_response_send(call, &writer);
+    chain_free(&keys);
 }
 
 static void respond_with_leases(struct etcd_call *call, struct names_answer *answer)

@@ -25,6 +25,20 @@ bool etcd_memory_admits(struct etcd_call *call, size_t size)
     return admits;
 }
 
+bool etcd_memory_admits_long(struct etcd_call *call, size_t size)
+{
+    const struct heap *heap = call->front->access.heap;
+    uint64_t most = node_reserve_single_max(node_reserve_bytes(call->front->access.node));
+    if (most != 0 && size > most) {
+        etcd_call_drop(call, "lockstep: ERR the command was executed, but its answer is larger than the node's memory "
+                             "for clients allows, and was dropped; ask for less at once");
+    } else if (heap_used(heap) > heap_size(heap) / 8 * 7) {
+        call->front->starved = true;
+        etcd_call_drop_for_memory(call);
+    }
+    return !etcd_call_is_over(call);
+}
+
 bool etcd_memory_admits_more(struct etcd_connection *connection)
 {
     const struct heap *heap = connection->front->access.heap;

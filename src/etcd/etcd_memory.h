@@ -23,6 +23,8 @@ static inline size_t etcd_memory_short_bytes(const struct etcd_front *front)
 
 /* Before each response of that size. False: it must be dropped. */
 bool etcd_memory_admits(struct etcd_call *call, size_t size);
+/* While a long response is put together, and has reached that size. False: the call has been finished. */
+bool etcd_memory_admits_long(struct etcd_call *call, size_t size);
 /* Whenever what the connection holds for its client has changed; `sent` bytes of it have left. */
 void etcd_memory_note(struct etcd_connection *connection, size_t sent);
 /* When a request that is not whole needs more memory. False: it must be refused. */

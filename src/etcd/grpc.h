@@ -38,6 +38,7 @@ struct grpc_stream {
 
     struct etcd_call *call; /* NULL: the headers are not whole yet, or were refused */
     struct buffer input, output;
+    struct chain long_output; /* follows `output` */
     size_t input_taken, output_taken;
     size_t unacknowledged; /* bytes by which its window has not been opened again */
     size_t unfinished;     /* its share of the connection's */

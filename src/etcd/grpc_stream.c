@@ -22,7 +22,7 @@ static struct heap *heap_of(const struct grpc_session *session)
 
 static size_t unsent(const struct grpc_stream *stream)
 {
-    return stream->output.size - stream->output_taken;
+    return stream->output.size - stream->output_taken + stream->long_output.size;
 }
 
 /* A few connections that hoard must not leave the others without memory. */
@@ -69,15 +69,27 @@ static size_t status_headers(const struct grpc_stream *stream, char digits[NUMBE
     return stream->message.size > 0 ? 2 : 1;
 }
 
+static size_t take_output(struct grpc_stream *stream, uint8_t *out, size_t room)
+{
+    bool is_long = stream->output_taken == stream->output.size;
+    struct span next = is_long ? chain_first(&stream->long_output)
+                               : span_from(buffer_span(&stream->output), stream->output_taken);
+    size_t size = next.size < room ? next.size : room;
+    if (size > 0)
+        memcpy(out, next.data, size);
+    if (is_long)
+        chain_drop(&stream->long_output, size);
+    else
+        stream->output_taken += size;
+    return size;
+}
+
 static ssize_t read_output(nghttp2_session *http2, int32_t id, uint8_t *out, size_t room, uint32_t *flags,
                            nghttp2_data_source *source, void *session)
 {
     (void)session;
     struct grpc_stream *stream = source->ptr;
-    size_t size = unsent(stream) < room ? unsent(stream) : room;
-    if (size > 0)
-        memcpy(out, stream->output.data + stream->output_taken, size);
-    stream->output_taken += size;
+    size_t size = take_output(stream, out, room);
     stream->session->connection->unframed -= size;
     shorten(&stream->output, &stream->output_taken);
     if (stream->awaits_room && stream_has_room(stream)) {
@@ -152,23 +164,51 @@ static bool must_drop(const struct etcd_call *call, size_t size)
            heap_used(call->front->access.heap) > etcd_memory_short_bytes(call->front);
 }
 
+static bool was_dropped(struct etcd_call *call, size_t size)
+{
+    if (!must_drop(call, size))
+        return false;
+    etcd_call_drop(call, "lockstep: this connection is over its limit of unread responses (256 MiB, or 4 MiB while "
+                         "memory is short), so this one was dropped; ask for less at once");
+    return true;
+}
+
+static void note_sent(struct grpc_stream *stream, size_t size)
+{
+    stream->session->connection->unframed += GRPC_PREFIX_SIZE + size;
+    etcd_memory_note(stream->session->connection, 0);
+    go_on_responding(stream);
+}
+
+static bool send_long(struct etcd_call *call, struct chain *response)
+{
+    struct grpc_stream *stream = call->owner;
+    size_t size = response->size;
+    uint8_t prefix[GRPC_PREFIX_SIZE];
+    if (was_dropped(call, size))
+        return true;
+    grpc_prefix_write(prefix, size);
+    if (!chain_append(&stream->long_output, span_of(prefix, sizeof prefix)))
+        return false;
+    chain_join(&stream->long_output, response);
+    note_sent(stream, size);
+    return true;
+}
+
 static bool send_response(struct etcd_call *call, struct span response)
 {
     struct grpc_stream *stream = call->owner;
-    if (must_drop(call, response.size)) {
-        etcd_call_drop(call, "lockstep: this connection is over its limit of unread responses (256 MiB, or 4 MiB while "
-                             "memory is short), so this one was dropped; ask for less at once");
+    if (stream->long_output.size > 0)
+        return etcd_send_as_long(call, response);
+    if (was_dropped(call, response.size))
         return true;
-    }
     uint8_t *at = buffer_grow(&stream->output, GRPC_PREFIX_SIZE + response.size);
     if (at == NULL)
         return false;
     grpc_prefix_write(at, response.size);
     if (response.size > 0)
         memcpy(at + GRPC_PREFIX_SIZE, response.data, response.size);
-    stream->session->connection->unframed += GRPC_PREFIX_SIZE + response.size;
-    etcd_memory_note(call->connection, 0);
-    go_on_responding(stream);
+    note_sent(stream, response.size);
     return true;
 }
 
@@ -282,8 +322,12 @@ static void resume(struct etcd_call *call)
     take_input(call->owner);
 }
 
-static const struct etcd_transport transport = {
-    .send = send_response, .finish = finish, .has_room = has_room, .is_crowded = is_crowded, .resume = resume};
+static const struct etcd_transport transport = {.send = send_response,
+                                                .send_long = send_long,
+                                                .finish = finish,
+                                                .has_room = has_room,
+                                                .is_crowded = is_crowded,
+                                                .resume = resume};
 
 /* ---- beginning and end ---- */
 
@@ -295,7 +339,7 @@ struct grpc_stream *grpc_stream_open(struct grpc_session *session, int32_t id)
         return NULL;
     *stream = (struct grpc_stream){.session = session, .id = id};
     stream->token.heap = stream->unknown_path.heap = stream->message.heap = heap;
-    stream->input.heap = stream->output.heap = heap;
+    stream->input.heap = stream->output.heap = stream->long_output.heap = heap;
     list_append(&session->streams, &stream->link);
     return stream;
 }
@@ -381,6 +425,7 @@ void grpc_stream_free(struct grpc_stream *stream)
     buffer_free(&stream->message);
     buffer_free(&stream->input);
     buffer_free(&stream->output);
+    chain_free(&stream->long_output);
     link_remove(&stream->link);
     heap_free(heap_of(session), stream);
 }

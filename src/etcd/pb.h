@@ -6,15 +6,24 @@
 #define LOCKSTEP_ETCD_PB_H
 
 #include "base/buffer.h"
+#include "etcd/chain.h"
 #include "proto/rpc.pb-c.h"
 #include "service/names/names.h"
 
 /* ---- pb_write.c ---- */
 
+/* Fields that belong at that place of the buffer, but are too long to be copied there. */
+struct pb_insert {
+    size_t at;
+    struct chain *fields;
+};
+
 /* Appends to a buffer, and remembers if the heap was full. */
 struct pb_writer {
     struct buffer *out;
     bool failed;
+    struct pb_insert *inserts;
+    uint32_t insert_count, insert_capacity;
 };
 
 /* These two leave out a field that is zero or empty. */
@@ -26,6 +35,15 @@ void pb_end(struct pb_writer *writer, size_t begun);
 /* As field 1, where every response has it. */
 void pb_header(struct pb_writer *writer, Etcdserverpb__ResponseHeader header);
 void pb_kv(struct pb_writer *writer, uint32_t field, const struct names_kv *kv);
+
+/* A long message is a chain whose blocks never end inside a field, unless that field is a message. */
+
+/* These fields come next. They stay where they are until pb_flush, which is then due. */
+void pb_insert(struct pb_writer *writer, struct chain *fields);
+/* Outside all nested messages: moves what has been written to the end of the chain. */
+void pb_flush(struct pb_writer *writer, struct chain *chain);
+/* The same, but only if so many more bytes would make too large a block. */
+void pb_flush_before(struct pb_writer *writer, struct chain *chain, size_t size);
 
 /* ---- pb_read.c ---- */
 

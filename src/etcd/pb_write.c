@@ -1,6 +1,8 @@
 /* Writing protobuf (pb.h). */
+#include "base/array.h"
 #include "etcd/pb.h"
 
+enum { BLOCK_BYTES = 64 << 10 };
 enum { VARINT_SIZE_MAX = 10, HEAD_SIZE_MAX = 2 * VARINT_SIZE_MAX, WIRE_VARINT = 0, WIRE_SIZED = 2 };
 
 static size_t varint_size(uint64_t value)
@@ -50,13 +52,47 @@ size_t pb_begin(struct pb_writer *writer, uint32_t field)
 void pb_end(struct pb_writer *writer, size_t begun)
 {
     struct buffer *out = writer->out;
-    size_t size = out->size - begun, more = varint_size(size) - 1;
+    size_t written = out->size - begun, size = written;
+    uint32_t first = writer->insert_count;
+    for (; first > 0 && writer->inserts[first - 1].at >= begun; first--)
+        size += writer->inserts[first - 1].fields->size;
+    size_t more = varint_size(size) - 1;
     writer->failed = writer->failed || buffer_grow(out, more) == NULL;
     if (writer->failed)
         return;
     if (more > 0)
-        memmove(out->data + begun + more, out->data + begun, size);
+        memmove(out->data + begun + more, out->data + begun, written);
+    for (; first < writer->insert_count; first++)
+        writer->inserts[first].at += more;
     (void)put_varint(out->data + begun - 1, size);
+}
+
+void pb_insert(struct pb_writer *writer, struct chain *fields)
+{
+    const struct pb_insert insert = {writer->out->size, fields};
+    writer->failed = writer->failed || !array_append(writer->out->heap, &writer->inserts, &writer->insert_count,
+                                                     &writer->insert_capacity, insert);
+}
+
+void pb_flush(struct pb_writer *writer, struct chain *chain)
+{
+    size_t at = 0;
+    for (uint32_t i = 0; i <= writer->insert_count && !writer->failed; i++) {
+        size_t end = i < writer->insert_count ? writer->inserts[i].at : writer->out->size;
+        writer->failed = end > at && !chain_append(chain, span_of(writer->out->data + at, end - at));
+        if (i < writer->insert_count)
+            chain_join(chain, writer->inserts[i].fields);
+        at = end;
+    }
+    heap_free(writer->out->heap, writer->inserts);
+    buffer_clear(writer->out);
+    *writer = (struct pb_writer){.out = writer->out, .failed = writer->failed};
+}
+
+void pb_flush_before(struct pb_writer *writer, struct chain *chain, size_t size)
+{
+    if (writer->out->size + size > BLOCK_BYTES)
+        pb_flush(writer, chain);
 }
 
 void pb_header(struct pb_writer *writer, Etcdserverpb__ResponseHeader header)

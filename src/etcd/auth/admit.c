@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/time.h"
 #include "etcd/auth/sender.h"
+#include "etcd/auth/login.h"
 #include "etcd/auth/needs.h"
 #include "etcd/auth/places.h"
 #include "etcd/auth/token.h"
@@ -49,7 +50,11 @@ static struct known_user *user_of(struct etcd_call *call)
 
 bool etcd_may_send_much(struct etcd_call *call)
 {
-    return !call->front->access.users->confirmed || user_of(call) != NULL;
+    if (!call->front->access.users->confirmed)
+        return true;
+    call->has_credit = call->signer_search != SIGNER_SOUGHT &&
+                       (call->has_credit || login_gives_credit(call->front, call->token));
+    return call->has_credit || user_of(call) != NULL;
 }
 
 /* ---- calls that last ---- */
@@ -167,16 +172,11 @@ static void take_authenticate(struct etcd_call *call, const ProtobufCMessage *me
     const Etcdserverpb__AuthenticateRequest *request = (const void *)message;
     const struct users *users = call->front->access.users;
     struct span name = span_string(request->name), password = span_string(request->password);
-    char token[TOKEN_SIZE_MAX + 1];
     if (password.size > TOKEN_PASSWORD_SIZE_MAX) {
         etcd_call_finish(call, GRPC_INVALID_ARGUMENT,
                          "lockstep: a password for the etcd port may have at most 510 bytes");
-    } else if (token_make(&call->front->tokens, users, name, password, etcd_wall_ns(call->front), token)) {
-        Etcdserverpb__ResponseHeader header = etcd_header(call->front, 0);
-        Etcdserverpb__AuthenticateResponse response = ETCDSERVERPB__AUTHENTICATE_RESPONSE__INIT;
-        response.header = &header;
-        response.token = token;
-        etcd_call_send(call, &response.base);
+    } else if (login_answer(call, name, password)) {
+        return;
     } else if (!users_demand_login(users) && users_find(users, name) == NULL) {
         etcd_call_finish(call, GRPC_FAILED_PRECONDITION, "etcdserver: authentication is not enabled");
     } else {
@@ -201,8 +201,8 @@ const struct etcd_method etcd_auth_methods[] = {
     {.path = "/etcdserverpb.Auth/Authenticate",
      .request = &etcdserverpb__authenticate_request__descriptor,
      .response = &etcdserverpb__authenticate_response__descriptor,
-     .groupless = true,
-     .take = take_authenticate},
+     .take = take_authenticate,
+     .end = login_end},
     {.path = "/etcdserverpb.Auth/AuthStatus",
      .request = &etcdserverpb__auth_status_request__descriptor,
      .response = &etcdserverpb__auth_status_response__descriptor,
@@ -298,5 +298,5 @@ enum etcd_verdict etcd_admit(struct etcd_call *call, const ProtobufCMessage *req
         return call->admission == 0 ? catch_up(call) : ETCD_ADMITTED;
     if (request->descriptor == &etcdserverpb__auth_status_request__descriptor)
         return ETCD_ADMITTED;
-    return judge_rights(call, request);
+    return login_awaits_signer(call) ? ETCD_WAITS : judge_rights(call, request);
 }

@@ -10,7 +10,8 @@ struct sender sender_of(const struct etcd_connection *connection, struct span to
     const struct users *users = connection->front->access.users;
     struct span certified = connection->certified;
     struct known_user *user = NULL;
-    enum token_verdict verdict = token.size > 0 ? token_judge(users, token, wall_ns, &user) : TOKEN_FALSE;
+    struct tokens *tokens = &connection->front->tokens;
+    enum token_verdict verdict = token.size > 0 ? token_judge(tokens, users, token, wall_ns, &user) : TOKEN_FALSE;
     if (verdict == TOKEN_VALID)
         return (struct sender){.user = user};
     struct known_user *anybody = users_demand_login(users) ? NULL : users_find(users, span_string(USER_DEFAULT));

@@ -1,109 +1,161 @@
-/* Tokens (token.h), by libsodium's XChaCha20-Poly1305 and BLAKE2b.
+/* Tokens (token.h), by libsodium's Ed25519 and BLAKE2b.
  *
- *     token  =  base64 of: head, nonce, sealed password
- *     head   =  u16 size, name, i64 wall time of its end; this is the associated data
+ *     token  =  base64 of: head, signature of the head and the password's hash
+ *     head   =  u16 SIGNED, the signer's name, i64 wall time of its end, u64 serial number, the user's name
  *
- * The password is padded, so that a token does not tell its length. If any password will do, the token has an empty
- * one, and the hash of all zeros stands for its hash. Nothing here asks the system for randomness, so a simulation
- * repeats its tokens. */
+ * A signer's name is the first eight bytes of its public key. No client learns the rest, without which a guess of the
+ * password cannot be tried against the signature.
+ *
+ * If any password will do, the hash of all zeros stands for its hash. Nothing
+ * here asks the system for randomness, so a simulation repeats its tokens. */
 #include "etcd/auth/token.h"
 
 #include <sodium.h>
 
+#include "base/panic.h"
+#include "etcd/auth/token_sealed.h"
+
 enum {
-    KEY_SIZE = crypto_aead_xchacha20poly1305_ietf_KEYBYTES,
-    NONCE_SIZE = crypto_aead_xchacha20poly1305_ietf_NPUBBYTES,
-    TAG_SIZE = crypto_aead_xchacha20poly1305_ietf_ABYTES,
-    PADDING = 32,
-    PADDED_SIZE_MAX = (TOKEN_PASSWORD_SIZE_MAX / PADDING + 1) * PADDING,
+    SIGNED = 0xffff, /* a sealed token has the size of its user's name there */
+    SIGNER_AT = 2,
+    END_AT = SIGNER_AT + 8,
+    SERIAL_AT = END_AT + 8,
+    NAME_AT = SERIAL_AT + 8,
+    SIGNATURE_SIZE = crypto_sign_BYTES,
+    SIGNED_SIZE_MAX = NAME_AT + USER_NAME_SIZE_MAX + SIGNATURE_SIZE,
 };
-_Static_assert(2 + USER_NAME_SIZE_MAX + 8 + NONCE_SIZE + PADDED_SIZE_MAX + TAG_SIZE == TOKEN_BYTES_MAX,
-               "the longest token has room");
+_Static_assert(sizeof((struct tokens *)NULL)->secret_key == crypto_sign_SECRETKEYBYTES &&
+                   NAMES_SIGNER_SIZE == crypto_sign_PUBLICKEYBYTES && (int)SIGNED_SIZE_MAX <= (int)TOKEN_BYTES_MAX,
+               "keys and tokens have room");
 
 static const uint8_t no_hash[USER_HASH_SIZE];
 
-static void derive_key(const uint8_t hash[USER_HASH_SIZE], uint8_t out[KEY_SIZE])
+/* ---- signers ---- */
+
+static const uint8_t *find_signer(const struct tokens *tokens, const uint8_t *name)
 {
-    static const uint8_t purpose[] = "the key of a token for etcd's API";
-    (void)crypto_generichash(out, KEY_SIZE, hash, USER_HASH_SIZE, purpose, sizeof purpose - 1);
+    for (uint32_t i = tokens->signer_count; i-- > 0;)
+        if (load_u64(tokens->signers[i]) == load_u64(name))
+            return tokens->signers[i];
+    return NULL;
 }
 
-static void next_nonce(struct token_maker *maker, uint8_t out[NONCE_SIZE])
+struct span token_signer(struct tokens *tokens)
 {
-    uint8_t secret[16], count[8];
-    store_u64(secret, maker->secret[0]);
-    store_u64(secret + 8, maker->secret[1]);
-    store_u64(count, ++maker->made);
-    (void)crypto_generichash(out, NONCE_SIZE, count, sizeof count, secret, sizeof secret);
+    static const uint8_t purpose[] = "the key that signs tokens for etcd's API";
+    uint8_t secret[16], seed[crypto_sign_SEEDBYTES];
+    if (!tokens->has_key) {
+        store_u64(secret, tokens->secret[0]);
+        store_u64(secret + 8, tokens->secret[1]);
+        tokens->has_key = crypto_generichash(seed, sizeof seed, purpose, sizeof purpose - 1, secret, sizeof secret) ==
+                              0 &&
+                          crypto_sign_seed_keypair(tokens->public_key, tokens->secret_key, seed) == 0;
+        invariant(tokens->has_key, "libsodium makes a key from any secret");
+    }
+    return span_of(tokens->public_key, sizeof tokens->public_key);
 }
 
-bool token_make(struct token_maker *maker, const struct users *users, struct span name, struct span password,
+/* A list may come from a copy that lags, so it only adds to what is known. */
+void token_take_signers(struct tokens *tokens, struct span signers)
+{
+    for (const uint8_t *key; (key = span_take(&signers, NAMES_SIGNER_SIZE)) != NULL;) {
+        if (find_signer(tokens, key) != NULL)
+            continue;
+        if (tokens->signer_count == TOKEN_SIGNERS_MAX)
+            memmove(tokens->signers, tokens->signers + 1, --tokens->signer_count * sizeof tokens->signers[0]);
+        memcpy(tokens->signers[tokens->signer_count++], key, NAMES_SIGNER_SIZE);
+    }
+}
+
+bool token_signer_is_listed(struct tokens *tokens)
+{
+    return find_signer(tokens, token_signer(tokens).data) != NULL;
+}
+
+/* ---- tokens ---- */
+
+bool token_make(struct tokens *tokens, const struct users *users, struct span name, struct span password,
                 int64_t wall_ns, char out[TOKEN_SIZE_MAX + 1])
 {
     const struct known_user *user = users_find(users, name);
-    uint8_t hash[USER_HASH_SIZE], key[KEY_SIZE], bytes[TOKEN_BYTES_MAX] = {0};
+    uint8_t hash[USER_HASH_SIZE], bytes[SIGNED_SIZE_MAX + USER_HASH_SIZE], signature[SIGNATURE_SIZE];
     user_hash(password, hash);
-    if (!users_admit(users, user, hash) || name.size > USER_NAME_SIZE_MAX || password.size > TOKEN_PASSWORD_SIZE_MAX)
+    if (!users_admit(users, user, hash) || name.size > USER_NAME_SIZE_MAX)
         return false;
-    bool any_will_do = users_admit(users, user, no_hash);
-    size_t head_size = 2 + name.size + 8, size = any_will_do ? 0 : password.size;
-    uint8_t *nonce = bytes + head_size, *sealed = nonce + NONCE_SIZE;
-    store_u16(bytes, (uint16_t)name.size);
-    memcpy(bytes + 2, user->name.data, name.size);
-    store_u64(nonce - 8, (uint64_t)(wall_ns + maker->life_ns));
-    next_nonce(maker, nonce);
-    if (size > 0)
-        memcpy(sealed, password.data, size);
-    (void)sodium_pad(&size, sealed, size, PADDING, PADDED_SIZE_MAX);
-    derive_key(any_will_do ? no_hash : hash, key);
-    (void)crypto_aead_xchacha20poly1305_ietf_encrypt(sealed, NULL, sealed, size, bytes, head_size, NULL, nonce, key);
-    base64_encode(span_of(bytes, head_size + NONCE_SIZE + size + TAG_SIZE), out);
+    size_t head_size = NAME_AT + name.size;
+    store_u16(bytes, SIGNED);
+    memcpy(bytes + SIGNER_AT, token_signer(tokens).data, END_AT - SIGNER_AT);
+    store_u64(bytes + END_AT, (uint64_t)(wall_ns + tokens->life_ns));
+    store_u64(bytes + SERIAL_AT, ++tokens->made);
+    memcpy(bytes + NAME_AT, user->name.data, name.size);
+    memcpy(bytes + head_size, users_admit(users, user, no_hash) ? no_hash : hash, USER_HASH_SIZE);
+    (void)crypto_sign_detached(signature, NULL, bytes, head_size + USER_HASH_SIZE, tokens->secret_key);
+    memcpy(bytes + head_size, signature, SIGNATURE_SIZE);
+    base64_encode(span_of(bytes, head_size + SIGNATURE_SIZE), out);
     return true;
 }
 
-struct parts {
-    struct span head, sealed; /* the nonce lies between the two */
-};
-
-/* Was it sealed for this hash, by someone who knew the password? */
-static bool opens(const struct users *users, const struct known_user *user, const uint8_t *known,
-                  const struct parts *token)
+/* Was it signed for this hash? Unless it `checks`, it only looks whether it has found that before. */
+static bool is_signed_for(struct tokens *tokens, struct span token, const uint8_t *hash, bool checks)
 {
-    uint8_t key[KEY_SIZE], plain[PADDED_SIZE_MAX], hash[USER_HASH_SIZE] = {0};
-    size_t size;
-    derive_key(known, key);
-    if (crypto_aead_xchacha20poly1305_ietf_decrypt(plain, NULL, NULL, token->sealed.data, token->sealed.size,
-                                                   token->head.data, token->head.size,
-                                                   token->head.data + token->head.size, key) != 0 ||
-        sodium_unpad(&size, plain, token->sealed.size - TAG_SIZE, PADDING) != 0)
+    uint8_t digest[sizeof tokens->genuine[0]], message[SIGNED_SIZE_MAX + USER_HASH_SIZE];
+    size_t head_size = token.size - SIGNATURE_SIZE;
+    memcpy(message, token.data, token.size);
+    memcpy(message + token.size, hash, USER_HASH_SIZE);
+    int status = crypto_generichash(digest, sizeof digest, message, token.size + USER_HASH_SIZE, NULL, 0);
+    invariant(status == 0, "libsodium makes a digest of any bytes");
+    uint8_t *remembered = tokens->genuine[load_u32(digest) % TOKENS_REMEMBERED];
+    if (!checks)
+        return sodium_memcmp(remembered, digest, sizeof digest) == 0;
+    const uint8_t *signer = find_signer(tokens, token.data + SIGNER_AT);
+    memcpy(message + head_size, hash, USER_HASH_SIZE);
+    if (signer == NULL ||
+        crypto_sign_verify_detached(token.data + head_size, message, head_size + USER_HASH_SIZE, signer) != 0)
         return false;
-    if (known != no_hash)
-        user_hash(span_of(plain, size), hash);
-    sodium_memzero(plain, sizeof plain);
-    return user_hashes_equal(hash, known) && users_admit(users, user, hash);
+    memcpy(remembered, digest, sizeof digest);
+    return true;
 }
 
-static bool is_genuine(const struct users *users, const struct known_user *user, const struct parts *token)
+static bool is_genuine(struct tokens *tokens, const struct users *users, const struct known_user *user,
+                       struct span token, bool checks)
 {
     for (struct span line = user_line(user->text, USER_PASSWORDS), hash; user_next_word(&line, &hash);)
-        if (hash.size == USER_HASH_SIZE && opens(users, user, hash.data, token))
-            return true;
-    return (users_password_is_of(users, user->name) && opens(users, user, users->password_hash, token)) ||
-           opens(users, user, no_hash, token);
+        if (hash.size == USER_HASH_SIZE && is_signed_for(tokens, token, hash.data, checks))
+            return users_admit(users, user, hash.data);
+    if (users_password_is_of(users, user->name) && is_signed_for(tokens, token, users->password_hash, checks))
+        return users_admit(users, user, users->password_hash);
+    return users_admit(users, user, no_hash) && is_signed_for(tokens, token, no_hash, checks);
 }
 
-enum token_verdict token_judge(const struct users *users, struct span token, int64_t wall_ns, struct known_user **named)
+/* Empty: it is no base64. */
+static struct span decode(struct span token, uint8_t out[TOKEN_SIZE_MAX])
 {
-    uint8_t bytes[TOKEN_SIZE_MAX];
     size_t size;
-    *named = NULL;
-    if (token.size > TOKEN_SIZE_MAX || !base64_decode(token, bytes, &size) || size < 2 || load_u16(bytes) > size - 2)
+    return span_of(out, token.size <= TOKEN_SIZE_MAX && base64_decode(token, out, &size) ? size : 0);
+}
+
+static bool is_signed(struct span bytes)
+{
+    return bytes.size > NAME_AT + SIGNATURE_SIZE && bytes.size <= SIGNED_SIZE_MAX && load_u16(bytes.data) == SIGNED;
+}
+
+enum token_verdict token_judge(struct tokens *tokens, const struct users *users, struct span token, int64_t wall_ns,
+                               struct known_user **named)
+{
+    uint8_t room[TOKEN_SIZE_MAX];
+    struct span bytes = decode(token, room);
+    if (!is_signed(bytes))
+        return token_judge_sealed(users, bytes, wall_ns, named);
+    *named = users_find(users, span_of(bytes.data + NAME_AT, bytes.size - NAME_AT - SIGNATURE_SIZE));
+    if (*named == NULL ||
+        !(is_genuine(tokens, users, *named, bytes, false) || is_genuine(tokens, users, *named, bytes, true)))
         return TOKEN_FALSE;
-    size_t head_size = 2 + (size_t)load_u16(bytes) + 8, sealed_at = head_size + NONCE_SIZE;
-    *named = users_find(users, span_of(bytes + 2, load_u16(bytes)));
-    if (*named == NULL || size < sealed_at + PADDING + TAG_SIZE || size > sealed_at + PADDED_SIZE_MAX + TAG_SIZE ||
-        !is_genuine(users, *named,
-                    &(struct parts){span_of(bytes, head_size), span_of(bytes + sealed_at, size - sealed_at)}))
-        return TOKEN_FALSE;
-    return wall_ns < (int64_t)load_u64(bytes + head_size - 8) ? TOKEN_VALID : TOKEN_EXPIRED;
+    return wall_ns < (int64_t)load_u64(bytes.data + END_AT) ? TOKEN_VALID : TOKEN_EXPIRED;
+}
+
+bool token_lacks_signer(const struct tokens *tokens, struct span token)
+{
+    uint8_t room[TOKEN_SIZE_MAX];
+    struct span bytes = decode(token, room);
+    return is_signed(bytes) && find_signer(tokens, bytes.data + SIGNER_AT) == NULL;
 }

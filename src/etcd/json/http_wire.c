@@ -1,9 +1,11 @@
 /* The JSON gateway: the transport for HTTP/1.1 (etcd_call.h), with the paths and forms of etcd's own.
  *
  * A connection has one call at a time, which begins when its HTTP request is whole. The body holds one JSON object, or
- * several for a method that takes a stream. A stream of responses is sent in chunks, with one line for each. */
+ * several for a method that takes a stream. A stream of responses is sent in chunks, with one line for each. A long
+ * response is sent in chunks too, and is turned into JSON block by block, as the client reads it. */
 #include <stdio.h>
 
+#include "etcd/auth/login.h"
 #include "etcd/auth/sender.h"
 #include "etcd/etcd_cluster.h"
 #include "etcd/etcd_front.h"
@@ -12,7 +14,7 @@
 #include "etcd/json/http_routes.h"
 #include "etcd/json/json.h"
 
-enum { BACKLOG_BYTES_MAX = 64 << 10 };
+enum { BACKLOG_BYTES_MAX = 64 << 10, CONVERTED_BYTES = 256 << 10 /* no more is converted while so much is unsent */ };
 
 struct gateway {
     struct etcd_connection *connection;
@@ -24,7 +26,14 @@ struct gateway {
     bool has_head;      /* the response has begun */
     bool answered;      /* and has ended */
     bool lacked_room;
+    bool has_credit;      /* for a large body (login_gives_credit) */
     struct sender sender; /* of a large body; all zeros until that has been asked */
+
+    struct chain waiting;            /* long responses, and those behind them; each follows a block with its u32 size */
+    struct json_message *converting; /* the first of them; NULL while none waits */
+    bool ends;                       /* behind them, with this status */
+    enum grpc_code code;
+    struct buffer text; /* which ends with a zero */
 };
 
 /* ---- responses ---- */
@@ -134,6 +143,22 @@ static void respond_with_error(struct gateway *gateway, enum http_status status,
 
 /* ---- the transport ---- */
 
+static bool send_long(struct etcd_call *call, struct chain *encoded)
+{
+    struct gateway *gateway = call->owner;
+    uint8_t size[4];
+    store_u32(size, (uint32_t)encoded->size);
+    if (gateway->converting == NULL)
+        gateway->converting = heap_alloc_zero(gateway->waiting.heap, sizeof *gateway->converting);
+    if (gateway->converting == NULL || !chain_append(&gateway->waiting, span_of(size, sizeof size)))
+        return false;
+    chain_join(&gateway->waiting, encoded);
+    gateway->connection->unframed = gateway->waiting.size;
+    gateway->lacked_room = true;
+    etcd_connection_ready(gateway->connection);
+    return true;
+}
+
 static bool send_response(struct etcd_call *call, struct span encoded)
 {
     struct gateway *gateway = call->owner;
@@ -141,16 +166,14 @@ static bool send_response(struct etcd_call *call, struct span encoded)
         respond(gateway, HTTP_STATUS_OK, span_string("{\"health\":\"true\",\"reason\":\"\"}"));
         return true;
     }
-    ProtobufCMessage *response = protobuf_c_message_unpack(call->method->response, NULL, encoded.size, encoded.data);
-    if (response == NULL)
-        return false;
+    if (gateway->waiting.size > 0)
+        return etcd_send_as_long(call, encoded);
     bool streams = call->method->streams_out;
     struct buffer body = {.heap = gateway->backlog.heap};
     struct json_writer writer = {.out = &body};
     json_write_plain(&writer, streams ? "{\"result\":" : "");
-    json_write_message(&writer, response);
+    json_write_message(&writer, call->method->response, encoded);
     json_write_plain(&writer, streams ? "}\n" : "");
-    protobuf_c_message_free_unpacked(response, NULL);
     if (!writer.failed)
         (streams ? respond_in_pieces : respond)(gateway, HTTP_STATUS_OK, buffer_span(&body));
     buffer_free(&body);
@@ -163,12 +186,60 @@ static void finish(struct etcd_call *call, enum grpc_code code, const char *text
     struct gateway *gateway = call->owner;
     if (gateway->answered)
         return;
-    if (call->dropped) /* 429 would say that nothing was executed, and HTTP clients would repeat the request */
+    if (gateway->waiting.size > 0) {
+        gateway->ends = true;
+        gateway->code = code;
+        gateway->connection->closing |= !buffer_append(&gateway->text, text, strlen(text) + 1);
+    } else if (call->dropped) { /* 429 would say that nothing was executed, and HTTP clients would repeat the request */
         respond_with_error(gateway, HTTP_STATUS_INTERNAL_SERVER_ERROR, code, text);
-    else if (code != GRPC_OK)
+    } else if (code != GRPC_OK) {
         respond_with_error(gateway, status_of(code), code, text);
-    else
+    } else {
         respond_in_pieces(gateway, HTTP_STATUS_OK, span_string(""));
+    }
+}
+
+static void convert_block(struct gateway *gateway)
+{
+    const struct etcd_method *method = gateway->call->method;
+    struct span block = chain_first(&gateway->waiting);
+    struct buffer piece = {.heap = gateway->backlog.heap};
+    struct json_writer writer = {.out = &piece};
+    if (gateway->converting->depth > 0) {
+        json_message_write(&writer, gateway->converting, block);
+    } else {
+        json_write_plain(&writer, method->streams_out ? "{\"result\":" : "");
+        json_message_begin(&writer, gateway->converting, method->response, load_u32(block.data));
+    }
+    json_write_plain(&writer, gateway->converting->depth == 0 && method->streams_out ? "}\n" : "");
+    chain_drop(&gateway->waiting, block.size);
+    gateway->connection->unframed = gateway->waiting.size;
+    gateway->connection->closing |= writer.failed;
+    if (!writer.failed)
+        respond_in_pieces(gateway, HTTP_STATUS_OK, buffer_span(&piece));
+    buffer_free(&piece);
+}
+
+static void forget_waiting(struct gateway *gateway)
+{
+    chain_free(&gateway->waiting);
+    heap_free(gateway->waiting.heap, gateway->converting);
+    buffer_free(&gateway->text);
+    gateway->converting = NULL;
+    gateway->ends = false;
+    gateway->connection->unframed = 0;
+}
+
+static void convert_waiting(struct gateway *gateway)
+{
+    struct etcd_connection *connection = gateway->connection;
+    while (gateway->waiting.size > 0 && !connection->closing && etcd_connection_unsent(connection) < CONVERTED_BYTES)
+        convert_block(gateway);
+    if (gateway->waiting.size > 0 || gateway->converting == NULL || connection->closing)
+        return;
+    if (gateway->ends)
+        finish(gateway->call, gateway->code, (const char *)gateway->text.data);
+    forget_waiting(gateway);
 }
 
 static bool has_room(const struct etcd_call *call)
@@ -208,7 +279,7 @@ static void give_requests(struct etcd_call *call)
 }
 
 static const struct etcd_transport transport = {
-    .send = send_response, .finish = finish, .has_room = has_room, .resume = give_requests};
+    .send = send_response, .send_long = send_long, .finish = finish, .has_room = has_room, .resume = give_requests};
 
 /* ---- requests ---- */
 
@@ -257,8 +328,9 @@ static void end_exchange(struct gateway *gateway)
     if (gateway->call != NULL)
         etcd_call_close(gateway->call);
     gateway->call = NULL;
+    forget_waiting(gateway);
     gateway->connection->closing |= !gateway->request.keeps_alive;
-    gateway->given = gateway->has_head = gateway->answered = false;
+    gateway->given = gateway->has_head = gateway->answered = gateway->has_credit = false;
     gateway->sender = (struct sender){0};
     http_request_clear(&gateway->request);
 }
@@ -270,6 +342,10 @@ static void judge_sender(struct gateway *gateway)
     const struct users *users = connection->front->access.users;
     struct http_request *request = &gateway->request;
     if (request->body.size <= ETCD_STRANGER_BYTES_MAX || gateway->sender.user != NULL || !users->confirmed)
+        return;
+    gateway->has_credit = gateway->has_credit ||
+                          login_gives_credit(connection->front, buffer_span(&request->authorization));
+    if (gateway->has_credit)
         return;
     gateway->sender = sender_of(connection, buffer_span(&request->authorization), etcd_wall_ns(connection->front));
     request->drops_body = gateway->sender.user == NULL;
@@ -342,7 +418,8 @@ static bool open_gateway(struct etcd_connection *connection)
     struct gateway *gateway = connection->state = heap_alloc(heap, sizeof *gateway);
     if (gateway == NULL)
         return false;
-    *gateway = (struct gateway){.connection = connection, .backlog.heap = heap};
+    *gateway =
+        (struct gateway){.connection = connection, .backlog.heap = heap, .waiting.heap = heap, .text.heap = heap};
     http_request_init(&gateway->request, heap);
     return true;
 }
@@ -360,7 +437,8 @@ static void receive(struct etcd_connection *connection, struct span bytes)
 static void fill(struct etcd_connection *connection)
 {
     struct gateway *gateway = connection->state;
-    if (gateway->lacked_room && etcd_connection_unsent(connection) < ETCD_ROOM_BYTES) {
+    convert_waiting(gateway);
+    if (gateway->lacked_room && gateway->waiting.size == 0 && etcd_connection_unsent(connection) < ETCD_ROOM_BYTES) {
         gateway->lacked_room = false;
         if (gateway->call != NULL)
             etcd_call_wake(gateway->call);

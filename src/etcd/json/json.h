@@ -9,6 +9,7 @@
 #include <protobuf-c/protobuf-c.h>
 
 #include "base/buffer.h"
+#include "etcd/pb.h"
 
 enum { JSON_DEPTH_MAX = 64, JSON_VALUES_MAX = 100000, JSON_WHY_SIZE = 256 };
 
@@ -33,6 +34,23 @@ struct json_writer {
 void json_write_plain(struct json_writer *writer, const char *text);
 /* In quotes. Bytes that are not UTF-8 become U+FFFD. */
 void json_write_string(struct json_writer *writer, struct span text);
-void json_write_message(struct json_writer *writer, const ProtobufCMessage *message);
+
+/* A message on its way from protobuf's encoding to JSON. It must be valid, and have all values of a field together. */
+struct json_message {
+    size_t offset;  /* of the next byte */
+    uint32_t depth; /* 0: it has been written whole */
+    struct json_level {
+        const ProtobufCMessageDescriptor *descriptor;
+        const ProtobufCFieldDescriptor *last; /* NULL: no field has been written */
+        size_t end;
+    } levels[PB_DEPTH_MAX + 8];
+};
+
+void json_message_begin(struct json_writer *writer, struct json_message *message,
+                        const ProtobufCMessageDescriptor *descriptor, size_t size);
+/* Takes its next bytes, which may end inside a field only if that is a message. */
+void json_message_write(struct json_writer *writer, struct json_message *message, struct span bytes);
+/* Both at once. */
+void json_write_message(struct json_writer *writer, const ProtobufCMessageDescriptor *descriptor, struct span encoded);
 
 #endif

@@ -1,4 +1,4 @@
-/* From protobuf-c's structs to JSON (json.h). */
+/* From protobuf's encoding to JSON (json.h). */
 #include <stdio.h>
 
 #include "base/escape.h"
@@ -34,14 +34,14 @@ void json_write_string(struct json_writer *writer, struct span text)
     json_write_plain(writer, "\"");
 }
 
-static void write_base64(struct json_writer *writer, const ProtobufCBinaryData *bytes)
+static void write_base64(struct json_writer *writer, struct span bytes)
 {
-    size_t size = BASE64_SIZE(bytes->len);
+    size_t size = BASE64_SIZE(bytes.size);
     uint8_t *out = writer->failed ? NULL : buffer_grow(writer->out, size + 2);
     writer->failed = out == NULL;
     if (out == NULL)
         return;
-    base64_encode(span_of(bytes->data, bytes->len), (char *)out + 1);
+    base64_encode(bytes, (char *)out + 1);
     out[0] = out[size + 1] = '"';
 }
 
@@ -60,86 +60,124 @@ static void write_enum(struct json_writer *writer, const ProtobufCFieldDescripto
         write_integer(writer, value);
 }
 
-/* Returns the size that the value has in its struct. */
-static size_t write_value(struct json_writer *writer, const ProtobufCFieldDescriptor *field, const void *value)
+static void write_number(struct json_writer *writer, const ProtobufCFieldDescriptor *field, uint64_t value)
 {
     char digits[NUMBER_INTEGER_SIZE_MAX];
     ProtobufCType type = field->type;
-    if (type == PROTOBUF_C_TYPE_MESSAGE) {
-        json_write_message(writer, *(const ProtobufCMessage *const *)value);
-        return sizeof(void *);
-    }
-    if (type == PROTOBUF_C_TYPE_STRING) {
-        json_write_string(writer, span_string(*(const char *const *)value));
-        return sizeof(char *);
-    }
-    if (type == PROTOBUF_C_TYPE_BYTES) {
-        write_base64(writer, value);
-        return sizeof(ProtobufCBinaryData);
-    }
     if (type == PROTOBUF_C_TYPE_INT64 || type == PROTOBUF_C_TYPE_UINT64) {
-        size_t size = type == PROTOBUF_C_TYPE_INT64 ? number_print_i64(digits, *(const int64_t *)value)
-                                                    : number_print_u64(digits, *(const uint64_t *)value);
-        json_write_string(writer, span_of(digits, size));
-        return sizeof(int64_t);
-    }
-    int32_t small = *(const int32_t *)value;
-    if (type == PROTOBUF_C_TYPE_BOOL) {
-        json_write_plain(writer, small != 0 ? "true" : "false");
+        size_t size = type == PROTOBUF_C_TYPE_INT64 ? number_print_i64(digits, (int64_t)value)
+                                                    : number_print_u64(digits, value);
+        json_write_plain(writer, "\"");
+        write_bytes(writer, digits, size);
+        json_write_plain(writer, "\"");
+    } else if (type == PROTOBUF_C_TYPE_BOOL) {
+        json_write_plain(writer, value != 0 ? "true" : "false");
     } else if (type == PROTOBUF_C_TYPE_ENUM) {
-        write_enum(writer, field, small);
+        write_enum(writer, field, (int32_t)value);
     } else {
         invariant(type == PROTOBUF_C_TYPE_INT32 || type == PROTOBUF_C_TYPE_UINT32, "etcd's API has no other types");
-        write_integer(writer, type == PROTOBUF_C_TYPE_INT32 ? (int64_t)small : (int64_t)(uint32_t)small);
+        write_integer(writer, type == PROTOBUF_C_TYPE_INT32 ? (int64_t)(int32_t)value : (int64_t)(uint32_t)value);
     }
-    return sizeof small;
 }
 
-static bool is_default(const ProtobufCFieldDescriptor *field, const void *value)
+static uint64_t take_varint(struct span *bytes)
 {
-    if (field->type == PROTOBUF_C_TYPE_MESSAGE)
-        return *(const ProtobufCMessage *const *)value == NULL;
-    if (field->type == PROTOBUF_C_TYPE_STRING)
-        return *(const char *const *)value == NULL || **(const char *const *)value == '\0';
-    if (field->type == PROTOBUF_C_TYPE_BYTES)
-        return ((const ProtobufCBinaryData *)value)->len == 0;
-    if (field->type == PROTOBUF_C_TYPE_INT64 || field->type == PROTOBUF_C_TYPE_UINT64)
-        return *(const uint64_t *)value == 0;
-    return *(const int32_t *)value == 0;
-}
-
-static void write_array(struct json_writer *writer, const ProtobufCFieldDescriptor *field, const uint8_t *items,
-                        size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        json_write_plain(writer, i == 0 ? "[" : ",");
-        items += write_value(writer, field, items);
+    uint64_t value = 0;
+    for (unsigned shift = 0;; shift += 7) {
+        const uint8_t *byte = span_take(bytes, 1);
+        invariant(byte != NULL && shift < 64, "the bytes of a message end with a whole number");
+        value |= (uint64_t)(*byte & 0x7f) << shift;
+        if (*byte < 0x80)
+            return value;
     }
-    json_write_plain(writer, "]");
 }
 
-void json_write_message(struct json_writer *writer, const ProtobufCMessage *message)
+static void end_field(struct json_writer *writer, const struct json_level *level)
 {
-    const char *separator = "";
+    if (level->last != NULL && level->last->label == PROTOBUF_C_LABEL_REPEATED)
+        json_write_plain(writer, "]");
+}
+
+static void begin_value(struct json_writer *writer, struct json_level *level, const ProtobufCFieldDescriptor *field)
+{
+    if (field == level->last) {
+        json_write_plain(writer, ",");
+        return;
+    }
+    end_field(writer, level);
+    json_write_plain(writer, level->last != NULL ? ",\"" : "\"");
+    json_write_plain(writer, field->name);
+    json_write_plain(writer, field->label == PROTOBUF_C_LABEL_REPEATED ? "\":[" : "\":");
+    level->last = field;
+}
+
+static void begin_object(struct json_writer *writer, struct json_message *message,
+                         const ProtobufCMessageDescriptor *descriptor, size_t size)
+{
+    invariant(message->depth < sizeof message->levels / sizeof *message->levels, "no response is nested deeper");
+    message->levels[message->depth++] = (struct json_level){.descriptor = descriptor, .end = message->offset + size};
     json_write_plain(writer, "{");
-    for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
-        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
-        const void *value = (const uint8_t *)message + field->offset;
-        const void *quantifier = (const uint8_t *)message + field->quantifier_offset;
-        bool repeated = field->label == PROTOBUF_C_LABEL_REPEATED;
-        bool of_oneof = (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0;
-        if (repeated   ? *(const size_t *)quantifier == 0
-            : of_oneof ? *(const uint32_t *)quantifier != field->id
-                       : is_default(field, value))
-            continue;
-        json_write_plain(writer, separator);
-        separator = ",";
-        json_write_string(writer, span_string(field->name));
-        json_write_plain(writer, ":");
-        if (repeated)
-            write_array(writer, field, *(const uint8_t *const *)value, *(const size_t *)quantifier);
-        else
-            (void)write_value(writer, field, value);
+}
+
+static void end_objects(struct json_writer *writer, struct json_message *message)
+{
+    for (; message->depth > 0 && message->levels[message->depth - 1].end == message->offset; message->depth--) {
+        end_field(writer, &message->levels[message->depth - 1]);
+        json_write_plain(writer, "}");
     }
-    json_write_plain(writer, "}");
+}
+
+/* Of a message it takes only the tag and the size. */
+static void write_field(struct json_writer *writer, struct json_message *message, struct span *bytes)
+{
+    enum { WIRE_SIZED = 2 };
+    struct json_level *level = &message->levels[message->depth - 1];
+    size_t before = bytes->size;
+    uint64_t tag = take_varint(bytes), number = take_varint(bytes);
+    const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field(level->descriptor,
+                                                                                    (unsigned)(tag >> 3));
+    invariant(field != NULL, "a message has only the fields of its descriptor");
+    bool has_content = (tag & 7) == WIRE_SIZED && field->type != PROTOBUF_C_TYPE_MESSAGE;
+    invariant(!has_content || number <= bytes->size, "the bytes of a message end with a whole value");
+    struct span content = span_of(bytes->data, has_content ? number : 0);
+    (void)span_take(bytes, content.size);
+    message->offset += before - bytes->size;
+    begin_value(writer, level, field);
+    if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
+        begin_object(writer, message, field->descriptor, number);
+    } else if (field->type == PROTOBUF_C_TYPE_STRING) {
+        json_write_string(writer, content);
+    } else if (field->type == PROTOBUF_C_TYPE_BYTES) {
+        write_base64(writer, content);
+    } else if (!has_content) {
+        write_number(writer, field, number);
+    } else {
+        for (const char *separator = ""; content.size > 0; separator = ",") { /* packed numbers */
+            json_write_plain(writer, separator);
+            write_number(writer, field, take_varint(&content));
+        }
+    }
+}
+
+void json_message_begin(struct json_writer *writer, struct json_message *message,
+                        const ProtobufCMessageDescriptor *descriptor, size_t size)
+{
+    message->offset = message->depth = 0;
+    begin_object(writer, message, descriptor, size);
+    end_objects(writer, message);
+}
+
+void json_message_write(struct json_writer *writer, struct json_message *message, struct span bytes)
+{
+    while (bytes.size > 0 && message->depth > 0) {
+        write_field(writer, message, &bytes);
+        end_objects(writer, message);
+    }
+}
+
+void json_write_message(struct json_writer *writer, const ProtobufCMessageDescriptor *descriptor, struct span encoded)
+{
+    struct json_message message;
+    json_message_begin(writer, &message, descriptor, encoded.size);
+    json_message_write(writer, &message, encoded);
 }

@@ -8,6 +8,10 @@
  * starts in the past, or whose client is slow, is *behind*: it reads its own range from its own cursor, a piece at a
  * time while its call has room, until it has reached the feed.
  *
+ * The events of one revision must reach a watcher together, however many they are. The feed goes through a large
+ * revision in pieces only to find the watchers that it concerns, and these fall behind. One at a time then *gathers*
+ * its events, piece by piece, and gets them when all are there.
+ *
  * A node that has a copy of the group reads that. One without a copy, such as a gateway, polls the group. */
 #ifndef LOCKSTEP_ETCD_WATCH_WATCH_H
 #define LOCKSTEP_ETCD_WATCH_WATCH_H
@@ -58,12 +62,18 @@ struct watch_feed {
     struct link streams, queue;
     uint32_t group;
     int64_t next;       /* the cursor; 0: not known yet */
+    uint64_t skip;      /* not 0: it stands inside that revision (names_watch) */
     uint64_t index;     /* of the copy, when the feed last caught up with it */
     bool due;           /* it is to read now, whatever the index */
     bool skips;         /* the piece at its cursor could not be read, so it is to go on from the present */
     bool owes_progress; /* some stream may */
     struct buffer command, reply;
     int64_t progress_interval_ns, progress_ns;
+
+    struct watcher *gatherer; /* the first of its stream's that are behind; NULL: none */
+    uint64_t gathered_skip;
+    struct chain gathered; /* its events so far, encoded */
+    struct link waiting;   /* streams whose first watcher is to gather next, by their `queued` */
 
     /* Without a copy there is one ask at a time for the feed, and one for a watcher that is behind. */
     bool polling, catching_up;
@@ -89,6 +99,9 @@ void watch_feed_serve(struct watch_feed *feed, struct watch_stream *stream);
 
 /* Sends those of the events that concern the watcher. They are all up to `revision`. */
 void watcher_send_events(struct watcher *watcher, struct span events, int64_t revision);
+/* The same in two steps, for the events of one large revision. */
+void watcher_gather_events(struct watcher *watcher, struct span events, struct chain *gathered);
+void watcher_send_gathered(struct watcher *watcher, struct chain *gathered, int64_t revision);
 /* Tells the client, and frees the watcher. */
 void watcher_end_compacted(struct watcher *watcher, const struct names_answer *answer);
 /* Takes a stream whose call is over, and its watchers, from the feed. */

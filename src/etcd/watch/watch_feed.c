@@ -9,6 +9,7 @@ enum {
     SMALL_BYTES = ETCD_ROOM_BYTES / 2, /* of events; half leaves room for the encoding of their response */
     FEED_PIECES_A_TURN = 64,
     BEHIND_PIECES_A_TURN = 16, /* so that other work gets between */
+    BYTES_A_TURN = 2 << 20,    /* the same, for the pieces of either kind */
 };
 /* Without a copy, the feed polls often after a change, and less and less often while nothing happens. */
 static const int64_t REST_NS_MIN = NS_PER_MS, REST_NS_MAX = 50 * NS_PER_MS;
@@ -23,7 +24,42 @@ static bool is_current(const struct watcher *watcher)
     return watcher->behind.next == NULL;
 }
 
+/* A watcher that has not had all events before this revision is behind. */
+static int64_t feed_reach(const struct watch_feed *feed)
+{
+    return feed->next + (feed->skip > 0);
+}
+
+static void move_feed(struct watch_feed *feed, int64_t next)
+{
+    feed->next = next;
+    feed->skip = 0;
+}
+
+/* Of a piece that has ended inside a revision: the events of the revisions before. */
+static struct span whole_revisions(struct span events, const struct names_events *piece)
+{
+    struct span rest = events, behind = events;
+    if (piece->skip == 0)
+        return events;
+    for (struct names_event event; names_take_event(&rest, &event) && event.kv.mod_revision < piece->next;)
+        behind = rest;
+    return span_of(events.data, events.size - behind.size);
+}
+
 /* ---- watchers and streams ---- */
+
+/* It goes on even without room, or a client that has stopped reading would keep all others from gathering. */
+static bool gathers(const struct watch_feed *feed, const struct watch_stream *stream)
+{
+    return feed->gatherer != NULL && feed->gatherer->stream == stream && !etcd_call_is_over(stream->call);
+}
+
+static void end_gathering(struct watch_feed *feed)
+{
+    feed->gatherer = NULL;
+    chain_free(&feed->gathered);
+}
 
 /* Each watcher gets its own copy of an event, so they leave a quarter of the heap to everything else. The piece that
  * has just been read does not count, or it would be read and dropped again and again. */
@@ -44,7 +80,9 @@ static bool can_take(const struct watch_feed *feed, const struct watch_stream *s
 
 void watch_feed_serve(struct watch_feed *feed, struct watch_stream *stream)
 {
-    if (!etcd_call_has_room(stream->call))
+    if (gathers(feed, stream) && stream->queued.next == NULL)
+        list_append(&feed->queue, &stream->queued);
+    if (gathers(feed, stream) || !etcd_call_has_room(stream->call))
         return;
     if (list_is_empty(&stream->behind))
         stream->refused_bytes = 0;
@@ -72,7 +110,7 @@ static void leave_feed(struct watch_feed *feed, struct watcher *watcher)
 void watch_feed_add_stream(struct watch_feed *feed, struct watch_stream *stream)
 {
     if (list_is_empty(&feed->streams)) {
-        feed->next = 0;
+        move_feed(feed, 0);
         feed->group = feed->front->group.number;
         feed->progress_ns = access_clock_ns(&feed->front->access) + feed->progress_interval_ns;
     }
@@ -82,10 +120,10 @@ void watch_feed_add_stream(struct watch_feed *feed, struct watch_stream *stream)
 void watch_feed_add(struct watch_feed *feed, struct watcher *watcher, int64_t revision)
 {
     if (feed->watcher_count++ == 0 && feed->next <= revision)
-        feed->next = revision + 1;
+        move_feed(feed, revision + 1);
     feed->range_bytes += watcher_range_bytes(watcher);
     watch_tree_add(&feed->tree, &watcher->node);
-    if (watcher->next < feed->next)
+    if (watcher->next < feed_reach(feed))
         fall_behind(feed, watcher);
 }
 
@@ -94,6 +132,8 @@ void watch_feed_remove(struct watch_feed *feed, struct watcher *watcher)
     feed->watcher_count--;
     feed->range_bytes -= watcher_range_bytes(watcher);
     feed->reader = feed->reader != watcher ? feed->reader : NULL;
+    if (feed->gatherer == watcher)
+        end_gathering(feed);
     watch_tree_remove(&feed->tree, &watcher->node);
     link_remove(&watcher->behind);
     watch_feed_serve(feed, watcher->stream);
@@ -178,7 +218,8 @@ static void touch(void *context, struct watch_node *node)
     watcher->events.size = (size_t)(handing->event.data - watcher->events.data) + handing->event.size;
 }
 
-static void hand_out(struct watch_feed *feed, struct span events, int64_t next)
+/* Returns the first of the watchers that the events concern. */
+static struct watcher *touch_all(struct watch_feed *feed, struct span events)
 {
     struct handing handing = {.last = &handing.first};
     struct names_event event;
@@ -186,14 +227,31 @@ static void hand_out(struct watch_feed *feed, struct span events, int64_t next)
         handing.event = span_of(before.data, before.size - events.size);
         watch_tree_find(&feed->tree, event.kv.key, touch, &handing);
     }
-    for (struct watcher *watcher = handing.first; watcher != NULL; watcher = watcher->next_touched) {
+    return handing.first;
+}
+
+static void hand_out(struct watch_feed *feed, struct span events, int64_t next)
+{
+    for (struct watcher *watcher = touch_all(feed, events); watcher != NULL; watcher = watcher->next_touched) {
         if (etcd_call_has_room(watcher->stream->call) && can_take(feed, watcher->stream, watcher->events.size))
             watcher_send_events(watcher, watcher->events, next - 1);
         else
             leave_feed(feed, watcher);
         watcher->events = (struct span){0};
     }
-    feed->next = next;
+    move_feed(feed, next);
+}
+
+/* For some of the events of the large revision at the feed's cursor. */
+static void pass_by(struct watch_feed *feed, struct span events, const struct names_events *piece)
+{
+    for (struct watcher *watcher = touch_all(feed, events); watcher != NULL; watcher = watcher->next_touched) {
+        if (watcher->next < piece->next + (piece->skip > 0))
+            leave_feed(feed, watcher);
+        watcher->events = (struct span){0};
+    }
+    feed->next = piece->next;
+    feed->skip = piece->skip;
 }
 
 /* The feed cannot have the events from its cursor on. Each watcher finds out for itself whether it can. */
@@ -203,7 +261,7 @@ static void skip_to(struct watch_feed *feed, int64_t next)
         for (uint32_t i = 0; i < stream_at(link)->count; i++)
             if (is_current(stream_at(link)->watchers[i]))
                 leave_feed(feed, stream_at(link)->watchers[i]);
-    feed->next = next;
+    move_feed(feed, next);
 }
 
 /* A feed that wants no events reads from the last revision that there could be, and so learns only the present one. */
@@ -212,8 +270,9 @@ static int64_t feed_from(const struct watch_feed *feed)
     return feed->watcher_count > 0 && !feed->skips ? feed->next : INT64_MAX;
 }
 
-/* Takes the answer to a read from that revision. Returns true if the feed has caught up. One revision can be too large
- * for an answer with all keys and their old values, while most watchers want little or nothing of it. */
+/* Takes the answer to a read from that revision. Returns true if the feed has caught up, or must wait for the events of
+ * a large deletion. Below LEVEL_STEPS, one revision can be too large for an answer with all keys and their old values.
+ */
 static bool take_piece(struct watch_feed *feed, struct span bytes, int64_t from)
 {
     struct names_answer answer;
@@ -230,14 +289,16 @@ static bool take_piece(struct watch_feed *feed, struct span bytes, int64_t from)
         return true;
     }
     if (feed->watcher_count == 0)
-        feed->next = answer.revision + 1;
+        move_feed(feed, answer.revision + 1);
     else if (answer.error == NAMES_COMPACTED || (from == INT64_MAX && answer.revision >= feed->next))
         skip_to(feed, answer.revision + 1);
+    else if (from != INT64_MAX && (feed->skip > 0 || (piece.skip > 0 && piece.next == from)))
+        pass_by(feed, answer.rest, &piece);
     else if (from != INT64_MAX && piece.next > feed->next)
-        hand_out(feed, answer.rest, piece.next);
+        hand_out(feed, whole_revisions(answer.rest, &piece), piece.next);
     if (feed->next > answer.revision && feed->owes_progress)
         answer_progress(feed);
-    return feed->next > answer.revision;
+    return feed->next > answer.revision || (feed->next == from && feed->skip == 0);
 }
 
 /* False: the heap is full. */
@@ -250,8 +311,13 @@ static bool compose(struct watch_feed *feed, const struct names_watch *watch)
 static bool compose_for_all(struct watch_feed *feed)
 {
     struct span zero = span_of("", 1);
-    return compose(feed, &(struct names_watch){
-                             .key = zero, .end = zero, .from = feed_from(feed), .bytes = PIECE_BYTES, .prev_kv = true});
+    return compose(feed, &(struct names_watch){.key = zero,
+                                               .end = zero,
+                                               .from = feed_from(feed),
+                                               .bytes = PIECE_BYTES,
+                                               .prev_kv = feed->skip == 0,
+                                               .in_steps = true,
+                                               .skip = feed_from(feed) == feed->next ? feed->skip : 0});
 }
 
 static struct span read_here(struct watch_feed *feed, bool composed)
@@ -274,8 +340,10 @@ static void follow_copy(struct watch_feed *feed, uint64_t index)
 {
     feed->due |= index != feed->index;
     feed->index = index;
-    for (uint32_t i = 0; feed->due && i < FEED_PIECES_A_TURN; i++)
+    for (size_t i = 0, bytes = 0; feed->due && i < FEED_PIECES_A_TURN && bytes < BYTES_A_TURN; i++) {
         feed->due = !take_piece(feed, read_here(feed, compose_for_all(feed)), feed_from(feed));
+        bytes += feed->reply.size;
+    }
 }
 
 static void on_poll(const struct ask *ask, const struct answer *answer)
@@ -302,6 +370,34 @@ static void poll_group(struct watch_feed *feed)
 
 /* ---- watchers that are behind ---- */
 
+static void advance(struct watch_feed *feed, struct watcher *watcher, int64_t next)
+{
+    /* The feed has heard from the group of more than this copy has yet, or the events of a deletion are not there. */
+    if (next <= watcher->next && watcher->next < feed_reach(feed))
+        feed->catch_up_ns = feed->front->access.now_ns + REST_NS_MAX;
+    watcher->next = next > watcher->next ? next : watcher->next;
+    link_remove(&watcher->behind);
+    if (watcher->next < feed_reach(feed))
+        list_append(&watcher->stream->behind, &watcher->behind);
+}
+
+static void gather(struct watch_feed *feed, struct watcher *watcher, struct span events,
+                   const struct names_events *piece)
+{
+    if (feed->gatherer != NULL && feed->gatherer != watcher) {
+        list_append(&feed->waiting, &watcher->stream->queued);
+        return;
+    }
+    feed->gatherer = watcher;
+    feed->gathered_skip = piece->skip;
+    watcher_gather_events(watcher, events, &feed->gathered);
+    if (piece->skip > 0)
+        return;
+    watcher_send_gathered(watcher, &feed->gathered, watcher->next);
+    end_gathering(feed);
+    advance(feed, watcher, piece->next);
+}
+
 static void take_own_piece(struct watch_feed *feed, struct watcher *watcher, struct span bytes)
 {
     struct watch_stream *stream = watcher->stream;
@@ -310,20 +406,20 @@ static void take_own_piece(struct watch_feed *feed, struct watcher *watcher, str
     bool opened = names_answer_open(bytes, &answer);
     if (opened && answer.error == NAMES_COMPACTED) {
         watcher_end_compacted(watcher, &answer);
+    } else if (opened && answer.error == NAMES_FUTURE_REVISION) {
+        feed->catch_up_ns = feed->front->access.now_ns + REST_NS_MAX;
     } else if (!opened || !names_take_events(&answer.rest, &piece)) {
         etcd_call_lacks_memory(stream->call);
-    } else if (!can_take(feed, stream, answer.rest.size)) {
+    } else if (feed->gatherer != watcher && !can_take(feed, stream, answer.rest.size)) {
         stream->refused_bytes = answer.rest.size;
     } else {
         stream->refused_bytes = 0;
-        watcher_send_events(watcher, answer.rest, piece.next - 1);
-        /* The feed has heard from the group of more than this copy has yet. */
-        if (piece.next <= watcher->next && watcher->next < feed->next)
-            feed->catch_up_ns = feed->front->access.now_ns + REST_NS_MAX;
-        watcher->next = piece.next > watcher->next ? piece.next : watcher->next;
-        link_remove(&watcher->behind);
-        if (watcher->next < feed->next)
-            list_append(&stream->behind, &watcher->behind);
+        if (feed->gatherer == watcher || (piece.skip > 0 && piece.next == watcher->next)) {
+            gather(feed, watcher, answer.rest, &piece);
+        } else {
+            watcher_send_events(watcher, whole_revisions(answer.rest, &piece), piece.next - 1);
+            advance(feed, watcher, piece.next);
+        }
     }
     watch_feed_serve(feed, stream);
 }
@@ -345,13 +441,16 @@ static void on_own_piece(const struct ask *ask, const struct answer *answer)
 /* The streams take turns, and so do the watchers of each. */
 static void catch_up(struct watch_feed *feed, bool has_copy)
 {
-    for (uint32_t i = 0; i < BEHIND_PIECES_A_TURN && !list_is_empty(&feed->queue) && !feed->catching_up &&
-                         feed->catch_up_ns <= feed->front->access.now_ns;
+    if (feed->gatherer == NULL && !list_is_empty(&feed->waiting))
+        list_append(&feed->queue, feed->waiting.next);
+    for (size_t i = 0, bytes = 0; i < BEHIND_PIECES_A_TURN && bytes < BYTES_A_TURN && !list_is_empty(&feed->queue) &&
+                                  !feed->catching_up && feed->catch_up_ns <= feed->front->access.now_ns;
          i++) {
         struct watch_stream *stream = LINK_OWNER(list_take(&feed->queue), struct watch_stream, queued);
-        if (list_is_empty(&stream->behind) || !etcd_call_has_room(stream->call))
+        bool goes_on = gathers(feed, stream);
+        if (list_is_empty(&stream->behind) || (!goes_on && !etcd_call_has_room(stream->call)))
             continue;
-        if (!can_take(feed, stream, stream->refused_bytes)) {
+        if (!goes_on && !can_take(feed, stream, stream->refused_bytes)) {
             watch_feed_serve(feed, stream);
             continue;
         }
@@ -362,13 +461,16 @@ static void catch_up(struct watch_feed *feed, bool has_copy)
                                                             .bytes = PIECE_BYTES,
                                                             .prev_kv = watcher->prev_kv,
                                                             .no_put = watcher->no_put,
-                                                            .no_delete = watcher->no_delete});
+                                                            .no_delete = watcher->no_delete,
+                                                            .in_steps = true,
+                                                            .skip = goes_on ? feed->gathered_skip : 0});
         if (has_copy)
             take_own_piece(feed, watcher, read_here(feed, composed));
         else if ((feed->catching_up = composed && ask_group(feed, on_own_piece, watcher->next)))
             feed->reader = watcher;
         else
             etcd_call_lacks_memory(stream->call);
+        bytes += feed->reply.size;
     }
 }
 
@@ -396,6 +498,8 @@ void watch_feed_turn(struct watch_feed *feed)
     if (front->leaderless_ns <= front->access.now_ns)
         for (struct link *link = feed->streams.next; link != &feed->streams; link = link->next)
             (void)etcd_call_misses_leader(stream_at(link)->call);
+    if (feed->gatherer != NULL && etcd_call_is_over(feed->gatherer->stream->call))
+        end_gathering(feed); /* its client may be slow to take its last responses */
     uint64_t index;
     bool has_copy = etcd_copy_index(front, &index);
     if (has_copy)
@@ -424,6 +528,8 @@ int64_t watch_feed_next_ns(const struct watch_feed *feed)
     bool has_copy = etcd_copy_index(front, &index);
     if (has_copy ? feed->due || index != feed->index : feed->due && !feed->polling)
         return now_ns;
+    if (feed->gatherer == NULL && !list_is_empty(&feed->waiting))
+        return now_ns;
     if (!has_copy && !feed->polling)
         next_ns = earlier(next_ns, feed->poll_ns);
     if (!list_is_empty(&feed->queue) && !feed->catching_up)
@@ -441,9 +547,11 @@ struct watch_feed *watch_feed_create(struct etcd_front *front, struct heap *heap
     *feed = (struct watch_feed){.front = front,
                                 .command.heap = heap,
                                 .reply.heap = heap,
+                                .gathered.heap = heap,
                                 .progress_interval_ns = progress_interval_ns,
                                 .rest_ns = REST_NS_MIN};
     list_init(&feed->streams);
     list_init(&feed->queue);
+    list_init(&feed->waiting);
     return feed;
 }

@@ -1,5 +1,6 @@
 /* The method Watch: one call with any number of watchers (watch.h). */
 #include "base/array.h"
+#include "etcd/etcd_memory.h"
 #include "etcd/watch/watch.h"
 #include "service/names/names_request.h"
 
@@ -95,9 +96,20 @@ static bool concerns(const struct watcher *watcher, const struct names_event *ev
            names_range_has(watcher->node.key, watcher->node.end, event->kv.key);
 }
 
-static size_t size_of(const struct names_kv *kv)
+static size_t size_of(const struct watcher *watcher, const struct names_event *event)
 {
-    return kv->key.size + kv->value.size;
+    size_t size = event->kv.key.size + event->kv.value.size;
+    return size + (watcher->prev_kv ? event->previous.key.size + event->previous.value.size : 0);
+}
+
+static void write_event(struct pb_writer *writer, const struct watcher *watcher, const struct names_event *event)
+{
+    size_t begun = pb_begin(writer, FIELD_EVENTS);
+    pb_number(writer, 1, event->deleted);
+    pb_kv(writer, 2, &event->kv);
+    if (watcher->prev_kv && event->has_previous)
+        pb_kv(writer, 3, &event->previous);
+    pb_end(writer, begun);
 }
 
 void watcher_send_events(struct watcher *watcher, struct span events, int64_t revision)
@@ -107,8 +119,7 @@ void watcher_send_events(struct watcher *watcher, struct span events, int64_t re
     for (struct names_event event; names_take_event(&events, &event);) {
         if (!concerns(watcher, &event))
             continue;
-        bool with_previous = watcher->prev_kv && event.has_previous;
-        size_t size = size_of(&event.kv) + (with_previous ? size_of(&event.previous) : 0);
+        size_t size = size_of(watcher, &event);
         if (writer.out != NULL && watcher->fragments && writer.out->size + size > ETCD_REQUEST_BYTES_MAX) {
             pb_number(&writer, FIELD_FRAGMENT, true);
             etcd_response_send(stream->call, &writer);
@@ -116,17 +127,50 @@ void watcher_send_events(struct watcher *watcher, struct span events, int64_t re
         }
         if (writer.out == NULL)
             writer = begin_response(stream, watcher->id, revision);
-        size_t begun = pb_begin(&writer, FIELD_EVENTS);
-        pb_number(&writer, 1, event.deleted);
-        pb_kv(&writer, 2, &event.kv);
-        if (with_previous)
-            pb_kv(&writer, 3, &event.previous);
-        pb_end(&writer, begun);
+        write_event(&writer, watcher, &event);
     }
     if (writer.out == NULL)
         return;
     watcher->had_events = true;
     etcd_response_send(stream->call, &writer);
+}
+
+/* A lock's own watch only looks for a reason to read, so it needs no whole revisions. */
+void watcher_gather_events(struct watcher *watcher, struct span events, struct chain *gathered)
+{
+    struct etcd_call *call = watcher->stream->call;
+    if (call->inner) {
+        watcher_send_events(watcher, events, watcher->next);
+        return;
+    }
+    struct pb_writer writer = {.out = &call->front->response};
+    buffer_clear(writer.out);
+    for (struct names_event event; names_take_event(&events, &event);) {
+        pb_flush_before(&writer, gathered, size_of(watcher, &event));
+        write_event(&writer, watcher, &event);
+    }
+    pb_flush(&writer, gathered);
+    if (writer.failed)
+        etcd_call_lacks_memory(call);
+    else
+        (void)etcd_memory_admits_long(call, gathered->size);
+}
+
+void watcher_send_gathered(struct watcher *watcher, struct chain *gathered, int64_t revision)
+{
+    while (gathered->size > 0) {
+        struct chain events = {.heap = gathered->heap};
+        do
+            chain_move_first(&events, gathered);
+        while (gathered->size > 0 &&
+               (!watcher->fragments || events.size + chain_first(gathered).size <= ETCD_REQUEST_BYTES_MAX));
+        struct pb_writer writer = begin_response(watcher->stream, watcher->id, revision);
+        pb_number(&writer, FIELD_FRAGMENT, gathered->size > 0);
+        pb_insert(&writer, &events);
+        etcd_response_send(watcher->stream->call, &writer);
+        chain_free(&events);
+        watcher->had_events = true;
+    }
 }
 
 void watcher_end_compacted(struct watcher *watcher, const struct names_answer *answer)

@@ -8,8 +8,15 @@ enum {
     ANSWER_HEAD_SIZE = 17,
     ANSWER_BYTES_MAX = 1 << 30,
     SCRATCH_KEPT_MAX = 64 << 10,
+    STEP_BYTES = 1 << 20, /* a few milliseconds of work. Members must agree on it, so it can change only with a level */
 };
 static const int64_t REVISION_MAX = INT64_C(1) << 62, REFOUNDING_STEP = 1000000000;
+
+enum names_error names_wait(struct names_call *call)
+{
+    call->deferred = call->may_wait;
+    return NAMES_BUSY;
+}
 
 /* ---- answers ---- */
 
@@ -84,12 +91,19 @@ static enum names_error compact(struct names_call *call)
     return NAMES_OK;
 }
 
+static uint64_t item_count(const void *self)
+{
+    const struct names *names = self;
+    uint64_t count = items_count(&names->state.rows[ROW_KEYS]);
+    return count - names_count_dead(names, (struct ranks){0, count}, names_present(names));
+}
+
 static enum names_error status(struct names_call *call)
 {
     struct names *names = call->names;
     uint8_t *to = names_reply(call, 24);
     if (to != NULL) {
-        to = wire_put_i64(to, (int64_t)items_count(names_row(names, ROW_KEYS)));
+        to = wire_put_i64(to, (int64_t)item_count(names));
         to = wire_put_i64(to, (int64_t)items_count(names_row(names, ROW_LEASES)));
         wire_put_i64(to, (int64_t)names_bytes(names));
     }
@@ -183,6 +197,10 @@ static enum names_error execute(struct names_call *call, uint16_t op)
         return status(call);
     case NAMES_OP_EVENTS:
         return names_events(call);
+    case NAMES_OP_PIECE:
+        return names_piece(call);
+    case NAMES_OP_SIGNERS:
+        return names_signers(call);
     default:
         break;
     }
@@ -245,6 +263,8 @@ static void deliver(void *self, const struct delivery *delivery, struct service_
     (void)argument_next(&command.arguments, &call.argument.rest);
     names->store.level = delivery->level;
     names->store.pool.usage = (struct item_usage){0};
+    names->takes_steps = delivery->level == 0 || delivery->level >= LEVEL_STEPS;
+    names->deleted_bytes = 0;
     if (!delivery->read)
         names_clock_advance(names, delivery->time_ns / NS_PER_MS);
     (void)names_reply(&call, ANSWER_HEAD_SIZE);
@@ -278,7 +298,7 @@ static void *create(struct heap *heap, const struct group_spec *spec)
     struct names *names = heap_alloc(heap, sizeof *names);
     if (names == NULL)
         return NULL;
-    *names = (struct names){.record.heap = heap, .sought.heap = heap, .plain_key.heap = heap};
+    *names = (struct names){.step_bytes = STEP_BYTES, .record.heap = heap, .sought.heap = heap, .plain_key.heap = heap};
     row_store_init(&names->store, &layout, heap, spec, &names->state.numbers, names->state.rows);
     return names;
 }
@@ -291,12 +311,6 @@ static bool tidy(void *self)
         if (scratch[i]->capacity > SCRATCH_KEPT_MAX)
             buffer_free(scratch[i]);
     return row_store_tidy(&names->store);
-}
-
-static uint64_t item_count(const void *self)
-{
-    const struct names *names = self;
-    return items_count(&names->state.rows[ROW_KEYS]);
 }
 
 static bool propose_grant(const struct memory_grant *grant, struct buffer *out)

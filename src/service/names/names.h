@@ -11,7 +11,11 @@
  * and any other end is the first key that is not included.
  *
  * A command that fails has changed no key and no lease. One that finds the memory full has the history compacted, half
- * by half, and waits for that. So only the present keys can keep a put out. */
+ * by half, and waits for that. So only the present keys can keep a put out.
+ *
+ * From LEVEL_STEPS on, large work goes in steps. A large deletion takes effect at once, but its events can be read only
+ * when ticks have written them to the history. A caller that sets `in_steps` gets no large answer: it is told where to
+ * read the rest, piece by piece. */
 #ifndef LOCKSTEP_SERVICE_NAMES_NAMES_H
 #define LOCKSTEP_SERVICE_NAMES_NAMES_H
 
@@ -39,6 +43,9 @@ enum names_op {
     /* The node's own, for a restore or a promotion: raises the revision far and compacts there, so that every watcher
      * must read anew. Its argument is the wall time, as an i64 of nanoseconds. */
     NAMES_OP_REFOUND,
+    NAMES_OP_PIECE, /* a read -> a piece of the keys of a postponed result */
+    /* From LEVEL_STEPS on -> the public keys of those who sign tokens. A read, unless it has one more key to add. */
+    NAMES_OP_SIGNERS,
 };
 
 /* The comments give the names of etcd's errors. */
@@ -60,6 +67,7 @@ enum names_error {
     NAMES_TOO_LARGE,       /* ErrRequestTooLarge: the argument has more than NAMES_REQUEST_BYTES_MAX */
     NAMES_MALFORMED,       /* the bytes are no such command, or an update was handed in as a read */
     NAMES_LEASE_CHANGED,   /* a key of the lease was put after the revision that a LEASE_REVOKE names */
+    NAMES_BUSY,            /* it has waited in vain for an earlier large deletion */
     NAMES_ERROR_COUNT
 };
 
@@ -68,6 +76,8 @@ enum {
     NAMES_TXN_STEPS_MAX = 4096, /* operations and compares of one command, nested ones included */
     NAMES_REQUEST_BYTES_MAX = 4 << 20,
     NAMES_TTL_MIN = 2, /* seconds; a shorter lease is granted with this */
+    NAMES_SIGNER_SIZE = 32,
+    NAMES_SIGNERS_MAX = 512, /* one more displaces the one that was added longest ago */
 };
 #define NAMES_TTL_MAX INT64_C(9000000000)
 
@@ -75,6 +85,12 @@ enum {
 struct names_kv {
     struct span key, value;
     int64_t create_revision, mod_revision, version, lease;
+};
+
+/* A change: its revision, and its number within that revision. Also the state right before that change. */
+struct names_moment {
+    int64_t revision;
+    uint32_t number;
 };
 
 /* These four enums have etcd's numbers. */
@@ -92,6 +108,7 @@ struct names_range {
     uint32_t sort_order, sort_target; /* enum names_sort_order and enum names_sort_target */
     bool keys_only, count_only;
     bool uncounted; /* the caller ignores `count`, so the walk may end at the limit */
+    bool in_steps;  /* the result may be postponed (names_answer.h) */
     int64_t min_mod_revision, max_mod_revision, min_create_revision, max_create_revision; /* 0: none */
 };
 
@@ -104,6 +121,7 @@ struct names_put {
 struct names_delete {
     struct span key, end;
     bool prev_kv;
+    bool in_steps; /* the previous keys may be postponed (names_answer.h) */
 };
 
 struct names_compare {
@@ -127,11 +145,53 @@ struct names_watch {
      * as NAMES_PASSED_BYTES, so this bounds the work too. */
     uint32_t bytes;
     bool prev_kv, no_put, no_delete;
+    bool in_steps; /* the piece may end inside a revision that is much larger than that */
+    uint64_t skip; /* from such a piece; the next one goes on there, and ends with that revision at the latest */
 };
 enum { NAMES_PASSED_BYTES = 16 };
 
 /* A sentence for people, in lockstep's words. */
 const char *names_error_text(enum names_error error);
+
+static inline bool names_range_has_filters(const struct names_range *range)
+{
+    return range->min_mod_revision != 0 || range->max_mod_revision != 0 || range->min_create_revision != 0 ||
+           range->max_create_revision != 0;
+}
+
+/* Is its result in another order than that of the keys? */
+static inline bool names_range_sorts(const struct names_range *range)
+{
+    return range->sort_target != NAMES_BY_KEY || range->sort_order == NAMES_SORT_DESCEND;
+}
+
+/* Without an order or a filter etcd reads one key more than the limit, and sorts only those. */
+static inline bool names_range_sorts_all(const struct names_range *range)
+{
+    return names_range_sorts(range) && (range->sort_order != NAMES_SORT_NONE || names_range_has_filters(range));
+}
+
+static inline uint64_t names_range_limit(const struct names_range *range)
+{
+    return range->limit > 0 ? (uint64_t)range->limit : INT64_MAX;
+}
+
+static inline int names_compare_numbers(int64_t a, int64_t b)
+{
+    return (a > b) - (a < b);
+}
+
+/* `has_lower_key` says whether the key of `a` is the lower one, which also decides between equals. */
+static inline bool names_sorts_before(const struct names_range *range, const struct names_kv *a,
+                                      const struct names_kv *b, bool has_lower_key)
+{
+    int order = range->sort_target == NAMES_BY_VERSION  ? names_compare_numbers(a->version, b->version)
+                : range->sort_target == NAMES_BY_CREATE ? names_compare_numbers(a->create_revision, b->create_revision)
+                : range->sort_target == NAMES_BY_MOD    ? names_compare_numbers(a->mod_revision, b->mod_revision)
+                : range->sort_target == NAMES_BY_VALUE  ? span_compare(a->value, b->value)
+                                                        : 1 - 2 * has_lower_key;
+    return order == 0 ? has_lower_key : (order < 0) != (range->sort_order == NAMES_SORT_DESCEND);
+}
 
 /* Is the key in that range? */
 static inline bool names_range_has(struct span key, struct span end, struct span candidate)

@@ -39,6 +39,8 @@ const char *names_error_text(enum names_error error)
         return "a request may have 4 MiB at most";
     case NAMES_LEASE_CHANGED:
         return "a key of the lease was put meanwhile; try again";
+    case NAMES_BUSY:
+        return "nothing was executed, because an earlier deletion of many keys is still being finished; try again";
     case NAMES_MALFORMED:
     case NAMES_ERROR_COUNT:
         break;
@@ -71,7 +73,8 @@ bool names_take_result(struct span *rest, struct names_result *out)
     if (kind < NAMES_RANGE || kind > NAMES_TXN)
         return false;
     out->kind = (enum names_kind)kind;
-    out->more = kind == NAMES_RANGE && flag != 0;
+    out->postponed = flag == WIRE_POSTPONED;
+    out->more = kind == NAMES_RANGE && flag == 1;
     out->succeeded = kind == NAMES_TXN && flag != 0;
     out->revision = wire_i64(&wire);
     out->count = wire_i64(&wire);
@@ -85,6 +88,19 @@ bool names_take_kv(struct span *kvs, struct names_kv *out)
     struct wire wire = {.rest = *kvs};
     wire_kv(&wire, out);
     return taken(&wire, kvs);
+}
+
+bool names_take_postponed(struct span kvs, struct names_range *range, struct names_moment *moment)
+{
+    struct wire wire = {.rest = kvs};
+    *moment = wire_moment(&wire);
+    wire_range(&wire, range);
+    return wire_is_used_up(&wire);
+}
+
+bool names_take_piece(struct span *rest, struct span *next, struct names_result *out)
+{
+    return argument_next(rest, next) && names_take_result(rest, out) && out->kind == NAMES_RANGE && !out->postponed;
 }
 
 bool names_take_lease(struct span *rest, struct names_lease *out)
@@ -125,6 +141,8 @@ bool names_take_events(struct span *rest, struct names_events *out)
     struct wire wire = {.rest = *rest};
     out->next = wire_i64(&wire);
     out->count = wire_u32(&wire);
+    out->skip = (out->count & WIRE_HAS_SKIP) != 0 ? (uint64_t)wire_i64(&wire) : 0;
+    out->count &= ~WIRE_HAS_SKIP;
     return out->count <= wire.rest.size / WIRE_KV_SIZE && taken(&wire, rest);
 }
 

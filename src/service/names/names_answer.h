@@ -15,8 +15,12 @@
  *     lease   =  i64 id, i64 ttl, i64 granted_ttl, u32 number of keys, bytes that hold a `bytes` for each key
  *     leases  =  u32 count, then that many lease
  *     status  =  u64 keys, u64 leases, u64 bytes
- *     events  =  i64 next, u32 count, then that many event
- *     event   =  u8 1 if a previous kv follows or 0, kv, [kv] */
+ *     events  =  i64 next, u32 count, [i64 skip, if the count's highest bit is set], then that many event
+ *     event   =  u8 1 if a previous kv follows or 0, kv, [kv]
+ *     piece   =  bytes next key, result
+ *     signers =  public keys, one behind the other
+ *
+ * A postponed result has 2 for `more`, and in the place of its kv the argument of NAMES_OP_PIECE. */
 #ifndef LOCKSTEP_SERVICE_NAMES_NAMES_ANSWER_H
 #define LOCKSTEP_SERVICE_NAMES_NAMES_ANSWER_H
 
@@ -42,9 +46,17 @@ struct names_result {
     int64_t count;
     uint32_t kv_count;
     struct span kvs; /* Range: what was found. Put and DeleteRange: the previous keys, if asked for */
+    bool postponed;  /* these are too many for one step, and `kvs` is for names_take_postponed; `more` is not known */
 };
 bool names_take_result(struct span *rest, struct names_result *out);
 bool names_take_kv(struct span *kvs, struct names_kv *out);
+
+/* What a postponed result stands for: that range at that moment. If the range is `uncounted`, the result's count is
+ * right already. */
+bool names_take_postponed(struct span kvs, struct names_range *range, struct names_moment *moment);
+/* The answer to NAMES_OP_PIECE: the result for the keys of the range that come before `next`, where the next piece
+ * begins. `next` is empty if no further piece is needed. */
+bool names_take_piece(struct span *rest, struct span *next, struct names_result *out);
 
 struct names_lease {
     int64_t id;
@@ -66,7 +78,10 @@ bool names_take_status(struct span *rest, struct names_status *out);
 
 /* The beginning of the answer to NAMES_OP_EVENTS. `count` events follow, in the order in which they happened. */
 struct names_events {
-    int64_t next; /* the `from` of the next piece. The watcher has caught up if this is above the answer's revision */
+    /* The `from` of the next piece. The watcher has caught up if this is above the answer's revision. It stands still
+     * at a large deletion until the history has all its events. */
+    int64_t next;
+    uint64_t skip; /* not 0: the piece has ended inside the revision `next`, and has the first of its events */
     uint32_t count;
 };
 bool names_take_events(struct span *rest, struct names_events *out);

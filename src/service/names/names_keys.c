@@ -12,6 +12,8 @@ enum {
     RECORD_HEAD_MAX = 40,
     ITEM_EXTRA_MAX = 32, /* more than a row counts for an item beside its key and value */
     SWEEP_CHANGES = 512,
+    KEY_WORK = 128, /* of a look at a key of KEYS, in the bytes by which a step is measured */
+    PAST_KEY_WORK = 256,
 };
 
 static uint8_t *room_in(struct buffer *buffer, size_t size)
@@ -166,13 +168,42 @@ uint64_t names_history_rank(struct names *names, int64_t revision)
     return rank_of(names_row(names, ROW_HISTORY), names_number_key(revision > 0 ? revision : 0));
 }
 
+uint64_t names_change_rank(struct names *names, struct names_moment moment, struct span key)
+{
+    struct item_key sought = change_key(moment.revision, moment.number);
+    sought.tail = key;
+    return rank_of(names_row(names, ROW_HISTORY), sought);
+}
+
+struct names_change names_change_of(struct item item)
+{
+    const uint8_t *kind = span_take(&item.value, 1);
+    bool is_shared = item.key.size > CHANGE_SIZE;
+    return (struct names_change){
+        .moment = {(int64_t)item_key_number(item.key, 0, 8), (uint32_t)item_key_number(item.key, 8, 4)},
+        .kind = kind != NULL ? (enum change_kind)(*kind) : CHANGE_CREATED,
+        .key = is_shared ? span_of(item.key.data + CHANGE_SIZE, item.key.size - CHANGE_SIZE) : item.value,
+        .is_shared = is_shared};
+}
+
+/* The key may be dead. */
+static bool get_stored(struct names *names, struct span key, uint64_t *rank, struct names_kv *out)
+{
+    struct item item;
+    if (!items_search(names_row(names, ROW_KEYS), &(struct item_key){.tail = key}, rank, &item))
+        return false;
+    *out = names_kv_of(key, item.value);
+    return true;
+}
+
 bool names_get(struct names *names, struct span key, struct names_kv *out)
 {
     uint64_t rank;
-    struct item item;
-    if (!items_search(names_row(names, ROW_KEYS), &(struct item_key){.tail = key}, &rank, &item))
+    struct names_kv kv;
+    if (!get_stored(names, key, &rank, &kv) ||
+        names_count_dead(names, (struct ranks){rank, rank + 1}, names_present(names)) > 0)
         return false;
-    *out = names_kv_of(key, item.value);
+    *out = kv;
     return true;
 }
 
@@ -193,26 +224,54 @@ static bool find_past(struct names *names, struct span key, int64_t revision, ui
 bool names_get_before(struct names *names, struct span key, int64_t revision, uint32_t number, struct names_kv *out)
 {
     struct item item;
+    uint64_t rank;
     if (find_past(names, key, revision, number, &item))
         *out = names_kv_of(key, item.value);
-    else if (!names_get(names, key, out))
+    else if (!get_stored(names, key, &rank, out))
         return false;
     return out->mod_revision < revision || (out->mod_revision == revision && number > 0);
 }
 
-struct names_walk names_walk(struct names *names, struct span key, struct span end, int64_t revision)
+static void pass_dead_runs(struct names_walk *walk)
 {
-    struct ranks ranks = names_ranks(names, key, end);
-    return (struct names_walk){.names = names,
-                               .revision = revision,
-                               .keys = items_from(names_row(names, ROW_KEYS), ranks.first),
-                               .keys_end = ranks.end,
-                               .past = revision < names_latest(names) ? past_ranks(names, key, end) : ranks_from(0, 0)};
+    while (walk->keys.rank == walk->dead.first && walk->keys.rank < walk->keys_end) {
+        walk->keys = items_from(names_row(walk->names, ROW_KEYS), walk->dead.end);
+        walk->dead = names_first_dead(walk->names, (struct ranks){walk->dead.end, walk->keys_end}, walk->moment);
+        walk->work += PAST_KEY_WORK;
+    }
 }
 
-/* Takes the lowest key of both rows, and finds the first of its versions that outlived the revision. False: none has.
- */
-static bool walk_step(struct names_walk *walk, struct names_found *out)
+struct names_walk names_walk(struct names *names, struct span key, struct span end, struct names_moment moment)
+{
+    struct ranks ranks = names_ranks(names, key, end);
+    struct names_moment death;
+    int64_t lease = names_dead_lease(names, &death);
+    struct names_walk walk = {.names = names,
+                              .moment = moment,
+                              .keys = items_from(names_row(names, ROW_KEYS), ranks.first),
+                              .keys_end = ranks.end,
+                              .dead = names_first_dead(names, ranks, moment),
+                              .dead_lease = lease != 0 && names_is_before(death, moment) ? lease : 0};
+    if (names_is_before(moment, names_present(names)))
+        walk.past = past_ranks(names, key, end);
+    pass_dead_runs(&walk);
+    return walk;
+}
+
+struct span names_walk_key(const struct names_walk *walk)
+{
+    struct names *names = walk->names;
+    if (walk->past.first >= walk->past.end)
+        return items_at(names_row(names, ROW_KEYS), walk->keys.rank).key;
+    struct span past = plain_key(names, items_at(names_row(names, ROW_PAST), walk->past.first).key);
+    if (walk->keys.rank >= walk->keys_end)
+        return past;
+    struct span present = items_at(names_row(names, ROW_KEYS), walk->keys.rank).key;
+    return span_compare(present, past) < 0 ? present : past;
+}
+
+/* Takes the lowest key of both rows, and finds the first of its versions that outlived the moment. False: none has. */
+static bool take_lowest(struct names_walk *walk, struct names_found *out)
 {
     struct names *names = walk->names;
     const struct items *past = names_row(names, ROW_PAST);
@@ -228,7 +287,8 @@ static bool walk_step(struct names_walk *walk, struct names_found *out)
     if (order > 0)
         walk->keys = before;
     struct item version;
-    out->is_past = find_past(names, key, walk->revision + 1, 0, &version);
+    walk->work += PAST_KEY_WORK;
+    out->is_past = find_past(names, key, walk->moment.revision, walk->moment.number, &version);
     if (out->is_past)
         out->item = version;
     uint64_t behind = rank_of(past, past_key(names, key, -1, UINT32_MAX));
@@ -236,10 +296,46 @@ static bool walk_step(struct names_walk *walk, struct names_found *out)
     return out->is_past || order == 0;
 }
 
+/* For a version that was put in the very revision of the walk's moment. A revision puts a key once at most. */
+static bool was_put_before(struct names_walk *walk, const struct names_found *found)
+{
+    struct names *names = walk->names;
+    if (!names_is_before(walk->moment, names_present(names)))
+        return true;
+    const struct items *history = names_row(names, ROW_HISTORY);
+    struct span key = names_found_kv(names, found).key;
+    struct items_cursor cursor = items_from(history, names_history_rank(names, walk->moment.revision));
+    for (struct item item; items_next(&cursor, &item); walk->work += NAMES_PASSED_BYTES) {
+        struct names_change change = names_change_of(item);
+        if (!names_is_before(change.moment, walk->moment))
+            break;
+        if (change.kind != CHANGE_DELETED && span_equal(change.key, key))
+            return true;
+        change.moment.number++;
+        if (change.is_shared)
+            cursor = items_from(history, names_change_rank(names, change.moment, (struct span){0}));
+    }
+    return false;
+}
+
+bool names_walk_step(struct names_walk *walk, struct names_found *out)
+{
+    bool taken = take_lowest(walk, out);
+    walk->work += KEY_WORK;
+    pass_dead_runs(walk);
+    if (!taken)
+        return false;
+    const struct names_kv kv = names_kv_of(out->item.key, out->item.value);
+    if (!out->is_past && walk->dead_lease != 0 && kv.lease == walk->dead_lease)
+        return false;
+    return kv.mod_revision < walk->moment.revision ||
+           (kv.mod_revision == walk->moment.revision && walk->moment.number > 0 && was_put_before(walk, out));
+}
+
 bool names_walk_next(struct names_walk *walk, struct names_found *out)
 {
-    while (walk->keys.rank < walk->keys_end || walk->past.first < walk->past.end)
-        if (walk_step(walk, out) && names_kv_of(out->item.key, out->item.value).mod_revision <= walk->revision)
+    while (!names_walk_is_over(walk))
+        if (names_walk_step(walk, out))
             return true;
     return false;
 }
@@ -276,17 +372,22 @@ static void move_attachment(struct names *names, struct span key, int64_t from, 
         items_insert(attached, rank, &new, (struct span){0});
 }
 
-/* `ended` is the record of the version that the change replaces or deletes. */
+/* `record` is that of the version that the change replaces or deletes. */
+static void keep_past(struct names *names, struct names_moment change, struct span key, struct span record)
+{
+    struct items *past = names_row(names, ROW_PAST);
+    struct item_key sought = past_key(names, key, change.revision, change.number);
+    items_insert(past, rank_of(past, sought), &sought, record);
+}
+
 static void note_change(struct names *names, enum change_kind kind, struct span key, struct span ended)
 {
-    struct items *past = names_row(names, ROW_PAST), *history = names_row(names, ROW_HISTORY);
-    int64_t revision = names->state.numbers.revision + 1;
-    uint32_t number = names->changes++;
-    if (kind != CHANGE_CREATED) {
-        struct item_key sought = past_key(names, key, revision, number);
-        items_insert(past, rank_of(past, sought), &sought, ended);
-    }
-    struct item_key change = change_key(revision, number);
+    struct items *history = names_row(names, ROW_HISTORY);
+    const struct names_moment moment = names_present(names);
+    names->changes++;
+    if (kind != CHANGE_CREATED)
+        keep_past(names, moment, key, ended);
+    struct item_key change = change_key(moment.revision, moment.number);
     uint8_t *to = room_in(&names->sought, 1 + key.size);
     to[0] = (uint8_t)kind;
     memcpy(to + 1, key.data, key.size);
@@ -301,10 +402,12 @@ struct spot {
     struct names_kv kv; /* all zero unless it exists */
 };
 
+/* For a key that is about to be stored or removed. */
 static struct spot spot_of(struct names *names, struct span key)
 {
     struct spot spot = {.rank = 0};
     struct item item;
+    names_make_way(names, key);
     spot.exists = items_search(names_row(names, ROW_KEYS), &(struct item_key){.tail = key}, &spot.rank, &item);
     if (spot.exists) {
         spot.record = item.value;
@@ -348,13 +451,29 @@ void names_put(struct names *names, const struct names_put *put)
     store(names, &spot, &kv);
 }
 
-void names_delete(struct names *names, struct ranks ranks)
+void names_delete_now(struct names *names, struct ranks ranks)
 {
     struct items *keys = names_row(names, ROW_KEYS);
     struct items_cursor cursor = items_from(keys, ranks.first);
     for (struct item item; cursor.rank < ranks.end && items_next(&cursor, &item);) {
         const struct names_kv kv = names_kv_of(item.key, item.value);
         note_change(names, CHANGE_DELETED, item.key, item.value);
+        release(names, &kv);
+    }
+    items_erase(keys, ranks.first, ranks.end - ranks.first);
+}
+
+void names_move_dead(struct names *names, struct ranks ranks, struct names_moment death)
+{
+    static const uint8_t kind = CHANGE_DELETED;
+    struct items *keys = names_row(names, ROW_KEYS), *history = names_row(names, ROW_HISTORY);
+    struct items_cursor cursor = items_from(keys, ranks.first);
+    for (struct item item; cursor.rank < ranks.end && items_next(&cursor, &item);) {
+        const struct names_kv kv = names_kv_of(item.key, item.value);
+        struct item_key change = change_key(death.revision, death.number);
+        change.tail = item.key;
+        keep_past(names, death, item.key, item.value);
+        items_insert(history, rank_of(history, change), &change, span_of(&kind, 1));
         release(names, &kv);
     }
     items_erase(keys, ranks.first, ranks.end - ranks.first);
@@ -380,13 +499,16 @@ void names_commit(struct names *names)
 /* ---- compaction ----
  *
  * Versions that ended at or below the compacted revision can no longer be read. The changes of that revision itself
- * stay in HISTORY, because a watch may begin there. */
+ * stay in HISTORY, because a watch may begin there. Pending deletions come first, since they still insert into both
+ * rows. */
 
 bool names_needs_sweep(struct names *names)
 {
     const struct names_numbers *numbers = &names->state.numbers;
     const struct items *history = names_row(names, ROW_HISTORY);
     uint64_t count = items_count(history), swept = (uint64_t)numbers->swept;
+    if (names_has_pending(names))
+        return true;
     if (count == 0 || numbers->compacted <= 0)
         return false;
     int64_t oldest = (int64_t)item_key_number(items_at(history, 0).key, 0, 8);
@@ -397,17 +519,20 @@ bool names_needs_sweep(struct names *names)
 
 void names_sweep(struct names *names)
 {
+    if (names_has_pending(names)) {
+        names_pending_step(names);
+        return;
+    }
     struct names_numbers *numbers = &names->state.numbers;
     struct items *past = names_row(names, ROW_PAST), *history = names_row(names, ROW_HISTORY);
     uint64_t swept = (uint64_t)numbers->swept, end = names_history_rank(names, numbers->compacted + 1), rank;
     end = end < swept + SWEEP_CHANGES ? end : swept + SWEEP_CHANGES;
     struct items_cursor cursor = items_from(history, swept);
-    for (struct item change; swept < end && items_next(&cursor, &change); swept++) {
-        const uint8_t *kind = span_take(&change.value, 1);
-        if (kind == NULL || *kind == CHANGE_CREATED)
+    for (struct item item; swept < end && items_next(&cursor, &item); swept++) {
+        const struct names_change change = names_change_of(item);
+        if (change.kind == CHANGE_CREATED)
             continue;
-        struct item_key sought = past_key(names, change.value, (int64_t)item_key_number(change.key, 0, 8),
-                                          (uint32_t)item_key_number(change.key, 8, 4));
+        struct item_key sought = past_key(names, change.key, change.moment.revision, change.moment.number);
         if (items_search(past, &sought, &rank, NULL))
             items_erase(past, rank, 1);
     }

@@ -83,8 +83,7 @@ static void begin_at(struct names *names, struct lease lease, int64_t from_ms)
     row_set(names_row(names, ROW_DEADLINES), deadline_key(&lease), (struct span){0});
 }
 
-/* The cursor stands among the keys of leases. False behind the last one of this lease. */
-static bool next_key(struct items_cursor *cursor, int64_t id, struct span *out)
+bool names_lease_next_key(struct items_cursor *cursor, int64_t id, struct span *out)
 {
     struct item item;
     if (!items_next(cursor, &item) || (int64_t)item_key_number(item.key, 0, 8) != id)
@@ -93,7 +92,7 @@ static bool next_key(struct items_cursor *cursor, int64_t id, struct span *out)
     return span_take(out, 8) != NULL;
 }
 
-static struct items_cursor keys_of(struct names *names, int64_t id)
+struct items_cursor names_lease_keys(struct names *names, int64_t id)
 {
     const struct item_key first = names_number_key(id);
     uint64_t rank;
@@ -101,16 +100,42 @@ static struct items_cursor keys_of(struct names *names, int64_t id)
     return items_from(names_row(names, ROW_ATTACHED), rank);
 }
 
+/* Are its keys too many to be deleted in one step? */
+static bool is_large(struct names *names, int64_t id)
+{
+    struct items_cursor cursor = names_lease_keys(names, id);
+    uint64_t cost = 0, count = 0;
+    for (struct span key; names->takes_steps && names_lease_next_key(&cursor, id, &key); count++)
+        if (!names_fits_step(names, names_ranks(names, key, (struct span){0}), &cost) && count > 0)
+            return true;
+    return false;
+}
+
+/* A large lease cannot end while a deletion is pending (names_pending.c). */
+static bool must_wait(struct names *names, int64_t id)
+{
+    return names_has_pending(names) && is_large(names, id);
+}
+
+static void delete_keys(struct names *names, int64_t id)
+{
+    for (;;) {
+        struct items_cursor cursor = names_lease_keys(names, id);
+        struct span key;
+        if (!names_lease_next_key(&cursor, id, &key))
+            return;
+        const struct ranks ranks = names_ranks(names, key, (struct span){0});
+        items_erase(names_row(names, ROW_ATTACHED), cursor.rank - 1, 1);
+        (void)names_delete(names, ranks);
+    }
+}
+
 static void revoke(struct names *names, const struct lease *lease)
 {
-    struct items *attached = names_row(names, ROW_ATTACHED);
-    uint64_t first = keys_of(names, lease->id).rank;
-    struct span key;
-    for (struct items_cursor cursor; cursor = items_from(attached, first), next_key(&cursor, lease->id, &key);) {
-        const struct ranks ranks = names_ranks(names, key, (struct span){0});
-        items_erase(attached, first, 1);
-        names_delete(names, ranks);
-    }
+    if (is_large(names, lease->id))
+        names_mark_lease_dead(names, lease->id);
+    else
+        delete_keys(names, lease->id);
     names_commit(names);
     row_remove(names_row(names, ROW_DEADLINES), deadline_key(lease));
     row_remove(names_row(names, ROW_LEASES), names_number_key(lease->id));
@@ -177,8 +202,11 @@ void names_leases_expire(struct names *names)
     const struct names_numbers *numbers = &names->state.numbers;
     struct lease first, lease;
     for (int i = 0; i < EXPIRED_AT_ONCE && first_due(names, &first) && first.deadline_ms <= numbers->clock_ms; i++) {
+        bool goes_on = find(names, first.id, &lease) && left_ms_of(numbers, &lease) > 0;
+        if (names->deleted_bytes > names->step_bytes || (!goes_on && must_wait(names, first.id)))
+            return;
         items_erase(names_row(names, ROW_DEADLINES), 0, 1);
-        if (find(names, first.id, &lease) && left_ms_of(numbers, &lease) > 0)
+        if (goes_on)
             begin_at(names, lease, numbers->renewed_ms);
         else
             revoke(names, &lease);
@@ -192,10 +220,16 @@ static void answer(struct names_call *call, const struct lease *lease, int64_t t
     size_t at = call->reply->size;
     uint32_t count = 0;
     uint8_t *to = names_reply(call, LEASE_HEAD_SIZE);
-    struct items_cursor cursor = with_keys ? keys_of(call->names, lease->id) : (struct items_cursor){.rank = 0};
-    for (struct span key; with_keys && to != NULL && next_key(&cursor, lease->id, &key); count++)
+    struct items_cursor cursor = with_keys ? names_lease_keys(call->names, lease->id)
+                                           : (struct items_cursor){.rank = 0};
+    bool has_dead = with_keys && names_has_pending(call->names);
+    for (struct span key; with_keys && to != NULL && names_lease_next_key(&cursor, lease->id, &key);) {
+        if (has_dead && !names_get(call->names, key, &(struct names_kv){.version = 0}))
+            continue;
         if ((to = names_reply(call, 4 + key.size)) != NULL)
             wire_put_bytes(to, key);
+        count++;
+    }
     if (call->unbuilt)
         return;
     to = wire_put_i64(wire_put_i64(wire_put_i64(call->reply->data + at, lease->id), ttl), lease->ttl);
@@ -232,6 +266,8 @@ enum names_error names_lease_grant(struct names_call *call)
         return NAMES_TTL_TOO_LARGE;
     if (names_lease_exists(names, lease.id))
         return NAMES_LEASE_EXISTS;
+    if (lease.id != 0 && lease.id == names_dead_lease(names, NULL))
+        return names_wait(call);
     if (!names_has_room(call, LEASE_BYTES))
         return NAMES_NO_SPACE;
     lease.id = lease.id != 0 ? lease.id : fresh_id(call);
@@ -241,11 +277,23 @@ enum names_error names_lease_grant(struct names_call *call)
     return NAMES_OK;
 }
 
+/* It looks at the changes since then if the history has them and the lease has many keys, and else at those keys. */
 static bool has_key_put_after(struct names *names, int64_t id, int64_t revision)
 {
-    struct items_cursor cursor = keys_of(names, id);
+    if (revision >= names->state.numbers.revision)
+        return false;
     struct names_kv kv;
-    for (struct span key; revision < names->state.numbers.revision && next_key(&cursor, id, &key);)
+    if (revision >= names->state.numbers.compacted && is_large(names, id)) {
+        struct items_cursor cursor = items_from(names_row(names, ROW_HISTORY), names_history_rank(names, revision + 1));
+        for (struct item item; items_next(&cursor, &item);) {
+            const struct names_change change = names_change_of(item);
+            if (change.kind != CHANGE_DELETED && names_get(names, change.key, &kv) && kv.lease == id)
+                return true;
+        }
+        return false;
+    }
+    struct items_cursor cursor = names_lease_keys(names, id);
+    for (struct span key; names_lease_next_key(&cursor, id, &key);)
         if (names_get(names, key, &kv) && kv.mod_revision > revision)
             return true;
     return false;
@@ -262,6 +310,8 @@ enum names_error names_lease_revoke(struct names_call *call)
         return NAMES_LEASE_NOT_FOUND;
     if (has_key_put_after(call->names, lease.id, as_of))
         return NAMES_LEASE_CHANGED;
+    if (must_wait(call->names, lease.id))
+        return names_wait(call);
     revoke(call->names, &lease);
     return NAMES_OK;
 }

@@ -1,5 +1,8 @@
 /* Random commands against a model that keeps a whole copy of all keys for each revision. Meanwhile checkpoints are
- * written in pieces, and the service goes on from one that it has read back. */
+ * written in pieces, and the service goes on from one that it has read back.
+ *
+ * In most runs a step is only a few keys, so deletions stay pending while other commands go on, and results are
+ * postponed. */
 #include <stdio.h>
 
 #include "base/random.h"
@@ -7,7 +10,7 @@
 #include "service/names/names_state.h"
 #include "service/names/names_testing.h"
 
-enum { KEYS = 12, LEASES = 3, COMMANDS = 1500, RUNS = 12, LIST_MAX = 3, NODES_MAX = 64, TEXT_SIZE = 1 << 18 };
+enum { KEYS = 12, LEASES = 3, COMMANDS = 1500, RUNS = 24, LIST_MAX = 3, NODES_MAX = 64, TEXT_SIZE = 1 << 18 };
 
 /* In ascending order, and with the bytes that the rows must escape. */
 #define KEY(text) {(const uint8_t *)text, sizeof text - 1}
@@ -26,6 +29,9 @@ static struct rig rig;
 static struct random dice;
 static uint8_t letters[4096];
 static uint64_t errors_seen[NAMES_ERROR_COUNT];
+static struct {
+    uint64_t runs, dead_leases, deferrals, postponed, inside_revisions, split_revisions;
+} seen;
 
 static uint32_t draw(uint32_t count)
 {
@@ -106,6 +112,7 @@ static struct names_range draw_range(void)
     range.sort_target = (uint32_t)sometimes(2, draw(5));
     range.keys_only = draw(5) == 0;
     range.count_only = draw(8) == 0;
+    range.in_steps = draw(4) > 0;
     range.min_mod_revision = sometimes(8, draw_revision());
     range.max_mod_revision = sometimes(8, draw_revision());
     range.min_create_revision = sometimes(8, draw_revision());
@@ -143,12 +150,13 @@ static struct node *draw_node(struct names_writer *writer, uint32_t depth)
         node->put.ignore_value = draw(12) == 0;
         node->put.ignore_lease = draw(12) == 0;
         node->put.value = node->put.ignore_value ? (struct span){0} : draw_value();
-        node->put.lease = node->put.ignore_lease ? 0 : sometimes(4, 1 + draw(LEASES));
+        node->put.lease = node->put.ignore_lease ? 0 : sometimes(2, 1 + draw(LEASES));
         names_write_put(writer, &node->put);
     } else if (node->kind == NAMES_DELETE) {
         node->deletion.key = keys[draw(KEYS)];
         node->deletion.end = draw_end();
         node->deletion.prev_kv = draw(2) == 0;
+        node->deletion.in_steps = draw(4) > 0;
         names_write_delete(writer, &node->deletion);
     } else {
         node->txn.compares = draw(LIST_MAX);
@@ -285,7 +293,8 @@ static bool is_outside(int64_t number, int64_t least, int64_t most)
     return (least != 0 && number < least) || (most != 0 && number > most);
 }
 
-static void model_range(const struct names_range *range)
+/* Says the keys of the result, and whether there are more. Returns the count. */
+static int64_t say_range(struct said *said, const struct names_range *range, const struct names_kv all[KEYS])
 {
     struct names_kv found[KEYS];
     uint32_t bits = keys_in(range->key, range->end);
@@ -294,7 +303,7 @@ static void model_range(const struct names_range *range)
                      (range->min_mod_revision | range->max_mod_revision | range->min_create_revision |
                       range->max_create_revision) != 0;
     for (uint32_t i = 0; i < KEYS; i++) {
-        const struct names_kv *kv = &model.at[range->revision > 0 ? range->revision : model.revision + 1][i];
+        const struct names_kv *kv = &all[i];
         if ((bits >> i & 1) == 0 || kv->version == 0)
             continue;
         count++;
@@ -310,10 +319,10 @@ static void model_range(const struct names_range *range)
     bool more = range->limit > 0 && kept > range->limit;
     for (int64_t i = 0; i < (more ? range->limit : kept); i++) {
         found[i].value.size *= !range->keys_only;
-        say_kv(&expected, &found[i]);
+        say_kv(said, &found[i]);
     }
-    say(&expected, more);
-    say(&expected, count);
+    say(said, more);
+    return count;
 }
 
 static void model_run(const struct node *node)
@@ -321,7 +330,8 @@ static void model_run(const struct node *node)
     struct names_kv *next = model.at[model.revision + 1];
     say(&expected, node->kind);
     if (node->kind == NAMES_RANGE) {
-        model_range(&node->range);
+        int64_t revision = node->range.revision > 0 ? node->range.revision : model.revision + 1;
+        say(&expected, say_range(&expected, &node->range, model.at[revision]));
     } else if (node->kind == NAMES_PUT) {
         const struct names_put *put = &node->put;
         struct names_kv old = next[place_of(put->key)];
@@ -363,12 +373,49 @@ static struct names_answer deliver(bool read, enum names_error error)
 {
     model.revision += model.changed;
     model.changed = false;
-    struct names_answer answer = rig_deliver(&rig, read);
+    struct names_answer answer;
+    for (size_t size = rig.command.size; !names_answer_open(rig_deliver_raw(&rig, read), &answer); seen.deferrals++) {
+        static uint8_t command[TEXT_SIZE];
+        assert_true(span_equal(buffer_span(&rig.reply), span_string(SERVICE_DEFERRED)) && names_has_pending(rig.self));
+        memcpy(command, rig.command.data, size);
+        rig_tick(&rig);
+        assert_true(buffer_append(&rig.command, command, size));
+    }
     assert_int_equal(answer.error, error);
     assert_int_equal(answer.revision, model.revision);
     assert_int_equal(answer.compacted, model.compacted);
     errors_seen[error]++;
     return answer;
+}
+
+/* Reads all keys of the range in pieces, with ticks in between, and leaves the rest to the model. */
+static void say_postponed(const struct names_result *result)
+{
+    static uint8_t values[KEYS][sizeof letters];
+    struct names_kv all[KEYS] = {{.version = 0}};
+    struct names_range range;
+    struct names_moment moment;
+    struct names_result piece;
+    int64_t count = 0;
+    assert_true(names_take_postponed(result->kvs, &range, &moment));
+    seen.postponed++;
+    seen.inside_revisions += moment.number > 0;
+    for (struct span next = range.key; next.size > 0; count += piece.count) {
+        next = keys[place_of(next)];
+        if (draw(4) == 0)
+            rig_tick(&rig);
+        assert_true(names_compose_piece(&rig.command, &(struct names_range){.key = next, .end = range.end}, moment));
+        struct names_answer answer = deliver(true, NAMES_OK);
+        assert_true(names_take_piece(&answer.rest, &next, &piece));
+        for (struct names_kv kv; names_take_kv(&piece.kvs, &kv);) {
+            uint32_t place = place_of(kv.key);
+            kv.key = keys[place];
+            kv.value.data = memcpy(values[place], kv.value.data, kv.value.size);
+            all[place] = kv;
+        }
+    }
+    assert_int_equal(say_range(&got, &range, all), count);
+    say(&got, range.uncounted ? result->count : count);
 }
 
 static void try_operation(void)
@@ -384,17 +431,24 @@ static void try_operation(void)
     if (error == NAMES_OK && (error = refusal(node, NAMES_RANGE)) == NAMES_OK)
         model_run(node);
     struct names_answer answer = deliver(!writer.writes, error);
+    struct buffer kept = rig.reply;
+    rig.reply = (struct buffer){.heap = kept.heap};
     for (struct names_result result; names_take_result(&answer.rest, &result);) {
         say(&got, result.kind);
-        for (struct names_kv kv; names_take_kv(&result.kvs, &kv); result.kv_count--)
-            say_kv(&got, &kv);
-        assert_int_equal(result.kv_count, 0);
-        say(&got, result.more || result.succeeded);
-        say(&got, result.count);
+        if (result.postponed) {
+            say_postponed(&result);
+        } else {
+            for (struct names_kv kv; names_take_kv(&result.kvs, &kv); result.kv_count--)
+                say_kv(&got, &kv);
+            assert_int_equal(result.kv_count, 0);
+            say(&got, result.more || result.succeeded);
+            say(&got, result.count);
+        }
         if (result.kind != NAMES_TXN)
             say(&got, result.revision);
     }
     assert_int_equal(answer.rest.size, 0);
+    buffer_free(&kept);
 }
 
 static void try_watch(void)
@@ -405,6 +459,7 @@ static void try_watch(void)
     watch.bytes = draw(600);
     watch.prev_kv = draw(2) == 0;
     watch.no_put = draw(6) == 0;
+    watch.in_steps = draw(4) > 0;
     watch.no_delete = draw(6) == 0;
     bool compacted = model.compacted > 0 && watch.from < model.compacted;
     uint32_t bits = compacted ? 0 : keys_in(watch.key, watch.end);
@@ -427,13 +482,19 @@ static void try_watch(void)
         assert_true(names_take_events(&answer.rest, &events));
         for (uint32_t i = 0; i < events.count; i++) {
             assert_true(names_take_event(&answer.rest, &event));
-            assert_true(event.kv.mod_revision >= watch.from && event.kv.mod_revision < events.next);
+            assert_true(event.kv.mod_revision >= watch.from && event.kv.mod_revision < events.next + (events.skip > 0));
             say_kv(&got, &event.kv);
             if (event.has_previous)
                 say_kv(&got, &event.previous);
         }
-        assert_true(answer.rest.size == 0 && (events.next > watch.from || events.next > model.revision));
+        assert_int_equal(answer.rest.size, 0);
+        if (events.next <= watch.from && events.next <= model.revision && events.skip <= watch.skip) {
+            assert_true(names_has_pending(rig.self));
+            rig_tick(&rig);
+        }
+        seen.split_revisions += events.skip > 0;
         watch.from = events.next;
+        watch.skip = events.skip;
     } while (watch.from <= model.revision);
 }
 
@@ -473,6 +534,16 @@ static void try_lease(void)
     deliver(false, existed != model.leases[id] ? NAMES_OK : existed ? NAMES_LEASE_EXISTS : NAMES_LEASE_NOT_FOUND);
 }
 
+static void check_count(void)
+{
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < KEYS; i++)
+        count += model.at[model.revision][i].version > 0;
+    assert_int_equal(names_service.item_count(rig.self), count);
+    seen.dead_leases += names_dead_lease(rig.self, NULL) != 0;
+    seen.runs += names_dead_lease(rig.self, NULL) == 0 && names_has_pending(rig.self);
+}
+
 static void try_command(void)
 {
     uint32_t kind = draw(40);
@@ -481,6 +552,7 @@ static void try_command(void)
     (kind < 1 ? try_compact : kind < 4 ? try_lease : kind < 9 ? try_watch : try_operation)();
     assert_int_equal(got.count, expected.count);
     assert_memory_equal(got.list, expected.list, got.count * sizeof got.list[0]);
+    check_count();
 }
 
 /* ---- checkpoints ---- */
@@ -521,6 +593,8 @@ static void answers_are_those_of_the_model(void **state)
         model.revision = 1;
         rig_open(&rig, NULL);
         rig_open(&other, NULL);
+        if (run % 4 > 0)
+            ((struct names *)rig.self)->step_bytes = 200 * (uint64_t)(run % 4);
         saved.bytes = (struct buffer){.heap = rig.outer_heap};
         saved.is_open = false;
         for (int i = 1; i <= COMMANDS; i++) {
@@ -547,6 +621,8 @@ static void answers_are_those_of_the_model(void **state)
                                     NAMES_FUTURE_REVISION, NAMES_LEASE_NOT_FOUND, NAMES_LEASE_EXISTS};
     for (size_t i = 0; i < sizeof met / sizeof *met; i++)
         assert_true(errors_seen[met[i]] > 20);
+    assert_true(seen.runs > 500 && seen.dead_leases > 100 && seen.deferrals > 5);
+    assert_true(seen.postponed > 500 && seen.inside_revisions > 20 && seen.split_revisions > 20);
 }
 
 int main(void)

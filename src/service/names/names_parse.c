@@ -21,22 +21,9 @@ static struct names_step *add_step(struct names *names, uint8_t kind)
     return step;
 }
 
-static enum names_error read_range(struct wire *wire, struct names_range *range)
+enum names_error names_parse_range(struct wire *wire, struct names_range *range)
 {
-    uint8_t flags = wire_u8(wire);
-    range->keys_only = (flags & 1) != 0;
-    range->count_only = (flags & 2) != 0;
-    range->uncounted = (flags & 4) != 0;
-    range->sort_order = wire_u8(wire);
-    range->sort_target = wire_u8(wire);
-    range->key = wire_bytes(wire);
-    range->end = wire_bytes(wire);
-    range->limit = wire_i64(wire);
-    range->revision = wire_i64(wire);
-    range->min_mod_revision = wire_i64(wire);
-    range->max_mod_revision = wire_i64(wire);
-    range->min_create_revision = wire_i64(wire);
-    range->max_create_revision = wire_i64(wire);
+    wire_range(wire, range);
     if (range->key.size == 0)
         return NAMES_EMPTY_KEY;
     return range->sort_order > NAMES_SORT_DESCEND || range->sort_target > NAMES_BY_VALUE ? NAMES_INVALID_SORT
@@ -61,7 +48,9 @@ static enum names_error read_put(struct wire *wire, struct names_put *put)
 
 static enum names_error read_delete(struct wire *wire, struct names_delete *deletion)
 {
-    deletion->prev_kv = (wire_u8(wire) & 1) != 0;
+    uint8_t flags = wire_u8(wire);
+    deletion->prev_kv = (flags & 1) != 0;
+    deletion->in_steps = (flags & 2) != 0;
     deletion->key = wire_bytes(wire);
     deletion->end = wire_bytes(wire);
     return deletion->key.size == 0 ? NAMES_EMPTY_KEY : NAMES_OK;
@@ -111,7 +100,7 @@ static enum names_error read_operation(const struct parser *parser, uint32_t lis
         return NAMES_TOO_MANY_OPS;
     switch (step->kind) {
     case NAMES_RANGE:
-        return read_range(parser->wire, &step->range);
+        return names_parse_range(parser->wire, &step->range);
     case NAMES_PUT:
         return read_put(parser->wire, &step->put);
     case NAMES_DELETE:

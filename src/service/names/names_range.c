@@ -1,4 +1,7 @@
-/* Reading: the keys of a range at a revision, and the events of a range from a revision on. */
+/* Reading the keys of a range at a revision.
+ *
+ * Whether a result is postponed must be the same on all members, and they differ in how much of an answer they build.
+ * So a *survey* first walks the keys without building anything, until it has done the work of one step. */
 #include "base/array.h"
 #include "service/names/names_state.h"
 
@@ -23,12 +26,6 @@ void names_result_end(struct names_call *call, const struct result_head *head)
 
 /* ---- Range ---- */
 
-static bool has_filters(const struct names_range *range)
-{
-    return range->min_mod_revision != 0 || range->max_mod_revision != 0 || range->min_create_revision != 0 ||
-           range->max_create_revision != 0;
-}
-
 static bool is_within(int64_t number, int64_t least, int64_t most)
 {
     return (least == 0 || number >= least) && (most == 0 || number <= most);
@@ -40,48 +37,52 @@ static bool passes(const struct names_range *range, const struct names_kv *kv)
            is_within(kv->create_revision, range->min_create_revision, range->max_create_revision);
 }
 
-static bool is_sorted_anew(const struct names_range *range)
+static struct names_walk walk_of(struct names *names, const struct names_range *range)
 {
-    return range->sort_target != NAMES_BY_KEY || range->sort_order == NAMES_SORT_DESCEND;
+    const struct names_moment named = {range->revision + (range->revision > 0), 0};
+    return names_walk(names, range->key, range->end, range->revision > 0 ? named : names_present(names));
 }
 
-static uint64_t limit_of(const struct names_range *range)
+static uint64_t items_ahead(const struct names_walk *walk)
 {
-    return range->limit > 0 ? (uint64_t)range->limit : INT64_MAX;
-}
-
-static int64_t revision_of(const struct names *names, const struct names_range *range)
-{
-    return range->revision > 0 ? range->revision : names_latest(names);
+    return walk->keys_end - walk->keys.rank + walk->past.end - walk->past.first;
 }
 
 uint64_t names_range_work(struct names *names, const struct names_range *range)
 {
-    struct names_walk walk = names_walk(names, range->key, range->end, revision_of(names, range));
-    uint64_t items = walk.keys_end - walk.keys.rank + walk.past.end - walk.past.first;
-    if (range->revision > 0 || has_filters(range) || is_sorted_anew(range))
+    const struct names_walk walk = walk_of(names, range);
+    uint64_t items = items_ahead(&walk), limit = names_range_limit(range);
+    if (range->revision > 0 || names_range_has_filters(range) || names_range_sorts(range))
         return items;
-    return range->count_only ? 0 : items < limit_of(range) ? items : limit_of(range);
+    return range->count_only ? 0 : items < limit ? items : limit;
+}
+
+static uint64_t changes_since(const struct names_walk *walk)
+{
+    struct names *names = walk->names;
+    if (!names_is_before(walk->moment, names_present(names)))
+        return 0;
+    return items_count(names_row(names, ROW_HISTORY)) - names_change_rank(names, walk->moment, (struct span){0});
 }
 
 /* For a past revision it undoes the changes since then, or goes through the keys if those are fewer. */
 static int64_t count_keys(struct names_walk walk, const struct names_range *range)
 {
-    int64_t count = (int64_t)(walk.keys_end - walk.keys.rank);
-    if (walk.revision == names_latest(walk.names))
-        return count;
     const struct items *history = names_row(walk.names, ROW_HISTORY);
-    struct items_cursor cursor = items_from(history, names_history_rank(walk.names, walk.revision + 1));
-    if (items_count(history) - cursor.rank > (uint64_t)count + walk.past.end - walk.past.first) {
-        count = 0;
+    uint64_t changes = changes_since(&walk);
+    int64_t count = 0;
+    if (changes > items_ahead(&walk)) {
         for (struct names_found found; names_walk_next(&walk, &found);)
             count++;
         return count;
     }
-    for (struct item change; items_next(&cursor, &change);) {
-        const uint8_t *kind = span_take(&change.value, 1);
-        if (kind != NULL && names_range_has(range->key, range->end, change.value))
-            count += (*kind == CHANGE_DELETED) - (*kind == CHANGE_CREATED);
+    const struct ranks ranks = {walk.keys.rank, walk.keys_end};
+    count = (int64_t)(ranks.end - ranks.first - names_count_dead(walk.names, ranks, walk.moment));
+    struct items_cursor cursor = items_from(history, items_count(history) - changes);
+    for (struct item item; items_next(&cursor, &item);) {
+        const struct names_change change = names_change_of(item);
+        if (names_range_has(range->key, range->end, change.key))
+            count += (change.kind == CHANGE_DELETED) - (change.kind == CHANGE_CREATED);
     }
     return count;
 }
@@ -102,7 +103,7 @@ static void answer_in_order(struct names_call *call, const struct names_range *r
         const struct names_kv kv = names_found_kv(call->names, &found);
         if (!passes(range, &kv))
             continue;
-        head->flag = head->kv_count == limit_of(range);
+        head->flag = head->kv_count == names_range_limit(range);
         if (head->flag || !add_kv(call, range, kv, head))
             return;
     }
@@ -114,21 +115,11 @@ struct candidate {
     uint64_t position; /* in the order of keys, which also decides between equals */
 };
 
-static int compare_numbers(int64_t a, int64_t b)
-{
-    return (a > b) - (a < b);
-}
-
 static bool comes_before(const struct names_range *range, const struct candidate *a, const struct candidate *b)
 {
     const struct names_kv x = names_kv_of(a->found.item.key, a->found.item.value);
     const struct names_kv y = names_kv_of(b->found.item.key, b->found.item.value);
-    int order = range->sort_target == NAMES_BY_VERSION  ? compare_numbers(x.version, y.version)
-                : range->sort_target == NAMES_BY_CREATE ? compare_numbers(x.create_revision, y.create_revision)
-                : range->sort_target == NAMES_BY_MOD    ? compare_numbers(x.mod_revision, y.mod_revision)
-                : range->sort_target == NAMES_BY_VALUE  ? span_compare(x.value, y.value)
-                                                        : compare_numbers((int64_t)a->position, (int64_t)b->position);
-    return order == 0 ? a->position < b->position : (order < 0) != (range->sort_order == NAMES_SORT_DESCEND);
+    return names_sorts_before(range, &x, &y, a->position < b->position);
 }
 
 /* Puts a candidate in the place of the top one. */
@@ -154,9 +145,8 @@ static void rise(const struct names_range *range, struct candidate *heap, size_t
 static void answer_sorted(struct names_call *call, const struct names_range *range, struct names_walk walk,
                           struct result_head *head)
 {
-    /* Without an order or a filter etcd reads one key more than the limit, and sorts only those. */
-    bool reads_all = range->sort_order != NAMES_SORT_NONE || has_filters(range);
-    uint64_t limit = limit_of(range), position = 0;
+    bool reads_all = names_range_sorts_all(range);
+    uint64_t limit = names_range_limit(range), position = 0;
     struct heap *memory = call->reply->heap; /* this is the answer's, which differs from member to member */
     struct candidate *heap = NULL;
     uint32_t count = 0, capacity = 0;
@@ -187,81 +177,127 @@ static void answer_sorted(struct names_call *call, const struct names_range *ran
     heap_free(memory, heap);
 }
 
+static void answer_keys(struct names_call *call, const struct names_range *range, struct names_walk walk,
+                        struct result_head *head)
+{
+    if (!range->count_only && !call->unbuilt)
+        (names_range_sorts(range) ? answer_sorted : answer_in_order)(call, range, walk, head);
+}
+
+/* ---- steps ---- */
+
+/* Walks on as far as the result needs, or to the end if it `counts`. False: the work of the command has filled a step
+ * before that. It always looks at one key at least. */
+static bool survey(struct names_call *call, const struct names_range *range, struct names_walk *walk, bool counts,
+                   int64_t *count)
+{
+    uint64_t wanted = range->count_only ? 0 : names_range_sorts_all(range) ? UINT64_MAX : names_range_limit(range) + 1;
+    bool with_values = !range->keys_only || range->sort_target == NAMES_BY_VALUE;
+    for (*count = 0; !names_walk_is_over(walk) && (counts || wanted > 0);) {
+        struct names_found found;
+        if (call->read_bytes > call->names->step_bytes)
+            return false;
+        walk->work = 0;
+        if (names_walk_step(walk, &found)) {
+            const struct names_kv kv = names_kv_of(found.item.key, found.item.value);
+            bool is_wanted = wanted > 0 && passes(range, &kv);
+            walk->work += kv.key.size + (is_wanted && with_values ? kv.value.size : 0);
+            wanted -= is_wanted;
+            ++*count;
+        }
+        call->read_bytes += walk->work;
+    }
+    return true;
+}
+
+/* A few single keys are never too much, and are not worth a survey. */
+static bool may_postpone(const struct names_call *call, const struct names_range *range)
+{
+    enum { FEW_OPERATIONS = 8 };
+    return range->in_steps && call->names->takes_steps &&
+           (range->end.size > 0 || call->names->step_count > FEW_OPERATIONS);
+}
+
+static void postpone(struct names_call *call, const struct names_range *range, struct names_moment moment,
+                     struct result_head *head)
+{
+    uint8_t *to = names_reply(call, WIRE_MOMENT_SIZE + wire_range_size(range));
+    head->flag = WIRE_POSTPONED;
+    if (to != NULL)
+        wire_put_range(wire_put_moment(to, moment), range);
+}
+
+static void answer_or_postpone(struct names_call *call, struct names_range range, struct names_walk walk,
+                               struct result_head *head)
+{
+    uint64_t undoing = range.uncounted ? 0 : changes_since(&walk) * NAMES_PASSED_BYTES;
+    if (!range.uncounted && (undoing == 0 || call->read_bytes + undoing <= call->names->step_bytes / 2)) {
+        call->read_bytes += undoing;
+        head->count = count_keys(walk, &range);
+        range.uncounted = true;
+    }
+    struct names_walk surveyed = walk;
+    int64_t count;
+    if (!survey(call, &range, &surveyed, !range.uncounted, &count)) {
+        postpone(call, &range, walk.moment, head);
+        return;
+    }
+    head->count = range.uncounted ? head->count : count;
+    answer_keys(call, &range, walk, head);
+}
+
 void names_answer_range(struct names_call *call, const struct names_range *range)
 {
     struct names *names = call->names;
     struct result_head head = names_result_begin(call, NAMES_RANGE);
     if (call->unbuilt)
         return;
-    const struct names_walk walk = names_walk(names, range->key, range->end, revision_of(names, range));
+    const struct names_walk walk = walk_of(names, range);
     head.revision = names_latest(names);
-    head.count = range->uncounted ? 0 : count_keys(walk, range);
-    if (!range->count_only)
-        (is_sorted_anew(range) ? answer_sorted : answer_in_order)(call, range, walk, &head);
+    if (may_postpone(call, range)) {
+        answer_or_postpone(call, *range, walk, &head);
+    } else {
+        head.count = range->uncounted ? 0 : count_keys(walk, range);
+        answer_keys(call, range, walk, &head);
+    }
     names_result_end(call, &head);
 }
 
-/* ---- events ---- */
-
-/* Returns whether the watch wants that change. */
-static bool add_event(struct names_call *call, const struct names_watch *watch, struct item change)
+void names_answer_previous(struct names_call *call, const struct names_delete *deletion, struct result_head *head)
 {
-    struct names *names = call->names;
-    const uint8_t *kind = span_take(&change.value, 1);
-    struct span key = change.value;
-    if (kind == NULL || (*kind == CHANGE_DELETED ? watch->no_delete : watch->no_put) ||
-        !names_range_has(watch->key, watch->end, key))
-        return false;
-    int64_t revision = (int64_t)item_key_number(change.key, 0, 8);
-    uint32_t number = (uint32_t)item_key_number(change.key, 8, 4);
-    struct names_kv kv = {.key = key, .mod_revision = revision}, previous;
-    if (*kind != CHANGE_DELETED)
-        (void)names_get_before(names, key, revision, number + 1, &kv);
-    bool has_previous = watch->prev_kv && *kind != CHANGE_CREATED && revision > names->state.numbers.compacted &&
-                        names_get_before(names, key, revision, 0, &previous);
-    uint8_t *to = names_reply(call, 1);
-    if (to != NULL)
-        *to = has_previous;
-    if (names_reply_kv(call, &kv) && has_previous)
-        (void)names_reply_kv(call, &previous);
-    return true;
+    const struct names_range range = {
+        .key = deletion->key, .end = deletion->end, .uncounted = true, .in_steps = deletion->in_steps};
+    if (may_postpone(call, &range))
+        answer_or_postpone(call, range, walk_of(call->names, &range), head);
+    else
+        answer_keys(call, &range, walk_of(call->names, &range), head);
 }
 
-enum names_error names_events(struct names_call *call)
+enum names_error names_piece(struct names_call *call)
 {
     struct names *names = call->names;
-    const struct names_numbers *numbers = &names->state.numbers;
-    uint8_t flags = wire_u8(&call->argument);
-    struct names_watch watch = {.prev_kv = (flags & 1) != 0, .no_put = (flags & 2) != 0, .no_delete = (flags & 4) != 0};
-    watch.from = wire_i64(&call->argument);
-    watch.bytes = wire_u32(&call->argument);
-    watch.key = wire_bytes(&call->argument);
-    watch.end = wire_bytes(&call->argument);
-    if (!wire_is_used_up(&call->argument))
+    const struct names_moment moment = wire_moment(&call->argument);
+    struct names_range range;
+    if (names_parse_range(&call->argument, &range) != NAMES_OK || !wire_is_used_up(&call->argument) ||
+        !names->takes_steps || moment.revision <= 0)
         return NAMES_MALFORMED;
-    if (numbers->compacted > 0 && watch.from < numbers->compacted &&
-        !rule_is_off(names->store.spec, SAFEGUARD_NAMES_COMPACTED))
+    if (names_is_before(names_present(names), moment))
+        return NAMES_FUTURE_REVISION;
+    if (moment.revision <= names->state.numbers.compacted)
         return NAMES_COMPACTED;
-    size_t at = call->reply->size, passed_bytes = 0;
-    int64_t next = watch.from > numbers->revision ? watch.from : numbers->revision + 1, last = 0;
-    uint32_t count = 0;
-    bool splits = rule_is_off(names->store.spec, SAFEGUARD_NAMES_WHOLE);
-    struct items_cursor cursor = items_from(names_row(names, ROW_HISTORY), names_history_rank(names, watch.from));
-    (void)names_reply(call, 12);
-    for (struct item change; !call->unbuilt && items_next(&cursor, &change);) {
-        int64_t revision = (int64_t)item_key_number(change.key, 0, 8);
-        bool is_full = last != 0 && call->reply->size - at + passed_bytes >= watch.bytes;
-        if (revision == last ? splits : is_full) {
-            next = last + 1;
-            break;
-        }
-        last = revision;
-        if (add_event(call, &watch, change))
-            count++;
-        else
-            passed_bytes += NAMES_PASSED_BYTES;
-    }
-    if (!call->unbuilt)
-        store_u32(wire_put_i64(call->reply->data + at, next), count);
+    struct names_walk walk = names_walk(names, range.key, range.end, moment), surveyed = walk;
+    int64_t count;
+    struct span next = survey(call, &range, &surveyed, !range.uncounted, &count) ? (struct span){0}
+                                                                                 : names_walk_key(&surveyed);
+    uint8_t *to = names_reply(call, 4 + next.size);
+    if (to != NULL)
+        wire_put_bytes(to, next);
+    struct result_head head = names_result_begin(call, NAMES_RANGE);
+    head.revision = names_latest(names);
+    head.count = range.uncounted ? 0 : count;
+    walk.keys_end = surveyed.keys.rank;
+    walk.past.end = surveyed.past.first;
+    answer_keys(call, &range, walk, &head);
+    names_result_end(call, &head);
     return NAMES_OK;
 }

@@ -10,12 +10,11 @@ static uint8_t *grow(struct names_writer *writer, size_t size)
     return to;
 }
 
-/* A number that is no member of its enum must not turn into one. */
 static void add_u8(struct names_writer *writer, uint32_t number)
 {
     uint8_t *to = grow(writer, 1);
     if (to != NULL)
-        *to = number < UINT8_MAX ? (uint8_t)number : UINT8_MAX;
+        *to = wire_enum(number);
 }
 
 static void add_flags(struct names_writer *writer, bool first, bool second, bool third)
@@ -70,20 +69,17 @@ struct names_writer names_begin_kv(struct buffer *out)
     return begin(out, NAMES_OP_KV);
 }
 
+static void add_range(struct names_writer *writer, const struct names_range *range)
+{
+    uint8_t *to = grow(writer, wire_range_size(range));
+    if (to != NULL)
+        wire_put_range(to, range);
+}
+
 void names_write_range(struct names_writer *writer, const struct names_range *range)
 {
     add_u8(writer, NAMES_RANGE);
-    add_flags(writer, range->keys_only, range->count_only, range->uncounted);
-    add_u8(writer, range->sort_order);
-    add_u8(writer, range->sort_target);
-    add_bytes(writer, range->key);
-    add_bytes(writer, range->end);
-    add_i64(writer, range->limit);
-    add_i64(writer, range->revision);
-    add_i64(writer, range->min_mod_revision);
-    add_i64(writer, range->max_mod_revision);
-    add_i64(writer, range->min_create_revision);
-    add_i64(writer, range->max_create_revision);
+    add_range(writer, range);
 }
 
 void names_write_put(struct names_writer *writer, const struct names_put *put)
@@ -100,7 +96,7 @@ void names_write_delete(struct names_writer *writer, const struct names_delete *
 {
     writer->writes = true;
     add_u8(writer, NAMES_DELETE);
-    add_flags(writer, deletion->prev_kv, false, false);
+    add_flags(writer, deletion->prev_kv, deletion->in_steps, false);
     add_bytes(writer, deletion->key);
     add_bytes(writer, deletion->end);
 }
@@ -210,10 +206,29 @@ bool names_compose_status(struct buffer *out)
 bool names_compose_events(struct buffer *out, const struct names_watch *watch)
 {
     struct names_writer writer = begin(out, NAMES_OP_EVENTS);
-    add_flags(&writer, watch->prev_kv, watch->no_put, watch->no_delete);
+    add_u8(&writer, (uint32_t)(watch->prev_kv | watch->no_put << 1 | watch->no_delete << 2 | watch->in_steps << 3));
     add_i64(&writer, watch->from);
     add_u32(&writer, watch->bytes);
     add_bytes(&writer, watch->key);
     add_bytes(&writer, watch->end);
+    if (watch->skip > 0)
+        add_i64(&writer, (int64_t)watch->skip);
+    return names_end(&writer);
+}
+
+bool names_compose_piece(struct buffer *out, const struct names_range *range, struct names_moment moment)
+{
+    struct names_writer writer = begin(out, NAMES_OP_PIECE);
+    uint8_t *to = grow(&writer, WIRE_MOMENT_SIZE);
+    if (to != NULL)
+        wire_put_moment(to, moment);
+    add_range(&writer, range);
+    return names_end(&writer);
+}
+
+bool names_compose_signers(struct buffer *out, struct span added)
+{
+    struct names_writer writer = begin(out, NAMES_OP_SIGNERS);
+    writer.failed = writer.failed || !buffer_append(out, added.data, added.size);
     return names_end(&writer);
 }

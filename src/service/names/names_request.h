@@ -11,8 +11,10 @@
  *     LEASE_TIME    i64 id, i64 1 for its keys or 0
  *     LEASES        empty
  *     STATUS        empty
- *     EVENTS        u8 flags, i64 from, u32 size of the piece, bytes key, bytes end
+ *     EVENTS        u8 flags, i64 from, u32 size of the piece, bytes key, bytes end, and perhaps i64 skip
  *     LOAD          i64 revision, then any number of kv (names_answer.h)
+ *     PIECE         i64 revision, u32 number, and what follows the kind of a RANGE
+ *     SIGNERS       empty, or a public key
  *
  *     operation  =  u8 kind, then for
  *         RANGE     u8 flags, u8 order, u8 target, bytes key, bytes end, i64 limit, i64 revision, 4 i64 of the filters
@@ -43,6 +45,10 @@ bool names_compose_lease_time(struct buffer *out, int64_t id, bool keys);
 bool names_compose_leases(struct buffer *out);
 bool names_compose_status(struct buffer *out);
 bool names_compose_events(struct buffer *out, const struct names_watch *watch);
+/* The range's own `revision` is ignored. The answer is NAMES_COMPACTED once that moment cannot be read any more. */
+bool names_compose_piece(struct buffer *out, const struct names_range *range, struct names_moment moment);
+/* `added` is empty in a read. Below LEVEL_STEPS the answer is NAMES_MALFORMED. */
+bool names_compose_signers(struct buffer *out, struct span added);
 
 /* ---- commands of several pieces ----
  *

@@ -38,15 +38,19 @@ static bool holds(const struct names_compare *compare, const struct names_kv *kv
 static bool judge(struct names *names, const struct names_compare *compare, struct work *work)
 {
     struct ranks ranks = names_ranks(names, compare->key, compare->end);
-    if (ranks.first == ranks.end)
-        return compare->target != NAMES_VALUE && holds(compare, &(struct names_kv){.version = 0});
-    struct items_cursor cursor = items_from(names_row(names, ROW_KEYS), ranks.first);
-    for (struct item item; cursor.rank < ranks.end && items_next(&cursor, &item);) {
-        const struct names_kv kv = names_kv_of(item.key, item.value);
-        if (++work->done > work->most || !holds(compare, &kv))
-            return false;
+    int64_t dead_lease = names_dead_lease(names, NULL);
+    uint64_t before = work->done;
+    while (ranks.first < ranks.end) {
+        const struct ranks dead = names_first_dead(names, ranks, names_present(names));
+        struct items_cursor cursor = items_from(names_row(names, ROW_KEYS), ranks.first);
+        for (struct item item; cursor.rank < dead.first && items_next(&cursor, &item);) {
+            const struct names_kv kv = names_kv_of(item.key, item.value);
+            if ((dead_lease == 0 || kv.lease != dead_lease) && (++work->done > work->most || !holds(compare, &kv)))
+                return false;
+        }
+        ranks.first = dead.end;
     }
-    return true;
+    return work->done > before || (compare->target != NAMES_VALUE && holds(compare, &(struct names_kv){.version = 0}));
 }
 
 /* Marks the steps that will run. */
@@ -92,6 +96,21 @@ static enum names_error check_range(struct names *names, const struct names_rang
     return NAMES_OK;
 }
 
+/* No large deletion can begin while a lease is dead (names_pending.c). */
+static bool must_wait(struct names *names)
+{
+    uint64_t cost = 0;
+    for (const struct names_step *step = names->steps; step < names->steps + names->step_count; step++) {
+        if (!step->taken || step->kind != NAMES_DELETE || step->deletion.end.size == 0)
+            continue;
+        if (names_dead_lease(names, NULL) == 0)
+            return false;
+        if (!names_fits_step(names, names_ranks(names, step->deletion.key, step->deletion.end), &cost))
+            return true;
+    }
+    return false;
+}
+
 static enum names_error check(struct names_call *call)
 {
     struct names *names = call->names;
@@ -111,6 +130,8 @@ static enum names_error check(struct names_call *call)
             error = check_range(names, &step->range, &work);
     if (work.done > work.most)
         return NAMES_TOO_MANY_OPS;
+    if (error == NAMES_OK && must_wait(names))
+        return names_wait(call);
     return error == NAMES_OK && bytes > 0 && !names_has_room(call, bytes) ? NAMES_NO_SPACE : error;
 }
 
@@ -129,15 +150,9 @@ static void run_delete(struct names_call *call, const struct names_delete *delet
 {
     struct names *names = call->names;
     struct result_head head = names_result_begin(call, NAMES_DELETE);
-    const struct ranks ranks = names_ranks(names, deletion->key, deletion->end);
-    struct items_cursor cursor = items_from(names_row(names, ROW_KEYS), ranks.first);
-    for (struct item item;
-         deletion->prev_kv && !call->unbuilt && cursor.rank < ranks.end && items_next(&cursor, &item);) {
-        const struct names_kv kv = names_kv_of(item.key, item.value);
-        head.kv_count += names_reply_kv(call, &kv);
-    }
-    names_delete(names, ranks);
-    head.count = (int64_t)(ranks.end - ranks.first);
+    if (deletion->prev_kv)
+        names_answer_previous(call, deletion, &head);
+    head.count = (int64_t)names_delete(names, names_ranks(names, deletion->key, deletion->end));
     head.revision = names_latest(names);
     names_result_end(call, &head);
 }

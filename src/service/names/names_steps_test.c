@@ -1,0 +1,191 @@
+/* No command does more than a step of work, however many keys it concerns. names_model_test.c checks the answers. */
+#include <stdio.h>
+
+#include "service/commands.h"
+#include "service/names/names_state.h"
+#include "service/names/names_testing.h"
+
+enum { KEYS = 20000, STEP_BYTES = 16 << 10, LEASE = 7, OTHER_LEASE = 8 };
+enum { WORK_MAX = 100000 }; /* as the rows count it; a look at each key would be more */
+
+static struct rig rig;
+static struct names *names;
+static const struct span first = {(const uint8_t *)"k", 1}, behind = {(const uint8_t *)"l", 1};
+
+static struct names_answer deliver(bool read)
+{
+    struct names_answer answer = rig_deliver(&rig, read);
+    assert_int_equal(answer.error, NAMES_OK);
+    assert_in_range(rig.reply.size, 0, 2 * STEP_BYTES);
+    assert_in_range(names->store.pool.usage.work, 0, WORK_MAX);
+    return answer;
+}
+
+static struct names_result result_of(struct names_answer answer)
+{
+    struct names_result result;
+    assert_true(names_take_result(&answer.rest, &result));
+    return result;
+}
+
+static void put_keys(char letter, int64_t lease)
+{
+    assert_true(names_compose_lease_grant(&rig.command, lease, 60));
+    (void)deliver(false);
+    for (int i = 0; i < KEYS; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "%c%05d", letter, i);
+        assert_true(names_compose_put(&rig.command, &(struct names_put){span_string(key), first, .lease = lease}));
+        (void)deliver(false);
+    }
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    rig_open(&rig, NULL);
+    names = rig.self;
+    names->step_bytes = STEP_BYTES;
+    put_keys('k', LEASE);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    rig_close(&rig);
+    return 0;
+}
+
+static int64_t count_at(int64_t revision)
+{
+    struct names_range range = {first, behind, .revision = revision, .count_only = true, .in_steps = true};
+    struct names_moment moment;
+    assert_true(names_compose_range(&rig.command, &range));
+    struct names_result result = result_of(deliver(true));
+    if (!result.postponed)
+        return result.count;
+    assert_true(names_take_postponed(result.kvs, &range, &moment));
+    int64_t count = 0;
+    for (range = (struct names_range){first, behind, .count_only = true}; range.key.size > 0; count += result.count) {
+        assert_true(names_compose_piece(&rig.command, &range, moment));
+        struct names_answer answer = deliver(true);
+        assert_true(names_take_piece(&answer.rest, &range.key, &result));
+    }
+    return count;
+}
+
+/* The keys went in the present revision. */
+static void check_deletion(uint64_t bytes_before)
+{
+    struct names_watch watch = {first, behind, names->state.numbers.revision, 1000, .prev_kv = true, .in_steps = true};
+    struct names_events events;
+    uint32_t count = 0;
+    int64_t revision = watch.from;
+    assert_true(names_has_pending(names));
+    assert_int_equal(count_at(0), 0);
+    assert_int_equal(count_at(revision - 1), KEYS);
+    while (names_has_pending(names)) {
+        assert_in_range(names_bytes(names), 0, bytes_before);
+        command_end(&rig.command, command_begin(&rig.command, OP_TICK, 0, 0));
+        assert_int_equal(deliver(false).revision, revision);
+    }
+    assert_int_equal(count_at(revision - 1), KEYS);
+    for (; watch.from == revision; count += events.count, watch.from = events.next, watch.skip = events.skip) {
+        assert_true(names_compose_events(&rig.command, &watch));
+        struct names_answer answer = deliver(true);
+        assert_true(names_take_events(&answer.rest, &events));
+    }
+    assert_int_equal(count, KEYS);
+}
+
+static void a_range_is_deleted_at_once_and_in_steps(void **state)
+{
+    (void)state;
+    uint64_t bytes = names_bytes(names);
+    assert_true(names_compose_delete(&rig.command, &(struct names_delete){first, behind, true, true}));
+    const struct names_result result = result_of(deliver(false));
+    assert_true(result.postponed && result.count == KEYS);
+    check_deletion(bytes);
+}
+
+static void a_lease_is_revoked_at_once_and_in_steps(void **state)
+{
+    (void)state;
+    uint64_t bytes = names_bytes(names);
+    assert_true(names_compose_lease_revoke(&rig.command, LEASE));
+    (void)deliver(false);
+    check_deletion(bytes);
+}
+
+static void large_leases_expire_one_after_the_other(void **state)
+{
+    (void)state;
+    put_keys('m', OTHER_LEASE);
+    int64_t revision = names->state.numbers.revision;
+    while (rig.tick_at_ns != SERVICE_NO_TICK) {
+        rig.delivery.time_ns = rig.tick_at_ns;
+        command_end(&rig.command, command_begin(&rig.command, OP_TICK, 0, 0));
+        int64_t ended = deliver(false).revision - revision;
+        assert_int_equal(names_service.item_count(names), (2 - ended) * KEYS);
+    }
+    assert_int_equal(items_count(names_row(names, ROW_KEYS)) + items_count(names_row(names, ROW_ATTACHED)), 0);
+}
+
+static void a_command_that_has_waited_in_vain_changes_nothing(void **state)
+{
+    (void)state;
+    struct buffer inner = {.heap = rig.outer_heap};
+    assert_true(names_compose_lease_revoke(&rig.command, LEASE));
+    (void)deliver(false);
+    assert_true(names_compose_lease_grant(&inner, LEASE, 60));
+    assert_true(buffer_append(&rig.command, inner.data, inner.size));
+    assert_true(span_equal(rig_deliver_raw(&rig, false), span_string(SERVICE_DEFERRED)));
+    size_t start = command_begin(&rig.command, OP_TX_AWAIT, 0, 2);
+    assert_true(command_argument(&rig.command, span_of((uint8_t[8]){0}, 8)) &&
+                command_argument(&rig.command, buffer_span(&inner)));
+    command_end(&rig.command, start);
+    assert_int_equal(rig_deliver(&rig, false).error, NAMES_BUSY);
+    assert_false(names_lease_exists(names, LEASE));
+}
+
+/* Older members would not follow. */
+static void nothing_goes_in_steps_at_an_older_level(void **state)
+{
+    (void)state;
+    rig.delivery.level = LEVEL_STEPS - 1;
+    assert_true(names_compose_delete(&rig.command, &(struct names_delete){first, behind, true, true}));
+    const struct names_result result = result_of(rig_deliver(&rig, false));
+    assert_true(!result.postponed && result.kv_count == KEYS && !names_has_pending(names));
+    assert_true(names_compose_signers(&rig.command, span_of((uint8_t[NAMES_SIGNER_SIZE]){1}, NAMES_SIGNER_SIZE)));
+    assert_int_equal(rig_deliver(&rig, false).error, NAMES_MALFORMED);
+}
+
+static void the_signers_that_were_added_last_are_kept(void **state)
+{
+    (void)state;
+    uint8_t key[NAMES_SIGNER_SIZE] = {0};
+    for (uint32_t i = 1; i <= 2 * NAMES_SIGNERS_MAX + 2; i++) {
+        store_u32(key, i % 2 == 0 ? 0 : i);
+        assert_true(names_compose_signers(&rig.command, span_of(key, sizeof key)));
+        (void)deliver(false);
+    }
+    assert_true(names_compose_signers(&rig.command, (struct span){0}));
+    struct span listed = deliver(true).rest;
+    assert_int_equal(listed.size, NAMES_SIGNERS_MAX * sizeof key);
+    assert_int_equal(load_u32(listed.data), 5);
+    assert_int_equal(load_u32(listed.data + listed.size - sizeof key), 0);
+    assert_false(names_has_pending(names));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_range_is_deleted_at_once_and_in_steps, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_lease_is_revoked_at_once_and_in_steps, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(large_leases_expire_one_after_the_other, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_command_that_has_waited_in_vain_changes_nothing, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(nothing_goes_in_steps_at_an_older_level, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_signers_that_were_added_last_are_kept, set_up, tear_down)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

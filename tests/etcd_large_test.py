@@ -1,0 +1,145 @@
+#!/usr/bin/python3
+# test: quick --protocol raft
+# test: long --protocol pbft
+"""Responses, deletions and events that take several steps are what one step would have given.
+
+Under PBFT the client talks to a gateway, which has no copy and must ask the group for each piece.
+"""
+import argparse
+import base64
+import http.client
+import itertools
+import json
+import random
+import tempfile
+
+from support.etcd import Client, NamesCluster
+from support.waiting import TIMEOUT_S, make_nodes_patient
+
+KEYS, LEASE = 6000, 7  # with these values they fill three steps
+ALL = {"key": b"k/", "range_end": b"k0"}
+FIELDS = ["key", "version", "create_revision", "mod_revision", "value"]  # by the number of a sort target
+
+
+def fill(client, lease=0):
+    """Returns the keys as they are then."""
+    dice, stored = random.Random(1), {}
+    numbers = dice.sample(range(KEYS), KEYS) + list(range(0, KEYS, 60))
+    for at in range(0, len(numbers), 100):
+        puts = [{"key": b"k/%08d" % n, "value": dice.randbytes(400), "lease": lease} for n in numbers[at:at + 100]]
+        revision = client("Txn", success=[{"put": put} for put in puts])["header"]["revision"]
+        for put in puts:
+            old = stored.get(put["key"], {"version": 0, "create_revision": revision})
+            stored[put["key"]] = {name: value for name, value in put.items() if value} | {
+                "version": old["version"] + 1, "create_revision": old["create_revision"], "mod_revision": revision}
+    return [stored[key] for key in sorted(stored)]
+
+
+def expected(kvs, limit=0, sort_order=0, sort_target=0, min_mod_revision=0, keys_only=0, count_only=0, **_):
+    found = [] if count_only else [kv for kv in kvs if kv["mod_revision"] >= min_mod_revision]
+    if limit and not sort_order and not min_mod_revision:
+        found = found[:limit + 1]
+    found.sort(key=lambda kv: kv[FIELDS[sort_target]], reverse=sort_order == 2)
+    shown = [{name: value for name, value in kv.items() if name != "value" or not keys_only}
+             for kv in found[:limit or None]]
+    reply = {"kvs": shown, "more": int(len(found) > len(shown)), "count": len(kvs)}
+    return {name: value for name, value in reply.items() if value}
+
+
+def body_of(reply):
+    return {name: value for name, value in reply.items() if name != "header"}
+
+
+def as_json(kv):
+    return {name: base64.b64encode(value).decode() if isinstance(value, bytes) else str(value)
+            for name, value in kv.items()}
+
+
+def post(connection, path, body):
+    connection.request("POST", "/v3/" + path, json.dumps(body))
+    return connection.getresponse()
+
+
+def check_ranges(client, port, kvs):
+    middle = kvs[0]["mod_revision"] // 2
+    for options in [{}, {"limit": 4000}, {"limit": KEYS}, {"limit": KEYS - 1}, {"serializable": 1},
+                    {"min_mod_revision": middle, "limit": 2500}, {"min_mod_revision": 1 << 40},
+                    {"sort_order": 2}, {"sort_order": 2, "limit": 1}, {"sort_target": 3, "limit": 3000},
+                    {"sort_order": 2, "sort_target": 1, "limit": 3000}, {"sort_order": 1, "sort_target": 2},
+                    {"sort_order": 1, "sort_target": 4, "keys_only": 1, "limit": 10}]:
+        assert body_of(client("Range", **ALL, **options)) == expected(kvs, **options), options
+    nested = client("Txn", success=[{"range": ALL}, {"txn": {"success": [{"range": ALL | {"sort_order": 2}}]}},
+                                    {"range": {"key": kvs[0]["key"]}}])["responses"]
+    assert [body_of(nested[0]["range"]), body_of(nested[1]["txn"]["responses"][0]["range"]),
+            body_of(nested[2]["range"])] == [expected(kvs), expected(kvs, sort_order=2), expected(kvs[:1])]
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=TIMEOUT_S)
+    for _ in range(2):
+        reply = json.load(post(connection, "kv/txn", {"success": [{"request_range": as_json(ALL)}]}))
+        assert reply["responses"][0]["response_range"]["kvs"] == [as_json(kv) for kv in kvs]
+
+
+def watch(client, **create):
+    stream = client.stream("Watch", create=create)
+    assert stream.hear()["created"]
+    return stream
+
+
+def check_deletion(client, port, kvs, delete):
+    """`delete` returns its reply."""
+    whole, pieces = watch(client, **ALL, prev_kv=1), watch(client, **ALL, prev_kv=1, fragment=1)
+    single, other = watch(client, key=kvs[-1]["key"]), watch(client, key=b"other")
+    lines = post(http.client.HTTPConnection("127.0.0.1", port, timeout=TIMEOUT_S), "watch",
+                 {"create_request": as_json(ALL) | {"prev_kv": True}})
+    assert json.loads(lines.readline())["result"]["created"]
+    revision = delete()["header"]["revision"]
+    client("Txn", success=[{"put": {"key": b"other"}}, {"put": {"key": kvs[-2]["key"]}}])
+    assert [kv["version"] for kv in client("Range", **ALL)["kvs"]] == [1]
+    for options in {}, {"count_only": 1}, {"limit": 5}:
+        assert body_of(client("Range", **ALL, revision=revision - 1, **options)) == expected(kvs, **options), options
+
+    events = [{"type": 1, "kv": {"key": kv["key"], "mod_revision": revision}, "prev_kv": kv} for kv in kvs]
+    late = watch(client, **ALL, prev_kv=1, start_revision=revision)
+    assert whole.hear()["events"] == events == late.hear()["events"]
+    fragments = [pieces.hear()]
+    while "fragment" in fragments[-1]:
+        fragments.append(pieces.hear())
+    assert len(fragments) > 1 and list(itertools.chain(*(reply["events"] for reply in fragments))) == events
+    assert [event["kv"] for event in single.hear()["events"]] == [events[-1]["kv"]]
+    for stream in whole, late, pieces, other:
+        assert [event["kv"]["mod_revision"] for event in stream.hear()["events"]] == [revision + 1]
+    in_json = [json.loads(lines.readline())["result"]["events"] for _ in range(2)]
+    assert [event["prev_kv"] for event in in_json[0]] == [as_json(kv) for kv in kvs] and len(in_json[1]) == 1
+    for stream in whole, late, pieces, single, other, lines:
+        stream.close()
+    client("DeleteRange", **ALL)
+
+
+def delete_between_reads(client, kvs):
+    """Each operation of a Txn sees those before it."""
+    reply = client("Txn", success=[{"put": {"key": b"j"}}, {"range": {"key": b"j", "range_end": b"k0"}},
+                                   {"delete": ALL | {"prev_kv": 1}}, {"range": ALL}])
+    _, before, deletion, after = reply["responses"]
+    assert before["range"]["kvs"][0]["key"] == b"j" and before["range"]["kvs"][1:] == kvs
+    assert body_of(deletion["delete"]) == {"deleted": KEYS, "prev_kvs": kvs} and body_of(after["range"]) == {}
+    return reply
+
+
+def main():
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--protocol", default="raft")
+    make_nodes_patient()
+    with tempfile.TemporaryDirectory() as folder, NamesCluster(folder, parser.parse_args().protocol) as cluster:
+        port = cluster.etcd_ports[-1]
+        with Client(port) as client:
+            kvs = fill(client)
+            check_ranges(client, port, kvs)
+            check_deletion(client, port, kvs, lambda: delete_between_reads(client, kvs))
+            client("LeaseGrant", id=LEASE, ttl=3600)
+            leased = fill(client, LEASE)
+            assert client("LeaseTimeToLive", id=LEASE, keys=1)["keys"] == [kv["key"] for kv in leased]
+            check_deletion(client, port, leased, lambda: client("LeaseRevoke", id=LEASE))
+        cluster.check_alive("at the end")
+
+
+if __name__ == "__main__":
+    main()
