@@ -15,7 +15,7 @@ static json_t *nodes_with(const json_t *nodes, const char *path)
     return ids;
 }
 
-static const json_t *node_of(const struct exam *exam, const json_t *id)
+static const json_t *exposed_node(const struct exam *exam, const json_t *id)
 {
     return figure_find(exam->nodes, "node", id_in(id));
 }
@@ -23,7 +23,7 @@ static const json_t *node_of(const struct exam *exam, const json_t *id)
 /* A password for "default" would also shut out the clients of etcd that have only a certificate. */
 static void advise_on_redis(struct advice advice, const json_t *ids)
 {
-    const json_t *node = node_of(advice.exam, json_array_get(ids, 0));
+    const json_t *node = exposed_node(advice.exam, json_array_get(ids, 0));
     remedy_begin(advice, "To leave backups and administration to a new user, admin");
     step_redis(advice, node, "ACL SETUSER admin on \">$ADMIN_PASSWORD\" allkeys allchannels allcommands");
     step_redis(advice, node,
@@ -35,7 +35,7 @@ static void advise_on_etcd(struct advice advice, const json_t *ids)
 {
     remedy_begin(advice, "When etcd's clients use only ports that demand a certificate");
     FOR_EACH (id, ids) {
-        const json_t *node = node_of(advice.exam, id);
+        const json_t *node = exposed_node(advice.exam, id);
         step_restart(advice, node,
                      figure_at(node, "tls") != NULL ? SETTINGS("etcd-port", "0", "tls-auth-clients", "yes")
                                                     : SETTINGS("etcd-port", "0"));

@@ -357,12 +357,26 @@ static void a_refilled_member_has_no_vote_in_this_view(void **state)
     json_decref(nodes);
 }
 
+static void an_open_port_of_any_node_undoes_the_guard_of_an_etcd_port(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1,2,3]");
+    tell(nodes, 2, "{\"exposure\": {\"redis_port\": 1}}");
+    tell(nodes, 3, "{\"exposure\": {\"peer_port\": 1}}");
+    assert_false(advises(nodes, "etcd-keys-exposed"));
+    tell(nodes, 1, "{\"exposure\": {\"guards_etcd\": 1}}");
+    assert_true(advises(nodes, "the Redis port of node 2") && advises(nodes, "ACL SETUSER default -@admin"));
+    assert_true(advises(nodes, "the peer port of node 3") && advises(nodes, "CONFIG SET tls-cluster yes"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_shard_may_change_its_leader_unless_reads_fail),
         cmocka_unit_test(a_node_of_a_sharded_cluster_needs_no_vote),
         cmocka_unit_test(a_gateway_cannot_judge_its_own_clock),
+        cmocka_unit_test(an_open_port_of_any_node_undoes_the_guard_of_an_etcd_port),
         cmocka_unit_test(slow_round_trips_of_a_closed_connection_are_forgotten),
         cmocka_unit_test(a_short_table_has_the_changing_and_the_busiest_shards),
         cmocka_unit_test(a_shard_has_no_leader_that_only_a_bystander_remembers),

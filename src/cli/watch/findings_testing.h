@@ -15,6 +15,7 @@
 #include "cli/watch/figures.c"
 #include "cli/watch/findings.c"
 #include "cli/watch/findings_disks.c"
+#include "cli/watch/findings_exposure.c"
 #include "cli/watch/findings_groups.c"
 #include "cli/watch/findings_members.c"
 #include "cli/watch/findings_memory.c"

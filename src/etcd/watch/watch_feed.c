@@ -9,7 +9,7 @@ enum {
     SMALL_BYTES = ETCD_ROOM_BYTES / 2, /* of events; half leaves room for the encoding of their response */
     FEED_PIECES_A_TURN = 64,
     BEHIND_PIECES_A_TURN = 16, /* so that other work gets between */
-    BYTES_A_TURN = 2 << 20,    /* the same, for the pieces of either kind */
+    BYTES_A_TURN = 1 << 19,    /* the same, for the pieces of either kind */
 };
 /* Without a copy, the feed polls often after a change, and less and less often while nothing happens. */
 static const int64_t REST_NS_MIN = NS_PER_MS, REST_NS_MAX = 50 * NS_PER_MS;

@@ -100,13 +100,13 @@ struct items_cursor names_lease_keys(struct names *names, int64_t id)
     return items_from(names_row(names, ROW_ATTACHED), rank);
 }
 
-/* Are its keys too many to be deleted in one step? */
-static bool is_large(struct names *names, int64_t id)
+/* Is it more work than that to delete its keys? */
+static bool is_larger(struct names *names, int64_t id, uint64_t most)
 {
     struct items_cursor cursor = names_lease_keys(names, id);
     uint64_t cost = 0, count = 0;
     for (struct span key; names->takes_steps && names_lease_next_key(&cursor, id, &key); count++)
-        if (!names_fits_step(names, names_ranks(names, key, (struct span){0}), &cost) && count > 0)
+        if (!names_deletion_fits(names, names_ranks(names, key, (struct span){0}), &cost, most) && count > 0)
             return true;
     return false;
 }
@@ -114,7 +114,7 @@ static bool is_large(struct names *names, int64_t id)
 /* A large lease cannot end while a deletion is pending (names_pending.c). */
 static bool must_wait(struct names *names, int64_t id)
 {
-    return names_has_pending(names) && is_large(names, id);
+    return names_has_pending(names) && is_larger(names, id, names->step_bytes);
 }
 
 static void delete_keys(struct names *names, int64_t id)
@@ -132,7 +132,7 @@ static void delete_keys(struct names *names, int64_t id)
 
 static void revoke(struct names *names, const struct lease *lease)
 {
-    if (is_large(names, lease->id))
+    if (!names_has_pending(names) && is_larger(names, lease->id, names_tick_bytes(names)))
         names_mark_lease_dead(names, lease->id);
     else
         delete_keys(names, lease->id);
@@ -203,7 +203,7 @@ void names_leases_expire(struct names *names)
     struct lease first, lease;
     for (int i = 0; i < EXPIRED_AT_ONCE && first_due(names, &first) && first.deadline_ms <= numbers->clock_ms; i++) {
         bool goes_on = find(names, first.id, &lease) && left_ms_of(numbers, &lease) > 0;
-        if (names->deleted_bytes > names->step_bytes || (!goes_on && must_wait(names, first.id)))
+        if (names->deleted_bytes > names_tick_bytes(names) || (!goes_on && must_wait(names, first.id)))
             return;
         items_erase(names_row(names, ROW_DEADLINES), 0, 1);
         if (goes_on)
@@ -283,7 +283,7 @@ static bool has_key_put_after(struct names *names, int64_t id, int64_t revision)
     if (revision >= names->state.numbers.revision)
         return false;
     struct names_kv kv;
-    if (revision >= names->state.numbers.compacted && is_large(names, id)) {
+    if (revision >= names->state.numbers.compacted && is_larger(names, id, names->step_bytes)) {
         struct items_cursor cursor = items_from(names_row(names, ROW_HISTORY), names_history_rank(names, revision + 1));
         for (struct item item; items_next(&cursor, &item);) {
             const struct names_change change = names_change_of(item);

@@ -594,7 +594,7 @@ static void answers_are_those_of_the_model(void **state)
         rig_open(&rig, NULL);
         rig_open(&other, NULL);
         if (run % 4 > 0)
-            ((struct names *)rig.self)->step_bytes = 200 * (uint64_t)(run % 4);
+            ((struct names *)rig.self)->step_bytes = (uint64_t[]){0, 200, 600, 5000}[run % 4];
         saved.bytes = (struct buffer){.heap = rig.outer_heap};
         saved.is_open = false;
         for (int i = 1; i <= COMMANDS; i++) {

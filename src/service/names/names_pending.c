@@ -8,8 +8,8 @@
  *     live key, and it is counted or passed over in one search.
  *   - The keys of a *dead lease* lie anywhere, but ATTACHED lists them in order, so two searches count those of a range.
  *
- * Nothing could count the keys that are dead in both ways. So there are runs, or there is one dead lease, and a large
- * deletion that would break this rule waits. */
+ * Nothing could count the keys that are dead in both ways. So there are runs, or there is one dead lease. A
+ * deletion that would break this rule is done at once if it fits into one step, and otherwise waits. */
 #include "service/names/names_state.h"
 
 enum { DELETED_KEY_COST = 256 }; /* beside its bytes, which are copied */
@@ -169,19 +169,19 @@ static uint64_t cost_of(struct item item)
     return DELETED_KEY_COST + item.key.size + item.value.size;
 }
 
-/* Adds the cost of these keys until that is over a step, and returns the rank at which it has stopped. */
-static uint64_t add_cost(struct names *names, struct ranks ranks, uint64_t *cost)
+/* Adds the cost of these keys until that is over `most`, and returns the rank at which it has stopped. */
+static uint64_t add_cost(struct names *names, struct ranks ranks, uint64_t *cost, uint64_t most)
 {
     struct items_cursor cursor = items_from(names_row(names, ROW_KEYS), ranks.first);
-    for (struct item item; *cost <= names->step_bytes && cursor.rank < ranks.end && items_next(&cursor, &item);)
+    for (struct item item; *cost <= most && cursor.rank < ranks.end && items_next(&cursor, &item);)
         *cost += cost_of(item);
     return cursor.rank;
 }
 
-bool names_fits_step(struct names *names, struct ranks ranks, uint64_t *cost)
+bool names_deletion_fits(struct names *names, struct ranks ranks, uint64_t *cost, uint64_t most)
 {
-    (void)add_cost(names, ranks, cost);
-    return *cost <= names->step_bytes;
+    (void)add_cost(names, ranks, cost, most);
+    return *cost <= most;
 }
 
 static void move_key_of_dead_lease(struct names *names, uint64_t rank)
@@ -230,16 +230,16 @@ void names_make_way(struct names *names, struct span key)
 
 void names_pending_step(struct names *names)
 {
-    uint64_t cost = 0;
-    for (struct run run; cost <= names->step_bytes && run_at(names, 0, &run);)
-        run_cut(names, &run, (struct ranks){run.ranks.first, add_cost(names, run.ranks, &cost)});
-    for (int64_t lease; cost <= names->step_bytes && (lease = names_dead_lease(names, NULL)) != 0;) {
+    uint64_t cost = 0, most = names_tick_bytes(names);
+    for (struct run run; cost <= most && run_at(names, 0, &run);)
+        run_cut(names, &run, (struct ranks){run.ranks.first, add_cost(names, run.ranks, &cost, most)});
+    for (int64_t lease; cost <= most && (lease = names_dead_lease(names, NULL)) != 0;) {
         struct items_cursor cursor = names_lease_keys(names, lease);
         struct span key;
         struct ranks ranks = {0, 0};
         if (names_lease_next_key(&cursor, lease, &key))
             ranks = names_ranks(names, key, (struct span){0});
-        (void)add_cost(names, ranks, &cost);
+        (void)add_cost(names, ranks, &cost, most);
         if (ranks.first == ranks.end || move_dead_among(names, ranks) == 0)
             note_remove(names, 0); /* only a checkpoint that was made up has such a note */
     }
@@ -264,8 +264,8 @@ static uint64_t mark_dead(struct names *names, struct ranks ranks)
 
 uint64_t names_delete(struct names *names, struct ranks ranks)
 {
-    if (names->takes_steps && !names_fits_step(names, ranks, &names->deleted_bytes) && ranks.end - ranks.first > 1 &&
-        names_dead_lease(names, NULL) == 0)
+    if (names->takes_steps && !names_deletion_fits(names, ranks, &names->deleted_bytes, names_tick_bytes(names)) &&
+        ranks.end - ranks.first > 1 && names_dead_lease(names, NULL) == 0)
         return mark_dead(names, ranks);
     ranks.end -= move_dead_among(names, ranks);
     names_delete_now(names, ranks);

@@ -97,6 +97,12 @@ static inline int64_t names_latest(const struct names *names)
     return names->state.numbers.revision + (names->changes > 0);
 }
 
+/* The work of one tick, and of a deletion that can leave more to ticks. A node proposes up to 16 ticks at once. */
+static inline uint64_t names_tick_bytes(const struct names *names)
+{
+    return names->step_bytes / 8;
+}
+
 /* The moment behind all changes so far. */
 static inline struct names_moment names_present(const struct names *names)
 {
@@ -223,8 +229,8 @@ struct names_kv names_found_kv(struct names *names, const struct names_found *fo
 uint64_t names_delete(struct names *names, struct ranks ranks);
 /* The same for all keys of a lease that has some. Nothing may be pending. */
 void names_mark_lease_dead(struct names *names, int64_t id);
-/* Adds the work of deleting these keys to `cost`. False: that is more than one step. */
-bool names_fits_step(struct names *names, struct ranks ranks, uint64_t *cost);
+/* Adds the work of deleting these keys to `cost`. False: that is over `most`, and it has stopped counting. */
+bool names_deletion_fits(struct names *names, struct ranks ranks, uint64_t *cost, uint64_t most);
 /* Before that key is stored. */
 void names_make_way(struct names *names, struct span key);
 /* Moves some dead keys to the history. */

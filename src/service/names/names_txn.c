@@ -105,7 +105,8 @@ static bool must_wait(struct names *names)
             continue;
         if (names_dead_lease(names, NULL) == 0)
             return false;
-        if (!names_fits_step(names, names_ranks(names, step->deletion.key, step->deletion.end), &cost))
+        const struct ranks ranks = names_ranks(names, step->deletion.key, step->deletion.end);
+        if (!names_deletion_fits(names, ranks, &cost, names->step_bytes))
             return true;
     }
     return false;
