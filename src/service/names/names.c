@@ -107,7 +107,8 @@ static enum names_error status(struct names_call *call)
         to = wire_put_i64(to, (int64_t)items_count(names_row(names, ROW_LEASES)));
         wire_put_i64(to, (int64_t)names_bytes(names));
     }
-    if (row_store_refuses(&names->store) && (to = names_reply(call, 1)) != NULL)
+    /* While a deletion is pending, a put that lacks room waits for it, and is not refused. */
+    if (row_store_refuses(&names->store) && !names_has_pending(names) && (to = names_reply(call, 1)) != NULL)
         *to = 1;
     return NAMES_OK;
 }

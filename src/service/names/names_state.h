@@ -137,6 +137,8 @@ static inline bool names_note_at(const struct names *names, uint64_t rank, enum 
 /* Appends so many bytes to the answer, for the caller to fill. NULL: the answer is left unbuilt. */
 uint8_t *names_reply(struct names_call *call, size_t size);
 bool names_reply_kv(struct names_call *call, const struct names_kv *kv);
+/* For a command that must wait for a pending deletion. Defers it if it may wait. */
+enum names_error names_wait(struct names_call *call);
 
 /* ---- names_memory.c ---- */
 
@@ -148,8 +150,6 @@ void names_contents(void *self, struct row_contents *out);
 void names_give_way(struct names *names);
 /* Whether the state may grow by so many bytes. If not, the call may have been marked as deferred. */
 bool names_has_room(struct names_call *call, uint64_t bytes);
-/* For a command that must wait for a pending deletion. Defers it if it may wait. */
-enum names_error names_wait(struct names_call *call);
 
 /* ---- names_keys.c ---- */
 
