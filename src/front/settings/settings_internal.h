@@ -13,7 +13,8 @@ enum option_state {
     OWN_SETTLED, /* the cluster has had this value, or the option is not given */
     OWN_IGNORED,
     OWN_DUE,     /* the cluster is to get it */
-    OWN_OFFERED, /* the record is to get it, unless that has a higher value */
+    OWN_OFFERED, /* the record is to get it, unless that has a higher value. For a maxmemory that is not given:
+                    the record is to have no limit, if this node has more data than that limit allows */
 };
 
 struct own_option {
@@ -47,7 +48,8 @@ struct cluster_settings {
     bool reads, wants_read, replaces;
     bool has_news;            /* the next turn looks at once */
     int64_t look_ns, read_ns; /* the next look, and a gateway's next read */
-    bool has_compared;        /* the log has been told where the options differ */
+    uint32_t compares_from; /* the first option of which the log has yet to be told whether it differs */
+    int64_t offers_end_ns;  /* after the level has risen, the nodes have until then to fill the record */
 
     bool has_own_maxmemory, raise_is_due; /* both from CONFIG SET */
     int64_t etcd_history, usual_etcd_history;

@@ -224,6 +224,25 @@ static void an_upgrade_keeps_the_stored_settings_and_takes_the_highest_maxmemory
     ask(client, "DBSIZE", ":1");
 }
 
+static void an_upgrade_sets_no_limit_below_the_data_of_a_node_that_had_none(void **state)
+{
+    (void)state;
+    found_with_seeds();
+    set_level(LEVEL_CLUSTER_SETTINGS - 1);
+    struct connection *client = connect_to(1);
+    ask(client, "SETRANGE a 50000 x", ":*");
+    memset(hosts, 0, sizeof hosts);
+    restart(1, .past = PAST_UNKNOWN);
+    restart(2, .past = PAST_UNKNOWN);
+    restart(3, .maxmemory = 2000, .past = PAST_UNKNOWN);
+    let_peers_speak(LEVEL_NEWEST);
+    pass(9000);
+    all_have("noeviction", 0);
+    has_logged(3, "node 3 has the option maxmemory 2000, but the cluster keeps its 0");
+    restart(3, .maxmemory = 3000);
+    all_have("noeviction", 3000);
+}
+
 static void a_damaged_note_changes_nothing(void **state)
 {
     (void)state;
@@ -280,6 +299,7 @@ int main(void)
         TEST(nodes_follow_a_maxmemory_that_was_raised_but_not_one_that_was_lowered),
         TEST(an_old_note_evicts_nothing),
         TEST(an_upgrade_keeps_the_stored_settings_and_takes_the_highest_maxmemory),
+        TEST(an_upgrade_sets_no_limit_below_the_data_of_a_node_that_had_none),
         TEST(a_damaged_note_changes_nothing),
         TEST(a_group_gets_the_settings_of_a_node_that_does_not_host_it),
         TEST(the_users_of_a_node_that_joins_stay_at_that_node),

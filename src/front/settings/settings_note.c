@@ -179,7 +179,7 @@ bool cluster_settings_begin(struct front *front, const struct settings_setup *se
     for (uint32_t place = 0; place < OWN_OPTION_COUNT; place++) {
         struct own_option now = option_now(front, setup, place), *option = &settings->options[place];
         bool counts = !settings->arrives && !is_gateway;
-        if (counts && !has_note && now.given)
+        if (counts && !has_note && (now.given || (place == OWN_MAXMEMORY && setup->past == PAST_UNKNOWN)))
             now.state = state_without_note(place, setup->past);
         *option = counts && has_note ? compared(place, *option, now) : now;
     }

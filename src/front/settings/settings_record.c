@@ -9,7 +9,7 @@
 #include "node/node_members.h"
 
 enum { RECORD_SIZE = 8 * (2 + RECORD_VALUE_COUNT) };
-static const int64_t GATEWAY_READ_NS = 5 * NS_PER_S;
+static const int64_t GATEWAY_READ_NS = 5 * NS_PER_S, OFFERS_NS = 5 * NS_PER_S;
 
 static struct span record_store(const struct settings_record *record, uint8_t out[RECORD_SIZE])
 {
@@ -61,6 +61,14 @@ int64_t settings_record_value(const struct cluster_settings *settings, uint32_t 
     return value_in(settings, &settings->record, place);
 }
 
+/* A node that has had no limit must not lose its keys to that of a smaller node when the level rises. */
+static bool lifts_limit(const struct front *front, const struct settings_record *record)
+{
+    const struct own_option *option = &front->cluster_settings->options[OWN_MAXMEMORY];
+    uint64_t limit = (uint64_t)maxmemory_in(front->cluster_settings, record);
+    return option->state == OWN_OFFERED && !option->given && limit != 0 && front_data_bytes(front) > limit + limit / 8;
+}
+
 /* The record with the changes that this node has yet to store. */
 static struct settings_record record_wanted(const struct front *front)
 {
@@ -71,12 +79,17 @@ static struct settings_record record_wanted(const struct front *front)
     for (uint32_t place = OWN_MAXMEMORY; place <= OWN_ETCD_HISTORY; place++) {
         const struct own_option *option = &settings->options[place];
         int64_t *value = &wanted.values[place - OWN_MAXMEMORY];
-        bool changes = option->state == OWN_DUE ? option->given || *value == option->value
-                                                : option->state == OWN_OFFERED && is_higher(option->value, *value);
+        bool changes = option->state == OWN_DUE
+                           ? option->given || *value == option->value
+                           : option->state == OWN_OFFERED && option->given && is_higher(option->value, *value);
         if (changes)
             *value = option->given ? option->value : RECORD_ABSENT;
         if (changes && place == OWN_MAXMEMORY)
             wanted.values[RECORD_RAISED] = RECORD_ABSENT;
+    }
+    if (lifts_limit(front, &wanted)) {
+        wanted.values[RECORD_MAXMEMORY] = 0;
+        wanted.values[RECORD_RAISED] = RECORD_ABSENT;
     }
     int64_t own = (int64_t)front->options.memory_bytes_max;
     if (settings->raise_is_due)
@@ -152,6 +165,14 @@ static void log_changes(struct front *front, const struct settings_record *befor
                         value_in(settings, after, OWN_ETCD_HISTORY), options);
 }
 
+static void await_offers(struct front *front)
+{
+    struct cluster_settings *settings = front->cluster_settings;
+    settings->offers_end_ns = front->now_ns + OFFERS_NS;
+    if (settings->compares_from > OWN_MAXMEMORY)
+        settings->compares_from = OWN_MAXMEMORY;
+}
+
 /* False: the answer has no record. The first counts whatever its version, since the note may be of a cluster that this
  * one was recovered from. */
 static bool record_heard(struct front *front, struct span answer)
@@ -164,8 +185,8 @@ static bool record_heard(struct front *front, struct span answer)
         return true;
     if (settings->has_record)
         log_changes(front, &settings->record, &heard);
-    else
-        settings->has_compared = false;
+    else if (settings->confirmed || settings->options[OWN_MAXMEMORY].state == OWN_OFFERED)
+        await_offers(front);
     settings->record = heard;
     settings->has_record = true;
     return true;
@@ -230,8 +251,10 @@ static void replace(struct front *front, struct settings_record wanted)
 /* A learner's edit waits until it is a member. */
 static void settle(struct front *front, struct own_option *option, int64_t stored)
 {
-    if (option->state == OWN_OFFERED)
+    if (option->state == OWN_OFFERED && option->given)
         option->state = option->value == stored ? OWN_SETTLED : OWN_IGNORED;
+    else if (option->state == OWN_OFFERED && front->now_ns < front->cluster_settings->offers_end_ns)
+        return;
     else if (option->state == OWN_DUE ? !node_only_copies(front->node) : !option->given)
         option->state = OWN_SETTLED;
 }
@@ -242,6 +265,8 @@ static void turn_edits_into_offers(struct cluster_settings *settings)
     for (uint32_t place = OWN_MAXMEMORY; place <= OWN_ETCD_HISTORY; place++)
         if (settings->options[place].state == OWN_DUE)
             settings->options[place].state = settings->options[place].given ? OWN_OFFERED : OWN_SETTLED;
+    if (!settings->options[OWN_MAXMEMORY].given)
+        settings->options[OWN_MAXMEMORY].state = OWN_OFFERED;
 }
 
 void settings_record_look(struct front *front)

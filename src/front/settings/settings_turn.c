@@ -92,20 +92,22 @@ static void compare_options(struct front *front)
     struct cluster_settings *settings = front->cluster_settings;
     if (settings->tells || settings->replaces)
         return;
-    for (uint32_t place = 0; place < OWN_USERS; place++) {
+    uint32_t end = front->now_ns < settings->offers_end_ns ? OWN_MAXMEMORY : OWN_USERS;
+    for (uint32_t place = 0; place < end; place++) {
         struct own_option *option = &settings->options[place];
         int64_t value;
-        if (option->given && !settings->has_compared)
+        if (option->given && place >= settings->compares_from)
             log_difference(front, place);
         if (option->state == OWN_IGNORED && cluster_value(settings, place, &value) && value == option->value)
             option->state = OWN_SETTLED;
     }
-    if (!settings->has_compared && has_users_of_its_own(front))
+    if (settings->compares_from == 0 && has_users_of_its_own(front))
         settings_log(front, true,
                      "the cluster has no users, and node %u has not founded it, so its users apply at this node only; "
                      "ACL LOAD at this node gives them to the cluster",
                      node_id(front->node));
-    settings->has_compared = true;
+    if (settings->compares_from < end)
+        settings->compares_from = end;
 }
 
 void cluster_settings_print_status(struct front *front, struct buffer *out)
