@@ -6,6 +6,7 @@
 
 #include "base/time.h"
 #include "front/settings/settings_internal.h"
+#include "node/node_maxmemory.h"
 #include "node/node_members.h"
 
 enum { RECORD_SIZE = 8 * (2 + RECORD_VALUE_COUNT) };
@@ -66,7 +67,8 @@ static bool lifts_limit(const struct front *front, const struct settings_record 
 {
     const struct own_option *option = &front->cluster_settings->options[OWN_MAXMEMORY];
     uint64_t limit = (uint64_t)maxmemory_in(front->cluster_settings, record);
-    return option->state == OWN_OFFERED && !option->given && limit != 0 && front_data_bytes(front) > limit + limit / 8;
+    return option->state == OWN_OFFERED && !option->given && limit != 0 &&
+           front_data_bytes(front) > limit + limit / 8 + node_maxmemory(front->node).uncounted;
 }
 
 /* The record with the changes that this node has yet to store. */

@@ -25,6 +25,7 @@ enum { MIX_NODES_MAX = MIX_FOUNDERS + MIX_FOLLOWERS_MAX + MIX_REPLICAS_MAX };
 
 struct mix {
     uint64_t features;
+    uint32_t faults;              /* the kinds that the run may have */
     bool is_sequel;               /* this run goes on from what an earlier one has left (feature.has_sequel) */
     struct world_options options; /* `configure` may change these, */
     uint32_t followers, replicas; /* and how many nodes join; one that is to leave counts no more */

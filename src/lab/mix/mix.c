@@ -12,7 +12,6 @@ static const int64_t CALM_NS_MAX = 2 * NS_PER_S, FAULTS_NS = 5 * NS_PER_S, SEQUE
 static struct {
     struct mix mix;
     struct mix_outcome *outcome;
-    uint32_t faults;
     const struct feature *features[FEATURE_COUNT + 1]; /* that it has; ends with NULL */
     int64_t faults_at_ns, amnesia_at_ns;               /* INT64_MAX: never, or no more */
     char unconverged[200]; /* the reason given by the last has_converged that failed; empty if none has */
@@ -55,9 +54,9 @@ static void begin_faults(struct world *world)
 {
     int64_t duration_ns = run.mix.is_sequel ? SEQUEL_FAULTS_NS : FAULTS_NS + 10 * world_round_trip_ns(world);
     run.faults_at_ns = INT64_MAX;
-    if ((run.faults & WORLD_AMNESIA) != 0 && draw(AMNESIA_ONE_IN) == 0)
+    if ((run.mix.faults & WORLD_AMNESIA) != 0 && draw(AMNESIA_ONE_IN) == 0)
         run.amnesia_at_ns = world->now_ns + random_between(&sites.random, 0, duration_ns);
-    world_begin_faults(world, run.faults & ~(uint32_t)WORLD_AMNESIA, duration_ns);
+    world_begin_faults(world, run.mix.faults & ~(uint32_t)WORLD_AMNESIA, duration_ns);
     world->faults.operator_ns = 0;
 }
 
@@ -181,6 +180,7 @@ static void configure(const struct world_options *base, uint64_t features, bool 
     uint32_t count = 0;
     *mix = (struct mix){.features = features, .is_sequel = is_sequel, .options = mix_largest(base->protocol)};
     options->seed = base->seed ^ (uint64_t)is_sequel << 63;
+    mix->faults = base->faults;
     options->ablations = base->ablations;
     memcpy(options->rules_off, base->rules_off, sizeof options->rules_off);
     options->tracer = is_traced ? base->tracer : (struct world_tracer){0};
@@ -227,7 +227,6 @@ void mix_run(void *region, size_t region_size, const struct world_options *base,
              struct mix_outcome *outcome, struct world_result *result, struct world **made)
 {
     run.outcome = outcome;
-    run.faults = base->faults;
     configure(base, outcome->drawn, false, !traces_sequel);
     uint64_t lasting = run_world(region, region_size, result, made);
     if (lasting == 0)

@@ -23,7 +23,7 @@ struct machine {
 
 static struct {
     struct machine machines[MIX_NODES_MAX];
-    bool is_cache;
+    bool is_cache, empties_disk;
     uint64_t maxmemory, foreign_maxmemory;
     bool is_founded; /* `default` has had the founders' settings */
     bool has_warned;
@@ -37,6 +37,7 @@ static void configure(struct mix *mix)
     bool is_small = mix_has(mix, FEATURE_memory) || mix_has(mix, FEATURE_reserves);
     run.is_cache = !is_small && mix_setting(mix, FEATURE_options, 2) == 0;
     run.maxmemory = is_small ? 0 : OWN_MAXMEMORY;
+    run.empties_disk = (mix->faults & WORLD_AMNESIA) != 0 && mix_setting(mix, FEATURE_options, 4) < 2;
     run.foreign_maxmemory = mix_has(mix, FEATURE_upgrade) ? 0 : FOREIGN_MAXMEMORY;
 }
 
@@ -123,8 +124,24 @@ static bool runs(const struct site *site)
     return site->process != NULL && site->process->up && !site->process->past.unnoticed;
 }
 
+/* The campaign's own loss of a disk is seldom a whole one. It has one loss in a run at most, and so has this. */
+static void empty_a_disk(struct mix *mix)
+{
+    struct world *world = mix->world;
+    if (!run.empties_disk || !run.is_founded || world->healed || world->acts.forgot != 0 || world->options.mirrored ||
+        !mix_is_due(1500))
+        return;
+    const struct process *process = &world->processes[draw(MIX_FOUNDERS)];
+    if (!process->up || !whole_without(process) || !faults_may_strike(world, process->place))
+        return;
+    const struct plan_item item = {
+        .kind = PLAN_AMNESIA, .at_ns = world->now_ns, .node = process->id, .duration_ns = (1 + draw(300)) * NS_PER_MS};
+    world_do(world, &item);
+}
+
 static void act(struct mix *mix)
 {
+    empty_a_disk(mix);
     for (uint32_t place = 0; place < mix->world->node_count && !mix->world->stopped; place++) {
         struct site *site = &sites.list[place];
         if (!runs(site))
