@@ -746,6 +746,26 @@ def a_cache_reaches_the_memory_limit(site):
     site.store()  # a cache may lose any key
 
 
+def fill_names(site, **options):
+    one, = site.start(1, **options)
+    one.create_group("names", "SERVICE", "names")
+    keys = iter(range(10**6))
+    until("names is full", lambda: "OOM" in str(talk(one.port, *[
+        ("NAME.PUT", f"/skydns/{next(keys)}", "x" * 60000) for _ in range(20)])), PATIENCE_S)
+    site.follow("memory-full", "must stay", about="name service")
+    one.insist("NAME.PUT", "/skydns/more", "x" * 60000)
+
+
+@case
+def the_names_reach_maxmemory(site):
+    fill_names(site, maxmemory="2mb")
+
+
+@case
+def the_names_reach_the_memory_limit(site):
+    fill_names(site, memory_limit="64mb")
+
+
 @case
 def writes_are_paused(site):
     site.start(1)[0].insist("CLIENT", "PAUSE", 3600_000, "WRITE")
