@@ -128,7 +128,14 @@ static void history_gives_way_to_keys(void **state)
     write_history();
 }
 
-static void history_evicts_no_key(void **state)
+static uint64_t key_count(void)
+{
+    struct node_group_status status;
+    assert_true(node_group_status(node_at(1), 0, &status));
+    return status.items;
+}
+
+static void neither_history_nor_names_evict_keys(void **state)
 {
     (void)state;
     begin();
@@ -141,10 +148,15 @@ static void history_evicts_no_key(void **state)
     for (uint32_t number = 0; number < 80; number++)
         assert_true(set(number, VALUE));
     write_history();
-    assert_true(answers("DBSIZE", ":80\r"));
+    assert_int_equal(key_count(), 80);
     for (uint32_t number = 80; number < 120; number++) /* the cache still evicts before it meets its bound */
         assert_true(set(number, VALUE));
-    assert_true(answers("DBSIZE", ":9"));
+    pass(500);
+    uint64_t keys = key_count();
+    assert_in_range(keys, 90, 96);
+    assert_true(fill_names() >= RESERVE - 2 * VALUE);
+    pass(500);
+    assert_int_equal(key_count(), keys);
 }
 
 static void a_refusal_of_large_writes_is_told_until_room_is_made(void **state)
@@ -165,7 +177,7 @@ int main(void)
         cmocka_unit_test_teardown(names_that_come_later_get_their_reserve_too, tear_down),
         cmocka_unit_test_teardown(names_leave_the_reserve_of_the_keys, tear_down),
         cmocka_unit_test_teardown(history_gives_way_to_keys, tear_down),
-        cmocka_unit_test_teardown(history_evicts_no_key, tear_down),
+        cmocka_unit_test_teardown(neither_history_nor_names_evict_keys, tear_down),
         cmocka_unit_test_teardown(a_refusal_of_large_writes_is_told_until_room_is_made, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -199,12 +199,18 @@ static bool yields(const struct member *member)
     return wanting != NULL && is_wanting(wanting) && wanting->memory->wanted_index == state->yields_index;
 }
 
+/* What it keeps whatever the others need. */
+static uint64_t firm_of(const struct member *member)
+{
+    return larger(data_of(member) - member_borrowed_bytes(member), member_reserve(member));
+}
+
 /* What a group keeps when another one is short of room. That includes a want which this node has granted, until a
  * quorum has answered it, since the lower grant would count as a refusal. */
 static uint64_t needed_by(const struct member *member)
 {
     const struct service_memory *memory = member->memory;
-    uint64_t data = data_of(member), least = larger(data - member_borrowed_bytes(member), member_reserve(member));
+    uint64_t data = data_of(member), least = firm_of(member);
     bool is_promised = !memory->want_answered && own_grant(member) >= memory->wanted_bytes;
     if (yields(member))
         return larger(grant_of(member)->yields_to, least);
@@ -245,6 +251,20 @@ static void fit_grants(struct node *node)
         uint64_t unused = spare_of(member), bytes = member_granted(member) - unused + unused / 1000 * kept_of_1000;
         bytes = larger(bytes, needed_by(member));
         if (bytes < own_grant(member) && bytes + unused / 16 + first_grant(node) < member_granted(member))
+            lower(member, bytes);
+    }
+}
+
+/* A service may have been granted memory that a cache has come to need beside its keys. Keys would be evicted if the
+ * service filled it. */
+static void fit_services(struct node *node)
+{
+    for (size_t i = 0; i < NODE_SERVICES && grants_of(node)->maxmemory != 0; i++) {
+        struct member *member = grants_of(node)->services[i];
+        if (member == NULL || !grants(member) || is_wanting(member) || is_proposing(member))
+            continue;
+        uint64_t bytes = larger(within_reserves(member, UINT64_MAX, firm_of), firm_of(member));
+        if (beyond(own_grant(member), bytes) > member_reserve(member) / 8)
             lower(member, bytes);
     }
 }
@@ -313,7 +333,7 @@ static struct member *borrower_beside(const struct member *member)
 uint64_t member_attainable(const struct member *member)
 {
     const struct member *names = borrower_beside(member);
-    uint64_t more = names != NULL ? beyond(needed_by(names), data_of(names) - member_borrowed_bytes(names)) : 0;
+    uint64_t more = names != NULL ? beyond(needed_by(names), firm_of(names)) : 0;
     return smaller(attainable(member) + more, share_of(member));
 }
 
@@ -773,6 +793,7 @@ void member_grant_turn(struct member *member)
     if (has_lent ? is_due || !state->has_surplus : is_due && node_reserves(member->node) > 0) {
         node->fit_ns = member->node->now_ns + (has_lent ? FIT_MS : AGAIN_MS) * NS_PER_MS;
         fit_grants(member->node);
+        fit_services(member->node);
     }
     watch_heap(member);
     if (state->frees_below != 0 && data_of(member) < state->frees_below)
