@@ -68,6 +68,23 @@ void row_store_bound_load(struct row_store *store)
     bound_publish(&store->bound, &store->memory);
 }
 
+/* The limit is a setting of the cluster, which each member repeats. So one that is down with an old value is outvoted.
+ */
+static uint64_t limit_of_majority(const struct row_store *store, const struct memory_grant *grants, uint32_t count)
+{
+    uint64_t least = store->bound.data_max;
+    if (store->spec->protocol != NULL && spec_proven(store->spec))
+        return least;
+    for (const struct memory_grant *grant = grants; grant < grants + count; grant++) {
+        uint32_t alike = 0;
+        for (uint32_t i = 0; i < count; i++)
+            alike += grants[i].data_max == grant->data_max;
+        if (alike > store->spec->member_count / 2)
+            return grant->data_max != 0 ? grant->data_max : UINT64_MAX;
+    }
+    return least;
+}
+
 /* Drops the grants of former members, cuts the others to `bytes_max`, and computes the bound from them. */
 static void compute(struct row_store *store, uint64_t bytes_max, int64_t now_ms)
 {
@@ -91,6 +108,8 @@ static void compute(struct row_store *store, uint64_t bytes_max, int64_t now_ms)
         }
     }
     bound_compute(&store->bound, store->spec, grants, count, (uint64_t)now_ms);
+    if (row_store_has_reserves(store))
+        store->bound.data_max = limit_of_majority(store, grants, count);
     row_store_bound_load(store);
 }
 

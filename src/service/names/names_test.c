@@ -285,6 +285,25 @@ static void the_history_gives_way_to_a_lower_grant(void **state)
     }
 }
 
+static void grant_limit(uint32_t node, uint64_t data_max)
+{
+    const struct memory_grant grant = {.bytes = 8 * MIB, .share = 8 * MIB, .scratch = MIB, .data_max = data_max};
+    assert_true(names_service.grant(&grant, &rig.command));
+    rig.delivery.origin = node;
+    assert_int_equal(rig_deliver(&rig, false).error, NAMES_OK);
+}
+
+static void a_member_that_is_down_does_not_keep_an_old_limit(void **state)
+{
+    (void)state;
+    for (uint32_t node = 1; node <= 3; node++)
+        grant_limit(node, MIB);
+    grant_limit(1, 4 * MIB);
+    assert_int_equal(put(0, 2 * MIB, 0), NAMES_NO_SPACE);
+    grant_limit(2, 4 * MIB);
+    assert_true(put(0, 2 * MIB, 0) == NAMES_OK && put(1, 3 * MIB, 0) == NAMES_NO_SPACE);
+}
+
 static bool has_alarm(void)
 {
     struct names_status status;
@@ -535,6 +554,7 @@ int main(void)
         TEST(the_history_makes_room_for_puts),
         TEST(the_history_leaves_half_of_the_memory_to_others),
         TEST(the_history_gives_way_to_a_lower_grant),
+        TEST(a_member_that_is_down_does_not_keep_an_old_limit),
         TEST(a_refused_put_raises_the_alarm_until_it_would_fit),
         TEST(a_full_group_deletes_and_compacts_and_then_writes_again),
         TEST(a_key_takes_little_more_memory_than_is_counted),
