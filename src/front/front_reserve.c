@@ -74,7 +74,9 @@ static const char *text_of(struct front *front)
 
 const char *reserve_error_full(struct front *front)
 {
+    enum { TOLD_S = 30 };
     front->counters.refused_reserve++;
+    front->reserve.told_until_ns = front->now_ns + TOLD_S * NS_PER_S;
     buffer_clear(&front->text);
     front_print(&front->text,
                 "OOM nothing was executed: other requests and unread answers fill the %llu bytes that this node keeps "

@@ -43,6 +43,7 @@ struct reserve {
     int64_t moved_ns;          /* when it began, or last moved */
     int64_t look_ns;           /* when to look at it again */
     int64_t heard_ns;          /* after a stall of this node: when its clients have had time to show that they work */
+    int64_t told_until_ns;     /* LOCKSTEP STATUS says until then that a request was refused for lack of space */
     struct connection *served; /* while this one is taken from its head, */
     bool refuses;              /* and whether that is to refuse it */
 };

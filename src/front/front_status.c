@@ -368,6 +368,8 @@ static void refusals_json(const struct front *front, struct buffer *out)
     name_number(out, "effective_maxmemory", limit.held);
     name_number(out, "service_bytes", limit.uncounted);
     name_number(out, "key_bytes_max", limit.keys_max);
+    if (front->reserve.told_until_ns > front->now_ns)
+        name_number(out, "full_client_memory_bytes", front->reserve.limit);
 }
 
 static void status_json(const struct front_call *call, struct buffer *out)

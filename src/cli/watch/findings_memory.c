@@ -473,10 +473,30 @@ static void look_at_room_of_service(const struct exam *exam, const json_t *group
         add_full_service(exam, &worst);
 }
 
+/* ---- clients ---- */
+
+static void look_at_memory_for_clients(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    double bytes = figure(node, "full_client_memory_bytes");
+    if (!(bytes > 0))
+        return;
+    struct advice advice = {
+        exam, finding_add(exam, FINDING_MEMORY_FULL, id,
+                          "requests and unread replies have filled the %s that node %u keeps for its clients: in the "
+                          "last 30 seconds some requests got OOM\n"
+                          "Find the clients that send much or do not read (tot-mem in CLIENT LIST), or give the node "
+                          "more memory.",
+                          amount_of_bytes(bytes).text, id)};
+    remedy_begin(advice, "If the clients need that much, first give its machine or container %s of memory",
+                 amount_of_bytes(2 * memory_of(node)).text);
+    step_restart(advice, node, SETTINGS("memory-limit", as_megabytes(2 * memory_of(node)).text));
+}
+
 void findings_of_memory(const struct exam *exam)
 {
     look_at_limits_of_down(exam);
     FOR_EACH (node, exam->nodes) {
+        look_at_memory_for_clients(exam, node, figure_id(node, "node"));
         if (!holds_data(node))
             continue;
         look_at_memory_limit(exam, node, figure_id(node, "node"));

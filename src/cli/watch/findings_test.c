@@ -172,6 +172,8 @@ static void no_group_refuses_writes_unnoticed(void **state)
     assert_true(advises(nodes, "memory-full") && advises(nodes, "node 3 allows it at most"));
     tell(nodes, 1, "{\"info\": {\"maxmemory\": 0, \"used_memory_dataset\": 7e7}}");
     assert_true(advises(nodes, "node 1 has room for") && !advises(nodes, "allows it at most"));
+    tell(nodes, 2, "{\"full_client_memory_bytes\": 1e7}");
+    assert_true(advises(nodes, "node 2 keeps for its clients"));
     json_decref(nodes);
 }
 

@@ -180,7 +180,7 @@ static void find_largest_queue(struct broker *broker, struct row_contents *out)
             !broker_get(broker, ROW_LABELS, key_of(session.number), &label.rest))
             continue;
         struct span client = wire_bytes(&label);
-        if (client.size >= sizeof out->largest)
+        if (client.size == 0 || client.size >= sizeof out->largest)
             continue;
         memcpy(out->largest, client.data, client.size);
         out->largest[client.size] = '\0';
