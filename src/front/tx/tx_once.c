@@ -17,8 +17,6 @@
 #include "node/node_shards.h"
 #include "service/kv/once/kv_once.h"
 
-static const char PLACEHOLDER[] = ">0\r\n"; /* an empty push, which no command answers with */
-
 bool once_begin(struct coordinator *coordinator, const struct front_call *call)
 {
     struct once *once = &coordinator->once;
@@ -27,8 +25,8 @@ bool once_begin(struct coordinator *coordinator, const struct front_call *call)
            command_argument(&once->arguments, call->connection->caller.user->name);
 }
 
-/* Commands of one group are sent whole, since that group takes their fingerprint with a hash key of its own. All shards
- * share the hash key of `default`, and count as one group with it. */
+/* Commands of one group are sent whole, since that group may have taken their fingerprint with a hash key of its own.
+ * All shards share the hash key of `default`, and count as one group with it. */
 bool once_identify(struct coordinator *coordinator, struct span commands, bool spans)
 {
     const uint64_t hash_key[2] = {coordinator->once.of_script, 0};
@@ -60,7 +58,7 @@ static bool list_known_answers(const struct coordinator *coordinator, struct buf
     bool whole = coordinator->once.of_script || reply_array(out, coordinator->route_count);
     for (size_t i = 0; whole && awaited < coordinator->route_count && i < coordinator->route_count; i++) {
         bool to_come = awaited > 0 && routes[i].party == coordinator->home;
-        struct span answer = to_come ? span_string(PLACEHOLDER) : resp_next(&answers[routes[i].party]);
+        struct span answer = to_come ? span_string(ONCE_PLACEHOLDER) : resp_next(&answers[routes[i].party]);
         whole = answer.size > 0 && reply_append(out, answer);
     }
     return whole;
@@ -87,20 +85,7 @@ bool once_encode(const struct coordinator *coordinator, struct span step, struct
 
 void once_answer_from(const struct coordinator *coordinator, struct span record, struct buffer *out)
 {
-    uint64_t count;
-    size_t head_size;
-    if (coordinator->once.of_script || !resp_aggregate(record, &count, &head_size)) {
-        (void)reply_append(out, record);
-        return;
-    }
-    struct span known = resp_elements(record), appended = known;
-    for (uint64_t i = 0; i < count && appended.size > 0; i++)
-        (void)resp_next(&appended);
-    (void)reply_array(out, count);
-    for (uint64_t i = 0; i < count && known.size > 0; i++) {
-        struct span answer = resp_next(&known);
-        (void)reply_append(out, span_equal(answer, span_string(PLACEHOLDER)) ? resp_next(&appended) : answer);
-    }
+    (void)(coordinator->once.of_script ? reply_append(out, record) : once_arrange_answers(record, out));
 }
 
 /* ---- ONCE.ACK key token ... ----

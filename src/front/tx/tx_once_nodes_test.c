@@ -63,6 +63,37 @@ static void force_drops_a_group_whose_token_is_one_of_many(void **state)
     ask_slowly(client, "GROUP.DROP a NOW;GROUP.DROP a FORCE;GROUP.DROP a", "-ERR syntax* +OK -ERR there is no group*");
 }
 
+#define MULTI_OF_TWO "MULTI;STRLEN a:k;PING;INCRBY n 5;EXISTS a:k;ONCE m EXEC"
+#define SCRIPT_OF_TWO "ONCE s EVAL \"return {redis.call('incr', KEYS[2])}\" 2 a:k n"
+
+static void expect_first_replies(struct connection *client)
+{
+    ask_slowly(client, MULTI_OF_TWO, "*QUEUED ?4 :0 +PONG :5 :0");
+    ask_slowly(client, SCRIPT_OF_TWO ";GET n", "?1 :6 $1 6");
+    ask_slowly(client, "MULTI;STRLEN a:k;INCRBY n 6;ONCE m EXEC", "*QUEUED -TOKENUSED*");
+}
+
+static void a_retry_that_spans_a_new_group_gets_the_first_reply(void **state)
+{
+    (void)state;
+    found();
+    struct connection *client = connect_to(1);
+    expect_first_replies(client);
+    ask_slowly(client, "GROUP.CREATE a PROTOCOL raft PREFIX a:", "+OK");
+    expect_first_replies(client);
+}
+
+static void a_retry_that_no_longer_spans_groups_gets_the_first_reply(void **state)
+{
+    (void)state;
+    found();
+    struct connection *client = connect_to(1);
+    ask_slowly(client, "GROUP.CREATE a PROTOCOL raft PREFIX a:", "+OK");
+    expect_first_replies(client);
+    ask_slowly(client, "GROUP.DROP a FORCE", "+OK");
+    expect_first_replies(client);
+}
+
 int main(void)
 {
 #define TEST(function) cmocka_unit_test_teardown(function, tear_down)
@@ -72,6 +103,8 @@ int main(void)
         TEST(a_record_stays_if_the_group_of_the_key_took_no_part),
         TEST(a_group_is_not_dropped_while_a_retry_needs_it),
         TEST(force_drops_a_group_whose_token_is_one_of_many),
+        TEST(a_retry_that_spans_a_new_group_gets_the_first_reply),
+        TEST(a_retry_that_no_longer_spans_groups_gets_the_first_reply),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

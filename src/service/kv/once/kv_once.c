@@ -15,6 +15,7 @@
 #include "service/kv/once/kv_once.h"
 
 #include "contract/level.h"
+#include "contract/reply_read.h"
 #include "service/directory/directory_borders.h"
 #include "service/directory/directory_keys.h"
 #include "service/kv/kv_answer.h"
@@ -53,15 +54,16 @@ static uint64_t fingerprint_add(const uint64_t hash_key[2], uint64_t sum, struct
     return sum;
 }
 
-/* What a transaction watches does not count: the versions are others by the time of a repetition. */
-static uint64_t fingerprint_of(const struct kv *kv, struct command command)
+/* What a transaction watches does not count: the versions are others by the time of a repetition. A command that is no
+ * transaction begins with `sum`. */
+static uint64_t fingerprint_of(const uint64_t hash_key[2], uint64_t sum, struct command command)
 {
     if (command.op != OP_EXEC)
-        return fingerprint_add(kv->spec->hash_key, 0, command);
-    uint64_t sum = OP_EXEC;
+        return fingerprint_add(hash_key, sum, command);
     struct span rest = command.arguments, part;
+    sum = OP_EXEC;
     for ((void)argument_next(&rest, &part); argument_next(&rest, &part) && command_open(part, &command);)
-        sum = fingerprint_add(kv->spec->hash_key, sum, command);
+        sum = fingerprint_add(hash_key, sum, command);
     return sum;
 }
 
@@ -71,6 +73,19 @@ uint64_t once_fingerprint(const uint64_t hash_key[2], struct span commands)
     for (struct command command; command_next(&commands, &command);)
         sum = fingerprint_add(hash_key, sum, command);
     return sum;
+}
+
+/* Creating or dropping a group can make a repetition span groups although the first attempt did not, or the other way
+ * round. So from LEVEL_ROUTE_RESULTS on, every record has the fingerprint that fronts take of what spans groups. Older
+ * records of one group have one that is taken with the group's hash key. */
+static bool shares_fingerprints(const struct kv *kv)
+{
+    return kv->level == 0 || kv->level >= LEVEL_ROUTE_RESULTS;
+}
+
+static uint64_t shared_fingerprint(struct command command)
+{
+    return fingerprint_of((const uint64_t[2]){command.op != OP_EXEC, 0}, OP_EXEC, command);
 }
 
 /* ---- records ---- */
@@ -101,6 +116,52 @@ static bool record_is_of(struct kv *kv, const struct record *record, struct span
     return head.size >= FINGERPRINT_SIZE && span_equal(span_from(head, FINGERPRINT_SIZE), user);
 }
 
+static struct span record_other_groups(struct kv *kv, const struct record *record)
+{
+    struct items row = entry_items(kv, record->spot.entry);
+    uint64_t last = items_count(&row) - 1;
+    return last > 0 ? items_at(&row, last).key : (struct span){0};
+}
+
+/* False: the heap is full. */
+static bool record_gather(struct kv *kv, const struct record *record, struct buffer *out)
+{
+    struct items row = entry_items(kv, record->spot.entry);
+    struct items_cursor cursor = items_from(&row, 0);
+    bool gathered = true;
+    for (struct item piece; gathered && items_next(&cursor, &piece);)
+        gathered = buffer_append(out, piece.value.data, piece.value.size);
+    return gathered;
+}
+
+bool once_arrange_answers(struct span record, struct buffer *out)
+{
+    uint64_t count;
+    size_t head_size;
+    if (!resp_aggregate(record, &count, &head_size))
+        return reply_append(out, record);
+    struct span known = resp_elements(record), appended = known;
+    for (uint64_t i = 0; i < count && appended.size > 0; i++)
+        (void)resp_next(&appended);
+    bool whole = reply_array(out, count);
+    for (uint64_t i = 0; whole && i < count && known.size > 0; i++) {
+        struct span answer = resp_next(&known);
+        whole = reply_append(out, span_equal(answer, span_string(ONCE_PLACEHOLDER)) ? resp_next(&appended) : answer);
+    }
+    return whole;
+}
+
+/* For a MULTI whose first attempt spanned groups. */
+static void record_answer_arranged(struct kv_call *call, const struct record *record)
+{
+    struct buffer stored = {.heap = call->kv->heap}, arranged = stored;
+    bool whole = record_gather(call->kv, record, &stored) && once_arrange_answers(buffer_span(&stored), &arranged);
+    kv_answer_append(call, whole ? buffer_span(&arranged) : span_string(REPLY_LOST));
+    buffer_free(&stored);
+    buffer_free(&arranged);
+    (void)kv_answer_fits(call);
+}
+
 static void record_answer(struct kv_call *call, const struct record *record)
 {
     struct items row = entry_items(call->kv, record->spot.entry);
@@ -115,11 +176,13 @@ static void record_answer(struct kv_call *call, const struct record *record)
 }
 
 /* Answers with an error, and returns true, if the record is that of another command or user. */
-static bool record_is_refused(struct kv_call *call, const struct record *record, uint64_t fingerprint, struct span user)
+static bool record_is_refused(struct kv_call *call, const struct record *record, uint64_t fingerprint, uint64_t older,
+                              struct span user)
 {
-    bool same = record_is_of(call->kv, record, user) &&
-                item_key_number(record_head(call->kv, record), 0, FINGERPRINT_SIZE) == fingerprint;
-    return kv_call_failed(call, same ? NULL : ERROR_REUSED);
+    if (!record_is_of(call->kv, record, user))
+        return kv_call_failed(call, ERROR_REUSED);
+    uint64_t stored = item_key_number(record_head(call->kv, record), 0, FINGERPRINT_SIZE);
+    return kv_call_failed(call, stored == fingerprint || stored == older ? NULL : ERROR_REUSED);
 }
 
 /* The command has taken effect, so its record may pass the limit of the data, but not what the heap can bear. */
@@ -205,9 +268,14 @@ void kv_once(struct kv_call *call)
         return;
     struct record record;
     record_find(kv, token, &record);
-    uint64_t fingerprint = fingerprint_of(kv, command);
+    bool shares = shares_fingerprints(kv);
+    uint64_t fingerprint = shares ? shared_fingerprint(command) : fingerprint_of(kv->spec->hash_key, 0, command);
     if (record.spot.entry != NULL) {
-        if (!record_is_refused(call, &record, fingerprint, user))
+        if (record_is_refused(call, &record, fingerprint, fingerprint_of(kv->spec->hash_key, 0, command), user))
+            return;
+        if (shares && command.op == OP_EXEC && record_other_groups(kv, &record).size > 0)
+            record_answer_arranged(call, &record);
+        else
             record_answer(call, &record);
         return;
     }
@@ -226,12 +294,8 @@ void kv_once(struct kv_call *call)
 
 static void record_answer_as_bulk(struct kv_call *call, const struct record *record)
 {
-    struct items row = entry_items(call->kv, record->spot.entry);
-    struct items_cursor cursor = items_from(&row, 0);
     struct buffer whole = {.heap = call->kv->heap};
-    bool gathered = true;
-    for (struct item piece; gathered && items_next(&cursor, &piece);)
-        gathered = buffer_append(&whole, piece.value.data, piece.value.size);
+    bool gathered = record_gather(call->kv, record, &whole);
     kv_call_bulk(call, gathered ? buffer_span(&whole) : span_string(REPLY_LOST));
     buffer_free(&whole);
     (void)kv_answer_fits(call);
@@ -260,15 +324,15 @@ static void record_make_for_transaction(struct kv_call *call, struct record *rec
 }
 
 /* A split can make a repetition span shards although the first attempt did not. Both have the same fingerprint. */
-static uint64_t fingerprint_of_identity(const struct kv *kv, struct span identity)
+static uint64_t fingerprint_of_identity(const struct kv *kv, struct span identity, bool shares)
 {
     struct span rest = identity;
     struct command command;
     if (identity.size == FINGERPRINT_SIZE)
         return load_u64(identity.data);
     if (kv->shard.has_range && command_next(&rest, &command) && command.op == OP_ONCE && command_next(&rest, &command))
-        return fingerprint_of(kv, command);
-    return once_fingerprint(kv->spec->hash_key, identity);
+        return shares ? shared_fingerprint(command) : fingerprint_of(kv->spec->hash_key, 0, command);
+    return once_fingerprint(shares ? (const uint64_t[2]){0, 0} : kv->spec->hash_key, identity);
 }
 
 static bool is_any_key(void *context, struct span key)
@@ -300,11 +364,11 @@ void kv_tx_once(struct kv_call *call)
     bool sound = !call->nested && once_token_suits(token) && (decides || step_bytes.size == 0);
     if (kv_call_failed(call, sound ? NULL : TX_ERROR_MALFORMED))
         return;
-    uint64_t fingerprint = fingerprint_of_identity(kv, identity);
+    uint64_t fingerprint = fingerprint_of_identity(kv, identity, shares_fingerprints(kv));
     struct record record;
     record_find(kv, token, &record);
     if (record.spot.entry != NULL) {
-        if (!record_is_refused(call, &record, fingerprint, user))
+        if (!record_is_refused(call, &record, fingerprint, fingerprint_of_identity(kv, identity, false), user))
             record_answer_as_bulk(call, &record);
         return;
     }
@@ -327,13 +391,6 @@ void kv_tx_once(struct kv_call *call)
 }
 
 /* ---- acknowledging ---- */
-
-static struct span record_other_groups(struct kv *kv, const struct record *record)
-{
-    struct items row = entry_items(kv, record->spot.entry);
-    uint64_t last = items_count(&row) - 1;
-    return last > 0 ? items_at(&row, last).key : (struct span){0};
-}
 
 static bool record_lists_group(struct kv *kv, const struct record *record, struct span group)
 {

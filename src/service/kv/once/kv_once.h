@@ -24,6 +24,7 @@
 
 #include <stdbool.h>
 
+#include "base/buffer.h"
 #include "base/bytes.h"
 
 enum {
@@ -33,6 +34,8 @@ enum {
 };
 
 #define ONCE_RECORD_PREFIX "once " /* of a record's key in the service's own database; the token follows */
+/* Among the known answers it stands for one of the step's. It is an empty push, which no command answers with. */
+#define ONCE_PLACEHOLDER ">0\r\n"
 #define ONCE_ERROR_TOKEN "ERR a token of ONCE has 1 to 256 bytes; nothing was executed"
 
 static inline bool once_token_suits(struct span token)
@@ -42,6 +45,9 @@ static inline bool once_token_suits(struct span token)
 
 /* A digest of whole commands, one behind the other, which ignores what fronts add to the words of their client. */
 uint64_t once_fingerprint(const uint64_t hash_key[2], struct span commands);
+/* Appends the reply to a MULTI, from its record: the step's answers take the places of the placeholders. False: `out`
+ * is full. */
+bool once_arrange_answers(struct span record, struct buffer *out);
 /* Whether the reply is an error that asks the client to try again with the same token. */
 bool once_reply_asks_again(struct span reply);
 

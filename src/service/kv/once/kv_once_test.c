@@ -267,11 +267,24 @@ static void a_repeated_acquisition_needs_once(void **state)
     expect(t, release, ":0|");
 }
 
+static void a_record_from_an_earlier_level_is_recognised(void **state)
+{
+    struct kv_test *t = *state;
+    t->level = LEVEL_SHARDS;
+    begins(once(t, "single", "INCR n"), ":1");
+    begins(once_exec(t, "multi", 0, "INCR n"), "*1\r\n:2");
+    t->level = LEVEL_ROUTE_RESULTS;
+    begins(once(t, "single", "INCR n"), ":1");
+    begins(once_exec(t, "multi", 0, "INCR n"), "*1\r\n:2");
+    begins(once(t, "single", "INCR other"), REUSED);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, end)
     const struct CMUnitTest tests[] = {
         TEST(a_repetition_gets_the_first_answer),
+        TEST(a_record_from_an_earlier_level_is_recognised),
         TEST(a_repeated_acquisition_needs_once),
         TEST(a_token_is_of_one_command_and_user),
         TEST(a_record_ends_when_acknowledged_or_after_a_day),
