@@ -33,7 +33,8 @@ enum notice_kind {
     NOTICE_OVERDUE, /* key: it has expired or was evicted before the command, whose answer may show that */
     NOTICE_FLUSHED, /* any key may have changed */
 
-    NOTICE_COMMAND, /* a whole command that is executed; flags: 1 if by a script */
+    NOTICE_COMMAND,         /* a whole command that is executed; flags: 1 if by a script */
+    NOTICE_COMMANDS_MISSED, /* from level 11 on: commands were executed of which there is no such notice */
 };
 
 struct notices {

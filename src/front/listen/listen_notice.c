@@ -56,6 +56,9 @@ static void tell_in_order(struct front *front, struct span notices, struct conne
             if (!flushed)
                 listen_invalidate_all(front);
             break;
+        case NOTICE_COMMANDS_MISSED:
+            cut_all(front, AUDIENCE_MONITORS);
+            break;
         case NOTICE_OVERDUE:
         case NOTICE_COMMAND:
             break;

@@ -170,6 +170,53 @@ static void a_monitor_misses_nothing_of_a_later_split_that_its_node_hears_of_lat
     shows("set k early;");
 }
 
+/* Node 3 does not host the first shard, and has not heard of it yet. */
+static void monitor_before_the_first_shard(void)
+{
+    make_third_follow();
+    monitor = connect_to(3);
+    ask(monitor, "MONITOR", "+OK");
+    split_without_third();
+}
+
+static void a_monitor_misses_nothing_of_the_first_shard(void **state)
+{
+    (void)state;
+    monitor_before_the_first_shard();
+    write_without_third("SET k early");
+    pass(2000);
+    assert_false(node_hosts(node_at(3), writer->last_write_group));
+    shows("set k early;");
+}
+
+static void a_monitor_misses_nothing_of_a_new_group_with_a_prefix(void **state)
+{
+    (void)state;
+    split_first();
+    pass(3000);
+    monitor = connect_to(3);
+    ask(monitor, "MONITOR", "+OK");
+    write_without_third("GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 1 PREFIX a:");
+    write_without_third("SET a:k early");
+    pass(2000);
+    shows("set a:k early;");
+}
+
+static void a_monitor_that_has_missed_commands_is_closed_and_a_subscriber_is_not(void **state)
+{
+    (void)state;
+    static char set[50 << 10];
+    struct connection *subscriber = connect_to(3);
+    ask(subscriber, "SUBSCRIBE c", "*:1");
+    monitor_before_the_first_shard();
+    snprintf(set, sizeof set, "SET k %0*d", (int)sizeof set - 10, 0);
+    for (int i = 0; i < 25; i++)
+        write_without_third(set);
+    pass(2000);
+    assert_true(monitor->ending);
+    assert_false(subscriber->ending);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -181,6 +228,9 @@ int main(void)
         TEST(a_blocking_command_over_shards_is_shown_as_it_was_sent),
         TEST(a_monitor_misses_nothing_after_its_confirmation),
         TEST(a_monitor_does_not_wait_for_ever),
+        TEST(a_monitor_misses_nothing_of_the_first_shard),
+        TEST(a_monitor_misses_nothing_of_a_new_group_with_a_prefix),
+        TEST(a_monitor_that_has_missed_commands_is_closed_and_a_subscriber_is_not),
         TEST(a_monitor_misses_nothing_of_a_later_split_that_its_node_hears_of_late),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

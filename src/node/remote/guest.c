@@ -245,8 +245,23 @@ void guests_expect(struct member *member)
     if (member->start.kind != START_FIRST || !replica_is_newborn(member))
         return;
     struct guest *expected = guest_of(member, GUEST_EXPECTED, UINT64_MAX);
+    bool inherits = directory_is_shard(listed) && listed->shard.parent != 0; /* so its monitors are guests already */
     if (expected != NULL)
-        take_wants(expected, WANTS_MESSAGES);
+        take_wants(expected, WANTS_MESSAGES | (inherits ? 0 : WANTS_COMMANDS));
+}
+
+/* Commands must leave room in the journal for the messages, which subscribers cannot do without. */
+void guests_expect_commands(struct member *member, size_t size)
+{
+    enum { JOURNAL_BYTES_WITH_COMMANDS = 1 << 20 };
+    if ((member->guests_want & WANTS_COMMANDS) == 0 ||
+        guests_of(member)->journal.size + size <= JOURNAL_BYTES_WITH_COMMANDS)
+        return;
+    struct guest *expected = guest_find(member, GUEST_EXPECTED);
+    if (expected == NULL || (expected->wants & WANTS_COMMANDS) == 0)
+        return;
+    expected->wants = WANTS_MESSAGES;
+    sum_up_wants(member);
 }
 
 void guests_free(struct member *member)

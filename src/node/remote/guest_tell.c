@@ -97,8 +97,8 @@ static void publish(struct member *member, struct line_record record)
     line_record_append(&guests->journal, &record);
 }
 
-/* The journal of a new group has all its messages, but the other notices only since a guest has wanted them. Caches can
- * be invalidated instead. Monitors can begin late, but must not skip a command once they have begun. */
+/* The journal of a new group has all its messages, but may lack the other notices. Caches can be invalidated instead,
+ * and monitors are closed. */
 static bool has_kept_messages(const struct guest *guest)
 {
     return guest_find(guest->member, GUEST_EXPECTED) != NULL && guests_of(guest->member)->lost_index <= guest->after &&
@@ -111,11 +111,18 @@ static bool may_overtake_parent(const struct guest *guest)
     return guest->resumes && guest->after == 0 && guest->member->spec->is_shard;
 }
 
-static void tell_flushed(struct guest *guest)
+static void tell_notice(struct guest *guest, enum notice_kind kind)
 {
-    uint8_t flushed[COMMAND_HEADER_SIZE] = {0};
-    store_u16(flushed + 4, NOTICE_FLUSHED);
-    tell(guest, (struct line_record){.kind = RECORD_NOTICES, .bytes = {flushed, sizeof flushed}});
+    uint8_t notice[COMMAND_HEADER_SIZE] = {0};
+    store_u16(notice + 4, (uint16_t)kind);
+    tell(guest, (struct line_record){.kind = RECORD_NOTICES, .bytes = {notice, sizeof notice}});
+}
+
+/* For a guest that has only the journal of a new group to go by. */
+static bool must_close_monitors(const struct guest *guest)
+{
+    return (guest->wants & ~guest_find(guest->member, GUEST_EXPECTED)->wants & WANTS_COMMANDS) != 0 &&
+           node_levels(guest->member->node).agreed >= LEVEL_ROUTE_RESULTS;
 }
 
 void guest_open(struct guest *guest)
@@ -130,7 +137,9 @@ void guest_open(struct guest *guest)
         return;
     }
     if ((lacks || may_overtake_parent(guest)) && (guest->wants & WANTS_KEYS) != 0)
-        tell_flushed(guest);
+        tell_notice(guest, NOTICE_FLUSHED);
+    if (lacks && must_close_monitors(guest))
+        tell_notice(guest, NOTICE_COMMANDS_MISSED);
     struct line_record record;
     struct span rest = buffer_span(&guests->journal);
     while (guest->resumes && guest_journal_next(guest, guest->after, &rest, &record))
@@ -147,6 +156,7 @@ bool guest_asks(struct member *member, const struct bundle *bundle)
 {
     struct guest *guest = guest_find(member, bundle->node);
     guests_of(member)->asking = guest;
+    guests_expect_commands(member, bundle->commands.size);
     if (guest == NULL || guest->incarnation != bundle->incarnation || member_sent_bundle(member, bundle))
         return false;
     struct command command;

@@ -190,8 +190,8 @@ void remote_hear_journal(struct remote *remote, const struct member *replica);
 
 /* ---- at a replica ---- */
 
-/* The guest with this id holds the place of those that have yet to hear of a new group. It wants the messages, and is
- * dropped like any guest that is silent. */
+/* The guest with this id holds the place of those that have yet to hear of a new group. It wants the messages, and
+ * the commands while those are few. It is dropped like any guest that is silent. */
 enum { GUEST_EXPECTED = 0 };
 
 struct guest {
@@ -245,6 +245,8 @@ void guest_stands_in(struct member *replica, uint8_t wants);
 void guests_introduce(struct member *member);
 void guest_refuse(struct guest *guest, enum refuse_reason reason);
 void guests_expect(struct member *member);
+/* Before commands of so many bytes are executed. */
+void guests_expect_commands(struct member *member, size_t size);
 void guests_free(struct member *member);
 void guests_sweep(struct node *node);
 /* Submits their requests. */
