@@ -1,5 +1,6 @@
 /* Commands that read entries: XLEN, XRANGE, XREVRANGE, XREAD, XREADGROUP. */
 #include "service/kv/kv_answer.h"
+#include "service/kv/kv_bound.h"
 #include "service/kv/kv_meter.h"
 #include "service/kv/stream/kv_stream_call.h"
 
@@ -188,9 +189,26 @@ static struct stream_walk pending_in_reach(const struct reading *reading, const 
     return (struct stream_walk){0};
 }
 
-/* Finds all that can fail, the room for consumers and pending entries too. */
-static bool sources_check(struct kv_call *call, struct reading rest)
+/* A stream that fills its group must still be consumed. So a reading whose pending entries can never have room gets
+ * only as many as fit into the margin above the bound. False: it stays as it is. */
+static bool shorten_in_full_group(struct kv_call *call, struct reading *reading, uint64_t growth)
 {
+    struct kv *kv = call->kv;
+    uint64_t margin = kv->memory.bound / 16;
+    if (growth <= margin || (kv->level != 0 && kv->level < LEVEL_ROUTE_RESULTS) || kv_meter_has_room(kv, growth) ||
+        kv_bound_may_grow(kv, kv->bytes + growth, true))
+        return false;
+    int64_t count = (int64_t)(margin / stream_pending_bytes(true) / reading->key_count) + 1;
+    if (reading->count > 0 && reading->count <= count)
+        return false;
+    reading->count = count;
+    return true;
+}
+
+/* Finds all that can fail, the room for consumers and pending entries too. */
+static bool sources_check(struct kv_call *call, struct reading *reading)
+{
+    struct reading rest = *reading;
     uint64_t growth = 0, rewritten = 0;
     for (uint32_t i = 0; i < rest.key_count; i++) {
         struct source source;
@@ -208,6 +226,8 @@ static bool sources_check(struct kv_call *call, struct reading rest)
         if (kv_meter_counts_rewrites(call->kv))
             rewritten += stream_rewritten_bytes(&source.group, pending_in_reach(&rest, &source), rest.count);
     }
+    if (rest.grouped && shorten_in_full_group(call, reading, growth))
+        return sources_check(call, reading);
     if (rewritten > 0 && !kv_meter_allows_rewrite(call, rewritten))
         return false;
     if (growth > 0 && !kv_call_may_grow(call, growth))
@@ -453,7 +473,7 @@ static void read_streams(struct kv_call *call, bool grouped)
     }
     if (!grouped && has_served_much(call->kv) && (reading.count <= 0 || reading.count > LATE_WAITER_ENTRIES))
         reading.count = LATE_WAITER_ENTRIES;
-    if (!sources_check(call, reading))
+    if (!sources_check(call, &reading))
         return;
     prepare_claims(call, reading);
     if ((grouped && !kv_answer_will_fit(call, rehearse_sources, &reading)) || answer_sources(call, reading))
