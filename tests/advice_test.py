@@ -598,6 +598,16 @@ def a_mirror_is_gone(site):
     until("the mirror is filled again", is_filled, PATIENCE_S)
 
 
+# ---- routes ----
+
+
+@case
+def the_outbox_of_a_route_has_the_wrong_type(site):
+    one, = site.start(1)
+    assert Client(one.port)("SET route-out:r text", "ROUTE.SET r FROM QUEUE q TO MQTT t") == ["OK", "OK"]
+    site.follow("route-stuck", "no longer needed")
+
+
 # ---- transactions ----
 
 

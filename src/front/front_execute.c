@@ -14,6 +14,7 @@
 #include "front/front_trial.h"
 #include "front/front_wrapper.h"
 #include "front/members/membership.h"
+#include "front/routes/routes.h"
 #include "front/sentinel/sentinel.h"
 #include "front/shards/all_shards.h"
 #include "front/topics/topics.h"
@@ -231,7 +232,7 @@ static enum front_outcome execute_any(struct front_call *call)
     if (!listen_allows(call, &front->value))
         return front_refuse_value(call);
     front_choose_memory(call);
-    if ((front->memory_flags & KV_FLAG_FULL) != 0 && needs_memory(call)) {
+    if ((front->memory_flags & KV_FLAG_FULL) != 0 && needs_memory(call) && !routes_drain(connection)) {
         (void)reply_error(&front->value, "OOM command not allowed when used memory > 'maxmemory'.");
         return front_refuse_value(call);
     }

@@ -1,6 +1,7 @@
 /* Commands that run a script: they take the groups' borders and their user's rights along, and what they call is
  * counted. */
 #include "front/front_wrapper.h"
+#include "front/routes/routes.h"
 #include "service/directory/directory_borders.h"
 
 bool front_runs_script(const struct command_spec *spec)
@@ -97,12 +98,15 @@ bool front_encode_call(struct buffer *out, const struct front_call *call)
         return script_encode(out, call);
     if (front_wrapper_encodes(call->spec->op))
         return front_wrapper_encode(out, call);
-    return front_encode(out, call->spec->op, front_flags(call->connection), &call->words, 1);
+    uint16_t flags = front_flags(call->connection) | (call->connection->of_route ? routes_flags(call) : 0);
+    return front_encode(out, call->spec->op, flags, &call->words, 1);
 }
 
 void front_script_strip(struct command *command)
 {
     int count = ((command->flags & KV_FLAG_BORDERS) != 0) + ((command->flags & KV_FLAG_RIGHTS) != 0);
+    if (!front_runs_script(command_by_op(command->op))) /* others have another use for such a flag */
+        return;
     for (; count > 0 && command->argc > 0; count--, command->argc--)
         (void)directory_borders_take(&command->arguments);
 }

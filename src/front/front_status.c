@@ -7,6 +7,7 @@
 #include "front/front_internal.h"
 #include "front/front_text.h"
 #include "front/members/membership.h"
+#include "front/routes/routes.h"
 #include "front/sentinel/sentinel.h"
 #include "front/settings/cluster_settings.h"
 #include "front/shards/shard_status.h"
@@ -409,6 +410,7 @@ static void status_json(const struct front_call *call, struct buffer *out)
     shard_print_status(front, out);
     tx_print_status(front, out);
     cluster_settings_print_status(front, out);
+    routes_print_status(front, out);
     peers_json(call, out);
     node_counters_json(node_counters(front->node), out);
     front_counters_json(&front->counters, out);

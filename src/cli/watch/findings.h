@@ -43,6 +43,7 @@
     X(FAILURE_DOMAIN, "failure-domain", "degraded", "warning")                                                         \
     X(LONG_TRANSACTION, "long-transaction", "long-transaction", "warning")                                             \
     X(UNCONFIRMED_TRANSACTION, "unconfirmed-transaction", "long-transaction", "warning")                               \
+    X(ROUTE_STUCK, "route-stuck", "route-stuck", "warning")                                                            \
     X(NOT_ASKED, "not-asked", "not-asked", "warning")                                                                  \
     X(ETCD_EXPOSED, "etcd-keys-exposed", "setting", "warning")                                                         \
     X(RELOAD_FAILED, "certificate-not-reloaded", "certificate", "warning")                                             \
@@ -113,6 +114,7 @@ void findings_of_groups(const struct exam *exam);
 void findings_of_members(const struct exam *exam);
 void findings_of_memory(const struct exam *exam);
 void findings_of_network(const struct exam *exam);
+void findings_of_routes(const struct exam *exam);
 void findings_of_scrubbing(const struct exam *exam);
 void findings_of_settings(const struct exam *exam);
 void findings_of_tolerance(const struct exam *exam);

@@ -20,6 +20,7 @@
 #include "cli/watch/findings_members.c"
 #include "cli/watch/findings_memory.c"
 #include "cli/watch/findings_network.c"
+#include "cli/watch/findings_routes.c"
 #include "cli/watch/findings_scrub.c"
 #include "cli/watch/findings_settings.c"
 #include "cli/watch/findings_tolerance.c"

@@ -39,6 +39,8 @@ void limits_apply(struct connection *connection)
     uint64_t of_class = front->listening.limits[LIMIT_NORMAL].hard_bytes;
     usual = is_lower(of_class, usual) ? of_class : usual;
     connection->output_bytes_max = is_lower(own, usual) ? own : usual;
+    if (connection->of_route)
+        connection->output_bytes_max = route_limits.query_bytes_max;
     bool watched = user->restricted || user->limits[USER_RATE] != 0 || user->limits[USER_REQUEST] != 0 ||
                    front->rights.client_rate_max != 0 || !front->rights.users.confirmed;
     connection->lacks &= (uint8_t)~LACKS_FREEDOM;

@@ -79,3 +79,19 @@ bool route_line_hear(struct route_line *line, struct buffer *out)
     line->awaited -= line->awaited > 0;
     return true;
 }
+
+bool route_is_error(struct span reply)
+{
+    return reply.size > 0 && reply.data[0] == '-';
+}
+
+bool route_error_is(struct span error, const char *word)
+{
+    size_t size = strlen(word);
+    return error.size > size + 1 && memcmp(error.data + 1, word, size) == 0 && error.data[size + 1] == ' ';
+}
+
+struct span route_error_text(struct span error)
+{
+    return span_of(error.data + 1, error.size - strlen("-\r\n"));
+}

@@ -256,8 +256,14 @@ bool route_mqtt_feed(struct route_runner *runner)
 {
     struct route_subscriber *subscriber = &runner->subscriber;
     struct buffer reply = {.heap = runner->front->heap};
-    for (; route_line_hear(&runner->feeder, &reply); buffer_clear(&reply))
-        subscriber->has_failed |= reply.data[0] == '-' && !hear_serial(subscriber, buffer_span(&reply));
+    for (; route_line_hear(&runner->feeder, &reply); buffer_clear(&reply)) {
+        struct span error = buffer_span(&reply);
+        if (!route_is_error(error) || hear_serial(subscriber, error))
+            continue;
+        if (!subscriber->has_failed)
+            route_note_trouble(runner, "put into the queue", runner->queue, route_error_text(error));
+        subscriber->has_failed = true;
+    }
     buffer_free(&reply);
     if (subscriber->has_failed || subscriber->connection == 0)
         return false;

@@ -8,15 +8,28 @@
  * there have been published. A refusal ends the connection, so the published entries have no gap.
  *
  * A batch of entries may be more than one answer can hold. They are then read one by one, and the bookmark is looked
- * for among as many as a batch has, before the first is published. For that the line may exceed the limits on unread
- * output, since they can be below a single entry.
+ * for among as many as a batch has, before the first is published.
  *
- * The pump writes no entry that is too large for the broker, but the topic may have grown since, and anyone can add to
- * a stream. Once such an entry is the first, one transaction deletes it and makes a dead letter of it. That is done
- * under WATCH, so two publishers cannot both do it. No outbox takes an entry that is too large even for that. */
+ * No entry may stop those behind it. The pump writes none that is too large for the broker, but the topic may have
+ * grown since, anyone can add to a stream, and the broker may lack the memory for a large one. Once such an entry is
+ * the first, one transaction deletes it and makes a dead letter of it. That is done under WATCH, so two publishers
+ * cannot both do it.
+ *
+ * A stream from below LEVEL_SHARDS may have an entry that no reply or no command can hold. It is left in the outbox,
+ * and the publisher goes on behind it. Only an entry that is *oversized*, which no route could publish under any topic,
+ * is treated so. Hence any publisher knows that it must not delete one for standing before the bookmark. */
 #include "base/hash.h"
 #include "front/routes/route_broker.h"
 #include "front/routes/route_runner.h"
+
+enum {
+    LARGE_BYTES = 64 << 10, /* a broker that refuses less is full, and would refuse the next entry too */
+    PUBLISH_TRIES = 10,     /* for a large entry, a second apart */
+    DEAD_LETTER_TRIES = 4,  /* for an oversized entry; each attempt counts twice, since it is read again under WATCH */
+    IDLE_MS = 60000,        /* after which the entries that were left are looked at again */
+};
+
+static const char REFUSED[] = "the MQTT broker has refused it 10 times; it may lack the memory for so large a message";
 
 size_t route_outbox_bytes_max(const struct route_runner *runner)
 {
@@ -48,39 +61,57 @@ static bool open_publisher(struct route_runner *runner)
         return false;
     publisher->connection = route_mqtt_connect(runner, span_string(""));
     publisher->unconfirmed = 1;
+    publisher->ids.heap = runner->front->heap;
     route_line_command(&publisher->line, "CLIENT", 2);
     route_line_word(&publisher->line, span_string("CONSISTENCY"));
     route_line_word(&publisher->line, span_string("linearizable"));
     return true;
 }
 
-/* The front sets the limit anew when its options or users change. A read may fail then, and the next line has it. */
-static void allow_one_entry(struct route_runner *runner)
+static struct entry_id id_of(struct span text)
 {
-    struct connection *connection = runner->publisher.line.connection;
-    uint64_t needed = runner->front->access.command_bytes_max;
-    if (connection->output_bytes_max < needed)
-        connection->output_bytes_max = needed;
+    struct entry_id id = {.size = (uint8_t)(text.size < sizeof id.text ? text.size : sizeof id.text)};
+    memcpy(id.text, text.data, id.size);
+    return id;
 }
 
-static void read_outbox(struct route_runner *runner, struct span after, bool waits)
+static void add_id(struct route_line *line, const struct entry_id *id)
+{
+    route_line_word(line, id->size > 0 ? span_of(id->text, id->size) : span_string("0"));
+}
+
+static void read_behind(struct route_runner *runner, struct entry_id after, bool waits)
 {
     struct route_line *line = &runner->publisher.line;
-    if (runner->publisher.is_narrow)
-        allow_one_entry(runner);
     route_line_command(line, "XREAD", waits ? 7 : 5);
     route_line_number(line, "COUNT", runner->publisher.is_narrow ? 1 : ROUTE_BATCH_MAX);
     if (waits)
-        route_line_number(line, "BLOCK", 0);
+        route_line_number(line, "BLOCK", runner->progress.left_ns != 0 ? IDLE_MS : 0);
     route_line_word(line, span_string("STREAMS"));
     route_line_word(line, runner->outbox);
-    route_line_word(line, after);
+    add_id(line, &after);
+    runner->publisher.read = after;
     runner->publisher.stage = waits ? PUBLISHER_WAITS : PUBLISHER_READS;
 }
 
+static void read_outbox(struct route_runner *runner, bool waits)
+{
+    read_behind(runner, runner->progress.left, waits);
+}
+
 struct outbox_entry {
-    struct span id, body;
+    struct span id, body; /* the body has only its size, and no data, if no reply can hold it */
 };
+
+static bool is_oversized(const struct route_runner *runner, const struct outbox_entry *entry)
+{
+    return entry->body.size > runner->front->options.broker->step_bytes_max(runner->front->routes.link);
+}
+
+static bool was_read(const struct outbox_entry *entry)
+{
+    return entry->body.data != NULL || entry->body.size == 0;
+}
 
 /* Reads the reply of XREAD, and returns the number of its entries. */
 static uint32_t entries_of(struct span reply, struct outbox_entry out[ROUTE_BATCH_MAX])
@@ -99,7 +130,7 @@ static uint32_t entries_of(struct span reply, struct outbox_entry out[ROUTE_BATC
 }
 
 /* The first call only begins to watch. The entry is then read again, and the second call moves it. */
-static void make_dead_letter(struct route_runner *runner, const struct outbox_entry *entry)
+static void make_dead_letter(struct route_runner *runner, const struct outbox_entry *entry, const char *cause)
 {
     struct route_line *line = &runner->publisher.line;
     runner->publisher.watches = !runner->publisher.watches;
@@ -114,15 +145,83 @@ static void make_dead_letter(struct route_runner *runner, const struct outbox_en
     route_line_word(line, entry->body);
     route_line_word(line, span_string("DEAD"));
     route_line_word(line, span_string("CAUSE"));
-    route_line_word(line, span_string(ROUTE_TOO_LARGE));
+    route_line_word(line, span_string(cause));
     route_line_command(line, "XDEL", 2);
     route_line_word(line, runner->outbox);
     route_line_word(line, entry->id);
     route_line_command(line, "EXEC", 0);
 }
 
-/* Of the entries behind the bookmark, it publishes those before the first that is too large. */
-static void publish(struct route_runner *runner, const struct outbox_entry *entries, uint32_t count)
+static void leave(struct route_runner *runner, const struct outbox_entry *entry)
+{
+    runner->progress.left = id_of(entry->id);
+    if (runner->progress.left_ns == 0)
+        runner->progress.left_ns = runner->front->now_ns;
+    if (runner->publisher.watches)
+        route_line_command(&runner->publisher.line, "UNWATCH", 0);
+    else
+        read_outbox(runner, false);
+    runner->publisher.watches = false;
+}
+
+static void delete_entries(struct route_runner *runner, const struct outbox_entry *entries, uint32_t count)
+{
+    struct route_line *line = &runner->publisher.line;
+    uint32_t published = 0;
+    for (uint32_t i = 0; i < count; i++)
+        published += !is_oversized(runner, &entries[i]);
+    route_line_command(line, "XDEL", 1 + published);
+    route_line_word(line, runner->outbox);
+    for (uint32_t i = 0; i < count; i++)
+        if (!is_oversized(runner, &entries[i]))
+            route_line_word(line, entries[i].id);
+}
+
+/* Publishes the entries before the first that is too large, and returns their number. */
+static uint32_t publish(struct route_runner *runner, const struct outbox_entry *entries, uint32_t count)
+{
+    uint32_t done = 0;
+    for (; done < count && entries[done].body.size <= route_outbox_bytes_max(runner); done++) {
+        const struct outbox_entry *entry = &entries[done];
+        runner->publisher.unconfirmed++;
+        route_mqtt_add(
+            runner->front,
+            &(struct broker_step){.kind = BROKER_PUBLISH,
+                                  .packet = 1,
+                                  .connection = runner->publisher.connection,
+                                  .bookmark = bookmark_of(entry->id),
+                                  .message = {.topic = runner->route.target.name, .payload = entry->body, .qos = 2}});
+    }
+    return done;
+}
+
+/* None of the entries has been published. One that has failed is tried alone. False: nothing can be done with it. */
+static bool pass_on(struct route_runner *runner, const struct outbox_entry *entries, uint32_t count)
+{
+    struct route_progress *progress = &runner->progress;
+    progress->tries = progress->first == bookmark_of(entries->id) ? progress->tries + 1 : 1;
+    progress->first = bookmark_of(entries->id);
+    if (is_oversized(runner, entries) && (!was_read(entries) || progress->tries > DEAD_LETTER_TRIES)) {
+        leave(runner, entries);
+    } else if (!was_read(entries)) {
+        route_note_trouble(runner, "read the stream", runner->outbox,
+                           span_string("this node has too little memory for its first entry"));
+        return false;
+    } else if (entries->body.size > route_outbox_bytes_max(runner)) {
+        make_dead_letter(runner, entries, ROUTE_TOO_LARGE);
+    } else if (entries->body.size >= LARGE_BYTES && progress->tries > PUBLISH_TRIES) {
+        make_dead_letter(runner, entries, REFUSED);
+    } else {
+        if (progress->tries > 1)
+            route_note_trouble(runner, "publish to", runner->route.target.name,
+                               span_string("the MQTT broker refuses the message; its memory may be full"));
+        delete_entries(runner, entries, publish(runner, entries, progress->tries > 1 ? 1 : count));
+    }
+    return true;
+}
+
+/* What is known to be published is deleted first. */
+static bool hear_entries(struct route_runner *runner, const struct outbox_entry *entries, uint32_t count)
 {
     struct route_publisher *publisher = &runner->publisher;
     uint32_t done = count;
@@ -130,72 +229,97 @@ static void publish(struct route_runner *runner, const struct outbox_entry *entr
         done--;
     publisher->stage = PUBLISHER_PREPARES;
     publisher->bookmark = 0;
-    for (; done < count && entries[done].body.size <= route_outbox_bytes_max(runner); done++) {
-        const struct outbox_entry *entry = &entries[done];
-        publisher->unconfirmed++;
-        route_mqtt_add(
-            runner->front,
-            &(struct broker_step){.kind = BROKER_PUBLISH,
-                                  .packet = 1,
-                                  .connection = publisher->connection,
-                                  .bookmark = bookmark_of(entry->id),
-                                  .message = {.topic = runner->route.target.name, .payload = entry->body, .qos = 2}});
-    }
-    if (done == 0) {
-        make_dead_letter(runner, entries);
-        return;
-    }
-    route_line_command(&publisher->line, "XDEL", 1 + done);
-    route_line_word(&publisher->line, runner->outbox);
-    for (uint32_t i = 0; i < done; i++)
-        route_line_word(&publisher->line, entries[i].id);
+    if (done > 0)
+        delete_entries(runner, entries, done);
+    return done > 0 || pass_on(runner, entries, count);
 }
 
-/* `entry` is NULL behind the last. The entries before the bookmark's are deleted, so that publish() finds it first. */
+/* `entry` is NULL behind the last. */
 static void seek_bookmark(struct route_runner *runner, const struct outbox_entry *entry)
 {
     struct route_publisher *publisher = &runner->publisher;
-    if (entry != NULL && bookmark_of(entry->id) == publisher->bookmark) {
-        route_line_command(&publisher->line, "XTRIM", 3);
-        route_line_word(&publisher->line, runner->outbox);
-        route_line_word(&publisher->line, span_string("MINID"));
-        route_line_word(&publisher->line, entry->id);
-        publisher->stage = PUBLISHER_PREPARES;
-        publisher->passed = ROUTE_BATCH_MAX;
-        return;
+    struct route_line *line = &publisher->line;
+    if (entry != NULL && !is_oversized(runner, entry)) {
+        line->is_full |= !command_argument(&publisher->ids, entry->id);
+        publisher->passed++;
     }
-    publisher->passed = entry != NULL ? publisher->passed + 1 : ROUTE_BATCH_MAX;
-    read_outbox(runner, publisher->passed < ROUTE_BATCH_MAX ? entry->id : span_string("0"), false);
+    if (entry != NULL && bookmark_of(entry->id) == publisher->bookmark) {
+        route_line_command(line, "XDEL", 1 + publisher->passed);
+        route_line_word(line, runner->outbox);
+        for (struct span rest = buffer_span(&publisher->ids), id; argument_next(&rest, &id);)
+            route_line_word(line, id);
+        publisher->stage = PUBLISHER_PREPARES;
+    } else if (entry != NULL && publisher->passed < ROUTE_BATCH_MAX) {
+        read_behind(runner, id_of(entry->id), false);
+        return;
+    } else {
+        read_outbox(runner, false);
+    }
+    publisher->bookmark = 0;
+    buffer_free(&publisher->ids);
+}
+
+/* A read that has failed may have asked for more than a reply can hold. */
+static bool hear_error(struct route_runner *runner, struct span error)
+{
+    struct route_publisher *publisher = &runner->publisher;
+    bool has_read = publisher->stage == PUBLISHER_READS || publisher->stage == PUBLISHER_WAITS;
+    if (has_read && !publisher->is_narrow) {
+        publisher->is_narrow = true;
+        read_outbox(runner, false);
+        return true;
+    }
+    if (has_read && route_error_is(error, "ERR")) {
+        route_line_command(&publisher->line, "ROUTE.NEXT", 2);
+        route_line_word(&publisher->line, runner->outbox);
+        add_id(&publisher->line, &publisher->read);
+        publisher->stage = PUBLISHER_MEASURES;
+        return true;
+    }
+    if (route_error_is(error, "WRONGTYPE")) /* that is no fault of the entry */
+        runner->progress.tries = 0;
+    route_note_trouble(runner, "move messages from the stream", runner->outbox, route_error_text(error));
+    return false;
+}
+
+/* Reads the reply of ROUTE.NEXT, and returns the number of its entries. */
+static uint32_t measured_entry_of(struct span reply, struct outbox_entry *out)
+{
+    struct span words = resp_elements(reply);
+    int64_t size = 0;
+    out->id = resp_content(resp_next(&words));
+    if (!number_parse_i64(resp_content(resp_next(&words)), &size))
+        return 0;
+    out->body = (struct span){.size = size > 0 ? (size_t)size : 1};
+    return 1;
 }
 
 static bool hear_reply(struct route_runner *runner, struct span reply)
 {
     struct route_publisher *publisher = &runner->publisher;
     struct outbox_entry entries[ROUTE_BATCH_MAX];
-    bool has_read = publisher->stage != PUBLISHER_PREPARES;
-    if (reply.data[0] == '-') {
-        if (!has_read || publisher->is_narrow)
-            return false;
-        publisher->is_narrow = true;
-        read_outbox(runner, span_string("0"), false);
-        return true;
-    }
+    if (route_is_error(reply))
+        return hear_error(runner, reply);
     if (publisher->line.awaited > 0) /* of a transaction */
         return true;
-    uint32_t count = has_read ? entries_of(reply, entries) : 0;
-    if (has_read && publisher->is_narrow && publisher->bookmark != 0 && publisher->passed < ROUTE_BATCH_MAX) {
+    if (publisher->stage == PUBLISHER_PREPARES) {
+        read_outbox(runner, false);
+        return true;
+    }
+    uint32_t count = publisher->stage == PUBLISHER_MEASURES ? measured_entry_of(reply, entries)
+                                                            : entries_of(reply, entries);
+    if (publisher->is_narrow && publisher->bookmark != 0) {
         seek_bookmark(runner, count > 0 ? entries : NULL);
         return true;
     }
-    if (count > 0) {
-        publish(runner, entries, count);
-        return true;
-    }
-    if (has_read) { /* it is empty */
-        publisher->is_narrow = false;
-        publisher->bookmark = 0;
-    }
-    read_outbox(runner, span_string("0"), has_read);
+    if (count > 0)
+        return hear_entries(runner, entries, count);
+    bool has_idled = publisher->stage == PUBLISHER_WAITS;
+    if (has_idled)
+        runner->progress = (struct route_progress){0};
+    publisher->is_narrow = false;
+    publisher->bookmark = 0;
+    read_outbox(runner, !has_idled);
     return true;
 }
 
@@ -221,5 +345,6 @@ void route_outbox_close(struct route_runner *runner, bool for_good)
     struct route_publisher *publisher = &runner->publisher;
     route_mqtt_disconnect(runner->front, &publisher->connection, for_good && publisher->stage == PUBLISHER_WAITS);
     route_line_close(&publisher->line);
+    buffer_free(&publisher->ids);
     *publisher = (struct route_publisher){0};
 }

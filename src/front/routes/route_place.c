@@ -2,10 +2,15 @@
  *
  * That is the leader of `default`, if it can use the route's groups. With shards every node can. Without them only a
  * member can, so the route goes to the first leader of one of its groups that is a member of them all. Each such member
- * knows all these leaders and rosters, so the candidates agree without a message. */
+ * knows all these leaders and rosters, so the candidates agree without a message.
+ *
+ * If no leader is a member of them all, it goes to the lowest such member that is up. Two that do not reach each other
+ * may then both run it. That is harmless unless its source is a channel, whose messages both would get, so such a route
+ * stays with the lowest even while that is down. */
 #include "access/broker_link.h"
 #include "front/routes/route_runner.h"
 #include "node/node_balance.h"
+#include "node/node_members.h"
 
 /* Those other than `default`, which every node can use. They hold the two ends and the broker. */
 struct used_groups {
@@ -48,19 +53,52 @@ static struct used_groups groups_of(const struct directory *directory, const str
 static bool is_member_of_all(const struct front *front, const struct used_groups *used, uint32_t node)
 {
     for (uint32_t i = 0; i < used->count; i++)
-        if (!node_hosts(front->node, used->numbers[i]) || !route_is_member(&front->access, used->numbers[i], node))
+        if (!route_is_member(&front->access, used->numbers[i], node))
             return false;
     return true;
 }
 
-bool route_runs_here(const struct front *front, const struct route *route, uint32_t leader)
+/* 0: there is none. */
+static uint32_t lowest_member_of_all(const struct front *front, const struct used_groups *used, bool must_be_up)
+{
+    struct roster roster;
+    struct cluster_node node;
+    uint32_t members[ROSTER_MEMBERS_MAX];
+    uint32_t count = node_roster(front->node, used->numbers[0], &roster) ? roster_list(&roster, SEAT_MEMBER, members)
+                                                                         : 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (is_member_of_all(front, used, members[i]) &&
+            (!must_be_up || members[i] == node_id(front->node) ||
+             (node_cluster_node(front->node, members[i], &node) && node.up)))
+            return members[i];
+    return 0;
+}
+
+static struct used_groups groups_needed(const struct front *front, const struct route *route)
 {
     const struct directory *directory = node_directory(front->node);
-    struct used_groups used = directory_is_sharded(directory) ? (struct used_groups){0} : groups_of(directory, route);
+    return directory_is_sharded(directory) ? (struct used_groups){0} : groups_of(directory, route);
+}
+
+bool route_runs_here(const struct front *front, const struct route *route, uint32_t leader)
+{
+    struct used_groups used = groups_needed(front, route);
+    bool knows_leaders = true;
+    for (uint32_t i = 0; i < used.count; i++)
+        if (!node_hosts(front->node, used.numbers[i]))
+            return false;
     for (uint32_t i = 0; !is_member_of_all(front, &used, leader); i++) {
         if (i == used.count)
-            return false;
+            return knows_leaders &&
+                   lowest_member_of_all(front, &used, route->source.kind != ROUTE_CHANNEL) == node_id(front->node);
         leader = node_group_leader(front->node, used.numbers[i]);
+        knows_leaders &= leader != 0;
     }
     return leader == node_id(front->node);
+}
+
+bool route_has_place(const struct front *front, const struct route *route)
+{
+    struct used_groups used = groups_needed(front, route);
+    return used.count == 0 || lowest_member_of_all(front, &used, false) != 0;
 }

@@ -7,6 +7,7 @@
  * committed, and the leases of the rest are extended. So no message loses an attempt because another one was slow. */
 #include "base/number.h"
 #include "base/time.h"
+#include "front/front_reserve.h"
 #include "front/routes/route_runner.h"
 
 enum {
@@ -17,12 +18,15 @@ enum {
     LOOPED_MS = 2000, /* of rest after a call that has used up its budget, during which the node did nothing else */
     HOPS_MAX = 16,
     CAUSE_SIZE_MAX = 1024,
-    BATCH_BYTES = 1 << 20, /* after a larger batch, the next is short */
+    BATCH_BYTES = 1 << 20,   /* after a larger batch, the next is short */
+    HELD_BYTES = 4 << 20,    /* of the messages of a batch behind its first, and of the values of a slice */
+    FRAMING_BYTES = 4 << 10, /* that a reply or a transaction may need beside one message */
 };
 
 static const char TOO_MANY_HOPS[] = "it has passed 16 routes, which is the hop limit; do the routes form a cycle?";
 static const char UNSUITABLE[] = "the function must return a string, a number or nil, or for a stream a list of names "
                                  "and values";
+static const char OVER_REQUEST[] = "OOM nothing was executed: this node has memory for requests";
 static const char OVER_BUDGET[] = "-ERR the script went over its";
 
 static void rest(struct route_runner *runner, int64_t ms)
@@ -30,18 +34,13 @@ static void rest(struct route_runner *runner, int64_t ms)
     runner->rests_until_ns = runner->front->now_ns + ms * NS_PER_MS;
 }
 
+/* Below that level the function's value comes by Redis' rules, and a take cannot name a size. */
+static bool has_level_of_results(const struct route_runner *runner)
+{
+    return node_levels(runner->front->node).agreed >= LEVEL_ROUTE_RESULTS;
+}
+
 /* ---- errors ---- */
-
-static bool is_error(struct span reply)
-{
-    return reply.size > 0 && reply.data[0] == '-';
-}
-
-static bool has_word(struct span error, const char *word)
-{
-    size_t size = strlen(word);
-    return error.size > size + 1 && memcmp(error.data + 1, word, size) == 0 && error.data[size + 1] == ' ';
-}
 
 /* It says something about the cluster's present state, and nothing about the message. */
 static bool is_passing(struct span error)
@@ -50,7 +49,7 @@ static bool is_passing(struct span error)
                                         "OOM",      "LOADING",     "READONLY",      "MOVED",   "LIMIT",
                                         "MISCONF",  "MASTERDOWN",  "BUSY"};
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
-        if (has_word(error, words[i]))
+        if (route_error_is(error, words[i]))
             return true;
     return span_equal(error, span_string("-ERR Function not found\r\n")); /* as while a library is replaced */
 }
@@ -63,21 +62,52 @@ static void blame(struct route_load *load, struct span cause, bool is_dead)
 
 static void blame_for_error(struct route_load *load, struct span error)
 {
-    struct span text = span_of(error.data + 1, error.size - strlen("-\r\n"));
+    struct span text = route_error_text(error);
     blame(load, text.size > 0 ? text : span_string("an error without a text"), !is_passing(error));
 }
 
 /* ---- taking ---- */
 
+static void ask_for_message(struct route_runner *runner, const char *command, uint64_t more_words)
+{
+    route_line_command(&runner->pump, command, 3 + more_words);
+    route_line_word(&runner->pump, runner->queue);
+    route_line_number(&runner->pump, "LEASE", LEASE_MS);
+}
+
+/* A take that waits has less room for its reply than one that does not. What fits neither becomes a dead letter. */
+static void take_warily(struct route_runner *runner)
+{
+    uint64_t answer = reserve_answer_max(runner->pump.connection), command = runner->front->access.command_bytes_max;
+    uint64_t most = answer < command ? answer : command;
+    bool rejects = has_level_of_results(runner) && most > FRAMING_BYTES;
+    ask_for_message(runner, "QUEUE.POLL", rejects ? 3 : 0);
+    if (rejects) {
+        route_line_number(&runner->pump, "MAXSIZE", most - FRAMING_BYTES);
+        route_line_word(&runner->pump, span_string("REJECT"));
+    }
+}
+
+/* Only the first message of a batch may be large, so that a batch never takes much of the node's memory. */
+static void take_batch(struct route_runner *runner)
+{
+    bool names_size = has_level_of_results(runner);
+    ask_for_message(runner, "QUEUE.GET", 0);
+    for (uint32_t i = 1; i < runner->appetite; i++) {
+        ask_for_message(runner, "QUEUE.POLL", names_size ? 2 : 0);
+        if (names_size)
+            route_line_number(&runner->pump, "MAXSIZE", HELD_BYTES / runner->appetite);
+    }
+}
+
 static void take(struct route_runner *runner)
 {
     buffer_free(&runner->taken);
     buffer_free(&runner->converted);
-    for (uint32_t i = 0; i < runner->appetite; i++) {
-        route_line_command(&runner->pump, i == 0 ? "QUEUE.GET" : "QUEUE.POLL", 3);
-        route_line_word(&runner->pump, runner->queue);
-        route_line_number(&runner->pump, "LEASE", LEASE_MS);
-    }
+    if (runner->is_wary)
+        take_warily(runner);
+    else
+        take_batch(runner);
     runner->stage = STAGE_TAKES;
 }
 
@@ -104,16 +134,26 @@ static void load(struct route_runner *runner, struct span fields)
 
 static void hear_taken(struct route_runner *runner)
 {
+    struct span error = {0};
     runner->load_count = runner->first = runner->slice_end = 0;
     for (struct span replies = buffer_span(&runner->taken); replies.size > 0;) {
-        struct span fields = resp_elements(resp_next(&replies));
+        struct span reply = resp_next(&replies), fields = resp_elements(reply);
         if (fields.size > 0)
             load(runner, fields);
+        else if (route_is_error(reply))
+            error = reply;
     }
     uint32_t wanted = runner->taken.size > BATCH_BYTES ? 2 : 2 * runner->load_count;
     runner->appetite = wanted < 2 ? 2 : wanted < ROUTE_BATCH_MAX ? wanted : ROUTE_BATCH_MAX;
-    if (runner->load_count == 0)
+    bool was_wary = runner->is_wary;
+    runner->is_wary = !was_wary && runner->load_count == 0;
+    if (was_wary && error.size > 0) {
+        if (!is_passing(error) || route_error_is(error, "OOM"))
+            route_note_trouble(runner, "take from the queue", runner->queue, route_error_text(error));
         rest(runner, LATER_MS);
+    } else if (runner->load_count == 0 && !was_wary) {
+        rest(runner, AGAIN_MS);
+    }
 }
 
 static void extend(struct route_runner *runner)
@@ -159,10 +199,23 @@ static bool is_sound(const struct route_load *load)
 static void take_value(struct route_load *load, struct span value, bool takes_fields)
 {
     load->value = value;
-    if (is_error(value))
+    if (route_is_error(value))
         blame_for_error(load, value);
     else if (!is_nil(value) && !is_word(value) && !(takes_fields && are_fields(value)))
         blame(load, span_string(UNSUITABLE), true);
+}
+
+/* More than one command can carry would end the pump's connection, and cost the whole batch an attempt. */
+static bool fits_target(const struct route_runner *runner, const struct route_load *load)
+{
+    enum { WORDS_BEFORE_FIELDS = 3 };
+    const struct route_kind_of_end *target = &route_ends[runner->route.target.kind];
+    uint64_t count;
+    size_t head_size;
+    if (resp_aggregate(load->value, &count, &head_size) && count > FRONT_ARGUMENTS_MAX - WORDS_BEFORE_FIELDS)
+        return false;
+    return target->bytes_max != NULL ? route_load_text(load).size <= target->bytes_max(runner)
+                                     : load->value.size <= FRONT_VALUE_BYTES_MAX;
 }
 
 static void end_slice(struct route_runner *runner)
@@ -172,7 +225,7 @@ static void end_slice(struct route_runner *runner)
     for (struct route_load *load = runner->loads + runner->first; load < runner->loads + runner->slice_end; load++) {
         if (load->cause.size == 0 && runner->route.function.size > 0)
             take_value(load, resp_next(&replies), target->takes_fields);
-        if (is_sound(load) && target->bytes_max != NULL && route_load_text(load).size > target->bytes_max(runner))
+        if (is_sound(load) && !fits_target(runner, load))
             blame(load, span_string(ROUTE_TOO_LARGE), true);
     }
     route_line_reads_here(&runner->pump, false);
@@ -185,7 +238,8 @@ static void call(struct route_runner *runner, const struct route_load *load)
 {
     runner->last_value = runner->converted.size;
     route_line_reads_here(&runner->pump, runner->converted.size > 0);
-    route_line_command(&runner->pump, "FCALL_RO", 3 + (load->topic.size > 0));
+    route_line_command(&runner->pump, has_level_of_results(runner) ? "ROUTE.CONVERT" : "FCALL_RO",
+                       3 + (load->topic.size > 0));
     route_line_word(&runner->pump, runner->route.function);
     route_line_word(&runner->pump, span_string("0"));
     route_line_word(&runner->pump, load->body);
@@ -198,7 +252,7 @@ static void convert_next(struct route_runner *runner)
     const struct buffer *values = &runner->converted;
     runner->has_looped = values->size - runner->last_value > strlen(OVER_BUDGET) &&
                          memcmp(values->data + runner->last_value, OVER_BUDGET, strlen(OVER_BUDGET)) == 0;
-    if (runner->slice_end == runner->load_count || runner->has_looped ||
+    if (runner->slice_end == runner->load_count || runner->has_looped || values->size > HELD_BYTES ||
         runner->front->now_ns - runner->leased_ns > SLOW_MS * NS_PER_MS) {
         end_slice(runner);
         return;
@@ -220,15 +274,19 @@ static void begin_slice(struct route_runner *runner)
 
 /* ---- the transaction ---- */
 
+/* The acknowledgement comes first, so that in a full group the put can have the memory that it frees. */
 static void settle(struct route_runner *runner, const struct route_load *load)
 {
     struct route_line *line = &runner->pump;
+    enum { RESP_BYTES = 16 }; /* around a value that is one string */
     bool fails = load->cause.size > 0;
-    if (is_sound(load))
-        route_ends[runner->route.target.kind].put(runner, load);
     route_line_command(line, fails ? "QUEUE.NACK" : "QUEUE.ACK", !fails ? 2 : load->is_dead ? 5 : 6);
     route_line_word(line, runner->queue);
     route_line_word(line, load->receipt);
+    if (is_sound(load)) {
+        runner->grows |= load->value.size > load->topic.size + load->body.size + RESP_BYTES;
+        route_ends[runner->route.target.kind].put(runner, load);
+    }
     if (!fails)
         return;
     route_line_word(line, span_string("CAUSE"));
@@ -242,6 +300,7 @@ static void settle(struct route_runner *runner, const struct route_load *load)
 static void commit(struct route_runner *runner)
 {
     buffer_free(&runner->outcome);
+    runner->grows = false;
     route_line_command(&runner->pump, "MULTI", 0);
     for (uint32_t i = 0; i < runner->width; i++)
         settle(runner, &runner->loads[runner->first + i]);
@@ -272,11 +331,16 @@ static bool give_back(struct route_runner *runner, struct span error)
 static bool tries_again(struct route_runner *runner, struct span error)
 {
     int64_t held_ms = (runner->front->now_ns - runner->leased_ns) / NS_PER_MS;
-    if (error.size == 0 || has_word(error, "STALE") || held_ms >= LEASE_MS)
+    if (error.size == 0 || route_error_is(error, "STALE") || held_ms >= LEASE_MS)
         return false;
-    if (is_passing(error)) {
-        rest(runner, AGAIN_MS);
-        if (held_ms >= LEASE_MS / 2)
+    /* One large message may be to blame for a lack of memory, and must not cost the others their attempts. */
+    bool lacks_memory = route_error_is(error, "OOM");
+    if (lacks_memory)
+        route_note_trouble(runner, "write to", runner->route.target.name, route_error_text(error));
+    if (is_passing(error) && (!lacks_memory || runner->width == 1)) {
+        if (!lacks_memory || held_ms < LEASE_MS / 2)
+            rest(runner, AGAIN_MS);
+        if (held_ms >= LEASE_MS / 2 || route_error_is(error, OVER_REQUEST))
             (void)give_back(runner, error);
         return true;
     }
@@ -289,9 +353,9 @@ static bool tries_again(struct route_runner *runner, struct span error)
 static void hear_outcome(struct route_runner *runner)
 {
     struct span replies = buffer_span(&runner->outcome), error = {0};
-    while (replies.size > 0 && !is_error(error))
+    while (replies.size > 0 && !route_is_error(error))
         error = resp_next(&replies);
-    if (!tries_again(runner, is_error(error) ? error : (struct span){0}))
+    if (!tries_again(runner, route_is_error(error) ? error : (struct span){0}))
         runner->first += runner->width;
     runner->stage = STAGE_LOADED;
 }
@@ -332,6 +396,7 @@ bool route_pump_open(struct route_runner *runner)
     runner->stage = STAGE_LOADED;
     runner->load_count = runner->first = runner->slice_end = 0;
     runner->appetite = 1;
+    runner->is_wary = false;
     return route_line_open(&runner->pump, runner->front, runner->route.db);
 }
 

@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_FRONT_ROUTE_RUNNER_H
 #define LOCKSTEP_FRONT_ROUTE_RUNNER_H
 
+#include "base/number.h"
 #include "contract/reply_read.h"
 #include "front/routes/routes.h"
 #include "service/kv/route/kv_route.h"
@@ -32,6 +33,11 @@ void route_line_number(struct route_line *line, const char *option, uint64_t num
 void route_line_send(struct route_line *line);
 /* Appends the next reply or message. False: there is none yet. */
 bool route_line_hear(struct route_line *line, struct buffer *out);
+
+/* What follows is for replies. An error's text is what stands between its "-" and the end of its line. */
+bool route_is_error(struct span reply);
+bool route_error_is(struct span error, const char *word);
+struct span route_error_text(struct span error);
 
 /* --- a route --- */
 
@@ -66,16 +72,37 @@ struct route_subscriber {
     bool has_failed;
 };
 
+struct entry_id {
+    uint8_t size; /* 0: before the first entry */
+    char text[2 * NUMBER_INTEGER_SIZE_MAX];
+};
+
+/* What the publishers of a route have learnt of its outbox. It outlives their failures. */
+struct route_progress {
+    uint64_t first;       /* the bookmark of the entry that is next to be published, */
+    uint32_t tries;       /* and how often it has been that */
+    struct entry_id left; /* the entries up to this one stay in the outbox, */
+    int64_t left_ns;      /* since then; 0: there are none */
+};
+
+struct route_trouble {
+    int64_t since_ns, noted_ns;
+    char text[512];
+};
+
 /* A target's session at the MQTT broker, and the line that reads its outbox. */
 struct route_publisher {
     struct route_line line;
     uint64_t connection; /* 0: it has none */
-    /* The line's present command is no read; is one; or is one that waits, since the outbox was empty. */
-    enum { PUBLISHER_PREPARES, PUBLISHER_READS, PUBLISHER_WAITS } stage;
+    /* The line's present command is no read; is one; is one that waits, since the outbox was empty; or asks for the id
+     * and the size of an entry that no reply can hold. */
+    enum { PUBLISHER_PREPARES, PUBLISHER_READS, PUBLISHER_WAITS, PUBLISHER_MEASURES } stage;
     uint64_t bookmark;    /* that the broker had when it connected; 0: it is of no more use */
     bool is_narrow;       /* it reads one entry at a time, since a read of more was refused */
-    bool watches;         /* its outbox, in which it has found an entry that is too large */
-    uint32_t passed;      /* entries that it has read so, in search of the bookmark */
+    bool watches;         /* its outbox, in which it has found an entry that the broker does not take */
+    struct entry_id read; /* its last read began behind this */
+    uint32_t passed;      /* entries that it has read one at a time, in search of the bookmark, */
+    struct buffer ids;    /* and their ids, as arguments */
     uint32_t unconfirmed; /* steps; the line's commands are held back until there is none */
     int64_t again_ns;     /* 0: it need not wait */
 };
@@ -102,6 +129,8 @@ struct route_runner {
     size_t last_value;                 /* where in `converted` the reply to the last call begins */
     bool has_looped;                   /* that call has used up its budget, and no rest has followed yet */
     uint32_t appetite;                 /* how many it asks for next */
+    bool is_wary;                      /* the last take has failed, perhaps for the size of the first message */
+    bool grows;                        /* the transaction puts more than it acknowledges */
     struct buffer taken, converted, outcome, cause; /* replies, in which the loads' spans lie */
 
     /* A source that is no queue fails and begins again by itself, so that the pump goes on emptying a full inbox. */
@@ -109,6 +138,8 @@ struct route_runner {
     int64_t listens_again_ns;           /* 0: it need not wait */
     struct route_subscriber subscriber;
     struct route_publisher publisher;
+    struct route_progress progress;
+    struct route_trouble trouble;
 
     uint8_t bytes[]; /* the names of the inbox and the outbox, which end in the route's, and the record */
 };
@@ -117,6 +148,13 @@ struct route_runner {
 
 /* `leader` is that of `default`. */
 bool route_runs_here(const struct front *front, const struct route *route, uint32_t leader);
+/* Could any node run it? */
+bool route_has_place(const struct front *front, const struct route *route);
+
+/* --- route_trouble.c --- */
+
+/* For what the route will try again: "it cannot ACTION NAME: WHY". */
+void route_note_trouble(struct route_runner *runner, const char *action, struct span name, struct span why);
 
 /* --- route_pump.c --- */
 

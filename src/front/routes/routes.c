@@ -1,6 +1,8 @@
 /* Which routes run at this node (routes.h). */
 #include "base/time.h"
 #include "front/routes/route_runner.h"
+#include "node/node_maxmemory.h"
+#include "node/node_members.h"
 #include "node/node_topics.h"
 
 static const int64_t REOPEN_NS = NS_PER_S;
@@ -232,6 +234,46 @@ void routes_turn(struct front *front)
     }
     if (front->routes.link != NULL)
         route_mqtt_turn(front);
+}
+
+static bool is_far_over(uint64_t bytes, uint64_t limit)
+{
+    return limit != 0 && bytes > limit && bytes - limit > limit / 8;
+}
+
+static bool keys_are_far_over(const struct node *node)
+{
+    const struct node_maxmemory limit = node_maxmemory(node);
+    uint64_t bytes = node_data_bytes(node);
+    return bytes > limit.uncounted && is_far_over(bytes - limit.uncounted, limit.held);
+}
+
+/* A move that adds no more than it removes is always allowed. One whose function has made more of the messages is
+ * allowed until the keys are an eighth over the limit, and then waits for the readers of its target. The feeder only
+ * adds, so it waits like any producer, and the broker keeps its messages meanwhile. */
+bool routes_drain(const struct connection *connection)
+{
+    const struct front *front = connection->front;
+    for (const struct route_runner *runner = front->routes.runners; connection->of_route && runner != NULL;
+         runner = runner->next) {
+        if (connection == runner->pump.connection)
+            return !runner->grows || !keys_are_far_over(front->node);
+        if (connection == runner->publisher.line.connection)
+            return true;
+    }
+    return false;
+}
+
+/* Producers may fill the source again, and many targets may each pass their bound. So a node allows that only in groups
+ * of which it has a copy, and only while its own data is less than an eighth over its share. */
+uint16_t routes_flags(const struct front_call *call)
+{
+    const struct node *node = call->front->node;
+    bool moves = (call->spec->op == OP_QUEUE_PUT || call->spec->op == OP_ROUTE_APPEND) &&
+                 node_levels(node).agreed >= LEVEL_ROUTE_RESULTS && routes_drain(call->connection) &&
+                 node_hosts(node, front_group_of_key(call->front, call_argument(call, 1))) &&
+                 !is_far_over(node_data_bytes(node), node_shares(node, 0).own_bytes);
+    return moves ? KV_FLAG_MOVES : 0;
 }
 
 /* The listener is left out: its messages may wait for the feeder, and otherwise come in a turn. */

@@ -1,43 +1,5 @@
 /* Routes and their sessions at the MQTT broker, on three whole nodes. */
-#include "front/routes/route_broker.h"
-#include "front/routes/route_runner.h"
-#include "testing/front_nodes_testing.h"
-
-static bool loses_acknowledgements; /* as a node does that fails before it has sent them */
-
-static void add_step(struct broker_link *link, const struct broker_step *step)
-{
-    if (!loses_acknowledgements || step->kind != BROKER_PUBACK)
-        broker_link_add(link, step);
-}
-
-static const struct route_broker broker = {.door = 9,
-                                           .create = broker_link_create_on_demand,
-                                           .destroy = broker_link_destroy,
-                                           .add = add_step,
-                                           .step_bytes_max = broker_link_step_bytes_max,
-                                           .turn = broker_link_turn,
-                                           .next_ns = broker_link_next_ns,
-                                           .filter_append = broker_filter_append};
-
-static void start_nodes(bool init)
-{
-    for (uint32_t id = 1; id <= NODES; id++) {
-        start(id, init);
-        fronts[id]->options.broker = &broker;
-    }
-    bench_connect(bench, 1, 2);
-    bench_connect(bench, 1, 3);
-    bench_connect(bench, 2, 3);
-}
-
-static struct connection *found(void)
-{
-    prepare(0);
-    start_nodes(true);
-    pass(2000);
-    return connect_to(1);
-}
+#include "front/routes/routes_nodes_test.h"
 
 /* A node executes a long log in several turns. Here its front has a turn after each of them, as on a real host. */
 static void restart(void)
@@ -70,18 +32,6 @@ static void fill_log(struct connection *client)
     }
     pass(100);
     hears(client, ":*");
-}
-
-static struct front *leader_front(void)
-{
-    return fronts[node_group_leader(bench_machine(bench, 1)->node, 0)];
-}
-
-static struct broker_status broker_now(void)
-{
-    struct broker_status status;
-    assert_true(broker_link_status(leader_front()->routes.link, &status));
-    return status;
 }
 
 /* The inbox is no queue at first, so the message waits in the route's session. */

@@ -5,6 +5,7 @@
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_bound.h"
 #include "service/kv/kv_rules.h"
+#include "service/kv/route/kv_route.h"
 
 enum {
     NS_A_STEP = 2,         /* of being busy: less than a step takes on any machine, so no throughput is lost */
@@ -292,6 +293,9 @@ static bool admits_memory(struct kv_call *call)
     bool grows = (call->spec->flags & CMD_DENYOOM) != 0;
     /* What frees, or only keeps the books of the data, may pass the bound a little. */
     kv->meter.bytes_max = grows ? bound : bound + bound / 8 + smaller(kv->memory.share / 32, MARGIN_BYTES_MAX);
+    /* The source may be in another group, which gives memory back only once it has freed a sixteenth of its data. */
+    if (grows && call->spec->group == GROUP_QUEUES && kv_route_moves(call))
+        kv->meter.bytes_max += kv->memory.share / 12;
     if (call->read && !grows)
         kv->meter.bytes_max += more_scratch_for_read(kv);
     kv->meter.data_bytes = kv->bytes;

@@ -20,6 +20,7 @@
 enum { USUAL_LEASE_MS = 30000, USUAL_ATTEMPTS = 10 };
 #define YEAR_MS INT64_C(31536000000)
 static const char LEASE_ENDED[] = "its lease ended", GIVEN_BACK[] = "it was given back";
+static const char REJECTED[] = "it is larger than its consumer can take";
 
 static const char ERROR_RECEIPT[] = "ERR that is no receipt: pass the first element of the reply of QUEUE.GET or "
                                     "QUEUE.POLL. Nothing was executed";
@@ -39,8 +40,10 @@ enum option {
     OPTION_AFTER,
     OPTION_LEASE,
     OPTION_WAIT,
+    OPTION_MAXSIZE,
     OPTION_CAUSE, /* those before it are numbers */
     OPTION_ANEW,
+    OPTION_REJECT,
     OPTION_DEAD,
 };
 enum { OPTION_NUMBERS = OPTION_CAUSE, OPTION_COUNT = OPTION_DEAD + 1 };
@@ -50,7 +53,7 @@ struct options {
     int64_t numbers[OPTION_NUMBERS];
     struct span cause;
     enum queue_lane lane;
-    bool anew, has_after;
+    bool anew, has_after, rejects;
 };
 
 static const char *read_option(struct kv_call *call, enum option option, struct options *out)
@@ -67,7 +70,9 @@ static const char *read_option(struct kv_call *call, enum option option, struct 
         [OPTION_AFTER] = {0, INT64_MAX, "ERR AFTER is a serial from 1 to 2^63 - 1, or 0 for none"},
         [OPTION_LEASE] = {1, YEAR_MS, "ERR LEASE is in milliseconds, from 1 to 31536000000 (a year)"},
         [OPTION_WAIT] = {0, YEAR_MS, "ERR WAIT is in milliseconds, up to 31536000000 (a year), or 0 for no limit"},
+        [OPTION_MAXSIZE] = {0, INT64_MAX, "ERR MAXSIZE is a number of bytes from 0 to 2^63 - 1"},
     };
+    out->rejects |= option == OPTION_REJECT;
     out->anew |= option == OPTION_ANEW;
     out->has_after |= option == OPTION_AFTER;
     if (option == OPTION_DEAD)
@@ -89,10 +94,12 @@ static const char *read_option(struct kv_call *call, enum option option, struct 
 /* Reads the rest of the arguments, in which each option that is `allowed` may stand once. Returns an error, or NULL. */
 static const char *read_options(struct kv_call *call, unsigned allowed, struct options *out)
 {
-    static const char *const names[OPTION_COUNT] = {"PRIORITY", "DELAY", "ATTEMPTS", "HOPS", "SERIAL", "AFTER",
-                                                    "LEASE",    "WAIT",  "CAUSE",    "ANEW", "DEAD"};
+    static const char *const names[OPTION_COUNT] = {"PRIORITY", "DELAY",  "ATTEMPTS", "HOPS",    "SERIAL",
+                                                    "AFTER",    "LEASE",  "WAIT",     "MAXSIZE", "CAUSE",
+                                                    "ANEW",     "REJECT", "DEAD"};
     const char *error = NULL;
-    *out = (struct options){.numbers = {[OPTION_ATTEMPTS] = USUAL_ATTEMPTS, [OPTION_LEASE] = USUAL_LEASE_MS}};
+    *out = (struct options){
+        .numbers = {[OPTION_ATTEMPTS] = USUAL_ATTEMPTS, [OPTION_LEASE] = USUAL_LEASE_MS, [OPTION_MAXSIZE] = INT64_MAX}};
     while (error == NULL && kv_call_more(call)) {
         unsigned option = kv_argument_place(kv_call_next(call), names, OPTION_COUNT);
         error = (allowed >> option & 1) != 0 ? read_option(call, (enum option)option, out) : KV_ERROR_SYNTAX;
@@ -208,6 +215,21 @@ static void lease_out(struct kv_call *call, struct kv_value *queue, const struct
     kv_value_done(queue, "queue.get");
 }
 
+/* A message that no reply can hold would otherwise stay in front of all others for ever. */
+static void reject(struct kv_call *call, struct kv_value *queue, const struct queue_message *found)
+{
+    struct queue_message dead = *found;
+    dead.leased = false;
+    dead.lane = LANE_DEAD;
+    dead.ready_ms = call->time_ms;
+    dead.cause = span_string(REJECTED);
+    if (!kv_meter_allows_scattered(call, queue->spot.entry, PLACES_TO_CHANGE) || !has_room_to_move(call, &dead))
+        return;
+    kv_queue_replace(kv_value_edit(queue), found, dead);
+    kv_value_done(queue, "queue.nack");
+    kv_call_null_array(call);
+}
+
 /* GET, POLL and NOTIFY. */
 static void await(struct kv_call *call, unsigned allowed)
 {
@@ -224,6 +246,11 @@ static void await(struct kv_call *call, unsigned allowed)
         wait.retry_at_ms = first.ready_ms;
         if ((allowed & WITH(WAIT)) == 0 || !kv_wait(call, &wait))
             kv_call_null_array(call);
+    } else if (first.body.size > (uint64_t)options.numbers[OPTION_MAXSIZE]) {
+        if (options.rejects && options.lane != LANE_DEAD)
+            reject(call, &queue, &first);
+        else
+            kv_call_null_array(call);
     } else if ((allowed & WITH(LEASE)) != 0) {
         lease_out(call, &queue, &first, options.numbers[OPTION_LEASE]);
     } else {
@@ -238,7 +265,8 @@ void kv_queue_get(struct kv_call *call)
 
 void kv_queue_poll(struct kv_call *call)
 {
-    await(call, WITH(LEASE) | WITH(DEAD));
+    bool knows_sizes = call->kv->level == 0 || call->kv->level >= LEVEL_ROUTE_RESULTS;
+    await(call, WITH(LEASE) | WITH(DEAD) | (knows_sizes ? WITH(MAXSIZE) | WITH(REJECT) : 0));
 }
 
 void kv_queue_notify(struct kv_call *call)

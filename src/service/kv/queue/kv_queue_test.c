@@ -532,6 +532,25 @@ static void test_a_million_messages_that_become_ready_together_cost_little(void 
     kv_test_free(t);
 }
 
+static void test_a_message_that_is_too_large_can_be_left_or_rejected(void **state)
+{
+    (void)state;
+    struct kv_test *t = kv_test_start();
+    expect(t, "QUEUE.PUT q large", ":1|");
+    expect(t, "QUEUE.PUT q tiny", ":2|");
+    t->level = LEVEL_SHARDS;
+    expect_head(run(t, "QUEUE.POLL q MAXSIZE 4"), "-ERR syntax");
+    t->level = LEVEL_ROUTE_RESULTS;
+    expect_head(run(t, "QUEUE.POLL q MAXSIZE -1"), "-ERR MAXSIZE");
+    expect(t, "QUEUE.POLL q MAXSIZE 4", "*-1|");
+    assert_non_null(strstr(run(t, "QUEUE.INFO q"), "ready|:2|"));
+    expect(t, "QUEUE.POLL q MAXSIZE 4 REJECT", "*-1|");
+    assert_non_null(strstr(run(t, "QUEUE.POLL q MAXSIZE 4 REJECT"), "|tiny|"));
+    expect(t, "QUEUE.POLL q DEAD MAXSIZE 4 REJECT", "*-1|");
+    assert_non_null(strstr(run(t, "QUEUE.POLL q DEAD"), "|large|:1|:1|$39|it is larger than its consumer can take|"));
+    kv_test_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -543,6 +562,7 @@ int main(void)
         cmocka_unit_test(test_a_queue_is_a_key),
         cmocka_unit_test(test_a_receipt_of_a_former_cluster_fits_no_message_of_the_new_one),
         cmocka_unit_test(test_a_dead_letter_can_be_put),
+        cmocka_unit_test(test_a_message_that_is_too_large_can_be_left_or_rejected),
         cmocka_unit_test(test_bad_input_changes_nothing),
         cmocka_unit_test(test_restore_checks_each_field),
         cmocka_unit_test(test_a_million_messages_that_become_ready_together_cost_little),

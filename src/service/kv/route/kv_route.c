@@ -4,7 +4,7 @@
 #include "proto/mqtt/mqtt_packet.h"
 #include "service/kv/kv_row.h"
 #include "service/kv/queue/kv_queue.h"
-#include "service/kv/stream/kv_stream.h"
+#include "service/kv/stream/kv_stream_call.h"
 #include "service/topic/kv_topics.h"
 
 enum { RECORD_HEAD_SIZE = 3, RECORD_SIZE_MAX = RECORD_HEAD_SIZE + 3 * (ARGUMENT_HEADER_SIZE + ROUTE_WORD_SIZE_MAX) };
@@ -258,4 +258,30 @@ void kv_route_append(struct kv_call *call)
     (void)kv_call_next(&ahead);
     if (!kv_call_failed(call, kv_argument_is(kv_call_next(&ahead), "*") ? NULL : KV_ERROR_SYNTAX))
         kv_xadd(call);
+}
+
+void kv_route_next(struct kv_call *call)
+{
+    struct span key = kv_call_next(call), name, value = {0};
+    struct stream_id first;
+    struct kv_value stream;
+    if (!kv_stream_id_read(call, kv_call_next(call), &first) || !kv_value_find(call, key, TYPE_STREAM, &stream))
+        return;
+    struct stream_walk walk = stream_id_raise(&first) ? kv_stream_entries(&stream.items, first, STREAM_ID_MAX)
+                                                      : (struct stream_walk){0};
+    struct stream_entry entry;
+    if (!kv_stream_next_entry(&walk, &entry)) {
+        kv_call_null_array(call);
+        return;
+    }
+    (void)kv_stream_next_field(&entry, &name, &value);
+    kv_call_array(call, 2);
+    kv_stream_answer_id(call, entry.id);
+    kv_call_count(call, (int64_t)value.size);
+}
+
+bool kv_route_moves(const struct kv_call *call)
+{
+    return (call->command->flags & KV_FLAG_MOVES) != 0 &&
+           (call->kv->level == 0 || call->kv->level >= LEVEL_ROUTE_RESULTS);
 }

@@ -10,9 +10,11 @@
 #include <stdint.h>
 
 #include "base/bytes.h"
+#include "service/kv/kv.h"
 
 struct items;
 struct kv;
+struct kv_call;
 
 enum { ROUTES_MAX = 64, ROUTE_WORD_SIZE_MAX = 256 };
 
@@ -46,6 +48,11 @@ enum { ROUTE_OUTBOX_ENTRY_BYTES_MAX = 5 << 20 };
 const char *kv_route_entry_error(const struct kv *kv, struct span key, struct span fields);
 /* The same for all entries of a stream that is to get that name. */
 const char *kv_route_stream_error(const struct kv *kv, struct span key, const struct items *stream);
+
+/* A flag of QUEUE.PUT and ROUTE.APPEND, from LEVEL_ROUTE_RESULTS on, which no client can set: the same transaction
+ * removes the message from elsewhere, so this command may pass the bound of its group's memory a little. */
+enum { KV_FLAG_MOVES = KV_FLAG_BORDERS };
+bool kv_route_moves(const struct kv_call *call);
 
 /* It changes whenever the routes do, and is 0 while there are none. NULL is a state without routes. */
 uint64_t kv_routes_version(const struct kv *kv);

@@ -2,7 +2,7 @@
 #include "service/kv/route/kv_route.h"
 
 #include "service/directory/directory.h"
-#include "service/kv/kv_test.h"
+#include "service/kv/script/script_test.h"
 
 #define expect_error(test, line, part) assert_non_null(strstr(kv_test_run(test, line), part))
 
@@ -117,11 +117,76 @@ static void test_nor_does_such_an_entry_come_with_a_whole_stream(void **state)
     kv_test_free(t);
 }
 
+/* The reply for a function that returns that expression. */
+static const char *converted(struct kv_test *t, const char *expression)
+{
+    char library[256];
+    snprintf(library, sizeof library,
+             "#!lua name=l\nredis.register_function{function_name='f', flags={'no-writes'}, "
+             "callback=function() return %s end}",
+             expression);
+    expect_part(t, "FUNCTION LOAD REPLACE @", library, "$1\r\nl");
+    return kv_test_run(t, "ROUTE.CONVERT f 0");
+}
+
+static void test_a_functions_value_is_passed_on_whole(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"21.5", "$4|21.5|"},
+        {"-0.1 - 0.2", "$20|-0.30000000000000004|"},
+        {"-7", "$2|-7|"},
+        {"2^62 + 2^61", "$19|6917529027641081856|"},
+        {"-1e300", "$7|-1e+300|"},
+        {"5e-324", "$6|5e-324|"},
+        {"''", "$0||"},
+        {"{'celsius', 21.5, 3, 'x'}", "*4|$7|celsius|$4|21.5|$1|3|$1|x|"},
+        {"nil", "_|"},
+        {"redis.error_reply('BAD reading')", "-BAD reading|"},
+    };
+    struct kv_test *t = kv_test_start();
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        assert_string_equal(converted(t, cases[i][0]), cases[i][1]);
+    assert_memory_equal(converted(t, "'\\0\\255\\r'"), "$3|\0\xff\r|", 7);
+    kv_test_free(t);
+}
+
+static void test_a_value_that_would_be_changed_is_refused(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"0/0", "NaN"},
+        {"-1/0", "infinity"},
+        {"true", "boolean"},
+        {"false", "boolean"},
+        {"cjson.null", "cjson.null"},
+        {"tostring", "a function"},
+        {"{}", "empty"},
+        {"{'name'}", "odd"},
+        {"{'a', 1, nil, 2, 'c', 3}", "holes"},
+        {"{'a', 1, unit = 'C'}", "named keys"},
+        {"redis.status_reply('fine')", "named keys"},
+        {"{map = {a = 1}}", "named keys"},
+        {"{'a', true}", "no string"},
+        {"{'a', 0/0}", "no string"},
+        {"{'a', {1}}", "no string"},
+    };
+    struct kv_test *t = kv_test_start();
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const char *reply = converted(t, cases[i][0]);
+        if (reply[0] != '-' || strstr(reply, cases[i][1]) == NULL)
+            fail_msg("%s gives %s", cases[i][0], reply);
+    }
+    kv_test_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_routes_are_set_listed_and_deleted),
         cmocka_unit_test(test_bad_routes_are_refused),
+        cmocka_unit_test(test_a_functions_value_is_passed_on_whole),
+        cmocka_unit_test(test_a_value_that_would_be_changed_is_refused),
         cmocka_unit_test(test_no_cycle_passes_a_channel),
         cmocka_unit_test(test_an_outbox_takes_no_entry_that_its_route_could_not_read),
         cmocka_unit_test(test_nor_does_such_an_entry_come_with_a_whole_stream),

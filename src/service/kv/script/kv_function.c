@@ -50,6 +50,11 @@ void kv_fcall_ro(struct kv_call *call)
     kv_fcall(call);
 }
 
+void kv_route_convert(struct kv_call *call)
+{
+    kv_fcall(call);
+}
+
 void kv_function_reads(struct kv_call *call)
 {
     uint8_t lower[SCRIPT_NAME_SIZE_MAX];

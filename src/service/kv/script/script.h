@@ -122,6 +122,11 @@ void script_wrap(lua_State *lua, const char *field);
 /* Pushes a field of the value on top if that is a table and the field of this type. Asks no metatable. */
 bool script_field(lua_State *lua, const char *field, int type);
 
+/* --- script_convert.c --- */
+
+/* Makes the value on top of the stack one that script_answer passes on whole. Returns NULL, or why it cannot. */
+const char *script_convert(lua_State *lua);
+
 /* --- script_command.c --- */
 
 /* The command that the stack names, or NULL. */

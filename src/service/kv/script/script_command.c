@@ -89,6 +89,8 @@ static const struct command_spec *if_agreed(const struct command_spec *spec)
     const struct kv *kv = script_now()->call->kv;
     if (spec != NULL && is_of_shards(spec) && kv->level != 0 && kv->level < LEVEL_SHARDS)
         return NULL;
+    if (spec != NULL && spec->op >= OP_RESERVES_FIRST && kv->level != 0 && kv->level < LEVEL_RESERVES)
+        return NULL;
     return spec != NULL && is_of_redis_8(spec) && !kv_has_redis_8(kv) ? NULL : spec;
 }
 

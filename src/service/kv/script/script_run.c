@@ -113,7 +113,7 @@ void script_run(struct script *script)
 {
     struct kv_call *call = script->call;
     uint16_t op = call->spec->op;
-    bool read_only = op == OP_EVAL_RO || op == OP_EVALSHA_RO || op == OP_FCALL_RO;
+    bool read_only = op == OP_EVAL_RO || op == OP_EVALSHA_RO || op == OP_FCALL_RO || op == OP_ROUTE_CONVERT;
     bool declares_writes = (script->flags & (SCRIPT_UNDECLARED | SCRIPT_NO_WRITES)) == 0;
     if (declares_writes && read_only) {
         kv_call_error(call, "ERR Can not execute a script with write flag using *_ro command.");
@@ -207,7 +207,7 @@ void script_invoke(lua_State *lua, int argument_count)
     lua_insert(lua, 1);
     if (lua_pcall(lua, argument_count, 1, 1) != 0 && !lua_istable(lua, -1))
         kv_call_error_with(script->call, "ERR Error running script: ", script_span(lua, -1), "");
-    else
+    else if (script->call->spec->op != OP_ROUTE_CONVERT || !kv_call_failed(script->call, script_convert(lua)))
         script_answer(lua);
     script->call->kv->figures.script_bytes = script_bytes_used();
 }

@@ -48,7 +48,7 @@ static bool depends_on_postponed(struct kv *kv, const struct command_spec *spec)
 {
     if (kv->tx.hiding == 0 || !exclusive_has_postponed(kv))
         return false;
-    return spec->op == OP_FCALL || spec->op == OP_FCALL_RO ||
+    return spec->op == OP_FCALL || spec->op == OP_FCALL_RO || spec->op == OP_ROUTE_CONVERT ||
            (command_has_keys(spec) && exclusive_changes_settings(kv));
 }
 
