@@ -16,6 +16,7 @@
 extern const struct front_kind mqtt_front_kind;
 
 enum { NODES = 3, STEP_MS = 5, PAYLOAD_BYTES = 100000, SENDERS_MAX = 400 };
+enum { OVER_RESERVE_BYTES = 900000 }; /* more than the group has before `default` gives up any */
 
 static const struct front_kind *const kind = &mqtt_front_kind;
 static struct known_user anybody;
@@ -69,7 +70,7 @@ static void *connected(void)
 
 static void publish(void *connection, const char *topic, size_t size)
 {
-    static const uint8_t payload[3 * PAYLOAD_BYTES];
+    static const uint8_t payload[2 * OVER_RESERVE_BYTES];
     say(connection, (struct mqtt_packet){.type = MQTT_PUBLISH,
                                          .id = 1,
                                          .qos = 1,
@@ -132,7 +133,7 @@ static void a_message_waits_for_memory_no_longer_than_the_request_timeout(void *
     (void)state;
     void *connection = connected();
     rig.bench->lose = stops_default;
-    publish(connection, "a", PAYLOAD_BYTES);
+    publish(connection, "a", OVER_RESERVE_BYTES);
     pass(rig.timeout_ms - 100);
     assert_int_equal(kind->output(connection).size, 0);
     pass(200);
@@ -140,7 +141,7 @@ static void a_message_waits_for_memory_no_longer_than_the_request_timeout(void *
     rig.bench->lose = NULL;
     pass(3000);
     connection = connected();
-    publish(connection, "a", PAYLOAD_BYTES);
+    publish(connection, "a", OVER_RESERVE_BYTES);
     pass(200);
     hears(connection, MQTT_PUBACK, BROKER_NO_SUBSCRIBERS);
 }
@@ -150,10 +151,10 @@ static void each_wait_for_memory_has_its_own_deadline(void **state)
 {
     (void)state;
     void *connection = connected();
-    publish(connection, "a", PAYLOAD_BYTES);
+    publish(connection, "a", OVER_RESERVE_BYTES);
     pass(rig.timeout_ms + 200);
     hears(connection, MQTT_PUBACK, BROKER_NO_SUBSCRIBERS);
-    publish(connection, "b", 3 * PAYLOAD_BYTES);
+    publish(connection, "b", 2 * OVER_RESERVE_BYTES);
     pass(200);
     hears(connection, MQTT_PUBACK, BROKER_NO_SUBSCRIBERS);
 }
