@@ -100,7 +100,12 @@ static struct result execute_batch(struct broker *broker, const struct delivery 
         return (struct result){.outcome = BROKER_IDLE};
     if (!broker->passes && position != load_u64(value.data))
         return result;
-    while (batch.rest.size > 0 && broker->effort < EFFORT_MAX && passed_events(broker).size < PASS_BYTES) {
+    if (broker->broadcasts && broker->passes && batch.rest.size > 0)
+        return (struct result){.outcome = BROKER_NEEDS_LOG};
+    if (broker->broadcasts && !broker->passes)
+        broker_broadcast_on(broker);
+    while (batch.rest.size > 0 && !broker->broadcasts && broker->effort < EFFORT_MAX &&
+           passed_events(broker).size < PASS_BYTES) {
         if (!argument_next(&batch.rest, &bytes) || !broker_step_read(bytes, &step) ||
             (step.kind == BROKER_GO_ON && !broker_speaks(broker, LEVEL_STEPS)))
             result.outcome = BROKER_MALFORMED;
@@ -153,7 +158,10 @@ static int64_t first_deadline_ms(const struct broker *broker)
 static enum broker_outcome tick(struct broker *broker)
 {
     broker_sweep(broker);
-    while (first_deadline_ms(broker) <= broker->numbers.now_ms && broker->effort++ < EFFORT_MAX / 10) {
+    if (broker->broadcasts)
+        broker_broadcast_on(broker);
+    while (!broker->broadcasts && first_deadline_ms(broker) <= broker->numbers.now_ms &&
+           broker->effort++ < EFFORT_MAX / 10) {
         struct span key = items_at(&broker->rows[ROW_DEADLINES], 0).key;
         uint64_t number = item_key_number(key, 16, 8);
         if (item_key_number(key, 8, 8) == DEADLINE_RETAINED)
@@ -215,6 +223,7 @@ static void begin(struct broker *broker, struct service_out *out, uint64_t index
     broker->store.level = level;
     broker->index = index;
     broker->passes = false;
+    broker->broadcasts = broker_has_broadcast(broker);
     broker->effort = 0;
     broker->store.pool.usage = (struct item_usage){0};
 }
@@ -223,7 +232,7 @@ static void after_update(struct broker *broker, bool waits)
 {
     int64_t due_ms = waits ? broker->numbers.now_ms + WAIT_MS : first_deadline_ms(broker);
     int64_t sweep_ms = broker_sweep_due_ms(broker);
-    due_ms = sweep_ms < due_ms ? sweep_ms : due_ms;
+    due_ms = broker->broadcasts ? broker->numbers.now_ms : sweep_ms < due_ms ? sweep_ms : due_ms;
     broker->out->tick_at_ns = due_ms < INT64_MAX / NS_PER_MS ? due_ms * NS_PER_MS : SERVICE_NO_TICK;
     row_store_updated(&broker->store);
 }

@@ -108,6 +108,12 @@ static const char *check_messages(struct broker *broker, struct census *census)
 {
     struct items_cursor cursor = items_from(&broker->rows[ROW_RETAINED], 0);
     struct item item;
+    struct span broadcast;
+    if (broker_get(broker, ROW_LABELS, key_of(0), &broadcast)) {
+        census->counts[ROW_LABELS]++;
+        if (!note_use(broker, census, load_u64(broadcast.data)))
+            return "BROKER-17 a broadcast has its message";
+    }
     while (items_next(&cursor, &item)) {
         uint64_t number = load_u64(item.value.data);
         if (!note_use(broker, census, number))

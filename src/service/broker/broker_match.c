@@ -30,19 +30,47 @@ uint64_t broker_share_size(struct broker *broker, uint64_t rank)
     return broker_rank(broker, ROW_SUBSCRIPTIONS, broker_subscription_key(broker, path, UINT64_MAX)) - rank - 1;
 }
 
-/* Adds the subscriptions whose filter is `path` with that ending. */
-static void collect(struct broker *broker, struct buffer *path, const char *ending)
+/* What one broker_match is asked for, and what it has left out so far. */
+struct search {
+    struct buffer *path;
+    uint64_t from, most;
+    uint64_t until, left_out;
+};
+
+/* The rank at which the shares of the filter in `path` begin. They follow its other subscriptions. */
+static uint64_t rank_of_shares(struct broker *broker, struct buffer *path)
 {
-    size_t size = path->size;
+    *scratch_grow(path, 1) = 1;
+    uint64_t rank = broker_rank(broker, ROW_SUBSCRIPTIONS, key_of_text(buffer_span(path)));
+    path->size--;
+    return rank;
+}
+
+/* Adds the subscriptions whose filter is the search's path with that ending. */
+static void collect(struct broker *broker, struct search *search, const char *ending)
+{
+    struct buffer *path = search->path;
+    size_t size = path->size, filter_size = size + strlen(ending) + 1;
     scratch_add(path, span_of(ending, strlen(ending) + 1));
-    struct span beginning = buffer_span(path);
+    *scratch_grow(path, 1) = 0;
+    store_u64(scratch_grow(path, 8), __builtin_bswap64(search->from));
     struct items_cursor cursor = items_from(&broker->rows[ROW_SUBSCRIPTIONS],
-                                            broker_rank(broker, ROW_SUBSCRIPTIONS, key_of_text(beginning)));
-    for (struct item item; items_next(&cursor, &item) && span_begins(item.key, beginning);) {
+                                            broker_rank(broker, ROW_SUBSCRIPTIONS, key_of_text(buffer_span(path))));
+    uint64_t taken = 0;
+    path->size = filter_size;
+    for (struct item item; items_next(&cursor, &item) && span_begins(item.key, buffer_span(path));) {
         struct match match = broker_match_of(item);
+        if (match.session == 0 && search->from != 0)
+            break;
         if (match.session == 0) {
             match = (struct match){.rank = cursor.rank - 1};
             cursor.rank += broker_share_size(broker, match.rank);
+        } else if (taken++ == search->most) {
+            uint64_t end = rank_of_shares(broker, path);
+            search->until = search->until != 0 && search->until < match.session ? search->until : match.session;
+            search->left_out += end - cursor.rank + 1;
+            cursor.rank = end;
+            continue;
         }
         scratch_add(&broker->scratch[SCRATCH_MATCHES], span_of(&match, sizeof match));
     }
@@ -68,22 +96,24 @@ struct fork {
     size_t path_size, at;
 };
 
-/* Follows the topic's own levels from `at` on, and notes the forks on the way. `path` is empty or ends with a slash. */
-static size_t descend(struct broker *broker, struct buffer *path, struct span topic, size_t at, struct fork *forks)
+/* Follows the topic's own levels from `at` on, and notes the forks on the way. The path is empty or ends with a slash.
+ */
+static size_t descend(struct broker *broker, struct search *search, struct span topic, size_t at, struct fork *forks)
 {
+    struct buffer *path = search->path;
     size_t count = 0;
     for (;;) {
         int first = at == 0 && topic.data[0] == '$' ? -1 : byte_behind(broker, path, '#');
         if (first == '#')
-            collect(broker, path, "#");
+            collect(broker, search, "#");
         if (first == '+' || (first >= '#' && first < '+' && byte_behind(broker, path, '+') == '+'))
             forks[count++] = (struct fork){path->size, at};
         struct span level = level_at(topic, at);
         scratch_add(path, level);
         at += level.size + 1;
         if (at > topic.size) {
-            collect(broker, path, "");
-            collect(broker, path, "/#");
+            collect(broker, search, "");
+            collect(broker, search, "/#");
             return count;
         }
         *scratch_grow(path, 1) = '/';
@@ -131,26 +161,30 @@ static void sort(struct match *list, size_t count)
 
 /* The forks that wait lie at different depths of some filters, so there are no more of them than a filter has levels.
  */
-struct matches broker_match(struct broker *broker, struct span topic)
+struct matches broker_match(struct broker *broker, struct span topic, uint64_t from, uint64_t most)
 {
     struct buffer *found = broker_scratch(broker, SCRATCH_MATCHES), *path = broker_scratch(broker, SCRATCH_PATH);
+    struct search search = {.path = path, .from = from, .most = most};
     struct fork forks[BROKER_LEVELS_MAX];
-    size_t count = descend(broker, path, topic, 0, forks);
+    size_t count = descend(broker, &search, topic, 0, forks);
     while (count > 0) {
         struct fork fork = forks[--count];
         size_t at = fork.at + level_at(topic, fork.at).size + 1;
         broker->effort++;
         path->size = fork.path_size;
         if (at > topic.size) {
-            collect(broker, path, "+");
-            collect(broker, path, "+/#");
+            collect(broker, &search, "+");
+            collect(broker, &search, "+/#");
         } else {
             scratch_add(path, span_string("+/"));
-            count += descend(broker, path, topic, at, forks + count);
+            count += descend(broker, &search, topic, at, forks + count);
         }
     }
-    struct matches matches = {(struct match *)(void *)found->data, found->size / sizeof(struct match)};
+    struct matches matches = {(struct match *)(void *)found->data, found->size / sizeof(struct match), search.until,
+                              search.left_out};
     sort(matches.list, matches.count);
+    for (; matches.until != 0 && matches.list[matches.count - 1].session >= matches.until; matches.count--)
+        matches.left_out++;
     return matches;
 }
 

@@ -1,8 +1,15 @@
-/* Publishing: who gets a message, shared subscriptions, retained messages, and the publisher's side of QoS 1 and 2. */
+/* Publishing: who gets a message, shared subscriptions, retained messages, and the publisher's side of QoS 1 and 2.
+ *
+ * From LEVEL_STEPS on, a message with very many subscribers is a *broadcast*: it is stored, and each following tick or
+ * batch gives it to some more sessions. No step is taken until all have it. So clients cannot tell it from a message
+ * that was spread at once, and it ends even if its publisher's node dies. But the node does other work in between. */
 #include "proto/mqtt/mqtt_packet.h"
 #include "service/broker/broker_state.h"
 
-enum { SHARE_LOOKS = 16 }; /* at busy members, before the first of them that has room is taken */
+enum {
+    SHARE_LOOKS = 16,      /* at busy members, before the first of them that has room is taken */
+    SPREAD_AT_ONCE = 8192, /* subscribers of one filter */
+};
 
 bool broker_topic_is_valid(struct span topic)
 {
@@ -160,14 +167,19 @@ static uint64_t spread(struct broker *broker, struct matches matches, uint64_t p
     return uses;
 }
 
+static struct matches first_matches(struct broker *broker, struct span topic)
+{
+    return broker_match(broker, topic, 0, broker_speaks(broker, LEVEL_STEPS) ? SPREAD_AT_ONCE : UINT64_MAX);
+}
+
 bool broker_pass(struct broker *broker, struct link link, uint64_t publisher, const struct broker_message *message)
 {
-    struct matches matches = broker_match(broker, message->topic);
+    struct matches matches = first_matches(broker, message->topic);
     uint64_t here = broker_rank(broker, ROW_CONNECTIONS, key_of_pair(link.node, link.tie + 1)) -
                     broker_rank(broker, ROW_CONNECTIONS, key_of_pair(link.node, link.tie));
     bool all_here = here == items_count(&broker->rows[ROW_CONNECTIONS]);
-    if (matches.count > 0 && matches.list[0].session == 0)
-        return false; /* the turn of a share is state */
+    if (matches.until != 0 || (matches.count > 0 && matches.list[0].session == 0))
+        return false; /* a broadcast is state, and so is the turn of a share */
     for (size_t i = 0; i < matches.count && !all_here; i++) {
         struct session session;
         broker_session_load(broker, matches.list[i].session, &session);
@@ -177,6 +189,42 @@ bool broker_pass(struct broker *broker, struct link link, uint64_t publisher, co
     struct letter letter = broker_letter_of(broker, message);
     (void)spread(broker, matches, publisher, &letter);
     return true;
+}
+
+/* ---- broadcasts ---- */
+
+bool broker_has_broadcast(struct broker *broker)
+{
+    return broker_get(broker, ROW_LABELS, key_of(0), NULL);
+}
+
+static void broadcast_save(struct broker *broker, struct broadcast broadcast)
+{
+    uint8_t value[sizeof broadcast];
+    store_u64(value, broadcast.message);
+    store_u64(value + 8, broadcast.publisher);
+    store_u64(value + 16, broadcast.from);
+    broker_set(broker, ROW_LABELS, key_of(0), span_of(value, sizeof value));
+    broker->broadcasts = true;
+}
+
+void broker_broadcast_on(struct broker *broker)
+{
+    struct span value;
+    invariant(broker_get(broker, ROW_LABELS, key_of(0), &value), "BROKER a broadcast that is under way is stored");
+    struct broadcast broadcast = {load_u64(value.data), load_u64(value.data + 8), load_u64(value.data + 16)};
+    struct letter letter = broker_letter_copy(broker, broadcast.message);
+    struct matches matches = broker_match(broker, letter.message.topic, broadcast.from, SPREAD_AT_ONCE);
+    for (uint64_t uses = spread(broker, matches, broadcast.publisher, &letter); uses > 0; uses--)
+        broker_letter_use(broker, letter.number);
+    broadcast.from = matches.until;
+    if (broadcast.from != 0) {
+        broadcast_save(broker, broadcast);
+        return;
+    }
+    (void)broker_remove(broker, ROW_LABELS, key_of(0));
+    broker_letter_release(broker, letter.number);
+    broker->broadcasts = false;
 }
 
 /* ---- retained messages ---- */
@@ -209,6 +257,8 @@ static bool is_kept(const struct broker_message *message)
 static uint64_t bytes_for(struct broker *broker, struct matches matches, const struct broker_message *message)
 {
     uint64_t bytes = is_kept(message) ? ITEM_BYTES + message->topic.size : 0;
+    if (matches.until != 0)
+        bytes += ITEM_BYTES * (1 + (message->qos > 0 ? matches.left_out : 0));
     for (size_t i = 0; i < matches.count && message->qos > 0; i++) {
         const struct match *match = &matches.list[i];
         if (match->session == 0)
@@ -237,15 +287,22 @@ static uint64_t next_message_number(struct broker *broker)
 enum row_room broker_publish(struct broker *broker, uint64_t publisher, const struct broker_message *message,
                              bool *heard)
 {
-    struct matches matches = broker_match(broker, message->topic);
+    struct matches matches = first_matches(broker, message->topic);
+    /* A message with QoS 0 needs no memory if it goes at once, so a full memory does not stop it. */
+    if (matches.until != 0 && message->qos == 0 && !is_kept(message) &&
+        !broker_has_room(broker, bytes_for(broker, matches, message)))
+        matches = broker_match(broker, message->topic, 0, UINT64_MAX);
+    bool broadcasts = matches.until != 0;
     enum row_room room = broker_room(broker, bytes_for(broker, matches, message));
     *heard = matches.count > 0;
     if (room != ROOM_THERE)
         return room;
     struct letter letter = broker_letter_of(broker, message);
-    if (message->qos > 0 || is_kept(message))
+    if (message->qos > 0 || is_kept(message) || broadcasts)
         letter.number = next_message_number(broker);
-    uint64_t uses = spread(broker, matches, publisher, &letter) + is_kept(message);
+    uint64_t uses = spread(broker, matches, publisher, &letter) + is_kept(message) + broadcasts;
+    if (broadcasts)
+        broadcast_save(broker, (struct broadcast){letter.number, publisher, matches.until});
     if (uses > 0)
         broker_letter_store(broker, &letter, uses);
     if (message->retain)

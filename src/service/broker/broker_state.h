@@ -8,6 +8,7 @@
  *     CLIENTS        client identifier             u64 session
  *     SESSIONS       session                       struct session
  *     LABELS         session                       bytes client identifier, bytes owner
+ *                    0                             the broadcast that is under way, if any (broker_publish.c)
  *     WILLS          session                       message
  *     RECEIVED       session, packet identifier    (a PUBLISH with QoS 2 whose PUBREL has not come)
  *     SUBSCRIPTIONS  path, session                 u8 options, u32 identifier
@@ -169,6 +170,7 @@ struct broker {
     /* The present command, and room for its work. */
     struct service_out *out;
     uint64_t index;
+    bool broadcasts; /* a broadcast is under way, and no step may be taken before its end */
     bool passes;     /* it is BROKER_OP_PASS */
     uint64_t effort; /* subscriptions, entries and retained messages that it has dealt with, and effort_of */
     uint64_t serial;
@@ -359,8 +361,11 @@ void broker_queue_end(struct broker *broker, const struct session *session);
 struct matches {
     struct match *list;
     size_t count;
+    uint64_t until;    /* those of this session and all later ones are left out; 0: none are */
+    uint64_t left_out; /* how many */
 };
-struct matches broker_match(struct broker *broker, struct span topic);
+/* Those of the sessions from `from` on, and with 0 also the shares. Of each filter it takes no more than `most`. */
+struct matches broker_match(struct broker *broker, struct span topic, uint64_t from, uint64_t most);
 /* The path in a key of SUBSCRIPTIONS. */
 static inline struct span path_of(struct span key)
 {
@@ -402,11 +407,22 @@ void broker_take_go_on(struct broker *broker, uint64_t number, const struct brok
 
 /* ---- broker_publish.c ---- */
 
+/* Its item has the fields in this order. */
+struct broadcast {
+    uint64_t message, publisher;
+    uint64_t from; /* the sessions before this one have been offered the message */
+};
+
 bool broker_topic_is_valid(struct span topic);
 /* Does all or nothing. `publisher` is a session. `heard` tells whether any subscription has matched. */
 enum row_room broker_publish(struct broker *broker, uint64_t publisher, const struct broker_message *message,
                              bool *heard);
-/* For BROKER_OP_PASS. False, and nothing is told: somebody whom the message is for is not at this link. */
+/* Looks into the state, at the beginning of a command. */
+bool broker_has_broadcast(struct broker *broker);
+/* Gives the message of the broadcast that is under way to its next sessions. */
+void broker_broadcast_on(struct broker *broker);
+/* For BROKER_OP_PASS. False, and nothing is told: it needs a broadcast, or somebody whom the message is for is not at
+ * this link. */
 bool broker_pass(struct broker *broker, struct link link, uint64_t publisher, const struct broker_message *message);
 /* These two offer a letter to one member of the share whose own item has that rank, and return as broker_queue_offer
  * does. The first is for a session that ends, and uses `searched`. The second takes the member behind a session that

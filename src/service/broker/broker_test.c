@@ -625,6 +625,49 @@ static void a_large_message_is_pushed_once_for_all_its_subscribers(void **state)
     assert_in_range(rig->links[2].pushed_bytes, 400000, 410000);
 }
 
+static unsigned count_heard(struct rig *rig, uint32_t node, const char *text)
+{
+    unsigned count = 0;
+    size_t size = strlen(text);
+    for (const char *at = text_take(&rig->links[node].heard); *at != '\0'; at++)
+        count += *at == *text && strncmp(at, text, size) == 0;
+    return count;
+}
+
+/* Some sessions have two filters that match, and one is in a share. */
+static void a_message_for_very_many_goes_in_steps_and_nothing_overtakes_it(void **state)
+{
+    enum { SESSIONS = 20000 };
+    struct rig *rig = *state;
+    for (unsigned i = 0; i < SESSIONS; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "%u", i);
+        rig_add(rig, connecting(10 + i, name));
+        if (i % 2 == 0)
+            add_subscribe(rig, 10 + i, "+", 2);
+        if (i % 10 != 0)
+            add_subscribe(rig, 10 + i, "t", 2);
+        send_all(rig, 2);
+    }
+    join(rig, 3, connecting(2, "member"), "$share/g/t", 2);
+    rig_add(rig, publishing(1, "t", "light", 0));
+    assert_int_equal(rig_send(rig, 1, BROKER_OP_PASS), BROKER_NEEDS_LOG);
+    rig_add(rig, publishing(1, "t", "once", 2));
+    assert_int_equal(rig_send(rig, 1, BROKER_OP_STEPS), BROKER_DONE);
+    unsigned first = count_heard(rig, 2, "light");
+    assert_true(first < SESSIONS / 2 && rig->steps.size > 0);
+    rig_check(rig);
+    send_all(rig, 1);
+    assert_heard(rig, 1, "1 pubrec 1; ");
+    assert_int_equal(count_heard(rig, 2, "light"), SESSIONS - first);
+    assert_true(rig_status(rig).queued < SESSIONS / 2);
+    rig_end_link(rig, 1);
+    rig_wait(rig, 1);
+    assert_int_equal(rig_status(rig).queued, SESSIONS + 1);
+    assert_int_equal(rig_status(rig).messages, 1);
+    assert_heard(rig, 3, "2 publish t=light q0; 2 publish 1 t=once q2; ");
+}
+
 static void repeated_filters_are_refused_in_the_end_at_the_first_level(void **state)
 {
     enum { SIZE = 400000, FILTERS = 10000 };
@@ -760,6 +803,7 @@ int main(void)
         TEST(idle_sessions_are_small_and_cost_others_little),
         TEST(a_member_that_ends_finds_the_few_with_room_at_little_cost),
         TEST(a_large_message_is_pushed_once_for_all_its_subscribers),
+        TEST(a_message_for_very_many_goes_in_steps_and_nothing_overtakes_it),
         TEST(repeated_filters_are_refused_in_the_end_at_the_first_level),
         TEST(qos_0_needs_the_log_only_for_other_nodes),
         TEST(no_command_breaks_an_invariant),
