@@ -37,8 +37,9 @@ def watch_behind_early_ones(client, count, **fields):
     return stream
 
 
-def check_large_deletion(port, mib=24, early=0):
-    """It ends only the watch that wants the old values. Watches with nothing to catch up on hold up no others."""
+def check_large_deletion(port, mib=24, early=0, fits=False):
+    """It ends only the watch that wants the old values, unless those fit into the node's memory. Watches with nothing
+    to catch up on hold up no others."""
     with Client(port) as client:
         for number in range(mib):
             client("Put", key=b"large/%d" % number, value=bytes(1 << 20))
@@ -49,7 +50,10 @@ def check_large_deletion(port, mib=24, early=0):
         keys, values = watch(client, **LARGE), watch(client, prev_kv=1, **LARGE)
         client("DeleteRange", **LARGE)
         assert len(keys.hear()["events"]) == mib
-        assert refusal_of(values.hear)[0] == "RESOURCE_EXHAUSTED"
+        if fits:
+            assert [len(event["prev_kv"]["value"]) for event in values.hear()["events"]] == [1 << 20] * mib
+        else:
+            assert refusal_of(values.hear)[0] == "RESOURCE_EXHAUSTED"
         for _ in range(2):
             revision = client("Put", key=b"other")["header"]["revision"]
             assert [event["kv"]["mod_revision"] for event in other.hear()["events"]] == [revision]
@@ -174,7 +178,7 @@ def main():
         await_serving(copy)
         check_leader_is_missed([remote, copy], cluster.nodes[:2])
     with tempfile.TemporaryDirectory() as folder, NamesCluster(folder, "pbft", "--memory-limit", "2gb") as cluster:
-        check_large_deletion(cluster.etcd_ports[0], 66)  # the members can build that answer, but no gateway takes it
+        check_large_deletion(cluster.etcd_ports[0], 66, fits=True)  # more than a gateway takes in one answer
 
 
 if __name__ == "__main__":

@@ -111,7 +111,7 @@ static bool write_result(struct pb_writer *writer, struct names_result *result, 
 static bool write_operation(struct pb_writer *writer, struct unwritten *rest, uint32_t depth)
 {
     struct names_result result;
-    if (depth > PB_DEPTH_MAX || !names_take_result(&rest->results, &result))
+    if (2 * depth > PB_DEPTH_MAX || !names_take_result(&rest->results, &result))
         return false;
     size_t op = pb_begin(writer, 3), response = pb_begin(writer, result.kind);
     pb_header(writer, (Etcdserverpb__ResponseHeader){.revision = result.revision});

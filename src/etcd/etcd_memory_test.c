@@ -514,6 +514,89 @@ static void a_paused_connection_is_read_again_at_once(void **state)
     assert_true(clients[0].resumed);
 }
 
+/* ---- long reads ---- */
+
+enum { LONG_KEYS = 16 };
+
+/* Returns when the first piece has been read. The keys' last revision is LONG_KEYS + 1. */
+static void begin_long_read(const char *options)
+{
+    char body[100], request[200];
+    for (char key[] = "k@"; ++key[1] <= '@' + LONG_KEYS;)
+        put(key, LARGE_BYTES);
+    kind->disconnected(clients[0].connection); /* it has been silent for too long */
+    clients[0] = (struct client){.connection = kind->accept(front, "127.0.0.1:1", "127.0.0.1:2", clients)};
+    int size = snprintf(body, sizeof body, "{\"key\":\"aw==\",\"range_end\":\"bA==\"%s}", options);
+    snprintf(request, sizeof request, "POST /v3/kv/range HTTP/1.1\r\nContent-Length: %d\r\n\r\n%s", size, body);
+    kind->receive(clients[0].connection, span_string(request));
+    for (int turns = 0; list_is_empty(&front->long_reads); turns++) {
+        assert_true(turns < TURNS_MAX);
+        machine->bench->now_ns += NS_PER_MS;
+        machine_settle(machine);
+        (void)kind->turn(front, machine->bench->now_ns, machine->bench->now_ns + machine->wall_ahead_ns);
+    }
+}
+
+/* The front has no turn meanwhile. */
+static void delete_one_and_compact(void)
+{
+    struct buffer command = {.heap = heap};
+    for (int i = 0; i < 2; i++) {
+        assert_true(i == 0 ? names_compose_delete(&command, &(struct names_delete){.key = span_string("kA")})
+                           : names_compose_compact(&command, LONG_KEYS + 2));
+        assert_true(ask_begin(&front->access, &(struct ask){.command = buffer_span(&command)}));
+        buffer_free(&command);
+        machine->bench->now_ns += 50 * NS_PER_MS;
+        machine_settle(machine);
+    }
+    pass_a_second();
+}
+
+static bool output_begins_with(const char *words)
+{
+    char text[400];
+    struct span response = kind->output(clients[0].connection);
+    snprintf(text, sizeof text, "%.*s", (int)response.size, response.size > 0 ? (const char *)response.data : "");
+    return strstr(text, words) != NULL;
+}
+
+static void a_long_read_begins_again_after_a_compaction(void **state)
+{
+    (void)state;
+    begin_long_read(",\"sort_order\":\"DESCEND\"");
+    delete_one_and_compact();
+    assert_true(output_begins_with("HTTP/1.1 200") && output_begins_with("\"revision\":\"18\""));
+    assert_in_range(heap_used(heap), 0, (LONG_KEYS + 8) * LARGE_BYTES);
+
+    /* A client that reads all that it is offered gets only a share of each turn. */
+    clients[0].reads = true;
+    take_output(&clients[0]);
+    while (kind->next_ready(front) != NULL)
+        take_output(&clients[0]);
+    assert_in_range(clients[0].heard, 1, 6 * LARGE_BYTES);
+    pass_a_second();
+    assert_int_equal(clients[0].heard / (LARGE_BYTES / 3 * 4), LONG_KEYS - 1);
+}
+
+static void a_long_read_of_a_named_revision_fails_after_a_compaction(void **state)
+{
+    (void)state;
+    begin_long_read(",\"revision\":17");
+    delete_one_and_compact();
+    assert_true(output_begins_with(ETCD_COMPACTED));
+}
+
+static void a_long_read_ends_with_its_connection(void **state)
+{
+    (void)state;
+    size_t before = heap_used(heap);
+    begin_long_read(",\"sort_order\":\"DESCEND\"");
+    etcd_connection_abort(clients[0].connection);
+    settle();
+    buffer_free(&front->reply);
+    assert_true(list_is_empty(&front->long_reads) && heap_used(heap) < before + 2 * LARGE_BYTES);
+}
+
 static bool take_place(void *context, struct outside_place *place, const char *address, struct known_user *user)
 {
     (void)context, (void)place, (void)address, (void)user;
@@ -558,6 +641,9 @@ static int tear_down(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_long_read_begins_again_after_a_compaction, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_long_read_of_a_named_revision_fails_after_a_compaction, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_long_read_ends_with_its_connection, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_large_event_reaches_all_by_grpc, set_up, tear_down),
         cmocka_unit_test_setup_teardown(small_events_reach_many_streams, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_large_event_waits_for_slow_clients_of_json, set_up, tear_down),

@@ -54,17 +54,18 @@ static void advise_on_peers(struct advice advice, const json_t *ids)
         step_set(advice, node, "tls-cluster", "yes");
 }
 
+/* The Redis port comes last, because its remedy takes away the rights that the others need. */
 static const struct {
     const char *figure, *port, *harm, *mend;
     void (*advise)(struct advice advice, const json_t *ids);
 } doors[] = {
-    {"exposure.redis_port", "the Redis port", "save a backup with all of etcd's keys",
-     "Take that right from the user default, or serve Redis only by TLS with client certificates (port 0, tls-port).",
-     advise_on_redis},
     {"exposure.etcd_port", "an etcd port", "read etcd's keys",
      "Close that port, or make it demand a certificate or a login too.", advise_on_etcd},
     {"exposure.peer_port", "the peer port", "act as a node, and read all of etcd's keys",
      "Let the nodes demand certificates of each other, with tls-cluster yes.", advise_on_peers},
+    {"exposure.redis_port", "the Redis port", "save a backup with all of etcd's keys",
+     "Take that right from the user default, or serve Redis only by TLS with client certificates (port 0, tls-port).",
+     advise_on_redis},
 };
 
 void findings_of_exposure(const struct exam *exam)
