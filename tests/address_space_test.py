@@ -86,6 +86,25 @@ def backup_of_a_full_node():
     expect("restore full.backup --data full-restored")
 
 
+def many_shards_of_which_one_is_large():
+    """A late shard may hold as much as the first group could, also after a restart."""
+    port = free_ports(1)
+    command = [PROGRAM, "server", "--data", "shards", "--listen", f"127.0.0.1:{port}", "--request-timeout", "30s"]
+    for first in True, False:
+        with subprocess.Popen(command, preexec_fn=limit, stderr=subprocess.DEVNULL) as node:
+            try:
+                client = until("the node listens", lambda: connect(port))
+                until("it takes a write", lambda: client("SET key 1") == "OK")
+                if first:
+                    expect(f"shard split --into 8 -p {port}")
+                    assert client("SHARD.PAUSE") == "OK"
+                    for number in range(200):
+                        assert client(f"SETRANGE {{key}}:{number} 999999 x") == 1000000
+                assert client("STRLEN {key}:199") == 1000000
+            finally:
+                node.kill()
+
+
 def libraries():
     expect("embedded", "run number", program=f"{BUILD}/examples/embed")
     expect("", "is no member", status=1, program=f"{BUILD}/examples/find_a_bug")
@@ -106,6 +125,7 @@ def main():
         laboratory()
         tools_of_a_node()
         backup_of_a_full_node()
+        many_shards_of_which_one_is_large()
         libraries()
     print("address_space_test: well")
 

@@ -214,7 +214,8 @@ static bool is_small(uint64_t size)
 static inline uint64_t live_word(const struct heap *heap, const void *block)
 {
     uint64_t offset = (uint64_t)((uintptr_t)block - (uintptr_t)heap) - WORD_SIZE;
-    invariant(offset >= heap->first && offset < heap->top && offset % HEAP_ALIGNMENT == WORD_SIZE,
+    invariant(((offset >= heap->first && offset < heap->top) || heap->annexes != 0) &&
+                  offset % HEAP_ALIGNMENT == WORD_SIZE,
               "a block lies in its heap");
     uint64_t word = heap_word(heap, offset);
     invariant((word & WORD_MARK_MASK) == WORD_MARK, "a block's header is intact");
@@ -229,7 +230,7 @@ struct heap *heap_init(void *memory, size_t size)
         return NULL;
     struct heap *heap = memory;
     memset(heap, 0, sizeof *heap);
-    heap->size = heap->ready = size;
+    heap->size = heap->size_max = heap->ready = size;
     chunk_init(heap);
     return heap;
 }
@@ -241,7 +242,7 @@ __attribute__((noinline)) static void *alloc_anew(struct heap *heap, size_t size
         uint64_t run = run_create(heap, class_of(size + WORD_SIZE));
         return run != 0 ? block_take(heap, run) : refuse(heap);
     }
-    if (size >= heap->size)
+    if (size >= heap->size_max)
         return refuse(heap);
     uint64_t chunk = chunk_take(heap, large_need(size));
     if (chunk == 0)
@@ -293,7 +294,7 @@ void *heap_resize(struct heap *heap, void *block, size_t size)
 {
     if (block == NULL)
         return heap_alloc(heap, size);
-    if (size >= heap->size)
+    if (size >= heap->size_max)
         return refuse(heap);
     uint64_t offset = live_word(heap, block);
     bool in_run = (heap_word(heap, offset) & WORD_IN_RUN) != 0;
@@ -333,7 +334,7 @@ void *heap_compact(struct heap *heap, void *block)
 
 size_t heap_scattered(const struct heap *heap)
 {
-    return heap->top - heap->first - heap->free - heap->used;
+    return heap_extent(heap) - heap->first - heap->free - heap->used;
 }
 
 size_t heap_size_of(const void *block)
@@ -358,12 +359,12 @@ size_t heap_refused(const struct heap *heap)
 
 size_t heap_size(const struct heap *heap)
 {
-    return heap->size;
+    return heap->size_max;
 }
 
 size_t heap_extent(const struct heap *heap)
 {
-    return heap->top;
+    return heap->top + heap->annex_bytes;
 }
 
 /* Checks one run; returns the bytes that its live blocks count for. */
@@ -430,35 +431,55 @@ static void check_classes(const struct heap *heap, const uint64_t live[CLASS_COU
     }
 }
 
-void heap_check(const struct heap *heap)
+/* What heap_check has found so far. */
+struct census {
+    uint64_t live[CLASS_COUNT];
+    uint64_t used, free_count, free;
+};
+
+/* Checks the chunks from `chunk` to `end`, and returns whether the last one is in use. */
+static bool check_row(const struct heap *heap, uint64_t chunk, uint64_t end, struct census *census)
 {
-    uint64_t live[CLASS_COUNT] = {0};
-    uint64_t used = 0;
-    uint64_t free_count = 0, free = 0;
     bool previous_in_use = true;
-    uint64_t chunk = heap->first;
-    while (chunk < heap->top) {
+    while (chunk != end) {
         uint64_t word = heap_word(heap, chunk);
         uint64_t size = chunk_size(word);
         bool in_use = (word & WORD_IN_USE) != 0;
         invariant((word & WORD_MARK_MASK) == WORD_MARK && (word & WORD_IN_RUN) == 0, "a chunk's header is intact");
-        invariant(size >= CHUNK_SIZE_MIN && size <= heap->top - chunk, "a chunk lies in its heap");
+        invariant(size >= CHUNK_SIZE_MIN && size <= end - chunk, "a chunk lies in its heap");
         invariant(previous_in_use == ((word & WORD_PREVIOUS_IN_USE) != 0), "a chunk knows the one before");
         invariant(in_use || previous_in_use, "free neighbours are merged");
         if (!in_use) {
             invariant(heap_word(heap, chunk + size - 8) == size, "a free chunk ends with its size");
-            free_count++;
-            free += size;
+            census->free_count++;
+            census->free += size;
         } else if ((word & WORD_RUN) != 0) {
-            used += check_run(heap, chunk + WORD_SIZE, live);
+            census->used += check_run(heap, chunk + WORD_SIZE, census->live);
         } else {
-            used += size;
+            census->used += size;
         }
         previous_in_use = in_use;
         chunk += size;
     }
-    invariant(chunk == heap->top && previous_in_use, "the last chunk is in use");
-    invariant(used == heap->used && free == heap->free, "the heap counts its live blocks and its free chunks");
-    check_bins(heap, free_count);
-    check_classes(heap, live);
+    return previous_in_use;
+}
+
+void heap_check(const struct heap *heap)
+{
+    struct census census = {0};
+    uint64_t annex_bytes = 0;
+    bool last_in_use = check_row(heap, heap->first, heap->top, &census);
+    invariant(last_in_use, "the last chunk is in use");
+    for (uint64_t at = heap->annexes; at != 0; at = annex_at(heap, at)->next) {
+        uint64_t end = at + annex_at(heap, at)->size - WORD_SIZE;
+        last_in_use = check_row(heap, at + sizeof(struct annex), end, &census);
+        invariant(heap_word(heap, end) == (WORD_MARK | WORD_IN_USE | (last_in_use ? WORD_PREVIOUS_IN_USE : 0)),
+                  "an annex ends with its word");
+        annex_bytes += annex_at(heap, at)->size;
+    }
+    invariant(annex_bytes == heap->annex_bytes, "the heap counts its annexes");
+    invariant(census.used == heap->used && census.free == heap->free,
+              "the heap counts its live blocks and its free chunks");
+    check_bins(heap, census.free_count);
+    check_classes(heap, census.live);
 }

@@ -11,6 +11,7 @@
  * of its size; the bitmaps say which lists are not empty. */
 #include "base/heap_chunk.h"
 
+#include "base/heap_growth.h"
 #include "base/panic.h"
 
 /* How many chunks of the wanted size's own list are looked at. */
@@ -112,6 +113,52 @@ static uint64_t list_remove(struct heap *heap, uint64_t chunk)
     return heap_word(heap, chunk + IDLE_AT);
 }
 
+/* ---- annexes ---- */
+
+void heap_let_grow(struct heap *heap, size_t size_max)
+{
+    if (heap->source != NULL && size_max > heap->size)
+        heap->size_max = size_max < HEAP_REGION_SIZE_MAX ? size_max : HEAP_REGION_SIZE_MAX;
+}
+
+/* Adds an annex whose one free chunk has at least `size` bytes, and returns that chunk; or 0. */
+static uint64_t annex_add(struct heap *heap, uint64_t size)
+{
+    uint64_t most = heap->size_max - heap->size - heap->annex_bytes;
+    if (size >= most || most - size < ANNEX_OVERHEAD)
+        return 0;
+    struct annex *annex = heap->source->map(heap, size + ANNEX_OVERHEAD, most);
+    if (annex == NULL)
+        return 0;
+    uint64_t at = (uint64_t)((uintptr_t)annex - (uintptr_t)heap);
+    if (((uintptr_t)annex > (uintptr_t)heap ? at + annex->size : -at) >= HEAP_ANNEX_DISTANCE_MAX) {
+        heap->source->unmap(annex);
+        return 0;
+    }
+    annex->next = heap->annexes;
+    heap->annexes = at;
+    heap->annex_bytes += annex->size;
+    heap_word_set(heap, heap->annexes + annex->size - WORD_SIZE, WORD_MARK | WORD_IN_USE);
+    list_add(heap, heap->annexes + sizeof *annex, annex->size - ANNEX_OVERHEAD, 0);
+    return heap->annexes + sizeof *annex;
+}
+
+static void annexes_drop_empty(struct heap *heap)
+{
+    for (uint64_t *link = &heap->annexes; *link != 0;) {
+        struct annex *annex = annex_at(heap, *link);
+        uint64_t chunk = *link + sizeof *annex, word = heap_word(heap, chunk);
+        if ((word & WORD_IN_USE) != 0 || chunk_size(word) != annex->size - ANNEX_OVERHEAD) {
+            link = &annex->next;
+            continue;
+        }
+        (void)list_remove(heap, chunk);
+        *link = annex->next;
+        heap->annex_bytes -= annex->size;
+        heap->source->unmap(annex);
+    }
+}
+
 /* ---- giving back ---- */
 
 size_t heap_idle(const struct heap *heap)
@@ -121,20 +168,21 @@ size_t heap_idle(const struct heap *heap)
 
 void heap_trim(struct heap *heap)
 {
-    if (heap->release == NULL)
+    if (heap->source == NULL)
         return;
+    annexes_drop_empty(heap);
     for (unsigned bin = chunk_bin(CHUNK_LARGE); heap->idle > 0 && bin < BIN_LOG_COUNT * BIN_PARTS; bin++) {
         for (uint64_t chunk = heap->bins[bin / BIN_PARTS][bin % BIN_PARTS]; chunk != 0; chunk = next_of(heap, chunk)) {
             uint64_t idle = heap_word(heap, chunk + IDLE_AT);
             if (idle == 0)
                 continue;
-            heap->release(heap, chunk + IDLE_AT + 8, chunk + chunk_size(heap_word(heap, chunk)) - 8);
+            heap->source->release(heap, chunk + IDLE_AT + 8, chunk + chunk_size(heap_word(heap, chunk)) - 8);
             heap_word_set(heap, chunk + IDLE_AT, 0);
             heap->idle -= idle;
         }
     }
     if (heap->touched > heap->top)
-        heap->release(heap, heap->top, heap->ready);
+        heap->source->release(heap, heap->top, heap->ready);
     heap->touched = heap->top;
     heap->idle_low = 0;
 }
@@ -164,7 +212,7 @@ static void note_taken(struct heap *heap)
 static void note_given(struct heap *heap, uint64_t size)
 {
     enum { AT_ONCE_BYTES = 16 << 20 };
-    if (heap->release != NULL && (heap_idle(heap) > heap->idle_max || size >= AT_ONCE_BYTES))
+    if (heap->source != NULL && (heap_idle(heap) > heap->idle_max || size >= AT_ONCE_BYTES))
         heap_trim(heap);
 }
 
@@ -228,7 +276,9 @@ void chunk_init(struct heap *heap)
 
 uint64_t chunk_take(struct heap *heap, uint64_t size)
 {
-    uint64_t chunk = size < heap->size ? find(heap, size) : 0;
+    uint64_t chunk = size < heap->size_max ? find(heap, size) : 0;
+    if (chunk == 0 && size > heap->size - heap->top)
+        chunk = annex_add(heap, size);
     if (chunk != 0) {
         uint64_t available = chunk_size(heap_word(heap, chunk));
         carve(heap, chunk, size, available, WORD_PREVIOUS_IN_USE, list_remove(heap, chunk));
@@ -242,6 +292,15 @@ uint64_t chunk_take(struct heap *heap, uint64_t size)
     note_taken(heap);
     heap_word_set(heap, chunk, WORD_MARK | size | WORD_PREVIOUS_IN_USE | WORD_IN_USE);
     return chunk;
+}
+
+bool heap_has_room(struct heap *heap, size_t size)
+{
+    if (heap->size - heap->top > size)
+        return true;
+    uint64_t chunk_bytes = size + CHUNK_SIZE_MIN;
+    return heap->size_max > heap->size && size < heap->size_max / 2 &&
+           (find(heap, chunk_bytes) != 0 || annex_add(heap, chunk_bytes) != 0);
 }
 
 void chunk_give(struct heap *heap, uint64_t chunk)

@@ -8,7 +8,12 @@
  * holds its neighbours in a free list (two offsets) and, in its last 8 bytes, its size, so that the chunk after it
  * finds its start when the two are to be merged.
  *
- * All positions are offsets from the start of the region; 0, where struct heap lies, stands for none. */
+ * An annex (heap_growth.h) is another row of chunks, which begins as one free chunk and has no top:
+ *
+ *     struct annex | chunks | the word of an empty chunk in use, so that nothing is merged past the end
+ *
+ * All positions are offsets from the start of the region; 0, where struct heap lies, stands for none. Offsets into an
+ * annex that lies below the region wrap around. */
 #ifndef BASE_HEAP_CHUNK_H
 #define BASE_HEAP_CHUNK_H
 
@@ -49,6 +54,24 @@ struct heap_class {
     uint64_t live;    /* blocks in use */
 };
 
+/* May lie where the owner's types lay before, hence the attribute. */
+struct __attribute__((may_alias)) annex {
+    uint64_t next;
+    uint64_t size; /* with this head and the last word */
+    uint64_t padding;
+};
+
+/* Where a heap gets its memory. */
+struct heap_source {
+    /* Raises `ready` to at least `end`. False: it cannot. */
+    bool (*extend)(struct heap *heap, uint64_t end);
+    /* Gives free memory back. */
+    void (*release)(struct heap *heap, uint64_t begin, uint64_t end);
+    /* Maps an annex of `least` to `most` bytes, and sets its size. NULL: it cannot. */
+    struct annex *(*map)(const struct heap *heap, uint64_t least, uint64_t most);
+    void (*unmap)(struct annex *annex);
+};
+
 struct heap {
     uint64_t size;  /* of the region */
     uint64_t first; /* word of the first chunk */
@@ -56,10 +79,10 @@ struct heap {
     uint64_t used;  /* what heap_used reports */
     uint64_t free;  /* bytes of the free chunks */
     uint64_t ready; /* bytes of the region that may be touched */
-    bool (*extend)(struct heap *heap, uint64_t end); /* makes it as many, when `ready` is less; false: it cannot */
     uint64_t refused;
-    /* Giving free memory back; NULL: it is kept. `end` is at most `ready`. */
-    void (*release)(struct heap *heap, uint64_t begin, uint64_t end);
+    const struct heap_source *source; /* NULL: the whole region is ready, and free memory is kept */
+    uint64_t size_max;                /* of the region and the annexes together */
+    uint64_t annexes, annex_bytes;    /* the first of a list, and the sum of their sizes */
     uint64_t touched;                 /* `top` has been this far since the last trim */
     uint64_t idle;                    /* bytes of large free chunks that were in use since then */
     uint64_t idle_low;                /* the least that heap_idle has been since the last heap_trim_unused */
@@ -77,8 +100,16 @@ _Static_assert(sizeof(struct heap) <= HEAP_FIRST_CHUNK, "struct heap lies before
 
 static inline uint8_t *heap_at(const struct heap *heap, uint64_t offset)
 {
-    return (uint8_t *)(uintptr_t)heap + offset;
+    return (uint8_t *)((uintptr_t)heap + (uintptr_t)offset);
 }
+
+static inline struct annex *annex_at(const struct heap *heap, uint64_t offset)
+{
+    return (struct annex *)(void *)heap_at(heap, offset);
+}
+
+/* The bytes of an annex that belong to no chunk. */
+#define ANNEX_OVERHEAD (sizeof(struct annex) + WORD_SIZE)
 
 /* Words are copied rather than cast, since the same memory holds the owner's types before and after. */
 static inline uint64_t heap_word(const struct heap *heap, uint64_t offset)
@@ -101,7 +132,7 @@ static inline uint64_t chunk_size(uint64_t word)
 /* May everything before `end` be touched, now or after asking? */
 static inline bool heap_reaches(struct heap *heap, uint64_t end)
 {
-    return end <= heap->ready || (end <= heap->size && heap->extend(heap, end));
+    return end <= heap->ready || (end <= heap->size && heap->source->extend(heap, end));
 }
 
 /* Prepares the chunk part of a new heap. */

@@ -24,5 +24,10 @@ void heap_choose_pages(struct heap *heap);
 /* Returns the whole region, with every block in it, to the system; NULL is ignored. Only for heaps that
  * the functions above made. */
 void heap_destroy_system(struct heap *heap);
+/* The same in pieces, for a thread of its own: other threads' requests for memory wait while one is given back. */
+void heap_destroy_gradually(struct heap *heap);
+
+/* The address space that the annexes of all heaps of this process take now (heap_growth.h). */
+size_t heap_all_annex_bytes(void);
 
 #endif

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/heap_growth.h"
 #include "base/heap_system.h"
 #include "base/panic.h"
 #include "base/random.h"
@@ -292,6 +293,47 @@ static void random_histories_agree_with_the_model(void **state)
     }
 }
 
+/* One that may grow as it likes, and one that is often full. */
+static void a_growing_heap_agrees_with_the_model_and_gives_its_annexes_back(void **state)
+{
+    (void)state;
+    const size_t limits[] = {(size_t)1 << 40, (size_t)3 << 20};
+    static size_t offsets[MODEL_BLOCKS];
+    for (unsigned index = 0; index < sizeof limits / sizeof limits[0]; index++) {
+        struct heap *heap = heap_create_system(64 << 10);
+        size_t empty = heap_extent(heap);
+        heap_let_grow(heap, limits[index]);
+        heap_trim_above(heap, 256 << 10);
+        assert_int_equal(heap_size(heap), limits[index]);
+        model_run(heap, test_seed("heap_test") + index, 40000, offsets);
+        assert_int_equal(heap_refused(heap) > 0, index == 1);
+        heap_trim(heap);
+        assert_int_equal(heap_extent(heap), empty);
+        assert_int_equal(heap_all_annex_bytes(), 0);
+        heap_destroy_system(heap);
+    }
+}
+
+static void a_growing_heap_maps_little_more_than_it_holds(void **state)
+{
+    (void)state;
+    const size_t mib = 1 << 20;
+    struct heap *heap = heap_create_system(2 * mib);
+    assert_false(heap_has_room(heap, 3 * mib));
+    heap_let_grow(heap, 1024 * mib);
+    assert_true(heap_has_room(heap, 3 * mib));
+    void *first = heap_alloc(heap, 300 * mib);
+    assert_true(first != NULL && heap_alloc(heap, 300 * mib) != NULL);
+    assert_in_range(heap_all_annex_bytes(), 600 * mib, 800 * mib);
+    assert_null(heap_alloc(heap, 300 * mib));
+    heap_free(heap, first);
+    assert_in_range(heap_all_annex_bytes(), 300 * mib, 400 * mib);
+    assert_non_null(heap_alloc(heap, 400 * mib));
+    heap_check(heap);
+    heap_destroy_gradually(heap);
+    assert_int_equal(heap_all_annex_bytes(), 0);
+}
+
 static jmp_buf escape;
 
 static void jump(const char *what, void *arg)
@@ -357,6 +399,8 @@ int main(void)
         cmocka_unit_test(a_huge_region_costs_nothing),
         cmocka_unit_test(large_blocks_reuse_their_places),
         cmocka_unit_test(random_histories_agree_with_the_model),
+        cmocka_unit_test(a_growing_heap_agrees_with_the_model_and_gives_its_annexes_back),
+        cmocka_unit_test(a_growing_heap_maps_little_more_than_it_holds),
         cmocka_unit_test(a_double_free_is_a_bug),
         cmocka_unit_test(a_wild_pointer_is_a_bug),
     };

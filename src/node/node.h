@@ -246,7 +246,7 @@ struct node_options {
     struct heap *(*sparse_region_make)(size_t size);
     void (*region_free)(struct heap *heap);
     void (*region_tend)(struct heap *heap); /* node_trim calls it for each heap of region_make; may be NULL */
-    uint64_t regions_bytes_max; /* address space that the data of the further groups share; 0: there is enough */
+    uint64_t regions_bytes_max;             /* address space that the data of one group may take; 0: there is enough */
     /* What the process may use in all: half is for the groups' data, a quarter for clients' requests and answers, and
      * the rest for the program, its scripts and the copies that a checkpoint keeps. 0: there is no limit. */
     uint64_t memory_bytes;

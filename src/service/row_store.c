@@ -8,6 +8,7 @@
 #include "service/row_store.h"
 
 #include "base/hash.h"
+#include "base/heap_growth.h"
 
 enum {
     ITEM_ROOM = 64 << 10,
@@ -181,7 +182,7 @@ static struct items *row_to_fill(struct row_store *store)
 
 static bool has_room(struct row_store *store, size_t size)
 {
-    if (heap_size(store->heap) - heap_extent(store->heap) > 2 * size)
+    if (heap_has_room(store->heap, 2 * size))
         return true;
     items_collect(&store->pool, UINT64_MAX);
     void *probe = heap_alloc(store->heap, size);

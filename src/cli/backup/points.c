@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <uv.h>
 
-#include "base/address_space.h"
 #include "base/array.h"
 #include "base/heap_system.h"
 #include "base/time.h"
@@ -13,14 +12,8 @@
 #include "host/real/host_heap.h"
 #include "node/backup/backup_rules.h"
 
-/* Where address space is limited, most of it is left for the data. */
-static struct heap *make_region(size_t size)
-{
-    return host_make_heap(size <= REVIVAL_WORKING_BYTES ? address_space_share(size, 10) : size);
-}
-
 const struct revival_memory backup_memory = {.region_make = host_make_heap, .region_free = heap_destroy_system};
-static struct revival_memory reading_memory = {.region_make = make_region, .region_free = heap_destroy_system};
+static struct revival_memory reading_memory = {.region_make = host_make_heap, .region_free = heap_destroy_system};
 
 void survey_set_command_limit(uint64_t command_bytes_max)
 {

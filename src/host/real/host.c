@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/address_space.h"
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "host/real/clock.h"
@@ -351,7 +352,7 @@ static int make_front(struct real_host *host, char *why, size_t why_size)
     front.now_ns = clock_monotone_ns();
     front.wall_ns = clock_wall_ns();
     front.reserve_bytes = node_reserve_bytes(host->node);
-    host->front_heap = host_make_heap(FRONT_HEAP_BYTES);
+    host->front_heap = host_make_heap(address_space_share(FRONT_HEAP_BYTES, 28)); /* the data needs the rest */
     if (host->front_heap != NULL)
         host->front = front_create(host->front_heap, host->node, &front);
     if (host->front == NULL) {

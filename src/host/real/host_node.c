@@ -49,7 +49,7 @@ static uint64_t cluster_identity(const struct real_host *host)
 
 /* ---- the specification ---- */
 
-/* For the data of one group: three eighths of it are more than --maxmemory can be. Later groups get less of it. */
+/* For the data of one group: three eighths of it are more than --maxmemory can be. It is not reserved. */
 static const uint64_t DATA_SPACE = UINT64_C(3) << 40;
 
 /* The most that so many members can mask; but never nobody where lies are to be masked, so that too few are refused. */
@@ -340,19 +340,24 @@ struct heap *host_make_heap(size_t size)
     return heap;
 }
 
-struct heap *host_make_sparse_heap(size_t size)
+/* UINT64_MAX: there is no limit. */
+static uint64_t address_space_limit(void)
 {
-    return size < address_space_left() / 2 ? heap_create_sparse(size) : NULL;
+    struct rlimit space;
+    return getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur != RLIM_INFINITY ? space.rlim_cur : UINT64_MAX;
 }
 
-/* In pieces, since the loop's own requests for memory wait while one is given back. */
+/* The groups' data is mapped as it grows, so a quarter of a limited address space is left for that. */
+struct heap *host_make_sparse_heap(size_t size)
+{
+    uint64_t left = address_space_left(), quarter = address_space_limit() / 4, mapped = heap_all_annex_bytes();
+    uint64_t for_data = quarter > mapped ? quarter - mapped : 0;
+    return size < left / 2 && for_data < left - size ? heap_create_sparse(size) : NULL;
+}
+
 static void *free_gradually(void *heap)
 {
-    enum { PIECE_BYTES = 4 << 20 };
-    size_t size = heap_size(heap), extent = heap_extent(heap);
-    for (size_t at = 0; at + PIECE_BYTES <= extent; at += PIECE_BYTES)
-        (void)madvise((uint8_t *)heap + at, PIECE_BYTES, MADV_DONTNEED);
-    (void)munmap(heap, size);
+    heap_destroy_gradually(heap);
     return NULL;
 }
 
@@ -371,9 +376,9 @@ static void free_heap(struct heap *heap)
 static uint64_t memory_for_node(const struct host_options *options)
 {
     uint64_t bytes = options->memory_limit != 0 ? options->memory_limit : memory_limit();
-    struct rlimit space;
-    if (getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur != RLIM_INFINITY && space.rlim_cur / 2 < bytes)
-        return space.rlim_cur / 2;
+    uint64_t space = address_space_limit();
+    if (space != UINT64_MAX && space / 2 < bytes)
+        return space / 2;
     return bytes == UINT64_MAX ? 0 : bytes;
 }
 
@@ -392,13 +397,19 @@ static void warn_of_little_memory(struct real_host *host)
 static void bound_memory(struct node_options *node)
 {
     uint64_t quarter = address_space_left() / 4;
-    node->regions_bytes_max = quarter < UINT64_MAX / 4 ? quarter / 2 : 0;
     size_t usual = node_heap_size(node), spare = node->working_bytes + node->groups_max * node->group_spare_bytes;
     if (usual <= quarter)
         return;
     size_t fixed = usual - spare, left = quarter > fixed ? (size_t)quarter - fixed : 0;
     node->working_bytes = left / 2 > WORKING_BYTES_MIN ? left / 2 : WORKING_BYTES_MIN;
     node->group_spare_bytes = node->groups_max > 0 ? left / 2 / node->groups_max : 0;
+}
+
+/* Half of the address space that the node's own heap leaves. 0: there is no limit. */
+static uint64_t data_space(const struct node_options *node)
+{
+    uint64_t left = address_space_left(), own = node_heap_size(node);
+    return left == UINT64_MAX ? 0 : left > own + DATA_SPACE_MIN ? (left - own) / 2 : DATA_SPACE_MIN / 2;
 }
 
 /* ---- the node ---- */
@@ -493,6 +504,7 @@ static void fill_node_options(struct real_host *host, uint64_t identity)
     node->region_free = free_heap;
     node->region_tend = heap_choose_pages;
     bound_memory(node);
+    node->regions_bytes_max = data_space(node);
     node->crew = host_crew_door(host);
     node->thread_count = node->crew.run != NULL ? options->threads : 1;
     node->now_ns = host->progress_told_ns = clock_monotone_ns();

@@ -6,6 +6,7 @@
 #include "base/array.h"
 #include "base/crc32c.h"
 #include "base/hash.h"
+#include "base/heap_growth.h"
 #include "node/backup/backup_rules.h"
 #include "node/backup/former.h"
 #include "node/backup/marker_internal.h"
@@ -20,7 +21,7 @@
 #include "service/kv/shard/kv_shard.h"
 
 enum { NOBODY = DIRECTORY_CLIENT_NODE_MAX + 1, WINDOW = 16, PIECE_BYTES = 64 << 10, SEGMENT_BYTES = 1 << 20 };
-static const uint64_t DATA_SPACE = UINT64_C(3) << 40;
+static const uint64_t DATA_SPACE = UINT64_C(3) << 40, WORKING_BYTES = UINT64_C(8) << 30, FIRST_REGION_BYTES = 2 << 20;
 
 struct revival {
     struct member *member;
@@ -77,7 +78,9 @@ static bool make_learner(struct revival *revival)
 
 struct revival *revival_create(const struct archive_base *base, const struct revival_memory *memory)
 {
-    struct heap *heap = memory->region_make(REVIVAL_WORKING_BYTES);
+    struct heap *heap = memory->region_make(FIRST_REGION_BYTES);
+    if (heap != NULL)
+        heap_let_grow(heap, WORKING_BYTES);
     struct revival *revival = heap != NULL ? heap_alloc(heap, sizeof *revival) : NULL;
     if (revival != NULL) {
         *revival = (struct revival){.base = *base, .heap = heap, .tables.heap = heap};

@@ -11,9 +11,6 @@
 
 struct revival;
 
-/* A revival asks for one region of this size to work in, and then for a larger one for the data. */
-#define REVIVAL_WORKING_BYTES ((size_t)8 << 30)
-
 /* Memory, as in node_options. */
 struct revival_memory {
     struct heap *(*region_make)(size_t size);

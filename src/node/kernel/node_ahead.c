@@ -1,6 +1,7 @@
 /* Executing ahead (node_ahead.h): which members do, their jobs, and their notes. */
 #include "node/kernel/node_ahead.h"
 
+#include "base/heap_growth.h"
 #include "base/panic.h"
 #include "node/kernel/node_parts.h"
 #include "node/last_resort.h"
@@ -318,7 +319,9 @@ static struct ahead *ahead_make(const struct node *node)
     const struct node_options *options = node->options;
     struct heap *heap;
     if (options->sparse_region_make != NULL) {
-        heap = options->sparse_region_make(options->working_bytes);
+        heap = options->sparse_region_make(2 * KEPT_BYTES_MAX);
+        if (heap != NULL)
+            heap_let_grow(heap, options->working_bytes);
     } else {
         void *region = heap_alloc(node->heap, options->working_bytes);
         heap = region != NULL ? heap_init(region, options->working_bytes) : NULL;

@@ -1,15 +1,14 @@
 /* Making a member, and ending one. All memory of a member is taken here, from the node's heap or in regions of its own.
  * The sizes of the heaps of its protocol and its service are functions of the specification; they are touched lazily.
  */
+#include "base/heap_growth.h"
 #include "base/panic.h"
 #include "node/kernel/node_increment.h"
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_loan.h"
 #include "node/kernel/node_parts.h"
 
-enum { CORE_SPARE_BYTES = 64 << 10, DATA_REGION_MIN = 1 << 20, DATA_BYTES_MIN = 256 << 10 };
-static const uint64_t LATER_REGION_MAX = UINT64_C(64) << 30; /* a thousand of them fit into half of 128 TiB */
-static const uint64_t LAST_REGION_MAX = UINT64_C(16) << 30;  /* of those behind that thousand */
+enum { CORE_SPARE_BYTES = 64 << 10, SMALL_REGION_BYTES = 2 << 20, DATA_BYTES_MIN = 256 << 10 };
 
 static size_t core_size(const struct group_spec *spec)
 {
@@ -75,34 +74,35 @@ static struct heap *make_heap(struct heap *outer, size_t size)
     return region == NULL ? NULL : heap_init(region, size);
 }
 
-/* Nobody knows how many groups will come, so the later ones get less; the shares 1 / n (n + 1) add up to the whole. A
- * group's place only falls, so it never gets less after a restart. */
-static size_t data_region_size(const struct member *member)
+/* Any group may come to hold all of the node's data, so each begins small and grows (heap_growth.h). Only the first
+ * one, which often stays the only one, begins with room for that in one piece. */
+static size_t first_region_size(const struct member *member, uint64_t most)
 {
-    const struct node *node = member->node;
-    uint64_t size = member->spec->tuning.service_heap_bytes, n = node->member_count;
-    if (member == node->members[0])
-        return size;
-    if (n > DIRECTORY_GROUPS_FEW && size > LATER_REGION_MAX)
-        size = LATER_REGION_MAX;
-    if (n > DIRECTORY_CREATED_MAX + 1 && size > LAST_REGION_MAX)
-        size = LAST_REGION_MAX;
-    uint64_t share = node->options->regions_bytes_max / (n * (n + 1));
-    share = share > DATA_REGION_MIN ? share : DATA_REGION_MIN;
-    return node->options->regions_bytes_max != 0 && share < size ? share : size;
+    const struct node_options *options = member->node->options;
+    uint64_t size = member == member->node->members[0] ? 2 * options->memory_bytes : 0;
+    if (options->regions_bytes_max != 0 && size > options->regions_bytes_max / 4)
+        size = options->regions_bytes_max / 4;
+    size = size > SMALL_REGION_BYTES ? size / SMALL_REGION_BYTES * SMALL_REGION_BYTES : SMALL_REGION_BYTES;
+    return size < most ? size : most;
 }
 
 static struct heap *make_data_region(const struct member *member)
 {
     const struct node_options *options = member->node->options;
+    uint64_t most = member->spec->tuning.service_heap_bytes;
     if (options->region_make == NULL)
-        return make_heap(member->node->heap, member->spec->tuning.service_heap_bytes);
-    size_t size = data_region_size(member);
+        return make_heap(member->node->heap, most);
+    if (options->regions_bytes_max != 0 && options->regions_bytes_max < most)
+        most = options->regions_bytes_max;
+    size_t size = first_region_size(member, most);
     struct heap *region = options->region_make(size);
-    if (region == NULL || heap_size(region) == size || heap_size(region) >= DATA_BYTES_MIN)
-        return region;
-    options->region_free(region);
-    return NULL;
+    if (region != NULL && heap_size(region) < size && heap_size(region) < DATA_BYTES_MIN) {
+        options->region_free(region);
+        return NULL;
+    }
+    if (region != NULL)
+        heap_let_grow(region, most);
+    return region;
 }
 
 static void free_region(struct node *node, struct heap *region)

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/heap.h"
+#include "base/heap_growth.h"
 #include "service/kv/kv_entry.h"
 #include "service/kv/kv_table.h"
 
@@ -36,19 +36,23 @@ struct hashed {
     uint64_t place;
 };
 
+/* A place has a sign, since an annex of the heap may lie below it. */
+_Static_assert(HEAP_ANNEX_DISTANCE_MAX <= (uint64_t)HEAP_ALIGNMENT << (SLOT_PLACE_BITS - 1), "a slot holds any place");
+
 static inline uint64_t place_of(const struct heap *heap, const void *block)
 {
-    return (uint64_t)((const uint8_t *)block - (const uint8_t *)heap) / HEAP_ALIGNMENT;
+    return (uint64_t)((uintptr_t)block - (uintptr_t)heap) / HEAP_ALIGNMENT & ((UINT64_C(1) << SLOT_PLACE_BITS) - 1);
 }
 
+/* Bits above the place are ignored. */
 static inline void *block_at(const struct heap *heap, uint64_t place)
 {
-    return (uint8_t *)(uintptr_t)heap + place * HEAP_ALIGNMENT;
+    return (void *)((uintptr_t)heap + (uintptr_t)(((int64_t)(place << TAG_BITS) >> TAG_BITS) * HEAP_ALIGNMENT));
 }
 
 static inline struct entry *slot_entry(const struct heap *heap, uint64_t slot)
 {
-    return block_at(heap, slot & ((UINT64_C(1) << SLOT_PLACE_BITS) - 1));
+    return block_at(heap, slot);
 }
 
 static inline uint64_t slot_tag(uint64_t slot)
