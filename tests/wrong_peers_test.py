@@ -155,7 +155,7 @@ def a_lower_limit_than_the_log_needs(cluster):
     second = cluster.newcomer().start("--memory-limit", "256mb")
     until("it names the option", lambda: second.said("--max-value-size"))
     second.kill()
-    second.start("--memory-limit", "1gb")
+    second.start("--memory-limit", "512mb")
     until("it catches up", lambda: ask(second.port, "STRLEN", "large") == 79 << 20)
 
 

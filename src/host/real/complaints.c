@@ -245,8 +245,8 @@ static void oversized(struct real_host *host, int64_t now_ns)
     if (due(&host->oversized, host->options.id, dropped, now_ns))
         report(&host->report, REPORT_WARNING,
                "node %" PRIu32 " has dropped messages that are too large for it (%" PRIu64 " so far). If it does not "
-               "catch up, start it with the highest --max-value-size and client-query-buffer-limit that the cluster "
-               "has had",
+               "catch up, give it four times as much memory as the largest value that the cluster has taken; under "
+               "PBFT, also the highest --max-value-size and client-query-buffer-limit that the cluster has had",
                host->options.id, dropped);
 }
 

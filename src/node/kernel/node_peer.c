@@ -506,11 +506,11 @@ uint64_t node_command_bytes_max(const struct node *node)
     return bytes;
 }
 
-/* The log may hold a command from a time when the limit was higher than this node's is now. Such a command may take as
- * much of the memory as a client's request. Where nodes may lie, a correct one must still have that higher limit. */
+/* The log may hold a command from a time when the limit was higher than this node's is now. The node takes it if its
+ * memory has room for the three copies. Where nodes may lie, a correct one must still have that higher limit. */
 static bool may_be_earlier_command(const struct node *node, uint64_t bytes)
 {
-    enum { HIGHEST_LIMIT_BYTES = 513 << 20 /* that options can give */, MEMORY_PARTS = 8 };
+    enum { HIGHEST_LIMIT_BYTES = 513 << 20 /* that options can give */, MEMORY_PARTS = 4 };
     if (bytes <= COMMAND_BYTES_DEFAULT || bytes > HIGHEST_LIMIT_BYTES ||
         bytes > node->options->memory_bytes / MEMORY_PARTS || bytes > node->options->working_bytes / MEMORY_PARTS)
         return false;

@@ -474,8 +474,8 @@ static void a_message_above_the_own_limit_needs_memory_and_trust(void **state)
     struct machine *machine = bench_machine(*state, 2);
     machine->options.working_bytes = (size_t)8 << 30;
     machine->options.memory_bytes = 1 << 30;
-    assert_false(refuses_message_of(*state, 100));
-    assert_true(refuses_message_of(*state, 200));
+    assert_false(refuses_message_of(*state, 200));
+    assert_true(refuses_message_of(*state, 300));
     machine->options.memory_bytes = UINT64_C(64) << 30;
     assert_true(refuses_message_of(*state, 600));
     machine->spec.served_by = &lying;
