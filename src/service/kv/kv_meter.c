@@ -182,8 +182,9 @@ bool kv_meter_allows_items(struct kv_call *call, uint64_t bytes)
     return kv_meter_allows(kv, kv->meter.data_bytes, stays ? made : 0, stays ? bytes : made + bytes);
 }
 
-/* To be undone, a command that replaces or deletes a string needs a copy of it. One that patches it does not. */
-static uint64_t strings_replaced(const struct kv_call *call)
+/* To be undone, a command that replaces or deletes a string needs a copy of it. One that patches it does not. A
+ * large string that DEL hands over counts in `spared` instead. */
+static uint64_t strings_replaced(const struct kv_call *call, uint64_t *spared)
 {
     uint16_t op = call->spec->op;
     if ((call->spec->flags & CMD_WRITE) == 0 || op == OP_SETBIT || op == OP_SETRANGE || op == OP_APPEND ||
@@ -194,7 +195,10 @@ static uint64_t strings_replaced(const struct kv_call *call)
     struct command_keys keys = command_keys_of(call->spec, call->command);
     for (struct span key; command_keys_next(&keys, &key);) {
         const struct entry *entry = kv_store_find(call->kv, call->db, key).block;
-        bytes += entry != NULL && !entry->noted ? entry_value_size(entry) : 0;
+        if (entry != NULL && (op == OP_DEL || op == OP_UNLINK) && kv_store_hands_over(call->kv, entry))
+            *spared += entry_value_size(entry);
+        else
+            bytes += entry != NULL && !entry->noted ? entry_value_size(entry) : 0;
     }
     return bytes;
 }
@@ -302,11 +306,11 @@ static bool admits_memory(struct kv_call *call)
     kv->meter.made_before = kv->pool.usage.made;
     /* The store asks for a string by itself, and knows what it replaces. */
     uint64_t growth = !grows ? 0 : call->spec->op < OP_TYPES_FIRST ? 0 : call->rest.size;
-    uint64_t copies = 0;
+    uint64_t copies = 0, spared = 0; /* the second are made only if a checkpoint goes on */
     if (kv->undo.running || kv_meter_counts_rewrites(kv)) {
         bool near_bound = bound_needed(kv, kv->bytes, growth, kv->bytes) > kv->meter.bytes_max;
         uint64_t rewritten = leaves_rewritten(call, near_bound);
-        copies = near_bound ? (kv->undo.running ? strings_replaced(call) : 0) + rewritten : 0;
+        copies = near_bound ? (kv->undo.running ? strings_replaced(call, &spared) : 0) + rewritten : 0;
         if (!kv_meter_allows(kv, kv->bytes, growth, copies))
             return false;
         count_rewritten(kv, rewritten);
@@ -314,7 +318,7 @@ static bool admits_memory(struct kv_call *call)
         return false;
     }
     if (!call->read && (kv->checkpoint.running || kv->garbage != NULL || kv->pool.garbage != NULL))
-        kv_make_room(kv, growth + copies);
+        kv_make_room(kv, growth + copies + spared);
     return true;
 }
 

@@ -287,6 +287,12 @@ const char *kv_store_patch(struct kv_call *call, struct spot *spot, uint64_t val
 /* Makes the key hold what another entry does, of any type. O(1) but for strings. */
 const char *kv_store_copy(struct kv_call *call, struct spot *spot, const struct entry *source, int64_t deadline_ms);
 
+/* Would a deletion of this entry hand its block to the undoing, which then needs no copy? That holds unless a
+ * checkpoint wants the block too. */
+bool kv_store_hands_over(const struct kv *kv, const struct entry *entry);
+/* Makes such a block the value of its key again, as kv_store_put would with a copy. */
+const char *kv_store_put_back(struct kv *kv, struct spot *spot, struct entry *block, int64_t deadline_ms);
+
 /* Changes the deadline of an existing key, to one after `now`. */
 const char *kv_store_expire(struct kv_call *call, struct spot *spot, int64_t deadline_ms);
 
@@ -373,6 +379,8 @@ void kv_undo_end(struct kv *kv, bool keep);
 void kv_undo_note(struct kv *kv, const struct spot *spot);
 void kv_undo_note_patch(struct kv *kv, const struct spot *spot, uint64_t offset, uint64_t size);
 void kv_undo_note_database(struct kv *kv, uint32_t db);
+/* In the place of kv_undo_note: takes over the block of a string that is being deleted. */
+void kv_undo_take(struct kv *kv, const struct spot *spot);
 
 /* --- kv_checkpoint.c and kv_restore.c --- */
 

@@ -3,6 +3,7 @@
  * All changes of entries go through shape and kv_store_drop, so that each keeps the whole together: the
  * table, the index of deadlines, the accounting, and the old version that a running checkpoint may still need. Both
  * first do everything that can fail, then what cannot. */
+#include "base/heap_growth.h"
 #include "base/panic.h"
 #include "service/kv/kv_meter.h"
 #include "service/kv/kv_rules.h"
@@ -353,6 +354,24 @@ static bool may_grow(struct kv *kv, const struct spot *spot, uint64_t after, boo
            kv->bytes + after - old <= bytes_max;
 }
 
+/* The block is in the table, and has the room. `before` is what the old one was charged. */
+static void become_string(struct kv *kv, struct spot *spot, struct entry *entry, size_t value_size, int64_t deadline_ms,
+                          uint64_t before)
+{
+    entry_set_type(entry, TYPE_STRING, 0);
+    set_value_size(entry, value_size);
+    set_deadline(kv, spot, entry, deadline_ms);
+    entry_set_version(entry, kv->index);
+    charge(kv, spot, before, entry_charge(spot->key.size, value_size, deadline_ms));
+    if (spot->entry == NULL && spot->block != NULL)
+        note_expired(kv, spot);
+    if (spot->entry == NULL)
+        kv_notify(kv, spot, NOTIFY_NEW, "new");
+    spot->block = entry;
+    spot->entry = deadline_ms > kv->now_ms ? entry : NULL;
+    note_changed(kv, spot);
+}
+
 /* Makes the key a string of that size and deadline, whose bytes the caller fills; with `keep`, it begins with what the
  * old string and the new one have in common. NULL when the limit or the heap do not allow it. */
 static struct entry *shape(struct kv *kv, struct spot *spot, size_t value_size, int64_t deadline_ms, bool keep,
@@ -372,21 +391,32 @@ static struct entry *shape(struct kv *kv, struct spot *spot, size_t value_size, 
     struct entry *entry = block_for(kv, spot, value_size, deadline_ms, keep);
     if (entry == NULL)
         return NULL;
-    entry_set_type(entry, TYPE_STRING, 0);
-    set_value_size(entry, value_size);
-    set_deadline(kv, spot, entry, deadline_ms);
-    entry_set_version(entry, kv->index);
     entry->use = use;
     entry->noted |= kv->undo.running && !keep;
-    charge(kv, spot, before, after);
-    if (spot->entry == NULL && spot->block != NULL)
-        note_expired(kv, spot);
-    if (spot->entry == NULL)
-        kv_notify(kv, spot, NOTIFY_NEW, "new");
-    spot->block = entry;
-    spot->entry = deadline_ms > kv->now_ms ? entry : NULL;
-    note_changed(kv, spot);
+    become_string(kv, spot, entry, value_size, deadline_ms, before);
     return entry;
+}
+
+bool kv_store_hands_over(const struct kv *kv, const struct entry *entry)
+{
+    return kv->undo.running && entry->type == TYPE_STRING && entry_value_size(entry) >= LARGE_STRING_BYTES &&
+           !entry->noted && (kv->level == 0 || kv->level >= LEVEL_MAXMEMORY);
+}
+
+const char *kv_store_put_back(struct kv *kv, struct spot *spot, struct entry *block, int64_t deadline_ms)
+{
+    _Static_assert(LARGE_STRING_BYTES >= (int)ENTRY_LARGE, "such a block has the field for a deadline");
+    invariant(spot->block == NULL, "KV-UNDO what came after a deletion has been undone before it");
+    if (deadline_ms != KV_NEVER && !kv_deadlines_reserve(&kv->databases[spot->db]->deadlines))
+        return KV_ERROR_MEMORY;
+    mark_write(kv, spot);
+    block->use = kv_use_next(kv, spot, kv->index);
+    *entry_field(block) = (struct deadline_field){.at_ms = KV_NEVER};
+    if (!exchange_block(kv, spot, block))
+        return KV_ERROR_MEMORY;
+    become_string(kv, spot, block, entry_value_size(block), deadline_ms, 0);
+    kv_work(kv, entry_value_size(block) / KV_BYTES_A_STEP);
+    return NULL;
 }
 
 const char *kv_store_put(struct kv_call *call, struct spot *spot, struct span value, int64_t deadline_ms)
@@ -506,7 +536,10 @@ const char *kv_store_drop(struct kv *kv, struct spot *spot)
     bool wanted = checkpoint_wants(kv, spot);
     if (wanted && !kv_checkpoint_keep(kv, spot))
         return KV_ERROR_MEMORY;
-    if (kv->undo.running)
+    bool handed_over = !wanted && kv_store_hands_over(kv, spot->block);
+    if (handed_over)
+        kv_undo_take(kv, spot);
+    else if (kv->undo.running)
         kv_undo_note(kv, spot);
     if (checkpoint_tracks(kv, spot) && !rule_is_off(kv->spec, SAFEGUARD_DELETIONS_MARKED))
         kv_checkpoint_mark(kv, spot, kv_store_charge(kv, spot->block));
@@ -518,14 +551,14 @@ const char *kv_store_drop(struct kv *kv, struct spot *spot)
     kv_table_remove(kv->databases[spot->db]->table, spot->hash, spot->block);
     if (spot->db != KV_OWN)
         kv->removals.by_hash[spot->hash % KV_REMOVAL_PLACES] = kv->index;
-    retire(kv, spot, wanted);
+    retire(kv, spot, wanted || handed_over);
     spot->block = spot->entry = NULL;
     return NULL;
 }
 
 bool kv_store_has_room(struct kv *kv, uint64_t bytes)
 {
-    if (heap_size(kv->heap) - heap_extent(kv->heap) > 2 * bytes)
+    if (heap_has_room(kv->heap, 2 * bytes))
         return true;
     void *probe = heap_alloc(kv->heap, bytes);
     heap_free(kv->heap, probe);

@@ -4,7 +4,7 @@
 #include "base/panic.h"
 #include "service/kv/lock/kv_lock.h"
 
-enum step_kind { WAS_ABSENT, WAS_WHOLE, WAS_PATCHED, WAS_DATABASE };
+enum step_kind { WAS_ABSENT, WAS_WHOLE, WAS_TAKEN, WAS_PATCHED, WAS_DATABASE };
 
 struct undo_step {
     struct undo_step *before;
@@ -18,15 +18,12 @@ struct undo_step {
 
 enum { STEP_CHARGE = 128, PATH_CHARGE = 4096 /* for the blocks that a change of a shared row copies */ };
 
-static struct undo_step *step_add(struct kv *kv, enum step_kind kind, const struct spot *spot, struct span bytes)
+/* Takes over `old`, whose value has `size` bytes. */
+static struct undo_step *step_add_block(struct kv *kv, enum step_kind kind, const struct spot *spot, struct entry *old,
+                                        size_t size)
 {
     struct undo_step *step = heap_alloc(kv->heap, sizeof *step);
-    struct entry *old = kv_store_block(kv, spot->key.size, bytes.size, KV_NEVER);
-    invariant(step != NULL && old != NULL, "KV-UNDO the heap has the room that the limit of the data leaves");
-    if (spot->key.size > 0)
-        memcpy(old->bytes + entry_key_offset(old), spot->key.data, spot->key.size);
-    if (bytes.size > 0)
-        memcpy(entry_value_bytes(old), bytes.data, bytes.size);
+    invariant(step != NULL, "KV-UNDO the heap has the room that the limit of the data leaves");
     *step = (struct undo_step){.before = kv->undo.last,
                                .kind = kind,
                                .db = spot->db,
@@ -35,9 +32,26 @@ static struct undo_step *step_add(struct kv *kv, enum step_kind kind, const stru
                                .deadline_ms = spot->block == NULL ? KV_NEVER : entry_deadline_ms(spot->block)};
     step->database->users++;
     kv->undo.last = step;
-    kv->undo.bytes += STEP_CHARGE + spot->key.size + bytes.size;
-    kv_work(kv, bytes.size / KV_BYTES_A_STEP);
+    kv->undo.bytes += STEP_CHARGE + spot->key.size + size;
+    kv_work(kv, size / KV_BYTES_A_STEP);
     return step;
+}
+
+static struct undo_step *step_add(struct kv *kv, enum step_kind kind, const struct spot *spot, struct span bytes)
+{
+    struct entry *old = kv_store_block(kv, spot->key.size, bytes.size, KV_NEVER);
+    invariant(old != NULL, "KV-UNDO the heap has the room that the limit of the data leaves");
+    if (spot->key.size > 0)
+        memcpy(old->bytes + entry_key_offset(old), spot->key.data, spot->key.size);
+    if (bytes.size > 0)
+        memcpy(entry_value_bytes(old), bytes.data, bytes.size);
+    return step_add_block(kv, kind, spot, old, bytes.size);
+}
+
+/* It counts like a copy, since a member whose checkpoint wants the block makes one. */
+void kv_undo_take(struct kv *kv, const struct spot *spot)
+{
+    step_add_block(kv, WAS_TAKEN, spot, spot->block, entry_value_size(spot->block));
 }
 
 void kv_undo_note(struct kv *kv, const struct spot *spot)
@@ -128,16 +142,18 @@ static void take_back(struct kv *kv, const struct undo_step *step)
     struct kv_call call = kv_call_own(kv, step->db);
     struct spot spot = kv_call_find(&call, entry_key(step->old));
     const char *error = step->kind == WAS_ABSENT  ? kv_store_drop(kv, &spot)
+                        : step->kind == WAS_TAKEN ? kv_store_put_back(kv, &spot, step->old, step->deadline_ms)
                         : step->kind == WAS_WHOLE ? kv_store_copy(&call, &spot, step->old, step->deadline_ms)
                                                   : unpatch(&call, &spot, step);
     invariant(error == NULL, "KV-UNDO there is room for what was there");
 }
 
-static void step_free(struct kv *kv, struct undo_step *step)
+static void step_free(struct kv *kv, struct undo_step *step, bool undone)
 {
     forget_noted(step);
     kv_database_release(kv, step->database);
-    entry_free(&kv->pool, step->old);
+    if (!undone || step->kind != WAS_TAKEN)
+        entry_free(&kv->pool, step->old);
     heap_free(kv->heap, step);
 }
 
@@ -152,7 +168,7 @@ void kv_undo_end(struct kv *kv, bool keep)
         undo->last = step->before;
         if (!keep)
             take_back(kv, step);
-        step_free(kv, step);
+        step_free(kv, step, !keep);
     }
     undo->running = undo->depth > 0;
     if (!undo->running)

@@ -17,6 +17,7 @@
  *     tx_workspace.c  the private copies; values that travel
  *     tx_draft.c      drafts; children
  *     tx_blind.c      steps that only set keys, and need neither
+ *     tx_deletion.c   a part that only deletes many keys
  *     tx_exclusive.c  a part that holds its whole group; commands for all groups
  *     tx_part.c       parts and their locks
  *     tx_mail.c       letters; leases

@@ -11,7 +11,6 @@
 #include "service/kv/kv_meter.h"
 #include "service/kv/tx/tx_internal.h"
 
-static const char BLIND[] = "tx blind";
 enum { KEY_ROOM = 512 }; /* for the entry of a key and for its lock, beside the bytes of its command */
 
 /* ---- the commands ---- */
@@ -72,7 +71,7 @@ static void execute(struct kv *kv, struct span commands, int64_t began_ms)
 static struct span commands_of(const struct kv *kv, struct tx_id id)
 {
     struct span commands;
-    return kv_row_get(kv, BLIND, tx_key(id), &commands) ? commands : (struct span){0};
+    return kv_row_get(kv, TX_BLIND, tx_key(id), &commands) ? commands : (struct span){0};
 }
 
 /* ---- the locks: open addressing with linear probes, at most half full ---- */
@@ -82,7 +81,7 @@ struct blind_lock {
     struct tx_id holder;
 };
 
-static uint64_t hash_of(const struct kv *kv, struct span key)
+uint64_t blind_hash(const struct kv *kv, struct span key)
 {
     return hash_keyed(kv->spec->hash_key, key.data, key.size) | UINT64_C(1) << 63;
 }
@@ -119,7 +118,7 @@ static uint32_t lock_all(struct kv *kv, struct tx_id id, struct span commands, u
     reserve(kv, keys_max + 1);
     invariant(locks->places != NULL, "KV-TX the table of locks has at least one place");
     for (struct write write; next_write(&commands, &write);) {
-        uint64_t hash = hash_of(kv, write.key);
+        uint64_t hash = blind_hash(kv, write.key);
         struct blind_lock *lock = &locks->places[place_of(locks, hash)];
         locks->count += lock->hash == 0;
         *lock = (struct blind_lock){hash, id};
@@ -153,9 +152,11 @@ static void forget_locks(struct kv *kv)
 bool blind_holder(const struct kv *kv, struct span key, struct tx_id *out)
 {
     const struct blind_locks *locks = &kv->tx.blind;
+    if (deletion_holder(kv, key, out))
+        return true;
     if (locks->count == 0)
         return false;
-    const struct blind_lock *lock = &locks->places[place_of(locks, hash_of(kv, key))];
+    const struct blind_lock *lock = &locks->places[place_of(locks, blind_hash(kv, key))];
     if (lock->hash != 0)
         *out = lock->holder;
     return lock->hash != 0;
@@ -163,22 +164,31 @@ bool blind_holder(const struct kv *kv, struct span key, struct tx_id *out)
 
 void blind_load(struct kv *kv)
 {
-    struct kv_row_walk walk = kv_row_walk(kv, BLIND, (struct item_key){0});
+    struct kv_row_walk walk = kv_row_walk(kv, TX_BLIND, (struct item_key){0});
     struct tx_part part;
     forget_locks(kv);
-    for (struct item item; kv_row_next(&walk, &item);)
-        if (part_find(kv, tx_id_load(item.key.data), &part))
+    deletion_forget_locks(kv);
+    for (struct item item; kv_row_next(&walk, &item);) {
+        if (!part_find(kv, tx_id_load(item.key.data), &part))
+            continue;
+        if (deletion_is_first_of(item.value))
+            deletion_load(kv, part.id, item.value);
+        else
             (void)lock_all(kv, part.id, item.value, part.keys);
+    }
 }
 
 bool blind_holds_prefix(const struct kv *kv, struct span prefix)
 {
-    const struct items row = kv_row_items(kv, BLIND);
+    const struct items row = kv_row_items(kv, TX_BLIND);
     struct items_cursor cursor = items_from(&row, 0);
-    for (struct item item; items_next(&cursor, &item);)
+    for (struct item item; items_next(&cursor, &item);) {
+        if (deletion_find_key(item.value, prefix, &(struct span){0}))
+            return true;
         for (struct write write; next_write(&item.value, &write);)
             if (write.key.size >= prefix.size && span_equal(span_of(write.key.data, prefix.size), prefix))
                 return true;
+    }
     return false;
 }
 
@@ -186,6 +196,8 @@ struct span blind_first_key(const struct kv *kv, struct tx_id id)
 {
     struct span commands = commands_of(kv, id);
     struct write write;
+    if (deletion_find_key(commands, (struct span){0}, &write.key))
+        return write.key;
     return next_write(&commands, &write) ? write.key : (struct span){0};
 }
 
@@ -196,14 +208,20 @@ static uint64_t room_for(const struct tx_step *step)
     return 2 * (uint64_t)step->commands.size + KEY_ROOM * (uint64_t)step->count;
 }
 
+bool blind_may_be(const struct tx_step *step)
+{
+    uint32_t flags = step->head.flags & ~(uint32_t)(TX_HOLDS | TX_PIECES | TX_QUEUES);
+    return (flags == (TX_FIRST | TX_PREPARE) || flags == (TX_FIRST | TX_DECIDE)) &&
+           step->watched.size + step->parcel.size == 0;
+}
+
 /* Near a limit of memory the workspace finds out which of the commands still fit. */
 bool blind_suits(const struct kv_call *call, const struct tx_step *step)
 {
     const struct kv *kv = call->kv;
-    uint32_t flags = step->head.flags & ~(uint32_t)(TX_HOLDS | TX_PIECES | TX_QUEUES), count = 0;
+    uint32_t count = 0;
     bool has_level = kv->shard.has_range || kv->level == 0 || kv->level >= LEVEL_SHARDS;
-    if (!has_level || (flags != (TX_FIRST | TX_PREPARE) && flags != (TX_FIRST | TX_DECIDE)) ||
-        step->watched.size + step->parcel.size > 0 || !kv_meter_has_room(kv, room_for(step)) ||
+    if (!has_level || !blind_may_be(step) || !kv_meter_has_room(kv, room_for(step)) ||
         kv->bytes + room_for(step) > (call->admitted ? kv->admitted_max : kv->bytes_max))
         return false;
     struct span rest = step->commands;
@@ -228,7 +246,7 @@ bool blind_run(struct kv_call *call, const struct tx_step *step, struct tx_part 
         execute(kv, step->commands, part->began_ms);
         return true;
     }
-    kv_row_put(kv, BLIND, tx_key(part->id), step->commands);
+    kv_row_put(kv, TX_BLIND, tx_key(part->id), step->commands);
     part->keys = lock_all(kv, part->id, step->commands, step->count);
     return true;
 }
@@ -236,11 +254,16 @@ bool blind_run(struct kv_call *call, const struct tx_step *step, struct tx_part 
 void blind_end(struct kv *kv, const struct tx_part *part, bool commits)
 {
     struct span commands = commands_of(kv, part->id);
+    if (deletion_is_first_of(commands)) {
+        deletion_end(kv, commands, commits);
+        (void)kv_row_remove(kv, TX_BLIND, tx_key(part->id));
+        return;
+    }
     if (commits)
         execute(kv, commands, part->began_ms);
     if (--kv->tx.blind.parts == 0)
         forget_locks(kv);
     for (struct write write; kv->tx.blind.count > 0 && next_write(&commands, &write);)
-        unlock(&kv->tx.blind, hash_of(kv, write.key));
-    (void)kv_row_remove(kv, BLIND, tx_key(part->id));
+        unlock(&kv->tx.blind, blind_hash(kv, write.key));
+    (void)kv_row_remove(kv, TX_BLIND, tx_key(part->id));
 }

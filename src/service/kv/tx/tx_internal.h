@@ -4,7 +4,7 @@
  *   tx locks      key  ->  id
  *   tx held       id, key
  *   tx drafts     id, database (1), key  ->  struct draft; its value is the own key "T", id, epoch, database, key
- *   tx blind      id  ->  the commands of a part that has only blind writes, and so is in none of the three above
+ *   tx blind      id  ->  the commands of a part with only blind writes or deletions, which is in none of those three
  *   tx saved      id, complement of the epoch (4), database (1), key  ->  the draft before that epoch, or nothing
  *   tx messages   id, epoch (4), index (8)  ->  notices, for the commit
  *   tx letters    addressee (4), id  ->  u8 word, i64 since when in ms
@@ -24,6 +24,7 @@
 #define TX_PARTS "tx parts"
 #define TX_LOCKS "tx locks"
 #define TX_HELD "tx held"
+#define TX_BLIND "tx blind"
 #define TX_LETTERS "tx letters"
 #define TX_CALLS "tx calls"
 #define TX_FENCES "tx fences"
@@ -38,7 +39,7 @@ struct tx_part {
     bool in_view;     /* its node is in the group's view, so that its end is heard of */
     bool awaits_view; /* it began before the group had a view; `in_view` is set when its node appears there */
     bool guarded;     /* by TX_GUARDED */
-    bool blind;       /* it has only blind writes (tx_blind.c) */
+    bool blind;       /* it has only blind writes (tx_blind.c), or only deletes (tx_deletion.c) */
     uint8_t outsider_count;
     uint8_t yes, no; /* bits, by the place of the outsider */
     uint32_t keys;
@@ -158,6 +159,10 @@ bool exclusive_run(struct kv_call *call, const struct tx_step *step, struct tx_p
 
 /* --- tx_blind.c --- */
 
+/* Is it the only step of its part, and made of nothing but commands? */
+bool blind_may_be(const struct tx_step *step);
+/* What stands for a key in a table of locks. It is never 0. */
+uint64_t blind_hash(const struct kv *kv, struct span key);
 bool blind_suits(const struct kv_call *call, const struct tx_step *step);
 /* For a step that suits, in the place of workspace_run. */
 bool blind_run(struct kv_call *call, const struct tx_step *step, struct tx_part *part);
@@ -169,6 +174,19 @@ bool blind_holds_prefix(const struct kv *kv, struct span prefix);
 struct span blind_first_key(const struct kv *kv, struct tx_id id);
 /* Makes the locks from the rows. */
 void blind_load(struct kv *kv);
+
+/* --- tx_deletion.c. After these two, tx_blind.c calls the others with the commands that the part has kept. --- */
+
+bool deletion_suits(const struct kv_call *call, const struct tx_step *step);
+/* For a step that suits, in the place of workspace_run. */
+bool deletion_run(struct kv_call *call, const struct tx_step *step, struct tx_part *part);
+bool deletion_is_first_of(struct span commands);
+void deletion_end(struct kv *kv, struct span commands, bool commits);
+bool deletion_holder(const struct kv *kv, struct span key, struct tx_id *out);
+/* The first key that begins with the prefix, which may be empty. */
+bool deletion_find_key(struct span commands, struct span prefix, struct span *out);
+void deletion_load(struct kv *kv, struct tx_id id, struct span commands);
+void deletion_forget_locks(struct kv *kv);
 
 /* --- tx_history.c --- */
 

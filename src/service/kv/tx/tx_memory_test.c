@@ -269,23 +269,115 @@ static void test_a_string_that_no_step_can_copy_gets_a_deadline_alone(void **sta
     expect(home.test, "TTL s", ":100|");
 }
 
+/* Deletes the keys 0 to 4999, 500 with each command. */
+static const char *many_deletions(void)
+{
+    static char many[32768];
+    strcpy(many, "DEL");
+    for (int i = 0; i < 5000; i++)
+        snprintf(many + strlen(many), sizeof many - strlen(many), i > 0 && i % 500 == 0 ? ";DEL %d" : " %d", i);
+    return many;
+}
+
 static void test_a_refused_deletion_is_not_told_to_delete_keys(void **state)
 {
     (void)state;
-    static char many[32768] = "DEL";
-    for (int i = 0; i < 5000; i++)
-        snprintf(many + strlen(many), sizeof many - strlen(many), i % 500 == 499 ? ";DEL %d" : " %d", i);
+    const char *many = many_deletions();
     expect(home.test, "SETRANGE s 1900000 x", ":1900001|");
     bound_memory();
     for (int is_old = 0; is_old < 2; is_old++) {
         const char *advice = is_old ? "; delete keys" : "; name fewer keys";
-        home.test->level = is_old ? LEVEL_SHARDS - 1 : 0;
+        home.test->level = is_old ? LEVEL_SHARDS - 1 : LEVEL_SHARDS;
         group_pass(&home, 1000);
         assert_non_null(strstr(run_step(&home, (struct step){.id = 1, .flags = TX_FIRST}, many), advice));
         assert_non_null(strstr(run_step(&home, (struct step){.id = 1, .flags = TX_FIRST}, "EXPIRE s 9"), advice));
         assert_non_null(strstr(kv_test_run(home.test, "EVAL redis.call('del','s') 0"), advice));
         assert_non_null(strstr(kv_test_run(home.test, "EVAL redis.call('setbit','t',4e6,1) 0"), "; delete keys"));
     }
+}
+
+static void fill_beside_three_keys(struct group *group)
+{
+    struct service_memory *memory = &group->test->kv->memory;
+    expect(group->test, "SETRANGE s 1900000 x", ":1900001|");
+    expect(group->test, "MSET 1 a 2 b 4999 c", "+OK|");
+    memory->bound = memory->share = BOUND;
+    memory->scratch = BOUND / 4;
+    group_pass(group, 1000);
+}
+
+#define COUNTS_OF_MANY ":2|:0|:0|:0|:0|:0|:0|:0|:0|:1|"
+
+static void test_a_full_group_decides_the_deletion_of_many_keys(void **state)
+{
+    (void)state;
+    static char twice[65536];
+    fill_beside_three_keys(&home);
+    snprintf(twice, sizeof twice, "%s 4999;UNLINK 1 s s", many_deletions());
+    home.test->level = LEVEL_MAXMEMORY - 1;
+    expect_error(run_step(&home, (struct step){.id = 1, .flags = TX_FIRST | TX_DECIDE}, twice), "-OOM");
+    home.test->level = 0;
+    group_pass(&home, 1000);
+    expect_step(&home, twice, COUNTS_OF_MANY ":1|", .id = 2, .flags = TX_FIRST | TX_DECIDE);
+    expect(home.test, "DBSIZE", ":0|");
+    expect(home.test, "SET 1 again", "+OK|");
+}
+
+static void test_a_full_group_prepares_the_deletion_of_many_keys(void **state)
+{
+    (void)state;
+    fill_beside_three_keys(&away);
+    const uint64_t before = kv_bytes(away.test->kv);
+    expect_step(&away, many_deletions(), COUNTS_OF_MANY, .id = 1, .flags = TX_FIRST | TX_PREPARE);
+    assert_in_range(kv_bytes(away.test->kv), before, before + 65536);
+    tell(&away, 1, TX_ABORT);
+    expect(away.test, "MGET 1 4999", "*2|$1|a|$1|c|");
+    expect_step(&away, many_deletions(), COUNTS_OF_MANY, .id = 2, .flags = TX_FIRST | TX_PREPARE);
+    group_restart(&away);
+    expect(away.test, "GET 2", SERVICE_DEFERRED);
+    expect(away.test, "SET 3 absent", SERVICE_DEFERRED);
+    expect(away.test, "SET 5000 free", "+OK|");
+    assert_true(tx_holds_prefix(away.test->kv, span_string("499")));
+    assert_false(tx_holds_prefix(away.test->kv, span_string("s")));
+    static char others[16384] = "DEL";
+    for (int i = 0; i < 2000; i++)
+        snprintf(others + strlen(others), sizeof others - strlen(others), i % 500 == 499 ? ";DEL x%d" : " x%d", i);
+    assert_string_equal(run_step(&away, (struct step){.id = 3, .flags = TX_FIRST | TX_PREPARE}, others),
+                        SERVICE_DEFERRED);
+    tell(&away, 2, TX_COMMIT);
+    expect(away.test, "EXISTS 1 2 4999 5000 s", ":2|");
+    expect_step(&away, others, ":0|:0|:0|:0|:0|", .id = 3, .flags = TX_FIRST | TX_PREPARE);
+}
+
+/* The second member is writing a checkpoint, which wants the block too. Both must end in the same state. */
+static void test_a_script_deletes_a_string_without_copying_it(void **state)
+{
+    (void)state;
+    static const char undone[] = "EVAL redis.call('del','s')redis.call('set','s','v')redis.call('setbit','t',2e7,1) 0";
+    uint64_t digests[2];
+    for (int saves = 0; saves < 2; saves++) {
+        kv_test_free(home.test);
+        group_join(&home, HOME, kv_test_start());
+        expect(home.test, "SETRANGE s 1900000 x", ":1900001|");
+        expect(home.test, "EXPIRE s 101", ":1|");
+        bound_memory();
+        group_pass(&home, 1000);
+        const struct entry *block = kv_store_find(home.test->kv, 0, span_string("s")).block;
+        if (saves)
+            kv_service.checkpoint_begin(home.test->kv);
+        expect_error(kv_test_run(home.test, undone), "-OOM");
+        assert_int_equal(kv_store_find(home.test->kv, 0, span_string("s")).block != block, saves);
+        expect(home.test, "GETRANGE s 1900000 -1", "$1|x|");
+        expect(home.test, "TTL s", ":100|");
+        digests[saves] = kv_service.digest(home.test->kv) + kv_bytes(home.test->kv) + home.test->kv->memory.steps;
+        if (saves)
+            kv_service.checkpoint_end(home.test->kv);
+        group_pass(&home, 1000);
+        expect(home.test, "EVAL return\tredis.call('del','s') 0", ":1|");
+        assert_in_range(kv_bytes(home.test->kv), 0, 4096);
+        heap_check(home.test->heap);
+    }
+    assert_int_equal(digests[0], digests[1]);
 }
 
 int main(void)
@@ -305,6 +397,9 @@ int main(void)
         TEST(test_a_step_asks_about_a_key_without_copying_its_string),
         TEST(test_a_string_that_no_step_can_copy_gets_a_deadline_alone),
         TEST(test_a_refused_deletion_is_not_told_to_delete_keys),
+        TEST(test_a_full_group_decides_the_deletion_of_many_keys),
+        TEST(test_a_full_group_prepares_the_deletion_of_many_keys),
+        TEST(test_a_script_deletes_a_string_without_copying_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

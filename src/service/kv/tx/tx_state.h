@@ -35,6 +35,13 @@ struct blind_locks {
     uint64_t parts;
 };
 
+/* The locks of the one part that deletes many keys (tx_deletion.c). */
+struct deletion_locks {
+    uint64_t *hashes; /* NULL: there is no such part. 0 marks a free place */
+    uint32_t capacity;
+    struct tx_id holder;
+};
+
 struct kv_tx {
     uint64_t parts, prepared;
     uint64_t hiding; /* parts whose drafts make readers wait */
@@ -44,6 +51,7 @@ struct kv_tx {
     bool gated;            /* a command may have to wait */
     bool busy;             /* there is something for sweeps to look after */
     struct blind_locks blind;
+    struct deletion_locks deletion;
 
     /* Within a delivery: */
     bool sweeps;   /* one is due */

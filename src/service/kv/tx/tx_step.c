@@ -208,6 +208,8 @@ static bool run(struct kv_call *call, const struct tx_step *step, struct tx_part
 {
     if (part->outsider_count == 0 && blind_suits(call, step))
         return blind_run(call, step, part);
+    if (part->outsider_count == 0 && deletion_suits(call, step))
+        return deletion_run(call, step, part);
     if ((step->head.flags & TX_EXCLUSIVE) == 0)
         return workspace_run(call, step, part);
     bool done = (exclusive_is_for_all_groups(step) ? exclusive_run : workspace_run)(call, step, part);
