@@ -137,6 +137,7 @@ void front_destroy(struct front *front)
     buffer_free(&front->text);
     buffer_free(&front->other);
     access_free(&front->access);
+    heap_free(front->heap, front->claims.list);
     heap_free(front->heap, front->probes.list);
     heap_free(front->heap, front->local_reads.copies);
     heap_free(front->heap, front->handover.marks);
@@ -243,7 +244,7 @@ void front_disconnected(struct front *front, struct connection *connection)
 static bool has_room(const struct front *front, const struct connection *connection)
 {
     if (connection->stall == STALL_ADMISSION)
-        return node_admits_update(front->node, connection->stall_group);
+        return node_admits_update(front->node, connection->stall_group) && growth_lets_go_on(connection);
     return node_request_room(front->node, connection->stall_group, connection->stall == STALL_ROOM_READ);
 }
 
@@ -334,6 +335,7 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     access_begin_turn(&front->access, now_ns);
     cluster_settings_turn(front);
     front_look_at_memory(front);
+    growth_turn(front);
     front_rates_turn(front);
     if (front->audit.scripted != 0)
         audit_claim(front, NULL, NULL);

@@ -118,8 +118,8 @@ static enum front_outcome submit(struct front_call *call)
     enum reserve_verdict verdict = reserve_admit(connection, size, &promise);
     if (verdict != RESERVE_GRANTED)
         return verdict == RESERVE_WAIT ? FRONT_STALL : reject(call, reserve_error_request(front, size));
-    if (front->options.memory_bytes_max != 0 && !growth_admit(call))
-        return front_stall(connection, STALL_BARRIER);
+    if (front->options.memory_bytes_max != 0 && !growth_admit(call, group, size))
+        return FRONT_STALL;
 
     bool by_log = caller_needs_log(&connection->caller, read || tried);
     struct buffer *bundle = node_request_begin(front->node, group, !by_log);
@@ -233,7 +233,7 @@ static enum front_outcome execute_any(struct front_call *call)
         return front_refuse_value(call);
     front_choose_memory(call);
     if ((front->memory_flags & KV_FLAG_FULL) != 0 && needs_memory(call) && !routes_drain(connection)) {
-        (void)reply_error(&front->value, "OOM command not allowed when used memory > 'maxmemory'.");
+        (void)reply_error(&front->value, FRONT_ERROR_MAXMEMORY);
         return front_refuse_value(call);
     }
     int64_t paused_ns = front_paused_until_ns(call);

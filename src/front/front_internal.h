@@ -230,6 +230,7 @@ struct front {
     bool memory_varies;        /* `memory_flags` depend on the command's keys (front_memory.h) */
     bool checks_memory;        /* either of those */
     int64_t client_timeout_ns; /* CONFIG timeout; 0: none */
+    struct growth_claims claims;
     struct front_counters counters;
     struct command_figures commands[FRONT_OPS_MAX]; /* by op */
     uint64_t takes_long[FRONT_OPS_MAX / 64 + 1];    /* bits, by op */

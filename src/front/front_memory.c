@@ -23,7 +23,9 @@ void front_look_at_memory(struct front *front)
 
 uint16_t front_memory_flags(const struct front *front, uint32_t group)
 {
-    return front->memory_varies ? flags_of(node_group_memory(front->node, group)) : front->memory_flags;
+    if (front->memory_varies)
+        return flags_of(node_group_memory(front->node, group));
+    return front->full ? KV_FLAG_FULL : front->memory_flags;
 }
 
 /* The flags that any of a command's groups has, and that all of them have. */
@@ -63,17 +65,106 @@ static void add_queued(const struct front *front, const struct transaction *tran
     }
 }
 
-void front_choose_memory(const struct front_call *call)
+/* ---- what a full node still takes ---- */
+
+static bool only_removes(const struct command_spec *spec)
 {
-    struct front *front = call->front;
+    return spec != NULL && (spec->flags & (CMD_WRITE | CMD_DENYOOM)) == CMD_WRITE && spec->group != GROUP_SCRIPTING;
+}
+
+bool front_only_remove(struct span commands)
+{
+    for (struct command command; command_next(&commands, &command);)
+        if ((command.flags & TRANSACTION_LOCAL) == 0 && !only_removes(command_by_op(command.op)))
+            return false;
+    return true;
+}
+
+static bool removes_once(const struct front_call *call)
+{
+    if (call->spec->op != OP_ONCE)
+        return false;
+    return front_is_exec(call) && front_multi_open(call->connection)
+               ? front_only_remove(buffer_span(&call->connection->transaction->queued))
+               : only_removes(front_innermost(call).spec);
+}
+
+static uint16_t flags_for(const struct front_call *call)
+{
     struct flag_sum sum = {0};
-    if (!front->memory_varies)
-        return;
     if (front_is_exec(call) && front_multi_open(call->connection))
-        add_queued(front, call->connection->transaction, &sum);
+        add_queued(call->front, call->connection->transaction, &sum);
     else
         add_keys(call, &sum);
     if (!sum.has_keys)
-        add_group(front, &sum, 0);
-    front->memory_flags = (sum.any & KV_FLAG_FULL) != 0 ? KV_FLAG_FULL : sum.all;
+        add_group(call->front, &sum, 0);
+    return (sum.any & KV_FLAG_FULL) != 0 ? KV_FLAG_FULL : sum.all;
+}
+
+void front_choose_memory(const struct front_call *call)
+{
+    struct front *front = call->front;
+    if (front->memory_varies)
+        front->memory_flags = flags_for(call);
+    else if (front->full)
+        front->memory_flags = KV_FLAG_FULL;
+    if (front->memory_flags == KV_FLAG_FULL && removes_once(call))
+        front->memory_flags = 0;
+}
+
+/* ---- deferred commands ---- */
+
+static bool is_refused_when_full(struct command command)
+{
+    while (command.op != OP_ONCE && command_unwrap(&command, &command))
+        ;
+    const struct command_spec *spec = command_by_op(command.op);
+    return spec != NULL && (spec->flags & (CMD_DENYOOM | CMD_BLOCKING)) == CMD_DENYOOM;
+}
+
+static bool is_removal_once(struct command command)
+{
+    if (command.op != OP_ONCE)
+        return false;
+    while (command_unwrap(&command, &command))
+        ;
+    struct span rest = command.arguments, part;
+    if (command.op != OP_EXEC || !argument_next(&rest, &part))
+        return only_removes(command_by_op(command.op));
+    while (argument_next(&rest, &part))
+        if (!command_open(part, &command) || !only_removes(command_by_op(command.op)))
+            return false;
+    return true;
+}
+
+static void set_flags(uint8_t *command, uint16_t flags)
+{
+    uint16_t others = load_u16(command + COMMAND_FLAGS_AT) & (uint16_t) ~(KV_FLAG_FULL | KV_FLAG_EVICT);
+    store_u16(command + COMMAND_FLAGS_AT, others | flags);
+}
+
+/* A script reads the flags of its own command, inside whatever wraps it. False: that command is to be refused. */
+static bool renew_layers(uint8_t *bytes, struct command command, uint16_t flags, bool may_refuse)
+{
+    bool passes = !may_refuse || !is_refused_when_full(command);
+    do {
+        set_flags(bytes + (command.whole.data - bytes), flags);
+        may_refuse &= command.op != OP_ONCE; /* a repetition must get its reply */
+    } while (command_unwrap(&command, &command));
+    struct span rest = command.arguments, part;
+    if (command.op != OP_EXEC || !argument_next(&rest, &part))
+        return passes;
+    while (argument_next(&rest, &part) && command_open(part, &command))
+        passes &= command.op == OP_EXEC || renew_layers(bytes, command, flags, may_refuse);
+    return passes;
+}
+
+bool front_renew_memory_flags(const struct connection *connection, uint32_t group, uint8_t *bytes, size_t size)
+{
+    uint16_t flags = front_memory_flags(connection->front, group);
+    struct command command;
+    if (flags == 0 || connection->of_route || !command_open(span_of(bytes, size), &command) ||
+        (flags == KV_FLAG_FULL && is_removal_once(command)))
+        return true;
+    return renew_layers(bytes, command, flags, flags == KV_FLAG_FULL);
 }

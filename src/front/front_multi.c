@@ -329,7 +329,8 @@ static enum front_outcome exec_submit(struct front_call *call)
         connection->answer_size = kv_room_bytes(connection->exec_room);
     struct answer_promise promise;
     enum reserve_verdict verdict = reserve_admit(connection, exec_size(transaction), &promise);
-    if (verdict == RESERVE_WAIT)
+    if (verdict == RESERVE_WAIT ||
+        (verdict == RESERVE_GRANTED && transaction->grows && !growth_claim(connection, group, exec_size(transaction))))
         return FRONT_STALL;
     if (verdict == RESERVE_REFUSED) {
         const char *error = reserve_error_request(front, exec_size(transaction));

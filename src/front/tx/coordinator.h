@@ -69,6 +69,7 @@ struct once {
     struct buffer arguments; /* the first three of TX_ONCE: token, user and identity; empty without ONCE */
     struct buffer failure;   /* the answer of an attempt that has failed, while the home is asked for a record */
     bool of_script;
+    bool only_removes; /* so a full node takes the token */
 };
 
 /* A job that reads without locks (tx_read.c). Its moves are made only if that fails. */

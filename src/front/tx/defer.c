@@ -10,6 +10,7 @@
  * A shard's refusal is a deferral too. So in a sharded cluster each deferred request is routed anew, and those that go
  * together are those of one group. */
 #include "front/block/span_wait.h"
+#include "front/front_memory.h"
 #include "front/front_rules.h"
 #include "front/shards/sharded.h"
 #include "front/shards/shards_rules.h"
@@ -269,6 +270,8 @@ static bool hand_in(struct connection *connection, uint32_t sequence, bool alone
         error = "TRYAGAIN the group is no longer on this node; nothing was executed";
     else if (verdict == RESERVE_REFUSED)
         error = reserve_error_full(front);
+    else if (!front_renew_memory_flags(connection, connection->caller.group, slot->bytes, slot->size))
+        error = FRONT_ERROR_MAXMEMORY;
     else if (spans && connection->coordinator != NULL) /* such as SCRIPT LOAD after TX.BEGIN, at the first split */
         error = "TRYAGAIN the keys have just moved to shards; nothing was executed, send it again";
     else if (spans)

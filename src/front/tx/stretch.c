@@ -53,9 +53,11 @@ enum front_outcome stretch_add(struct front_call *call, uint32_t group)
     struct connection *connection = call->connection;
     struct buffer command = {.heap = call->front->heap};
     struct answer_promise promise;
-    if (reserve_admit(connection, front_encoded_size(&call->words, 1), &promise) != RESERVE_GRANTED ||
-        (call->front->options.memory_bytes_max != 0 && !growth_admit(call)))
+    uint64_t size = front_encoded_size(&call->words, 1);
+    if (reserve_admit(connection, size, &promise) != RESERVE_GRANTED)
         return front_stall(connection, STALL_BARRIER);
+    if (call->front->options.memory_bytes_max != 0 && !growth_admit(call, group, size))
+        return FRONT_STALL;
     enum slot_meaning meaning = call->spec->kind == COMMAND_READ ? MEANING_PLAIN : MEANING_WRITE;
     bool ok = front_encode_call(&command, call);
     uint32_t sequence = ok ? connection_slot_add(connection, SLOT_UPDATE, meaning, &ok) : 0;

@@ -9,8 +9,8 @@
  * answers are the home's there are no placeholders, and the record is the one that the same commands would leave
  * without any other group. That matters when only watched keys are elsewhere, since a repetition need not watch them.
  */
-#include "front/front_memory.h"
 #include "front/front_errand.h"
+#include "front/front_memory.h"
 #include "front/front_text.h"
 #include "front/shards/sharded.h"
 #include "front/tx/coordinator.h"
@@ -33,6 +33,7 @@ bool once_identify(struct coordinator *coordinator, struct span commands, bool s
     struct buffer sent = {.heap = coordinator->front->heap};
     uint8_t fingerprint[8];
     bool whole = true;
+    coordinator->once.only_removes = front_only_remove(commands);
     if (!spans && coordinator->once.of_script && (whole = command_begin(&sent, OP_ONCE, 0, 0) == 0))
         command_end(&sent, 0);
     for (struct command command; whole && command_next(&commands, &command);)
@@ -64,6 +65,12 @@ static bool list_known_answers(const struct coordinator *coordinator, struct buf
     return whole;
 }
 
+static uint16_t memory_flags_of(const struct coordinator *coordinator)
+{
+    uint16_t flags = front_memory_flags(coordinator->front, coordinator->parties[coordinator->home].group);
+    return coordinator->once.only_removes ? flags & (uint16_t)~KV_FLAG_FULL : flags;
+}
+
 bool once_encode(const struct coordinator *coordinator, struct span step, struct buffer *out)
 {
     const struct front *front = coordinator->front;
@@ -73,8 +80,7 @@ bool once_encode(const struct coordinator *coordinator, struct span step, struct
     if (step.size == 0 || !list_known_answers(coordinator, &known) ||
         size + known.size > front->access.command_bytes_max)
         buffer_clear(&known);
-    size_t at = command_begin(out, OP_TX_ONCE, front_memory_flags(front, coordinator->parties[coordinator->home].group),
-                              5);
+    size_t at = command_begin(out, OP_TX_ONCE, memory_flags_of(coordinator), 5);
     bool whole = at != SIZE_MAX && buffer_append(out, first->data, first->size) &&
                  command_argument(out, buffer_span(&known)) && command_argument(out, step);
     if (whole)

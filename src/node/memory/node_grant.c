@@ -62,6 +62,9 @@ static uint64_t share_of(const struct member *member)
 static uint64_t data_max_of(const struct member *member)
 {
     const struct node_grants *grants = grants_of(member->node);
+    /* Such a group of keys only has its nodes look again (service/kv/kv_maxmemory.h), so it can follow CONFIG SET. */
+    if (member->admits && member->service->evicts != NULL && member_level(member) >= LEVEL_MAXMEMORY)
+        return grants->maxmemory;
     return grants->has_service_limit ? grants->service_limit : member->spec->tuning.service_bytes_max;
 }
 

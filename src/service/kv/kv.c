@@ -11,6 +11,7 @@
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_bound.h"
 #include "service/kv/kv_call.h"
+#include "service/kv/kv_maxmemory.h"
 #include "service/kv/kv_meter.h"
 #include "service/kv/kv_plain.h"
 #include "service/kv/kv_rules.h"
@@ -284,6 +285,8 @@ static void execute_any(struct kv *kv, const struct delivery *delivery, struct b
         kv_call_null(&call);
     else if (kv->shard.has_range && kv_shard_refuses(&call, &delivery->command))
         defer_followers(&call);
+    else if (kv_maxmemory_defers(&call, &delivery->command))
+        tx_defer(&call);
     else if (tx_concerns(kv, delivery->command.op))
         tx_execute(&call, &delivery->command);
     else

@@ -135,6 +135,22 @@ uint32_t kv_bound_limiting_node(struct kv *kv, uint64_t bytes)
     return bytes > share && bytes <= most && most > share + share / 64 ? limiting : 0;
 }
 
+uint64_t kv_bound_maxmemory_of(struct kv *kv, uint32_t node)
+{
+    struct item_usage usage = kv->pool.usage; /* no command pays for this */
+    struct memory_grant grant = {0};
+    bool is_guest = (node == 0 || !get(kv, node, &grant, GRANT_WORDS)) && kv->shard.has_range;
+    uint64_t highest = grant.data_max;
+    struct item item;
+    for (node = 0; is_guest && node < UINT32_MAX && kv_row_from(kv, ROW, key_of(node + 1), &item);) {
+        node = (uint32_t)item_key_number(item.key, 0, 4);
+        (void)bound_words_load(item.value, &grant, GRANT_WORDS);
+        highest = or_unlimited(grant.data_max) > highest ? or_unlimited(grant.data_max) : highest;
+    }
+    kv->pool.usage = usage;
+    return highest != UINT64_MAX ? highest : 0;
+}
+
 /* ---- wants ---- */
 
 bool kv_bound_may_grow(struct kv *kv, uint64_t bytes, bool read)

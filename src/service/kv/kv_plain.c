@@ -47,8 +47,8 @@ static bool set(struct kv *kv, struct spot *spot, struct span value, bool admitt
     uint64_t bytes_max = admitted ? kv->admitted_max : kv->bytes_max;
     uint64_t bytes = kv->bytes + entry_charge(spot->key.size, value.size, KV_NEVER);
     bool bounded = kv->memory.share != 0;
-    if (value.size > VALUE_SIZE_MAX || (spot->block != NULL && spot->block->type != TYPE_STRING) || bytes > bytes_max ||
-        (bounded && bytes > kv->memory.bound))
+    if (value.size > VALUE_SIZE_MAX || (spot->block != NULL && spot->block->type != TYPE_STRING) ||
+        bytes > kv->bytes_max || (bounded && bytes > kv->memory.bound))
         return false;
     if (bounded && (kv->checkpoint.running || kv->garbage != NULL || kv->pool.garbage != NULL))
         kv_make_room(kv, 0);
