@@ -84,6 +84,27 @@ static void a_follower_keeps_room_for_default_to_grow(void **state)
     assert_in_range(node_data_bytes(node_at(3)), 2800000, 3 << 20);
 }
 
+/* Seven eighths of the follower's memory for data are 1,376,256 bytes. */
+static void a_follower_evicts_at_maxmemory_but_not_because_it_is_small(void **state)
+{
+    (void)state;
+    prepare(4 << 20);
+    bench_machine(bench, 3)->options.memory_bytes = 3 << 20;
+    start_and_join(true);
+    struct connection *client = connect_to(1);
+    ask(client, "MEMBER.PLAN default 1,2 K 0 STAY", "*");
+    pass(2000);
+    struct connection *at_follower = connect_to(3);
+    ask(at_follower, "CONFIG SET maxmemory-policy allkeys-random;CONFIG SET maxmemory 1800000", "+OK +OK");
+    ask(client, "SETRANGE a 750000 x;SETRANGE b 750000 x", ":750001 :750001");
+    pass(500);
+    ask(at_follower, "SET c 1", "+OK");
+    ask(client, "DEL c;DBSIZE", ":1 :2");
+    ask(at_follower, "CONFIG SET maxmemory 1000000", "+OK");
+    pass(500);
+    ask(client, "DBSIZE", ":1");
+}
+
 static void only_the_memory_of_the_nodes_that_have_a_group_counts(void **state)
 {
     (void)state;
@@ -162,6 +183,7 @@ int main(void)
         cmocka_unit_test_teardown(a_group_bounds_its_first_command_after_a_long_election, tear_down),
         cmocka_unit_test_teardown(a_follower_gives_its_groups_the_memory_that_default_does_not_use, tear_down),
         cmocka_unit_test_teardown(a_follower_keeps_room_for_default_to_grow, tear_down),
+        cmocka_unit_test_teardown(a_follower_evicts_at_maxmemory_but_not_because_it_is_small, tear_down),
         cmocka_unit_test_teardown(only_the_memory_of_the_nodes_that_have_a_group_counts, tear_down),
         cmocka_unit_test_teardown(memory_commands_describe_the_node, tear_down),
         cmocka_unit_test_teardown(a_guests_write_does_not_overtake_the_first_grant_of_memory, tear_down),

@@ -59,7 +59,10 @@ static enum node_memory own_memory(struct node *node, uint64_t bytes_max)
     struct member *largest = largest_that_evicts(node);
     if (largest == NULL)
         return MEMORY_FULL;
-    if (node_only_copies(node) && !rule_is_off(largest->spec, REPLICA_EVICTS))
+    /* Nobody has checked that a follower has room for `default`, so its lack of memory must not cost that any keys. */
+    if (largest == node->members[0] && member_learns(largest))
+        bytes_max = limit.wanted;
+    if (bytes <= bytes_max || (node_only_copies(node) && !rule_is_off(largest->spec, REPLICA_EVICTS)))
         return cramped ? MEMORY_FULL : MEMORY_ROOM;
     uint64_t others = beyond(bytes, own_data_of(largest));
     member_wake(largest);
