@@ -9,7 +9,7 @@
  * *ignored*, and so are those of a read replica. A directory that has data but no note is from an older release: its
  * options were in force already, so they change nothing that the cluster stores. They only fill the record, where the
  * highest value of any node wins, as it does among founders. A node without a maxmemory lifts the limit only if its
- * data exceeds it.
+ * data exceeds it. If an upgrade has replaced every node, the options of the new voters fill the record instead.
  *
  * Below LEVEL_CLUSTER_SETTINGS there is no record, and each node goes by its own maxmemory and etcd-history. If they
  * are ignored, the node refuses writes at its maxmemory, but evicts and compacts nothing.

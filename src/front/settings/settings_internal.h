@@ -50,6 +50,7 @@ struct cluster_settings {
     int64_t look_ns, read_ns; /* the next look, and a gateway's next read */
     uint32_t compares_from;   /* the first option of which the log has yet to be told whether it differs */
     int64_t offers_end_ns;    /* after the level has risen, the nodes have until then to fill the record */
+    bool is_unclaimed;        /* so far none of them has */
 
     bool has_own_maxmemory, raise_is_due; /* both from CONFIG SET */
     int64_t etcd_history, usual_etcd_history;

@@ -243,6 +243,39 @@ static void an_upgrade_sets_no_limit_below_the_data_of_a_node_that_had_none(void
     all_have("noeviction", 3000);
 }
 
+static void begin_below_level(void)
+{
+    found_with_seeds();
+    set_level(LEVEL_CLUSTER_SETTINGS - 1);
+    memset(hosts, 0, sizeof hosts);
+}
+
+static void an_upgrade_that_replaces_every_node_keeps_their_options(void **state)
+{
+    (void)state;
+    begin_below_level();
+    join(1, .maxmemory = 1000000, .history = 50);
+    join(2, .maxmemory = 2000000, .history = 50);
+    join(3, .maxmemory = 1000000, .history = 50);
+    let_peers_speak(LEVEL_NEWEST);
+    pass(12000);
+    all_have("noeviction", 2000000);
+    assert_int_equal(*cluster_settings_etcd_history(fronts[3]), 50);
+}
+
+static void an_upgrade_takes_no_limit_from_nodes_that_joined_a_node_without_one(void **state)
+{
+    (void)state;
+    begin_below_level();
+    restart(1, .past = PAST_UNKNOWN);
+    join(2, .maxmemory = 1000000, .history = 50);
+    join(3, .maxmemory = 1000000, .history = 50);
+    let_peers_speak(LEVEL_NEWEST);
+    pass(12000);
+    all_have("noeviction", 0);
+    assert_int_equal(*cluster_settings_etcd_history(fronts[3]), USUAL_HISTORY);
+}
+
 static void a_damaged_note_changes_nothing(void **state)
 {
     (void)state;
@@ -300,6 +333,8 @@ int main(void)
         TEST(an_old_note_evicts_nothing),
         TEST(an_upgrade_keeps_the_stored_settings_and_takes_the_highest_maxmemory),
         TEST(an_upgrade_sets_no_limit_below_the_data_of_a_node_that_had_none),
+        TEST(an_upgrade_that_replaces_every_node_keeps_their_options),
+        TEST(an_upgrade_takes_no_limit_from_nodes_that_joined_a_node_without_one),
         TEST(a_damaged_note_changes_nothing),
         TEST(a_group_gets_the_settings_of_a_node_that_does_not_host_it),
         TEST(the_users_of_a_node_that_joins_stay_at_that_node),

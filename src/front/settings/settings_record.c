@@ -10,7 +10,7 @@
 #include "node/node_members.h"
 
 enum { RECORD_SIZE = 8 * (2 + RECORD_VALUE_COUNT) };
-static const int64_t GATEWAY_READ_NS = 5 * NS_PER_S, OFFERS_NS = 5 * NS_PER_S;
+static const int64_t GATEWAY_READ_NS = 5 * NS_PER_S, OFFERS_NS = 8 * NS_PER_S, SKEW_NS = 3 * NS_PER_S;
 
 static struct span record_store(const struct settings_record *record, uint8_t out[RECORD_SIZE])
 {
@@ -62,13 +62,17 @@ int64_t settings_record_value(const struct cluster_settings *settings, uint32_t 
     return value_in(settings, &settings->record, place);
 }
 
+static bool exceeds(const struct front *front, uint64_t limit)
+{
+    return limit != 0 && front_data_bytes(front) > limit + limit / 8 + node_maxmemory(front->node).uncounted;
+}
+
 /* A node that has had no limit must not lose its keys to that of a smaller node when the level rises. */
 static bool lifts_limit(const struct front *front, const struct settings_record *record)
 {
     const struct own_option *option = &front->cluster_settings->options[OWN_MAXMEMORY];
-    uint64_t limit = (uint64_t)maxmemory_in(front->cluster_settings, record);
-    return option->state == OWN_OFFERED && !option->given && limit != 0 &&
-           front_data_bytes(front) > limit + limit / 8 + node_maxmemory(front->node).uncounted;
+    return option->state == OWN_OFFERED && !option->given &&
+           exceeds(front, (uint64_t)maxmemory_in(front->cluster_settings, record));
 }
 
 /* The record with the changes that this node has yet to store. */
@@ -271,6 +275,38 @@ static void turn_edits_into_offers(struct cluster_settings *settings)
         settings->options[OWN_MAXMEMORY].state = OWN_OFFERED;
 }
 
+static bool is_ignored(const struct own_option *option)
+{
+    return option->given && option->state == OWN_IGNORED;
+}
+
+/* A node that has no value to offer stores an empty record, which tells the nodes that joined that it is there. */
+static bool claims_record(const struct front *front)
+{
+    const struct cluster_settings *settings = front->cluster_settings;
+    return settings->record.version == 0 && settings->options[OWN_MAXMEMORY].state == OWN_OFFERED &&
+           !is_ignored(&settings->options[OWN_ETCD_HISTORY]) && !node_only_copies(front->node);
+}
+
+/* If nobody has stored a record when the time for offers ends, the upgrade has replaced every node. Then the options of
+ * the voters count, although they have joined. Each decides that a little earlier, so before any of them offers. */
+static void offer_if_unclaimed(struct front *front)
+{
+    struct cluster_settings *settings = front->cluster_settings;
+    if (front->now_ns < settings->offers_end_ns - SKEW_NS)
+        settings->is_unclaimed = settings->record.version == 0;
+    if (!settings->is_unclaimed || front->now_ns < settings->offers_end_ns)
+        return;
+    settings->is_unclaimed = false;
+    if (node_only_copies(front->node) || node_follows(front->node, node_id(front->node)))
+        return;
+    for (uint32_t place = OWN_MAXMEMORY; place <= OWN_ETCD_HISTORY; place++) {
+        struct own_option *option = &settings->options[place];
+        if (is_ignored(option) && !(place == OWN_MAXMEMORY && exceeds(front, (uint64_t)option->value)))
+            option->state = OWN_OFFERED;
+    }
+}
+
 void settings_record_look(struct front *front)
 {
     struct cluster_settings *settings = front->cluster_settings;
@@ -281,8 +317,9 @@ void settings_record_look(struct front *front)
         turn_edits_into_offers(settings);
     if (!settings->has_record || settings->replaces)
         return;
+    offer_if_unclaimed(front);
     struct settings_record wanted = record_wanted(front);
-    if (memcmp(wanted.values, settings->record.values, sizeof wanted.values) != 0) {
+    if (memcmp(wanted.values, settings->record.values, sizeof wanted.values) != 0 || claims_record(front)) {
         replace(front, wanted);
         return;
     }
