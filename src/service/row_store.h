@@ -89,6 +89,8 @@ enum row_room {
 };
 /* Whether the data may grow to so many bytes, in the update with that index. */
 enum row_room row_store_room(struct row_store *store, uint64_t bytes, uint64_t index, int64_t now_ms);
+/* The same without asking the nodes for more. */
+enum row_room row_store_peek_room(const struct row_store *store, uint64_t bytes, int64_t now_ms);
 /* The most that the data could ever have. It is the same on all members. */
 uint64_t row_store_bytes_max(const struct row_store *store);
 /* Takes the argument of a node's grant (bound_grant_compose). False: it is malformed. */

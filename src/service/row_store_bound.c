@@ -141,13 +141,19 @@ static bool fits(const struct row_store *store, uint64_t bytes)
     return bytes <= row_store_bytes_max(store) && (store->bound.share == 0 || bytes <= store->bound.bytes);
 }
 
-enum row_room row_store_room(struct row_store *store, uint64_t bytes, uint64_t index, int64_t now_ms)
+enum row_room row_store_peek_room(const struct row_store *store, uint64_t bytes, int64_t now_ms)
 {
     if (fits(store, bytes))
         return ROOM_THERE;
     if (bytes > store->bound.data_max || !bound_may_grow(&store->bound, bytes, (uint64_t)now_ms))
         return ROOM_LACKING;
-    if (bound_want(&store->bound, bytes, index))
-        row_store_bound_load(store);
     return ROOM_COMING;
+}
+
+enum row_room row_store_room(struct row_store *store, uint64_t bytes, uint64_t index, int64_t now_ms)
+{
+    enum row_room room = row_store_peek_room(store, bytes, now_ms);
+    if (room == ROOM_COMING && bound_want(&store->bound, bytes, index))
+        row_store_bound_load(store);
+    return room;
 }

@@ -129,8 +129,11 @@ static enum broker_outcome open_link(struct broker *broker)
     struct asker_id asker;
     if (voice == NULL || !voice->listen(voice->context, &asker))
         return BROKER_NO_LINK;
-    if (!broker_get(broker, ROW_LINKS, key_of_pair(asker.node, asker.connection), NULL))
-        broker_set_number(broker, ROW_LINKS, key_of_pair(asker.node, asker.connection), 0);
+    if (broker_get(broker, ROW_LINKS, key_of_pair(asker.node, asker.connection), NULL))
+        return BROKER_DONE;
+    if (has_connections(broker, (struct link){asker.node, asker.connection})) /* of a former link with that name */
+        broker_end_all_orphans(broker);
+    broker_set_number(broker, ROW_LINKS, key_of_pair(asker.node, asker.connection), 0);
     return BROKER_DONE;
 }
 
@@ -166,9 +169,13 @@ static enum broker_outcome tick(struct broker *broker)
         uint64_t number = item_key_number(key, 16, 8);
         if (item_key_number(key, 8, 8) == DEADLINE_RETAINED)
             broker_retained_remove(broker, broker_letter_load(broker, number).message.topic);
+        else if (item_key_number(key, 8, 8) == DEADLINE_ORPHANS)
+            broker_end_some_orphans(broker);
         else if (!broker_session_settle(broker, number))
             return BROKER_WAITS;
     }
+    for (struct span topic; broker_retained_system_topic(broker, &topic) && broker->effort++ < EFFORT_MAX / 10;)
+        broker_retained_remove(broker, topic);
     return BROKER_DONE;
 }
 
@@ -232,7 +239,9 @@ static void after_update(struct broker *broker, bool waits)
 {
     int64_t due_ms = waits ? broker->numbers.now_ms + WAIT_MS : first_deadline_ms(broker);
     int64_t sweep_ms = broker_sweep_due_ms(broker);
-    due_ms = broker->broadcasts ? broker->numbers.now_ms : sweep_ms < due_ms ? sweep_ms : due_ms;
+    struct span topic;
+    bool has_work = broker->broadcasts || (!waits && broker_retained_system_topic(broker, &topic));
+    due_ms = has_work ? broker->numbers.now_ms : sweep_ms < due_ms ? sweep_ms : due_ms;
     broker->out->tick_at_ns = due_ms < INT64_MAX / NS_PER_MS ? due_ms * NS_PER_MS : SERVICE_NO_TICK;
     row_store_updated(&broker->store);
 }

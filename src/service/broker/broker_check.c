@@ -6,6 +6,7 @@
 struct census {
     uint64_t counts[ROW_COUNT];
     uint64_t uses, use_sum; /* of messages: how many, and the sum of their numbers */
+    bool has_orphans;
 };
 
 static uint64_t count_of(struct broker *broker, enum broker_row row, uint64_t number)
@@ -70,9 +71,10 @@ static const char *check_session(struct broker *broker, struct census *census, u
         return "BROKER-6 a session is found by its client identifier";
     bool connected = session_is_connected(&session), has_will = broker_get(broker, ROW_WILLS, key_of(number), NULL);
     if (connected &&
-        (!broker_get(broker, ROW_LINKS, key_of_pair(session.link.node, session.link.tie), NULL) ||
+        (!(census->has_orphans ||
+           broker_get(broker, ROW_LINKS, key_of_pair(session.link.node, session.link.tie), NULL)) ||
          broker_get_number(broker, ROW_CONNECTIONS, key_of_connection(session.link, session.connection)) != number))
-        return "BROKER-7 a session's connection is known, and its link is open";
+        return "BROKER-7 a session's connection is known, and its link is open or a tick will end it";
     if (!has_deadline(broker, census, DEADLINE_SESSION, number, session_due_ms(&session)) ||
         (connected && session_due_ms(&session) != NEVER_MS) || (!has_will && session.will_ms != NEVER_MS))
         return "BROKER-8 a session's times run only while it has no connection, and a tick will see them";
@@ -142,6 +144,8 @@ const char *broker_check(void *self)
     struct census census = {.uses = 0};
     struct items_cursor cursor = items_from(&broker->rows[ROW_SESSIONS], 0);
     const char *broken = check_subscriptions(broker);
+    census.has_orphans = has_deadline(broker, &census, DEADLINE_ORPHANS, 0, ORPHANS_DUE_MS);
+    census.counts[ROW_DEADLINES] = census.has_orphans;
     for (struct item item; broken == NULL && items_next(&cursor, &item);)
         broken = check_session(broker, &census, item_key_number(item.key, 0, 8));
     if (broken == NULL)

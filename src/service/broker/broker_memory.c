@@ -153,6 +153,33 @@ enum row_room broker_room(struct broker *broker, uint64_t bytes)
     return room;
 }
 
+/* ---- large queues ---- */
+
+/* Other groups may leave the broker no more than its reserve, which is less than one queue may take. So a queue with
+ * more than its part of what the nodes have granted is *large*, and grows only while half a reserve stays free for the
+ * other sessions. That is the *headroom*. */
+bool broker_is_large_queue(const struct broker *broker, uint64_t bytes)
+{
+    const struct bound *bound = &broker->store.bound;
+    return row_store_has_reserves(&broker->store) && bound->share != 0 && bytes > bound->bytes / BROKER_QUEUE_PARTS &&
+           bytes > bound->share / RESERVE_PARTS / BROKER_QUEUE_PARTS;
+}
+
+static uint64_t headroom_of(const struct broker *broker)
+{
+    return broker->store.bound.share / RESERVE_PARTS / 2;
+}
+
+enum row_room broker_headroom(const struct broker *broker)
+{
+    return row_store_peek_room(&broker->store, broker_bytes(broker) + headroom_of(broker), broker->numbers.now_ms);
+}
+
+enum row_room broker_ask_for_headroom(struct broker *broker)
+{
+    return room_for(broker, headroom_of(broker));
+}
+
 /* ---- what fills it ---- */
 
 /* A message that is queued too counts here alone. */

@@ -246,6 +246,20 @@ void broker_retained_remove(struct broker *broker, struct span topic)
     broker_letter_release(broker, number);
 }
 
+bool broker_retained_system_topic(struct broker *broker, struct span *out)
+{
+    const struct items *row = &broker->rows[ROW_RETAINED];
+    if (!broker_speaks(broker, LEVEL_SESSION_OWNERS))
+        return false;
+    *out = span_string("$SYS");
+    if (broker_get(broker, ROW_RETAINED, key_of_text(*out), NULL))
+        return true;
+    uint64_t rank = broker_rank(broker, ROW_RETAINED, key_of_text(span_string("$SYS/")));
+    if (rank < items_count(row))
+        *out = items_at(row, rank).key;
+    return span_begins(*out, span_string("$SYS/"));
+}
+
 /* ---- publishing ---- */
 
 static bool is_kept(const struct broker_message *message)
@@ -272,6 +286,25 @@ static uint64_t bytes_for(struct broker *broker, struct matches matches, const s
     return message->qos == 2 ? ITEM_BYTES : 0;
 }
 
+/* Would the message go into a large queue, although the nodes have neither granted nor refused the headroom? */
+static bool needs_headroom(struct broker *broker, struct matches matches, const struct broker_message *message)
+{
+    if (message->qos == 0 || !broker_is_large_queue(broker, items_bytes(&broker->rows[ROW_MESSAGES])) ||
+        broker_headroom(broker) != ROOM_COMING)
+        return false;
+    const struct letter letter = {.message = *message};
+    for (size_t i = 0; i < matches.count; i++) {
+        struct match match = matches.list[i];
+        struct session session;
+        if (match.session == 0)
+            match = member_at(broker, match.rank + 1 + choose(broker, match.rank, &letter, UINT64_MAX).member);
+        broker_session_load(broker, match.session, &session);
+        if (broker_is_large_queue(broker, session.queued_bytes) && !broker_queue_is_full(broker, &session))
+            return true;
+    }
+    return false;
+}
+
 /* It must be above the numbers that routes have seen. So it is at least the time in microseconds, for a broker that was
  * taken back to an earlier state, with the group's number in front of that, for one whose group was dropped and created
  * again. The latter holds whatever the clocks say, as far as there are bits for it. */
@@ -294,6 +327,8 @@ enum row_room broker_publish(struct broker *broker, uint64_t publisher, const st
         matches = broker_match(broker, message->topic, 0, UINT64_MAX);
     bool broadcasts = matches.until != 0;
     enum row_room room = broker_room(broker, bytes_for(broker, matches, message));
+    if (room == ROOM_THERE && needs_headroom(broker, matches, message))
+        room = broker_ask_for_headroom(broker);
     *heard = matches.count > 0;
     if (room != ROOM_THERE)
         return room;

@@ -7,6 +7,7 @@
 
 /* A session may be resumed with a will of this size even when memory is full, for it may be the one that frees some. */
 enum { SMALL_WILL_BYTES = 256 };
+enum { ORPHANS_AT_ONCE = 2500 };
 
 static int64_t after_s(const struct broker *broker, uint64_t seconds)
 {
@@ -119,19 +120,45 @@ void broker_close(struct broker *broker, uint64_t number, enum broker_reason rea
     (void)broker_session_settle(broker, number);
 }
 
-void broker_link_ended(struct broker *broker, struct link link)
+/* An orphan takes no step, and what is sent to it is lost. So for all others it is as if its link had ended later. */
+static void end_orphans(struct broker *broker, uint64_t most)
 {
-    struct session session;
-    struct item item;
-    uint64_t rank;
-    (void)broker_remove(broker, ROW_LINKS, key_of_pair(link.node, link.tie));
-    while (broker_first(broker, ROW_CONNECTIONS, key_of_connection(link, 0), &rank, &item) &&
-           item_key_number(item.key, 8, 8) == link.tie) {
+    const struct items *row = &broker->rows[ROW_CONNECTIONS];
+    for (uint64_t rank = 0; rank < items_count(row);) {
+        struct item item = items_at(row, rank);
+        const struct link link = {item_key_number(item.key, 0, 8), item_key_number(item.key, 8, 8)};
+        struct session session;
+        if (broker_get(broker, ROW_LINKS, key_of_pair(link.node, link.tie), NULL)) {
+            uint64_t end = broker_rank(broker, ROW_CONNECTIONS, key_of_connection(link, UINT64_MAX));
+            rank = end > rank ? end : rank + 1;
+            continue;
+        }
+        if (most-- == 0) {
+            broker_deadline_move(broker, DEADLINE_ORPHANS, 0, NEVER_MS, ORPHANS_DUE_MS);
+            return;
+        }
         broker_session_load(broker, load_u64(item.value.data), &session);
         if (rule_is_off(broker->store.spec, SAFEGUARD_BROKER_WILL))
             (void)broker_remove(broker, ROW_WILLS, key_of(session.number));
         end_connection(broker, &session);
     }
+    broker_deadline_move(broker, DEADLINE_ORPHANS, 0, ORPHANS_DUE_MS, NEVER_MS);
+}
+
+void broker_end_some_orphans(struct broker *broker)
+{
+    end_orphans(broker, broker_speaks(broker, LEVEL_STEPS) ? ORPHANS_AT_ONCE : UINT64_MAX);
+}
+
+void broker_end_all_orphans(struct broker *broker)
+{
+    end_orphans(broker, UINT64_MAX);
+}
+
+void broker_link_ended(struct broker *broker, struct link link)
+{
+    if (broker_remove(broker, ROW_LINKS, key_of_pair(link.node, link.tie)))
+        broker_end_some_orphans(broker);
 }
 
 /* The former cluster may have gone on from this state. Its packet identifiers then mean other messages to the clients,
@@ -139,6 +166,7 @@ void broker_link_ended(struct broker *broker, struct link link)
 void broker_sessions_refound(struct broker *broker)
 {
     struct items *sessions = &broker->rows[ROW_SESSIONS];
+    broker_end_all_orphans(broker);
     for (uint64_t rank = 0; rank < items_count(sessions); rank++) {
         struct session session;
         broker_session_load(broker, item_key_number(items_at(sessions, rank).key, 0, 8), &session);

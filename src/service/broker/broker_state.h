@@ -50,7 +50,8 @@ enum broker_row {
     ROW_COUNT
 };
 
-enum deadline { DEADLINE_SESSION, DEADLINE_RETAINED };
+enum deadline { DEADLINE_SESSION, DEADLINE_RETAINED, DEADLINE_ORPHANS };
+enum { ORPHANS_DUE_MS = 1 }; /* the time of the one deadline of that kind, so it comes before all others */
 
 enum {
     PACKETS = 65535, /* identifiers that there are */
@@ -292,6 +293,11 @@ void broker_contents(void *self, struct row_contents *out);
 enum row_room broker_room(struct broker *broker, uint64_t bytes);
 /* Whether there is room now. It drops nothing. */
 bool broker_has_room(struct broker *broker, uint64_t bytes);
+/* Whether a queue with so many bytes may grow only while there is headroom, which is memory for other sessions. */
+bool broker_is_large_queue(const struct broker *broker, uint64_t bytes);
+/* Only the second asks the nodes for more. */
+enum row_room broker_headroom(const struct broker *broker);
+enum row_room broker_ask_for_headroom(struct broker *broker);
 /* An entry that expires then has been queued, and is not sent yet. */
 void broker_sweep_expect(struct broker *broker, int64_t expires_ms);
 /* When a tick is to call broker_sweep, which drops some of the entries that have expired. */
@@ -432,6 +438,9 @@ bool broker_share_hand_on(struct broker *broker, uint64_t rank, const struct let
 bool broker_share_pass_on(struct broker *broker, uint64_t rank, const struct letter *letter, uint64_t refuser,
                           uint32_t refusals, uint64_t others);
 void broker_retained_remove(struct broker *broker, struct span topic);
+/* Finds a retained topic under $SYS, from a release that let clients publish there. No client can read or delete it, so
+ * ticks remove it. False: there is none, or the group may still have a node of such a release. */
+bool broker_retained_system_topic(struct broker *broker, struct span *out);
 /* The steps PUBLISH and PUBREL. False: it must wait for memory, and has changed nothing. */
 bool broker_take_publish(struct broker *broker, struct link link, uint64_t number, const struct broker_step *step);
 void broker_take_pubrel(struct broker *broker, struct link link, uint64_t number, const struct broker_step *step);
@@ -453,6 +462,9 @@ void broker_disconnect(struct broker *broker, uint64_t number, const struct brok
 /* Ends a session's connection, and tells its front why. */
 void broker_close(struct broker *broker, uint64_t number, enum broker_reason reason);
 void broker_link_ended(struct broker *broker, struct link link);
+/* An *orphan* is a connection whose link has ended. These end some of them and leave the rest to ticks, or end all. */
+void broker_end_some_orphans(struct broker *broker);
+void broker_end_all_orphans(struct broker *broker);
 /* For BROKER_OP_REFOUND. */
 void broker_sessions_refound(struct broker *broker);
 /* Before any step of a session's connection. */

@@ -396,6 +396,51 @@ static void one_absent_session_does_not_fill_the_memory(void **state)
     assert_int_equal(rig_status(rig).dropped[BROKER_DROP_QUEUE_FULL], COUNT - rig_status(rig).queued);
 }
 
+/* The nodes grant no more than `most`, and time passes so that the broker may ask again. Returns how often it asked. */
+static unsigned publish_many(struct rig *rig, int count, uint64_t most, uint64_t share)
+{
+    unsigned wants = 0;
+    for (int i = 0; i < count; i++) {
+        rig_add(rig, publishing(1, "t", filler(1000), 1));
+        for (; rig_send(rig, 1, BROKER_OP_STEPS) == BROKER_WAITS; wants++) {
+            uint64_t wanted = broker_service.memory(rig->self)->wanted_bytes;
+            grant(rig, wanted < most ? wanted : most, share);
+        }
+        assert_heard(rig, 1, "1 puback 1; ");
+        rig_wait(rig, 100);
+    }
+    return wants;
+}
+
+static void fill_one_queue_beside_full_groups(struct rig *rig, const char *filter)
+{
+    enum { SHARE = 1 << 20, RESERVE = SHARE / 16 };
+    join(rig, 2, connecting(2, "absent"), filter, 1);
+    rig_end_link(rig, 2);
+    grant(rig, RESERVE, SHARE);
+    assert_in_range(publish_many(rig, 200, RESERVE, SHARE), 1, 20);
+    assert_in_range(rig_status(rig).bytes, RESERVE / 2, RESERVE / 2 + 2000);
+    join(rig, 3, connecting(3, "device"), "u", 1);
+    rig_step(rig, 1, publishing(1, "u", filler(20000), 1));
+    assert_heard(rig, 1, "1 puback 1; ");
+    assert_heard(rig, 3, "3 publish 1 u=xxxxxxxxxxxxxxxx q1; ");
+    /* The other groups have freed their memory. */
+    rig_wait(rig, 1001);
+    uint64_t dropped = rig_status(rig).dropped[BROKER_DROP_QUEUE_FULL];
+    (void)publish_many(rig, 200, SHARE, SHARE);
+    assert_int_equal(rig_status(rig).dropped[BROKER_DROP_QUEUE_FULL], dropped);
+}
+
+static void one_absent_session_does_not_fill_the_reserve(void **state)
+{
+    fill_one_queue_beside_full_groups(*state, "t");
+}
+
+static void one_absent_member_of_a_share_does_not_fill_the_reserve(void **state)
+{
+    fill_one_queue_beside_full_groups(*state, "$share/g/t");
+}
+
 /* Absent sessions fill the memory with messages that expire after ten seconds. The first queue begins with one that has
  * been sent, and one that never expires. */
 static void fill_and_let_expire(struct rig *rig)
@@ -668,6 +713,74 @@ static void a_message_for_very_many_goes_in_steps_and_nothing_overtakes_it(void 
     assert_heard(rig, 3, "2 publish t=light q0; 2 publish 1 t=once q2; ");
 }
 
+enum { DEVICES = 6000 };
+
+static void lose_a_node_with_many_devices(struct rig *rig)
+{
+    for (unsigned i = 0; i < DEVICES; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "%u", i);
+        struct broker_step step = connecting(10 + i, name);
+        step.connect.has_will = true;
+        step.message = publishing(0, "wills", "gone", 0).message;
+        rig_add(rig, step);
+    }
+    send_all(rig, 2);
+    forget(rig);
+    rig_end_link(rig, 2);
+    rig_check(rig);
+}
+
+static void the_connections_of_a_dead_node_end_in_steps(void **state)
+{
+    struct rig *rig = *state;
+    join(rig, 3, connecting(2, "watcher"), "wills", 0);
+    lose_a_node_with_many_devices(rig);
+    assert_in_range(rig_status(rig).connections, DEVICES / 2, DEVICES - 1);
+    rig_add(rig, publishing(10 + DEVICES - 1, "wills", "fenced", 0));
+    assert_int_equal(rig_send(rig, 2, BROKER_OP_STEPS), BROKER_NO_LINK);
+    buffer_clear(&rig->steps);
+    rig_step(rig, 1, connecting(10, "5999"));
+    rig_wait(rig, 1);
+    assert_heard(rig, 1, "10 connected present dropped0; ");
+    assert_int_equal(rig_status(rig).connections, 3);
+    assert_int_equal(count_heard(rig, 3, "gone"), DEVICES);
+}
+
+static void a_link_that_opens_again_has_no_connections(void **state)
+{
+    struct rig *rig = *state;
+    lose_a_node_with_many_devices(rig);
+    assert_int_equal(rig_plain(rig, 2, BROKER_OP_OPEN, false).outcome, BROKER_DONE);
+    assert_int_equal(rig_status(rig).connections, 1);
+}
+
+static void the_connections_of_a_dead_node_end_at_once_at_the_first_level(void **state)
+{
+    struct rig *rig = *state;
+    rig->delivery.level = BROKER_LEVEL;
+    lose_a_node_with_many_devices(rig);
+    assert_int_equal(rig_status(rig).connections, 1);
+}
+
+static void retained_messages_under_sys_go_after_the_upgrade(void **state)
+{
+    static const char *const topics[] = {"$SYS", "$SYS/a", "$SYS/b/c", "$SYS-x", "$SYSTEM", "a"};
+    struct rig *rig = *state;
+    rig->delivery.level = BROKER_LEVEL;
+    for (size_t i = 0; i < sizeof topics / sizeof *topics; i++) {
+        struct broker_step step = publishing(1, topics[i], "x", 0);
+        step.message.retain = true;
+        rig_step(rig, 1, step);
+    }
+    (void)rig_plain(rig, 1, OP_TICK, false);
+    assert_int_equal(rig_status(rig).retained, 6);
+    rig->delivery.level = LEVEL_SESSION_OWNERS;
+    rig_step(rig, 1, publishing(1, "t", "x", 1));
+    rig_wait(rig, 1);
+    assert_int_equal(rig_status(rig).messages, 3);
+}
+
 static void repeated_filters_are_refused_in_the_end_at_the_first_level(void **state)
 {
     enum { SIZE = 400000, FILTERS = 10000 };
@@ -794,6 +907,8 @@ int main(void)
         TEST(a_step_waits_for_memory_and_none_overtakes_it),
         TEST(full_memory_refuses_publishers_and_lets_subscribers_drain),
         TEST(one_absent_session_does_not_fill_the_memory),
+        TEST(one_absent_session_does_not_fill_the_reserve),
+        TEST(one_absent_member_of_a_share_does_not_fill_the_reserve),
         TEST(expired_messages_give_way_to_a_publisher),
         TEST(a_rare_expired_message_gives_way_too),
         TEST(expired_messages_leave_their_memory_to_other_groups),
@@ -804,6 +919,10 @@ int main(void)
         TEST(a_member_that_ends_finds_the_few_with_room_at_little_cost),
         TEST(a_large_message_is_pushed_once_for_all_its_subscribers),
         TEST(a_message_for_very_many_goes_in_steps_and_nothing_overtakes_it),
+        TEST(the_connections_of_a_dead_node_end_in_steps),
+        TEST(a_link_that_opens_again_has_no_connections),
+        TEST(the_connections_of_a_dead_node_end_at_once_at_the_first_level),
+        TEST(retained_messages_under_sys_go_after_the_upgrade),
         TEST(repeated_filters_are_refused_in_the_end_at_the_first_level),
         TEST(qos_0_needs_the_log_only_for_other_nodes),
         TEST(no_command_breaks_an_invariant),
