@@ -206,14 +206,16 @@ static void listens(void *context, const struct notices *notices, uint32_t origi
     struct command notice;
     (void)origin, (void)cookie;
     feed.gaps += notices->missed;
-    for (struct span rest = notices->list; command_next(&rest, &notice); ++*heard) {
+    for (struct span rest = notices->list; command_next(&rest, &notice);) {
+        if (notice.op != NOTICE_MESSAGE) /* a door also hears what a member makes for others, such as monitors */
+            continue;
         uint64_t digest = 0;
         for (size_t i = 0; i < notice.arguments.size; i++)
             digest = hash_mix(digest, notice.arguments.data[i]);
         assert_true(*heard < MESSAGES_MAX);
         if (*heard == feed.count)
             feed.messages[feed.count++] = digest;
-        feed.strays += feed.messages[*heard] != digest;
+        feed.strays += feed.messages[(*heard)++] != digest;
     }
 }
 
