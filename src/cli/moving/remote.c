@@ -222,12 +222,12 @@ bool remote_misses_groups(struct remote *remote)
     return misses;
 }
 
-void remote_refuse_prefixes(struct remote *remote, const char *why)
+bool remote_has_prefixes(struct remote *remote)
 {
     struct resp_value cards = ask_cards(remote);
-    for (size_t i = 0; i < cards.count; i++)
-        if (card_field(&cards.items[i], "prefix").size > 0)
-            moving_fail("the group %s has keys of its own, and %s", moving_quoted(card_field(&cards.items[i], "name")),
-                        why);
+    bool found = false;
+    for (size_t i = 0; i < cards.count && !found; i++)
+        found = card_field(&cards.items[i], "prefix").size > 0;
     resp_value_free(&cards);
+    return found;
 }

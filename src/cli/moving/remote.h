@@ -48,8 +48,8 @@ static inline struct span answer_text(const struct resp_value *answer)
 
 /* In a cluster that began with the first release, SCAN, DBSIZE and FLUSHALL leave out the groups with a prefix. */
 bool remote_misses_groups(struct remote *remote);
-/* Fails if a group has keys by a prefix. */
-void remote_refuse_prefixes(struct remote *remote, const char *why);
+/* Does a group have keys by a prefix? */
+bool remote_has_prefixes(struct remote *remote);
 
 /* The level of the cluster; 0 if the node does not know it, as a gateway does not. */
 uint32_t remote_level(struct remote *remote);
