@@ -271,6 +271,32 @@ def lost_disk(site):
     assert ask(restored(site, f"{disks[1]}.gone", disks[2]), "GET", "meanwhile") == b"1"
 
 
+def unmounted_disk(site):
+    """A follower leaves the bare mount point empty, and uses the disk again when it is back."""
+    unshare = ["unshare", "--mount", *([] if os.geteuid() == 0 else ["--map-root-user"])]
+    disks = [site.folder() for _ in range(3)]
+    mount = ["mount", "-t", "tmpfs", "none", disks[1]]
+    if subprocess.run([*unshare, *mount], stderr=subprocess.DEVNULL, check=False).returncode != 0:
+        print("unmounted_disk: skipped: no file system can be mounted here")
+        return
+    port = site.serve(site.folder(), 1, *PATIENT)
+    log = pathlib.Path(site.folder(), "log")
+    save = [PROGRAM, "backup", "save", *disks, "--pieces", "2+1", "-p", str(port), "--follow", "--new-file-every", "1s"]
+    with log.open("w") as output:
+        follower = subprocess.Popen([*unshare, "sh", "-c", f'{" ".join(mount)} && exec "$@"', "sh", *save],
+                                    stdout=output, stderr=output)
+    site.callback(follower.wait)
+    site.callback(follower.kill)
+    inside = ["nsenter", "--target", str(follower.pid), "--mount",
+              *([] if os.geteuid() == 0 else ["--user", "--preserve-credentials"])]
+    until("it follows", lambda: "following" in log.read_text())
+    subprocess.run([*inside, "umount", "--lazy", disks[1]], check=True)
+    until("two files lack the piece", lambda: log.read_text().count("lacks 1 of its pieces") >= 2)
+    assert os.listdir(disks[1]) == []
+    subprocess.run([*inside, *mount], check=True)
+    until("the disk is used again", lambda: os.listdir(f"/proc/{follower.pid}/root{disks[1]}"))
+
+
 def make_stored(folder):
     with Site() as site:
         port = site.serve(site.folder())
@@ -285,6 +311,6 @@ if __name__ == "__main__":
     if sys.argv[1:2] == ["--make"]:
         make_stored(sys.argv[2])
     else:
-        for test in (pieces, one_file, stored_format, series, deleted_file, lost_disk, damaged_beginnings,
-                     damaged_heads_of_pieces):
+        for test in (pieces, one_file, stored_format, series, deleted_file, lost_disk, unmounted_disk,
+                     damaged_beginnings, damaged_heads_of_pieces):
             tried(test)
