@@ -20,7 +20,6 @@
 enum {
     WINDOW = 256,
     SESSION_EXPIRY_S = 24 * 60 * 60,
-    SESSION_MESSAGES_MAX = 1000000,
     FEED_BYTES = 256 << 10,
     ARRIVED_BYTES_MAX = 8 << 20, /* beyond this, messages with QoS 0 are dropped */
 };
@@ -116,7 +115,7 @@ uint64_t route_mqtt_connect(struct route_runner *runner, struct span filter)
                                                                 .closes_on_failure = true,
                                                                 .receive_max = WINDOW,
                                                                 .expiry_s = SESSION_EXPIRY_S,
-                                                                .queue_max = SESSION_MESSAGES_MAX}});
+                                                                .queue_max = BROKER_LONG_QUEUE}});
     buffer_free(&client);
     return connects ? front->routes.link_connections : 0;
 }

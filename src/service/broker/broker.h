@@ -27,6 +27,7 @@ enum {
     BROKER_STEP_BYTES_MAX = 4 << 20, /* of all texts and bytes of one step */
     BROKER_TEXT_BYTES_MAX = 65535,   /* of a topic, a filter, a client identifier or an owner */
     BROKER_LEVELS_MAX = 200,         /* of a filter */
+    BROKER_LONG_QUEUE = 1000000,     /* a session with that queue_max drops nothing to leave room for others */
     BROKER_QUEUE_PARTS = 4,          /* a queue is full once its messages have that part of the group's memory */
     BROKER_WINDOW_BYTES = 1 << 20,   /* no further message is sent to a connection that has so much unacknowledged */
     /* Below LEVEL_STEPS, once a SUBSCRIBE has had so many looks at retained messages, its further filters are refused.

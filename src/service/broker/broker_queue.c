@@ -166,7 +166,8 @@ bool broker_queue_is_full(const struct broker *broker, const struct session *ses
 {
     return session->queued - session->walks >= session->queue_max ||
            session->queued_bytes > row_store_bytes_max(&broker->store) / BROKER_QUEUE_PARTS ||
-           (broker_is_large_queue(broker, session->queued_bytes) && broker_headroom(broker) == ROOM_LACKING);
+           (session->queue_max < BROKER_LONG_QUEUE && broker_is_large_queue(broker, session->queued_bytes) &&
+            broker_headroom(broker) == ROOM_LACKING);
 }
 
 /* Is the packet identifier of the entry at that place free? */

@@ -436,6 +436,24 @@ static void one_absent_session_does_not_fill_the_reserve(void **state)
     fill_one_queue_beside_full_groups(*state, "t");
 }
 
+/* As that of a route whose target is full. */
+static void a_long_queue_has_publishers_refused_and_drops_nothing(void **state)
+{
+    enum { SHARE = 1 << 20, RESERVE = SHARE / 16 };
+    struct rig *rig = *state;
+    struct broker_step route = connecting(2, "route");
+    route.connect.queue_max = BROKER_LONG_QUEUE;
+    join(rig, 2, route, "t", 1);
+    rig_end_link(rig, 2);
+    grant(rig, RESERVE, SHARE);
+    (void)publish_many(rig, 45, RESERVE, SHARE);
+    rig_add(rig, publishing(1, "t", filler(30000), 1));
+    while (rig_send(rig, 1, BROKER_OP_STEPS) == BROKER_WAITS)
+        grant(rig, RESERVE, SHARE);
+    assert_heard(rig, 1, "1 puback 1 x97; ");
+    assert_int_equal(rig_status(rig).dropped[BROKER_DROP_QUEUE_FULL], 0);
+}
+
 static void one_absent_member_of_a_share_does_not_fill_the_reserve(void **state)
 {
     fill_one_queue_beside_full_groups(*state, "$share/g/t");
@@ -908,6 +926,7 @@ int main(void)
         TEST(full_memory_refuses_publishers_and_lets_subscribers_drain),
         TEST(one_absent_session_does_not_fill_the_memory),
         TEST(one_absent_session_does_not_fill_the_reserve),
+        TEST(a_long_queue_has_publishers_refused_and_drops_nothing),
         TEST(one_absent_member_of_a_share_does_not_fill_the_reserve),
         TEST(expired_messages_give_way_to_a_publisher),
         TEST(a_rare_expired_message_gives_way_too),
