@@ -20,7 +20,8 @@ that are blocked until they can claim an entry.
 format-9.tar.xz has level 10, and was written by --make-shards: shards with checkpoints of their own and of their
 ancestors, a follower of `default`, a setting of the balancer, and a backup of all that.
 format-10.tar.xz was written by --make-increments: one node with an incremental checkpoint, and a backup of it.
-A later format gets an archive of its own in the same way, and a place in ARCHIVES; those before it stay.
+format-11.tar.xz has level 11, and is opened by services_data_test.py.
+A later format gets an archive of its own in the same way; those before it stay.
 
 usage: old_data_test.py [--only PROTOCOL] [--make ARCHIVE] [--make-shards ARCHIVE] [--make-increments ARCHIVE]
 """
