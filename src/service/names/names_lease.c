@@ -222,9 +222,9 @@ static void answer(struct names_call *call, const struct lease *lease, int64_t t
     uint8_t *to = names_reply(call, LEASE_HEAD_SIZE);
     struct items_cursor cursor = with_keys ? names_lease_keys(call->names, lease->id)
                                            : (struct items_cursor){.rank = 0};
-    bool has_dead = with_keys && names_has_pending(call->names);
+    struct names_runs dead = {.next = 0};
     for (struct span key; with_keys && to != NULL && names_lease_next_key(&cursor, lease->id, &key);) {
-        if (has_dead && !names_get(call->names, key, &(struct names_kv){.version = 0}))
+        if (names_runs_have(call->names, &dead, key))
             continue;
         if ((to = names_reply(call, 4 + key.size)) != NULL)
             wire_put_bytes(to, key);

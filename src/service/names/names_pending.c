@@ -162,6 +162,19 @@ uint64_t names_count_dead(const struct names *names, struct ranks ranks, struct 
     return count;
 }
 
+bool names_runs_have(const struct names *names, struct names_runs *runs, struct span key)
+{
+    const struct items *keys = &names->state.rows[ROW_KEYS];
+    for (struct run run; !runs->is_over && span_compare(runs->last, key) < 0;) {
+        runs->is_over = !run_at(names, runs->next++, &run);
+        if (!runs->is_over && run.ranks.first < run.ranks.end) {
+            runs->first = items_at(keys, run.ranks.first).key;
+            runs->last = items_at(keys, run.ranks.end - 1).key;
+        }
+    }
+    return !runs->is_over && span_compare(runs->first, key) <= 0;
+}
+
 /* ---- moving dead keys to the history ---- */
 
 static uint64_t cost_of(struct item item)

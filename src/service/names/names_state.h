@@ -244,6 +244,13 @@ int64_t names_dead_lease(const struct names *names, struct names_moment *death);
 /* The first of these keys that lie in one run and were dead at that moment. None: an empty range at their end. */
 struct ranks names_first_dead(const struct names *names, struct ranks ranks, struct names_moment moment);
 uint64_t names_count_dead(const struct names *names, struct ranks ranks, struct names_moment moment);
+/* Tells without a search whether stored keys lie in runs, if they are asked for in their order. All zeros at first. */
+struct names_runs {
+    uint64_t next;
+    bool is_over;
+    struct span first, last; /* keys of the present run */
+};
+bool names_runs_have(const struct names *names, struct names_runs *runs, struct span key);
 
 /* ---- names_range.c ---- */
 

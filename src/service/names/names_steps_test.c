@@ -118,6 +118,25 @@ static void a_lease_is_revoked_at_once_and_in_steps(void **state)
     check_deletion(bytes);
 }
 
+static void a_pending_deletion_adds_no_search_for_each_key_of_a_lease(void **state)
+{
+    (void)state;
+    struct names_lease lease;
+    uint64_t work[2];
+    for (int i = 0; i < 2; i++) {
+        assert_true(names_compose_lease_time(&rig.command, LEASE, true));
+        struct names_answer answer = rig_deliver(&rig, true);
+        work[i] = names->store.pool.usage.work;
+        assert_true(names_take_lease(&answer.rest, &lease));
+        assert_int_equal(lease.key_count, KEYS - 1000 * i);
+        const struct names_delete deletion = {.key = span_string("k01"), .end = span_string("k02")};
+        assert_true(names_compose_delete(&rig.command, &deletion));
+        (void)deliver(false);
+        assert_true(names_has_pending(names));
+    }
+    assert_in_range(work[1], 0, work[0] + KEYS);
+}
+
 static void large_leases_expire_one_after_the_other(void **state)
 {
     (void)state;
@@ -183,6 +202,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_range_is_deleted_at_once_and_in_steps, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_lease_is_revoked_at_once_and_in_steps, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_pending_deletion_adds_no_search_for_each_key_of_a_lease, set_up, tear_down),
         cmocka_unit_test_setup_teardown(large_leases_expire_one_after_the_other, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_command_that_has_waited_in_vain_changes_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(nothing_goes_in_steps_at_an_older_level, set_up, tear_down),
