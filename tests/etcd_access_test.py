@@ -408,6 +408,19 @@ def check_restart(cluster, ports):
           despite=OSError)
 
 
+def check_login_without_quorum(cluster, ports):
+    """The node has signed no token since its start. The others learn its key when they are back."""
+    cluster.nodes[0].kill()
+    cluster.nodes[2].kill()
+    until("it has no leader", lambda: not isinstance(Gateway(ports[1])("/health", None, method="GET"), dict))
+    alone = Gateway(ports[1], log_in(ports[1], "root", "secret")["token"])
+    assert alone("kv/range", keys("a", serializable=True))["count"] == "1"
+    cluster.nodes[0].start()
+    cluster.nodes[2].start()
+    until("the token works at another node", lambda: "header" in Gateway(ports[0], alone.token)("kv/range", keys("a")),
+          despite=OSError)
+
+
 def check_login(cluster, ports):
     anybody = Gateway(ports[0])
     assert log_in(ports[0], "root", "secret") == (412, 9, "etcdserver: authentication is not enabled")
@@ -487,6 +500,7 @@ def main():
             check_elections(ports)
             check_tls(cluster, tls, tls_ports, check_login(cluster, ports))
             check_restart(cluster, ports)
+            check_login_without_quorum(cluster, ports)
             cluster.check_alive("at the end")
     return 0
 

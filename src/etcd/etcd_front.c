@@ -5,6 +5,7 @@
 
 #include "base/number.h"
 #include "base/time.h"
+#include "etcd/auth/login.h"
 #include "etcd/etcd_memory.h"
 #include "etcd/long_read.h"
 #include "etcd/watch/watch.h"
@@ -308,6 +309,7 @@ static bool turn(void *state, int64_t now_ns, int64_t wall_ns)
     while (silence_ends_ns(front) <= now_ns)
         end_connection(LINK_OWNER(front->silent.next, struct etcd_connection, silent));
     etcd_memory_turn(front);
+    login_turn(front);
     long_reads_turn(front);
     etcd_calls_turn(front);
     watch_feed_turn(front->feed);
@@ -327,7 +329,7 @@ static int64_t next_ns(const void *state)
         return front->access.now_ns; /* a wire's `fill` has ended a pause, after the host has asked for those */
     if (!list_is_empty(&front->next_turn))
         return front->access.now_ns;
-    const int64_t times[] = {long_reads_next_ns(front), ask_next_ns(&front->access), service_group_next_ns(&front->group), silence_ends_ns(front),
+    const int64_t times[] = {login_next_ns(front), long_reads_next_ns(front), ask_next_ns(&front->access), service_group_next_ns(&front->group), silence_ends_ns(front),
                              etcd_calls_next_ns(front), watch_feed_next_ns(front->feed), etcd_memory_next_ns(front)};
     int64_t first_ns = INT64_MAX;
     for (size_t i = 0; i < sizeof times / sizeof times[0]; i++)

@@ -95,6 +95,10 @@ struct etcd_front {
     bool copy_caught_up;   /* a linearizable read has been answered since the node started or got its copy */
     struct tokens tokens;
     int64_t credits_paid_ns; /* for login_gives_credit */
+    struct {
+        bool is_due, asking;
+        int64_t again_ns;
+    } late_signer; /* for login_turn */
     struct watch_feed *feed;
     struct names_compactor history;
     const int64_t *cluster_history; /* front_setup.etcd_history */

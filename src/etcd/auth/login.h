@@ -8,6 +8,9 @@
 bool login_answer(struct etcd_call *call, struct span name, struct span password);
 /* The `end` of that method. */
 void login_end(struct etcd_call *call);
+/* After a login without a quorum, these two try to add the node's key until the group has it. */
+void login_turn(struct etcd_front *front);
+int64_t login_next_ns(const struct etcd_front *front);
 
 /* Before a call's token is judged. True: the token's signer is not known here, and the call is woken when the group has
  * been asked for it. That is done once for each call. */

@@ -40,6 +40,13 @@ static const uint8_t *find_signer(const struct tokens *tokens, const uint8_t *na
     return NULL;
 }
 
+/* A node takes its own tokens also before the name service has listed its key. */
+static const uint8_t *find_key(const struct tokens *tokens, const uint8_t *name)
+{
+    bool is_own = tokens->has_key && load_u64(tokens->public_key) == load_u64(name);
+    return is_own ? tokens->public_key : find_signer(tokens, name);
+}
+
 struct span token_signer(struct tokens *tokens)
 {
     static const uint8_t purpose[] = "the key that signs tokens for etcd's API";
@@ -107,7 +114,7 @@ static bool is_signed_for(struct tokens *tokens, struct span token, const uint8_
     uint8_t *remembered = tokens->genuine[load_u32(digest) % TOKENS_REMEMBERED];
     if (!checks)
         return sodium_memcmp(remembered, digest, sizeof digest) == 0;
-    const uint8_t *signer = find_signer(tokens, token.data + SIGNER_AT);
+    const uint8_t *signer = find_key(tokens, token.data + SIGNER_AT);
     memcpy(message + head_size, hash, USER_HASH_SIZE);
     if (signer == NULL ||
         crypto_sign_verify_detached(token.data + head_size, message, head_size + USER_HASH_SIZE, signer) != 0)
@@ -157,5 +164,5 @@ bool token_lacks_signer(const struct tokens *tokens, struct span token)
 {
     uint8_t room[TOKEN_SIZE_MAX];
     struct span bytes = decode(token, room);
-    return is_signed(bytes) && find_signer(tokens, bytes.data + SIGNER_AT) == NULL;
+    return is_signed(bytes) && find_key(tokens, bytes.data + SIGNER_AT) == NULL;
 }
