@@ -473,7 +473,7 @@ enum front_outcome front_level_ask(struct front_call *call, uint32_t group, fron
 /* The same pair for the commands from OP_REDIS_8_FIRST on, also when they are wrapped. */
 static inline uint32_t front_level_of_new(const struct command_spec *spec)
 {
-    return spec->op >= OP_SHARDS_FIRST ? LEVEL_SHARDS : LEVEL_REDIS_8;
+    return spec->op >= OP_RESERVES_FIRST ? LEVEL_RESERVES : spec->op >= OP_SHARDS_FIRST ? LEVEL_SHARDS : LEVEL_REDIS_8;
 }
 bool front_new_level_unknown(struct front_call *call, uint32_t *group);
 enum front_outcome front_new_level_ask(struct front_call *call, uint32_t group, front_control *then);

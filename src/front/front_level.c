@@ -18,7 +18,8 @@ static bool is_known_at_level(struct front *front, uint32_t group, uint32_t leve
     const struct node *node = front->node;
     if (node_hosts(node, group) || !node_reaches_remotely(node, group))
         return known_group_has_level(&front->access, group, level);
-    return node_birth_level(node) >= level || directory_is_shard(directory_find_number(node_directory(node), group)) ||
+    bool is_shard = directory_is_shard(directory_find_number(node_directory(node), group));
+    return node_birth_level(node) >= level || (is_shard && level <= LEVEL_SHARDS) ||
            known_group_of(&front->access, group)->level >= level;
 }
 
@@ -161,14 +162,28 @@ bool front_new_level_unknown(struct front_call *call, uint32_t *group)
     return !is_known_at_level(call->front, *group, front_level_of_new(inner.spec));
 }
 
+struct level_question {
+    uint16_t op; /* a read that fails below the level */
+    const char *refusal;
+};
+
+static struct level_question question_for(uint32_t level)
+{
+    if (level == LEVEL_REDIS_8)
+        return (struct level_question){OP_KNOWS_REDIS_8, NEEDS_REDIS_8};
+    if (level == LEVEL_SHARDS)
+        return (struct level_question){OP_KNOWS_QUEUES, NEEDS_LEVEL("10")};
+    return (struct level_question){OP_SETTINGS_RECORD, NEEDS_LEVEL("11")};
+}
+
 static enum front_outcome new_level_heard(struct front_call *call)
 {
     uint32_t level = front_level_of_new(front_innermost(call).spec);
     const struct errand_part *part = &call->connection->errand->parts[0];
     if (!part->reached)
         return front_refuse_with(call, buffer_span(&part->answer));
-    if (part->answer.data[0] != '+')
-        return front_refuse(call, level == LEVEL_REDIS_8 ? NEEDS_REDIS_8 : NEEDS_LEVEL("10"));
+    if (part->answer.data[0] != '+' && part->answer.data[0] != '$')
+        return front_refuse(call, question_for(level).refusal);
     known_group_note_level(&call->front->access, part->group, level);
     return go_on(call);
 }
@@ -178,8 +193,7 @@ enum front_outcome front_new_level_ask(struct front_call *call, uint32_t group, 
     if (!errand_begin(call->connection, &group, 1))
         return FRONT_STALL;
     call->connection->errand->afterwards = then;
-    bool of_redis_8 = front_level_of_new(front_innermost(call).spec) == LEVEL_REDIS_8;
-    return errand_look(call, of_redis_8 ? OP_KNOWS_REDIS_8 : OP_KNOWS_QUEUES, new_level_heard);
+    return errand_look(call, question_for(front_level_of_new(front_innermost(call).spec)).op, new_level_heard);
 }
 
 /* The options that older commands have from LEVEL_REDIS_8 on. Below that level the service refuses them as older builds

@@ -93,6 +93,39 @@ static void below_the_level_of_routes_a_drop_goes_on(void **state)
     ask(client, "ROUTE.LIST;GROUP.DROP mqtt", "-TRYAGAIN this needs level* -ERR there is no group*");
 }
 
+/* An older member does not see the key of such a command, so it would execute a transaction that the others defer. */
+static void a_group_at_level_10_gets_no_command_of_level_11(void **state)
+{
+    (void)state;
+    found();
+    let_peers_speak(LEVEL_SHARDS);
+    for (uint32_t id = 1; id <= NODES; id++)
+        node_member_of(node_at(id), 0)->sessions.level = LEVEL_SHARDS;
+    const struct front_options options = fronts[1]->options;
+    front_destroy(fronts[1]); /* it remembers the level */
+    fronts[1] = front_create(heap, node_at(1), &options);
+    struct connection *client = connect_to(1);
+    ask(client, "MULTI;INCR n;ROUTE.NEXT s 0;EXEC", "+OK +QUEUED -TRYAGAIN this needs level 11* -EXECABORT*");
+    ask(client, "XADD s 1-1 body four;ROUTE.NEXT s 0", "$3 1-1 -TRYAGAIN this needs level 11*");
+    ask(client, "ROUTE.CONVERT f 0", "-TRYAGAIN this needs level 11*");
+    let_peers_speak(LEVEL_NEWEST);
+    pass(3000);
+    ask(client, "ROUTE.NEXT s 0", "?2 $3 1-1 :4");
+}
+
+static void a_remote_group_is_asked_whether_it_has_level_11(void **state)
+{
+    (void)state;
+    create_lagging_groups();
+    let_peers_speak(LEVEL_SHARDS);
+    pass(3000);
+    struct connection *client = connect_to(3);
+    ask(client, "XADD a:s 1-1 body four;ROUTE.NEXT a:s 0", "$3 1-1 -TRYAGAIN this needs level 11*");
+    let_peers_speak(LEVEL_NEWEST);
+    pass(3000);
+    ask(client, "ROUTE.NEXT a:s 0", "?2 $3 1-1 :4");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -102,6 +135,8 @@ int main(void)
         cmocka_unit_test_teardown(a_transaction_may_be_repeated_if_its_node_joins_the_lagging_group_meanwhile,
                                   tear_down),
         cmocka_unit_test_teardown(below_the_level_of_routes_a_drop_goes_on, tear_down),
+        cmocka_unit_test_teardown(a_group_at_level_10_gets_no_command_of_level_11, tear_down),
+        cmocka_unit_test_teardown(a_remote_group_is_asked_whether_it_has_level_11, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
