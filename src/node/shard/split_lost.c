@@ -75,7 +75,8 @@ void twin_be_born_again(struct member *twin)
 const struct directory_group *lost_heir(const struct member *parent)
 {
     const struct directory *directory = &parent->node->directory;
-    for (uint32_t i = 0; i < directory->count; i++) {
+    const struct directory_group *listed = directory_find_number(directory, parent->spec->group);
+    for (size_t i = listed != NULL ? (size_t)(listed - directory->groups) + 1 : 0; i < directory->count; i++) {
         const struct directory_group *heir = &directory->groups[i];
         if (heir->shard.parent != parent->spec->group || !directory_is_shard(heir) || !is_before_split(parent, heir))
             continue;

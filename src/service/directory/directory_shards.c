@@ -51,9 +51,11 @@ void directory_follow_heir(struct directory *directory, uint32_t heir)
 
 /* ---- splits ---- */
 
+/* An heir has a higher number than its parent. */
 const struct directory_group *directory_reserved_heir(const struct directory *directory, uint32_t parent)
 {
-    for (uint32_t i = directory->shard_count > 0 ? directory->count : 0; i-- > 0;)
+    for (uint32_t i = directory->shard_count > 0 ? directory->count : 0;
+         i-- > 0 && directory->groups[i].number > parent;)
         if (directory->groups[i].shard.standing == SHARD_RESERVED && directory->groups[i].shard.parent == parent)
             return &directory->groups[i];
     return NULL;
