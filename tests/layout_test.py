@@ -61,7 +61,7 @@ ALONE = {"check": ["check", "base"], "proto": ["proto", "base"], "placement": ["
 # The parts of a node that use other parts, and which. The kernel uses none, and no part uses one that uses it.
 PART_USES = {
     "succession": ["speech"],
-    "directory": ["succession", "gateway"],
+    "directory": ["succession", "gateway", "memory"],
     "backup": ["directory", "succession", "speech"],
     "identity": ["directory", "succession", "gateway"],
     "level": ["identity"],

@@ -12,6 +12,7 @@
 #include "front/front_text.h"
 #include "front/front_wrapper.h"
 #include "front/members/membership.h"
+#include "node/node_suspended.h"
 #include "protocol/registry.h"
 
 const char *front_error_text(struct front *front)
@@ -87,6 +88,20 @@ static const char *not_asked(struct connection *asker, const struct directory_gr
     return front_error_text(front);
 }
 
+static const char *suspended(struct connection *asker, uint32_t group)
+{
+    struct front *front = asker->front;
+    struct span address = front_member_address(asker, group);
+    buffer_clear(&front->text);
+    front_print(&front->text,
+                "CLUSTERDOWN this node has too little memory for group '%s', and has suspended its member; nothing was "
+                "executed: restart it with more memory",
+                front_name_of_group(front, group));
+    if (address.size > 0)
+        front_print(&front->text, ", or ask %.*s", (int)address.size, (const char *)address.data);
+    return front_error_text(front);
+}
+
 const char *front_reach(struct connection *asker, uint32_t group, struct span key)
 {
     struct front *front = asker->front;
@@ -102,6 +117,8 @@ const char *front_reach(struct connection *asker, uint32_t group, struct span ke
     case ROUTE_BROKEN:
         break;
     }
+    if (node_has_suspended(front->node, group))
+        return suspended(asker, group);
     buffer_clear(&front->text);
     front_print(&front->text,
                 "CLUSTERDOWN the member of group '%s' on this node could not be made (memory, disk, or a protocol that "

@@ -17,6 +17,7 @@
 #include "node/node_links.h"
 #include "node/node_maxmemory.h"
 #include "node/node_members.h"
+#include "node/node_suspended.h"
 
 void front_time(struct front_call *call, struct buffer *reply)
 {
@@ -359,6 +360,20 @@ static void cluster_id_json(const struct front *front, struct buffer *out)
         front_print(out, ",\"cluster_id\":\"%llx\"", (unsigned long long)own.card.cluster);
 }
 
+static void suspended_json(const struct front *front, struct buffer *out)
+{
+    const struct node_suspended *suspended;
+    front_print(out, ",\"suspended_groups\":[");
+    for (uint32_t place = 0; (suspended = node_suspended_at(front->node, place)) != NULL; place++) {
+        front_print(out, "%s{", place > 0 ? "," : "");
+        name_text(out, "name", front_name_of_group(front, suspended->group));
+        name_number(out, "bytes", suspended->bytes);
+        name_number(out, "group", suspended->group);
+        front_print(out, "}");
+    }
+    front_print(out, "]");
+}
+
 /* What keeps this node from taking writes although its groups work. */
 static void refusals_json(const struct front *front, struct buffer *out)
 {
@@ -382,6 +397,7 @@ static void status_json(const struct front_call *call, struct buffer *out)
     name_text(out, "cluster", front->options.cluster_name);
     cluster_id_json(front, out);
     refusals_json(front, out);
+    suspended_json(front, out);
     front_print_intents(front, out);
     front_print_replica(front, node_id(front->node), out);
     name_number(out, "incarnation", node_incarnation(front->node));

@@ -413,6 +413,7 @@ static void fill_default_beside_value(struct connection *client)
         send_to(client, command);
         pass(200);
         assert_null(node_failure(node_at(3)));
+        assert_null(node_suspended_at(node_at(3), 0));
         hears(client, data_of(node_at(1)->members[0]) > (uint64_t)(i + 1) * 100000 ? ":100001" : "-OOM*");
     }
     assert_in_range(data_of(node_at(3)->members[0]), 1400000, 1800000);
@@ -466,6 +467,7 @@ static void several_capped_groups_together_stay_within_the_memory(void **state)
             send_to(other, command);
             pass(200);
             assert_null(node_failure(node_at(3)));
+            assert_null(node_suspended_at(node_at(3), 0));
             hears(other, data_of(member) >= (i + 1) * 10000 ? ":10001" : "-OOM*");
         }
     }

@@ -14,6 +14,7 @@
 #include "node/node_clocks.h"
 #include "node/node_scrub.h"
 #include "node/node_referrals.h"
+#include "node/node_suspended.h"
 #include "node/node_tie.h"
 #include "node/node_topics.h"
 #include "testing/fake_cluster.h"
@@ -261,6 +262,13 @@ uint32_t node_birth_level(const struct node *node)
 struct node_levels node_levels(const struct node *node)
 {
     return (struct node_levels){.agreed = node->level, .spoken = LEVEL_NEWEST};
+}
+
+const struct node_suspended *node_suspended_at(const struct node *node, uint32_t place)
+{
+    (void)node;
+    (void)place;
+    return NULL;
 }
 
 bool node_is_loading(const struct node *node)

@@ -88,7 +88,8 @@ static json_t *possibly_lost(const json_t *nodes, const json_t *group)
     json_t *ids = json_array();
     FOR_EACH (id, figure_at(group, "member_ids")) {
         const json_t *node = figure_find(nodes, "node", id_in(id));
-        if (node_is_down(nodes, id_in(id)) || (survey_answered(node) && !figure_holds(group_at(node, group), "voter")))
+        bool has_data = figure_holds(group_at(node, group), "voter") || member_is_suspended(node, group);
+        if (node_is_down(nodes, id_in(id)) || (survey_answered(node) && !has_data))
             json_array_append(ids, id);
     }
     return ids;

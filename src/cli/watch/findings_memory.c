@@ -473,6 +473,28 @@ static void look_at_room_of_service(const struct exam *exam, const json_t *group
         add_full_service(exam, &worst);
 }
 
+/* ---- suspended members ---- */
+
+static void look_at_suspended(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    const json_t *groups = figure_at(node, "suspended_groups");
+    if (json_array_size(groups) == 0)
+        return;
+    double bytes = figure_or(node, "info.used_memory_dataset", 0);
+    FOR_EACH (group, groups)
+        bytes += figure(group, "bytes");
+    struct advice advice = {
+        exam, finding_add(exam, FINDING_MEMORY_FULL, id,
+                          "node %u has too little memory for its data of at least %s, and has suspended its member "
+                          "of %s\nNothing is lost. Restart the node with more memory, or after deleting data; or move "
+                          "groups to other nodes.",
+                          id, amount_of_bytes(bytes).text, tally_groups(groups).text)};
+    double memory = fmax(bytes / SAFE_SHARE, HOST_MEMORY_ENOUGH);
+    remedy_begin(advice, "If all data must stay, first give its machine or container %s of memory",
+                 amount_of_bytes(memory).text);
+    step_restart(advice, node, SETTINGS("memory-limit", as_megabytes(memory).text));
+}
+
 /* ---- clients ---- */
 
 static void look_at_memory_for_clients(const struct exam *exam, const json_t *node, uint32_t id)
@@ -499,6 +521,7 @@ void findings_of_memory(const struct exam *exam)
         look_at_memory_for_clients(exam, node, figure_id(node, "node"));
         if (!holds_data(node))
             continue;
+        look_at_suspended(exam, node, figure_id(node, "node"));
         look_at_memory_limit(exam, node, figure_id(node, "node"));
         look_at_memory_used(exam, node, figure_id(node, "node"));
         look_at_memory_of_others(exam, node, figure_id(node, "node"));

@@ -372,6 +372,19 @@ static void an_open_port_of_any_node_undoes_the_guard_of_an_etcd_port(void **sta
     json_decref(nodes);
 }
 
+static void a_suspended_member_is_named_and_not_taken_for_lost(void **state)
+{
+    (void)state;
+    json_t *nodes = cluster_of(3, "[1, 2, 3]");
+    add_group(nodes, 1, "[2, 3]");
+    json_array_remove(figure_at(figure_find(nodes, "node", 3), "groups"), 1);
+    assert_true(advises(nodes, "lost for good"));
+    tell(nodes, 3, "{\"suspended_groups\": [{\"name\": \"g1\", \"group\": 1, \"bytes\": 402653184}]}");
+    assert_true(advises(nodes, "has suspended its member of group g1") && advises(nodes, "1024mb"));
+    assert_true(advises(nodes, "node 3 has too little memory") && !advises(nodes, "lost for good"));
+    json_decref(nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -386,6 +399,7 @@ int main(void)
         cmocka_unit_test(a_full_service_is_named_with_what_fills_it),
         cmocka_unit_test(no_group_refuses_writes_unnoticed),
         cmocka_unit_test(a_node_that_is_down_still_limits_its_group),
+        cmocka_unit_test(a_suspended_member_is_named_and_not_taken_for_lost),
         cmocka_unit_test(a_removed_node_may_be_down),
         cmocka_unit_test(a_removal_that_has_only_drained_its_node_is_unfinished),
         cmocka_unit_test(hearsay_does_not_keep_a_dead_node_connected),

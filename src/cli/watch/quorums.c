@@ -57,6 +57,11 @@ uint32_t group_quorum(const json_t *group)
     return protocol->traits.quorum(members, protocol_faults_masked(protocol, members));
 }
 
+bool member_is_suspended(const json_t *node, const json_t *group)
+{
+    return figure_find(figure_at(node, "suspended_groups"), "group", figure_id(group, "group")) != NULL;
+}
+
 const char *member_defect(const json_t *node, const json_t *group)
 {
     const json_t *own = group_at(node, group);
@@ -66,6 +71,8 @@ const char *member_defect(const json_t *node, const json_t *group)
         return "has a full disk";
     if (disk_is_stalled(node))
         return "has a stalled disk";
+    if (member_is_suspended(node, group))
+        return "has too little memory";
     if (own == NULL || !figure_holds(own, "voter") || figure_holds(own, "doubts"))
         return "does not vote";
     return NULL;

@@ -33,6 +33,9 @@ const char *member_defect(const json_t *node, const json_t *group);
  * group changes its view when it needs that vote. */
 bool member_awaits_view(const json_t *own);
 
+/* The node has too little memory for its member of that group, but has kept its files. */
+bool member_is_suspended(const json_t *node, const json_t *group);
+
 /* The node has started with an empty directory, and has not found its cluster yet. */
 bool node_is_empty(const json_t *node);
 

@@ -22,6 +22,7 @@
 #include "host/world/world_state.h"
 #include "node/node_members.h"
 #include "node/node_scrub.h"
+#include "node/node_suspended.h"
 #include "protocol/replica/voter.h"
 #include "service/kv/kv.h"
 #include "service/none/none.h"
@@ -634,6 +635,10 @@ static bool turn(struct process *process)
     int written = node_write(process->node);
     if (process->mirror != NULL && mirrored_dies(process))
         return false;
+    /* Suspending is a last resort, which must not hide a fault of the grants. */
+    if (node_suspended_at(process->node, 0) != NULL && !process->turned)
+        world_fail(process->world, "STOP", "node %u suspended its member of group %u for lack of memory", process->id,
+                   node_suspended_at(process->node, 0)->group);
     if (node_failure(process->node) != NULL) {
         fail_process(process);
         return false;

@@ -18,6 +18,8 @@ static struct node_figures own_figures(const struct node *node)
                                .used_bytes = node_data_bytes(node) - surplus.duplicate_bytes,
                                .split_capacity_bytes = surplus.budget_bytes,
                                .surplus_bytes = surplus.bytes};
+    for (uint32_t i = 0; i < node->suspended_count; i++)
+        own.used_bytes += node->suspended[i].bytes;
     const char *zone = options->zone != NULL ? options->zone : "";
     if (strlen(zone) < sizeof own.zone)
         strcpy(own.zone, zone);
@@ -104,6 +106,8 @@ void balance_report(struct node *node)
     bool whole = node_row_append(&rows, &own);
     for (uint32_t i = 0; i < node->member_count; i++)
         whole &= append_member(&rows, node->members[i], node->now_ns - balance->ticked_ns);
+    for (uint32_t i = 0; i < node->suspended_count && member_level(node->members[0]) >= LEVEL_TOLERANCE; i++)
+        whole &= group_row_append(&rows, &(struct group_figures){.group = node->suspended[i].group, .lags = true});
     uint32_t digest = crc32c(0, rows.data, rows.size);
     bool is_new = digest != balance->report_digest || to != balance->reported_to;
     if (whole && to != 0 && (is_new || repeat_is_due(node))) {

@@ -21,7 +21,10 @@
  * until the directory has come to the number of the youngest of them. Since numbers only rise, it then lists each of
  * them or it was dropped. Members are restored from the disk then; those of which there is nothing start amnesiac.
  * A node that is alone first executes its whole log, since it would take the remains of a dropped group for a loss.
- * It may have lost the commands that created some of them. It gives those groups up. */
+ * It may have lost the commands that created some of them. It gives those groups up.
+ *
+ * A suspended member (node/node_suspended.h) stays in the note, so the next start restores it like any other. Its files
+ * go only when its group is dropped, or this node has lost its seat. */
 #include <stdio.h>
 #include <string.h>
 
@@ -34,6 +37,7 @@
 #include "node/gateway/gateway.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_start.h"
+#include "node/memory/suspend.h"
 #include "node/node_copy.h"
 #include "node/part.h"
 #include "node/succession/succession.h"
@@ -58,6 +62,7 @@ struct hosting {
     bool groups_undone;       /* the note could not be written, or not all of it be done */
     int64_t groups_again_ns;
     int64_t lazy_ns;         /* when changes are noted that concern other nodes alone; 0: there are none */
+    int64_t suspended_ns;    /* when groups are told again that a member which is to leave them is suspended */
     uint64_t replay_end;     /* with undecided groups: the last index of the first group's log when that started */
     struct member **leaving; /* dropped, but the disk still reads their memory */
     uint32_t leaving_count, leaving_capacity;
@@ -295,12 +300,19 @@ static enum start_kind restore_undecided(struct member *member)
     return member_may_be_outdated(member, &member->node->identity) ? START_AMNESIAC : kind;
 }
 
+static bool is_leaving(const struct node *node, uint32_t group)
+{
+    for (uint32_t i = 0; i < hosting_of(node)->leaving_count; i++)
+        if (hosting_of(node)->leaving[i]->spec->group == group)
+            return true;
+    return false;
+}
+
 /* A new member, which has nothing on the disk, unless its note was lost. */
 static bool add_group(struct node *node, const struct directory_group *group)
 {
-    for (uint32_t i = 0; i < hosting_of(node)->leaving_count; i++)
-        if (hosting_of(node)->leaving[i]->spec->group == group->number)
-            return false;
+    if (is_leaving(node, group->number))
+        return false;
     struct member *member = node_host_group(node, group);
     if (member == NULL) return false;
     enum start_kind kind = group->created <= node->first_from ? START_AMNESIAC : START_FIRST;
@@ -355,7 +367,8 @@ static void member_end(struct member *member)
     member_close_files(member);
     member_free(member);
     heap_free(node->heap, home);
-    forget_files(node, group);
+    if (!node_has_suspended(node, group))
+        forget_files(node, group);
 }
 
 static void drop_member(struct node *node, uint32_t place)
@@ -396,6 +409,42 @@ static void node_leaving_complete(struct node *node, uint64_t token, int status)
         else if (member->adopting.writer != NULL)
             (void)checkpoint_complete(member->adopting.writer, token, status);
     }
+}
+
+/* ---- suspending ---- */
+
+static void suspend_member(struct member *member)
+{
+    struct node *node = member->node;
+    const struct node_suspended suspended = {member->spec->group, member->service->bytes_used(member->service_self)};
+    invariant(array_append(node->heap, &node->suspended, &node->suspended_count, &node->suspended_capacity, suspended),
+              "the list of groups has room in the node's heap");
+    uint32_t place = 1;
+    while (node->members[place] != member)
+        place++;
+    drop_member(node, place);
+}
+
+static void drop_suspended(struct node *node, uint32_t place)
+{
+    uint32_t group = node->suspended[place].group;
+    node->suspended[place] = node->suspended[--node->suspended_count];
+    hosting_of(node)->hosting_changes++;
+    node_has_left_group(node, group);
+    node_keep_hosted(node);
+    if (!is_leaving(node, group))
+        forget_files(node, group);
+}
+
+static void suspend_turn(struct node *node)
+{
+    for (struct member *member; (member = node_member_to_suspend(node)) != NULL;)
+        suspend_member(member);
+    if (node->suspended_count == 0 || hosting_of(node)->suspended_ns > node->now_ns)
+        return;
+    hosting_of(node)->suspended_ns = node->now_ns + RETRY_S * NS_PER_S;
+    for (uint32_t i = 0; i < node->suspended_count; i++)
+        node_tell_suspended(node, node->suspended[i].group);
 }
 
 /* ---- following the directory ---- */
@@ -442,16 +491,20 @@ static bool do_as_noted(struct node *node)
         if (node->members[i - 1]->home != NULL &&
             !concerns(node, directory_find_number(&node->directory, node->members[i - 1]->spec->group)))
             drop_member(node, i - 1);
+    for (uint32_t i = node->suspended_count; i > 0; i--)
+        if (!concerns(node, directory_find_number(&node->directory, node->suspended[i - 1].group)))
+            drop_suspended(node, i - 1);
     bool all = true;
     for (uint32_t i = 0; i < node->directory.count; i++) {
         const struct directory_group *group = &node->directory.groups[i];
-        if (!concerns(node, group) || node_member_of(node, group->number) != NULL)
+        if (!concerns(node, group) || node_member_of(node, group->number) != NULL ||
+            node_has_suspended(node, group->number))
             continue;
         if (!add_group(node, group) || node->failed)
             all = false;
     }
     for (uint32_t i = 0; all && i < node->undecided_count; i++)
-        if (node_member_of(node, node->undecided[i]) == NULL)
+        if (node_member_of(node, node->undecided[i]) == NULL && !node_has_suspended(node, node->undecided[i]))
             forget_files(node, node->undecided[i]);
     if (all)
         node->undecided_count = 0;
@@ -589,6 +642,7 @@ static const struct directory *directory_kept(struct node *node, const struct di
 
 static void node_groups_turn(struct node *node)
 {
+    suspend_turn(node);
     if (node_learns_directory(node)) follow_heard(node);
     if (!node_has_directory(node)) {
         if (node_known_note_ns(node) <= node->now_ns && node_groups_note(node, node->first_from) != OK)
@@ -605,7 +659,7 @@ static void node_groups_turn(struct node *node)
 
 static bool node_groups_wants_turn(const struct node *node)
 {
-    if (node_learn_has_news(node))
+    if (node_learn_has_news(node) || node_lacks_memory(node))
         return true;
     if (!node_has_directory(node))
         return false;
@@ -625,6 +679,8 @@ static int64_t node_groups_next_ns(const struct node *node)
                                                      : node_known_note_ns(node);
     if (hosting_of(node)->lazy_ns != 0 && hosting_of(node)->lazy_ns < next)
         next = hosting_of(node)->lazy_ns;
+    if (node->suspended_count > 0 && hosting_of(node)->suspended_ns < next)
+        next = hosting_of(node)->suspended_ns;
     if (!node_learns_directory(node) || node_learn_next_ns(node) > next)
         return next;
     return node_learn_next_ns(node);

@@ -551,7 +551,8 @@ void node_lives_turn(struct node *node)
     if (!node->identity.forgot && node->identity.initialised && node->identity.boot == boot_to_note(node))
         return;
     struct identity identity = node->identity;
-    bool hosts_all = node->undecided_count == 0; /* members that are yet to be restored go by these two as well */
+    /* Members that are yet to be restored go by these two as well. */
+    bool hosts_all = node->undecided_count == 0 && node->suspended_count == 0;
     if (identity.forgot && hosts_all && all_noted_loss(node))
         identity.forgot = false;
     if (!identity.initialised && hosts_all && all_count(node))

@@ -61,7 +61,7 @@ void node_keep_hosted(struct node *node)
     uint32_t count = 0;
     for (uint32_t i = 0; i < inventory->group_count; i++)
         if (node_member_of(node, inventory->groups[i].group) != NULL ||
-            node_is_undecided(node, inventory->groups[i].group))
+            node_is_undecided(node, inventory->groups[i].group) || node_has_suspended(node, inventory->groups[i].group))
             inventory->groups[count++] = inventory->groups[i];
     inventory->group_count = count;
 }
@@ -114,7 +114,7 @@ static bool has_news(struct node *node)
 
 static bool is_whole(const struct node *node)
 {
-    if (node->undecided_count > 0 || node->first_from == FIRST_FROM_UNKNOWN)
+    if (node->undecided_count > 0 || node->suspended_count > 0 || node->first_from == FIRST_FROM_UNKNOWN)
         return false;
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *member = node->members[i];
@@ -197,4 +197,9 @@ bool node_is_undecided(const struct node *node, uint32_t group)
         if (node->undecided[i] == group)
             return true;
     return false;
+}
+
+const struct node_suspended *node_suspended_at(const struct node *node, uint32_t place)
+{
+    return place < node->suspended_count ? &node->suspended[place] : NULL;
 }

@@ -10,6 +10,7 @@
 #include "contract/runner.h"
 #include "node/node.h"
 #include "node/kernel/session.h"
+#include "node/node_suspended.h"
 #include "node/roster.h"
 #include "service/directory/kv_groups.h"
 #include "storage/checkpoint.h"
@@ -511,6 +512,8 @@ struct node {
     uint64_t first_from;        /* members of groups created later start as first ones (node_groups.c) */
     uint32_t *undecided;        /* groups that have something on the disk, the note that listed them being lost */
     uint32_t undecided_count, undecided_capacity;
+    struct node_suspended *suspended; /* node/node_suspended.h */
+    uint32_t suspended_count, suspended_capacity;
     struct inventory inventory; /* as it is to be written next (node_kept.c) */
     struct inventory_file inventory_file;
     int64_t inventory_again_ns; /* when it is opened again if that failed */

@@ -47,6 +47,7 @@ struct node_grants {
     uint64_t maxmemory;  /* as the front said last */
     uint64_t heap_bytes; /* in the heaps of all services */
     uint64_t surplus_bytes;
+    bool lacks_memory;      /* node_suspend.c */
     bool has_service_limit; /* node_limit_services */
     uint64_t service_limit;
     int64_t fit_ns; /* grants are not fitted to the budget again before this */
@@ -101,7 +102,7 @@ static inline struct upkeep *upkeep_of(const struct member *member)
     return &((struct member_memory *)member->parts[PART_memory])->upkeep;
 }
 
-/* Would the node have to stop if its data grew by `more_bytes` and shrank by `freed_bytes`? */
+/* Would the node have to suspend a member, or stop, if its data grew by `more_bytes` and shrank by `freed_bytes`? */
 static inline bool node_is_too_small(const struct node *node, uint64_t more_bytes, uint64_t freed_bytes)
 {
     uint64_t memory = node->options->memory_bytes;
@@ -163,6 +164,10 @@ bool member_surplus_turn(struct member *member);
 bool member_is_capped(const struct member *member, uint64_t share);
 /* The share that the node's next grant is to name. */
 uint64_t member_capped_share(const struct member *member, uint64_t share);
+
+/* node_suspend.c */
+void node_note_too_small(struct node *node);
+void member_save_room_for_suspended(struct member *member);
 
 /* node_twins.c. NULL: the member is no twin, or this node does not host its parent. */
 struct member *member_twin_parent(const struct member *member);

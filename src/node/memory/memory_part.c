@@ -3,6 +3,7 @@
  *     node_services.c keeps reserves for the name service, the broker and the keys
  *     node_room.c     tells how much room a group has left
  *     node_cap.c      limits a group in which this node is outvoted
+ *     node_suspend.c  chooses the members to suspend if the data does not fit nevertheless
  *     node_surplus.c  lends memory for the second copy of a split
  *     node_twins.c    keeps that copy within the memory while it follows its parent
  *     node_memory.c   starts eviction above maxmemory

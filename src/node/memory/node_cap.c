@@ -1,11 +1,12 @@
 /* How a node keeps a quorum from granting it more data than it can hold (memory_internal.h).
  *
  * The other members of a group know nothing of this node's other groups, nor of its twins, nor of data that it still
- * holds because it is behind. So they can outvote it until it has to stop. But a bound is never more than the least
+ * holds because it is behind. So they can outvote it until its memory is full. But a bound is never more than the least
  * share of any member. A node that would not survive a group's bound therefore names a smaller share, the *cap*, and
  * raises that again as it gets room. Commands are refused meanwhile, and no member is held back.
  *
- * The cap is a command in the group's log, so it does not stop a write that is ordered before it. */
+ * The cap is a command in the group's log, so it does not stop a write that is ordered before it, as while the
+ * node is down. If such writes fill the node, it suspends members (node_suspend.c). */
 #include "node/memory/memory_internal.h"
 #include "node/node_members.h"
 
@@ -26,8 +27,8 @@ static bool holds_keys(const struct member *member)
     return member->service->evicts != NULL;
 }
 
-/* A cap leaves so much to spare, and falls by no less. A group can thus pass its room by two steps, and the node stops
- * four of the greatest beyond that room. So as the room runs out, all groups come to share one such step. */
+/* A cap leaves so much to spare, and falls by no less. A group can thus pass its room by two steps, and the node is
+ * full four of the greatest beyond that room. So as the room runs out, all groups come to share one such step. */
 static uint64_t step_of(const struct node *node, uint64_t free_bytes)
 {
     uint64_t most = node->options->memory_bytes / STEP_PARTS;

@@ -21,9 +21,6 @@
  * not use, but only so much that it can still lend `default` all that the voters may ever grant. */
 #include "node/memory/memory_internal.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "base/time.h"
 #include "node/kernel/node_overtake.h"
 #include "node/memory/first_grant.h"
@@ -672,18 +669,6 @@ static void decide(struct member *member)
 
 /* ---- what this node really uses ---- */
 
-/* Others have the room for it, or this node had it at an earlier start. */
-static void stop_too_small(struct member *member)
-{
-    struct node *node = member->node;
-    char what[REASON_SIZE];
-    (void)snprintf(what, sizeof what,
-                   "the groups' data takes over %" PRIu64 " MiB, and this node may use only %" PRIu64
-                   " MiB in all; give it twice as much memory as there is data",
-                   grants_of(node)->heap_bytes / MIB, node->options->memory_bytes / MIB);
-    node_fail(node, "%s (%s)", what, ERROR_NO_MEMORY);
-}
-
 /* Old versions for checkpoints may use what is free of the share, and some of the node's own memory. */
 static uint64_t heaps_allowed(const struct node *node)
 {
@@ -705,7 +690,7 @@ static void watch_heap(struct member *member)
     uint64_t room = beyond(heaps_allowed(node), grants_of(node)->heap_bytes) / larger(node->checkpoints_open, 1);
     member->memory->heap_max = smaller(used + room, heap_size(member->service_heap) / 8 * 7);
     if (node_is_too_small(node, 0, 0) && !rule_is_off(member->spec, SAFEGUARD_MEMORY_SHARED))
-        stop_too_small(member);
+        node_note_too_small(node);
 }
 
 /* Does its running checkpoint keep much data that has been deleted? */
@@ -799,6 +784,7 @@ void member_grant_turn(struct member *member)
         fit_services(member->node);
     }
     watch_heap(member);
+    member_save_room_for_suspended(member);
     if (state->frees_below != 0 && data_of(member) < state->frees_below)
         withdraw_refusals(member);
     bool is_capped = grants(member) && member_is_capped(member, share_of(member));

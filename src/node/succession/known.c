@@ -226,6 +226,13 @@ bool node_is_to_host(const struct node *node, const struct directory_group *grou
                           : directory_has_member(group, node->options->id);
 }
 
+void node_has_left_group(struct node *node, uint32_t group)
+{
+    rosters_of(node)->dropped_seen = 0; /* its roster was kept while it was hosted */
+    if (node_known_roster(node, group) != NULL)
+        node_known(node, group)->next_position = wal_next_position(node->wal, group);
+}
+
 /* ---- bytes ---- */
 
 bool known_write(const struct known *known, struct buffer *out)
@@ -247,11 +254,21 @@ bool node_known_read(struct node *node, uint32_t group, struct span bytes, struc
     return node_know_told(node, group, out, bytes);
 }
 
-static bool note_one(const struct node *node, const struct known *known, bool chained, struct buffer *out)
+/* Do the group's files go once this roster is noted? */
+static bool is_about_to_leave(const struct node *node, const struct known *known)
 {
     const struct member *member = node_member_of(node, known->group);
-    bool leaves = member != NULL && member->home != NULL && roster_place(&known->roster, node->options->id) < 0 &&
-                  !member_follows(member);
+    if (member != NULL)
+        return member->home != NULL && roster_place(&known->roster, node->options->id) < 0 && !member_follows(member);
+    if (!node_has_suspended(node, known->group))
+        return false;
+    const struct directory_group *listed = directory_find_number(&node->directory, known->group);
+    return listed != NULL && !node_is_to_host(node, listed);
+}
+
+static bool note_one(const struct node *node, const struct known *known, bool chained, struct buffer *out)
+{
+    bool leaves = is_about_to_leave(node, known);
     size_t at = out->size;
     if (buffer_grow(out, 16) == NULL || !known_write(known, out))
         return false;

@@ -70,6 +70,15 @@ static bool is_idle(const struct lane *lane)
     return lane->first_incomplete == lane->next_number;
 }
 
+static bool is_suspended(const struct member *member, uint32_t id)
+{
+    const struct succession *state = succession_of(member);
+    for (uint32_t i = 0; i < state->fellow_count; i++)
+        if (state->fellows[i].node == id)
+            return state->fellows[i].suspended_in != 0 && state->fellows[i].suspended_in == state->plan.roster.instance;
+    return false;
+}
+
 static bool may_leave(const struct member *member, uint32_t id)
 {
     const struct node *node = member->node;
@@ -83,7 +92,7 @@ static bool may_leave(const struct member *member, uint32_t id)
     int64_t patience_ns = GONE_TIMEOUTS * member->spec->tuning.election_timeout_ns;
     bool gone = peer == NULL || (!node_reaches(node, id) &&
                                  node->now_ns - (peer->connected ? peer->last_heard_ns : peer->lost_ns) > patience_ns);
-    return gone && !member_learns(member) && member_is_speaker(member);
+    return (gone || is_suspended(member, id)) && !member_learns(member) && member_is_speaker(member);
 }
 
 bool member_life_is_untold(const struct member *member)
@@ -151,4 +160,16 @@ void node_let_go(struct node *node, uint32_t group)
     struct member *member = node_member_of(node, group);
     if (member != NULL)
         succession_of(member)->let_go = true;
+}
+
+void node_tell_suspended(struct node *node, uint32_t group)
+{
+    const struct roster *roster = node_known_roster(node, group);
+    if (roster == NULL || !roster_has(roster, node->options->id, SEAT_LEAVES))
+        return;
+    for (const struct seat *seat = roster->seats; seat < roster->seats + roster->seat_count; seat++) {
+        const struct peer *peer = node_peer_of(node, seat->node);
+        if ((seat->flags & SEAT_MEMBER) != 0 && peer != NULL && peer->card.level >= LEVEL_TOLERANCE)
+            succession_send(node, group, seat->node, SAY_SUSPENDED, &(struct say_suspended){roster->instance});
+    }
 }

@@ -11,6 +11,7 @@ static const struct field roster_fields[] = {MESSAGE_FIELDS(say_roster, SAY_ROST
 static const struct field feed_fields[] = {MESSAGE_FIELDS(fill_feed, FILL_FEED_FIELDS)};
 static const struct field read_ask_fields[] = {MESSAGE_FIELDS(read_ask, READ_ASK_FIELDS)};
 static const struct field read_index_fields[] = {MESSAGE_FIELDS(read_index, READ_INDEX_FIELDS)};
+static const struct field suspended_fields[] = {MESSAGE_FIELDS(say_suspended, SAY_SUSPENDED_FIELDS)};
 static const struct message_type messages[SUCCESSION_MESSAGES_END] = {
     [FILL_ASK] = MESSAGE_TYPE_PROVEN("ASK", fill_ask, ask_fields, PROOF_PAIR),
     [FILL_BATCH] = MESSAGE_TYPE_PROVEN("BATCH", fill_batch, batch_fields, PROOF_PAIR),
@@ -20,6 +21,7 @@ static const struct message_type messages[SUCCESSION_MESSAGES_END] = {
     [FILL_FEED] = MESSAGE_TYPE("FEED", fill_feed, feed_fields),
     [READ_ASK] = MESSAGE_TYPE("READ-ASK", read_ask, read_ask_fields),
     [READ_INDEX] = MESSAGE_TYPE("READ-INDEX", read_index, read_index_fields),
+    [SAY_SUSPENDED] = MESSAGE_TYPE("SUSPENDED", say_suspended, suspended_fields),
 };
 
 static bool has_seat(const void *roster, uint32_t node)
@@ -115,11 +117,12 @@ void succession_receive(struct node *node, struct peer *from, const struct heade
         struct fill_feed feed;
         struct read_ask read_ask;
         struct read_index read_index;
+        struct say_suspended suspended;
     } said;
     const struct message_type *type = &messages[header->type];
     struct member *member = node_member_of(node, header->group);
     bool hosted = member != NULL && member->has_stream && member->started && peer_is_node(from) &&
-                  (header->type < FILL_FEED || !spec_proven(member->spec));
+                  (header->type < FILL_FEED || header->type == SAY_SUSPENDED || !spec_proven(member->spec));
     struct fellow *fellow = hosted ? member_fellow(member, from->id) : NULL;
     struct span proof;
     if (fellow != NULL && header->type != SAY_ROSTER && header->type != FILL_ASK)
@@ -152,6 +155,8 @@ void succession_receive(struct node *node, struct peer *from, const struct heade
         member_hears_read_ask(member, header, &said.read_ask);
     else if (header->type == READ_INDEX)
         member_hears_read_index(member, &said.read_index);
+    else if (header->type == SAY_SUSPENDED)
+        fellow->suspended_in = said.suspended.instance;
     else
         member_hears_offer(fellow, &said.offer);
 }

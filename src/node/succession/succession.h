@@ -55,6 +55,10 @@ void member_found_instance(struct member *member, const struct roster *roster);
 void member_found_followers(struct member *member, uint32_t first, uint32_t last);
 /* For a new member of a group in which this node may have been before: it uses no position or number again. */
 void member_go_on_from_known(struct member *member);
+/* For a group of which this node has no member any more, before its files go. */
+void node_has_left_group(struct node *node, uint32_t group);
+/* A suspended member cannot say LEAVE. If it is to leave, this asks the members to say that in its place. */
+void node_tell_suspended(struct node *node, uint32_t group);
 
 /* Has this node heard of any change of members? */
 bool node_knows_rosters(const struct node *node);

@@ -64,6 +64,7 @@ enum succession_message {
     FILL_FEED = 11, /* from here on they are for followers, so they need no proofs, and come with LEVEL_REPLICAS */
     READ_ASK,
     READ_INDEX,
+    SAY_SUSPENDED, /* of a seat, from LEVEL_TOLERANCE on. It can only hasten its sender's LEAVE */
     SUCCESSION_MESSAGES_END
 };
 
@@ -88,6 +89,9 @@ enum fill_want {
 #define READ_ASK_FIELDS(FIELD, S) FIELD(S, U64, turn)
 #define READ_INDEX_FIELDS(FIELD, S)                                                                                    \
     FIELD(S, U64, start) FIELD(S, U64, turn) FIELD(S, U64, index) FIELD(S, TIME, time_ns)
+/* The sender is to leave, and its member is suspended. */
+#define SAY_SUSPENDED_FIELDS(FIELD, S) FIELD(S, U32, instance)
+MESSAGE_STRUCT(say_suspended, SAY_SUSPENDED_FIELDS)
 MESSAGE_STRUCT(fill_feed, FILL_FEED_FIELDS)
 MESSAGE_STRUCT(read_ask, READ_ASK_FIELDS)
 MESSAGE_STRUCT(read_index, READ_INDEX_FIELDS)

@@ -59,12 +59,11 @@ static void adopt_failed(struct member *member)
 static void dropped(struct member *member)
 {
     struct node *node = member->node;
-    if (node_known_roster(node, member->spec->group) == NULL)
+    if (node_known_roster(node, member->spec->group) == NULL && !node_has_suspended(node, member->spec->group))
         return;
-    rosters_of(node)->dropped_seen = 0; /* its roster was kept while it was hosted */
-    struct known *known = node_known(node, member->spec->group);
-    known->next_position = wal_next_position(node->wal, known->group);
-    known->next_number = member->lanes[0].next_number;
+    node_known(node, member->spec->group)->next_number = member->lanes[0].next_number;
+    if (!node_has_suspended(node, member->spec->group)) /* a restart needs the records of such a member */
+        node_has_left_group(node, member->spec->group);
     node_keep_hosted(node);
 }
 
