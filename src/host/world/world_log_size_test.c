@@ -25,6 +25,7 @@ enum {
     VOTERS = 7,
     PBFT_MEMBERS = 15,
     GATEWAY_PLACE = 4,
+    CROWD = 32, /* groups, with one key each */
 };
 
 struct trial {
@@ -35,15 +36,19 @@ struct trial {
     bool two_groups; /* two thirds of the clients write to a second group */
     int64_t idle_ms; /* but not before then */
     bool is_mixed;   /* that group uses Raft, whatever the first one uses */
+    bool is_crowded; /* all clients write to a crowd of groups in turn */
+    bool is_patient; /* writes may take twice as long */
+    bool splits;     /* the first group is split while the clients write */
 };
 
 static struct {
     struct trial trial;
     int (*submit)(struct disk *door, const struct disk_request *request);
     int64_t asked_ns[SITE_LINES]; /* 0: no answer is awaited */
-    bool has_group, has_learner;
-    uint32_t writes;
+    bool has_group, has_learner, has_split;
+    uint32_t writes, crowd;
     uint64_t excess_bytes;      /* the most of a slow node */
+    uint64_t backlog_bytes;     /* the same for what its backlog has held */
     uint64_t view, checkpoints; /* the latter of slow nodes */
 } run;
 
@@ -63,7 +68,10 @@ static void write_value(const struct world *world, struct line *line)
     static const char value[VALUE_BYTES];
     bool is_idle = world->now_ns < run.trial.idle_ms * NS_PER_MS;
     char group = run.trial.two_groups && line->number > 0 && !is_idle ? 'b' : 'a';
-    line_say(line, "*3\r\n$3\r\nSET\r\n$3\r\n%c:%u\r\n$%d\r\n", group, run.writes % KEYS, VALUE_BYTES);
+    if (run.trial.is_crowded)
+        line_say(line, "*3\r\n$3\r\nSET\r\n$3\r\n%02u:\r\n$%d\r\n", run.writes % CROWD, VALUE_BYTES);
+    else
+        line_say(line, "*3\r\n$3\r\nSET\r\n$3\r\n%c:%u\r\n$%d\r\n", group, run.writes % KEYS, VALUE_BYTES);
     site_bytes_add(&line->sent, span_of(value, sizeof value));
     line_say(line, "\r\n");
 }
@@ -77,19 +85,29 @@ static void serve(struct world *world, struct line *line)
         if (text[0] != '+')
             world_fail(world, "REPLY", "a write is answered with %s", text);
         run.writes++;
-        run.has_group = true;
+        run.has_group = !run.trial.is_crowded || run.crowd == CROWD;
     }
-    if (*asked_ns != 0 && world->now_ns - *asked_ns > WAIT_MS_MAX * NS_PER_MS)
-        world_fail(world, "REPLY", "a write has waited for %d ms", WAIT_MS_MAX);
+    int wait_ms_max = run.trial.is_patient ? 2 * WAIT_MS_MAX : WAIT_MS_MAX;
+    if (run.trial.is_patient)
+        line->site->process->options.request_timeout_ns = 2 * wait_ms_max * NS_PER_MS;
+    if (*asked_ns != 0 && world->now_ns - *asked_ns > wait_ms_max * NS_PER_MS)
+        world_fail(world, "REPLY", "a write has waited for %d ms", wait_ms_max);
     (void)line_connects(line);
-    bool lacks_group = run.trial.two_groups && !run.has_group;
+    bool lacks_group = (run.trial.two_groups || run.trial.is_crowded) && !run.has_group;
     if (*asked_ns != 0 || !line_is_open(line) || (lacks_group && line->number > 0))
         return;
     *asked_ns = world->now_ns;
-    if (lacks_group)
+    if (lacks_group && run.trial.is_crowded) {
+        line_say(line, "GROUP.CREATE g%u PROTOCOL %s PREFIX %02u:\n", run.crowd, run.trial.protocol, run.crowd);
+        run.crowd++;
+    } else if (lacks_group) {
         line_say(line, "GROUP.CREATE b PROTOCOL %s PREFIX b:\n", run.trial.is_mixed ? "raft" : run.trial.protocol);
-    else
+    } else if (run.trial.splits && !run.has_split && world->now_ns > 2 * NS_PER_S) {
+        line_say(line, "SHARD.SPLIT default\n");
+        run.has_split = true;
+    } else {
         write_value(world, line);
+    }
 }
 
 static uint64_t log_bytes(const struct world_disk *disk)
@@ -109,6 +127,8 @@ static void watch_slow_node(struct world *world, struct process *process)
     run.checkpoints = node_counters(process->node)->checkpoints;
     if (run.excess_bytes < process->node->log_excess_bytes)
         run.excess_bytes = process->node->log_excess_bytes;
+    if (run.backlog_bytes < process->node->backlog.held_bytes)
+        run.backlog_bytes = process->node->backlog.held_bytes;
     if (run.trial.is_mixed && run.trial.slow != PBFT_MEMBERS)
         return; /* it must store what the faster nodes accept */
     /* The others go on without a slow follower or learner, so it gets a whole window in each group. */
@@ -116,7 +136,8 @@ static void watch_slow_node(struct world *world, struct process *process)
     uint64_t under_way = lags ? (1u + run.trial.two_groups) * WINDOW_BYTES : 2 * SITE_LINES * VALUE_BYTES;
     uint64_t bytes = log_bytes(&process->disk);
     uint64_t seconds = run.trial.slow_ms != 0 ? (uint64_t)(world->now_ns / NS_PER_S) : 0;
-    if (bytes > LOG_BYTES + SLACK_BYTES + under_way + seconds * SEGMENT_BYTES)
+    uint64_t size = run.trial.is_crowded || run.has_split ? LOG_BYTES + LOG_BYTES / 2 : LOG_BYTES;
+    if (bytes > size + SLACK_BYTES + under_way + seconds * SEGMENT_BYTES)
         world_fail(world, "LOG-SIZE", "node %u has %llu bytes of log", process->id, (unsigned long long)bytes);
 }
 
@@ -142,11 +163,11 @@ static struct world_result try(struct trial trial)
 {
     struct world_options options = sites_calm();
     options.protocol = protocol_find(trial.protocol);
-    options.time_ns = RUN_S * NS_PER_S;
+    options.time_ns = (trial.is_crowded ? 2 * RUN_S : RUN_S) * NS_PER_S;
     options.rules_off[0] = trial.rule_off;
-    if (trial.two_groups) {
+    if (trial.two_groups || trial.is_crowded || trial.splits) {
         options.service = &kv_groups_service;
-        options.groups_max = 2;
+        options.groups_max = trial.is_crowded ? 1 + CROWD : 2;
     }
     options.checkpoint_interval = 1024; /* as in production, the log is full long before a regular checkpoint */
     options.gateways = trial.writer == GATEWAY_PLACE;
@@ -206,6 +227,29 @@ static void two_groups_share_the_log(void **state)
     expect_bounded((struct trial){.slow = VOTERS, .two_groups = true});
 }
 
+static void many_groups_take_turns(void **state)
+{
+    (void)state;
+    expect_bounded((struct trial){.slow = LEADER, .is_crowded = true});
+}
+
+static void writes_wait_for_a_split_that_copies_slowly(void **state)
+{
+    (void)state;
+    assert_string_equal(try((struct trial){.protocol = "raft", .slow = VOTERS, .splits = true}).sentence, "");
+    assert_true(run.backlog_bytes >= SEGMENT_BYTES);
+}
+
+/* A write may lie behind two held segments, of which one is released in each second. */
+static void writes_go_on_while_the_checkpoints_of_many_groups_hang(void **state)
+{
+    (void)state;
+    const struct trial trial = {
+        .protocol = "raft", .slow = LEADER, .slow_ms = 60000, .is_crowded = true, .is_patient = true};
+    assert_string_equal(try(trial).sentence, "");
+    assert_true(run.backlog_bytes >= SEGMENT_BYTES && run.checkpoints == 0);
+}
+
 /* The log outgrows its size then, but slowly. */
 static void writes_go_on_while_a_checkpoint_hangs(void **state)
 {
@@ -260,6 +304,9 @@ int main(void)
         cmocka_unit_test(only_a_follower_is_slow),
         cmocka_unit_test(only_a_learner_is_slow),
         cmocka_unit_test(two_groups_share_the_log),
+        cmocka_unit_test(many_groups_take_turns),
+        cmocka_unit_test(writes_wait_for_a_split_that_copies_slowly),
+        cmocka_unit_test(writes_go_on_while_the_checkpoints_of_many_groups_hang),
         cmocka_unit_test(writes_go_on_while_a_checkpoint_hangs),
         cmocka_unit_test(a_group_whose_whole_log_is_beyond_the_allowance_is_held_too),
         cmocka_unit_test(pbft_holds_the_clients_of_a_member),

@@ -2,10 +2,12 @@
 #include "node/node_admission.h"
 
 #include "node/kernel/node_lane.h"
+#include "node/kernel/node_parts.h"
 #include "node/node_shards.h"
 
 enum { WINDOW_MESSAGES = 16 }; /* twice what a leader sends ahead (PACING_FULL_FLIGHTS), so it never runs dry */
 enum { LOG_SHARE = 16, LOG_SHARE_BYTES_MIN = 1 << 20 };
+enum { NODE_SHARES = 2 }; /* for all groups together */
 
 /* Back-pressure holds writes back only when they are in the log already, those of all nodes. */
 static uint64_t log_share_bytes(const struct node *node)
@@ -34,6 +36,42 @@ static bool is_being_answered(const struct member *member, const struct lane *la
     return member->node->now_ns - since_ns < node_request_timeout_ns(member->node) / 2;
 }
 
+/* A group in an outage, or with one huge update, must not keep out the updates of the others. */
+static uint64_t bytes_counted(const struct member *member)
+{
+    const struct lane *lane = &member->lanes[0];
+    if (lane->admitted_bytes == 0 || !is_being_answered(member, lane) ||
+        !node_knows_orderer(member->node, member->spec->group))
+        return 0;
+    uint64_t most = member_admission_bytes(member);
+    return lane->admitted_bytes < most ? lane->admitted_bytes : most;
+}
+
+void node_count_admitted(struct node *node)
+{
+    if (node->admitted_bytes == 0)
+        return;
+    uint64_t bytes = 0;
+    for (const struct member *member = node->awake; member != NULL; member = member->rest.next)
+        bytes += bytes_counted(member);
+    const struct member *remote;
+    FOR_PARTS_WITH(remote_at, for (uint32_t i = 0; (remote = part->remote_at(node, i)) != NULL; i++)
+                                  bytes += bytes_counted(remote));
+    node->admitted_bytes = bytes;
+}
+
+/* All groups share the log, so they share a limit too. It is higher for a group that has nothing under way, and higher
+ * again if that is no shard, so that the clients of shards cannot keep out those of other fronts. */
+static bool has_share(const struct member *member, const struct lane *lane)
+{
+    const struct node *node = member->node;
+    uint64_t shares = NODE_SHARES;
+    if (lane->admitted_bytes == 0)
+        shares += member->spec->is_shard ? 1 : 2;
+    return lane->admitted_bytes < member_admission_bytes(member) &&
+           node->admitted_bytes / shares < log_share_bytes(node);
+}
+
 /* Only a request in the lane has a deadline. So in an outage all are admitted, a bundle in each turn. */
 bool node_admits_update(const struct node *node, uint32_t group)
 {
@@ -43,6 +81,6 @@ bool node_admits_update(const struct node *node, uint32_t group)
     const struct lane *lane = &member->lanes[0];
     if (lane->building_count > 0 && lane->building.size >= member->spec->tuning.append_bytes_max)
         return false;
-    return lane->admitted_bytes < member_admission_bytes(member) || !node_knows_orderer(node, group) ||
-           !is_being_answered(member, lane);
+    return has_share(member, lane) || !node_knows_orderer(node, group) ||
+           (lane->admitted_bytes > 0 && !is_being_answered(member, lane));
 }

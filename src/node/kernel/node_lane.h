@@ -21,6 +21,8 @@ uint64_t node_under_way_bytes_max(const struct node *node);
 
 /* The admitted bytes from which on clients' updates have to wait (node_admission.c). */
 uint64_t member_admission_bytes(const struct member *member);
+/* Sets node.admitted_bytes anew, at the end of a turn. */
+void node_count_admitted(struct node *node);
 /* How long the lane waits for an answer before it hands its bundles in again. */
 int64_t lane_patience_ns(const struct member *member, const struct lane *lane);
 

@@ -36,11 +36,6 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-static uint64_t beyond(uint64_t bytes, uint64_t allowed)
-{
-    return bytes > allowed ? bytes - allowed : 0;
-}
-
 static uint64_t share(uint64_t steps, uint64_t done, uint64_t all)
 {
     return done < all ? steps * done / all : steps;
@@ -69,7 +64,7 @@ static uint64_t bytes_for_time(const struct member *member)
 static uint64_t lead_bytes(const struct member *member)
 {
     uint64_t for_progress = member_log_growth(member) / 2 * steps_done(&member->checkpointing) / STEPS;
-    return larger(member->checkpointing.lead_bytes, beyond(for_progress, bytes_for_time(member)));
+    return larger(member->checkpointing.lead_bytes, bytes_beyond(for_progress, bytes_for_time(member)));
 }
 
 uint64_t member_log_excess(const struct member *member)
@@ -85,8 +80,8 @@ uint64_t member_log_excess(const struct member *member)
     uint64_t length = wal_bytes_from(node->wal, member->spec->group, member->checkpoint_head.keep_from);
     uint64_t grown = wal_bytes_from(node->wal, member->spec->group, state->began_position);
     uint64_t unearned = larger(start, member->service->bytes_used(member->service_self)) + half;
-    uint64_t excess = beyond(length, unearned + earned);
-    uint64_t most = beyond(grown, segment + earned); /* the segment in which it began was there before */
+    uint64_t excess = bytes_beyond(length, unearned + earned);
+    uint64_t most = bytes_beyond(grown, segment + earned); /* the segment in which it began was there before */
     return excess < most ? excess : most;
 }
 

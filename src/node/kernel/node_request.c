@@ -180,6 +180,7 @@ void node_request_commit(struct node *node, uint32_t group, bool read, uint64_t 
     if (!read && size > ADMISSION_EXEMPT_BYTES) {
         pending->admitted_bytes = (uint32_t)size;
         lane->admitted_bytes += pending->admitted_bytes;
+        node->admitted_bytes += pending->admitted_bytes;
     }
     lane->next_number++;
     lane->building_count++;

@@ -366,6 +366,7 @@ struct member {
     uint8_t guests_want;
     bool has_stream;       /* what it delivers can be read again (node_stream.h) */
     bool log_is_held;      /* a reader of it keeps records that the checkpoint has made needless */
+    bool log_awaits_split; /* that reader is a new shard on this node, and it is advancing */
     uint64_t passed_over;  /* commands since the start that had an index but did not execute: duplicates, mostly */
     uint64_t held_after;   /* a part holds back the deliveries behind this index, up to state_index; 0: none */
     bool releasing;        /* they are being executed now */
@@ -475,6 +476,11 @@ struct node {
     uint64_t urged_turn;                          /* which is this one */
     uint64_t log_excess_bytes; /* so much at the end of the log waits for a checkpoint (node_pressure.c) */
     uint64_t log_proven_bytes; /* of those, the segments that records of PBFT began */
+    struct backlog {           /* as it was when it was last measured (node_backlog.c) */
+        uint64_t bytes, held_bytes, log_bytes;
+        int64_t looked_ns;
+    } backlog;
+    uint64_t admitted_bytes; /* of the large updates that are under way in all groups (node_admission.c) */
     struct heap *heap;
     struct disk *disk;
     struct wal *wal;

@@ -8,6 +8,7 @@
 #include "node/kernel/node_ahead.h"
 #include "node/kernel/node_assembly.h"
 #include "node/kernel/node_crowd.h"
+#include "node/kernel/node_lane.h"
 #include "node/kernel/node_merge.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_pressure.h"
@@ -561,6 +562,7 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
     parts_on_node(node, TURN_HOSTING);
     node_kept_turn(node);
     node_measure_excess(node);
+    node_measure_backlog(node);
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         if (member_stays_calm(member))
             continue;
@@ -583,6 +585,7 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
     parts_on_node(node, TURN_DELIVERED);
     parts_on_node(node, TURN_RECORDING);
     parts_on_node(node, TURN_ENDS);
+    node_count_admitted(node);
     wal_shed(node->wal);
 }
 

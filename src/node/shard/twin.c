@@ -94,7 +94,7 @@ static bool can_copy_checkpoint(const struct member *twin, const struct member *
 bool twin_has_taken_all(const struct member *twin, struct member *parent)
 {
     return twin->state_index >= parent->state_index || split_is_settled(splitting_of(twin)->shard, twin->spec->group) ||
-           (member_stream_take(parent, twin->state_index, 0, &(struct buffer){0}) != OK &&
+           (member_stream_take(parent, twin, twin->state_index, 0, &(struct buffer){0}) != OK &&
             !can_copy_checkpoint(twin, parent));
 }
 
@@ -114,7 +114,7 @@ static enum piece learn_piece(struct member *twin, struct member *parent, size_t
     struct stream_delivery delivery;
     if (twin->state_index == 0) /* the log begins with the first group's founders as members */
         member_seat_by_state(twin);
-    int error = member_stream_take(parent, twin->state_index, size, &bytes);
+    int error = member_stream_take(parent, twin, twin->state_index, size, &bytes);
     enum piece piece = error != OK ? PIECE_GONE : bytes.size == 0 ? PIECE_ON_DISK : PIECE_LEARNT;
     for (struct span rest = buffer_span(&bytes);
          member_steps(twin) < steps_end && takes_more(twin) && stream_next(&rest, &delivery);)
@@ -220,7 +220,9 @@ void twin_turn(struct member *twin)
         return;
     }
     if (twin->adopting.phase != ADOPT_NONE) /* the parent is to keep what follows the checkpoint */
-        (void)node_stream_read(twin->node, parent->spec->group, twin->adopting.index, 0, &(struct buffer){0});
+        (void)member_stream_take(parent, twin, twin->adopting.index, 0, &(struct buffer){0});
+    else if (twin->state_index > 0 && twin->cutting.held_from != 0 && !member_may_learn(twin)) /* it will go on soon */
+        (void)member_stream_take(parent, twin, twin->state_index, 0, &(struct buffer){0});
     else if (is_behind(twin, parent) && !awaits_checkpoint(twin, parent) && !awaits_room(twin, parent))
         owed = learn_stream(twin, parent, seen != 0 && parent->state_index > seen ? parent->state_index - seen : 0,
                             member_steps(parent) - splitting_of(twin)->parent_steps);

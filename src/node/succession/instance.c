@@ -158,7 +158,7 @@ bool member_may_begin(const struct member *member, const struct roster *known)
 static void hold_for_former_members(struct member *member)
 {
     if (member->spec->is_shard && member->spec->instance > 1)
-        (void)member_trail_read(member, NULL, member->checkpoint_index, 0, &(struct buffer){0});
+        member_trail_linger(member);
 }
 
 static void begin(struct member *member, const struct roster *known)

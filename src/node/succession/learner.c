@@ -6,6 +6,7 @@
  * before it. */
 #include "base/time.h"
 #include "node/kernel/node_parts.h"
+#include "node/kernel/node_pressure.h"
 #include "node/node_maxmemory.h"
 #include "node/succession/succession_internal.h"
 
@@ -39,14 +40,10 @@ void member_store_and_learn(struct member *member, const struct stream_delivery 
     member_learn(member, delivery, member_store_own(member, RECORD_LEARNT, delivery->whole));
 }
 
-static bool has_ancestors_state(const struct member *member)
-{
-    return member->spec->is_shard && !member->role->holds_copy;
-}
-
 static bool lacks_room_for(const struct member *member, uint64_t checkpoint_bytes)
 {
-    return has_ancestors_state(member) && !node_twin_can_receive(member->node, member->spec->group, checkpoint_bytes);
+    return member_has_ancestors_state(member) &&
+           !node_twin_can_receive(member->node, member->spec->group, checkpoint_bytes);
 }
 
 static bool lacks_room(const struct member *member)
@@ -76,11 +73,11 @@ static uint64_t bytes_behind(const struct member *member, const struct member *o
 static bool awaits_other_shard(const struct member *member)
 {
     const struct node *node = member->node;
-    if (!has_ancestors_state(member) || node->options->memory_bytes == 0)
+    if (!member_has_ancestors_state(member) || node->options->memory_bytes == 0)
         return false;
     for (uint32_t i = 0; i < node->member_count && node->members[i] != member; i++) {
         const struct member *other = node->members[i];
-        if (has_ancestors_state(other) && is_listed(other) && other->state_index > 0 &&
+        if (member_has_ancestors_state(other) && is_listed(other) && other->state_index > 0 &&
             !(member->spec->group < other->spec->group && lacks_room(other)))
             return node_data_bytes(node) + bytes_behind(member, other) > node->options->memory_bytes / 2;
     }

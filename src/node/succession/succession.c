@@ -174,8 +174,8 @@ void member_succession_turn(struct member *member)
     struct node *node = member->node;
     if (state->awaited)
         member_serve_learners(member);
-    if (succession_of(member)->trail.release_ns != 0 && succession_of(member)->trail.release_ns <= node->now_ns)
-        member_trail_release(member);
+    if (state->trail.release_ns != 0)
+        member_trail_review(member);
     if (state->next_ns > node->now_ns && !member->instance.stopped && !member_learns(member))
         return;
     const struct roster *known = node_known_roster(node, member->spec->group);

@@ -13,8 +13,10 @@ void member_learn(struct member *member, const struct stream_delivery *delivery,
 /* The same for a delivery that is stored first; and whether the log has room for more of them now. */
 void member_store_and_learn(struct member *member, const struct stream_delivery *delivery);
 bool member_may_learn(const struct member *member);
-/* node_stream_read without waiting for the disk. It appends less, or nothing, while the log is being fetched. */
-int member_stream_take(struct member *member, uint64_t after, size_t bytes, struct buffer *out);
+/* node_stream_read for a new shard on this node, whose hold ends with its split. It does not wait for the disk, so it
+ * appends less, or nothing, while the log is being fetched. */
+int member_stream_take(struct member *member, const struct member *shard, uint64_t after, size_t bytes,
+                       struct buffer *out);
 /* A few bytes of log can be seconds of work, as with scripts. So a learner of a shard, whose node serves clients
  * meanwhile, catches up by about so many steps (contract/memory.h) at a time. */
 enum { LEARN_PIECE_STEPS = 500000 };

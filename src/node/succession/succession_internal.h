@@ -193,6 +193,10 @@ bool member_replay(struct member *member);
 void member_trail_add(struct member *member, const struct effect_deliver *deliver);
 /* After a checkpoint: records before it go, unless somebody reads the stream there. */
 void member_trail_release(struct member *member);
+/* The same, if holds may have ended since. */
+void member_trail_review(struct member *member);
+/* Keeps what follows the checkpoint for STREAM_HOLD_S, unless the log gets too long. */
+void member_trail_linger(struct member *member);
 /* node_stream_read for a fellow, who has one hold and displaces no other. It gets nothing until reader->cold_ns if the
  * log must be read from the disk for it. `out` may hold what was gathered for its batch so far. */
 int member_trail_read(struct member *member, struct fellow *reader, uint64_t after, size_t bytes, struct buffer *out);

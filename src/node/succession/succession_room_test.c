@@ -1,4 +1,6 @@
 /* Real cores in several groups that share a tight disk, and a limit on open checkpoints (kernel/node_log_size.c). */
+#include "node/node_admission.h"
+#include "node/node_shards.h"
 #include "node/succession/succession_groups_testing.h"
 
 enum { SEGMENT = 64 << 10, LOG = 16 * SEGMENT, VALUE = 8000, GROUPS_MAX = DIRECTORY_GROUPS_FEW + 1 };
@@ -99,6 +101,51 @@ static void a_log_beyond_its_size_leaves_room_for_all_groups(void **state)
     assert_takes_writes();
 }
 
+static void a_split_holds_no_log_once_it_is_over(void **state)
+{
+    (void)state;
+    begin("raft", 3, SEGMENT, SIZE_MAX);
+    assert_true(set(DEFAULT, 0));
+    assert_true(node_shard_split(node_at(1), DEFAULT, 0, ++cookie, why));
+    assert_int_equal(answer_at(1)[0], '+');
+    pass(500);
+    assert_int_equal(node_directory(node_at(1))->shard_count, 1);
+    for (uint32_t i = 0; i < 3 * LOG / VALUE; i++) {
+        assert_true(set(1, 0));
+        for (uint32_t id = 1; id <= 3; id++)
+            assert_in_range(wal_counters(node_at(id)->wal)->segment_bytes, 0, LOG + LOG / 2);
+    }
+}
+
+static bool loses_all(struct bench *unused, const struct header *header)
+{
+    (void)unused;
+    return header->kind != HEADER_NODE;
+}
+
+/* Each update is all that one group may have under way. */
+static void all_groups_share_a_limit_on_large_updates(void **state)
+{
+    static const uint8_t value[LOG];
+    (void)state;
+    begin("raft", 3, SEGMENT, SIZE_MAX);
+    create_groups(5);
+    for (uint32_t to = 1; to <= 5; to++)
+        assert_true(set(to, 0));
+    bench->lose = loses_all;
+    for (uint32_t to = 1; to <= 4; to++) {
+        assert_true(node_admits_update(node_at(1), to));
+        submit(1, to, OP_SET, (struct span[]){span_string("k"), span_of(value, sizeof value)}, 2);
+        machine_turn(bench_machine(bench, 1));
+    }
+    assert_true(node_knows_orderer(node_at(1), 5));
+    assert_false(node_admits_update(node_at(1), 5));
+    /* Groups that get no answers do not keep the others out for long. */
+    bench->now_ns += node_request_timeout_ns(node_at(1)) / 2;
+    machine_turn(bench_machine(bench, 1));
+    assert_int_equal(node_at(1)->admitted_bytes, 0);
+}
+
 static bool loses_votes_of_successors(struct bench *unused, const struct header *header)
 {
     (void)unused;
@@ -139,6 +186,8 @@ int main(void)
         cmocka_unit_test_teardown(a_log_of_one_large_segment_gets_another, tear_down),
         cmocka_unit_test_teardown(growing_data_is_refused_only_without_room_for_three_checkpoints, tear_down),
         cmocka_unit_test_teardown(a_log_beyond_its_size_leaves_room_for_all_groups, tear_down),
+        cmocka_unit_test_teardown(a_split_holds_no_log_once_it_is_over, tear_down),
+        cmocka_unit_test_teardown(all_groups_share_a_limit_on_large_updates, tear_down),
         cmocka_unit_test_teardown(many_groups_take_turns_to_save_the_state_at_their_stop, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,8 @@ enum { TRAIL_HOLDS_MAX = 32 };
 struct trail_hold {
     uint64_t after, read_to;
     int64_t until_ns;
+    uint32_t shard;   /* not 0: the reader is that new shard on this node */
+    bool is_optional; /* a checkpoint would serve the reader too */
 };
 
 /* Where the bundles lie that were delivered since the last checkpoint. */
@@ -21,6 +23,7 @@ struct trail {
     uint64_t stored_index;                    /* up to here the log tells the steps */
     struct trail_hold holds[TRAIL_HOLDS_MAX]; /* of readers that are no fellows */
     int64_t release_ns; /* records are held beyond the checkpoint until then at least; 0: none are */
+    uint64_t log_bytes; /* of the whole log, when that was decided */
 };
 
 /* Replicated, like the sessions. */

@@ -5,11 +5,13 @@
 #include "base/array.h"
 #include "base/panic.h"
 #include "base/time.h"
+#include "node/kernel/node_pressure.h"
 #include "node/succession/succession_internal.h"
 #include "storage/wal_cold.h"
 
 enum { STEP_SIZE_MAX = 30, HELD_MEMORY_SHARE = 16, HELD_BYTES_MAX = 1 << 30 /* beside as many as the data has */ };
 enum { COLD_PAUSE_MS = 4, COLD_PAUSE_MS_MAX = 100, COLD_PAUSE_SYNCS = 4, FETCH_POLL_MS = 1 };
+enum { SPLIT_REVIEW_MS = 10 };
 
 void member_trail_add(struct member *member, const struct effect_deliver *deliver)
 {
@@ -37,11 +39,19 @@ static uint32_t place_after(const struct trail *trail, uint64_t index)
 /* ---- holding ---- */
 
 /* A reader that goes on takes its hold along; one that has read nothing keeps its own. */
-static void hold(struct member *member, struct fellow *reader, uint64_t after, uint64_t read_to)
+static bool is_same_reader(const struct trail_hold *old, const struct trail_hold *next)
+{
+    if (old->shard != 0 || next->shard != 0 || old->is_optional != next->is_optional)
+        return old->shard != 0 && old->shard == next->shard;
+    return next->read_to == 0 ? old->read_to == 0 && old->after == next->after
+                              : old->after <= next->after && next->after <= old->read_to;
+}
+
+static void hold(struct member *member, struct fellow *reader, struct trail_hold next)
 {
     struct trail_hold *holds = succession_of(member)->trail.holds, *chosen = holds;
     for (struct trail_hold *at = holds; at < holds + TRAIL_HOLDS_MAX; at++) {
-        if (read_to == 0 ? at->read_to == 0 && at->after == after : at->after <= after && after <= at->read_to) {
+        if (is_same_reader(at, &next)) {
             chosen = at;
             break;
         }
@@ -50,7 +60,13 @@ static void hold(struct member *member, struct fellow *reader, uint64_t after, u
     }
     if (reader != NULL)
         chosen = &reader->hold;
-    *chosen = (struct trail_hold){after, read_to, member->node->now_ns + STREAM_HOLD_S * NS_PER_S};
+    next.until_ns = member->node->now_ns + STREAM_HOLD_S * NS_PER_S;
+    *chosen = next;
+}
+
+void member_trail_linger(struct member *member)
+{
+    hold(member, NULL, (struct trail_hold){.after = member->checkpoint_index, .is_optional = true});
 }
 
 static bool log_is_within(const struct member *member, uint64_t bytes)
@@ -79,26 +95,61 @@ static bool has_room_after(const struct member *member, uint64_t after)
                                         HELD_BYTES_MAX + member->service->bytes_used(member->service_self);
 }
 
-static uint64_t held_after(const struct member *member)
+static bool split_is_over(const struct member *member, const struct trail_hold *hold)
 {
+    const struct member *shard = node_member_of(member->node, hold->shard);
+    return shard == NULL || !member_has_ancestors_state(shard);
+}
+
+/* Has a new shard read within the last second? One that waits, as for memory, can begin again from a checkpoint. */
+static bool split_advances(const struct member *member, const struct trail_hold *hold)
+{
+    return hold->shard != 0 && hold->until_ns - member->node->now_ns > (STREAM_HOLD_S - 1) * NS_PER_S;
+}
+
+static bool holds_optional(const struct member *member)
+{
+    uint64_t log_bytes = member->node->options->log_bytes;
+    return log_bytes == 0 || log_is_within(member, log_bytes) || log_is_within(member, node_data_bytes(member->node));
+}
+
+/* The members of a new shard ask each other until their cores begin, and do not say when they are done. Such a hold is
+ * optional, since a member can begin its core from a checkpoint too. */
+static bool is_needed(const struct member *member, const struct trail_hold *hold, const struct fellow *reader)
+{
+    if (hold->shard != 0 && split_is_over(member, hold))
+        return false;
+    if (reader != NULL && reader->follows && !holds_for_followers(member))
+        return false;
+    bool is_of_member = reader != NULL && member->spec->is_shard && !member_learns(member) &&
+                        spec_member_place(member->spec, reader->node) >= 0;
+    bool is_optional = hold->is_optional || is_of_member || (hold->shard != 0 && !split_advances(member, hold));
+    return (!is_optional || holds_optional(member)) && has_room_after(member, hold->after);
+}
+
+/* The one that keeps most. NULL: none keeps anything before the checkpoint. */
+static const struct trail_hold *oldest_hold(const struct member *member)
+{
+    const struct trail_hold *oldest = NULL;
     const struct node *node = member->node;
     uint64_t after = member->checkpoint_index;
     const struct succession *state = succession_of(member);
     for (uint32_t i = 0; i < TRAIL_HOLDS_MAX + state->fellow_count; i++) {
-        const struct trail_hold *at = i < TRAIL_HOLDS_MAX ? &state->trail.holds[i]
-                                                          : &state->fellows[i - TRAIL_HOLDS_MAX].hold;
-        bool follows = i >= TRAIL_HOLDS_MAX && state->fellows[i - TRAIL_HOLDS_MAX].follows;
-        if (at->until_ns > node->now_ns && at->after < after && (!follows || holds_for_followers(member)) &&
-            has_room_after(member, at->after))
+        const struct fellow *reader = i < TRAIL_HOLDS_MAX ? NULL : &state->fellows[i - TRAIL_HOLDS_MAX];
+        const struct trail_hold *at = reader != NULL ? &reader->hold : &state->trail.holds[i];
+        if (at->until_ns > node->now_ns && at->after < after && is_needed(member, at, reader)) {
+            oldest = at;
             after = at->after;
+        }
     }
-    return wal_is_short(node->wal) ? member->checkpoint_index : after;
+    return wal_is_short(node->wal) ? NULL : oldest;
 }
 
 void member_trail_release(struct member *member)
 {
     struct trail *trail = &succession_of(member)->trail;
-    uint32_t gone = place_after(trail, held_after(member));
+    const struct trail_hold *oldest = oldest_hold(member);
+    uint32_t gone = place_after(trail, oldest != NULL ? oldest->after : member->checkpoint_index);
     trail->count -= gone;
     if (gone > 0)
         memmove(trail->steps, trail->steps + gone, trail->count * sizeof *trail->steps);
@@ -107,9 +158,22 @@ void member_trail_release(struct member *member)
     for (uint32_t i = 0; i < held; i++)
         if (trail->steps[i].position != 0 && trail->steps[i].position < keep_from)
             keep_from = trail->steps[i].position;
-    trail->release_ns = held > 0 ? member->node->now_ns + NS_PER_S : 0;
     member->log_is_held = held > 0;
+    member->log_awaits_split = held > 0 && oldest != NULL && split_advances(member, oldest);
+    int64_t review_ns = member->log_awaits_split ? SPLIT_REVIEW_MS * NS_PER_MS : NS_PER_S;
+    trail->release_ns = held > 0 ? member->node->now_ns + review_ns : 0;
     wal_release(member->node->wal, member->spec->group, keep_from);
+    trail->log_bytes = wal_counters(member->node->wal)->segment_bytes;
+}
+
+/* Large writes can add several times the log's size in a second. */
+void member_trail_review(struct member *member)
+{
+    const struct node *node = member->node;
+    const struct trail *trail = &succession_of(member)->trail;
+    uint64_t log = wal_counters(node->wal)->segment_bytes;
+    if (trail->release_ns <= node->now_ns || (log != trail->log_bytes && log > node->options->log_bytes))
+        member_trail_release(member);
 }
 
 /* ---- the stream ---- */
@@ -194,7 +258,8 @@ static bool may_read(struct member *member, struct fellow *reader, const struct 
     return is_there;
 }
 
-static int read_steps(struct member *member, struct fellow *reader, bool can_wait, uint64_t after, size_t bytes,
+/* The reader is a fellow, or a new shard, or neither. Only those two can wait for the disk. */
+static int read_steps(struct member *member, struct fellow *reader, uint32_t shard, uint64_t after, size_t bytes,
                       struct buffer *out)
 {
     const struct trail *trail = &succession_of(member)->trail;
@@ -205,31 +270,33 @@ static int read_steps(struct member *member, struct fellow *reader, bool can_wai
         bool is_first = reader != NULL ? out->size == 0 : place == first;
         if (!is_first && wal_record_size(member->node->wal, member->spec->group, trail->steps[place].position) > bytes)
             break; /* a large one goes alone */
-        if (can_wait && !may_read(member, reader, &trail->steps[place], is_first))
+        if ((reader != NULL || shard != 0) && !may_read(member, reader, &trail->steps[place], is_first))
             break;
         int error = append_delivery(member, &trail->steps[place], out);
         if (error < 0)
             return error;
     }
     uint64_t read_to = place < trail->count ? trail->steps[place].index - 1 : member->state_index;
-    hold(member, reader, after, bytes == 0 ? 0 : read_to > after ? read_to : after);
+    read_to = bytes == 0 ? 0 : read_to > after ? read_to : after;
+    hold(member, reader, (struct trail_hold){.after = after, .read_to = read_to, .shard = shard});
     return OK;
 }
 
 int node_stream_read(struct node *node, uint32_t group, uint64_t after, size_t bytes, struct buffer *out)
 {
     struct member *member = node_member_of(node, group);
-    return member != NULL && member->has_stream ? read_steps(member, NULL, false, after, bytes, out) : ERROR_NOT_FOUND;
+    return member != NULL && member->has_stream ? read_steps(member, NULL, 0, after, bytes, out) : ERROR_NOT_FOUND;
 }
 
-int member_stream_take(struct member *member, uint64_t after, size_t bytes, struct buffer *out)
+int member_stream_take(struct member *member, const struct member *shard, uint64_t after, size_t bytes,
+                       struct buffer *out)
 {
-    return member->has_stream ? read_steps(member, NULL, true, after, bytes, out) : ERROR_NOT_FOUND;
+    return member->has_stream ? read_steps(member, NULL, shard->spec->group, after, bytes, out) : ERROR_NOT_FOUND;
 }
 
 int member_trail_read(struct member *member, struct fellow *reader, uint64_t after, size_t bytes, struct buffer *out)
 {
-    return read_steps(member, reader, true, after, bytes, out);
+    return read_steps(member, reader, 0, after, bytes, out);
 }
 
 /* ---- as a record ---- */
