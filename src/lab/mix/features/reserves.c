@@ -26,6 +26,7 @@ static struct {
     bool is_used[USERS];
     uint32_t items[USERS]; /* that it has taken; they are numbered from 0 */
     enum { FILLS, IS_FULL, EMPTIES, IS_EMPTY } phase;
+    uint32_t filled; /* the filler's items at the last moment */
     bool was_full;
     struct line *line; /* that waits for a reply, or NULL */
     bool counts;       /* that reply is the number of the keys */
@@ -209,8 +210,10 @@ static void act(struct mix *mix)
             use(mix->world, user);
     if (run.phase == IS_FULL && first_starved() == USERS && run.line == NULL)
         run.phase = EMPTIES;
-    if (run.phase == EMPTIES)
-        mix->backlog_ns = mix->world->now_ns; /* the other features may have waited for the memory */
+    /* Distant nodes can take a minute to fill up. While the data is deleted, the other features may wait for it. */
+    if (run.phase == EMPTIES || (run.phase == FILLS && run.items[run.filler] > run.filled))
+        mix->backlog_ns = mix->world->now_ns;
+    run.filled = run.items[run.filler];
 }
 
 static bool has_occurred(const struct mix *mix)
