@@ -74,9 +74,9 @@ struct etcd_call {
     uint64_t users_stamp, rights_stamp; /* the same: of the users that have admitted a call that lasts; else 0 */
     int64_t judged_revision; /* at which the rights on the keys of its lease were judged; 0: they need not be */
     enum { SIGNER_UNSOUGHT, SIGNER_AWAITED, SIGNER_SOUGHT } signer_search; /* of its token (auth/login.h) */
-    bool has_credit;         /* it may send a large request before that search is over */
-    bool hears_late;         /* the method gets the answers to its asks even when the call is over */
-    bool paused;             /* the method takes no request now. It wakes the call after it has cleared this */
+    bool has_credit; /* it may send a large request before that search is over */
+    bool hears_late; /* the method gets the answers to its asks even when the call is over */
+    bool paused;     /* the method takes no request now. It wakes the call after it has cleared this */
 
     /* The rest is etcd_call.c's. */
     bool taken, input_over, finished, closed, holds;

@@ -102,8 +102,8 @@ struct etcd_front {
     struct watch_feed *feed;
     struct names_compactor history;
     const int64_t *cluster_history; /* front_setup.etcd_history */
-    uint64_t history_index;    /* of the copy, when the length of its history was last looked at */
-    uint64_t requests, errors; /* messages that clients have sent; their calls that have failed */
+    uint64_t history_index;         /* of the copy, when the length of its history was last looked at */
+    uint64_t requests, errors;      /* messages that clients have sent; their calls that have failed */
 };
 
 static inline int64_t etcd_wall_ns(const struct etcd_front *front)

@@ -157,8 +157,8 @@ enum group_mark {
     MARK_INHERITED = 1 << 0,
     MARK_SETTINGS_DIFFER = 1 << 1, /* from those of `default`, at the last look (settings/settings_groups.c) */
     MARK_TELLING = 1 << 2,
-    MARK_UNBINDING = 1 << 4,      /* front_unbind_in_shards has asked it, */
-    MARK_UNBOUND = 1 << 5,        /* and has had an answer or an error */
+    MARK_UNBINDING = 1 << 4, /* front_unbind_in_shards has asked it, */
+    MARK_UNBOUND = 1 << 5,   /* and has had an answer or an error */
 };
 
 /* Transactions that have something to hand in (tx/coordinator.h). */
@@ -276,9 +276,9 @@ struct front {
     struct shared_settings heard, wished;       /* from `default`; by this node's options */
     uint64_t wished_places;                     /* bits: the names that those used */
     struct cluster_settings *cluster_settings;  /* settings/cluster_settings.h; may be NULL */
-    int64_t upkeep_ns;       /* none before */
-    bool upkeep_done;        /* all is told, or under way, */
-    uint64_t upkeep_changes; /* as of these node_group_changes */
+    int64_t upkeep_ns;                          /* none before */
+    bool upkeep_done;                           /* all is told, or under way, */
+    uint64_t upkeep_changes;                    /* as of these node_group_changes */
     struct access access;
 };
 

@@ -120,7 +120,7 @@ struct mqtt_front {
     uint32_t place_count, place_capacity, free_place;
     uint32_t connection_count;
     uint64_t accepted;
-    uint64_t claimed; /* by all connections */
+    uint64_t claimed;    /* by all connections */
     uint64_t turn_bytes; /* of backlogs, that have left since the last turn */
     uint32_t walkers;    /* connections that have walks */
 

@@ -158,7 +158,7 @@ enum placement_reason {
     PLACEMENT_NODE_FULL,
     PLACEMENT_COPY_COUNT,
     PLACEMENT_TOLERANCE, /* `default` survives fewer failures than were asked for */
-    PLACEMENT_DOMAINS, /* zones and machines */
+    PLACEMENT_DOMAINS,   /* zones and machines */
     PLACEMENT_LARGE,
     PLACEMENT_HOT,
     PLACEMENT_UNEVEN,

@@ -120,9 +120,9 @@ struct real_host {
 
     struct client_host more_hosts[CLIENT_HOSTS_MAX];
     uint32_t more_host_count;
-    uint64_t maxmemory_told; /* the value that was last compared with the node's memory */
+    uint64_t maxmemory_told;  /* the value that was last compared with the node's memory */
     bool options_note_failed; /* the last write of that file (host_options_note.h) */
-    bool only_checks;        /* real_host_check: no port is tried, since the running node has them */
+    bool only_checks;         /* real_host_check: no port is tried, since the running node has them */
 
     struct group_spec spec;
     char group_settings[SETTINGS_SIZE]; /* that it borrows */

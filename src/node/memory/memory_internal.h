@@ -50,7 +50,7 @@ struct node_grants {
     bool lacks_memory;      /* node_suspend.c */
     bool has_service_limit; /* node_limit_services */
     uint64_t service_limit;
-    int64_t fit_ns; /* grants are not fitted to the budget again before this */
+    int64_t fit_ns;                         /* grants are not fitted to the budget again before this */
     struct member *services[NODE_SERVICES]; /* NULL: it is not hosted */
 };
 

@@ -37,8 +37,8 @@ struct plan {
 /* Another node, to one that is filled by it or fills it. */
 struct fellow {
     uint32_t node;
-    bool waits;   /* for what follows */
-    bool follows; /* it had no seat when it asked last */
+    bool waits;            /* for what follows */
+    bool follows;          /* it had no seat when it asked last */
     uint32_t suspended_in; /* the instance in which it has said SAY_SUSPENDED; 0: none */
     uint64_t after;
     int64_t cold_ns;   /* when the log may be read from the disk for it; 0: it does not wait for that */
