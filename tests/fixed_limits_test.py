@@ -120,7 +120,7 @@ def default_argument(folder):
 
 
 def largest_argument(folder):
-    one_argument(folder, 512 * MIB, "--max-value-size", "512mb")
+    one_argument(folder, 512 * MIB, "--max-value-size", "512mb", "--election-timeout", "10s")
 
 
 def largest_reply(folder):
