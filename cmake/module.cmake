@@ -87,7 +87,7 @@ function(lockstep_program program)
 endfunction()
 
 # lockstep_fuzz_targets(DIR dir [DEPENDS module...]): each *_fuzz.c becomes a libFuzzer executable. One that
-# includes nothing above front/ does without those modules, which then need not be compiled.
+# includes nothing above front/resp/ does without those modules, which then need not be compiled.
 function(lockstep_fuzz_targets)
   cmake_parse_arguments(PARSE_ARGV 0 arg "" "DIR" "DEPENDS")
   file(GLOB files CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${arg_DIR}/*_fuzz.c)
@@ -100,7 +100,7 @@ function(lockstep_fuzz_targets)
     add_executable(${name} ${file})
     add_dependencies(fuzzers ${name})
     file(STRINGS ${file} above REGEX "^#include \".*/")
-    list(FILTER above EXCLUDE REGEX "\"(base|contract|placement|protocol|service|storage|node|access|front|testing)/")
+    list(FILTER above EXCLUDE REGEX "\"(base|contract|placement|protocol|service|storage|node|access|front/resp|testing)/")
     target_link_libraries(${name} PRIVATE lockstep_testing)
     if(above)
       target_link_libraries(${name} PRIVATE ${arg_DEPENDS})

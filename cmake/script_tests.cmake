@@ -98,7 +98,7 @@ function(script_test file line)
     FIXTURES_SETUP ${name} FIXTURES_REQUIRED "${fixtures}" ${skipping} ${properties})
 endfunction()
 
-file(GLOB files ${source}/tests/*.py ${source}/tests/*.sh ${source}/src/*/*_test.py)
+file(GLOB files ${source}/tests/*.py ${source}/tests/*.sh ${source}/src/front/*/*_test.py)
 foreach(file IN LISTS files)
   file(STRINGS ${file} lines REGEX "^# test: " ENCODING UTF-8)
   if(NOT lines AND file MATCHES "_test\\.(py|sh)$")

@@ -1,6 +1,6 @@
 /* The packed state of a connection, changed under a right checksum: each three bytes are a place and its new value.
  * Whatever is unpacked must be servable, and give all its memory back. */
-#include "front/handover/handover_testing.h"
+#include "front/resp/handover/handover_testing.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 #include "testing/fake_node.h"
-#include "front/resp_writer.h"
+#include "front/resp/core/resp_writer.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

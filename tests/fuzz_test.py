@@ -16,7 +16,7 @@ SOURCE = pathlib.Path(os.environ.get("LOCKSTEP_SOURCE") or pathlib.Path(__file__
 BUILD = pathlib.Path(os.environ.get("LOCKSTEP_BUILD") or SOURCE / "build-fuzz")
 SECONDS = int(os.environ.get("FUZZ_SECONDS", "10"))
 LARGE_TARGETS = ["resp", "peer", "peer_paxos", "peer_pbft", "wal", "kv"]
-TARGET_FILES = [*SOURCE.glob("fuzz/*_fuzz.c"), *SOURCE.glob("src/*/*_fuzz.c")]
+TARGET_FILES = [*SOURCE.glob("fuzz/*_fuzz.c"), *SOURCE.glob("src/front/*/*_fuzz.c")]
 SMALL_TARGETS = sorted({path.name.removesuffix("_fuzz.c") for path in TARGET_FILES} - {*LARGE_TARGETS, "canary"})
 CANARY_SECONDS = 60
 

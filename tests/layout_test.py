@@ -18,7 +18,7 @@ SOURCE = os.environ.get("LOCKSTEP_SOURCE") or os.path.dirname(os.path.dirname(os
 # The folders of the fronts. The self-test has one of its own.
 with open(os.path.join(SOURCE, "src/host/fronts/front_list.h"), encoding="utf-8") as front_list:
     FRONTS = re.findall(r'^FRONT\(\w+, "(\w+)"\)', front_list.read(), re.MULTILINE)
-FRONTS += ["pigeon"] if "--self-test" in sys.argv[1:] else []
+FRONTS = [f"front/{name}" for name in FRONTS + (["pigeon"] if "--self-test" in sys.argv[1:] else [])]
 
 # From the ground up. What stands in one line shares a floor.
 FLOORS = [
@@ -29,7 +29,7 @@ FLOORS = [
     ["storage", "group"],
     ["node"],
     ["access"],
-    FRONTS,
+    ["front"],
     ["host"],
     ["lab", "admin"],
     ["saga"],
@@ -162,6 +162,8 @@ def complaints_about(root, path):
         text = file.read()
     if TEST_NAME.search(path) and path.endswith(".c") and not path.endswith("_test.c") and floor != "testing":
         yield f"src/{path}: would be compiled into a library that is installed; move it to src/testing/"
+    if floor == "front" and not stranger_of(path, FRONTS):
+        yield f"src/{path}: belongs into the folder of a front that the list of fronts names"
     if os.path.dirname(path) == "protocol/consensus":
         yield f"src/{path}: belongs into one of the folders {', '.join(CONSENSUS)} or shared"
     for part in foreign_state(path, text):
@@ -183,7 +185,7 @@ def complaints_about(root, path):
             yield f"{place}: {floor} must not include {match[2]}, because {target_floor} stands above it"
         elif target_floor not in ALONE.get(floor, HEIGHT):
             yield f"{place}: {floor} must not include {match[2]}, but only {' and '.join(ALONE[floor])}"
-        elif target_floor in FRONTS[1:] and HEIGHT[floor] > HEIGHT[target_floor]:
+        elif stranger_of(target, FRONTS[1:]) and HEIGHT[floor] > HEIGHT[target_floor]:
             yield f"{place}: {floor} must not include {match[2]}: it knows that front by the list of fronts alone"
         if why := node_complaint(root, path, target):
             yield f"{place}: {why}"
@@ -225,22 +227,23 @@ def self_test():
         {"host/world/w.h": '#include "lab/l.h"\n'},
         {"check/c.c": '#include "node/n.h"\n'},
         {"check/c.c": '#include "contract/c.h"\n', "contract/c.h": ""},
-        {"access/a.c": '#include "front/f.h"\n'},
-        {"pigeon/p.c": '#include "front/f.h"\n'},
-        {"front/f.c": '#include "pigeon/p.h"\n'},
-        {"host/real/r.c": '#include "pigeon/p.h"\n'},
+        {"access/a.c": '#include "front/resp/f.h"\n'},
+        {"front/pigeon/p.c": '#include "front/resp/f.h"\n'},
+        {"front/resp/f.c": '#include "front/pigeon/p.h"\n'},
+        {"host/real/r.c": '#include "front/pigeon/p.h"\n'},
         {"node/kernel/k.c": '#include "node/speech/speech.h"\n'},
         {"node/kernel/k.c": "void *state = node->parts[PART_speech];\n"},
         {"node/backup/b.c": "void *state = member->parts[PART_speech];\n"},
         {"node/backup/b.c": '#include "node/speech/s.h"\n', "node/speech/s.h": '#include "node/part.h"\n'},
         {"node/speech/s.c": '#include "node/backup/backup.h"\n'},
-        {"front/f.c": '#include "node/kernel/k.h"\n'},
+        {"front/resp/f.c": '#include "node/kernel/k.h"\n'},
         {"cli/c.c": '#include "testing/t.h"\n'},
         {"node/o.c": '#include "node/o.h"\n', "node/o.h": '#include "node/o_testing.h"\n'},
         {"storage/s_testing.c": ""},
         {"host/world/w.c": '#include "service/till/till.h"\n'},
         {"admin/a.c": '#include "cli/option.h"\n'},
         {"admin/a.c": '#include "lab/l.h"\n'},
+        {"front/f.c": ""},
         {"misc/m.c": ""},
         {"main.c": ""},
     ]

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """--threads in a real process: they read, parse, execute groups and write, and every answer is the right one.
 
-That nothing else differs with them either is for src/front/front_threads_test.c to show.
+That nothing else differs with them either is for src/front/resp/core/front_threads_test.c to show.
 """
 import json
 import os

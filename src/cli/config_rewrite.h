@@ -11,7 +11,7 @@
 #define LOCKSTEP_CLI_CONFIG_REWRITE_H
 
 #include "cli/config_file.h"
-#include "front/front.h"
+#include "front/resp/core/front.h"
 
 /* Reads the main file, those that it includes, and MAIN.rewritten. A saved setting that an edit has outdated keeps only
  * a warning. Returns whether there is such a setting. */

@@ -22,7 +22,7 @@
 #include "cli/takeover.h"
 #include "cli/up_data.h"
 #include "cli/watch/watch.h"
-#include "front/handover/handover.h"
+#include "front/resp/handover/handover.h"
 #include "host/real/host.h"
 #include "host/real/promotion/promotion.h"
 

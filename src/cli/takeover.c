@@ -14,7 +14,7 @@
 
 #include "base/error.h"
 #include "cli/systemd.h"
-#include "front/handover/handover.h"
+#include "front/resp/handover/handover.h"
 #include "host/real/acceptor.h"
 #include "host/real/activation.h"
 #include "host/real/disk_home.h"

@@ -44,7 +44,7 @@ enum goal_kind {
     GOAL_PIN,   /* that group was moved on request */
     /* A split was once requested: any byte. It is never deleted, so the version of the goals cannot return to 0. */
     GOAL_SPLIT_MARK,
-    /* A `lockstep member` has not finished (front/members/member_intent.h). It does not concern the balancer. */
+    /* A `lockstep member` has not finished (front/resp/members/member_intent.h). It does not concern the balancer. */
     GOAL_INTENT,
 };
 

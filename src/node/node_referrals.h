@@ -1,4 +1,4 @@
-/* Which client machines find their node through a sentinel (front/sentinel/sentinel.h), or by the map of slots.
+/* Which client machines find their node through a sentinel (front/resp/sentinel/sentinel.h), or by the map of slots.
  *
  * A client asks one node where to connect, and then connects to another. That other node must know how the client
  * came to it, so each question is passed on to all peers. A machine is known by a hash of its address. Two machines may

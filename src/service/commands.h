@@ -115,7 +115,7 @@ enum command_more_keys {
     KEYS_THEN_ADDED_TO = 1 << 21,
     KEYS_THEN_REPLACED = 1 << 22,
     KEYS_WITH_VALUES = 1 << 25, /* a value follows each of the counted keys */
-    /* A command without keys goes to the group `default`, unless it concerns (front/front_everywhere.c): */
+    /* A command without keys goes to the group `default`, unless it concerns (front/resp/groups/front_everywhere.c): */
     KEYS_OF_ALL_GROUPS = 1 << 23,  /* a whole database */
     KEYS_OF_GROUPS_HERE = 1 << 24, /* what each group has a copy of, such as scripts */
 };

@@ -8,7 +8,7 @@
 #include "base/number.h"
 #include "base/panic.h"
 #include "contract/reply.h"
-#include "front/front.h"
+#include "front/resp/core/front.h"
 #include "node/node_shards.h"
 #include "service/commands.h"
 

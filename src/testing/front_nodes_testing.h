@@ -2,7 +2,7 @@
 #ifndef LOCKSTEP_TESTING_FRONT_NODES_TESTING_H
 #define LOCKSTEP_TESTING_FRONT_NODES_TESTING_H
 
-#include "front/front_nodes_test.h"
+#include "front/resp/core/front_nodes_test.h"
 #include "node/node_balance.h"
 #include "node/node_shards.h"
 #include "service/directory/kv_groups.h"

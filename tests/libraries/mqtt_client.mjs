@@ -1,5 +1,5 @@
 // usage: node mqtt_client.mjs NAME VERSION PORT...
-// A client of src/mqtt/mqtt_failover_test.py with a lasting session, which turns to the next node when it loses one.
+// A client of src/front/mqtt/mqtt_failover_test.py with a lasting session, which turns to the next node when it loses one.
 // It publishes each line of its input to n/2/NAME, and prints topic and payload of all that it gets.
 import { createInterface } from "node:readline";
 import mqtt from "mqtt";

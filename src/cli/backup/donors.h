@@ -1,5 +1,5 @@
-/* The nodes that a backup is taken from (front/front_backup.c), and what of their answers is believed: any one's where
- * crashes are masked, and what k+1 say alike where lies are. */
+/* The nodes that a backup is taken from (front/resp/backup/front_backup.c), and what of their answers is believed: any
+ * one's where crashes are masked, and what k+1 say alike where lies are. */
 #ifndef LOCKSTEP_CLI_BACKUP_DONORS_H
 #define LOCKSTEP_CLI_BACKUP_DONORS_H
 

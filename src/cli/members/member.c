@@ -117,8 +117,9 @@ static bool find_nodes(struct pursuit *pursuit, const struct wish *wish)
     return true;
 }
 
-/* Leaves a note at the nodes, from which `lockstep doctor` learns of an interruption (front/members/member_intent.h).
- * The change does not depend on it, and nodes of an older release refuse it, or know only NONE to end it. */
+/* Leaves a note at the nodes, from which `lockstep doctor` learns of an interruption
+ * (front/resp/members/member_intent.h). The change does not depend on it, and nodes of an older release refuse it, or
+ * know only NONE to end it. */
 static void announce(struct pursuit *pursuit, const struct wish *wish, bool is_done)
 {
     static const char *const none[] = {"MEMBER.INTEND", "NONE", NULL};

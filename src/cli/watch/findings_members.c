@@ -83,7 +83,8 @@ static struct phrase change_words(const json_t *group)
     return words;
 }
 
-/* ---- a `lockstep member` that has not ended, as its note at the nodes tells (front/members/member_intent.h) ---- */
+/* ---- a `lockstep member` that has not ended, as its note at the nodes tells (front/resp/members/member_intent.h) ----
+ */
 
 static bool intends(const json_t *intent, const char *verb)
 {

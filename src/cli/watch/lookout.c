@@ -8,7 +8,7 @@
 
 #include "access/access.h"
 #include "base/heap_system.h"
-#include "front/front_figures.h"
+#include "front/resp/info/front_figures.h"
 #include "host/real/clock.h"
 #include "host/real/socket.h"
 #include "service/commands.h"

@@ -6,7 +6,7 @@
 
 #include "admin/reach.h"
 #include "cli/watch/figures.h"
-#include "front/front_password.h"
+#include "front/resp/rights/front_password.h"
 #include "host/real/host.h"
 
 struct lookout;

@@ -3,7 +3,7 @@
 
 #include "base/heap_system.h"
 #include "contract/reply.h"
-#include "front/front_figures.h"
+#include "front/resp/info/front_figures.h"
 #include "host/real/clock.h"
 #include "lab/trace/trace_journal.h"
 

@@ -12,7 +12,7 @@
 #include "cli/watch/overview.h"
 #include "cli/watch/pages.h"
 #include "cli/watch/recent_diagram.h"
-#include "front/front_text.h"
+#include "front/resp/core/front_text.h"
 #include "lab/trace/trace_journal.h"
 
 enum { TIMEOUT_MS = 1500, TURN_S = 5, DIAGRAM_SECONDS = 180, DIAGRAM_NICENESS = 5 };

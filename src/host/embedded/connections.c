@@ -17,8 +17,8 @@
 
 #include "base/panic.h"
 #include "contract/reply_read.h"
-#include "front/consistency/read_session.h"
-#include "front/front.h"
+#include "front/resp/consistency/read_session.h"
+#include "front/resp/core/front.h"
 #include "host/embedded/client_door.h"
 
 enum {

@@ -1,7 +1,7 @@
 /* The list of fronts (fronts.h). */
 #include "host/fronts/fronts.h"
 
-#include "front/routes/route_broker.h"
+#include "front/resp/routes/route_broker.h"
 
 #define FRONT(name, folder) extern const struct front_kind name##_front_kind;
 #include "host/fronts/front_list.h"

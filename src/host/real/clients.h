@@ -4,7 +4,8 @@
  * is not read for a while; one that does not read its answers is closed by the limits of its front.
  *
  * Two things are for RESP alone: handing connections to the next process, and threads (crew.h), with which all
- * connections that are ready are read and parsed (front/front_preview.h) in one go, and written in another. */
+ * connections that are ready are read and parsed (front/resp/core/front_preview.h) in one go, and written in another.
+ */
 #ifndef LOCKSTEP_HOST_REAL_CLIENTS_H
 #define LOCKSTEP_HOST_REAL_CLIENTS_H
 
@@ -12,7 +13,7 @@
 
 #include <uv.h>
 
-#include "front/front.h"
+#include "front/resp/core/front.h"
 #include "host/embedded/client_door.h"
 #include "host/fronts/fronts.h"
 #include "host/real/client_ports.h"

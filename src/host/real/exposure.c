@@ -2,7 +2,7 @@
 #include "host/real/exposure.h"
 
 #include "access/users.h"
-#include "front/front_text.h"
+#include "front/resp/core/front_text.h"
 #include "host/real/host_internal.h"
 
 /* It stands for the keys that are worth guarding. */

@@ -11,8 +11,8 @@
 
 #include <uv.h>
 
-#include "front/front.h"
-#include "front/tx/outside.h"
+#include "front/resp/core/front.h"
+#include "front/resp/tx/outside.h"
 #include "host/real/clients.h"
 #include "host/real/joining.h"
 #include "host/real/parcel.h"

@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "base/memory_limit.h"
-#include "front/front_figures.h"
-#include "front/front_text.h"
+#include "front/resp/info/front_figures.h"
+#include "front/resp/core/front_text.h"
 #include "host/real/clients.h"
 #include "host/real/clock.h"
 #include "host/real/exposure.h"

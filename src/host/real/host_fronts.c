@@ -9,7 +9,7 @@
 #include "access/service_group.h"
 #include "base/error.h"
 #include "base/heap_system.h"
-#include "front/settings/cluster_settings.h"
+#include "front/resp/settings/cluster_settings.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
 #include "host/real/process.h"

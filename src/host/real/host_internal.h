@@ -6,8 +6,8 @@
 
 #include "contract/settings.h"
 #include "contract/spec.h"
-#include "front/front_tls.h"
-#include "front/routes/route_broker.h"
+#include "front/resp/config/front_tls.h"
+#include "front/resp/routes/route_broker.h"
 #include "host/real/adversary.h"
 #include "host/real/crash_file.h"
 #include "host/real/crew.h"
@@ -127,7 +127,7 @@ struct real_host {
     struct group_spec spec;
     char group_settings[SETTINGS_SIZE]; /* that it borrows */
     struct node_options node_options;
-    struct proof_sodium *keys; /* NULL: none are needed */
+    struct proof_sodium *keys;   /* NULL: none are needed */
     struct adversary *adversary; /* NULL: it is honest */
     struct heap *node_heap, *front_heap;
     struct crash_file crashes;
@@ -178,7 +178,7 @@ struct real_host {
     struct demand demand;
     struct vigil vigil;
     uint64_t writes_seen; /* durable ones, at the last round */
-    int64_t timer_at_ns; /* what `timer` is set to; INT64_MAX: it is not running */
+    int64_t timer_at_ns;  /* what `timer` is set to; INT64_MAX: it is not running */
     int64_t stop_by_ns;
     enum stop_step { STOP_NONE, STOP_LEAD, STOP_ANSWERS, STOP_OUTPUT } stopping;
     bool hands_over, signalled, stopped, failed;
@@ -247,7 +247,8 @@ int host_users_begin(struct real_host *host, char *why, size_t why_size);
 
 /* ---- host_node.c ---- */
 
-/* Fills in the group's specification and reads the keys. 0, or a negative error with a sentence; nothing was written. */
+/* Fills in the group's specification and reads the keys. 0, or a negative error with a sentence; nothing was written.
+ */
 int host_check_group(struct real_host *host, char *why, size_t why_size);
 /* The size of the largest command that the options allow. */
 uint64_t host_command_bytes(const struct host_options *options);

@@ -1,9 +1,9 @@
 /* The file `options` of a data directory: the note that the front keeps of the node's options
- * (front/settings/cluster_settings.h). */
+ * (front/resp/settings/cluster_settings.h). */
 #ifndef LOCKSTEP_HOST_REAL_HOST_OPTIONS_NOTE_H
 #define LOCKSTEP_HOST_REAL_HOST_OPTIONS_NOTE_H
 
-#include "front/settings/cluster_settings.h"
+#include "front/resp/settings/cluster_settings.h"
 
 #define OPTIONS_NOTE_FILE "options"
 

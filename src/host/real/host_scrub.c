@@ -2,8 +2,8 @@
 #include <inttypes.h>
 
 #include "base/time.h"
-#include "front/front_text.h"
-#include "front/front_users.h"
+#include "front/resp/core/front_text.h"
+#include "front/resp/rights/front_users.h"
 #include "host/real/host_internal.h"
 #include "node/node_scrub.h"
 

@@ -2,7 +2,7 @@
  * to follow, their connections are packed for it. */
 #include <stdlib.h>
 
-#include "front/handover/handover.h"
+#include "front/resp/handover/handover.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
 #include "node/node_members.h"

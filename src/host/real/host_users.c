@@ -16,7 +16,7 @@
 
 #include "base/crc32c.h"
 #include "base/error.h"
-#include "front/front_users.h"
+#include "front/resp/rights/front_users.h"
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"
 #include "host/real/kept_users.h"

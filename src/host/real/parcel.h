@@ -1,5 +1,5 @@
 /* What a process leaves to the next one of its node: the sockets on which it listened for clients, their connections,
- * and a file in memory with the state of those (front/handover/handover.h).
+ * and a file in memory with the state of those (front/resp/handover/handover.h).
  *
  * Each descriptor says itself what it is, so whoever carries them may change their order, or lose some. Several
  * processes may hold the same parcel. Who has the lock of the data directory may use its state, and empties the file

@@ -5,7 +5,7 @@
 
 #include <uv.h>
 
-#include "front/tx/outside.h"
+#include "front/resp/tx/outside.h"
 
 struct participant_thread;
 

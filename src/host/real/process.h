@@ -2,7 +2,7 @@
 #ifndef LOCKSTEP_HOST_REAL_PROCESS_H
 #define LOCKSTEP_HOST_REAL_PROCESS_H
 
-#include "front/front.h"
+#include "front/resp/core/front.h"
 
 /* What cannot be found out stays as front.h says for what is not known. `system` and `executable` are valid until the
  * next call. */

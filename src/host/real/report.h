@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "front/log/log_settings.h"
+#include "front/resp/log/log_settings.h"
 
 /* From REPORT_NOTICE on, the numbers are those of enum lockstep_log_level. */
 enum report_level { REPORT_VERBOSE = -1, REPORT_NOTICE, REPORT_WARNING, REPORT_ERROR };

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "base/hash.h"
-#include "front/front_text.h"
+#include "front/resp/core/front_text.h"
 #include "host/real/clock.h"
 
 void stopwatch_lap(struct stopwatch *watch, enum way_step step)

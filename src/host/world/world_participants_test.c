@@ -1,4 +1,4 @@
-/* Transactions with outside participants (front/tx/outside.h), under all faults.
+/* Transactions with outside participants (front/resp/tx/outside.h), under all faults.
  *
  * One simulated database stands behind two names, and behaves as PostgreSQL does: it goes down with what is not
  * prepared, is busy, and loses answers; a node's task is performed late, also after that node has died. The first node
@@ -15,7 +15,7 @@
  *     PREPARED  nothing stays prepared once all has healed
  *
  * `world_participants_test FIRST LAST` runs those seeds. */
-#include "front/tx/outside.h"
+#include "front/resp/tx/outside.h"
 #include "host/world/world_sites_testing.h"
 
 enum { NAMES = 2, ATTEMPTS_MAX = 4096, AUDITED_AT_ONCE = 200, LATE_MAX = 64, FLAW_SEEDS = 100 };

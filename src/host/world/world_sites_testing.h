@@ -11,8 +11,8 @@
 
 #include <sys/mman.h>
 
-#include "front/handover/handover.h"
-#include "front/resp_writer.h"
+#include "front/resp/handover/handover.h"
+#include "front/resp/core/resp_writer.h"
 #include "host/world/sites/sites.h"
 #include "node/node_members.h"
 #include "protocol/registry.h"

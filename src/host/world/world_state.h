@@ -10,7 +10,7 @@
 #include "base/heap.h"
 #include "base/random.h"
 #include "contract/spec.h"
-#include "front/front.h"
+#include "front/resp/core/front.h"
 #include "host/fronts/fronts.h"
 #include "host/world/world.h"
 #include "host/world/world_act.h"

@@ -1,10 +1,10 @@
-/* A PUBLISH reaches the subscriptions that its node had received before it (front/listen/listen_order.c).
+/* A PUBLISH reaches the subscriptions that its node had received before it (front/resp/listen/listen_order.c).
  *
  * At each node one client subscribes to a fresh channel, behind other commands and without waiting for an answer. As
  * soon as the node has those bytes, another client publishes there, or causes a keyspace notification.
  *
  *     ORDER  the subscriber gets the message */
-#include "front/listen/listen_rules.h"
+#include "front/resp/listen/listen_rules.h"
 #include "host/world/world_sites_testing.h"
 
 enum { SUBSCRIBER, PUBLISHER };

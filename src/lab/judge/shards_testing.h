@@ -3,7 +3,7 @@
 #ifndef LOCKSTEP_LAB_JUDGE_SHARDS_TESTING_H
 #define LOCKSTEP_LAB_JUDGE_SHARDS_TESTING_H
 
-#include "front/tx/coordinator.h"
+#include "front/resp/tx/coordinator.h"
 #include "host/world/sites/shard_clients.h"
 #include "host/world/world_sites_testing.h"
 #include "service/directory/kv_groups.h"

@@ -11,7 +11,7 @@
 #define SITES_MAX 34
 
 #include "base/panic.h"
-#include "front/settings/cluster_settings.h"
+#include "front/resp/settings/cluster_settings.h"
 #include "host/world/sites/copies.h"
 #include "lab/judge/shards_testing.h"
 #include "node/memory/memory_rules.h"

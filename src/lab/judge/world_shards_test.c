@@ -4,7 +4,7 @@
  *
  * `world_shards_test FIRST LAST` runs those seeds. */
 #include "base/panic.h"
-#include "front/shards/shards_rules.h"
+#include "front/resp/shards/shards_rules.h"
 #include "lab/judge/shards_testing.h"
 #include "node/shard/shard_rules.h"
 #include "service/directory/kv_groups.h"

@@ -18,7 +18,7 @@
  *
  * `world_transactions_test FIRST LAST` runs those seeds. */
 #include "base/panic.h"
-#include "front/tx/coordinator.h"
+#include "front/resp/tx/coordinator.h"
 #include "lab/judge/tx_refound_testing.h"
 #include "node/backup/backup_rules.h"
 #include "node/node_members.h"

@@ -1,4 +1,5 @@
-/* The share of the node's memory that is kept for its clients. The front divides it (front/front_reserve.h). */
+/* The share of the node's memory that is kept for its clients. The front divides it (front/resp/core/front_reserve.h).
+ */
 #include "node/memory/memory_internal.h"
 #include "node/memory/memory_rules.h"
 

@@ -1,5 +1,5 @@
 /* Writes that often change nothing: a pop from an empty queue, a member that is there already. Delivered as a read,
- * such a command has its usual answer if it is futile, and an error if not (front/front_trial.h). */
+ * such a command has its usual answer if it is futile, and an error if not (front/resp/core/front_trial.h). */
 #ifndef LOCKSTEP_SERVICE_KV_FUTILE_H
 #define LOCKSTEP_SERVICE_KV_FUTILE_H
 

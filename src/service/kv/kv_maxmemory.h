@@ -3,8 +3,8 @@
  * A node looks at its maxmemory before a command is ordered. It cannot know what other nodes send at that moment, nor
  * how much a script will add. So each node also states its maxmemory in its grants. A write that comes from a node
  * which saw room, and finds the group well beyond that node's limit, is deferred. Its front then looks at the limit
- * again (front/front_memory.h). The group never refuses such a write, and does not defer it under TX_AWAIT, so a grant
- * that is out of date costs only a round. */
+ * again (front/resp/memory/front_memory.h). The group never refuses such a write, and does not defer it under TX_AWAIT,
+ * so a grant that is out of date costs only a round. */
 #ifndef LOCKSTEP_SERVICE_KV_MAXMEMORY_H
 #define LOCKSTEP_SERVICE_KV_MAXMEMORY_H
 

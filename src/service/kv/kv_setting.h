@@ -4,7 +4,7 @@
  *     OP_SETTINGS    a read; answers a map of all names to integers
  *
  * From LEVEL_CLUSTER_SETTINGS on, `default` also keeps a record for the settings that nodes act on. The service does
- * not look into it (front/settings/settings_record.c).
+ * not look into it (front/resp/settings/settings_record.c).
  *
  *     OP_SETTINGS_RECORD    a read; answers its bytes, which are none at first
  *     OP_SETTINGS_REPLACE   arguments: the bytes that it must have, and its new ones. Answers the bytes afterwards */

@@ -1,5 +1,5 @@
-/* The public keys with which etcd's front checks the tokens of logins (etcd/auth/token.h). The service only keeps them,
- * in the order in which they were last added. */
+/* The public keys with which etcd's front checks the tokens of logins (front/etcd/auth/token.h). The service only keeps
+ * them, in the order in which they were last added. */
 #include "service/names/names_state.h"
 
 static void add(struct names *names, uint64_t place, struct span key)

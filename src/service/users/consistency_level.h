@@ -1,5 +1,5 @@
 /* Consistency levels of reads, and their names. A connection, a user and a node can each have one;
- * front/consistency/consistency.h says what they promise. */
+ * front/resp/consistency/consistency.h says what they promise. */
 #ifndef LOCKSTEP_SERVICE_USERS_CONSISTENCY_LEVEL_H
 #define LOCKSTEP_SERVICE_USERS_CONSISTENCY_LEVEL_H
 

@@ -1,11 +1,11 @@
-/* Logs what the front records of its clients (front/log/audit.h), without letting a client flood the log.
+/* Logs what the front records of its clients (front/resp/log/audit.h), without letting a client flood the log.
  *
  * The first few failed logins of a period get a line each. The others are counted by user and host, and the counts are
  * logged when the period ends. Every change gets a line, unless the same client keeps repeating it. */
 #ifndef LOCKSTEP_HOST_REAL_LOG_CLIENTS_LOG_H
 #define LOCKSTEP_HOST_REAL_LOG_CLIENTS_LOG_H
 
-#include "front/log/audit.h"
+#include "front/resp/log/audit.h"
 #include "host/real/report.h"
 
 enum { CLIENTS_LOG_SOURCES = 8, CLIENTS_LOG_HOST_SIZE = 64 };

@@ -20,7 +20,7 @@
 
 #include "base/error.h"
 #include "base/heap_system.h"
-#include "front/front_text.h"
+#include "front/resp/core/front_text.h"
 #include "host/real/clock.h"
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "front/front_superseded.h"
+#include "front/resp/info/front_superseded.h"
 #include "host/real/datagram.h"
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"

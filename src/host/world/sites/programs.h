@@ -3,7 +3,7 @@
 #ifndef LOCKSTEP_HOST_WORLD_SITES_PROGRAMS_H
 #define LOCKSTEP_HOST_WORLD_SITES_PROGRAMS_H
 
-#include "front/resp_writer.h"
+#include "front/resp/core/resp_writer.h"
 #include "host/world/sites/deeds.h"
 
 /* A key is in use for a few appends; then another takes its slot, which says its group and whether it is a list. */

@@ -1,7 +1,7 @@
 /* Clients that mix programs and tasks (shard_clients.h). */
 #include "host/world/sites/shard_clients.h"
 
-#include "front/tx/coordinator.h"
+#include "front/resp/tx/coordinator.h"
 
 /* ---- what has happened ---- */
 

@@ -5,8 +5,8 @@
 #include <sys/mman.h>
 
 #include "base/panic.h"
-#include "front/handover/handover.h"
-#include "front/resp_writer.h"
+#include "front/resp/handover/handover.h"
+#include "front/resp/core/resp_writer.h"
 #include "host/world/sites/clock_log.h"
 #include "node/node_members.h"
 

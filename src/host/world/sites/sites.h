@@ -9,7 +9,7 @@
 #define LOCKSTEP_HOST_WORLD_SITES_SITES_H
 
 #include "base/time.h"
-#include "front/front_internal.h"
+#include "front/resp/core/front_internal.h"
 #include "host/world/world_state.h"
 
 enum { SITE_LINES = 3, SITE_MORE_LINES_MAX = 12, SITE_FRONT_BYTES = 4 << 20, SITE_ANSWER_SIZE = 256 };

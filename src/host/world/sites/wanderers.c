@@ -2,7 +2,7 @@
 #include "host/world/sites/wanderers.h"
 
 #include "base/panic.h"
-#include "front/front_text.h"
+#include "front/resp/core/front_text.h"
 #include "host/world/sites/programs.h"
 #include "node/node_members.h"
 

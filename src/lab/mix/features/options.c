@@ -1,11 +1,11 @@
 /* The founders' options name settings of the cluster. Each node that joins, or comes back without its disk, has the
- * options of a tiny cache instead (front/settings/cluster_settings.h).
+ * options of a tiny cache instead (front/resp/settings/cluster_settings.h).
  *
  *     SETTING  no copy of `default` ever has a foreign setting, and in the end every group and node has the founders'
  *     EVICTED  no key is evicted */
 #include "base/panic.h"
-#include "front/front_config.h"
-#include "front/settings/cluster_settings.h"
+#include "front/resp/config/front_config.h"
+#include "front/resp/settings/cluster_settings.h"
 #include "lab/mix/feature.h"
 #include "node/node_maxmemory.h"
 

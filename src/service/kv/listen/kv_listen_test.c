@@ -1,4 +1,4 @@
-/* Subscriptions as state, and the limits of notices. What clients see is in front/listen/listener_test.c. */
+/* Subscriptions as state, and the limits of notices. What clients see is in front/resp/listen/listener_test.c. */
 #include "service/kv/kv_test.h"
 
 static bool listens(void *context, struct asker_id *out)

@@ -1,5 +1,5 @@
 /* The routes of a cluster (docs/using/routes.md), in the state of its group `default`. Only the rules are here;
- * front/routes/ moves the messages. One own row:
+ * front/resp/routes/ moves the messages. One own row:
  *
  *     routes   name; u8 database, u8 kind of the source, u8 kind of the target, then as arguments the source, the
  *              target and the function, which may be empty */

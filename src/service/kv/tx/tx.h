@@ -2,8 +2,8 @@
  * locking (Gray and Lamport, "Consensus on Transaction Commit", TODS 2006; Corbett et al., "Spanner", OSDI
  * 2012, 4.2.1).
  *
- * A transaction has a *part* in each of its groups. A front (front/tx/) sends *steps*: a step locks keys, by name, and
- * runs commands on private copies, of which it keeps the changed ones as *drafts*. Databases only ever hold what is
+ * A transaction has a *part* in each of its groups. A front (front/resp/tx/) sends *steps*: a step locks keys, by name,
+ * and runs commands on private copies, of which it keeps the changed ones as *drafts*. Databases only ever hold what is
  * committed. One group is the *home*. When all others are prepared, one step there commits its part and notes a
  * *letter* to each: that entry of its log is the decision. The front then tells the others, but nobody depends on it:
  * the home sends its letters until they are confirmed, and a prepared part whose lease is over asks the home. There, no

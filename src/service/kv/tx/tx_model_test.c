@@ -81,7 +81,7 @@ static void run_everywhere(struct model *model, const char *lines)
     model->step.flags = model->step.undo_from = 0;
 }
 
-/* As front/tx/tx_commands.c does. */
+/* As front/resp/tx/tx_commands.c does. */
 static void nest(struct model *model)
 {
     if (model->depth + 1 < DEPTH_MAX && random_chance(&model->random, 1, 2)) {

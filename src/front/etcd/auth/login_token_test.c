@@ -1,0 +1,156 @@
+/* Tokens end on time, and no change to one goes unnoticed. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "front/etcd/auth/token_sealed.h"
+
+enum { NOW_NS = 1000, LIFE_NS = 300 };
+static struct known_user user;
+static struct users users = {.list = &user, .count = 1};
+static struct tokens maker, judger; /* two nodes */
+static char token[TOKEN_SIZE_MAX + 1];
+static bool is_sealed;
+
+/* The user "default" with requirepass, or with NULL without it. */
+static void require(const char *password)
+{
+    user = (struct known_user){.name = span_string(USER_DEFAULT), .text = span_string(USER_DEFAULT_TEXT)};
+    users.has_password = password != NULL;
+    if (password != NULL)
+        user_hash(span_string(password), users.password_hash);
+}
+
+static bool make(const char *password)
+{
+    return (is_sealed ? token_seal : token_make)(&maker, &users, user.name, span_string(password), NOW_NS, token);
+}
+
+static enum token_verdict judge(int64_t wall_ns)
+{
+    struct known_user *named;
+    return token_judge(&judger, &users, span_string(token), wall_ns, &named);
+}
+
+static void start_maker(uint64_t secret)
+{
+    maker = (struct tokens){.secret = {1, secret}, .life_ns = LIFE_NS};
+}
+
+static int with_signed(void **state)
+{
+    (void)state;
+    is_sealed = false;
+    start_maker(2);
+    judger = (struct tokens){.secret = {7, 8}};
+    token_take_signers(&judger, token_signer(&maker));
+    return 0;
+}
+
+static int with_sealed(void **state)
+{
+    (void)with_signed(state);
+    is_sealed = true;
+    return 0;
+}
+
+static void a_token_ends_with_its_time_or_its_password(void **state)
+{
+    (void)state;
+    char password[TOKEN_PASSWORD_SIZE_MAX + 1] = "";
+    for (size_t size = 0; size <= TOKEN_PASSWORD_SIZE_MAX; size++) {
+        memset(password, 0x80, size);
+        require(password);
+        assert_true(!make("wrong") && make(password));
+        assert_int_equal(judge(NOW_NS + LIFE_NS - 1), TOKEN_VALID);
+        assert_int_equal(judge(NOW_NS + LIFE_NS), TOKEN_EXPIRED);
+        require("another");
+        assert_int_equal(judge(NOW_NS), TOKEN_FALSE);
+    }
+    require(NULL);
+    assert_true(make("any"));
+    assert_int_equal(judge(NOW_NS), TOKEN_VALID);
+    require("");
+    assert_int_equal(judge(NOW_NS), TOKEN_FALSE);
+}
+
+static void a_token_that_is_changed_or_cut_is_false(void **state)
+{
+    (void)state;
+    uint8_t bytes[TOKEN_SIZE_MAX];
+    size_t size;
+    require("secret");
+    assert_true(make("secret") && judge(NOW_NS) == TOKEN_VALID && base64_decode(span_string(token), bytes, &size));
+    for (size_t bit = 0; bit < 8 * size; bit++) {
+        bytes[bit / 8] ^= (uint8_t)(1u << bit % 8);
+        base64_encode(span_of(bytes, size), token);
+        assert_int_equal(judge(NOW_NS), TOKEN_FALSE);
+        bytes[bit / 8] ^= (uint8_t)(1u << bit % 8);
+        base64_encode(span_of(bytes, bit / 8), token);
+        assert_int_equal(judge(NOW_NS), TOKEN_FALSE);
+    }
+}
+
+static void tokens_differ_and_follow_from_their_maker(void **state)
+{
+    (void)state;
+    char first[sizeof token];
+    require("secret");
+    assert_true(make("secret"));
+    memcpy(first, token, sizeof token);
+    assert_true(make("secret") && strcmp(first, token) != 0);
+    start_maker(2);
+    assert_true(make("secret") && strcmp(first, token) == 0);
+    start_maker(3);
+    assert_true(make("secret") && strcmp(first, token) != 0);
+}
+
+/* So all that follows from the password is a signature of its hash. */
+static void tokens_for_two_passwords_differ_only_in_the_signature(void **state)
+{
+    (void)state;
+    enum { SIGNATURE_SIZE = 64 };
+    const char *passwords[] = {"short", "a password that is much longer than the other one, and longer than a hash"};
+    uint8_t bytes[2][TOKEN_SIZE_MAX];
+    size_t sizes[2];
+    for (int i = 0; i < 2; i++) {
+        start_maker(2);
+        require(passwords[i]);
+        assert_true(make(passwords[i]) && base64_decode(span_string(token), bytes[i], &sizes[i]));
+    }
+    assert_int_equal(sizes[0], sizes[1]);
+    assert_memory_equal(bytes[0], bytes[1], sizes[0] - SIGNATURE_SIZE);
+}
+
+/* The forger has the hash, and the public key of a node. */
+static void only_a_listed_signer_makes_tokens(void **state)
+{
+    (void)state;
+    struct tokens *forger = &maker;
+    uint8_t listed[NAMES_SIGNER_SIZE];
+    memcpy(listed, token_signer(&maker).data, sizeof listed);
+    require("secret");
+    start_maker(3);
+    assert_true(make("secret") && token_lacks_signer(&judger, span_string(token)));
+    assert_int_equal(judge(NOW_NS), TOKEN_FALSE);
+    memcpy(forger->public_key, listed, sizeof listed);
+    assert_true(make("secret") && !token_lacks_signer(&judger, span_string(token)));
+    assert_int_equal(judge(NOW_NS), TOKEN_FALSE);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_token_ends_with_its_time_or_its_password, with_signed),
+        cmocka_unit_test_setup(a_token_ends_with_its_time_or_its_password, with_sealed),
+        cmocka_unit_test_setup(a_token_that_is_changed_or_cut_is_false, with_signed),
+        cmocka_unit_test_setup(a_token_that_is_changed_or_cut_is_false, with_sealed),
+        cmocka_unit_test_setup(tokens_differ_and_follow_from_their_maker, with_signed),
+        cmocka_unit_test_setup(tokens_differ_and_follow_from_their_maker, with_sealed),
+        cmocka_unit_test_setup(tokens_for_two_passwords_differ_only_in_the_signature, with_signed),
+        cmocka_unit_test_setup(only_a_listed_signer_makes_tokens, with_signed)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,79 @@
+/* Rights on ranges against the matching of single keys, for all short patterns and ranges over a few bytes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "front/etcd/auth/range_rights.h"
+#include "service/kv/kv_glob.h"
+#include "service/names/names.h"
+
+struct word {
+    uint8_t bytes[4];
+    size_t size;
+};
+
+/* All words of up to that size; returns their count. */
+static size_t list_words(struct span alphabet, size_t size_max, struct word *out)
+{
+    size_t count = 1;
+    out[0] = (struct word){.size = 0};
+    for (size_t i = 0; out[i].size < size_max; i++) {
+        for (size_t j = 0; j < alphabet.size; j++, count++) {
+            out[count] = out[i];
+            out[count].bytes[out[count].size++] = alphabet.data[j];
+        }
+    }
+    return count;
+}
+
+static struct span bytes_of(const struct word *word)
+{
+    return span_of(word->bytes, word->size);
+}
+
+static struct word keys[156], patterns[156];
+enum { SHORT_KEYS = 31 }; /* of up to two bytes */
+
+static bool all_match(struct span pattern, struct span key, struct span end)
+{
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+        if (names_range_has(key, end, bytes_of(&keys[i])) && !kv_glob_match(pattern, bytes_of(&keys[i])))
+            return false;
+    return true;
+}
+
+static void a_range_is_allowed_only_if_all_its_keys_are(void **state)
+{
+    (void)state;
+    list_words(span_of("\0ab*\xff", 5), 3, keys);
+    size_t pattern_count = list_words(span_string("a*?\\\xff"), 3, patterns);
+    for (const struct word *word = patterns + 1; word < patterns + pattern_count; word++) {
+        char selectors[32];
+        struct span pattern = bytes_of(word);
+        snprintf(selectors, sizeof selectors, " ~%.*s\n\n +get\n", (int)pattern.size, (const char *)pattern.data);
+        const struct known_user user = {.selectors = span_string(selectors)};
+        bool is_prefix = pattern.size > 1 && pattern.data[0] == 'a' && pattern.data[pattern.size - 1] == '*' &&
+                         (pattern.size == 2 || pattern.data[1] == 'a' || pattern.data[1] == 0xff);
+        for (size_t i = 1; i < SHORT_KEYS; i++) {
+            for (size_t j = 0; j < SHORT_KEYS; j++) {
+                struct span key = bytes_of(&keys[i]), end = bytes_of(&keys[j]);
+                bool allowed = range_is_allowed(&user, RANGE_READ, key, end);
+                assert_true(!allowed || all_match(pattern, key, end));
+                /* A plain prefix allows all that it can. */
+                if (!allowed && is_prefix && names_range_has(key, end, key))
+                    assert_false(all_match(pattern, key, end));
+                assert_false(range_is_allowed(&user, RANGE_PUT, key, end));
+            }
+        }
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_range_is_allowed_only_if_all_its_keys_are)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,36 @@
+/* The user of a client (sender.h). */
+#include "front/etcd/auth/sender.h"
+
+#include "access/certified.h"
+#include "front/etcd/auth/token.h"
+#include "front/etcd/etcd_front.h"
+
+struct sender sender_of(const struct etcd_connection *connection, struct span token, int64_t wall_ns)
+{
+    const struct users *users = connection->front->access.users;
+    struct span certified = connection->certified;
+    struct known_user *user = NULL;
+    struct tokens *tokens = &connection->front->tokens;
+    enum token_verdict verdict = token.size > 0 ? token_judge(tokens, users, token, wall_ns, &user) : TOKEN_FALSE;
+    if (verdict == TOKEN_VALID)
+        return (struct sender){.user = user};
+    struct known_user *anybody = users_demand_login(users) ? NULL : users_find(users, span_string(USER_DEFAULT));
+    /* Where everybody may do everything, etcd ignores tokens too. */
+    if (token.size > 0 && (anybody == NULL || anybody->restricted)) {
+        if (verdict == TOKEN_FALSE)
+            users_record_denial(users, &(struct outside_denial){.kind = DENIED_LOGIN,
+                                                                .user = user != NULL ? user->name : span_string(""),
+                                                                .object = span_string("token"),
+                                                                .front = "etcd",
+                                                                .address = connection->client.address});
+        return (struct sender){.code = GRPC_UNAUTHENTICATED, .error = "etcdserver: invalid auth token"};
+    }
+    user = certified.size > 0 ? certified_user(users, certified) : NULL;
+    if (user != NULL && user_has_flag(user->text, "on"))
+        return (struct sender){.user = user};
+    if (user == NULL && anybody != NULL)
+        return (struct sender){.user = anybody};
+    if (certified.size > 0)
+        return (struct sender){.code = GRPC_PERMISSION_DENIED, .error = ETCD_DENIED};
+    return (struct sender){.code = GRPC_INVALID_ARGUMENT, .error = "etcdserver: user name is empty"};
+}

@@ -1,0 +1,58 @@
+/* Tokens, by which a client shows in each call that it has logged in.
+ *
+ * No node stores them. A token holds the user's name and the time at which it ends. The node that gives it out signs
+ * these together with the hash of the password, which the token does not hold. So a token works only while its user has
+ * that password, and has nothing from which the password could be learnt or guessed.
+ *
+ * A node makes its key when it starts, and keeps the secret half only in memory. The name service keeps the public
+ * halves, so a token works at all nodes and outlasts the node that has signed it. Nobody can make a token from the
+ * hashes, from a backup or from other tokens.
+ *
+ * Below LEVEL_STEPS some nodes know only sealed tokens (token_sealed.h), so a login gets such a one. */
+#ifndef LOCKSTEP_ETCD_AUTH_TOKEN_H
+#define LOCKSTEP_ETCD_AUTH_TOKEN_H
+
+#include "access/users.h"
+#include "front/etcd/base64.h"
+#include "service/names/names.h"
+
+enum {
+    TOKEN_PASSWORD_SIZE_MAX = 510,
+    TOKEN_BYTES_MAX = 2 + USER_NAME_SIZE_MAX + 8 + 24 + TOKEN_PASSWORD_SIZE_MAX + 2 + 16,
+    TOKEN_SIZE_MAX = BASE64_SIZE(TOKEN_BYTES_MAX),
+    TOKEN_SIGNERS_MAX = 2 * NAMES_SIGNERS_MAX,
+    TOKENS_REMEMBERED = 2048,
+};
+
+/* All zeros but for the first two fields at first. */
+struct tokens {
+    uint64_t secret[2]; /* which no other node has, nor this one in another start; the key follows from it */
+    int64_t life_ns;
+    uint64_t made;
+
+    bool has_key;
+    uint8_t secret_key[64], public_key[NAMES_SIGNER_SIZE];
+    uint32_t signer_count;
+    uint8_t signers[TOKEN_SIGNERS_MAX][NAMES_SIGNER_SIZE]; /* that the name service has listed, the newest last */
+    /* Digests of tokens with the hashes that they were signed for, since checking a signature is slow. */
+    uint8_t genuine[TOKENS_REMEMBERED][16];
+};
+
+/* This node's public key. */
+struct span token_signer(struct tokens *tokens);
+/* Takes the name service's list of public keys. */
+void token_take_signers(struct tokens *tokens, struct span signers);
+bool token_signer_is_listed(struct tokens *tokens);
+
+/* Writes a token that ends with a zero. False: this user cannot log in with this password. */
+bool token_make(struct tokens *tokens, const struct users *users, struct span name, struct span password,
+                int64_t wall_ns, char out[TOKEN_SIZE_MAX + 1]);
+
+enum token_verdict { TOKEN_VALID, TOKEN_EXPIRED, TOKEN_FALSE };
+/* Takes any bytes. `named` gets the user that they name, or NULL, whatever the verdict is. */
+enum token_verdict token_judge(struct tokens *tokens, const struct users *users, struct span token, int64_t wall_ns,
+                               struct known_user **named);
+/* Is it false for want of its signer's key, which a newer list may have? */
+bool token_lacks_signer(const struct tokens *tokens, struct span token);
+
+#endif

@@ -1,0 +1,557 @@
+/* Reading the history, for all watchers at once and for those that are behind (watch.h). */
+#include "base/time.h"
+#include "front/etcd/etcd_memory.h"
+#include "front/etcd/watch/watch.h"
+#include "service/names/names_request.h"
+
+enum {
+    PIECE_BYTES = 64 << 10,
+    SMALL_BYTES = ETCD_ROOM_BYTES / 2, /* of events; half leaves room for the encoding of their response */
+    FEED_PIECES_A_TURN = 64,
+    BEHIND_PIECES_A_TURN = 16, /* so that other work gets between */
+    BYTES_A_TURN = 1 << 19,    /* the same, for the pieces of either kind */
+};
+/* Without a copy, the feed polls often after a change, and less and less often while nothing happens. */
+static const int64_t REST_NS_MIN = NS_PER_MS, REST_NS_MAX = 50 * NS_PER_MS;
+
+static struct watch_stream *stream_at(struct link *link)
+{
+    return LINK_OWNER(link, struct watch_stream, link);
+}
+
+static bool is_current(const struct watcher *watcher)
+{
+    return watcher->behind.next == NULL;
+}
+
+/* A watcher that has not had all events before this revision is behind. */
+static int64_t feed_reach(const struct watch_feed *feed)
+{
+    return feed->next + (feed->skip > 0);
+}
+
+static void move_feed(struct watch_feed *feed, int64_t next)
+{
+    feed->next = next;
+    feed->skip = 0;
+}
+
+/* Of a piece that has ended inside a revision: the events of the revisions before. */
+static struct span whole_revisions(struct span events, const struct names_events *piece)
+{
+    struct span rest = events, behind = events;
+    if (piece->skip == 0)
+        return events;
+    for (struct names_event event; names_take_event(&rest, &event) && event.kv.mod_revision < piece->next;)
+        behind = rest;
+    return span_of(events.data, events.size - behind.size);
+}
+
+/* ---- watchers and streams ---- */
+
+/* It goes on even without room, or a client that has stopped reading would keep all others from gathering. */
+static bool gathers(const struct watch_feed *feed, const struct watch_stream *stream)
+{
+    return feed->gatherer != NULL && feed->gatherer->stream == stream && !etcd_call_is_over(stream->call);
+}
+
+static void end_gathering(struct watch_feed *feed)
+{
+    feed->gatherer = NULL;
+    chain_free(&feed->gathered);
+}
+
+/* Each watcher gets its own copy of an event, so they leave a quarter of the heap to everything else. The piece that
+ * has just been read does not count, or it would be read and dropped again and again. */
+static bool is_short_of_memory(const struct watch_feed *feed)
+{
+    return heap_used(feed->front->access.heap) - feed->reply.capacity > etcd_memory_short_bytes(feed->front);
+}
+
+/* False: events of that size must wait, and no wake tells when that changes. An inner watch keeps no responses. */
+static bool can_take(const struct watch_feed *feed, const struct watch_stream *stream, size_t size)
+{
+    const struct etcd_connection *connection = stream->call->connection;
+    if (size > SMALL_BYTES && etcd_call_is_crowded(stream->call))
+        return false;
+    return connection == NULL || !is_short_of_memory(feed) ||
+           (size <= SMALL_BYTES && etcd_connection_unread(connection) <= SMALL_BYTES);
+}
+
+void watch_feed_serve(struct watch_feed *feed, struct watch_stream *stream)
+{
+    if (gathers(feed, stream) && stream->queued.next == NULL)
+        list_append(&feed->queue, &stream->queued);
+    if (gathers(feed, stream) || !etcd_call_has_room(stream->call))
+        return;
+    if (list_is_empty(&stream->behind))
+        stream->refused_bytes = 0;
+    else if (!can_take(feed, stream, stream->refused_bytes))
+        etcd_call_wake_at(stream->call, feed->front->access.now_ns + REST_NS_MAX);
+    else if (stream->queued.next == NULL)
+        list_append(&feed->queue, &stream->queued);
+    if (list_is_empty(&stream->behind) && stream->owes_progress)
+        feed->due = feed->owes_progress = true;
+}
+
+static void fall_behind(struct watch_feed *feed, struct watcher *watcher)
+{
+    list_append(&watcher->stream->behind, &watcher->behind);
+    watch_feed_serve(feed, watcher->stream);
+}
+
+/* For a watcher that will not get the events from the feed's cursor on. */
+static void leave_feed(struct watch_feed *feed, struct watcher *watcher)
+{
+    watcher->next = watcher->next > feed->next ? watcher->next : feed->next;
+    fall_behind(feed, watcher);
+}
+
+void watch_feed_add_stream(struct watch_feed *feed, struct watch_stream *stream)
+{
+    if (list_is_empty(&feed->streams)) {
+        move_feed(feed, 0);
+        feed->group = feed->front->group.number;
+        feed->progress_ns = access_clock_ns(&feed->front->access) + feed->progress_interval_ns;
+    }
+    list_append(&feed->streams, &stream->link);
+}
+
+void watch_feed_add(struct watch_feed *feed, struct watcher *watcher, int64_t revision)
+{
+    if (feed->watcher_count++ == 0 && feed->next <= revision)
+        move_feed(feed, revision + 1);
+    feed->range_bytes += watcher_range_bytes(watcher);
+    watch_tree_add(&feed->tree, &watcher->node);
+    if (watcher->next < feed_reach(feed))
+        fall_behind(feed, watcher);
+}
+
+void watch_feed_remove(struct watch_feed *feed, struct watcher *watcher)
+{
+    feed->watcher_count--;
+    feed->range_bytes -= watcher_range_bytes(watcher);
+    feed->reader = feed->reader != watcher ? feed->reader : NULL;
+    if (feed->gatherer == watcher)
+        end_gathering(feed);
+    watch_tree_remove(&feed->tree, &watcher->node);
+    link_remove(&watcher->behind);
+    watch_feed_serve(feed, watcher->stream);
+}
+
+uint32_t watch_feed_count_behind(const struct watch_feed *feed)
+{
+    uint32_t count = 0;
+    for (struct link *link = feed->streams.next; link != &feed->streams; link = link->next) {
+        const struct link *behind = &stream_at(link)->behind;
+        for (const struct link *at = behind->next; at != behind; at = at->next)
+            count++;
+    }
+    return count;
+}
+
+static void end_streams(struct watch_feed *feed, const char *why)
+{
+    for (struct link *link = feed->streams.next; link != &feed->streams; link = link->next)
+        etcd_call_unavailable(stream_at(link)->call, span_string(why));
+}
+
+/* ---- progress ---- */
+
+/* A client resumes behind the revision that it is told, so that must not lie before a watcher's start. */
+static bool has_reached_feed(const struct watch_feed *feed, const struct watcher *watcher)
+{
+    return is_current(watcher) && watcher->next <= feed->next;
+}
+
+/* A request is dropped, as in etcd, if a watcher starts in the future. */
+static void answer_progress(struct watch_feed *feed)
+{
+    feed->owes_progress = false;
+    for (struct link *link = feed->streams.next; link != &feed->streams; link = link->next) {
+        struct watch_stream *stream = stream_at(link);
+        if (!stream->owes_progress || !list_is_empty(&stream->behind) || !etcd_call_has_room(stream->call))
+            continue;
+        stream->owes_progress = false;
+        uint32_t reached = 0;
+        while (reached < stream->count && has_reached_feed(feed, stream->watchers[reached]))
+            reached++;
+        if (reached == stream->count)
+            watch_send_progress(stream, WATCH_ID_NONE, feed->next - 1);
+    }
+}
+
+static void notify_progress(struct watch_feed *feed)
+{
+    feed->progress_ns = feed->front->access.now_ns + feed->progress_interval_ns;
+    for (struct link *link = feed->streams.next; link != &feed->streams; link = link->next) {
+        struct watch_stream *stream = stream_at(link);
+        for (uint32_t i = 0; i < stream->count; i++) {
+            struct watcher *watcher = stream->watchers[i];
+            if (watcher->wants_progress && !watcher->had_events && has_reached_feed(feed, watcher) &&
+                etcd_call_has_room(stream->call))
+                watch_send_progress(stream, watcher->id, feed->next - 1);
+            watcher->had_events = false;
+        }
+    }
+}
+
+/* ---- the feed ---- */
+
+struct handing {
+    struct span event;
+    struct watcher *first, **last; /* those that the piece concerns */
+};
+
+static void touch(void *context, struct watch_node *node)
+{
+    struct handing *handing = context;
+    struct watcher *watcher = (struct watcher *)node;
+    if (!is_current(watcher))
+        return;
+    if (watcher->events.size == 0) {
+        watcher->events.data = handing->event.data;
+        watcher->next_touched = NULL;
+        *handing->last = watcher;
+        handing->last = &watcher->next_touched;
+    }
+    watcher->events.size = (size_t)(handing->event.data - watcher->events.data) + handing->event.size;
+}
+
+/* Returns the first of the watchers that the events concern. */
+static struct watcher *touch_all(struct watch_feed *feed, struct span events)
+{
+    struct handing handing = {.last = &handing.first};
+    struct names_event event;
+    for (struct span before = events; names_take_event(&events, &event); before = events) {
+        handing.event = span_of(before.data, before.size - events.size);
+        watch_tree_find(&feed->tree, event.kv.key, touch, &handing);
+    }
+    return handing.first;
+}
+
+static void hand_out(struct watch_feed *feed, struct span events, int64_t next)
+{
+    for (struct watcher *watcher = touch_all(feed, events); watcher != NULL; watcher = watcher->next_touched) {
+        if (etcd_call_has_room(watcher->stream->call) && can_take(feed, watcher->stream, watcher->events.size))
+            watcher_send_events(watcher, watcher->events, next - 1);
+        else
+            leave_feed(feed, watcher);
+        watcher->events = (struct span){0};
+    }
+    move_feed(feed, next);
+}
+
+/* For some of the events of the large revision at the feed's cursor. */
+static void pass_by(struct watch_feed *feed, struct span events, const struct names_events *piece)
+{
+    for (struct watcher *watcher = touch_all(feed, events); watcher != NULL; watcher = watcher->next_touched) {
+        if (watcher->next < piece->next + (piece->skip > 0))
+            leave_feed(feed, watcher);
+        watcher->events = (struct span){0};
+    }
+    feed->next = piece->next;
+    feed->skip = piece->skip;
+}
+
+/* The feed cannot have the events from its cursor on. Each watcher finds out for itself whether it can. */
+static void skip_to(struct watch_feed *feed, int64_t next)
+{
+    for (struct link *link = feed->streams.next; link != &feed->streams; link = link->next)
+        for (uint32_t i = 0; i < stream_at(link)->count; i++)
+            if (is_current(stream_at(link)->watchers[i]))
+                leave_feed(feed, stream_at(link)->watchers[i]);
+    move_feed(feed, next);
+}
+
+/* A feed that wants no events reads from the last revision that there could be, and so learns only the present one. */
+static int64_t feed_from(const struct watch_feed *feed)
+{
+    return feed->watcher_count > 0 && !feed->skips ? feed->next : INT64_MAX;
+}
+
+/* Takes the answer to a read from that revision. Returns true if the feed has caught up, or must wait for the events of
+ * a large deletion. Below LEVEL_STEPS, one revision can be too large for an answer with all keys and their old values.
+ */
+static bool take_piece(struct watch_feed *feed, struct span bytes, int64_t from)
+{
+    struct names_answer answer;
+    struct names_events piece = {0};
+    if (from != feed_from(feed))
+        return false;
+    bool is_read = names_answer_open(bytes, &answer) &&
+                   (answer.error == NAMES_COMPACTED || names_take_events(&answer.rest, &piece));
+    feed->skips = !is_read && from != INT64_MAX;
+    if (feed->skips)
+        return false;
+    if (!is_read) {
+        end_streams(feed, "this node could not read the next events, probably for want of memory; watch again");
+        return true;
+    }
+    if (feed->watcher_count == 0)
+        move_feed(feed, answer.revision + 1);
+    else if (answer.error == NAMES_COMPACTED || (from == INT64_MAX && answer.revision >= feed->next))
+        skip_to(feed, answer.revision + 1);
+    else if (from != INT64_MAX && (feed->skip > 0 || (piece.skip > 0 && piece.next == from)))
+        pass_by(feed, answer.rest, &piece);
+    else if (from != INT64_MAX && piece.next > feed->next)
+        hand_out(feed, whole_revisions(answer.rest, &piece), piece.next);
+    if (feed->next > answer.revision && feed->owes_progress)
+        answer_progress(feed);
+    return feed->next > answer.revision || (feed->next == from && feed->skip == 0);
+}
+
+/* False: the heap is full. */
+static bool compose(struct watch_feed *feed, const struct names_watch *watch)
+{
+    buffer_clear(&feed->command);
+    return names_compose_events(&feed->command, watch);
+}
+
+static bool compose_for_all(struct watch_feed *feed)
+{
+    struct span zero = span_of("", 1);
+    return compose(feed, &(struct names_watch){.key = zero,
+                                               .end = zero,
+                                               .from = feed_from(feed),
+                                               .bytes = PIECE_BYTES,
+                                               .prev_kv = feed->skip == 0,
+                                               .in_steps = true,
+                                               .skip = feed_from(feed) == feed->next ? feed->skip : 0});
+}
+
+static struct span read_here(struct watch_feed *feed, bool composed)
+{
+    bool read = composed && etcd_read_here(feed->front, buffer_span(&feed->command), &feed->reply);
+    return read ? buffer_span(&feed->reply) : (struct span){0};
+}
+
+static bool ask_group(struct watch_feed *feed, void (*done)(const struct ask *, const struct answer *), int64_t from)
+{
+    return ask_begin(&feed->front->access, &(struct ask){.group = feed->group,
+                                                         .read = true,
+                                                         .command = buffer_span(&feed->command),
+                                                         .done = done,
+                                                         .context = feed,
+                                                         .note = (uint64_t)from});
+}
+
+static void follow_copy(struct watch_feed *feed, uint64_t index)
+{
+    feed->due |= index != feed->index;
+    feed->index = index;
+    for (size_t i = 0, bytes = 0; feed->due && i < FEED_PIECES_A_TURN && bytes < BYTES_A_TURN; i++) {
+        feed->due = !take_piece(feed, read_here(feed, compose_for_all(feed)), feed_from(feed));
+        bytes += feed->reply.size;
+    }
+}
+
+static void on_poll(const struct ask *ask, const struct answer *answer)
+{
+    struct watch_feed *feed = ask->context;
+    int64_t before = feed->next;
+    feed->polling = false;
+    if (answer->kind == ANSWER_VALUE && ask->group == feed->group)
+        feed->due |= !take_piece(feed, answer->bytes, (int64_t)ask->note);
+    feed->rest_ns = feed->next != before ? REST_NS_MIN : 2 * feed->rest_ns;
+    feed->rest_ns = feed->rest_ns < REST_NS_MAX ? feed->rest_ns : REST_NS_MAX;
+    feed->poll_ns = answer->now_ns + feed->rest_ns;
+}
+
+static void poll_group(struct watch_feed *feed)
+{
+    int64_t now_ns = feed->front->access.now_ns;
+    if (feed->polling || (!feed->due && now_ns < feed->poll_ns))
+        return;
+    feed->due = false;
+    feed->poll_ns = now_ns + REST_NS_MAX;
+    feed->polling = compose_for_all(feed) && ask_group(feed, on_poll, feed_from(feed));
+}
+
+/* ---- watchers that are behind ---- */
+
+static void advance(struct watch_feed *feed, struct watcher *watcher, int64_t next)
+{
+    /* The feed has heard from the group of more than this copy has yet, or the events of a deletion are not there. */
+    if (next <= watcher->next && watcher->next < feed_reach(feed))
+        feed->catch_up_ns = feed->front->access.now_ns + REST_NS_MAX;
+    watcher->next = next > watcher->next ? next : watcher->next;
+    link_remove(&watcher->behind);
+    if (watcher->next < feed_reach(feed))
+        list_append(&watcher->stream->behind, &watcher->behind);
+}
+
+static void gather(struct watch_feed *feed, struct watcher *watcher, struct span events,
+                   const struct names_events *piece)
+{
+    if (feed->gatherer != NULL && feed->gatherer != watcher) {
+        list_append(&feed->waiting, &watcher->stream->queued);
+        return;
+    }
+    feed->gatherer = watcher;
+    feed->gathered_skip = piece->skip;
+    watcher_gather_events(watcher, events, &feed->gathered);
+    if (piece->skip > 0)
+        return;
+    watcher_send_gathered(watcher, &feed->gathered, watcher->next);
+    end_gathering(feed);
+    advance(feed, watcher, piece->next);
+}
+
+static void take_own_piece(struct watch_feed *feed, struct watcher *watcher, struct span bytes)
+{
+    struct watch_stream *stream = watcher->stream;
+    struct names_answer answer;
+    struct names_events piece;
+    bool opened = names_answer_open(bytes, &answer);
+    if (opened && answer.error == NAMES_COMPACTED) {
+        watcher_end_compacted(watcher, &answer);
+    } else if (opened && answer.error == NAMES_FUTURE_REVISION) {
+        feed->catch_up_ns = feed->front->access.now_ns + REST_NS_MAX;
+    } else if (!opened || !names_take_events(&answer.rest, &piece)) {
+        etcd_call_lacks_memory(stream->call);
+    } else if (feed->gatherer != watcher && !can_take(feed, stream, answer.rest.size)) {
+        stream->refused_bytes = answer.rest.size;
+    } else {
+        stream->refused_bytes = 0;
+        if (feed->gatherer == watcher || (piece.skip > 0 && piece.next == watcher->next)) {
+            gather(feed, watcher, answer.rest, &piece);
+        } else {
+            watcher_send_events(watcher, whole_revisions(answer.rest, &piece), piece.next - 1);
+            advance(feed, watcher, piece.next);
+        }
+    }
+    watch_feed_serve(feed, stream);
+}
+
+static void on_own_piece(const struct ask *ask, const struct answer *answer)
+{
+    struct watch_feed *feed = ask->context;
+    struct watcher *watcher = feed->reader;
+    feed->catching_up = false;
+    feed->reader = NULL;
+    if (watcher != NULL && answer->kind == ANSWER_VALUE) {
+        take_own_piece(feed, watcher, answer->bytes);
+    } else if (watcher != NULL) {
+        feed->catch_up_ns = answer->now_ns + REST_NS_MAX;
+        watch_feed_serve(feed, watcher->stream);
+    }
+}
+
+/* The streams take turns, and so do the watchers of each. */
+static void catch_up(struct watch_feed *feed, bool has_copy)
+{
+    if (feed->gatherer == NULL && !list_is_empty(&feed->waiting))
+        list_append(&feed->queue, feed->waiting.next);
+    for (size_t i = 0, bytes = 0; i < BEHIND_PIECES_A_TURN && bytes < BYTES_A_TURN && !list_is_empty(&feed->queue) &&
+                                  !feed->catching_up && feed->catch_up_ns <= feed->front->access.now_ns;
+         i++) {
+        struct watch_stream *stream = LINK_OWNER(list_take(&feed->queue), struct watch_stream, queued);
+        bool goes_on = gathers(feed, stream);
+        if (list_is_empty(&stream->behind) || (!goes_on && !etcd_call_has_room(stream->call)))
+            continue;
+        if (!goes_on && !can_take(feed, stream, stream->refused_bytes)) {
+            watch_feed_serve(feed, stream);
+            continue;
+        }
+        struct watcher *watcher = LINK_OWNER(stream->behind.next, struct watcher, behind);
+        bool composed = compose(feed, &(struct names_watch){.key = watcher->node.key,
+                                                            .end = watcher->node.end,
+                                                            .from = watcher->next,
+                                                            .bytes = PIECE_BYTES,
+                                                            .prev_kv = watcher->prev_kv,
+                                                            .no_put = watcher->no_put,
+                                                            .no_delete = watcher->no_delete,
+                                                            .in_steps = true,
+                                                            .skip = goes_on ? feed->gathered_skip : 0});
+        if (has_copy)
+            take_own_piece(feed, watcher, read_here(feed, composed));
+        else if ((feed->catching_up = composed && ask_group(feed, on_own_piece, watcher->next)))
+            feed->reader = watcher;
+        else
+            etcd_call_lacks_memory(stream->call);
+        bytes += feed->reply.size;
+    }
+}
+
+/* ---- turns ---- */
+
+/* Ends all streams if this node can no longer serve them. They are forgotten at once, since a client may be slow to
+ * take its last responses. */
+static bool has_group(struct watch_feed *feed)
+{
+    struct etcd_front *front = feed->front;
+    const char *why = service_group_unreachable(&front->group, &front->access);
+    if (why == NULL && front->group.number == feed->group)
+        return true;
+    end_streams(feed, why != NULL ? why : "the group names has been dropped and made anew; read its keys again");
+    while (!list_is_empty(&feed->streams))
+        watch_stream_forget(stream_at(feed->streams.next));
+    return false;
+}
+
+void watch_feed_turn(struct watch_feed *feed)
+{
+    struct etcd_front *front = feed->front;
+    if (list_is_empty(&feed->streams) || !has_group(feed))
+        return;
+    if (front->leaderless_ns <= front->access.now_ns)
+        for (struct link *link = feed->streams.next; link != &feed->streams; link = link->next)
+            (void)etcd_call_misses_leader(stream_at(link)->call);
+    if (feed->gatherer != NULL && etcd_call_is_over(feed->gatherer->stream->call))
+        end_gathering(feed); /* its client may be slow to take its last responses */
+    uint64_t index;
+    bool has_copy = etcd_copy_index(front, &index);
+    if (has_copy)
+        follow_copy(feed, index);
+    else
+        poll_group(feed);
+    catch_up(feed, has_copy);
+    if (feed->progress_ns <= front->access.now_ns)
+        notify_progress(feed);
+    if (feed->reply.capacity > 4 * PIECE_BYTES)
+        buffer_free(&feed->reply);
+}
+
+static int64_t earlier(int64_t a_ns, int64_t b_ns)
+{
+    return a_ns < b_ns ? a_ns : b_ns;
+}
+
+int64_t watch_feed_next_ns(const struct watch_feed *feed)
+{
+    if (list_is_empty(&feed->streams))
+        return INT64_MAX;
+    const struct etcd_front *front = feed->front;
+    int64_t now_ns = front->access.now_ns, next_ns = feed->progress_ns;
+    uint64_t index;
+    bool has_copy = etcd_copy_index(front, &index);
+    if (has_copy ? feed->due || index != feed->index : feed->due && !feed->polling)
+        return now_ns;
+    if (feed->gatherer == NULL && !list_is_empty(&feed->waiting))
+        return now_ns;
+    if (!has_copy && !feed->polling)
+        next_ns = earlier(next_ns, feed->poll_ns);
+    if (!list_is_empty(&feed->queue) && !feed->catching_up)
+        next_ns = earlier(next_ns, feed->catch_up_ns);
+    if (front->leaderless_ns > now_ns)
+        next_ns = earlier(next_ns, front->leaderless_ns);
+    return next_ns > now_ns ? next_ns : now_ns;
+}
+
+struct watch_feed *watch_feed_create(struct etcd_front *front, struct heap *heap, int64_t progress_interval_ns)
+{
+    struct watch_feed *feed = heap_alloc(heap, sizeof *feed);
+    if (feed == NULL)
+        return NULL;
+    *feed = (struct watch_feed){.front = front,
+                                .command.heap = heap,
+                                .reply.heap = heap,
+                                .gathered.heap = heap,
+                                .progress_interval_ns = progress_interval_ns,
+                                .rest_ns = REST_NS_MIN};
+    list_init(&feed->streams);
+    list_init(&feed->queue);
+    list_init(&feed->waiting);
+    return feed;
+}

@@ -1,0 +1,183 @@
+/* The MQTT front as its host sees it (mqtt_front.h). */
+#include "front/mqtt/mqtt_front.h"
+
+#include "access/service_group.h"
+#include "base/number.h"
+
+enum { OPTION_PROTOCOL, OPTION_QUEUE, OPTION_KEEP_ALIVE };
+enum { KEPT_BYTES = 1 << 16, QUEUE_MAX_MAX = 1000000000 };
+
+/* ---- connections ---- */
+
+/* Without memory for the name, the client counts as one without a certificate. */
+static void secured(void *connection, struct span name)
+{
+    if (name.size > 0)
+        (void)buffer_append(&((struct mqtt_connection *)connection)->certified, name.data, name.size);
+}
+
+static void *host_data(const void *connection)
+{
+    return ((const struct mqtt_connection *)connection)->host_data;
+}
+
+static bool wants_read(const void *state)
+{
+    const struct mqtt_connection *connection = state;
+    return connection->paused.next == NULL ||
+           (connection->phase < MQTT_SERVED && connection->input.size < MQTT_SMALL_BYTES);
+}
+
+static void *next_resumed(void *front)
+{
+    struct link *link = list_take(&((struct mqtt_front *)front)->resumed);
+    return link != NULL ? LINK_OWNER(link, struct mqtt_connection, paused) : NULL;
+}
+
+static bool closing(const void *state)
+{
+    const struct mqtt_connection *connection = state;
+    return connection->closing && connection->backlog.bytes == 0;
+}
+
+/* ---- turns ---- */
+
+static bool turn(void *state, int64_t now_ns, int64_t wall_ns)
+{
+    struct mqtt_front *front = state;
+    front->wall_ahead_ns = wall_ns - now_ns;
+    front->access->handed_in = false;
+    front->turn_bytes = 0;
+    mqtt_connections_turn(front, now_ns);
+    bool handed_in = front->access->handed_in; /* a login has asked for the users */
+    handed_in |= broker_link_turn(front->link, now_ns);
+    if (front->inbound.capacity + front->outbound.capacity > KEPT_BYTES) {
+        buffer_free(&front->inbound);
+        buffer_free(&front->outbound);
+    }
+    return handed_in;
+}
+
+static int64_t next_ns(const void *state)
+{
+    const struct mqtt_front *front = state;
+    int64_t own_ns = mqtt_connections_next_ns(front), link_ns = broker_link_next_ns(front->link);
+    return own_ns < link_ns ? own_ns : link_ns;
+}
+
+/* ---- the front ---- */
+
+/* Below 0: the text is no number from 0 to `most`. */
+static int64_t number_of(const char *text, int64_t most)
+{
+    int64_t number;
+    return number_parse_i64(span_string(text), &number) && number <= most ? number : -1;
+}
+
+static const char *check(const char *const *values)
+{
+    if (values[OPTION_PROTOCOL] != NULL && !service_group_takes_protocol(values[OPTION_PROTOCOL]))
+        return "--mqtt-protocol takes raft, paxos or pbft; leave it out for the protocol of the cluster";
+    if (number_of(values[OPTION_QUEUE], QUEUE_MAX_MAX) < 1)
+        return "--mqtt-queue-max takes a number of messages from 1 to 1000000000";
+    if (number_of(values[OPTION_KEEP_ALIVE], UINT16_MAX) < 0)
+        return "--mqtt-keep-alive-max takes a number of seconds up to 65535, or 0 to let clients choose";
+    return NULL;
+}
+
+static void *create(const struct front_setup *setup)
+{
+    struct heap *heap = setup->access.heap;
+    struct mqtt_front *front = heap_alloc(heap, sizeof *front);
+    if (front == NULL)
+        return NULL;
+    *front = (struct mqtt_front){.secret = {setup->secret[0], setup->secret[1]},
+                                 .queue_max = (uint32_t)number_of(setup->values[OPTION_QUEUE], QUEUE_MAX_MAX),
+                                 .keep_alive_s_max = (uint16_t)number_of(setup->values[OPTION_KEEP_ALIVE], UINT16_MAX),
+                                 .sweep_ns = INT64_MAX,
+                                 .inbound.heap = heap,
+                                 .outbound.heap = heap,
+                                 .parcels.heap = heap};
+    struct link *lists[] = {&front->ready, &front->backlogged, &front->full,    &front->held,
+                            &front->large, &front->unread, &front->watched, &front->resumed, &front->restarted};
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+        list_init(lists[i]);
+    const struct broker_listener listener = {.context = front, .event = mqtt_on_event, .lost = mqtt_on_lost};
+    front->link = broker_link_create(&setup->access, setup->values[OPTION_PROTOCOL], &listener);
+    if (front->link == NULL)
+        return NULL;
+    front->access = broker_link_access(front->link);
+    return front;
+}
+
+static void destroy(void *front)
+{
+    broker_link_destroy(((struct mqtt_front *)front)->link);
+}
+
+static void figures(const void *state, struct front_figure out[FRONT_FIGURES_MAX])
+{
+    static const char *const drops[BROKER_DROP_COUNT] = {[BROKER_DROP_QUEUE_FULL] = "dropped_queue_full",
+                                                         [BROKER_DROP_EXPIRED] = "dropped_expired",
+                                                         [BROKER_DROP_SESSION_ENDED] = "dropped_session_ended",
+                                                         [BROKER_DROP_REFUSED] = "dropped_refused",
+                                                         [BROKER_DROP_NO_MEMORY] = "dropped_no_memory"};
+    const struct mqtt_front *front = state;
+    struct broker_status status;
+    *out++ = (struct front_figure){"connections", front->connection_count};
+    *out++ = (struct front_figure){"requests", front->requests};
+    *out++ = (struct front_figure){"errors", front->errors};
+    *out++ = (struct front_figure){"skipped", front->skipped};
+    if (!broker_link_status(front->link, &status))
+        return;
+    *out++ = (struct front_figure){"sessions", status.sessions};
+    *out++ = (struct front_figure){"subscriptions", status.subscriptions};
+    *out++ = (struct front_figure){"retained", status.retained};
+    *out++ = (struct front_figure){"queued", status.queued};
+    uint64_t dropped = 0;
+    for (size_t i = 0; i < BROKER_DROP_COUNT; i++) {
+        *out++ = (struct front_figure){drops[i], status.dropped[i]};
+        dropped += status.dropped[i];
+    }
+    *out = (struct front_figure){"dropped", dropped};
+}
+_Static_assert(9 + BROKER_DROP_COUNT <= FRONT_FIGURES_MAX, "there is room for all figures");
+
+const struct front_kind mqtt_front_kind = {
+    .name = "mqtt",
+    .group = BROKER_GROUP,
+    .service = BROKER_SERVICE,
+    .port = {"mqtt-port", "PORT", NULL, "the port for MQTT 3.1.1 and 5, on the host of --listen"},
+    .tls = {.port = {"mqtt-tls-port", "PORT", NULL,
+                     "the port for MQTT with TLS; a client's certificate names its user"},
+            .protocols = "\004mqtt",
+            .secured = secured},
+    .options = {[OPTION_PROTOCOL] = {"mqtt-protocol", "NAME", NULL,
+                                     "the protocol of the group `mqtt`, if this node creates it: raft, paxos or pbft "
+                                     "(default: that of the cluster)"},
+                [OPTION_QUEUE] = {"mqtt-queue-max", "N", "100000",
+                                  "how many messages may wait for one session; newer ones are dropped and counted"},
+                [OPTION_KEEP_ALIVE] = {"mqtt-keep-alive-max", "SECONDS", "0",
+                                       "the keep-alive that MQTT 5 clients get if they ask for a longer one, or for "
+                                       "none; with 0, they choose"}},
+    .connections_max = MQTT_CONNECTIONS_MAX,
+    .check = check,
+    .create = create,
+    .destroy = destroy,
+    .turn = turn,
+    .next_ns = next_ns,
+    .figures = figures,
+    .accept = mqtt_accept,
+    .host_data = host_data,
+    .receive = mqtt_receive,
+    .input_over = mqtt_input_over,
+    .wants_read = wants_read,
+    .next_resumed = next_resumed,
+    .next_ready = mqtt_next_ready,
+    .output = mqtt_output,
+    .output_sent = mqtt_output_sent,
+    .closing = closing,
+    .disconnected = mqtt_disconnected,
+    .next_watched = mqtt_next_watched,
+    .watched = mqtt_watched,
+};

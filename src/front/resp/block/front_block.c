@@ -1,0 +1,132 @@
+/* Commands that may wait for a key go tied to their connection (front_tie.c); CLIENT UNBLOCK.
+ *
+ * Where that is not possible they go as any other, and the service answers at once. */
+#include "base/number.h"
+#include "base/time.h"
+#include "front/resp/block/span_wait.h"
+#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_text.h"
+#include "service/kv/kv_room.h"
+
+/* XREAD and XREADGROUP wait only with the option BLOCK. A name that looks like it costs a tie, no more. */
+static bool asks_to_wait(const struct front_call *call)
+{
+    bool asks = (call->spec->key_flags & KEYS_AFTER_STREAMS) == 0;
+    for (uint32_t place = 1; !asks && place < call->words.count; place++)
+        asks = front_same(call_argument(call, place), "block");
+    return asks;
+}
+
+bool front_may_block(const struct front_call *call, uint32_t group)
+{
+    return !call->connection->shared && asks_to_wait(call) && node_speaks(call->front->node, group) &&
+           front_encoded_size(&call->words, 1) + NODE_TIED_EXTRA_SIZE <= call->front->access.command_bytes_max;
+}
+
+/* Nothing is set aside for the answer of a command that may wait, since any number of clients may wait for long. What a
+ * pop takes only moves from the data to the output, so it gets the largest room. So does XREAD, whose answer may be
+ * dropped. But many groups of consumers can take the same entries, so XREADGROUP must ask again for a large answer. */
+static unsigned room_of_waiter(const struct front_call *call)
+{
+    enum { CONSUMER_BYTES = 256 << 10 };
+    uint64_t bytes = reserve_answer_max(call->connection);
+    return kv_room_within(call->spec->op == OP_XREADGROUP && bytes > CONSUMER_BYTES ? CONSUMER_BYTES : bytes);
+}
+
+enum front_outcome front_block(struct front_call *call, uint32_t group)
+{
+    struct front *front = call->front;
+    struct connection *connection = call->connection;
+    uint32_t updates = connection->caller.updates;
+    if (!front_may_submit(connection, group, false))
+        return FRONT_STALL;
+    buffer_clear(&front->other);
+    if (!front_encode(&front->other, call->spec->op, front_flags(connection), &call->words, 1))
+        return front_group_error(call, "OOM no memory left to hold the request");
+    unsigned room = room_of_waiter(call);
+    front_set_room(front->other.data, room);
+    connection->blocks = true;
+    (void)buffer_append(&connection->blocking, front->other.data, front->other.size);
+    enum front_outcome outcome = front_submit_tied(call, group);
+    if (connection->caller.updates > updates) {
+        struct slot *slot = connection_slot(connection, connection->tail - 1);
+        slot->room = (uint8_t)room;
+        slot->assured = call->spec->kind == COMMAND_UPDATE;
+    }
+    return outcome;
+}
+
+uint32_t front_held_count(const struct front *front)
+{
+    uint32_t count = 0;
+    for (uint32_t place = 0; place < front->place_count; place++) {
+        const struct connection *connection = front->places[place].connection;
+        count += connection != NULL && connection->held;
+    }
+    return count;
+}
+
+/* ---- CLIENT UNBLOCK ---- */
+
+static struct connection *client_of(const struct front *front, uint64_t id)
+{
+    for (uint32_t place = 0; place < front->place_count; place++) {
+        struct connection *connection = front->places[place].connection;
+        if (connection != NULL && connection->caller.id == id && !connection->broken)
+            return connection;
+    }
+    return NULL;
+}
+
+static bool add_number(struct buffer *out, uint64_t number)
+{
+    char digits[NUMBER_INTEGER_SIZE_MAX];
+    return command_argument(out, span_of(digits, number_print_i64(digits, (int64_t)number)));
+}
+
+/* Whether it still waits, or was served a moment ago, only the order can say. */
+static enum front_outcome submit_unblock(struct front_call *call, const struct connection *waiter, struct span how)
+{
+    struct node *node = call->front->node;
+    uint32_t group = waiter->caller.group;
+    if (!front_may_submit(call->connection, group, false))
+        return FRONT_STALL;
+    struct buffer *bundle = node_request_begin(node, group, false);
+    size_t at = command_begin(bundle, OP_UNBLOCK, 0, 3);
+    bool ok = at != SIZE_MAX && add_number(bundle, node_id(node)) && add_number(bundle, waiter->tie) &&
+              command_argument(bundle, how);
+    uint32_t sequence = ok ? connection_slot_add(call->connection, SLOT_UPDATE, MEANING_PLAIN, &ok) : 0;
+    if (!ok) {
+        node_request_abandon(node, group, false);
+        return front_group_error(call, "OOM no memory left to hold the request");
+    }
+    command_end(bundle, at);
+    node_request_commit(node, group, false, connection_cookie(call->connection, sequence));
+    front_submitted(call->connection, group, true);
+    return FRONT_DONE;
+}
+
+enum front_outcome front_client_unblock(struct front_call *call)
+{
+    struct span how = call->words.count > 3 ? call_argument(call, 3) : span_string("timeout");
+    bool error = front_same(how, "error");
+    int64_t id;
+    if (call->words.count > 4)
+        return front_group_error(call, "ERR syntax error");
+    if (!error && !front_same(how, "timeout"))
+        return front_group_error(call, "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+    if (!number_parse_i64(call_argument(call, 2), &id))
+        return front_group_error(call, "ERR value is not an integer or out of range");
+    struct connection *waiter = client_of(call->front, (uint64_t)id);
+    if (waiter != NULL && waiter->span_wait != NULL) {
+        if (!span_wait_unblock(waiter, error))
+            return front_postpone(call->connection, call->front->now_ns + NS_PER_MS);
+        connection_answer_new(call->connection, span_string(":1\r\n"));
+        return FRONT_DONE;
+    }
+    if (waiter != NULL && waiter->blocks && waiter->caller.updates > 0)
+        return submit_unblock(call, waiter, how);
+    bool waited = waiter != NULL && front_wait_unblock(waiter, error);
+    connection_answer_new(call->connection, span_string(waited ? ":1\r\n" : ":0\r\n"));
+    return FRONT_DONE;
+}

@@ -1,0 +1,442 @@
+/* The steps of a blocking command over several shards (span_wait.h). Answers come inside the node's turn, where nothing
+ * may be handed in, so they only choose the next step. The command counts as pending until it is answered. */
+#include "front/resp/block/span_wait.h"
+
+#include "base/number.h"
+#include "base/time.h"
+#include "front/resp/block/span_words.h"
+#include "front/resp/groups/front_group.h"
+#include "front/resp/tx/tx.h"
+#include "node/node_shards.h"
+
+/* A watch is renewed after so long. With the option CLAIM, time alone can give XREADGROUP something to take. */
+enum { WATCH_MS = 30000, CLAIM_WATCH_MS = 100 };
+enum { REST_MS = 20 }; /* after a step that has failed */
+
+static const char no_memory[] = "OOM no memory left to hold the request";
+#define CANNOT_WAIT                                                                                                    \
+    "ERR there is nothing to take, and the command cannot wait here: that takes a connection of its own to a node, "   \
+    "not a gateway or lockstep_execute"
+
+enum step { TO_LOOK, LOOKING, TO_TAKE, TAKING, TO_WATCH, WATCHING };
+
+struct span_wait {
+    struct connection *connection;
+    struct span_wait *next, *previous;
+    struct span_words words;
+    enum step step;
+    uint32_t sequence;
+    uint32_t round;      /* of the asks whose answers count */
+    uint32_t unanswered; /* of a look */
+    bool checked;        /* the service has found nothing wrong with the arguments */
+    bool seen_ready;     /* a key was ready before the present look began */
+    bool failed;         /* the last step has */
+    bool tries_once;     /* the client cannot wait */
+    int64_t step_ns, deadline_ns;
+};
+
+/* The answers of the asks that are under way no longer count. */
+static void go_to(struct span_wait *wait, enum step step)
+{
+    wait->step = step;
+    wait->step_ns = 0;
+    wait->round++;
+    wait->connection->front->span_waits.due_ns = 0;
+}
+
+static void look_again_later(struct span_wait *wait)
+{
+    go_to(wait, TO_LOOK);
+    wait->step_ns = wait->connection->front->now_ns + REST_MS * NS_PER_MS;
+    wait->failed = true;
+}
+
+/* ---- beginning and ending ---- */
+
+static bool begin(struct connection *connection, struct span command)
+{
+    struct front *front = connection->front;
+    struct span_waits *all = &front->span_waits;
+    struct span_wait *wait = connection->span_wait = heap_alloc_zero(front->heap, sizeof *wait);
+    if (wait == NULL)
+        return false;
+    *wait = (struct span_wait){
+        .connection = connection, .previous = all->last, .sequence = connection->head, .checked = connection->held};
+    *(all->last != NULL ? &all->last->next : &all->first) = wait;
+    all->last = wait;
+    if (!span_words_read(&wait->words, front->heap, command)) {
+        span_wait_free(connection);
+        return false;
+    }
+    if (!connection->held) {
+        connection->held_ns = front_clock_ns(front, front->now_ns);
+        listen_show_spanning(connection, command, true);
+    }
+    wait->deadline_ns = wait->words.timeout_ns == INT64_MAX ? INT64_MAX : connection->held_ns + wait->words.timeout_ns;
+    connection_slot(connection, wait->sequence)->awaits = true; /* so that defer_hears gets its answers */
+    wait->tries_once = !connection->blocks;
+    go_to(wait, wait->words.malformed || wait->tries_once ? TO_TAKE : TO_LOOK);
+    return true;
+}
+
+enum front_outcome span_wait_call(struct front_call *call)
+{
+    struct connection *connection = call->connection;
+    bool ok = front_encode_call(&connection->blocking, call);
+    uint32_t sequence = ok ? connection_slot_add(connection, SLOT_UPDATE, MEANING_WRITE, &ok) : 0;
+    if (!ok) {
+        buffer_free(&connection->blocking);
+        return front_group_error(call, no_memory);
+    }
+    connection_slot(connection, sequence)->only_reads = call->spec->kind == COMMAND_READ;
+    connection->barrier = true;
+    connection->blocks = front_may_block(call, 0); /* what blocks also waits through an outage */
+    bool begun = begin(connection, buffer_span(&connection->blocking));
+    if (!connection->blocks)
+        buffer_free(&connection->blocking);
+    if (begun)
+        front_submitted(connection, connection->caller.group, true);
+    else
+        connection_answer(connection, sequence, span_string("-OOM no memory left to hold the request\r\n"));
+    return FRONT_DONE;
+}
+
+bool span_wait_adopt(struct connection *connection, struct span refusal)
+{
+    struct span command = shard_refusal_command(refusal);
+    if (command_waits_by_option(command_by_op(connection_slot(connection, connection->head)->op))) {
+        if (connection->held) {
+            connection->patience = (struct patience){0};
+            span_words_shorten_lock(&connection->blocking, connection->front->now_ns - connection->held_ns);
+            connection->held = false;
+        }
+        return false;
+    }
+    if (!begin(connection, command.size > 0 ? command : buffer_span(&connection->blocking)))
+        return false;
+    node_follow_heir(connection->front->node, shard_refusal_heir(refusal));
+    reserve_release(connection, connection_slot(connection, connection->head));
+    connection->pending++;
+    return true;
+}
+
+void span_wait_free(struct connection *connection)
+{
+    struct span_wait *wait = connection->span_wait;
+    struct span_waits *all = &connection->front->span_waits;
+    if (wait == NULL)
+        return;
+    *(wait->previous != NULL ? &wait->previous->next : &all->first) = wait->next;
+    *(wait->next != NULL ? &wait->next->previous : &all->last) = wait->previous;
+    span_words_free(&wait->words);
+    heap_free(connection->front->heap, wait);
+    connection->span_wait = NULL;
+}
+
+static void stop_watching(struct span_wait *wait)
+{
+    struct access *access = &wait->connection->front->access;
+    for (struct awaited_key *key = wait->words.keys; key < wait->words.keys + wait->words.key_count; key++) {
+        access->handed_in |= key->patience.tie != 0;
+        await_answered(access, &key->patience);
+    }
+}
+
+/* Answers as the node would. The connection may be gone afterwards. */
+static void finish(struct span_wait *wait, enum answer_kind kind, const char *text)
+{
+    struct connection *connection = wait->connection;
+    struct front *front = connection->front;
+    const struct answer answer = {
+        .kind = kind, .bytes = span_string(text), .taken_ns = front->now_ns, .now_ns = front->now_ns};
+    uint64_t cookie = connection_cookie(connection, wait->sequence);
+    connection_slot(connection, wait->sequence)->awaits = false;
+    stop_watching(wait);
+    span_wait_free(connection);
+    front_answer_for_node(front, cookie, &answer);
+}
+
+static void time_out(struct span_wait *wait)
+{
+    finish(wait, ANSWER_VALUE, (wait->words.flags & KV_FLAG_RESP3) != 0 ? "_\r\n" : "*-1\r\n");
+}
+
+bool span_wait_unblock(struct connection *connection, bool error)
+{
+    if (connection->span_wait->step == TAKING)
+        return false;
+    if (error)
+        finish(connection->span_wait, ANSWER_VALUE, KV_ANSWER_UNBLOCKED);
+    else
+        time_out(connection->span_wait);
+    return true;
+}
+
+/* ---- asks about one key ---- */
+
+/* NULL: the answer no longer counts. */
+static struct span_wait *wait_of(const struct ask *ask)
+{
+    struct connection *connection = connection_of_cookie(ask->context, ask->waiter);
+    struct span_wait *wait = connection != NULL ? connection->span_wait : NULL;
+    bool counts = wait != NULL && connection_cookie(connection, wait->sequence) == ask->waiter &&
+                  ask->note >> 32 == wait->round;
+    return counts ? wait : NULL;
+}
+
+static bool is_answer(const struct answer *answer, const char *value)
+{
+    return answer->kind == ANSWER_VALUE && span_equal(answer->bytes, span_string(value));
+}
+
+static bool is_null(const struct answer *answer)
+{
+    return is_answer(answer, "_\r\n") || is_answer(answer, "*-1\r\n") || is_answer(answer, "$-1\r\n");
+}
+
+/* Does the answer say that nothing has happened, for a reason that passes? */
+static bool is_passing(const struct answer *answer)
+{
+    static const char *const words[] = {"TRYAGAIN", "CLUSTERDOWN", "LOADING", "ABORTED", "DEADLOCK"};
+    struct span error = answer->bytes;
+    if (answer->kind == ANSWER_VALUE && (error.size == 0 || *span_take(&error, 1) != '-'))
+        return false;
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+        if (error.size >= strlen(words[i]) && memcmp(error.data, words[i], strlen(words[i])) == 0)
+            return true;
+    return false;
+}
+
+/* For the first ready key of a pop, the earlier keys must have been empty after it was filled. That takes two looks. */
+static void end_look(struct span_wait *wait)
+{
+    struct span_words *words = &wait->words;
+    uint32_t first = 0;
+    while (first < words->key_count && !words->keys[first].ready)
+        first++;
+    bool found = first < words->key_count;
+    bool again = found && first > 0 && !words->reads_streams && !wait->seen_ready;
+    for (uint32_t i = first + 1; !words->reads_streams && i < words->key_count; i++)
+        words->keys[i].ready = false;
+    words->keys[0].ready |= !found; /* one key is enough to have the arguments checked */
+    wait->seen_ready = again;
+    wait->failed = false;
+    go_to(wait, again ? TO_LOOK : found || !wait->checked ? TO_TAKE : TO_WATCH);
+}
+
+/* As in Redis, a key that gets another type does not disturb a client that waits already. */
+static void hear_of_look(const struct ask *ask, const struct answer *answer)
+{
+    struct span_wait *wait = wait_of(ask);
+    if (wait == NULL)
+        return;
+    if (answer->kind != ANSWER_VALUE || is_passing(answer)) {
+        look_again_later(wait);
+        return;
+    }
+    struct awaited_key *key = &wait->words.keys[(uint32_t)ask->note];
+    struct span newest = resp_bulk(answer->bytes);
+    if (newest.size > 0 && newest.size <= sizeof key->newest)
+        key->id = span_of(memcpy(key->newest, newest.data, newest.size), newest.size);
+    key->ready = is_answer(answer, READY_OTHER_TYPE)
+                     ? !wait->checked
+                     : wait->words.claims || (newest.size == 0 && !is_answer(answer, READY_NO));
+    if (--wait->unanswered == 0)
+        end_look(wait);
+}
+
+static void hear_of_watch(const struct ask *ask, const struct answer *answer)
+{
+    struct span_wait *wait = wait_of(ask);
+    if (wait == NULL)
+        return;
+    wait->seen_ready = is_answer(answer, READY_YES);
+    if (wait->seen_ready || is_null(answer))
+        go_to(wait, TO_LOOK);
+    else
+        look_again_later(wait);
+}
+
+static bool ask_about(struct span_wait *wait, uint32_t place, struct buffer *command)
+{
+    struct front *front = wait->connection->front;
+    struct awaited_key *key = &wait->words.keys[place];
+    bool looks = wait->step == LOOKING;
+    int64_t watch_ms = wait->words.claims ? CLAIM_WATCH_MS : WATCH_MS;
+    char digits[NUMBER_INTEGER_SIZE_MAX];
+    buffer_clear(command);
+    if (!span_words_ask(&wait->words, key, span_of(digits, looks ? 0 : number_print_i64(digits, watch_ms)), command))
+        return false;
+    const struct ask ask = {.group = front_group_of_key(front, key->name),
+                            .read = looks,
+                            .command = buffer_span(command),
+                            .done = looks ? hear_of_look : hear_of_watch,
+                            .context = front,
+                            .note = (uint64_t)wait->round << 32 | place,
+                            .waiter = connection_cookie(wait->connection, wait->sequence)};
+    if (!node_reach_group(front->node, ask.group))
+        return false;
+    if (looks)
+        return ask_begin(&front->access, &ask);
+    key->patience = await_begin(&front->access, WATCH_MS * NS_PER_MS);
+    return node_request_room(front->node, ask.group, false) && ask_once(&front->access, &ask, &key->patience) == NULL;
+}
+
+/* ---- the steps ---- */
+
+static void ask_about_all(struct span_wait *wait, enum step step)
+{
+    struct buffer command = {.heap = wait->connection->front->heap};
+    stop_watching(wait);
+    wait->step = step;
+    wait->unanswered = wait->words.key_count;
+    for (uint32_t place = 0; wait->step == step && place < wait->words.key_count; place++)
+        if (!ask_about(wait, place, &command))
+            look_again_later(wait);
+    buffer_free(&command);
+}
+
+static void take(struct span_wait *wait)
+{
+    struct connection *connection = wait->connection;
+    struct buffer command = {.heap = connection->front->heap};
+    reserve_promise(connection, connection_slot(connection, wait->sequence), reserve_share(connection));
+    wait->step = TAKING;
+    const char *error = span_words_encode(&wait->words, wait->tries_once, &command)
+                            ? tx_span(connection, wait->sequence, buffer_span(&command))
+                            : no_memory;
+    buffer_free(&command);
+    if (error != NULL)
+        finish(wait, ANSWER_REFUSED, error);
+}
+
+bool span_wait_hears(struct connection *connection, const struct answer *answer)
+{
+    struct span_wait *wait = connection->span_wait;
+    struct slot *slot = connection_slot(connection, wait->sequence);
+    bool would_wait = wait->tries_once ? is_null(answer) && wait->words.timeout_ns > 0
+                                       : is_null(answer) || is_passing(answer);
+    if (wait->words.malformed || !would_wait) {
+        slot->awaits = false;
+        span_wait_free(connection);
+        return false;
+    }
+    reserve_release(connection, slot);
+    connection->pending++;
+    wait->checked |= is_null(answer);
+    if (is_null(answer))
+        go_to(wait, TO_WATCH);
+    else
+        look_again_later(wait);
+    return true;
+}
+
+const char *span_wait_error_for(struct front *front, struct span encoded, const struct answer *answer)
+{
+    struct command command;
+    struct span_words words;
+    if (!is_null(answer) || !command_open(encoded, &command))
+        return NULL;
+    const struct command_spec *spec = command_of_service(command.op);
+    if (spec == NULL || (spec->flags & CMD_BLOCKING) == 0 || !tx_command_spans(node_directory(front->node), encoded))
+        return NULL;
+    bool whole = span_words_read(&words, front->heap, encoded), would_wait = words.timeout_ns > 0;
+    span_words_free(&words);
+    return !whole ? no_memory : would_wait ? CANNOT_WAIT : NULL;
+}
+
+/* From now on the client counts as blocked. */
+static void hold(struct span_wait *wait)
+{
+    struct connection *connection = wait->connection;
+    connection->held = true;
+    listener_release(connection);
+    if (!connection->gone)
+        connection_list_add(connection, LIST_RESUMED);
+    if (connection->over)
+        connection_end(connection);
+}
+
+/* Even with the shortest timeout, or from a client that has sent its last byte, the command is tried once. */
+static bool has_tried(const struct span_wait *wait)
+{
+    return wait->checked || wait->failed;
+}
+
+/* The command that a handover asks again must have ids for "$" and "+", and only this wait knows them. If a shard has
+ * not told one yet, the command is not asked again, and its client gets the refusal. */
+static void withdraw(struct span_wait *wait)
+{
+    struct connection *connection = wait->connection;
+    struct span_words *words = &wait->words;
+    for (struct awaited_key *key = words->keys; words->reads_streams && key < words->keys + words->key_count; key++) {
+        bool wants_last = span_equal(key->id, span_string("+"));
+        if (wants_last && wait->checked) /* the stream was empty */
+            key->id = span_string("0-0");
+        else if (wants_last || span_equal(key->id, span_string("$")))
+            return;
+    }
+    buffer_clear(&connection->blocking);
+    if (span_words_encode(words, true, &connection->blocking))
+        handover_withdraw(connection);
+    else
+        connection_break(connection);
+}
+
+/* False: it has ended, or nothing can be done until an answer comes. */
+static bool may_go_on(struct span_wait *wait)
+{
+    struct connection *connection = wait->connection;
+    struct front *front = connection->front;
+    if (wait->step == TAKING)
+        return false;
+    if (wait->tries_once && wait->checked) {
+        finish(wait, ANSWER_VALUE, "-" CANNOT_WAIT "\r\n");
+        return false;
+    }
+    if (!connection->held && !connection->broken && has_tried(wait))
+        hold(wait);
+    if (connection->broken || (connection->ending && has_tried(wait))) {
+        finish(wait, ANSWER_REFUSED, "ERR the connection ended while the command waited; it has had no effect");
+    } else if (front->handover.leaves && has_tried(wait)) {
+        withdraw(wait);
+        finish(wait, ANSWER_REFUSED, "TRYAGAIN the node is being restarted; nothing was executed");
+    } else if (wait->deadline_ns <= front->now_ns && has_tried(wait)) {
+        time_out(wait);
+    } else {
+        return true;
+    }
+    return false;
+}
+
+static void note_due(struct front *front, int64_t due_ns)
+{
+    if (due_ns < front->span_waits.due_ns)
+        front->span_waits.due_ns = due_ns;
+}
+
+void span_wait_turn(struct front *front)
+{
+    if (front->span_waits.first == NULL || (front->span_waits.due_ns > front->now_ns && !front->handover.leaves))
+        return;
+    front->span_waits.due_ns = INT64_MAX;
+    for (struct span_wait *wait = front->span_waits.first, *next; wait != NULL; wait = next) {
+        next = wait->next;
+        if (!may_go_on(wait))
+            continue;
+        if (has_tried(wait))
+            note_due(front, wait->deadline_ns);
+        if (wait->step_ns > front->now_ns)
+            note_due(front, wait->step_ns);
+        else if (wait->step == TO_LOOK || wait->step == TO_WATCH)
+            ask_about_all(wait, wait->step == TO_LOOK ? LOOKING : WATCHING);
+        else if (wait->step == TO_TAKE)
+            take(wait);
+    }
+}
+
+int64_t span_wait_next_ns(const struct front *front)
+{
+    const struct span_waits *all = &front->span_waits;
+    return all->first == NULL ? INT64_MAX : all->due_ns > front->now_ns ? all->due_ns : front->now_ns;
+}

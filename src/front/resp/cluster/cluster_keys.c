@@ -1,0 +1,498 @@
+/* The commands that look for the keys of slots: CLUSTER COUNTKEYSINSLOT, GETKEYSINSLOT and SLOT-STATS, and CLUSTERSCAN.
+ *
+ * Keys are not indexed by slot, because every write would pay for that. So these commands walk through the groups with
+ * SCAN, one group after another, and pick out the keys here. Other clients are served between the steps. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/number.h"
+#include "front/resp/cluster/cluster.h"
+#include "front/resp/cluster/slot_map.h"
+#include "front/resp/core/front_errand.h"
+#include "front/resp/core/front_text.h"
+#include "front/resp/shards/all_shards.h"
+
+enum { ANY_SLOT = SLOT_COUNT, TAG_SIZE_MAX = 8 };
+#define NO_GROUP UINT32_MAX
+static const char STEP_KEYS[] = "2000";
+static const char NO_INTEGER[] = "ERR value is not an integer or out of range";
+static const char BAD_SLOT[] = "ERR Invalid or out of range slot";
+static const char SYNTAX[] = "ERR syntax error";
+
+/* A walk through the keys. It lies at the beginning of the errand's `kept`, and its results follow it. */
+struct walk {
+    uint32_t group;
+    uint64_t cursor;
+    uint32_t slot;               /* whose keys are wanted, or ANY_SLOT */
+    uint32_t owner;              /* of that slot, when the walk began */
+    uint64_t found, wanted;      /* keys */
+    uint32_t first, last, limit; /* SLOT-STATS: which slots it tells of, and of how many at most */
+    int order;                   /* SLOT-STATS: 1 or -1 for rising or falling counts, 0 by slot */
+    uint32_t shards;             /* SLOT-STATS: how many had slots when the walk began */
+    char tag[TAG_SIZE_MAX + 1];  /* CLUSTERSCAN: of its cursors, by which clients route it */
+    uint64_t version;            /* CLUSTERSCAN: of the directory by which its last step chose the group, or 0 */
+};
+
+static struct buffer *kept_of(const struct front_call *call)
+{
+    return &call->connection->errand->parts[0].kept;
+}
+
+static struct walk *walk_of(const struct front_call *call)
+{
+    return (struct walk *)kept_of(call)->data;
+}
+
+static enum front_outcome answer(struct front_call *call)
+{
+    struct span value = buffer_span(&call->front->value);
+    if (value.size == 0 || resp_value_size(value) != value.size)
+        return front_refuse(call, "OOM no memory left for the answer");
+    connection_answer_new(call->connection, value);
+    return FRONT_DONE;
+}
+
+/* ---- walking ---- */
+
+static bool may_have_keys(const struct directory_group *group, uint32_t slot)
+{
+    if (!directory_is_shard(group))
+        return front_group_has_keys(group);
+    return directory_group_has_keys(group) &&
+           (slot == ANY_SLOT || (slot >= group->shard.first_slot && slot < group->shard.end_slot));
+}
+
+/* Of the groups that may have keys of the slot, the one with the lowest number from `number` on, or NO_GROUP. An heir
+ * has a higher number than its parent, so a walk comes to the keys that a split takes away from under it. */
+static uint32_t key_group_from(const struct front *front, uint32_t number, uint32_t slot)
+{
+    const struct directory *directory = node_directory(front->node);
+    uint32_t next = number == 0 ? 0 : NO_GROUP;
+    for (const struct directory_group *group = directory->groups;
+         group != NULL && group < directory->groups + directory->count; group++)
+        if (group->number >= number && group->number < next && may_have_keys(group, slot))
+            next = group->number;
+    return next;
+}
+
+/* The places of CLUSTERSCAN's options that SCAN has too. */
+static bool is_scan_option(const struct front_call *call, uint32_t place)
+{
+    return !front_same(call_argument(call, place), "slot");
+}
+
+/* Sends the next SCAN, with CLUSTERSCAN's own options if that is the command. */
+static enum front_outcome step(struct front_call *call, front_control *then)
+{
+    struct errand *errand = call->connection->errand;
+    const struct walk *walk = walk_of(call);
+    bool own_options = call->spec->op == OP_CLUSTERSCAN;
+    uint32_t count = own_options ? 1 : 3;
+    for (uint32_t place = 2; own_options && place < call->words.count; place += 2)
+        count += is_scan_option(call, place) ? 2 : 0;
+    char digits[NUMBER_INTEGER_SIZE_MAX];
+    struct buffer *command = &errand->command;
+    buffer_clear(command);
+    if (!buffer_reserve(command, (size_t)front_encoded_size(&call->words, 0) + 2 * sizeof digits + sizeof STEP_KEYS))
+        return front_refuse(call, "OOM no memory left to hold the request");
+    size_t at = command_begin(command, OP_SCAN, front_flags(call->connection), count);
+    (void)command_argument(command, span_of(digits, number_print_u64(digits, walk->cursor)));
+    if (!own_options) {
+        (void)command_argument(command, span_string("COUNT"));
+        (void)command_argument(command, span_string(STEP_KEYS));
+    }
+    for (uint32_t place = 2; own_options && place < call->words.count; place += 2) {
+        if (!is_scan_option(call, place))
+            continue;
+        (void)command_argument(command, call_argument(call, place));
+        (void)command_argument(command, call_argument(call, place + 1));
+    }
+    command_end(command, at);
+    errand->parts[0].group = walk->group;
+    return one_shard_read(call, then);
+}
+
+/* `room` bytes of zeros follow the walk. */
+static enum front_outcome begin(struct front_call *call, const struct walk *walk, size_t room, front_control *then)
+{
+    if (!errand_begin(call->connection, &walk->group, 1))
+        return FRONT_STALL;
+    uint8_t *kept = buffer_grow(kept_of(call), sizeof *walk + room);
+    if (kept == NULL)
+        return front_refuse(call, "OOM no memory left to hold the request");
+    memcpy(kept, walk, sizeof *walk);
+    memset(kept + sizeof *walk, 0, room);
+    return step(call, then);
+}
+
+/* Moves the walk on by the reply to its last SCAN, and gives that reply's keys. False: the command was refused. */
+static bool take_step(struct front_call *call, struct span *keys)
+{
+    const struct errand_part *failed = errand_failure(call->connection->errand);
+    if (failed != NULL) {
+        (void)front_refuse_with(call, buffer_span(&failed->answer));
+        return false;
+    }
+    struct walk *walk = walk_of(call);
+    struct span rest = resp_elements(buffer_span(&call->connection->errand->parts[0].answer));
+    if (!front_number(resp_content(resp_next(&rest)), &walk->cursor) || walk->cursor == 0) {
+        walk->cursor = 0;
+        walk->group = key_group_from(call->front, walk->group + 1, walk->slot);
+    }
+    *keys = resp_elements(rest);
+    return true;
+}
+
+/* Counts the keys of the walk's slot, and keeps them if the command lists them. */
+static void pick_keys(struct front_call *call, struct span keys)
+{
+    for (struct span key; walk_of(call)->found < walk_of(call)->wanted && (key = resp_next(&keys)).size > 0;) {
+        struct walk *walk = walk_of(call);
+        if (walk->slot != ANY_SLOT && slot_of_key(resp_content(key)) != walk->slot)
+            continue;
+        walk->found++;
+        if (call->spec->op != OP_CLUSTER_COUNTKEYSINSLOT)
+            (void)reply_append(kept_of(call), key); /* answer() notices if one is missing */
+    }
+}
+
+static void reply_picked(const struct front_call *call, struct buffer *reply)
+{
+    const struct buffer *kept = kept_of(call);
+    (void)reply_array(reply, walk_of(call)->found);
+    (void)reply_append(reply, span_of(kept->data + sizeof(struct walk), kept->size - sizeof(struct walk)));
+}
+
+/* True: the connection's mode refuses the command, which has been answered. */
+static bool is_refused(struct front_call *call)
+{
+    buffer_clear(&call->front->value);
+    if (!cluster_refuses(call, &call->front->value))
+        return false;
+    (void)front_refuse_value(call);
+    return true;
+}
+
+static bool read_slot(struct span text, uint32_t *slot)
+{
+    uint64_t number;
+    if (!front_number(text, &number) || number >= SLOT_COUNT)
+        return false;
+    *slot = (uint32_t)number;
+    return true;
+}
+
+/* ---- COUNTKEYSINSLOT and GETKEYSINSLOT ---- */
+
+static enum front_outcome slot_walked(struct front_call *call)
+{
+    struct span keys;
+    if (!take_step(call, &keys))
+        return FRONT_DONE;
+    pick_keys(call, keys);
+    struct walk *walk = walk_of(call);
+    uint32_t owner = directory_slot_owner(node_directory(call->front->node), walk->slot);
+    if (owner != walk->owner) { /* the heir has the keys that were found in its parent too, so the walk begins again */
+        *walk = (struct walk){.slot = walk->slot, .owner = owner, .wanted = walk->wanted};
+        kept_of(call)->size = sizeof *walk;
+    }
+    if (walk->group != NO_GROUP && walk->found < walk->wanted)
+        return step(call, slot_walked);
+    buffer_clear(&call->front->value);
+    if (call->spec->op == OP_CLUSTER_COUNTKEYSINSLOT)
+        (void)reply_integer(&call->front->value, (int64_t)walk->found);
+    else
+        reply_picked(call, &call->front->value);
+    return answer(call);
+}
+
+/* Tools take a master with keys in a slot for an owner of it. So the spare master tells only of its own slot, and so
+ * does a leader of shards in cluster mode. */
+static enum front_outcome walk_slot(struct front_call *call, uint32_t slot, uint64_t wanted)
+{
+    struct slot_map map;
+    slot_map_of(call->connection, &map);
+    const struct map_node *owner = slot_map_owner(&map, slot);
+    bool only_own = map.by_shards
+                        ? cluster_mode_of(call->connection) == CLIENT_MODE_CLUSTER && map_node_is_master(&map.nodes[0])
+                        : cluster_shows_no_keys(call->connection);
+    const struct walk walk = {
+        .slot = slot, .owner = directory_slot_owner(node_directory(call->front->node), slot), .wanted = wanted};
+    if (owner == NULL || owner->self || !only_own)
+        return begin(call, &walk, 0, slot_walked);
+    connection_answer_new(call->connection,
+                          span_string(call->spec->op == OP_CLUSTER_COUNTKEYSINSLOT ? ":0\r\n" : "*0\r\n"));
+    return FRONT_DONE;
+}
+
+enum front_outcome cluster_countkeysinslot(struct front_call *call)
+{
+    int64_t slot;
+    if (is_refused(call))
+        return FRONT_DONE;
+    if (!number_parse_i64(call_argument(call, 2), &slot))
+        return front_refuse(call, NO_INTEGER);
+    if (slot < 0 || slot >= SLOT_COUNT)
+        return front_refuse(call, "ERR Invalid slot");
+    return walk_slot(call, (uint32_t)slot, UINT64_MAX);
+}
+
+enum front_outcome cluster_getkeysinslot(struct front_call *call)
+{
+    int64_t slot, wanted;
+    if (is_refused(call))
+        return FRONT_DONE;
+    if (!number_parse_i64(call_argument(call, 2), &slot) || !number_parse_i64(call_argument(call, 3), &wanted))
+        return front_refuse(call, NO_INTEGER);
+    if (slot < 0 || slot >= SLOT_COUNT || wanted < 0)
+        return front_refuse(call, "ERR Invalid slot or number of keys");
+    return walk_slot(call, (uint32_t)slot, (uint64_t)wanted);
+}
+
+/* ---- SLOT-STATS ---- */
+
+struct slot_count {
+    int64_t rank; /* the count, times the walk's order */
+    uint64_t count;
+    uint32_t slot;
+};
+
+static int compare_counts(const void *left, const void *right)
+{
+    const struct slot_count *a = left, *b = right;
+    return a->rank != b->rank ? (a->rank > b->rank ? 1 : -1) : (a->slot > b->slot) - (a->slot < b->slot);
+}
+
+/* It rises with every split, since shards never merge. */
+static uint32_t listed_shards(const struct front *front)
+{
+    const struct directory *directory = node_directory(front->node);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < directory->count; i++)
+        count += directory->groups[i].shard.standing == SHARD_LISTED;
+    return count;
+}
+
+static enum front_outcome stats_walked(struct front_call *call)
+{
+    struct span keys;
+    if (!take_step(call, &keys))
+        return FRONT_DONE;
+    struct walk *walk = walk_of(call);
+    struct slot_count *counts = (struct slot_count *)(kept_of(call)->data + sizeof *walk);
+    for (struct span key; (key = resp_next(&keys)).size > 0;) {
+        uint32_t slot = slot_of_key(resp_content(key));
+        if (slot >= walk->first && slot <= walk->last)
+            counts[slot - walk->first].count++;
+    }
+    uint32_t shards = listed_shards(call->front);
+    if (shards != walk->shards) { /* an heir has keys that were counted in its parent, so the walk begins again */
+        walk->shards = shards;
+        walk->group = 0;
+        walk->cursor = 0;
+        memset(counts, 0, (walk->last - walk->first + 1) * sizeof *counts);
+    }
+    if (walk->group != NO_GROUP)
+        return step(call, stats_walked);
+    struct slot_map map;
+    slot_map_of(call->connection, &map);
+    uint32_t size = 0;
+    for (const struct slot_range *range = map.ranges; range < map.ranges + map.range_count; range++) {
+        uint32_t slot = range->first > walk->first ? range->first : walk->first;
+        for (; range->master == map.nodes[0].master && slot <= range->last && slot <= walk->last; slot++) {
+            uint64_t count = counts[slot - walk->first].count;
+            counts[size++] = (struct slot_count){(int64_t)count * walk->order, count, slot};
+        }
+    }
+    uint32_t told = size < walk->limit ? size : walk->limit;
+    qsort(counts, size, sizeof *counts, compare_counts);
+    struct buffer *reply = &call->front->value;
+    buffer_clear(reply);
+    (void)reply_array(reply, told);
+    for (uint32_t i = 0; i < told; i++)
+        front_print(reply, "*2\r\n:%u\r\n%%1\r\n$9\r\nkey-count\r\n:%llu\r\n", counts[i].slot,
+                    (unsigned long long)counts[i].count);
+    return answer(call);
+}
+
+/* These two return NULL, or the error. */
+static const char *read_slots_range(const struct front_call *call, struct walk *walk)
+{
+    if (!read_slot(call_argument(call, 3), &walk->first) || !read_slot(call_argument(call, 4), &walk->last))
+        return BAD_SLOT;
+    if (walk->first <= walk->last)
+        return NULL;
+    buffer_clear(&call->front->text);
+    front_print(&call->front->text, "ERR Start slot number %u is greater than end slot number %u", walk->first,
+                walk->last);
+    return front_error_text(call->front);
+}
+
+static const char *read_order(const struct front_call *call, struct walk *walk)
+{
+    if (!front_same(call_argument(call, 3), "key-count"))
+        return "ERR Unrecognized sort metric for ORDERBY.";
+    uint32_t limits = 0, orders = 0;
+    walk->order = -1;
+    for (uint32_t place = 4; place < call->words.count; place++) {
+        struct span word = call_argument(call, place);
+        uint64_t limit;
+        if (front_same(word, "limit") && place + 1 < call->words.count) {
+            if (!front_number(call_argument(call, ++place), &limit) || limit < 1 || limit > SLOT_COUNT)
+                return "ERR Limit has to lie in between 1 and 16384 (maximum number of slots).";
+            walk->limit = (uint32_t)limit;
+            limits++;
+        } else if (front_same(word, "asc") || front_same(word, "desc")) {
+            walk->order = front_same(word, "asc") ? 1 : -1;
+            orders++;
+        } else {
+            return SYNTAX;
+        }
+        if (limits > 1 || orders > 1)
+            return "ERR Multiple filters of the same type are disallowed.";
+    }
+    return NULL;
+}
+
+static bool has_own_slot(const struct connection *connection, const struct walk *walk)
+{
+    struct slot_map map;
+    slot_map_of(connection, &map);
+    for (const struct slot_range *range = map.ranges; range < map.ranges + map.range_count; range++)
+        if (range->master == map.nodes[0].master && range->first <= walk->last && range->last >= walk->first)
+            return true;
+    return false;
+}
+
+/* A node tells of its master's slots, so clients that ask all masters hear of each slot once. */
+enum front_outcome cluster_slot_stats(struct front_call *call)
+{
+    if (is_refused(call))
+        return FRONT_DONE;
+    struct walk walk = {
+        .slot = ANY_SLOT, .last = SLOT_COUNT - 1, .limit = SLOT_COUNT, .shards = listed_shards(call->front)};
+    bool by_range = front_same(call_argument(call, 2), "slotsrange") && call->words.count == 5;
+    if (!by_range && !front_same(call_argument(call, 2), "orderby")) {
+        front_wrong_subcommand(call, &call->front->value);
+        return front_refuse_value(call);
+    }
+    const char *error = by_range ? read_slots_range(call, &walk) : read_order(call, &walk);
+    if (error != NULL)
+        return front_refuse(call, error);
+    if (!has_own_slot(call->connection, &walk)) {
+        (void)reply_array(&call->front->value, 0);
+        return answer(call);
+    }
+    return begin(call, &walk, (walk.last - walk.first + 1) * sizeof(struct slot_count), stats_walked);
+}
+
+/* ---- CLUSTERSCAN ----
+ *
+ * A cursor is "GROUP-{TAG}-POSITION". Clients send the command to the owner of the cursor's slot, which the tag gives.
+ * The position is SCAN's cursor in that group, and means the same at every node. With shards, GROUP is followed by a
+ * dot and the version of the directory, since a node with an older one would pass over the shards that it lacks. */
+
+static enum front_outcome scanned(struct front_call *call)
+{
+    struct span keys;
+    if (!take_step(call, &keys))
+        return FRONT_DONE;
+    pick_keys(call, keys);
+    const struct walk *walk = walk_of(call);
+    char cursor[4 * NUMBER_INTEGER_SIZE_MAX + TAG_SIZE_MAX] = "0", version[NUMBER_INTEGER_SIZE_MAX + 1] = "";
+    if (front_has_shards(call->front))
+        snprintf(version, sizeof version, ".%llu", (unsigned long long)node_directory(call->front->node)->version);
+    if (walk->group != NO_GROUP)
+        snprintf(cursor, sizeof cursor, "%u%s-{%s}-%llu", walk->group, version, walk->tag,
+                 (unsigned long long)walk->cursor);
+    struct buffer *reply = &call->front->value;
+    buffer_clear(reply);
+    (void)reply_array(reply, 2);
+    (void)reply_bulk(reply, span_string(cursor));
+    reply_picked(call, reply);
+    return answer(call);
+}
+
+/* Takes the bytes before the first `end` off `rest`, and that end too. False: there is no such end. */
+static bool take_until(struct span *rest, const char *end, struct span *taken)
+{
+    size_t size = strlen(end);
+    for (size_t at = 0; at + size <= rest->size; at++) {
+        if (memcmp(rest->data + at, end, size) != 0)
+            continue;
+        *taken = span_of(rest->data, at);
+        *rest = span_of(rest->data + at + size, rest->size - at - size);
+        return true;
+    }
+    return false;
+}
+
+static bool read_cursor(struct span text, struct walk *walk)
+{
+    struct span head, tag;
+    uint64_t number;
+    if (!take_until(&text, "-{", &head) || !take_until(&text, "}-", &tag))
+        return false;
+    struct span group = head;
+    if ((take_until(&head, ".", &group) && !front_number(head, &walk->version)) || !front_number(group, &number) ||
+        number >= NO_GROUP || !front_number(text, &walk->cursor) || tag.size == 0 || tag.size > TAG_SIZE_MAX)
+        return false;
+    walk->group = (uint32_t)number;
+    memcpy(walk->tag, tag.data, tag.size);
+    return true;
+}
+
+/* Every slot is that of some number below 110,000. */
+static void find_tag(uint32_t slot, char tag[TAG_SIZE_MAX + 1])
+{
+    char digits[NUMBER_INTEGER_SIZE_MAX];
+    struct span text = span_string("0");
+    for (uint64_t number = 1; slot != ANY_SLOT && slot_of_key(text) != slot; number++)
+        text = span_of(digits, number_print_u64(digits, number));
+    memcpy(tag, text.data, text.size);
+}
+
+/* NULL, or the error. SCAN checks the other options. */
+static const char *read_scan(const struct front_call *call, struct walk *walk)
+{
+    bool first = front_same(call_argument(call, 1), "0");
+    if (!first && !read_cursor(call_argument(call, 1), walk))
+        return "ERR Invalid cursor";
+    if (call->words.count % 2 != 0)
+        return SYNTAX;
+    for (uint32_t place = 2; place < call->words.count; place += 2) {
+        if (is_scan_option(call, place))
+            continue;
+        if (walk->slot != ANY_SLOT)
+            return "ERR SLOT option can only be specified once";
+        if (!read_slot(call_argument(call, place + 1), &walk->slot))
+            return BAD_SLOT;
+    }
+    if (first)
+        find_tag(walk->slot, walk->tag);
+    bool mismatch = walk->slot != ANY_SLOT && slot_of_key(span_string(walk->tag)) != walk->slot;
+    return mismatch ? "ERR Cursor slot mismatch with SLOT argument" : NULL;
+}
+
+enum front_outcome cluster_scan(struct front_call *call)
+{
+    if (is_refused(call))
+        return FRONT_DONE;
+    struct walk walk = {.slot = ANY_SLOT, .wanted = UINT64_MAX};
+    const char *error = read_scan(call, &walk);
+    if (error != NULL)
+        return front_refuse(call, error);
+    if (walk.version > node_directory(call->front->node)->version)
+        return front_refuse(call,
+                            "TRYAGAIN this node has not learnt of all shards that the cursor needs; send it again");
+    uint32_t group = key_group_from(call->front, walk.group, walk.slot);
+    if (group == NO_GROUP) { /* the last group has been dropped */
+        (void)reply_append(&call->front->value, span_string("*2\r\n$1\r\n0\r\n*0\r\n"));
+        return answer(call);
+    }
+    if (group != walk.group)
+        walk.cursor = 0;
+    walk.group = group;
+    error = front_reach(call->connection, group, call_argument(call, 1));
+    return error != NULL ? front_refuse(call, error) : begin(call, &walk, 0, scanned);
+}

@@ -1,0 +1,102 @@
+/* The slot map of a sharded cluster (slot_map.h).
+ *
+ * Each shard's range goes to its leader. Clients know only one role for a node, so a node that leads any shard is a
+ * master and nobody's replica. Every other node is the replica of one master. */
+#include "front/resp/cluster/slot_map.h"
+#include "node/node_balance.h"
+
+static bool is_usable(const struct slot_map *map, uint32_t id)
+{
+    const struct map_node *node = slot_map_node(map, id);
+    return node != NULL && node->usable;
+}
+
+/* 0: no node is usable. */
+static uint32_t lowest_usable(const struct slot_map *map)
+{
+    uint32_t lowest = 0;
+    for (const struct map_node *node = map->nodes; node < map->nodes + map->node_count; node++)
+        if (node->usable && !node->only_reads && (lowest == 0 || node->id < lowest))
+            lowest = node->id;
+    return lowest;
+}
+
+/* Without a leader that clients can use, another member stands in, or else any node. All nodes make the same choice. */
+static uint32_t master_of_shard(const struct front *front, const struct slot_map *map, uint32_t shard)
+{
+    uint32_t leader = node_group_leader(front->node, shard), members[ROSTER_MEMBERS_MAX];
+    if (is_usable(map, leader))
+        return leader;
+    struct roster roster;
+    uint32_t count = node_roster(front->node, shard, &roster) ? roster_list(&roster, SEAT_MEMBER, members) : 0;
+    for (uint32_t i = 0; i < count; i++)
+        if (is_usable(map, members[i]))
+            return members[i];
+    return lowest_usable(map);
+}
+
+/* The shards in the order of their slots; `range` NULL gives the first. */
+static const struct directory_group *shard_after(const struct directory *directory, const struct slot_range *range)
+{
+    uint32_t slot = range != NULL ? range->last + 1 : 0;
+    return slot < SLOT_COUNT ? directory_find_number(directory, directory_slot_owner(directory, slot)) : NULL;
+}
+
+/* The node with the lowest id that has no role yet, among the members of `roster` unless that is NULL. */
+static struct map_node *first_free(struct slot_map *map, const struct roster *roster)
+{
+    struct map_node *first = NULL;
+    for (struct map_node *node = map->nodes; node < map->nodes + map->node_count; node++)
+        if (node->master == 0 && (first == NULL || node->id < first->id) &&
+            (roster == NULL || roster_has(roster, node->id, SEAT_MEMBER)))
+            first = node;
+    return first;
+}
+
+/* Gives one more replica to each master that `served` does not mark, and marks it. */
+static void deal_replicas(const struct front *front, struct slot_map *map, bool with_copy, bool *served)
+{
+    const struct directory *directory = node_directory(front->node);
+    struct roster roster;
+    for (uint32_t i = 0; i < map->range_count && first_free(map, NULL) != NULL; i++) {
+        const struct slot_range *range = &map->ranges[i];
+        bool *has_one = &served[slot_map_node(map, range->master) - map->nodes];
+        if (*has_one ||
+            (with_copy && !node_roster(front->node, directory_slot_owner(directory, range->first), &roster)))
+            continue;
+        struct map_node *replica = first_free(map, with_copy ? &roster : NULL);
+        if (replica != NULL)
+            replica->master = range->master;
+        *has_one = replica != NULL;
+    }
+}
+
+/* The masters get equally many replicas, and first those that have a copy of one of their shards. */
+static void assign_replicas(const struct front *front, struct slot_map *map)
+{
+    for (struct map_node *node = map->nodes; node < map->nodes + map->node_count; node++)
+        node->master = map->range_count == 0 || slot_map_range_of(map, node->id) != NULL ? node->id : 0;
+    while (first_free(map, NULL) != NULL) {
+        bool served[SLOT_MAP_NODES_MAX] = {0};
+        deal_replicas(front, map, true, served);
+        deal_replicas(front, map, false, served);
+    }
+}
+
+void slot_map_assign_shards(const struct front *front, struct slot_map *map)
+{
+    const struct directory *directory = node_directory(front->node);
+    if (lowest_usable(map) == 0)
+        map->nodes[0].usable = map->serves; /* it is leaving, but the client can reach nobody else */
+    const struct directory_group *shard = lowest_usable(map) != 0 ? shard_after(directory, NULL) : NULL;
+    while (shard != NULL && map->range_count < SLOT_MAP_RANGES_MAX) {
+        struct slot_range *range = &map->ranges[map->range_count++];
+        *range = (struct slot_range){shard->shard.first_slot, shard->shard.end_slot - 1,
+                                     master_of_shard(front, map, shard->number)};
+        shard = shard_after(directory, range);
+    }
+    assign_replicas(front, map);
+    /* A master's epoch is its id, and the cluster's epoch must not be lower than any master's. */
+    for (const struct map_node *node = map->nodes; node < map->nodes + map->node_count; node++)
+        map->epoch = node->id > map->epoch ? node->id : map->epoch;
+}

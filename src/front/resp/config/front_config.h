@@ -1,0 +1,42 @@
+/* Parameters of CONFIG come in families, each of which numbers its own from 0. */
+#ifndef LOCKSTEP_FRONT_FRONT_CONFIG_H
+#define LOCKSTEP_FRONT_FRONT_CONFIG_H
+
+#include "front/resp/core/front_internal.h"
+
+enum { WHY_SIZE_MAX = 256, VALUE_SIZE_MAX = PASSWORD_SIZE_MAX + 1 };
+#define CONFIG_IMMUTABLE "can't set immutable config"
+
+struct config_family {
+    /* NULL behind the last. Only the host's family needs a front for it. */
+    const char *(*name)(const struct front *front, uint32_t place);
+    void (*print)(struct front *front, uint32_t place, struct buffer *out);
+    /* Checks a value, and takes it if `commit`. False: `why` (WHY_SIZE_MAX bytes) says why not. */
+    bool (*set)(struct front *front, uint32_t place, struct span value, bool commit, char *why);
+};
+
+extern const struct config_family config_own;    /* of this front */
+extern const struct config_family config_shared; /* replicated: kv_setting.h */
+extern const struct config_family config_tls;    /* the host's that change together: front_tls.h */
+extern const struct config_family config_idle;   /* Redis' that are taken, and change nothing here */
+extern const struct config_family config_fixed;  /* Redis' that have one value here */
+
+/* A size as Redis reads it: digits and perhaps a unit (k, kb, m, mb, g, gb). */
+bool config_bytes_read(struct span text, uint64_t *out);
+/* A whole number of `unit_ns`, given as that or with a unit of time (us, ms, s, m, h). Here m is a minute. */
+bool config_time_read(struct span text, int64_t unit_ns, uint64_t *out);
+
+/* Adds the shared parameter of that place to a choice. */
+bool front_settings_choose(struct shared_settings *settings, uint32_t place, struct span value, char *why);
+/* Appends OP_CONFIGURE of those that are chosen. */
+bool front_settings_encode(const struct shared_settings *settings, struct buffer *out);
+/* Is one chosen that a group knows only from LEVEL_REDIS_8 on? */
+bool front_settings_need_redis_8(const struct shared_settings *settings);
+/* All of them, as this node's copy of `default` has them; without one, as it last heard. */
+struct shared_settings front_settings_now(struct front *front);
+/* Chooses the settings in an answer to OP_SETTINGS. False: it is an error. */
+bool front_settings_read(struct span answer, struct shared_settings *out);
+/* Appends a value as CONFIG GET shows it. */
+void front_settings_print(uint32_t setting, int64_t value, struct buffer *out);
+
+#endif

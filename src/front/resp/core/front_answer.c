@@ -1,0 +1,265 @@
+/* An answer of the node, on its way to its slot. Called inside node_turn, so nothing here hands requests in: a
+ * connection that can go on now is only put in a list. */
+#include "base/panic.h"
+#include "front/resp/cluster/cluster.h"
+#include "front/resp/consistency/read_session.h"
+#include "front/resp/core/front_errand.h"
+#include "front/resp/groups/front_group.h"
+#include "front/resp/core/front_text.h"
+#include "front/resp/core/front_trial.h"
+#include "front/resp/core/front_wrapper.h"
+#include "front/resp/listen/listen_split.h"
+#include "front/resp/core/resp_writer.h"
+#include "front/resp/shards/shards.h"
+#include "front/resp/tx/tx.h"
+
+static bool may_write(const struct slot *slot)
+{
+    return (slot->meaning == MEANING_WRITE || slot->meaning == MEANING_EXEC || slot->meaning == MEANING_WITHDRAWN) &&
+           !slot->only_reads;
+}
+
+/* The slot's request is no longer with the node. An answer without an index stands for no entry that WAIT could ask
+ * about. */
+static void settle(struct connection *connection, const struct slot *slot, const struct answer *answer)
+{
+    caller_answered(&connection->caller, slot->kind != SLOT_READ);
+    uint32_t group = slot->group != 0 ? slot->group : connection->caller.group;
+    if (may_write(slot) && answer->kind == ANSWER_VALUE && answer->index != 0 &&
+        (group != connection->last_write_group || answer->index > connection->last_write_index)) {
+        connection->last_write_index = answer->index;
+        connection->last_write_group = group;
+    }
+}
+
+static bool is_last(struct connection *connection, const struct slot *slot)
+{
+    return slot == connection_slot(connection, connection->tail - 1);
+}
+
+/* The answer as a RESP3 value, in place or in front->value. */
+static struct span value_of(struct connection *connection, const struct slot *slot, const struct answer *answer)
+{
+    struct front *front = connection->front;
+    if (answer->kind != ANSWER_VALUE) {
+        buffer_clear(&front->value);
+        (void)resp_error_write(&front->value, answer->bytes);
+        cluster_note_failure(connection);
+    }
+    struct span value = answer->kind == ANSWER_VALUE ? answer->bytes : buffer_span(&front->value);
+    if (value.size > 0 && value.data[0] == '-')
+        value = front_explain_error(connection, slot->op, value);
+    switch ((enum slot_meaning)slot->meaning) {
+    case MEANING_PLAIN:
+    case MEANING_WRITE:
+        return value;
+    case MEANING_WITHDRAWN:
+        handover_withdrawn(connection, answer);
+        return value;
+    case MEANING_SUBSCRIBED_AGAIN:
+        if (front_fate_of(value) != FATE_DONE)
+            connection_end(connection);
+        return value;
+    case MEANING_EXEC:
+        /* What is collected by now may be a later transaction. Nothing follows one that needs its answer. */
+        return is_last(connection, slot) ? front_exec_answer(connection, value) : value;
+    case MEANING_WATCH:
+        return front_watch_answer(connection, value);
+    case MEANING_GROUP_LIST:
+    case MEANING_GROUP_INFO:
+    case MEANING_GROUP_CLIENTS:
+        return front_group_answer(connection, value, (enum slot_meaning)slot->meaning);
+    }
+    return value;
+}
+
+void front_ordered(void *context, uint64_t cookie)
+{
+    struct front *front = context;
+    struct connection *connection = connection_of_cookie(front, cookie);
+    uint32_t sequence;
+    if (connection == NULL || connection->gone || !connection_find_slot(connection, cookie, &sequence))
+        return;
+    struct slot *slot = connection_slot(connection, sequence);
+    if (slot->kind != SLOT_READ)
+        return;
+    slot->kind = SLOT_UPDATE;
+    connection->caller.trials -= slot->meaning == MEANING_WRITE;
+    connection->caller.reads--;
+    connection->caller.updates++;
+    if (connection->stall != STALL_NONE)
+        front_unstall(connection);
+}
+
+void front_count_transaction(struct front *front, struct command exec, struct span answer)
+{
+    uint64_t count;
+    size_t head_size;
+    if (!resp_aggregate(answer, &count, &head_size))
+        return; /* null: nothing was executed */
+    (void)command_unwrap(&exec, &exec);
+    if (exec.op != OP_EXEC)
+        return;
+    struct span results = span_from(answer, head_size);
+    struct span rest = exec.arguments, argument;
+    (void)argument_next(&rest, &argument); /* what is watched */
+    for (struct command inner; count > 0 && argument_next(&rest, &argument) && command_next(&argument, &inner);
+         count--) {
+        struct span result = span_of(results.data, resp_value_size(results));
+        results = span_of(results.data + result.size, results.size - result.size);
+        front_count_nested(front, inner.op, front_fate_of(result));
+        if (front_fate_of(result) != FATE_DONE)
+            front_count_error(front, result);
+    }
+}
+
+static bool command_of(struct connection *connection, const struct slot *slot, struct command *out)
+{
+    if (connection->blocks && is_last(connection, slot))
+        return command_open(buffer_span(&connection->blocking), out);
+    if (!node_answered_command(connection->front->node, out))
+        return false;
+    front_script_strip(out);
+    return command_by_op(out->op) != NULL;
+}
+
+static void note_answered(struct connection *connection, const struct slot *slot, enum command_log_kind kind,
+                          int64_t amount)
+{
+    struct command command;
+    if (!command_of(connection, slot, &command))
+        return;
+    struct buffer room = {.heap = connection->front->heap};
+    front_wrapper_flatten(&command, &room);
+    front_commandlog_note(connection, kind, &command, slot->upper, amount);
+    buffer_free(&room);
+}
+
+/* Some commands of operators get OK from the group although a rival came first. Returns an error reply, or NULL. */
+static const char *objection_to(struct front *front, uint16_t op)
+{
+    if (op == OP_GROUP_ENROL)
+        return front_group_enrol_objection(front);
+    return op == OP_SHARD_SPLIT ? shard_split_objection(front) : NULL;
+}
+
+/* Returns the answer that the client gets, which is in `amended` if there is an objection. */
+static const struct answer *count_answer(struct connection *connection, uint32_t sequence, const struct slot *slot,
+                                         const struct answer *answer, struct answer *amended)
+{
+    struct front *front = connection->front;
+    enum front_fate fate = answer->kind == ANSWER_REFUSED         ? FATE_REJECTED
+                           : answer->kind == ANSWER_INDETERMINATE ? FATE_FAILED
+                                                                  : front_fate_of(answer->bytes);
+    if (fate == FATE_REJECTED && answer->kind != ANSWER_REFUSED && front_runs_script(command_by_op(slot->op)))
+        fate = FATE_FAILED; /* it is a command inside that lacked memory */
+    int64_t end_ns = answer->now_ns;
+    if (front_takes_long(front, slot->op)) {
+        end_ns = front_clock_ns(front, answer->now_ns);
+        const char *objection = fate == FATE_DONE ? objection_to(front, slot->op) : NULL;
+        if (objection != NULL) {
+            *amended = *answer;
+            amended->bytes = span_string(objection);
+            answer = amended;
+            fate = FATE_FAILED;
+        }
+        if (connection->audited != NULL)
+            audit_answered(connection, sequence, answer);
+    }
+    int64_t took_ns = end_ns - answer->taken_ns;
+    front_count_command(front, slot->op, fate, took_ns);
+    struct command exec;
+    if (slot->meaning == MEANING_EXEC && node_answered_command(front->node, &exec))
+        front_count_transaction(front, exec, answer->bytes);
+    if (took_ns >= front->command_logs[LOG_OF_SLOW].threshold && fate != FATE_REJECTED)
+        note_answered(connection, slot, LOG_OF_SLOW, took_ns);
+    if ((int64_t)answer->bytes.size >= front->command_logs[LOG_OF_REPLIES].threshold && fate != FATE_REJECTED)
+        note_answered(connection, slot, LOG_OF_REPLIES, (int64_t)answer->bytes.size);
+    return answer;
+}
+
+/* A script has just ended. This reply is its own, unless its request had timed out. */
+static void claim_script(struct connection *connection, uint64_t cookie, const struct answer *answer)
+{
+    uint32_t sequence;
+    uint16_t op = connection_find_slot(connection, cookie, &sequence) ? connection_slot(connection, sequence)->op : 0;
+    bool own = op == OP_EXEC || command_wraps(op) || front_runs_script(command_by_op(op));
+    connection->front->script_unclaimed = false;
+    rights_log_claim(connection);
+    audit_claim(connection->front, own ? connection : NULL, answer);
+}
+
+/* The write that ends the wait of an XREAD invalidates its stream, and has no notice of what the waiter reads. */
+static void track_awaited_streams(struct connection *connection, const struct slot *slot)
+{
+    struct command command;
+    if (slot->op != OP_XREAD || !command_open(buffer_span(&connection->blocking), &command) ||
+        (command.flags & KV_FLAG_TRACKED) == 0)
+        return;
+    struct command_keys keys = command_keys_of(command_by_op(command.op), &command);
+    for (struct span key; command_keys_next(&keys, &key);)
+        listen_track(connection, key);
+}
+
+void front_answer(void *context, uint64_t cookie, const struct answer *answer)
+{
+    struct front *front = context;
+    if (ask_has_cookie(cookie)) { /* that of a connection has a generation, which is never 0 */
+        read_session_hear_ask(front, cookie, answer);
+        ask_answered(&front->access, cookie, answer);
+        return;
+    }
+    struct connection *connection = connection_of_cookie(front, cookie);
+    invariant(connection != NULL && connection->pending > 0, "the node answers what the front has asked, once");
+    connection->pending--;
+    if (read_session_tracks(connection, answer->group) && answer->source != SOURCE_NONE)
+        read_session_hear(connection, answer);
+    if (front->script_unclaimed)
+        claim_script(connection, cookie, answer);
+    uint32_t sequence;
+    const struct slot *slot = connection_find_slot(connection, cookie, &sequence)
+                                  ? connection_slot(connection, sequence)
+                                  : NULL;
+    struct answer amended;
+    if (slot != NULL && connection->errand == NULL && slot->kind != SLOT_WAIT) {
+        if (connection->caller.trials > 0 && slot->kind == SLOT_READ && trial_failed(connection, sequence, answer))
+            return;
+        if ((slot->bytes != NULL || slot->awaits || connection->deferred > 0 || await_is_deferred(answer->bytes)) &&
+            defer_hears(connection, sequence, answer))
+            return;
+        answer = count_answer(connection, sequence, slot, answer, &amended);
+    }
+    if (connection->gone) {
+        if (slot != NULL && slot->kind == SLOT_ERRAND && connection->errand->alone != NULL)
+            errand_answer(connection, sequence, answer);
+        if (connection->pending == 0)
+            errand_release(connection);
+        return;
+    }
+    if (connection->deferred > 0)
+        defer_go_on(connection);
+    if (slot == NULL)
+        return; /* a count for a WAIT that has timed out */
+    if (slot->kind == SLOT_WAIT) {
+        front_wait_answer(connection, sequence, answer);
+    } else if (slot->kind == SLOT_ERRAND) {
+        errand_answer(connection, sequence, answer);
+    } else {
+        if (answer->unnoticed) {
+            listen_unnoticed(connection, sequence);
+        } else if (connection->listener != NULL && answer->kind == ANSWER_VALUE) {
+            listen_split_answer(connection, sequence, answer->group);
+            if (connection->held)
+                track_awaited_streams(connection, slot);
+        }
+        bool subscribed_perhaps = answer->kind == ANSWER_INDETERMINATE && front_op_subscribes(slot->op);
+        settle(connection, slot, answer);
+        connection_answer(connection, sequence, value_of(connection, slot, answer));
+        if (subscribed_perhaps) {
+            connection_end(connection);
+            front_untie(connection);
+        }
+    }
+    if (connection->stall != STALL_NONE)
+        front_unstall(connection);
+}

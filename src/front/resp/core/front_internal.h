@@ -1,0 +1,712 @@
+/* What the files of the front share.
+ *
+ *     front.c              making one, accepting, turns
+ *     front_kind.c         the same as a host sees every front
+ *     front_receive.c      from bytes to commands
+ *     connection.c         lists, slots, answers in order, output
+ *     connection_free.c    what each feature holds of a connection that has ended
+ *     front_preview.c      what other threads can do for a command
+ *     front_resolve.c      a parsed command: its line of the table, its arity
+ *     front_absent.c       the reason, if lockstep leaves it out
+ *     front_table.c        its function, if the front executes it
+ *     front_execute.c      its way: checks, and then to that function or to the node
+ *     front_submit.c       what those functions use: encoding, order, refusals
+ *     front_wrapper.c      commands that wrap another: ONCE GUARD
+ *     front_answer.c       an answer of the node: to its slot
+ *     front_trial.c        writes that are tried as reads
+ *     front_connection.c   PING ECHO HELLO SELECT RESET QUIT READONLY READWRITE
+ *     front_login.c        AUTH; the password
+ *     front_client*.c      CLIENT
+ *     front_info.c         INFO
+ *     front_stats.c        what is counted for it
+ *     front_commandlog.c   SLOWLOG COMMANDLOG
+ *     front_status.c       ROLE TIME LOCKSTEP LOLWUT MODULE
+ *     front_member.c       who else is there, for INFO ROLE WAIT
+ *     front_command.c      COMMAND
+ *     front_config*.c      CONFIG
+ *     settings/            the cluster's settings, and what the node's options may do to them
+ *     front_multi.c        MULTI EXEC DISCARD
+ *     front_watch.c        WATCH UNWATCH
+ *     tx/                  transactions that stay open or span groups
+ *     front_reserve.c      the memory that clients may take
+ *     front_wait.c         WAIT WAITAOF
+ *     front_pause.c        CLIENT PAUSE; commands that wait for a time
+ *     front_save.c         SAVE BGSAVE BGREWRITEAOF
+ *     front_latency.c      LATENCY
+ *     front_debug.c        DEBUG
+ *     front_acl.c          ACL, with rights/
+ *     log/                 what the host's log is told of clients, and its settings
+ *     front_block.c        commands that wait for a key; CLIENT UNBLOCK
+ *     block/               the same for keys of several shards
+ *     front_route.c        which group owns a command's keys
+ *     front_referral.c     what the machines of clients have asked any node
+ *     front_everywhere.c   commands for all groups
+ *     front_level.c        what a group must have agreed on before it gets a command
+ *     front_errand.c       how these two ask groups
+ *     front_upkeep.c       what groups are told unasked
+ *     front_group.c        GROUP.…
+ *     cluster/             what clients of Redis Cluster are told
+ *     consistency/         which reads this node answers from its own copy
+ *     sentinel/            SENTINEL and its events
+ *     routes/              the routes that this node runs
+ *
+ * A command of the front is either *plain*: it writes one RESP3 value and may change its connection, wherever it is
+ * executed, also inside a transaction; or it *controls* the stream: it may stop it, take slots or talk to the node. */
+#ifndef LOCKSTEP_FRONT_FRONT_INTERNAL_H
+#define LOCKSTEP_FRONT_FRONT_INTERNAL_H
+
+#include "base/buffer.h"
+#include "base/bytes.h"
+#include "contract/reply.h"
+#include "front/resp/core/connection.h"
+#include "front/resp/consistency/freshness.h"
+#include "front/resp/core/front.h"
+#include "front/resp/core/front_preview.h"
+#include "front/resp/info/front_probe.h"
+#include "front/resp/members/member_intent.h"
+#include "front/resp/config/front_tls.h"
+#include "front/resp/handover/handover_state.h"
+#include "front/resp/info/front_figures.h"
+#include "front/resp/listen/listening.h"
+#include "front/resp/log/audit.h"
+#include "front/resp/core/resp_parser.h"
+#include "front/resp/core/resp_writer.h"
+#include "front/resp/rights/rights.h"
+#include "service/commands.h"
+#include "service/kv/kv.h"
+#include "service/kv/kv_setting.h"
+
+#define FRONT_REDIS_VERSION "7.2.4"
+#ifndef LOCKSTEP_VERSION
+#define LOCKSTEP_VERSION "0.1.0"
+#endif
+
+enum {
+    FRONT_ARGUMENTS_MAX = 1 << 20,
+    FRONT_PLACES_MAX = 1 << 20, /* connections, those that wait only for their last answers included */
+    FRONT_OPS_MAX = OP_END,
+    PASSWORD_SIZE_MAX = 512,
+    FRONT_GROUPS_MAX = DIRECTORY_GROUPS_MAX + 1,
+    FRONT_IDLE_MAX = 64,
+    FRONT_IDLE_SIZE = 24,
+};
+
+/* A place in the table of connections. */
+struct connection_place {
+    struct connection *connection; /* NULL: free */
+    uint32_t generation;           /* of the connection there, or of the last one; 1 is the first */
+    uint32_t next_free;
+};
+
+/* What became of a command, for INFO commandstats. */
+enum front_fate { FATE_DONE, FATE_FAILED, FATE_REJECTED /* before anything was executed */ };
+
+struct command_figures {
+    uint64_t calls, failed, rejected;
+    uint64_t nested; /* of `calls`: in a transaction or a script, where a command has no time of its own */
+    int64_t time_ns;
+    uint64_t *histogram; /* LATENCY_BUCKETS counts: of times up to 2^place microseconds; NULL before the first */
+};
+
+/* How often errors began with that word. */
+struct error_figure {
+    char word[24];
+    uint64_t count; /* 0: a free place, and so are those behind it */
+};
+
+/* The counters as they were at some time, for rates. */
+struct rate_mark {
+    int64_t at_ns;
+    uint64_t commands, bytes_in, bytes_out;
+};
+enum { ERROR_WORDS_MAX = 32, RATE_MARKS = 17 };
+
+enum latency_event { LATENCY_COMMAND, LATENCY_FAST_COMMAND, LATENCY_SYNC, LATENCY_EVENT_COUNT };
+enum { LATENCY_SAMPLES = 160, LATENCY_BUCKETS = 32 };
+
+struct latency_series {
+    struct latency_sample {
+        uint32_t at_s, ms;
+    } samples[LATENCY_SAMPLES]; /* the oldest first */
+    uint32_t count, ms_max;
+};
+
+struct latency {
+    uint32_t threshold_ms; /* 0: no events are noted */
+    int64_t sync_ns;       /* of the last write of the log that was looked at */
+    struct latency_series series[LATENCY_EVENT_COUNT];
+};
+
+enum command_log_kind { LOG_OF_SLOW, LOG_OF_REQUESTS, LOG_OF_REPLIES, COMMAND_LOG_KINDS };
+
+struct command_log {
+    struct logged_command *youngest, *oldest;
+    uint32_t count, count_max;
+    int64_t threshold; /* nanoseconds or bytes; a command that reaches it is noted; INT64_MAX: none is */
+    uint64_t next_id;
+};
+
+/* Values for some of the replicated settings. */
+struct shared_settings {
+    int64_t values[KV_SETTING_COUNT];
+    bool chosen[KV_SETTING_COUNT];
+};
+
+/* known_group.marks (front_upkeep.c) */
+enum group_mark {
+    MARK_INHERITED = 1 << 0,
+    MARK_SETTINGS_DIFFER = 1 << 1, /* from those of `default`, at the last look (settings/settings_groups.c) */
+    MARK_TELLING = 1 << 2,
+    MARK_UNBINDING = 1 << 4, /* front_unbind_in_shards has asked it, */
+    MARK_UNBOUND = 1 << 5,   /* and has had an answer or an error */
+};
+
+/* Transactions that have something to hand in (tx/coordinator.h). */
+struct coordinators {
+    struct coordinator *first, *last;
+    uint64_t count; /* of all that were begun */
+};
+
+/* Pipelines over several shards that run as transactions (tx/batch.c). */
+struct batches {
+    const struct connection *latest; /* has the batch that began last; NULL: that has ended */
+    int64_t awaited_until_ns;        /* the next may have to wait for it until then, */
+    int64_t cautious_until_ns;       /* and does before this time, since there was a conflict */
+    uint32_t strikes;                /* rise while most batches conflict all the same */
+    uint32_t queued_left;            /* so many more batches queue with those of other nodes */
+};
+
+/* routes/routes.h */
+struct running_routes {
+    struct route_runner *runners;
+    uint64_t version;          /* of the rules that they follow */
+    uint64_t own;              /* a bit for the rank of each of those that runs here */
+    struct broker_link *link;  /* NULL until a route needs the MQTT broker */
+    uint64_t link_connections; /* that were ever made */
+    bool link_has_news;
+};
+
+/* Blocking commands over several shards, the oldest first (block/span_wait.h). */
+struct span_waits {
+    struct span_wait *first, *last;
+    int64_t due_ns; /* none of them has anything to do before then */
+};
+
+/* What became of a command. */
+enum front_outcome {
+    FRONT_DONE,  /* it has its answer or its slot */
+    FRONT_STALL, /* it must be tried again: connection->stall says why */
+};
+
+struct front_call;
+typedef void front_plain(struct front_call *call, struct buffer *reply);
+typedef enum front_outcome front_control(struct front_call *call);
+
+struct front {
+    struct heap *heap;
+    struct node *node;
+    struct node_door door;
+    struct front_options options;
+    front_plain *(*plain_of)(uint16_t op); /* those of front_table.c */
+    front_control *(*control_of)(uint16_t op);
+    struct request_limits limits;
+    uint8_t password[PASSWORD_SIZE_MAX]; /* zeros behind it */
+    size_t password_size;                /* 0: none is asked for */
+    int64_t now_ns, wall_ns, started_ns;
+    struct resp_scratch parse;
+    struct buffer value; /* a RESP3 value in the making */
+    struct buffer text;  /* the text of one in the making */
+    struct buffer other; /* for who needs one more: the command of a local read, an early answer in RESP2 */
+
+    struct connection_place *places;
+    uint32_t place_count, place_capacity, free_place; /* free_place: UINT32_MAX is none */
+    uint32_t sweep_place;
+    front_journal *journal;
+    void *journal_context;
+    struct connection_queue queues[LIST_COUNT];
+
+    uint16_t memory_flags;     /* enum kv_flag */
+    bool full;                 /* there is more data than memory_bytes_max: as of the last turn */
+    bool memory_varies;        /* `memory_flags` depend on the command's keys (front_memory.h) */
+    bool checks_memory;        /* either of those */
+    int64_t client_timeout_ns; /* CONFIG timeout; 0: none */
+    struct growth_claims claims;
+    struct front_counters counters;
+    struct command_figures commands[FRONT_OPS_MAX]; /* by op */
+    uint64_t takes_long[FRONT_OPS_MAX / 64 + 1];    /* bits, by op */
+    struct error_figure error_words[ERROR_WORDS_MAX];
+    uint64_t errors;                    /* all of them */
+    struct rate_mark marks[RATE_MARKS]; /* a ring; mark_place is the youngest */
+    uint32_t mark_place;
+    uint64_t memory_at_start, memory_peak;
+    struct service_figures figures_before; /* CONFIG RESETSTAT */
+    struct command_log command_logs[COMMAND_LOG_KINDS];
+    struct latency latency;
+    struct probes probes;
+    struct member_intent intent;
+    int64_t writes_paused_ns, all_paused_ns; /* until then; the first is never the earlier, and 0 without a pause */
+    int64_t wake_ns;                         /* of the earliest in LIST_POSTPONED */
+    struct reserve reserve;
+    struct listening listening;
+    struct rights rights;
+    struct audit audit;
+    struct loaded_script {
+        uint32_t crc; /* of its SHA-1 */
+        int64_t until_ns;
+    } loaded_scripts[16];  /* at a gateway: those that all shards had a moment ago (shards/shard_scripts.c) */
+    bool script_unclaimed; /* a script has done something that is to be put down to the client of the next reply */
+    struct handover handover;
+    int64_t leaving_look_ns;   /* when to see again whether a node that leaves still has clients */
+    bool superseded;           /* front_superseded.h */
+    struct sentinel *sentinel; /* sentinel/sentinel.h; NULL until a client of the cluster has used Sentinel */
+    int64_t sentinel_ns;       /* when it looks at the cluster next */
+    struct coordinators coordinators;
+    struct batches batches;
+    struct span_waits span_waits;
+    struct running_routes routes;
+    struct local_reads local_reads;
+    struct outside *outside; /* tx/outside.c; NULL: there are no participants */
+    enum { SCOPE_BY_BIRTH, SCOPE_ALL_GROUPS, SCOPE_DEFAULT_GROUP } scope; /* CONFIG database-scope */
+    char save[128];            /* CONFIG save, as it was set */
+    uint32_t settings_changed; /* by CONFIG SET: bits by the place of the parameter */
+    uint32_t tls_changed;      /* the same, of the settings of TLS */
+    uint64_t idle_changed;     /* the same, of config_idle */
+    char tls_address[288];     /* for clients; "": none */
+    char idle[FRONT_IDLE_MAX][FRONT_IDLE_SIZE]; /* values of config_idle; empty: not set */
+    struct shared_settings heard, wished;       /* from `default`; by this node's options */
+    uint64_t wished_places;                     /* bits: the names that those used */
+    struct cluster_settings *cluster_settings;  /* settings/cluster_settings.h; may be NULL */
+    int64_t upkeep_ns;                          /* none before */
+    bool upkeep_done;                           /* all is told, or under way, */
+    uint64_t upkeep_changes;                    /* as of these node_group_changes */
+    struct access access;
+};
+
+/* One command on its way: its words, and who sent it. */
+struct front_call {
+    struct front *front;
+    struct connection *connection;
+    const struct command_spec *spec; /* of the subcommand, if there is one */
+    struct resp_command words;       /* the name (and the subcommand's) included */
+    const struct preview *preview;   /* of the command as it came; NULL in a transaction */
+    bool rejected;                   /* before anything was executed */
+    bool collected;                  /* by a transaction, for later */
+    bool untyped;                    /* a CONFIG SET below LEVEL_TYPES, with nothing to tell the groups */
+    uint32_t reply_size;             /* of a reply that was made at once, for COMMANDLOG */
+};
+
+static inline struct span call_argument(const struct front_call *call, uint32_t place)
+{
+    return resp_argument(&call->words, place);
+}
+
+/* front_resolve.c */
+/* The spec of the words, its subcommand resolved, and its arity checked; NULL: `reply` has the error. */
+const struct command_spec *front_resolve(struct front *front, const struct resp_command *words, struct buffer *reply);
+/* The same, whatever it wraps. */
+const struct command_spec *front_resolve_outer(struct front *front, const struct resp_command *words,
+                                               struct buffer *reply);
+/* HELP of any container, from the table. */
+front_plain front_help;
+
+/* front_table.c: NULL where the command has no function of that kind. */
+front_plain *front_plain_of(uint16_t op);
+/* A command that has both is plain inside a transaction. */
+front_control *front_control_of(uint16_t op);
+
+/* front_execute.c, front_submit.c */
+enum front_outcome front_execute(struct front *front, struct connection *connection, const struct preview *preview);
+enum { COMMAND_OP_AT = 4, COMMAND_FLAGS_AT = 6, COMMAND_COUNT_AT = 8 }; /* in its header (contract/command.h) */
+/* Appends a command with the words from `first` on. False when the heap is full; then nothing is appended. */
+bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct resp_command *words, uint32_t first);
+/* The same for the service, with the connection's flags (front_script.c). */
+bool front_encode_call(struct buffer *out, const struct front_call *call);
+/* Takes off such a command what its client has not said. */
+void front_script_strip(struct command *command);
+struct service_tally front_script_tally(struct front *front);
+bool front_runs_script(const struct command_spec *spec);
+
+enum front_outcome front_execute_plain(struct front_call *call, front_plain *plain);
+/* Nothing was executed, and an open transaction will abort. An error's text; or its value, not in front->value. */
+enum front_outcome front_refuse(struct front_call *call, const char *error);
+enum front_outcome front_refuse_with(struct front_call *call, struct span error);
+/* The same where the error is in front->value. */
+enum front_outcome front_refuse_value(struct front_call *call);
+
+/* That the next command is meant for. */
+static inline uint8_t front_database(const struct connection *connection)
+{
+    const struct transaction *transaction = connection->transaction;
+    return transaction != NULL && transaction->open ? transaction->db : connection->caller.db;
+}
+
+/* What a command of the key-value service takes along from its connection. */
+static inline uint16_t front_flags(const struct connection *connection)
+{
+    return (uint16_t)(front_database(connection) | connection->front->memory_flags |
+                      (connection->resp3 ? KV_FLAG_RESP3 : 0) | (connection->no_touch ? KV_FLAG_NO_TOUCH : 0) |
+                      (listener_caches(connection) ? KV_FLAG_TRACKED : 0) |
+                      (connection->caller.updates + connection->caller.trials > 0 ? KV_FLAG_FOLLOWS : 0));
+}
+/* In a command that is encoded already. */
+void front_set_follows(uint8_t *command, bool follows);
+/* The number of words from `first` on, encoded. */
+uint64_t front_encoded_size(const struct resp_command *words, uint32_t first);
+/* May this connection hand in another request of that kind to that group now? Else `stall` is set. */
+bool front_may_submit(struct connection *connection, uint32_t group, bool read);
+/* May an update of that size be submitted (node/node_admission.h)? If not, the connection stalls. */
+bool front_is_admitted(struct connection *connection, uint32_t group, uint64_t size);
+/* It has handed one in: through the log, or as a read. */
+void front_submitted(struct connection *connection, uint32_t group, bool by_log);
+/* Writes the room for its answer (service/kv/kv_room.h) into an encoded command. */
+void front_set_room(uint8_t *command, unsigned room);
+/* Frees the shared buffers that have grown large. */
+void front_shrink_scratch(struct front *front);
+/* Lets a stalled connection go on with its input; not inside the node's turn. */
+void front_resume(struct connection *connection);
+/* Stops the connection's stream for that reason. */
+enum front_outcome front_stall(struct connection *connection, enum stall stall);
+
+/* front_stats.c */
+/* May work for long by itself, so that its end is worth a look at the clock. */
+bool front_takes_long(const struct front *front, uint16_t op);
+/* The clock, or the time of the turn where the host has none. */
+int64_t front_clock_ns(const struct front *front, int64_t turn_ns);
+void front_count_command(struct front *front, uint16_t op, enum front_fate fate, int64_t took_ns);
+/* The same for a command inside a transaction or a script. */
+void front_count_nested(struct front *front, uint16_t op, enum front_fate fate);
+/* Of an executed command, by its answer. */
+enum front_fate front_fate_of(struct span value);
+/* An error is answered, "-WORD text". */
+void front_count_error(struct front *front, struct span error);
+void front_print_commands(const struct front *front, struct buffer *out);
+void front_print_errors(const struct front *front, struct buffer *out);
+void front_rates_turn(struct front *front);
+/* A second, over the last one to two. */
+struct front_rates {
+    double commands, bytes_in, bytes_out;
+};
+struct front_rates front_rates_now(const struct front *front);
+/* Of all groups here, since the last CONFIG RESETSTAT; false when no service tells any. */
+bool front_service_figures(const struct front *front, struct service_figures *out);
+void front_database_add(struct database_figures *sum, const struct database_figures *part);
+/* The data of all groups here. */
+uint64_t front_data_bytes(const struct front *front);
+/* Sets `full` and `memory_flags`. */
+void front_look_at_memory(struct front *front);
+/* Notes how much is used, for the peak. */
+void front_memory_look(struct front *front);
+void front_stats_init(struct front *front);
+void front_stats_reset(struct front *front);
+
+/* front_commandlog.c */
+front_plain front_slowlog_get, front_slowlog_len, front_slowlog_reset, front_slowlog_help;
+front_plain front_commandlog_get, front_commandlog_len, front_commandlog_reset;
+/* Clients see a log's amounts divided by this: as microseconds or as bytes. */
+int64_t command_log_unit(enum command_log_kind kind);
+void front_commandlog_init(struct front *front);
+void front_commandlog_free(struct front *front);
+/* Each notes a command whose `amount` has reached the log's threshold: by the words that its client has sent, */
+void front_commandlog_call(const struct front_call *call, enum command_log_kind kind, int64_t amount);
+/* as it was encoded for the service, with its name in upper or lower case, */
+void front_commandlog_note(struct connection *connection, enum command_log_kind kind, const struct command *command,
+                           bool upper, int64_t amount);
+/* or as a script has called it. The entry gets its client when the script itself is noted. */
+void front_commandlog_scripted(struct front *front, const struct command *command, int64_t took_ns);
+/* Forgets the oldest entries above that number. */
+void front_commandlog_trim(struct front *front, enum command_log_kind kind, uint32_t count_max);
+
+/* connection.c: after something was answered, a connection that stopped for it goes on in front_turn. */
+void front_unstall(struct connection *connection);
+/* A connection with more than that ahead of it (connection_ahead) executes nothing new: its answers would take the
+ * memory, and making them the others' time. */
+enum { FRONT_AHEAD_MAX = 16 << 20 };
+
+/* front_route.c: errors are texts that are valid until front->text is used again. */
+/* The group that owns the keys of a command, `default` (0) when it has none. NULL, or the error: keys of two groups,
+ * or a group that has no member here. */
+const char *front_route(struct connection *asker, const struct command_spec *spec, const struct resp_command *words,
+                        uint32_t *group);
+/* The same in two steps, of which the first only reads. */
+struct key_owner front_owner(const struct directory *directory, const struct command_spec *spec,
+                             const struct resp_command *words);
+const char *front_route_to(struct connection *asker, const struct key_owner *owner, uint32_t *group);
+uint32_t front_group_of_key(const struct front *front, struct span key);
+/* Has the command itself, which wraps none, keys of several groups? */
+bool front_crosses(const struct front_call *call);
+/* NULL when the group has a member here, else the error that says where; `key` is one that is asked for. */
+const char *front_reach(struct connection *asker, uint32_t group, struct span key);
+const char *front_moved(struct connection *asker, uint32_t group, struct span key);
+/* Where a connected member of the group answers clients; empty: nowhere that is known. */
+struct span front_member_address(const struct connection *asker, uint32_t group);
+/* front->text as such an error. */
+const char *front_error_text(struct front *front);
+const char *front_name_of_group(const struct front *front, uint32_t number);
+
+/* front_info.c, front_debug.c */
+void front_print_keyspace(const struct service_figures *figures, struct buffer *out);
+void front_reply_digest(struct buffer *reply, const uint8_t digest[KV_DIGEST_SIZE]);
+
+/* front_everywhere.c */
+/* By a prefix; this is false of shards. */
+bool front_group_has_keys(const struct directory_group *group);
+/* The groups with keys that are hosted here, shards included and `default` first; returns how many. */
+uint32_t front_key_groups(const struct front *front, uint32_t groups[FRONT_GROUPS_MAX]);
+/* Does any group but `default` own keys? */
+bool front_keys_are_spread(const struct front *front);
+bool front_covers_all_groups(const struct front *front);
+/* Does that command, which concerns all shards, also concern the groups with a prefix? */
+bool front_covers_prefix_groups(const struct front *front, uint16_t op);
+bool front_goes_everywhere(const struct front_call *call);
+/* May such a command be part of a MULTI? */
+bool front_everywhere_may_queue(const struct front_call *call);
+front_control front_everywhere;
+
+/* front_queues.c */
+front_plain front_queue_list;
+
+/* front_level.c: of groups that are served here. */
+/* True when the command needs a level of that group, which is not known to have it. */
+bool front_level_unknown(struct front_call *call, uint32_t *group);
+/* Finds out, and then refuses the command or goes on with `then`. */
+enum front_outcome front_level_ask(struct front_call *call, uint32_t group, front_control *then);
+/* The same pair for the commands from OP_REDIS_8_FIRST on, also when they are wrapped. */
+static inline uint32_t front_level_of_new(const struct command_spec *spec)
+{
+    return spec->op >= OP_RESERVES_FIRST ? LEVEL_RESERVES : spec->op >= OP_SHARDS_FIRST ? LEVEL_SHARDS : LEVEL_REDIS_8;
+}
+bool front_new_level_unknown(struct front_call *call, uint32_t *group);
+enum front_outcome front_new_level_ask(struct front_call *call, uint32_t group, front_control *then);
+front_plain front_lockstep_raise, front_lockstep_scrub;
+/* The error with which a group has just answered a command, or a better one if the cause is the group's level. */
+struct span front_explain_error(struct connection *connection, uint16_t op, struct span error);
+/* The answer as it is, unless it says that the group does not know a command of LEVEL_TRANSACTIONS. */
+struct span front_explain_unknown(struct span value);
+/* The same for the answer to OP_CONFIGURE, and a setting of LEVEL_REDIS_8. */
+struct span front_explain_setting(struct span value);
+
+/* front_upkeep.c */
+void front_upkeep_turn(struct front *front);
+/* Do this node's copies show a lease that would end with it? */
+bool front_binds_leases(struct front *front);
+/* Unbinds its leases in the other shards. Call it when no client can take one any more, and until it returns true. */
+bool front_unbind_in_shards(struct front *front);
+
+/* front_group.c, front_group_create.c */
+front_control front_group_create, front_group_drop, front_group_split, front_group_list, front_group_info;
+front_control front_group_enrol, front_group_expel, front_group_clients, front_group_directory;
+/* front_group_card.c: the directory as the client gets it, in front->value (which `value` may not lie in). */
+struct span front_group_answer(struct connection *connection, struct span value, enum slot_meaning meaning);
+
+/* front_answer.c */
+/* Counts the commands of an EXEC, alone or under ONCE, by the elements of its answer. */
+void front_count_transaction(struct front *front, struct command exec, struct span answer);
+void front_answer(void *context, uint64_t cookie, const struct answer *answer);
+/* Answers a request of a connection as the node would, for a request that the node does not have under that cookie. */
+static inline void front_answer_for_node(struct front *front, uint64_t cookie, const struct answer *answer)
+{
+    front->door.answer(front, cookie, answer);
+}
+/* A read that has become an update: those behind it on its connection go the same way. */
+void front_ordered(void *context, uint64_t cookie);
+/* front_outage.c: does a command that is not submitted yet, or a request that is with the node, wait through an outage?
+ */
+bool outage_call_waits(const struct front_call *call);
+bool outage_request_waits(void *context, uint64_t cookie);
+/* connection.c: the connection and the slot that wait under a cookie, or NULL. */
+struct connection *front_asker(struct front *front, uint64_t cookie, uint32_t *sequence);
+/* In a cookie, between the place and these bits. */
+enum { FRONT_GENERATION_MAX = (1 << 14) - 1 };
+
+/* front_tie.c */
+front_control front_group_ask;
+void front_tied(void *context, uint64_t tie, enum tie_news news, struct span bytes);
+/* Services are to forget the connection. */
+void front_untie(struct connection *connection);
+/* The command is in front->other, and front_may_submit has agreed. */
+enum front_outcome front_submit_tied(struct front_call *call, uint32_t group);
+
+/* front_block.c: of commands with CMD_BLOCKING */
+bool front_may_block(const struct front_call *call, uint32_t group);
+enum front_outcome front_block(struct front_call *call, uint32_t group);
+front_control front_client_unblock;
+/* Connections that wait at a service. */
+uint32_t front_held_count(const struct front *front);
+
+/* listen/ */
+front_control front_subscribe, front_monitor, front_client_tracking;
+front_plain front_client_caching, front_client_getredir, front_client_trackinginfo;
+/* Or unsubscribes. */
+static inline bool front_op_subscribes(uint16_t op)
+{
+    return op >= OP_SUBSCRIBE && op <= OP_SUNSUBSCRIBE;
+}
+/* Or does it count subscribers? */
+static inline bool front_may_publish(const struct front_call *call)
+{
+    const struct command_spec *spec = call->spec;
+    if ((spec->flags & CMD_PUBSUB) != 0)
+        return !front_op_subscribes(spec->op);
+    return spec->group == GROUP_SCRIPTING || command_wraps(spec->op) ||
+           (call->front->listening.order.keyspace &&
+            listen_order_notifies(call->front, (spec->flags & CMD_WRITE) != 0));
+}
+/* Such a request goes alone, or behind others of its kind. False: `stall` is set. */
+bool front_may_subscribe(const struct front_call *call);
+/* Hands in what is in front->other (empty: it found no room). NULL: it has been answered with an error. */
+struct slot *front_submit_subscribing(struct front_call *call);
+
+/* front_multi.c, front_watch.c */
+front_control front_multi, front_exec, front_discard, front_watch;
+front_plain front_unwatch;
+/* Made if it has none; NULL when the heap is full. */
+struct transaction *front_transaction_of(struct connection *connection);
+uint32_t front_watch_count(const struct connection *connection);
+/* It has a key of that group. */
+void front_multi_add_group(struct transaction *transaction, uint32_t group);
+/* Makes the next EXEC answer null if a watched key has left its group with a prefix. */
+void front_watch_check_owners(struct connection *connection);
+/* Collects a command in the open transaction. */
+void front_multi_queue(struct front_call *call);
+/* A command was refused while a transaction collects. */
+void front_multi_failed(struct connection *connection);
+/* Forgets MULTI and WATCH. */
+void front_multi_reset(struct connection *connection);
+void front_multi_free(struct connection *connection);
+/* Gives its memory back when nothing is collected or watched. */
+void front_multi_shrink(struct connection *connection);
+static inline bool front_multi_open(const struct connection *connection)
+{
+    return connection->transaction != NULL && connection->transaction->open;
+}
+/* The service's answers to WATCH and EXEC, turned into what the client gets, in front->value (which `value` may not
+ * lie in). */
+struct span front_watch_answer(struct connection *connection, struct span value);
+struct span front_exec_answer(struct connection *connection, struct span value);
+
+/* front_wait.c */
+front_control front_wait;
+front_plain front_wait_in_transaction;
+void front_wait_answer(struct connection *connection, uint32_t sequence, const struct answer *answer);
+/* False: it is not in WAIT. */
+bool front_wait_unblock(struct connection *connection, bool error);
+void front_wait_turn(struct front *front);
+int64_t front_wait_next_ns(const struct front *front);
+void front_wait_free(struct connection *connection);
+
+/* front_pause.c */
+front_plain front_client_pause, front_client_unpause;
+/* The command is tried again at that time, or earlier. */
+enum front_outcome front_postpone(struct connection *connection, int64_t until_ns);
+/* 0: no pause holds this command. */
+int64_t front_paused_until_ns(const struct front_call *call);
+void front_pause_turn(struct front *front);
+
+/* front_backup.c */
+front_plain front_backup;
+
+/* front_save.c */
+front_control front_save;
+front_plain front_bgsave;
+/* Of any group with keys here. */
+struct front_saving {
+    bool asked, writing, failed;
+};
+struct front_saving front_saving(const struct front *front);
+
+/* front_latency.c */
+front_plain front_latency_latest, front_latency_history, front_latency_graph, front_latency_doctor, front_latency_reset,
+    front_latency_histogram;
+void front_latency_count(struct front *front, uint16_t op, int64_t took_ns);
+/* Appends a comma and the member `latency` of a JSON object: histograms of the time that clients waited. */
+void front_latency_print(const struct front *front, struct buffer *out);
+void front_latency_turn(struct front *front);
+void front_histograms_free(struct front *front);
+
+/* front_debug.c, front_acl.c */
+front_control front_debug_digest, front_debug_sleep;
+front_plain front_acl_whoami, front_acl_users, front_acl_list, front_acl_cat, front_acl_getuser, front_acl_dryrun,
+    front_acl_genpass;
+/* rights/ */
+front_plain front_acl_log, front_acl_save;
+front_control front_acl_change;
+
+/* front_login.c */
+front_plain front_auth;
+/* False: it is too long, or has a zero. */
+bool front_password_set(struct front *front, struct span password, bool commit);
+/* A new connection, or one after RESET: it must log in where a password is asked for. */
+void front_login_begin(struct connection *connection);
+/* Logs it in, or answers the error. */
+bool front_login(struct connection *connection, struct span user, struct span password, struct buffer *reply);
+bool front_login_missing(struct connection *connection);
+/* The answer to one that is not: this error, unless it lacks only a place among the connections of "default". */
+void front_login_demand(struct front *front, const char *error, struct buffer *reply);
+/* Logs it out if it was on trial, and has failed. False: then it cannot go on. */
+bool front_login_review(struct connection *connection);
+/* Of AUTH or HELLO: does its outcome depend on the cluster's users? */
+bool front_login_needs_users(const struct front_call *call);
+/* How many of the words may be shown to others: those before a password. */
+uint32_t front_words_shown(const struct front_call *call);
+
+/* front_connection.c */
+front_plain front_ping, front_echo, front_hello, front_select, front_readonly, front_readwrite, front_reset;
+front_plain front_quit;
+/* NULL, or the error of SELECT. */
+const char *front_database_read(struct span text, uint8_t *db);
+
+/* front_client.c */
+front_plain front_client_id, front_client_setname, front_client_getname, front_client_setinfo, front_client_list,
+    front_client_info, front_client_kill, front_client_no_evict, front_client_reply, front_client_help;
+front_plain front_client_no_touch, front_client_capa;
+/* Appends its line of CLIENT LIST. */
+void front_client_describe(const struct connection *connection, struct buffer *out);
+/* A name that CLIENT LIST can print. False: it has characters that would break the line. */
+bool front_client_set_text(struct connection *connection, char **field, struct span text);
+
+/* front_info.c, front_status.c, front_command.c, front_config.c */
+front_plain front_info, front_role, front_time, front_lockstep_status, front_lockstep_journal, front_lockstep_help;
+front_control front_lockstep_probe;
+front_plain front_command, front_command_count, front_command_info, front_command_docs, front_command_list,
+    front_command_getkeys, front_command_help, front_lastsave;
+front_plain front_config_get, front_config_set, front_config_resetstat, front_config_rewrite, front_config_help;
+front_plain front_lolwut, front_malloc_stats, front_module_list;
+/* The spec of "name" or "name|subcommand"; NULL when there is none. */
+const struct command_spec *front_command_named(struct span name);
+/* The field client_address of JSON, as this client reaches it; "" for a node without one, or that was never here. */
+void front_print_client_address(const struct front_call *call, struct span address, struct buffer *out);
+/* The names of the commands of an ACL category. */
+void front_reply_category(struct buffer *reply, struct span category);
+/* CONFIG GET at a gateway, which has no copy of the replicated settings. */
+front_control front_config_fetch;
+/* Is it a faultless CONFIG SET that names replicated settings? One that gives them all their defaults? */
+bool front_config_is_shared(const struct front_call *call);
+bool front_config_is_usual(const struct front_call *call);
+/* Appends the service's part of such a command. */
+bool front_config_encode(const struct front_call *call, struct buffer *out);
+/* The error for a subcommand whose arguments it does not have, in Redis' words. */
+void front_wrong_subcommand(struct front_call *call, struct buffer *reply);
+
+/* front_member.c */
+struct front_member {
+    uint32_t node;
+    struct span host, port; /* for clients; empty while the node has not said them */
+    struct span tls_port;
+    bool connected;
+    bool followed; /* this node knows how far it is: stored_index */
+    uint64_t stored_index;
+    int64_t silent_s; /* since it was last heard */
+};
+/* The next other member from *place (0 first) on; false behind the last. */
+/* A node's host as this client reaches it. What a node has for clients may be every address of its machine, or one that
+ * is of use on its machine alone: then it is where the client reached this node. */
+struct span front_host_for(const struct connection *connection, struct span host);
+bool front_member_next(const struct front *front, uint32_t *place, struct front_member *out);
+/* Its port of the kind by which that client came. */
+struct span front_member_port(const struct connection *connection, const struct front_member *member);
+/* Those that are connected, the one not counted that takes the writes: what WAIT can reach. */
+uint32_t front_replica_count(const struct front *front);
+/* The next of them that is connected and of which it is known how far it is. */
+bool front_replica_next(const struct front *front, uint32_t *place, struct front_member *out);
+
+#endif

@@ -1,0 +1,370 @@
+/* Commands that concern all groups with keys: those over a whole database, and those that change what each group has a
+ * copy of (settings, scripts, functions).
+ *
+ * Groups have no common order. So a change is first handed in when each has just answered a read, and then to all at
+ * once. If one fails in between, the client is told so, and repeats it. What must happen at one instant (a transaction)
+ * is refused. So is SWAPDB beside a prefix group, since it cannot be repeated.
+ *
+ * With shards all of them may be in a MULTI, and a change of whole databases, functions or settings is a transaction
+ * (tx/tx_stages.c). For the rest see shards/all_shards.h. */
+#include "base/hash.h"
+#include "base/number.h"
+#include "front/resp/core/front_text.h"
+#include "front/resp/members/membership.h"
+#include "front/resp/shards/all_shards.h"
+#include "front/resp/shards/join.h"
+#include "front/resp/shards/sharded.h"
+#include "front/resp/tx/tx.h"
+
+bool front_group_has_keys(const struct directory_group *group)
+{
+    return group->prefix_size > 0 && strcmp(group->service, kv_service.name) == 0;
+}
+
+uint32_t front_key_groups(const struct front *front, uint32_t groups[FRONT_GROUPS_MAX])
+{
+    const struct directory *directory = node_directory(front->node);
+    uint32_t count = 0;
+    groups[count++] = 0;
+    for (uint32_t i = 0; i < directory->count; i++)
+        if ((front_group_has_keys(&directory->groups[i]) || directory->groups[i].shard.standing == SHARD_LISTED) &&
+            node_hosts(front->node, directory->groups[i].number))
+            groups[count++] = directory->groups[i].number;
+    return count;
+}
+
+static bool has_prefix_groups(const struct front *front)
+{
+    const struct directory *directory = node_directory(front->node);
+    for (uint32_t i = 0; i < directory->count; i++)
+        if (front_group_has_keys(&directory->groups[i]))
+            return true;
+    return false;
+}
+
+bool front_keys_are_spread(const struct front *front)
+{
+    return front_has_shards(front) || has_prefix_groups(front);
+}
+
+/* The first release promises that FLUSHALL leaves the other groups alone, and no upgrade may take that back. */
+bool front_covers_all_groups(const struct front *front)
+{
+    return front->scope == SCOPE_BY_BIRTH ? node_birth_level(front->node) >= LEVEL_TYPES
+                                          : front->scope == SCOPE_ALL_GROUPS;
+}
+
+/* With ALLGROUPS behind its other options, which come in pairs, SCAN covers all groups whatever the scope is. */
+static bool scans_all_groups(const struct front_call *call)
+{
+    return call->spec->op == OP_SCAN && call->words.count % 2 == 1 &&
+           command_word_is(call_argument(call, call->words.count - 1), "allgroups");
+}
+
+/* The words that the groups get. */
+static struct resp_command words_for_groups(const struct front_call *call)
+{
+    struct resp_command words = call->words;
+    words.count -= scans_all_groups(call);
+    return words;
+}
+
+/* The scope `default-group` leaves them out, but never the shards. */
+bool front_covers_prefix_groups(const struct front *front, uint16_t op)
+{
+    return !tx_is_over_database(op) || op >= OP_TYPES_FIRST || front_covers_all_groups(front);
+}
+
+static bool covers_prefix_groups(const struct front_call *call)
+{
+    return scans_all_groups(call) || front_covers_prefix_groups(call->front, call->spec->op);
+}
+
+/* Can one transaction hold all groups that it covers? */
+static bool suits_transaction(const struct front_call *call)
+{
+    struct front *front = call->front;
+    const struct directory *directory = node_directory(front->node);
+    if (!shards_hide_groups(front) || scans_all_groups(call))
+        return false;
+    for (uint32_t i = 0; i < directory->count && covers_prefix_groups(call); i++)
+        if (front_group_has_keys(&directory->groups[i]) &&
+            node_calls_hindered(front->node, 0, directory->groups[i].number) != NULL)
+            return false;
+    return true;
+}
+
+bool front_everywhere_may_queue(const struct front_call *call)
+{
+    if (!front_keys_are_spread(call->front) || suits_transaction(call))
+        return true;
+    /* While the first split is under way, `default` has all keys or refuses the transaction. */
+    return !shards_hide_groups(call->front) && !has_prefix_groups(call->front);
+}
+
+bool front_goes_everywhere(const struct front_call *call)
+{
+    if (scans_all_groups(call))
+        return true;
+    if (!covers_prefix_groups(call))
+        return front_has_shards(call->front);
+    if ((call->spec->key_flags & (KEYS_OF_ALL_GROUPS | KEYS_OF_GROUPS_HERE)) == 0)
+        return front_config_is_shared(call);
+    /* A gateway hears of new groups late, so it asks before a change. */
+    return front_keys_are_spread(call->front) ||
+           (call->spec->kind == COMMAND_UPDATE && route_is_gateway(&call->front->access));
+}
+
+static enum front_outcome answer(struct front_call *call, const struct buffer *value)
+{
+    if (value->size > 0 && resp_value_size(buffer_span(value)) == value->size)
+        connection_answer_new(call->connection, front_explain_setting(buffer_span(value)));
+    else
+        connection_break(call->connection); /* memory was lacking */
+    return FRONT_DONE;
+}
+
+static void encode_for_groups(struct front_call *call)
+{
+    struct buffer *command = &call->connection->errand->command;
+    struct resp_command words = words_for_groups(call);
+    buffer_clear(command);
+    if (call->spec->op == OP_CONFIG_SET)
+        (void)front_config_encode(call, command);
+    else
+        (void)front_encode(command, call->spec->op, front_flags(call->connection), &words, 1);
+}
+
+static void join_answers(const struct front_call *call, struct buffer *out)
+{
+    const struct front *front = call->front;
+    const struct errand *errand = call->connection->errand;
+    struct span answers[FRONT_GROUPS_MAX];
+    for (uint32_t i = 0; i < errand->count; i++)
+        answers[i] = buffer_span(&errand->parts[i].answer);
+    uint64_t random = hash_mix(front->options.seed, front->counters.commands);
+    join_from_groups(call->spec->op, answers, errand->count, random, out);
+}
+
+/* ---- changing ---- */
+
+static const struct errand_part *first_failure(const struct front_call *call)
+{
+    const struct errand *errand = call->connection->errand;
+    for (const struct errand_part *part = errand->parts; part < errand->parts + errand->count; part++)
+        if (join_is_failure(call->spec->op, buffer_span(&part->answer)))
+            return part;
+    return NULL;
+}
+
+static enum front_outcome changed(struct front_call *call)
+{
+    const struct errand *errand = call->connection->errand;
+    const struct errand_part *failed = first_failure(call);
+    if (call->spec->op == OP_SCRIPT_FLUSH)
+        shard_scripts_forget(call->front);
+    if (failed == NULL && call->spec->op == OP_CONFIG_SET)
+        return front_execute_plain(call, front_config_set);
+    bool alike = true;
+    for (uint32_t i = 0; failed != NULL && i < errand->count; i++)
+        alike = alike && span_equal(buffer_span(&errand->parts[i].answer), buffer_span(&failed->answer));
+    struct buffer *value = &call->front->value;
+    buffer_clear(value);
+    if (alike) {
+        join_answers(call, value);
+        return answer(call, value);
+    }
+    front_print(value, "-INDETERMINATE other groups may have executed it, but group '%s' says: %.*s",
+                front_name_of_group(call->front, failed->group), (int)failed->answer.size - 1,
+                (const char *)failed->answer.data + 1);
+    return answer(call, value);
+}
+
+/* Does the directory that `default` has answered with have a group from that number on that the command would miss?
+ * Where the node knows of shards, the command finds their heirs by itself. */
+static bool misses_new_group(const struct front_call *call, uint32_t number, bool knows_shards)
+{
+    const struct errand *errand = call->connection->errand;
+    struct span bytes = resp_content(buffer_span(&errand->parts[0].answer));
+    if (directory_next_number(bytes) <= number)
+        return false;
+    if (!knows_shards)
+        return true;
+    struct directory latest;
+    directory_init(&latest, call->front->heap);
+    bool misses = !directory_decode(bytes, &latest);
+    for (uint32_t i = 0; i < latest.count; i++)
+        misses |= latest.groups[i].number >= number && front_group_has_keys(&latest.groups[i]);
+    directory_free(&latest);
+    return misses && covers_prefix_groups(call);
+}
+
+static const struct directory_group *group_elsewhere(const struct connection *connection)
+{
+    const struct front *front = connection->front;
+    const struct directory *directory = node_directory(front->node);
+    for (uint32_t i = 0; i < directory->count; i++)
+        if (front_group_has_keys(&directory->groups[i]) &&
+            (!node_reach_group(front->node, directory->groups[i].number) ||
+             route_came_late(&connection->front->access, &connection->caller, directory->groups[i].number)))
+            return &directory->groups[i];
+    return NULL;
+}
+
+/* A connection has one transaction at a time, and a change of functions or settings is no part of one that TX.BEGIN
+ * has opened. That change also leaves out the groups that are not served here, which a transaction cannot do. */
+static bool changes_atomically(const struct front_call *call)
+{
+    uint16_t op = call->spec->op;
+    bool of_copies = op == OP_FUNCTION_LOAD || op == OP_FUNCTION_RESTORE || op == OP_FUNCTION_DELETE ||
+                     op == OP_FUNCTION_FLUSH || op == OP_CONFIG_SET;
+    if (of_copies && (call->connection->coordinator != NULL || group_elsewhere(call->connection) != NULL))
+        return false;
+    return (of_copies || tx_is_over_database(op)) && suits_transaction(call);
+}
+
+static enum front_outcome hand_in_change(struct front_call *call)
+{
+    bool is_setting = call->spec->op == OP_CONFIG_SET, is_transaction = changes_atomically(call);
+    if (is_transaction && !is_setting)
+        return tx_span_call(call);
+    encode_for_groups(call);
+    if (!is_setting)
+        return all_shards_ask(call, false, changed);
+    /* The node's own parameters are set afterwards, so the answer must come back to the errand. */
+    return is_transaction ? errand_transact(call, changed) : all_shards_change_default_last(call, changed);
+}
+
+/* All were asked for the directory. `default` has it; of the others any answer shows that they work. */
+static enum front_outcome change(struct front_call *call)
+{
+    const struct errand *errand = call->connection->errand;
+    for (uint32_t i = 0; i < errand->count; i++)
+        if (!errand->parts[i].reached)
+            return front_refuse_with(call, buffer_span(&errand->parts[i].answer));
+    bool is_transaction = changes_atomically(call);
+    /* A transaction chooses its groups anew, from what the node has learnt meanwhile. */
+    if (misses_new_group(call, is_transaction ? node_directory(call->front->node)->next_number : errand->next_group,
+                         is_transaction || errand->sharded)) {
+        node_directory_is_outdated(call->front->node);
+        return front_refuse(call, "TRYAGAIN a group has just been created; nothing was executed, send it again");
+    }
+    if (call->spec->op != OP_FUNCTION_LOAD)
+        return hand_in_change(call);
+    encode_for_groups(call);
+    return all_shards_try_library(call, hand_in_change);
+}
+
+/* ---- SCAN ----
+ *
+ * All groups are asked with the client's cursor, which is a position in the order of hashes, and the least of their
+ * cursors is the next. Those that went further are cut back to it: at the first key that they name when asked from
+ * there. So cursors mean the same whichever groups come and go. */
+
+static uint64_t scan_least(const struct errand *errand)
+{
+    uint64_t least = 0, cursor;
+    for (uint32_t i = 0; i < errand->count; i++) {
+        (void)join_scan_keys(buffer_span(&errand->parts[i].kept), &cursor);
+        if (cursor != 0 && (least == 0 || cursor < least))
+            least = cursor;
+    }
+    return least;
+}
+
+/* Appends the values that stand before `end`, and counts them. */
+static uint64_t gather(struct buffer *out, struct span values, struct span end)
+{
+    uint64_t count = 0;
+    for (struct span value; (value = resp_next(&values)).size > 0 && !span_equal(value, end); count++)
+        (void)reply_append(out, value);
+    return count;
+}
+
+static enum front_outcome scan_answer(struct front_call *call)
+{
+    const struct errand *errand = call->connection->errand;
+    struct buffer *keys = &call->front->text, *value = &call->front->value;
+    uint64_t count = 0, cursor;
+    buffer_clear(keys);
+    for (uint32_t i = 0; i < errand->count; i++) {
+        struct span later = join_scan_keys(buffer_span(&errand->parts[i].answer), &cursor); /* none after an error:
+                                                                                                   keys come twice */
+        count += gather(keys, join_scan_keys(buffer_span(&errand->parts[i].kept), &cursor), resp_next(&later));
+    }
+    char digits[NUMBER_INTEGER_SIZE_MAX];
+    buffer_clear(value);
+    (void)reply_array(value, 2);
+    (void)reply_bulk(value, span_of(digits, number_print_u64(digits, scan_least(errand))));
+    (void)reply_array(value, count);
+    (void)reply_append(value, buffer_span(keys));
+    return answer(call, value);
+}
+
+static enum front_outcome scan_further(struct front_call *call)
+{
+    struct errand *errand = call->connection->errand;
+    for (uint32_t i = 0; i < errand->count; i++) {
+        errand->parts[i].kept = errand->parts[i].answer;
+        buffer_init(&errand->parts[i].answer, call->front->heap);
+    }
+    uint64_t least = scan_least(errand);
+    struct buffer *command = &errand->command;
+    char digits[NUMBER_INTEGER_SIZE_MAX];
+    if (least == 0 || !buffer_reserve(command, sizeof digits))
+        return scan_answer(call);
+    buffer_clear(command);
+    uint32_t count = words_for_groups(call).count;
+    size_t at = command_begin(command, OP_SCAN, front_flags(call->connection), count - 1);
+    (void)command_argument(command, span_of(digits, number_print_u64(digits, least)));
+    for (uint32_t i = 2; i < count; i++)
+        (void)command_argument(command, call_argument(call, i));
+    command_end(command, at);
+    return errand_ask(call, true, scan_answer);
+}
+
+/* ---- other reads ---- */
+
+static enum front_outcome join(struct front_call *call)
+{
+    struct front *front = call->front;
+    const struct errand *errand = call->connection->errand;
+    const struct errand_part *failed = errand_failure(errand);
+    uint16_t op = call->spec->op;
+    if (failed != NULL)
+        return answer(call, &failed->answer);
+    if (op == OP_SCAN)
+        return scan_further(call);
+    if (op == OP_SCRIPT_EXISTS && errand->sharded)
+        return shard_scripts_exist(call);
+    buffer_clear(&front->value);
+    join_answers(call, &front->value);
+    return answer(call, &front->value);
+}
+
+/* ---- beginning ---- */
+
+enum front_outcome front_everywhere(struct front_call *call)
+{
+    struct front *front = call->front;
+    if ((call->spec->op == OP_SWAPDB && has_prefix_groups(front) && !suits_transaction(call)) ||
+        front_multi_open(call->connection))
+        return front_refuse(call,
+                            "CROSSGROUP this concerns several groups, and cannot be atomic over them, as SWAPDB and "
+                            "the commands of a MULTI must be; nothing was executed");
+    const struct directory_group *missing = covers_prefix_groups(call) ? group_elsewhere(call->connection) : NULL;
+    if (missing != NULL && (call->spec->key_flags & KEYS_OF_ALL_GROUPS) != 0) {
+        buffer_clear(&front->text);
+        front_print(&front->text,
+                    "-CROSSGROUP this concerns all groups, and group '%s' is not served here; nothing was executed: "
+                    "ask a node that is in all groups%s\r\n",
+                    missing->name, route_is_gateway(&front->access) ? "" : ", or a gateway");
+        return front_refuse_with(call, buffer_span(&front->text));
+    }
+    if (!all_shards_begin(call->connection, covers_prefix_groups(call)))
+        return FRONT_STALL;
+    if (call->spec->kind != COMMAND_READ)
+        return errand_look(call, OP_GROUP_DIRECTORY, change);
+    encode_for_groups(call);
+    return all_shards_ask(call, true, join);
+}

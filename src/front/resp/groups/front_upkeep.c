@@ -1,0 +1,173 @@
+/* What a node tells its groups unasked, once after it has started or they were made: to those beside `default`, the
+ * settings and functions of that one, which a group takes only the first time (OP_INHERIT). This is handed in before
+ * anything of this node's clients that could depend on it.
+ *
+ * And before a handover: that the leases of its clients are not to end with it, however long it stays away. */
+#include "base/time.h"
+#include "front/resp/config/front_config.h"
+#include "node/node_copy.h"
+#include "node/node_members.h"
+#include "node/node_shards.h"
+
+static const int64_t AGAIN_NS = NS_PER_S;
+
+/* Has this node's copy of `default` all that came before the group? Not while it executes its log again. */
+static bool can_bequeath(const struct front *front, uint32_t group)
+{
+    struct node_group_status first;
+    return node_group_status(front->node, 0, &first) && !first.adopting && first.level >= LEVEL_TYPES &&
+           first.state_index >= directory_find_number(node_directory(front->node), group)->created;
+}
+
+static bool inheritance_encode(struct front *front, uint32_t group, struct buffer *out)
+{
+    struct shared_settings settings = front_settings_now(front);
+    struct buffer *commands = &front->text, *functions = &front->value;
+    struct span dump = span_string("dump");
+    buffer_clear(commands);
+    buffer_clear(functions);
+    /* Below LEVEL_REDIS_8 a group would refuse all settings because of these. If one is not at its default, `default`
+     * has that level, and the new group is about to get it. */
+    for (uint32_t i = KV_SETTING_REDIS_8_FIRST; i < KV_SETTING_COUNT; i++)
+        settings.chosen[i] = settings.values[i] != kv_setting_specs[i].usual;
+    if (front_settings_need_redis_8(&settings) && !known_group_has_level(&front->access, group, LEVEL_REDIS_8))
+        return false;
+    if (!front_settings_encode(&settings, commands) ||
+        !access_read_here(&front->access, 0, OP_FUNCTION_DUMP, &dump, functions))
+        return false;
+    size_t first_size = commands->size;
+    struct span restore[] = {span_string("restore"), resp_content(buffer_span(functions)), span_string("replace")};
+    if (!access_compose(commands, OP_FUNCTION_RESTORE, restore, 3))
+        return false;
+    struct span both[] = {span_of(commands->data, first_size),
+                          span_of(commands->data + first_size, commands->size - first_size)};
+    bool fits = COMMAND_HEADER_SIZE + 2 * ARGUMENT_HEADER_SIZE + commands->size <= front->access.command_bytes_max;
+    return access_compose(out, OP_INHERIT, both, fits ? 2 : 1);
+}
+
+static bool binds_leases_in(struct front *front, uint32_t group, struct span node)
+{
+    buffer_clear(&front->value);
+    return access_read_here(&front->access, group, OP_LOCK_BOUND, &node, &front->value) &&
+           span_equal(buffer_span(&front->value), span_string(":1\r\n"));
+}
+
+bool front_binds_leases(struct front *front)
+{
+    uint8_t node[4];
+    uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups);
+    store_u32(node, node_id(front->node));
+    for (uint32_t i = 0; i < count; i++)
+        if (binds_leases_in(front, groups[i], span_of(node, sizeof node)))
+            return true;
+    return false;
+}
+
+static bool unbinding_encode(struct front *front, uint32_t group, struct buffer *out)
+{
+    uint8_t bytes[4];
+    store_u32(bytes, node_id(front->node));
+    struct span node = span_of(bytes, sizeof bytes);
+    return binds_leases_in(front, group, node) && access_compose(out, OP_LOCK_UNBIND, &node, 1);
+}
+
+static void unbound(const struct ask *ask, const struct answer *answer)
+{
+    (void)answer;
+    known_group_of(ask->context, ask->group)->marks |= MARK_UNBOUND;
+}
+
+/* Once, so that a shard without a quorum holds the handover up for one request-timeout at most. */
+static bool unbind_in(struct front *front, uint32_t group)
+{
+    uint8_t bytes[4];
+    store_u32(bytes, node_id(front->node));
+    uint16_t marks = known_group_of(&front->access, group)->marks;
+    if ((marks & MARK_UNBINDING) != 0)
+        return (marks & MARK_UNBOUND) != 0;
+    buffer_clear(&front->other);
+    bool composed = access_compose(&front->other, OP_LOCK_UNBIND, &(struct span){bytes, sizeof bytes}, 1);
+    const struct ask ask = {
+        .group = group, .command = buffer_span(&front->other), .done = unbound, .context = &front->access};
+    if (composed && ask_begin(&front->access, &ask))
+        known_group_of(&front->access, group)->marks |= MARK_UNBINDING;
+    return false;
+}
+
+/* A shard binds leases to any node, and a script can take one unseen. So each shard is told, unless front_binds_leases
+ * reads a copy of it that serves this node's clients. So is each group with a prefix, where a lease stays bound to a
+ * node that was a member when it was taken. */
+bool front_unbind_in_shards(struct front *front)
+{
+    const struct directory *directory = node_directory(front->node);
+    bool done = true;
+    for (uint32_t i = 0; directory_is_sharded(directory) && i < directory->count; i++) {
+        const struct directory_group *group = &directory->groups[i];
+        uint64_t index;
+        bool has_prefix = front_group_has_keys(group);
+        bool may_bind = has_prefix || directory_slot_owner(directory, group->shard.first_slot) == group->number;
+        bool is_read = (has_prefix || group->shard.standing == SHARD_LISTED) &&
+                       node_copy_index(front->node, group->number, &index);
+        if (may_bind && !is_read && node_reaches_remotely(front->node, group->number))
+            done &= unbind_in(front, group->number);
+    }
+    return done;
+}
+
+static bool is_to_inherit(const struct known_group *known)
+{
+    return known->number != 0 && (known->marks & MARK_INHERITED) == 0;
+}
+
+static void told(const struct ask *ask, const struct answer *answer)
+{
+    struct front *front = ask->context;
+    if (!node_reach_group(front->node, ask->group))
+        return;
+    struct known_group *known = known_group_of(&front->access, ask->group);
+    known->marks &= (uint16_t)~MARK_TELLING;
+    if (answer->kind != ANSWER_VALUE)
+        front->upkeep_ns = front->now_ns + AGAIN_NS;
+    else
+        known->marks |= MARK_INHERITED;
+    front->upkeep_done &= !is_to_inherit(known);
+}
+
+static bool encode(struct front *front, const struct known_group *known, struct buffer *out)
+{
+    buffer_clear(out);
+    if (is_to_inherit(known))
+        return inheritance_encode(front, known->number, out);
+    return front->handover.leaves && unbinding_encode(front, known->number, out);
+}
+
+/* It begins no ask that would have to wait, since what there is to tell may change meanwhile. */
+static void tell(struct front *front, struct known_group *known)
+{
+    uint32_t group = known->number;
+    if ((known->marks & MARK_TELLING) != 0 || !(is_to_inherit(known) || front->handover.leaves) ||
+        !known_group_has_level(&front->access, group, LEVEL_TYPES) || !node_request_room(front->node, group, false) ||
+        (is_to_inherit(known) && !can_bequeath(front, group)) || !encode(front, known, &front->other))
+        return;
+    const struct ask ask = {.group = group, .command = buffer_span(&front->other), .done = told, .context = front};
+    if (ask_begin(&front->access, &ask))
+        known->marks |= MARK_TELLING;
+}
+
+void front_upkeep_turn(struct front *front)
+{
+    uint64_t changes = node_group_changes(front->node);
+    bool done = front->upkeep_done && front->upkeep_changes == changes && !front->handover.leaves;
+    if (done || front->now_ns < front->upkeep_ns)
+        return;
+    uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups), untold = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        struct known_group *known = known_group_of(&front->access, groups[i]);
+        if (groups[i] != 0 && directory_is_shard(directory_find_number(node_directory(front->node), groups[i])))
+            known->marks |= MARK_INHERITED; /* it has its parent's settings and functions */
+        tell(front, known);
+        untold += (known->marks & MARK_TELLING) == 0 && is_to_inherit(known);
+    }
+    front->upkeep_done = untold == 0 || route_is_gateway(&front->access); /* which has nothing to tell */
+    front->upkeep_changes = changes;
+}

@@ -1,0 +1,247 @@
+/* Commands that wait are taken back, and put in front of their connection's input with the time that they have left.
+ *
+ * A waiter is taken back as if its connection had ended. The order of the group decides whether it was served first:
+ * then its client gets that answer, and nothing is asked again. */
+#include "base/number.h"
+#include "base/time.h"
+#include "front/resp/block/span_words.h"
+#include "front/resp/core/front_internal.h"
+#include "front/resp/core/front_text.h"
+#include "node/node_copy.h"
+
+static void put_integer(struct buffer *out, int64_t value)
+{
+    char digits[NUMBER_INTEGER_SIZE_MAX];
+    (void)reply_bulk(out, span_of(digits, number_print_i64(digits, value)));
+}
+
+/* The request stands for the last one, of whose answer the client hears nothing. */
+static void ask_again(struct connection *connection, struct buffer *request)
+{
+    struct resp_parser *parser = &connection->parser;
+    struct slot *slot = connection_slot(connection, connection->tail - 1);
+    size_t kept = resp_parser_kept(parser);
+    if (slot->silent && !connection->silent)
+        connection->silent_next = 1;
+    slot->silent = true;
+    bool whole = request->size > 0 && resp_value_size(buffer_span(request)) == request->size &&
+                 (kept == 0 || buffer_append(request, parser->rest.data + parser->rest_at, kept));
+    resp_parser_free(parser);
+    if (!whole || !resp_parser_keep(parser, buffer_span(request)))
+        connection_break(connection);
+    buffer_free(request);
+}
+
+void handover_withdraw_wait(struct connection *connection)
+{
+    const struct wait *wait = connection->wait;
+    struct buffer request = {.heap = connection->front->heap};
+    int64_t left_ms = (wait->deadline_ns - connection->front->now_ns) / NS_PER_MS + 1;
+    front_print(&request, "%s", wait->with_local ? "*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n" : "*3\r\n$4\r\nWAIT\r\n");
+    put_integer(&request, wait->target);
+    put_integer(&request, wait->deadline_ns == INT64_MAX ? 0 : left_ms);
+    ask_again(connection, &request);
+    (void)front_wait_unblock(connection, false);
+}
+
+/* ---- waiting for keys; the service has found these commands faultless ---- */
+
+static void put_timeout(const struct connection *connection, struct span text, int64_t unit_ns, struct buffer *out)
+{
+    const double endless = 1e12, least = (double)NS_PER_MS / (double)unit_ns;
+    char digits[NUMBER_DOUBLE_SIZE_MAX];
+    double timeout;
+    if (number_parse_double(text, &timeout) && timeout > 0 && timeout < endless) {
+        double left = timeout - (double)(connection->front->now_ns - connection->held_ns) / (double)unit_ns;
+        if (unit_ns == NS_PER_MS)
+            text = span_of(digits, number_print_i64(digits, left > least ? (int64_t)left : 1));
+        else
+            text = span_of(digits, number_print_fixed(digits, left > least ? left : least, 3));
+    }
+    (void)reply_bulk(out, text);
+}
+
+static bool means_newest(struct span id)
+{
+    return front_same(id, "$") || front_same(id, "+");
+}
+
+/* A copy that is still being filled would give an old id. */
+static bool has_copy(const struct connection *connection)
+{
+    return node_copy_index(connection->front->node, connection->caller.group, &(uint64_t){0});
+}
+
+/* The reader still waits, so no entry has come since it asked. If the id cannot be read, the request stays
+ * incomplete, which closes the connection. */
+static void put_newest_id(const struct connection *connection, struct span key, struct buffer *out)
+{
+    struct front *front = connection->front;
+    const struct span words[] = {key, span_string("+"), span_string("-"), span_string("COUNT"), span_string("1")};
+    buffer_clear(&front->other);
+    bool whole = command_begin(&front->other, OP_XREVRANGE, connection->caller.db | KV_FLAG_NO_TOUCH, 5) == 0;
+    for (size_t i = 0; i < 5; i++)
+        whole = whole && command_argument(&front->other, words[i]);
+    if (!whole || !has_copy(connection))
+        return;
+    command_end(&front->other, 0);
+    struct buffer reply = {.heap = front->heap}; /* front.value holds the answer that is being delivered */
+    if (node_read_local(front->node, connection->caller.group, buffer_span(&front->other), &reply) &&
+        !await_is_deferred(buffer_span(&reply))) {
+        struct span entries = resp_elements(buffer_span(&reply));
+        struct span entry = entries.size > 0 ? resp_elements(entries) : span_string("$1\r\n0\r\n");
+        (void)reply_append(out, resp_next(&entry));
+    }
+    buffer_free(&reply);
+}
+
+static struct span copy_word(struct span *words, struct buffer *out)
+{
+    struct span word = span_string("");
+    if (argument_next(words, &word))
+        (void)reply_bulk(out, word);
+    return word;
+}
+
+static void put_stream_words(const struct connection *connection, struct span words, struct buffer *out)
+{
+    for (struct span word; words.size > 0 && !front_same(word = copy_word(&words, out), "streams");) {
+        for (int names = front_same(word, "group") ? 2 : 0; names > 0; names--)
+            copy_word(&words, out);
+        if (front_same(word, "block") && argument_next(&words, &word))
+            put_timeout(connection, word, NS_PER_MS, out);
+    }
+    struct span keys = words, key, id;
+    for (struct span pairs = words; argument_next(&pairs, &key) && argument_next(&pairs, &id);)
+        copy_word(&words, out);
+    while (argument_next(&keys, &key) && argument_next(&words, &id)) {
+        if (means_newest(id))
+            put_newest_id(connection, key, out);
+        else
+            (void)reply_bulk(out, id);
+    }
+}
+
+/* A name or a value may look like an option. */
+static void put_lock_words(const struct connection *connection, struct span words, struct buffer *out)
+{
+    for (copy_word(&words, out); words.size > 0;) {
+        struct span word = copy_word(&words, out);
+        if (front_same(word, "value"))
+            copy_word(&words, out);
+        else if (front_same(word, "wait") && argument_next(&words, &word))
+            put_timeout(connection, word, NS_PER_MS, out);
+    }
+}
+
+static void put_request(const struct connection *connection, struct command command, struct buffer *out)
+{
+    const struct command_spec *spec = command_by_op(command.op);
+    (void)reply_array(out, command.argc + 1);
+    (void)reply_bulk(out, span_string(spec->name));
+    if ((spec->key_flags & KEYS_AFTER_STREAMS) != 0) {
+        put_stream_words(connection, command.arguments, out);
+        return;
+    }
+    if (command_waits_by_option(spec)) {
+        put_lock_words(connection, command.arguments, out);
+        return;
+    }
+    uint32_t timeout_place = command.op == OP_BLMPOP || command.op == OP_BZMPOP ? 0 : command.argc - 1;
+    struct span word;
+    for (uint32_t place = 0; argument_next(&command.arguments, &word); place++) {
+        if (place == timeout_place)
+            put_timeout(connection, word, NS_PER_S, out);
+        else
+            (void)reply_bulk(out, word);
+    }
+}
+
+/* ---- asking the group for the ids of a reader of streams ---- */
+
+/* Unlike a read of the node's copy, that question can wait for a transaction that holds the stream. */
+static bool group_tells_ids(const struct connection *connection)
+{
+    struct node_group_status status;
+    return !has_copy(connection) || (node_group_status(connection->front->node, connection->caller.group, &status) &&
+                                     status.level >= LEVEL_SHARDS);
+}
+
+/* Puts the id into the reader's command. Returns whether it lacks further ids that may still come. */
+static bool take_newest_id(struct connection *connection, uint32_t place, struct span id)
+{
+    struct span_words words;
+    bool taken = span_words_read(&words, connection->front->heap, buffer_span(&connection->blocking)), lacks = false;
+    if (taken) {
+        words.keys[place].id = id;
+        buffer_clear(&connection->blocking);
+        taken = span_words_encode(&words, true, &connection->blocking);
+    }
+    for (uint32_t i = 0; taken && i < words.key_count; i++)
+        lacks |= means_newest(words.keys[i].id);
+    span_words_free(&words);
+    return lacks;
+}
+
+/* The reader is taken back only after these reads. If it still waits then, no entry has come before them either. */
+static void hear_newest_id(const struct ask *ask, const struct answer *answer)
+{
+    struct connection *connection = front_asker(ask->context, ask->waiter, &(uint32_t){0});
+    struct span id = answer->kind == ANSWER_VALUE ? resp_bulk(answer->bytes) : (struct span){0};
+    if (connection != NULL && connection->blocks && !connection->broken &&
+        (id.size == 0 || !take_newest_id(connection, (uint32_t)ask->note, id)))
+        front_untie(connection);
+}
+
+/* False: there is nothing to wait for. */
+static bool ask_newest_ids(struct connection *connection)
+{
+    struct front *front = connection->front;
+    struct buffer command = {.heap = front->heap};
+    struct span_words words;
+    bool whole = span_words_read(&words, front->heap, buffer_span(&connection->blocking)), asks = false;
+    for (uint32_t place = 0; whole && place < words.key_count; place++) {
+        if (!means_newest(words.keys[place].id))
+            continue;
+        words.keys[place].id = span_string("$");
+        buffer_clear(&command);
+        asks = whole = span_words_ask(&words, &words.keys[place], (struct span){0}, &command) &&
+                       ask_begin(&front->access,
+                                 &(struct ask){.group = connection->caller.group,
+                                               .read = true,
+                                               .command = buffer_span(&command),
+                                               .done = hear_newest_id,
+                                               .context = front,
+                                               .note = place,
+                                               .waiter = connection_cookie(connection, connection->tail - 1)});
+    }
+    span_words_free(&words);
+    buffer_free(&command);
+    return asks;
+}
+
+/* ---- taking a waiter back ---- */
+
+void handover_withdraw(struct connection *connection)
+{
+    struct slot *slot = connection_slot(connection, connection->tail - 1);
+    if (slot->meaning == MEANING_WITHDRAWN)
+        return;
+    slot->meaning = MEANING_WITHDRAWN;
+    bool lacks_ids = slot->op == OP_XREAD && connection->span_wait == NULL && group_tells_ids(connection);
+    if (!lacks_ids || !ask_newest_ids(connection))
+        front_untie(connection);
+    connection->front->access.handed_in = true;
+}
+
+void handover_withdrawn(struct connection *connection, const struct answer *answer)
+{
+    if (answer->kind != ANSWER_REFUSED)
+        return;
+    struct buffer request = {.heap = connection->front->heap};
+    struct command command;
+    if (command_open(buffer_span(&connection->blocking), &command))
+        put_request(connection, command, &request);
+    ask_again(connection, &request);
+    connection->asks_again = true;
+}

@@ -1,0 +1,78 @@
+/* The nodes of the group `default` in the words of Redis' clients. Every node takes writes, so each one calls itself a
+ * master, and the other members, which hold copies of what it takes, its replicas. How far a member has stored the log
+ * is known to the node that orders alone; elsewhere members are counted, and not listed with a figure that would be
+ * wrong. */
+#include "base/time.h"
+#include "front/resp/core/front_internal.h"
+#include "front/resp/core/front_text.h"
+#include "front/resp/members/membership.h"
+
+static bool begins_with(struct span text, const char *beginning)
+{
+    size_t size = strlen(beginning);
+    return text.size >= size && memcmp(text.data, beginning, size) == 0;
+}
+
+static bool is_near(struct span host)
+{
+    return begins_with(host, "127.") || span_equal(host, span_string("::1")) ||
+           span_equal(host, span_string("localhost"));
+}
+
+struct span front_host_for(const struct connection *connection, struct span host)
+{
+    struct span local, port;
+    front_split_address(span_string(connection->local), &local, &port);
+    bool anywhere = host.size == 0 || span_equal(host, span_string("0.0.0.0")) || span_equal(host, span_string("::"));
+    return anywhere || (is_near(host) && local.size > 0 && !is_near(local)) ? local : host;
+}
+
+bool front_member_next(const struct front *front, uint32_t *place, struct front_member *out)
+{
+    struct node_peer_status peer;
+    do {
+        if (!node_peer_status(front->node, (*place)++, &peer))
+            return false;
+    } while (peer.client || !route_is_member(&front->access, 0, peer.node));
+    *out = (struct front_member){.node = peer.node, .connected = peer.connected};
+    front_split_address(peer.tls_address, &out->host, &out->tls_port);
+    front_split_address(peer.client_address, &out->host, &out->port);
+    if (peer.plain_closed)
+        out->port = span_string("");
+    out->silent_s = peer.last_heard_ns > 0 ? (front->now_ns - peer.last_heard_ns) / NS_PER_S : 0;
+    struct member_progress progress;
+    for (uint32_t i = 0; !out->followed && node_member_progress(front->node, 0, i, &progress); i++) {
+        out->followed = progress.node == peer.node;
+        out->stored_index = progress.stored_index;
+    }
+    return true;
+}
+
+struct span front_member_port(const struct connection *connection, const struct front_member *member)
+{
+    return connection->tls ? member->tls_port : member->port;
+}
+
+uint32_t front_replica_count(const struct front *front)
+{
+    uint32_t count = 0, place = 0;
+    struct front_member member;
+    while (front_member_next(front, &place, &member))
+        count += member.connected;
+    bool outside = route_is_gateway(&front->access) || !route_is_member(&front->access, 0, node_id(front->node));
+    return outside && count > 0 ? count - 1 : count; /* then one of those is the master */
+}
+
+bool front_replica_next(const struct front *front, uint32_t *place, struct front_member *out)
+{
+    if (route_is_gateway(&front->access))
+        return false; /* its clients must not ask a single member */
+    while (front_member_next(front, place, out)) {
+        /* It counts as a replica for all clients, whichever port it has. */
+        out->port = out->port.size > 0 ? out->port : out->tls_port;
+        out->tls_port = out->tls_port.size > 0 ? out->tls_port : out->port;
+        if (out->connected && out->followed)
+            return true;
+    }
+    return false;
+}

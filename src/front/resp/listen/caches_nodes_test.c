@@ -1,0 +1,333 @@
+/* Client-side caches at three whole nodes, while keys change their group and groups change their nodes. No reply may
+ * show a new value before the old one is invalidated. */
+#include "front/resp/listen/listen_nodes_test.h"
+
+enum { SLOT_OF_A = 15495 };
+
+static struct connection *connect_cache(void)
+{
+    struct connection *cache = connect_to(3);
+    ask(cache, "HELLO 3;CLIENT TRACKING on", "*+OK");
+    return cache;
+}
+
+static void the_first_shard_is_written_before_a_follower_hears_of_it(void **state)
+{
+    (void)state;
+    make_third_follow();
+    struct connection *cache = connect_cache();
+    ask(cache, "GET k", "_");
+    split_without_third();
+    write_without_third("SET k new");
+    pass(2000);
+    assert_false(node_hosts(node_at(3), directory_slot_owner(node_directory(node_at(3)), 0)));
+    ask(cache, "GET k", ALL_INVALIDATED " $3 new");
+}
+
+static void a_group_is_created_at_other_nodes(void **state)
+{
+    (void)state;
+    struct connection *cache = connect_cache();
+    ask(cache, "GET a:k", "_");
+    ask(writer, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 1 PREFIX a:", "+OK");
+    pass(2000);
+    ask(writer, "SET a:k new", "+OK");
+    hears(cache, ALL_INVALIDATED);
+}
+
+static void a_new_group_hides_the_keys_of_another(void **state)
+{
+    (void)state;
+    ask(writer, "GROUP.CREATE a PROTOCOL raft PREFIX a:", "+OK");
+    pass(2000);
+    struct connection *cache = connect_cache();
+    ask(cache, "SET a:b:k old;GET a:b:k", "+OK $3 old");
+    ask(writer, "GROUP.CREATE b PROTOCOL raft PREFIX a:b:", "+OK");
+    pass(2000);
+    ask(cache, "GET a:b:k", ALL_INVALIDATED " _");
+}
+
+/* The journal does not reach back to what node 3 has heard. The write that node 3 sends again has been executed, so the
+ * new line answers it at once. */
+static void a_gap_is_told_before_the_answers_of_a_new_line(void **state)
+{
+    (void)state;
+    uint32_t group = make_group("1");
+    struct connection *cache = connect_cache();
+    ask(cache, "GET a:k", "_");
+    send_to(cache, "GETEX a:k");
+    write_without_third("SET a:k new");
+    let_third_speak();
+    pass_without_third(10);
+    struct guests *guests = guests_of(node_member_of(node_at(1), group));
+    journal_trim(guests, guests->journal.size);
+    struct remote *remote = remote_find(node_at(3), group);
+    remote->term = 0; /* so it sends its requests without waiting for the name of a leader */
+    remote_redial(remote, 1, 0);
+    pass(500);
+    hears(cache, ALL_INVALIDATED " $3 new*");
+}
+
+/* The line that is to replace the copy at node 3 has begun before the node had a cache. */
+static void tracking_begins_while_a_copy_is_leaving(void **state)
+{
+    (void)state;
+    uint32_t group = make_group("1,2,3");
+    struct connection *cache = connect_to(3);
+    ask(cache, "HELLO 3;READONLY", "*+OK");
+    plan(group, 2);
+    struct remote *remote;
+    for (int ms = 0; (remote = remote_find(node_at(3), group)) == NULL || !remote->is_open; ms++) {
+        assert_true(ms < 5000);
+        hop();
+    }
+    assert_int_equal(remote->phase, REMOTE_PREPARES);
+    bench->word = group;
+    bench->lose = is_for_copy_at_third;
+    /* The line's server has named a leader, and the copy has yet to reach the beginning of the line. */
+    remote->member.orderer = remote->server;
+    remote->member.state_index++;
+    send_to(cache, "CLIENT TRACKING on;GET a:k");
+    for (int turn = 0; turn < 3; turn++)
+        turn_at(3);
+    hears(cache, "+OK _");
+    write_without_third("SET a:k new");
+    remote->member.state_index--;
+    pass(100);
+    bench->lose = NULL;
+    pass(3000);
+    assert_false(node_hosts(node_at(3), group));
+    ask(cache, "GET a:k", ">2 $10 invalidate * $3 new");
+}
+
+/* Nobody listens, so the copy takes over although the remote member has heard of later commands. */
+static void tracking_begins_while_a_new_copy_catches_up(void **state)
+{
+    enum { AHEAD = 100 };
+    (void)state;
+    uint32_t group = make_group("1,2");
+    struct connection *cache = connect_to(3);
+    ask(cache, "HELLO 3;GET a:k", "* _");
+    remote_find(node_at(3), group)->member.state_index += AHEAD;
+    plan(group, 3);
+    pass(3000);
+    assert_true(node_hosts(node_at(3), group) && remote_find(node_at(3), group) == NULL);
+    ask(cache, "READONLY;CLIENT TRACKING on;GET a:k", "+OK +OK _");
+    ask(writer, "SET a:k new", "+OK");
+    pass(500);
+    ask(cache, "GET a:k", ">2 $10 invalidate ?1 $3 a:k $3 new");
+}
+
+/* Node 3 hears no more of `default` once the heir is reserved, so the other members fill its copy of the heir. */
+static void split_while_the_parent_lags_at_third(void)
+{
+    split_first();
+    for (int ms = 0; node_directory(node_at(3))->count == 0; ms++) {
+        assert_true(ms < 5000);
+        hop();
+    }
+    bench->word = 0;
+    bench->lose = is_for_copy_at_third;
+}
+
+static void an_heir_is_born_with_a_write_that_its_parent_has_not_told(void **state)
+{
+    (void)state;
+    struct connection *cache = connect_cache();
+    ask(cache, "GET k", "_");
+    split_while_the_parent_lags_at_third();
+    ask(writer, "SET k new", "+OK");
+    pass(3000);
+    ask(cache, "GET k", ALL_INVALIDATED " $3 new");
+    bench->lose = NULL;
+    pass(3000);
+}
+
+static void an_heir_is_ahead_of_its_parent(void **state)
+{
+    (void)state;
+    struct connection *cache = connect_cache();
+    ask(cache, "READONLY", "+OK");
+    split_while_the_parent_lags_at_third();
+    pass(3000);
+    ask(writer, "SET k new", "+OK");
+    pass(500);
+    node_at(3)->directory.sharded = false; /* a copy that is filled by a state transfer leaves the routes as they are */
+    connection_output_sent(cache, connection_output(cache).size);
+    ask(cache, "GET k", "_ " ALL_INVALIDATED);
+    node_at(3)->directory.sharded = true;
+    bench->lose = NULL;
+    pass(3000);
+}
+
+static bool is_of_group_for_third(struct bench *network, const struct header *header)
+{
+    return network->receiver == 3 && header->group == network->word;
+}
+
+/* Node 3 has a copy of neither shard. The heir knows it from the parent, so its journal has all since its birth. */
+static void a_line_to_an_heir_overtakes_the_line_to_its_parent(void **state)
+{
+    (void)state;
+    make_third_follow();
+    split_first();
+    pass(3000);
+    struct connection *cache = connect_cache();
+    ask(cache, "GET a", "_");
+    uint32_t parent = directory_slot_owner(node_directory(node_at(3)), 0);
+    assert_int_equal(directory_slot_owner(node_directory(node_at(3)), SLOT_OF_A), parent);
+    bench->word = parent;
+    bench->lose = is_of_group_for_third;
+    ask(writer, "SET a new", "+OK");
+    send_to(writer, "SHARD.SPLIT shard-1");
+    pass(1000);
+    assert_int_not_equal(directory_slot_owner(node_directory(node_at(3)), SLOT_OF_A), parent);
+    ask(cache, "GET a", ALL_INVALIDATED " $3 new");
+    bench->lose = NULL;
+}
+
+static bool is_of_shard_for_third(struct bench *network, const struct header *header)
+{
+    return network->receiver == 3 && header->group != 0;
+}
+
+/* Node 3 gets the directory, but nothing of the parent, and nothing on a line to the heir. */
+static bool is_of_parent_or_line_for_third(struct bench *network, const struct header *header)
+{
+    return is_of_shard_for_third(network, header) && !is_for_copy_at_third(network, header);
+}
+
+/* The other members fill the twin at node 3 with a write that neither the parent nor the stand-in has told. */
+static void an_heir_is_born_while_it_has_a_stand_in(void **state)
+{
+    enum { HEIR = 2 };
+    (void)state;
+    split_first();
+    pass(3000);
+    struct connection *cache = connect_cache();
+    ask(cache, "READONLY;GET a", "+OK _");
+    bench->lose = is_of_shard_for_third;
+    ask(writer, "SET a new", "+OK");
+    send_to(writer, "SHARD.SPLIT shard-1");
+    const struct member *heir;
+    for (int waits = 0; (heir = node_member_of(node_at(3), HEIR)) == NULL || heir->stand_in == NULL; waits++) {
+        assert_true(waits < 100);
+        pass(100);
+    }
+    connection_output_sent(cache, connection_output(cache).size);
+    bench->word = HEIR;
+    bench->lose = is_of_parent_or_line_for_third;
+    for (int ms = 0; !heir->role->holds_copy; ms++) {
+        assert_true(ms < 5000);
+        assert_non_null(heir->stand_in);
+        hears(cache, "");
+        hop();
+    }
+    hears(cache, ALL_INVALIDATED);
+    bench->lose = NULL;
+    pass(3000);
+}
+
+/* The answer is on its way from one node while the other one tells that the key has a new group. */
+static void a_key_changes_its_group_while_it_is_read(void **state)
+{
+    (void)state;
+    uint32_t leader = node_group_leader(node_at(1), 0);
+    assert_int_not_equal(leader, 3);
+    (void)make_group(leader == 1 ? "2" : "1");
+    struct connection *cache = connect_cache();
+    ask(cache, "SET a:b:k old", "+OK");
+    send_to(cache, "GET a:b:k");
+    let_third_speak();
+    write_without_third("GROUP.CREATE b PROTOCOL raft PREFIX a:b:");
+    pass_without_third(100);
+    (void)bench_carry(bench, leader, 3);
+    turn_at(3);
+    hears(cache, ALL_INVALIDATED);
+    pass(500);
+    hears(cache, "$3 old " ALL_INVALIDATED);
+}
+
+/* Because of the monitor, the read causes a notice when it begins to wait. */
+static void a_read_waits_for_a_transaction(void **state)
+{
+    (void)state;
+    struct connection *monitor = connect_to(3), *cache = connect_cache();
+    ask(monitor, "MONITOR", "+OK");
+    ask(cache, "GET k", "_");
+    ask(writer, "TX.BEGIN;SET k new", "+OK +OK");
+    ask(cache, "GETEX k", "");
+    ask(writer, "TX.COMMIT", "+OK");
+    hears(cache, ">2 $10 invalidate ?1 $1 k $3 new " ALL_INVALIDATED);
+}
+
+#define STREAM_INVALIDATED ">2 $10 invalidate ?1 $3 a:s"
+
+static void wait_for_a_stream(void)
+{
+    struct connection *cache = connect_cache();
+    ask(cache, "XREAD BLOCK 0 STREAMS a:s $", "");
+    ask(writer, "XADD a:s 1-1 f v", "$3 1-1");
+    hears(cache, STREAM_INVALIDATED " %1 * 1-1 ?2 $1 f $1 v");
+    ask(writer, "XADD a:s 2-2 f v", "$3 2-2");
+    hears(cache, STREAM_INVALIDATED);
+
+    ask(cache, "XREAD BLOCK 0 STREAMS a:s $", "");
+    ask(writer, "XADD a:s 3-3 f v;XADD a:s 4-4 f v", "$3 3-3 $3 4-4");
+    hears(cache, STREAM_INVALIDATED " %1 * 3-3 ?2 $1 f $1 v " STREAM_INVALIDATED);
+
+    ask(cache, "CLIENT TRACKING on OPTIN;XREAD BLOCK 0 STREAMS a:s $", "+OK");
+    ask(writer, "XADD a:s 5-5 f v;XADD a:s 6-6 f v", "$3 5-5 $3 6-6");
+    hears(cache, "%1 * 5-5 ?2 $1 f $1 v");
+}
+
+static void a_stream_is_tracked_after_a_wait(void **state)
+{
+    (void)state;
+    wait_for_a_stream();
+}
+
+static void so_is_a_stream_at_other_nodes(void **state)
+{
+    (void)state;
+    make_group("1");
+    wait_for_a_stream();
+}
+
+static void a_reader_is_served_during_a_gap(void **state)
+{
+    (void)state;
+    uint32_t group = make_group("1");
+    struct connection *cache = connect_cache();
+    ask(cache, "XREAD BLOCK 0 STREAMS a:s $", "");
+    send_to(writer, "XADD a:s 1-1 f v;XADD a:s 2-2 f v");
+    pass_without_third(10);
+    hears(writer, "$3 1-1 $3 2-2");
+    struct guests *guests = guests_of(node_member_of(node_at(1), group));
+    journal_trim(guests, guests->journal.size);
+    remote_redial(remote_find(node_at(3), group), 1, 0);
+    pass(500);
+    hears(cache, "* 1-1 ?2 $1 f $1 v " ALL_INVALIDATED);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_first_shard_is_written_before_a_follower_hears_of_it),
+        TEST(a_group_is_created_at_other_nodes),
+        TEST(a_new_group_hides_the_keys_of_another),
+        TEST(a_gap_is_told_before_the_answers_of_a_new_line),
+        TEST(tracking_begins_while_a_copy_is_leaving),
+        TEST(tracking_begins_while_a_new_copy_catches_up),
+        TEST(an_heir_is_born_with_a_write_that_its_parent_has_not_told),
+        TEST(an_heir_is_ahead_of_its_parent),
+        TEST(a_line_to_an_heir_overtakes_the_line_to_its_parent),
+        TEST(an_heir_is_born_while_it_has_a_stand_in),
+        TEST(a_key_changes_its_group_while_it_is_read),
+        TEST(a_read_waits_for_a_transaction),
+        TEST(a_stream_is_tracked_after_a_wait),
+        TEST(so_is_a_stream_at_other_nodes),
+        TEST(a_reader_is_served_during_a_gap),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,212 @@
+/* Logging in: AUTH, and the password of this node (requirepass). Texts are those of Redis 7.2.
+ *
+ * requirepass is one more password of the user "default", at this node alone, and outweighs its nopass. Who was logged
+ * in, or came when there was no password, stays so when passwords change. Only a login by users that the cluster had
+ * not yet confirmed, or at an earlier process, is judged again. */
+#include "front/resp/core/front_internal.h"
+#include "front/resp/rights/front_password.h"
+#include "front/resp/core/front_text.h"
+
+bool front_password_set(struct front *front, struct span password, bool commit)
+{
+    if (password.size > PASSWORD_SIZE_MAX || (password.size > 0 && memchr(password.data, 0, password.size) != NULL))
+        return false;
+    if (!commit)
+        return true;
+    memset(front->password, 0, sizeof front->password);
+    if (password.size > 0)
+        memcpy(front->password, password.data, password.size);
+    front->password_size = password.size;
+    front->rights.users.has_password = password.size > 0;
+    user_hash(password, front->rights.users.password_hash);
+    return true;
+}
+
+static struct known_user *default_user(const struct front *front)
+{
+    return users_find(&front->rights.users, span_string(USER_DEFAULT));
+}
+
+static const uint8_t no_hash[USER_HASH_SIZE];
+
+const struct users *front_users(const struct front *front)
+{
+    return &front->rights.users;
+}
+
+void front_password_get(const struct front *front, char out[FRONT_PASSWORD_TEXT_SIZE])
+{
+    _Static_assert(sizeof front->password < FRONT_PASSWORD_TEXT_SIZE, "the longest password fits");
+    memcpy(out, front->password, front->password_size);
+    out[front->password_size] = '\0';
+}
+
+bool front_has_password(const struct front *front)
+{
+    return users_demand_login(&front->rights.users);
+}
+
+/* ---- a connection's user ---- */
+
+struct span connection_user(const struct connection *connection)
+{
+    return span_string(connection->login.name != NULL ? connection->login.name : USER_DEFAULT);
+}
+
+struct span connection_password_hash(const struct connection *connection)
+{
+    return span_of(connection->login.hash != NULL ? (const uint8_t *)connection->login.hash : no_hash, USER_HASH_SIZE);
+}
+
+/* False when the heap is full. */
+static bool name_take(struct connection *connection, struct span name)
+{
+    struct heap *heap = connection->front->heap;
+    char *copy = NULL;
+    if (!span_equal(name, span_string(USER_DEFAULT))) {
+        if ((copy = heap_alloc_zero(heap, name.size + 1)) == NULL)
+            return false;
+        memcpy(copy, name.data, name.size);
+    }
+    heap_free(heap, connection->login.name);
+    connection->login.name = copy;
+    return true;
+}
+
+static bool welcome(struct connection *connection, struct known_user *user, const uint8_t hash[USER_HASH_SIZE])
+{
+    struct login *login = &connection->login;
+    if (hash != no_hash && login->hash == NULL &&
+        (login->hash = heap_alloc_zero(connection->front->heap, USER_HASH_SIZE)) == NULL)
+        return false;
+    if (!name_take(connection, user->name))
+        return false;
+    connection->lacks &= (uint8_t)~LACKS_LOGIN;
+    login->on_trial = !connection->front->rights.users.confirmed;
+    if (login->hash != NULL)
+        memmove(login->hash, hash, USER_HASH_SIZE);
+    rights_bind(connection, user);
+    return true;
+}
+
+static void log_out(struct connection *connection)
+{
+    (void)name_take(connection, span_string(USER_DEFAULT));
+    connection->lacks |= LACKS_LOGIN;
+    rights_bind(connection, &connection->front->rights.nobody);
+}
+
+void front_login_begin(struct connection *connection)
+{
+    log_out(connection);
+    if (connection->embedded || connection->of_route)
+        (void)welcome(connection, &connection->front->rights.owner, no_hash);
+    else
+        (void)front_login_missing(connection);
+}
+
+bool front_login_missing(struct connection *connection)
+{
+    const struct front *front = connection->front;
+    if ((connection->lacks & LACKS_LOGIN) != 0 && !front_has_password(front) &&
+        limits_have_place(connection, default_user(front)))
+        (void)welcome(connection, default_user(front), no_hash);
+    return (connection->lacks & LACKS_LOGIN) != 0;
+}
+
+void front_login_demand(struct front *front, const char *error, struct buffer *reply)
+{
+    if (front_has_password(front))
+        (void)reply_error(reply, error);
+    else
+        limits_refuse_place(front, default_user(front), reply);
+}
+
+bool front_login_review(struct connection *connection)
+{
+    struct login *login = &connection->login;
+    const uint8_t *hash = connection_password_hash(connection).data;
+    if (login->on_trial && !users_admit(&connection->front->rights.users, connection->caller.user, hash)) {
+        log_out(connection);
+        return !login->carried && connection->listener == NULL && !front_multi_open(connection);
+    }
+    login->on_trial = login->on_trial && !connection->front->rights.users.confirmed;
+    return true;
+}
+
+bool connection_log_in(struct connection *connection, struct span user, struct span hash)
+{
+    struct known_user *known = users_find(&connection->front->rights.users, user);
+    if (known == NULL || hash.size != USER_HASH_SIZE || !welcome(connection, known, hash.data))
+        return false;
+    connection->login.on_trial = connection->login.carried = true;
+    return rights_review(connection);
+}
+
+/* ---- AUTH ---- */
+
+bool front_login_needs_users(const struct front_call *call)
+{
+    uint32_t count = call->words.count, place = call->spec->op == OP_AUTH ? 0 : 2;
+    while (place < count && !front_same(call_argument(call, place), "auth"))
+        place += 2;
+    if (place + 1 >= count)
+        return false;
+    struct span user = count == 2 ? span_string(USER_DEFAULT) : call_argument(call, place + 1);
+    uint8_t hash[USER_HASH_SIZE];
+    user_hash(call_argument(call, place + 2 < count ? place + 2 : place + 1), hash);
+    return call->front->rights.users.version > 0 || !users_password_is_of(&call->front->rights.users, user) ||
+           !user_hashes_equal(call->front->rights.users.password_hash, hash);
+}
+
+bool front_login(struct connection *connection, struct span name, struct span password, struct buffer *reply)
+{
+    struct front *front = connection->front;
+    struct known_user *user = users_find(&front->rights.users, name);
+    uint8_t hash[USER_HASH_SIZE];
+    user_hash(password, hash);
+    if (user == NULL && rights_unknown(front)) {
+        (void)reply_error(reply, rights_unconfirmed(front));
+    } else if (!users_admit(&front->rights.users, user, hash)) {
+        rights_log(front, connection, name, DENIED_LOGIN, span_string("AUTH"));
+        audit_failed_login(front, connection->peer, name);
+        (void)reply_error(reply, "WRONGPASS invalid username-password pair or user is disabled.");
+    } else if (!limits_have_place(connection, user)) {
+        limits_refuse_place(front, user, reply);
+    } else if (!welcome(connection, user, hash)) {
+        (void)reply_error(reply, "OOM no memory left to log in");
+    } else {
+        return true;
+    }
+    return false;
+}
+
+void front_auth(struct front_call *call, struct buffer *reply)
+{
+    const struct front *front = call->front;
+    uint32_t count = call->words.count;
+    struct span user = count == 2 ? span_string(USER_DEFAULT) : call_argument(call, 1);
+    if (count > 3)
+        (void)reply_error(reply, "ERR syntax error");
+    else if (count == 2 && !front_has_password(front) && !rights_unknown(front))
+        (void)reply_error(reply, "ERR AUTH <password> called without any password configured for the default user. "
+                                 "Are you sure your configuration is correct?");
+    else if (front_login(call->connection, user, call_argument(call, count - 1), reply))
+        (void)reply_simple(reply, "OK");
+}
+
+uint32_t front_words_shown(const struct front_call *call)
+{
+    switch (call->spec->op) {
+    case OP_AUTH:
+    case OP_HELLO:
+    case OP_MIGRATE:
+        return 1;
+    case OP_CONFIG_SET:
+    case OP_ACL_SETUSER:
+    case OP_ACL_DRYRUN:
+        return 2;
+    default: /* all other ops: uint16_t, no enum */
+        return call->words.count;
+    }
+}

@@ -1,0 +1,258 @@
+/* How a front's copy of the users follows the cluster (rights.h).
+ *
+ * What a node finds on its disk may be old, or nothing. So the copy is *confirmed* by one linearizable read before
+ * clients are served by it. From then on a node with a member of `default` looks at that member's state each turn, and
+ * one without asks every second; which of the two it is, is found out each time. A login asks too, so that it sees all
+ * changes that were acknowledged before. Any number of connections wait for one question. */
+#include "base/time.h"
+#include "front/resp/core/front_internal.h"
+#include "front/resp/rights/front_users.h"
+#include "front/resp/settings/cluster_settings.h"
+
+static const int64_t POLL_NS = NS_PER_S, AGAIN_NS = 50 * NS_PER_MS;
+
+bool rights_cluster_answers(const struct front *front)
+{
+    struct node_group_status status;
+    return node_group_status(front->node, 0, &status) && status.member.orderer != 0;
+}
+
+static bool has_own_past(const struct front *front)
+{
+    struct node_group_status status;
+    return node_group_status(front->node, 0, &status) && status.spec->served_by == NULL && status.member.voter;
+}
+
+bool rights_unknown(const struct front *front)
+{
+    const struct rights *rights = &front->rights;
+    return !rights->users.confirmed && !(rights->remembers && (rights->users.version > 0 || has_own_past(front)));
+}
+
+/* ---- taking what is heard ---- */
+
+static bool table_take(struct front *front, struct span table)
+{
+    return table.size >= USERS_VERSION_SIZE &&
+           rights_adopt(front, load_u64(table.data), span_from(table, USERS_VERSION_SIZE));
+}
+
+void front_users_recall(struct front *front, struct span kept)
+{
+    front->rights.remembers = kept.size > 0 ? table_take(front, kept) : has_own_past(front);
+    front->rights.keep_ns = INT64_MAX;
+    (void)rights_look_here(front);
+}
+
+/* There are users that it cannot take, so it must not go on by the old ones. */
+static void lose_track(struct front *front)
+{
+    bool knew = !rights_unknown(front);
+    front->rights.users.confirmed = front->rights.remembers = false;
+    if (knew)
+        limits_apply_all(front);
+}
+
+bool rights_question(const struct front *front, struct buffer *out)
+{
+    struct span known = span_of(front->rights.users.table.data, front->rights.users.confirmed ? USERS_VERSION_SIZE : 0);
+    return access_compose(out, OP_USERS, &known, 1);
+}
+
+static struct span table_in(struct span answer)
+{
+    return answer.size > 0 && answer.data[0] == '$' ? resp_content(answer) : (struct span){0};
+}
+
+bool rights_heard(struct front *front, struct span answer)
+{
+    struct span table = table_in(answer);
+    if (table.size < USERS_VERSION_SIZE)
+        return false;
+    if (load_u64(table.data) > front->rights.users.version && !table_take(front, table))
+        lose_track(front);
+    return true;
+}
+
+bool rights_look_here(struct front *front)
+{
+    uint64_t version;
+    if (!node_users_version(front->node, &version))
+        return false;
+    if (version <= front->rights.users.version)
+        return true;
+    struct buffer answer;
+    struct span none = span_string("");
+    buffer_init(&answer, front->heap);
+    if (!access_read_here(&front->access, 0, OP_USERS, &none, &answer) || !rights_heard(front, buffer_span(&answer)))
+        lose_track(front);
+    buffer_free(&answer);
+    return true;
+}
+
+static bool are_as_named(const struct rights *rights)
+{
+    struct span list = buffer_span(&rights->named), name, text;
+    for (const struct known_user *user = rights->users.list; user < rights->users.list + rights->users.count; user++)
+        if (!users_next(&list, &name, &text) || !span_equal(name, user->name) || !span_equal(text, user->text))
+            return false;
+    return list.size == 0;
+}
+
+static void confirm(struct front *front)
+{
+    struct rights *rights = &front->rights;
+    const struct front_host *host = &front->options.host;
+    rights->users.confirmed = true;
+    rights_review_all(front);
+    if (rights->named.size == 0 || host->users == NULL)
+        return;
+    if (!are_as_named(rights))
+        host->users->differ(host->context);
+    else if (rights->has_brought)
+        host->users->brought(host->context);
+    rights->has_brought = false;
+}
+
+static bool has_users_to_bring(struct front *front)
+{
+    const struct rights *rights = &front->rights;
+    return rights->named.size > 0 &&
+           (rights->overwrites || (rights->users.version == 0 && cluster_settings_allow_users(front)));
+}
+
+/* False: it is of no use. */
+static bool read_answered(struct front *front, struct span answer)
+{
+    struct rights *rights = &front->rights;
+    bool below_level = span_equal(answer, span_string("-" KV_ERROR_UNKNOWN "\r\n")), first = !rights->users.confirmed;
+    /* The first answer counts whatever its version: what was kept may be of a cluster that this one was restored of. */
+    if (!below_level && !(first ? table_take(front, table_in(answer)) : rights_heard(front, answer)))
+        return false;
+    rights->asking.load_due = !below_level && has_users_to_bring(front);
+    if (first && !rights->asking.load_due)
+        confirm(front);
+    return true;
+}
+
+static void wake_all(struct front *front)
+{
+    front->rights.asking.wake_ns = INT64_MAX;
+    for (struct connection *connection; (connection = connection_list_take(front, LIST_USERS)) != NULL;) {
+        connection->active_ns = front->now_ns; /* it was not idle while it waited */
+        connection_list_add(connection, LIST_RUNNABLE);
+    }
+}
+
+static void answered(const struct ask *question, const struct answer *answer)
+{
+    struct front *front = question->context;
+    struct users_asking *asking = &front->rights.asking;
+    asking->ended++;
+    asking->failed = answer->kind != ANSWER_VALUE ||
+                     !(asking->loads ? front_fate_of(answer->bytes) == FATE_DONE : read_answered(front, answer->bytes));
+    if (asking->loads && !asking->failed) {
+        front->rights.overwrites = false;
+        front->rights.has_brought = true;
+    }
+    if (!asking->failed && (asking->loads || asking->load_due))
+        asking->wanted = asking->begun + 1;
+    asking->next_ns = front->now_ns + (front->rights.users.confirmed ? POLL_NS : AGAIN_NS);
+    wake_all(front);
+}
+
+/* ---- asking ---- */
+
+static void ask(struct front *front)
+{
+    struct rights *rights = &front->rights;
+    struct users_asking *asking = &rights->asking;
+    bool loads = asking->load_due;
+    if (asking->begun > asking->ended || !node_request_room(front->node, 0, !loads))
+        return;
+    struct buffer command;
+    struct span named = buffer_span(&rights->named);
+    buffer_init(&command, front->heap);
+    bool made = loads ? access_compose(&command, rights->overwrites ? OP_USERS_LOAD : OP_USERS_SEED, &named, 1)
+                      : rights_question(front, &command);
+    const struct ask question = {.read = !loads, .command = buffer_span(&command), .done = answered, .context = front};
+    if (made && ask_begin(&front->access, &question)) {
+        asking->begun++;
+        asking->loads = loads;
+        asking->load_due = false;
+    }
+    buffer_free(&command);
+}
+
+/* The command is tried again at that time, or after the next answer. */
+static bool stall_until(struct connection *connection, int64_t until_ns)
+{
+    struct users_asking *asking = &connection->front->rights.asking;
+    if (until_ns < asking->wake_ns)
+        asking->wake_ns = until_ns;
+    connection_list_add(connection, LIST_USERS);
+    front_stall(connection, STALL_USERS);
+    return true;
+}
+
+bool rights_await(struct connection *connection, int64_t patience_ns)
+{
+    struct front *front = connection->front;
+    struct users_asking *asking = &front->rights.asking;
+    struct login *login = &connection->login;
+    if (login->waiting_command != connection->commands + 1) {
+        login->waiting_command = connection->commands + 1;
+        login->question = asking->wanted = asking->begun + 1;
+        /* Its question may have to wait for one that is under way. */
+        login->until_ns = front_clock_ns(front, front->now_ns) + patience_ns + 2 * node_travel_ns(front->node);
+        ask(front);
+    }
+    if (asking->ended >= login->question && (front->rights.users.confirmed || asking->failed))
+        return false;
+    if (front->now_ns >= login->until_ns) {
+        asking->failed |= patience_ns >= front->options.users_patience_ns;
+        return false;
+    }
+    return stall_until(connection, login->until_ns);
+}
+
+bool rights_await_cluster(struct connection *connection)
+{
+    return stall_until(connection, connection->front->now_ns + POLL_NS);
+}
+
+/* ---- each turn ---- */
+
+static void keep(struct front *front)
+{
+    const struct front_host *host = &front->options.host;
+    bool kept = host->users == NULL || host->users->keep(host->context, buffer_span(&front->rights.users.table));
+    front->rights.keep_ns = kept ? INT64_MAX : front->now_ns + 10 * POLL_NS;
+}
+
+void front_users_keep_again(struct front *front)
+{
+    if (front->rights.users.version != 0)
+        front->rights.keep_ns = front->now_ns;
+}
+
+void rights_turn(struct front *front)
+{
+    struct rights *rights = &front->rights;
+    struct users_asking *asking = &rights->asking;
+    bool follows = rights_look_here(front) || front->options.users_patience_ns == 0;
+    bool polls = !follows || !rights->users.confirmed || asking->failed || has_users_to_bring(front);
+    if (asking->wanted > asking->begun || (polls && asking->next_ns <= front->now_ns && rights_cluster_answers(front)))
+        ask(front);
+    if (asking->wake_ns <= front->now_ns)
+        wake_all(front);
+    if (rights->keep_ns <= front->now_ns)
+        keep(front);
+}
+
+int64_t rights_next_ns(const struct front *front)
+{
+    const struct users_asking *asking = &front->rights.asking;
+    int64_t next_ns = asking->wake_ns < front->rights.keep_ns ? asking->wake_ns : front->rights.keep_ns;
+    return asking->next_ns > front->now_ns && asking->next_ns < next_ns ? asking->next_ns : next_ns;
+}

@@ -1,0 +1,65 @@
+/* Telling the operator of routes that stand still (routes.h).
+ *
+ * A route repeats whatever has failed about once a second. So a trouble lasts as long as it is noted again, and nothing
+ * has to tell that it is over. */
+#include <stdio.h>
+
+#include "base/time.h"
+#include "front/resp/core/front_text.h"
+#include "front/resp/routes/route_runner.h"
+#include "node/node_balance.h"
+#include "node/node_topics.h"
+
+static const int64_t FORGOTTEN_NS = 3 * NS_PER_S;
+
+static bool lasts(const struct route_runner *runner)
+{
+    return runner->trouble.text[0] != '\0' && runner->front->now_ns - runner->trouble.noted_ns < FORGOTTEN_NS;
+}
+
+void route_note_trouble(struct route_runner *runner, const char *action, struct span name, struct span why)
+{
+    struct route_trouble *trouble = &runner->trouble;
+    if (!lasts(runner))
+        trouble->since_ns = runner->front->now_ns;
+    trouble->noted_ns = runner->front->now_ns;
+    snprintf(trouble->text, sizeof trouble->text, "it cannot %s %.*s: %.*s", action, (int)name.size,
+             (const char *)name.data, (int)why.size, (const char *)why.data);
+}
+
+static void print_trouble(struct buffer *out, size_t begin, struct span name, const char *text, int64_t age_ns)
+{
+    front_print(out, "%s{\"name\":", out->size > begin ? "," : "");
+    front_print_json(out, name);
+    front_print(out, ",\"age_ms\":%lld,\"what\":", (long long)(age_ns / NS_PER_MS));
+    front_print_json(out, span_string(text));
+    front_print(out, "}");
+}
+
+void routes_print_status(const struct front *front, struct buffer *out)
+{
+    const struct kv *rules = node_topics(front->node);
+    if (kv_routes_version(rules) == 0)
+        return;
+    front_print(out, ",\"troubled_routes\":[");
+    size_t begin = out->size;
+    for (const struct route_runner *runner = front->routes.runners; runner != NULL; runner = runner->next) {
+        const struct route_progress *progress = &runner->progress;
+        if (lasts(runner))
+            print_trouble(out, begin, runner->route.name, runner->trouble.text,
+                          front->now_ns - runner->trouble.since_ns);
+        else if (progress->left_ns != 0)
+            print_trouble(out, begin, runner->route.name,
+                          "it has left entries in its stream " ROUTE_OUTBOX_PREFIX "NAME that are too large to be "
+                          "published or to become dead letters; delete them with XDEL",
+                          front->now_ns - progress->left_ns);
+    }
+    struct route route;
+    bool leads = node_group_leader(front->node, 0) == node_id(front->node);
+    for (uint64_t rank = 0; leads && kv_route_at(rules, rank, &route); rank++)
+        if (!route_has_place(front, &route))
+            print_trouble(out, begin, route.name,
+                          "it cannot run, since no node is a member of all its groups; give them a member in common",
+                          front->now_ns - front->started_ns);
+    front_print(out, "]");
+}

@@ -1,0 +1,219 @@
+/* The settings of the key-value service, in `default` and in the other groups (cluster_settings.h).
+ *
+ * CONFIG SET reaches the groups that its node can reach, and a new group inherits from `default`. Whatever that misses
+ * is found by the group's leader, which compares the two now and then. A difference may be a CONFIG SET on its way, or
+ * an old copy of `default`. So the leader waits a moment, brings its copy up to date by a read, and compares again. */
+#include <stdio.h>
+
+#include "base/time.h"
+#include "front/resp/settings/settings_internal.h"
+#include "front/resp/shards/all_shards.h"
+#include "node/node_members.h"
+
+static const int64_t AGAIN_NS = 200 * NS_PER_MS, PATIENCE_NS = 400 * NS_PER_MS, SWEEP_NS = 5 * NS_PER_S;
+
+/* False: this node has no copy of the group now, or the group has no settings yet. */
+static bool read_here(struct front *front, uint32_t group, struct shared_settings *out)
+{
+    *out = (struct shared_settings){0};
+    struct buffer answer = {.heap = front->heap}; /* the front's own may hold the reply to a CONFIG SET */
+    bool has_read = access_read_here(&front->access, group, OP_SETTINGS, NULL, &answer) &&
+                    front_settings_read(buffer_span(&answer), out);
+    buffer_free(&answer);
+    return has_read;
+}
+
+/* To a group beside `default`. The next sweep shows whether it has worked. */
+static void configure(struct front *front, uint32_t group, const struct shared_settings *values)
+{
+    buffer_clear(&front->other);
+    if (front_settings_encode(values, &front->other))
+        (void)ask_begin(&front->access, &(struct ask){.group = group, .command = buffer_span(&front->other)});
+}
+
+/* ---- this node's options ---- */
+
+static void expect(struct cluster_settings *settings, const struct shared_settings *values, bool of_options)
+{
+    for (uint32_t i = 0; i < KV_SETTING_COUNT; i++) {
+        if (!values->chosen[i])
+            continue;
+        settings->expected.chosen[i] = true;
+        settings->expected.values[i] = values->values[i];
+        settings->expected_of_options[i] = of_options;
+    }
+}
+
+static void former_answered(const struct ask *ask, const struct answer *answer)
+{
+    struct cluster_settings *settings = ((struct front *)ask->context)->cluster_settings;
+    if (answer->kind == ANSWER_VALUE && !settings->known.chosen[0])
+        (void)front_settings_read(answer->bytes, &settings->known);
+}
+
+static void tell_answered(const struct ask *ask, const struct answer *answer)
+{
+    struct front *front = ask->context;
+    struct cluster_settings *settings = front->cluster_settings;
+    struct span value = answer->kind == ANSWER_VALUE ? answer->bytes : (struct span){0};
+    if (value.size > 0 && value.data[0] == '*')
+        value = all_shards_covered(value).answer;
+    settings->tells = false;
+    settings->tell_ns = front->now_ns + AGAIN_NS;
+    if (value.size == 0 || value.data[0] != '+')
+        return;
+    for (uint32_t i = 0; i < KV_SETTING_COUNT; i++)
+        if (settings->told.chosen[i])
+            settings->options[i].state = OWN_SETTLED;
+    settings->has_news = true;
+}
+
+/* False: none is due, or `default` cannot take it yet. */
+static bool choose_due(struct front *front, struct shared_settings *out)
+{
+    const struct own_option *options = front->cluster_settings->options;
+    bool any = false;
+    for (uint32_t i = 0; i < KV_SETTING_COUNT; i++) {
+        uint32_t level = i < KV_SETTING_REDIS_8_FIRST ? LEVEL_TYPES : LEVEL_REDIS_8;
+        out->values[i] = options[i].value;
+        any |= out->chosen[i] = options[i].state == OWN_DUE && known_group_has_level(&front->access, 0, level);
+    }
+    return any && !node_only_copies(front->node) && node_request_room(front->node, 0, false);
+}
+
+/* The values before the change, for the log. They are read through the log, right in front of it. */
+static void ask_former(struct front *front)
+{
+    buffer_clear(&front->other);
+    if (!access_compose(&front->other, OP_SETTINGS, NULL, 0))
+        return;
+    const struct ask ask = {.command = buffer_span(&front->other), .done = former_answered, .context = front};
+    (void)ask_begin(&front->access, &ask);
+}
+
+/* A `default` that has given its slots away takes a setting only in the form that goes to all shards. */
+static bool encode_for_default(struct front *front, const struct shared_settings *values, struct buffer *out)
+{
+    buffer_clear(out);
+    if (!known_group_has_level(&front->access, 0, LEVEL_SHARDS))
+        return front_settings_encode(values, out);
+    buffer_clear(&front->text);
+    return front_settings_encode(values, &front->text) && all_shards_wrap(buffer_span(&front->text), false, out);
+}
+
+/* The groups of this node get them at once too, so that they come before anything of its clients. */
+static void tell_hosted(struct front *front, const struct shared_settings *values)
+{
+    uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups);
+    uint32_t level = front_settings_need_redis_8(values) ? LEVEL_REDIS_8 : LEVEL_TYPES;
+    for (uint32_t i = 1; i < count; i++)
+        if (known_group_has_level(&front->access, groups[i], level))
+            configure(front, groups[i], values);
+}
+
+void settings_groups_tell(struct front *front)
+{
+    struct cluster_settings *settings = front->cluster_settings;
+    if (settings->tells || front->now_ns < settings->tell_ns || !choose_due(front, &settings->told))
+        return;
+    ask_former(front);
+    if (!encode_for_default(front, &settings->told, &front->other))
+        return;
+    const struct ask ask = {.command = buffer_span(&front->other), .done = tell_answered, .context = front};
+    settings->tells = ask_begin(&front->access, &ask);
+    expect(settings, &settings->told, true);
+    if (settings->tell_ns == 0)
+        tell_hosted(front, &settings->told);
+}
+
+/* ---- changes of `default` ---- */
+
+void settings_groups_look(struct front *front)
+{
+    struct cluster_settings *settings = front->cluster_settings;
+    struct shared_settings now;
+    if (!settings->confirmed || settings->tells || !read_here(front, 0, &now))
+        return;
+    for (uint32_t i = 0; i < KV_SETTING_COUNT; i++) {
+        if (!settings->known.chosen[i] || !now.chosen[i] || settings->known.values[i] == now.values[i])
+            continue;
+        char origin[96] = "a CONFIG SET or the options of another node, whose log says which";
+        if (settings->expected.chosen[i] && settings->expected.values[i] == now.values[i])
+            snprintf(origin, sizeof origin, "%s node %u",
+                     settings->expected_of_options[i] ? "the options of" : "CONFIG SET at", node_id(front->node));
+        settings_log_change(front, i, settings->known.values[i], now.values[i], origin);
+        settings->expected.chosen[i] = false;
+        if (settings->sweep == SWEEP_IDLE)
+            settings->sweep_ns = front->now_ns;
+    }
+    settings->known = now;
+}
+
+void cluster_settings_expect(struct front *front, const struct shared_settings *values)
+{
+    if (front->cluster_settings == NULL)
+        return;
+    settings_groups_look(front);
+    expect(front->cluster_settings, values, false);
+}
+
+void cluster_settings_were_set(struct front *front)
+{
+    if (front->cluster_settings != NULL)
+        settings_groups_look(front);
+}
+
+/* ---- the other groups ---- */
+
+/* Chooses the settings of `default` that the group lacks. False: there are none, or this node does not lead it. */
+static bool choose_lacking(struct front *front, uint32_t group, struct shared_settings *out)
+{
+    const struct shared_settings *known = &front->cluster_settings->known;
+    struct node_group_status status;
+    if (!node_group_status(front->node, group, &status) || status.member.orderer != node_id(front->node) ||
+        !read_here(front, group, out))
+        return false;
+    bool any = false;
+    for (uint32_t i = 0; i < KV_SETTING_COUNT; i++) {
+        any |= out->chosen[i] = out->chosen[i] && known->chosen[i] && out->values[i] != known->values[i];
+        out->values[i] = known->values[i];
+    }
+    return any;
+}
+
+/* Marks the groups that differ, and with `mends` configures those that were marked already. True: any differs. */
+static bool compare_groups(struct front *front, bool mends)
+{
+    uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups), mended = 0;
+    bool any = false;
+    for (uint32_t i = 1; i < count; i++) {
+        struct shared_settings lacking;
+        bool differs = choose_lacking(front, groups[i], &lacking);
+        struct known_group *known = known_group_of(&front->access, groups[i]);
+        bool is_due = mends && differs && (known->marks & MARK_SETTINGS_DIFFER) != 0;
+        known->marks = (uint16_t)(differs ? known->marks | MARK_SETTINGS_DIFFER : known->marks & ~MARK_SETTINGS_DIFFER);
+        if (is_due)
+            configure(front, groups[i], &lacking);
+        mended += is_due;
+        any |= differs;
+    }
+    if (mended > 0)
+        settings_log(front, false, "node %u sends the cluster's settings to %u of the groups that it leads",
+                     node_id(front->node), mended);
+    return any;
+}
+
+void settings_groups_sweep(struct front *front)
+{
+    struct cluster_settings *settings = front->cluster_settings;
+    if (front->now_ns < settings->sweep_ns || settings->wants_read || settings->tells)
+        return;
+    if (settings->sweep == SWEEP_WAITS) {
+        settings->sweep = SWEEP_READS;
+        settings->wants_read = true;
+        return;
+    }
+    bool mends = settings->sweep == SWEEP_READS, differs = compare_groups(front, mends);
+    settings->sweep = differs && !mends ? SWEEP_WAITS : SWEEP_IDLE;
+    settings->sweep_ns = front->now_ns + (differs ? PATIENCE_NS : SWEEP_NS);
+}

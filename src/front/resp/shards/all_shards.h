@@ -1,0 +1,59 @@
+/* Commands without keys in a sharded cluster.
+ *
+ * A node's directory may lack the newest shards. So each shard says with its answer which slots it had at that moment,
+ * and the errand goes on to the heirs until every slot has been covered exactly once.
+ *
+ *     all_shards.c       that errand
+ *     join.c             from the answers of all to one
+ *     shard_figures.c    INFO keyspace and DEBUG DIGEST
+ *     shard_scripts.c    EVALSHA and SCRIPT EXISTS of a script that only some shards have seen */
+#ifndef LOCKSTEP_FRONT_SHARDS_ALL_SHARDS_H
+#define LOCKSTEP_FRONT_SHARDS_ALL_SHARDS_H
+
+#include "front/resp/core/front_errand.h"
+#include "node/node_shards.h"
+
+/* This is true from the moment at which the first split is reserved, since `default` may lose its keys at any time. */
+static inline bool front_has_shards(const struct front *front)
+{
+    return node_directory(front->node)->shard_count > 0;
+}
+
+/* Like errand_begin, to `default` and all listed shards, and on request to the prefix groups that can be reached. In
+ * cluster mode some commands cover only the node's share of the slots (cluster_keep_share). */
+bool all_shards_begin(struct connection *connection, bool with_prefix_groups);
+/* Like errand_ask. When `then` is called, either a part has an error, or the parts cover each slot once. */
+enum front_outcome all_shards_ask(struct front_call *call, bool read, front_control *then);
+/* The same for a change that clients read back from `default` alone. That group gets it last, so it never shows what a
+ * shard has missed. If another group fails, the errand loses its part for `default`. Each part must have an answer. */
+enum front_outcome all_shards_change_default_last(struct front_call *call, front_control *then);
+/* Has `default` try the errand's FUNCTION LOAD without storing it. A library that runs out of its budget is refused
+ * then, and does not stall each node for as many budgets as it has shards. Otherwise `then` goes on. */
+enum front_outcome all_shards_try_library(struct front_call *call, front_control *then);
+/* Like errand_ask, for a read in an errand of one part. If that group has given slots to an heir, `then` is not called
+ * until this node's directory lists the heir. */
+enum front_outcome one_shard_read(struct front_call *call, front_control *then);
+
+/* Makes `out` the command that asks a shard to execute `inner` and to say which slots it has. False: no memory. */
+bool all_shards_wrap(struct span inner, bool read, struct buffer *out);
+/* Of the array that answers such a command. */
+struct covered {
+    uint32_t first_slot, end_slot, heir;
+    struct span answer;
+};
+struct covered all_shards_covered(struct span answer);
+
+/* Is it an INFO keyspace or a DEBUG DIGEST that this node cannot answer from its own copies? */
+bool shard_figures_are_wanted(const struct front_call *call);
+front_control shard_figures;
+
+/* Is it an EVALSHA, alone or wrapped, whose shard may lack the script? */
+bool shard_script_may_be_missing(const struct front_call *call);
+/* Answers a SCRIPT EXISTS, to which no part of the errand has replied with an error. */
+front_control shard_scripts_exist;
+/* After SCRIPT FLUSH. */
+void shard_scripts_forget(struct front *front);
+/* Loads the script into all groups if any has it, and goes on with `then`. */
+enum front_outcome shard_script_spread(struct front_call *call, front_control *then);
+
+#endif

@@ -1,0 +1,170 @@
+/* SHARD.LIST, SHARD.STATUS and the dry run (shards.h). They ask no group, so they work without a quorum. */
+#include "front/resp/core/front_text.h"
+#include "front/resp/shards/shards.h"
+
+static void put_number(struct buffer *out, const char *name, uint64_t number)
+{
+    (void)(reply_bulk(out, span_string(name)) && reply_integer(out, (int64_t)number));
+}
+
+static void put_text(struct buffer *out, const char *name, const char *text)
+{
+    (void)(reply_bulk(out, span_string(name)) && reply_bulk(out, span_string(text)));
+}
+
+static void put_members(struct buffer *out, const char *name, const struct placement_members *members)
+{
+    (void)(reply_bulk(out, span_string(name)) && reply_array(out, members->count));
+    for (uint32_t i = 0; i < members->count; i++)
+        (void)reply_integer(out, members->nodes[i]);
+}
+
+static void put_shard(struct front *front, const struct shard_standard *standard, const struct placement_group *group,
+                      struct buffer *out)
+{
+    const struct group_figures *known = node_group_figures(front->node, group->number);
+    const struct group_figures figures = known != NULL ? *known : (struct group_figures){0};
+    uint32_t leader = node_group_leader(front->node, group->number);
+    bool moves = group->planned.count > 0 && !placement_same(&group->planned, &group->members);
+    (void)reply_map(out, 11);
+    put_text(out, "name", front_name_of_group(front, group->number));
+    put_number(out, "group", group->number);
+    put_number(out, "first_slot", group->first_slot);
+    put_number(out, "last_slot", group->end_slot - 1);
+    put_text(out, "state", shard_state(front->node, standard, group->number, moves));
+    put_members(out, "members", &group->members);
+    put_number(out, "leader", leader);
+    put_number(out, "bytes", figures.bytes);
+    put_number(out, "keys", figures.keys);
+    put_number(out, "ops", figures.ops);
+    put_members(out, "moving", moves ? &group->planned : &(struct placement_members){0});
+}
+
+void shard_reply_list(struct front *front, const struct placement_cluster *cluster, struct buffer *out)
+{
+    const struct placement_group *sorted[DIRECTORY_GROUPS_MAX + 1];
+    uint32_t count = 0;
+    for (const struct placement_group *at = cluster->groups; at < cluster->groups + cluster->group_count; at++) {
+        if (at->kind != PLACEMENT_SHARD)
+            continue;
+        uint32_t place = count++;
+        for (; place > 0 && sorted[place - 1]->first_slot > at->first_slot; place--)
+            sorted[place] = sorted[place - 1];
+        sorted[place] = at;
+    }
+    const struct shard_standard standard = node_shard_standard(front->node);
+    (void)reply_array(out, count);
+    for (uint32_t i = 0; i < count; i++)
+        put_shard(front, &standard, sorted[i], out);
+}
+
+/* ---- steps, as sentences ---- */
+
+struct sentences {
+    struct front *front;
+    struct buffer values;
+    uint32_t count;
+};
+
+static void add_sentence(struct sentences *list, uint32_t group, struct span text)
+{
+    struct buffer *line = &list->front->text;
+    buffer_clear(line);
+    if (group == 0 || directory_find_number(node_directory(list->front->node), group) != NULL)
+        front_print(line, "%s: ", front_name_of_group(list->front, group));
+    else
+        front_print(line, "shard-%u: ", group); /* an earlier step of the dry run makes it */
+    front_print(line, "%.*s", (int)text.size, (const char *)text.data);
+    list->count += reply_bulk(&list->values, buffer_span(line));
+}
+
+static void add_step(void *list, const struct placement_group *group, const struct placement_step *step)
+{
+    char text[PLACEMENT_TEXT_SIZE];
+    add_sentence(list, group->number, span_string(placement_describe(group, step, text)));
+}
+
+static bool put_sentences(struct buffer *out, const char *name, struct sentences *list)
+{
+    bool good = (name == NULL || reply_bulk(out, span_string(name))) && reply_array(out, list->count) &&
+                (list->count == 0 || reply_append(out, buffer_span(&list->values)));
+    buffer_free(&list->values);
+    return good;
+}
+
+bool shard_reply_dry_run(struct front *front, struct placement_cluster *cluster, struct buffer *out)
+{
+    struct sentences list = {front, {.heap = front->heap}, 0};
+    cluster->goals.thorough = true;
+    for (uint32_t i = 0; i < cluster->group_count; i++)
+        cluster->groups[i].pinned = false;
+    bool good = placement_settle(cluster, front->heap, add_step, &list) >= 0;
+    return put_sentences(out, NULL, &list) && good;
+}
+
+static void put_node(struct front *front, const struct placement_cluster *cluster, const struct placement_node *node,
+                     struct buffer *out)
+{
+    const struct node_figures *figures = node_figures_of(front->node, node->id);
+    uint32_t shards = 0, leads = 0;
+    for (const struct placement_group *at = cluster->groups; at < cluster->groups + cluster->group_count; at++) {
+        shards += at->kind == PLACEMENT_SHARD && placement_has(&at->members, node->id);
+        leads += at->kind == PLACEMENT_SHARD && at->leader == node->id;
+    }
+    bool replica = node_is_replica(front->node, node->id); /* to the balancer it is draining for good */
+    (void)reply_map(out, 9);
+    put_number(out, "node", node->id);
+    put_text(out, "state", placement_health_name(node->health));
+    put_number(out, "draining", node->draining && (!replica || shards > 0));
+    put_number(out, "replica", replica);
+    put_text(out, "zone", figures != NULL ? figures->zone : "");
+    put_number(out, "shards", shards);
+    put_number(out, "leads", leads);
+    put_number(out, "bytes", node->used_bytes);
+    put_number(out, "capacity", node->capacity_bytes);
+}
+
+/* Counts the requests that are not fulfilled. */
+static uint32_t unfinished(const struct front *front, const struct placement_cluster *cluster)
+{
+    uint32_t count = cluster->goals.thorough;
+    bool balances = node_directory(front->node)->sharded;
+    struct goal_entry goal;
+    for (uint64_t place = 0; node_goal_at(front->node, place, &goal); place++)
+        count += goal.kind == GOAL_CUT;
+    for (const struct placement_group *at = cluster->groups; at < cluster->groups + cluster->group_count; at++)
+        count += at->requested.count > 0 && at->planned.count == 0;
+    return count + (balances && !node_figures_are_whole(front->node));
+}
+
+bool shard_reply_status(struct front *front, struct placement_cluster *cluster, struct buffer *out)
+{
+    struct sentences next = {front, {.heap = front->heap}, 0}, running = next, obstacles = next, failures = next;
+    struct placement_step *steps = heap_alloc(front->heap, cluster->group_count * sizeof *steps);
+    int count = steps != NULL ? placement_next(cluster, front->heap, steps) : -1;
+    struct goal_entry goal;
+    for (int i = 0; i < count; i++)
+        add_step(steps[i].action == PLACEMENT_WAIT ? &obstacles : &next, placement_group_of(cluster, steps[i].group),
+                 &steps[i]);
+    heap_free(front->heap, steps);
+    char text[PLACEMENT_TEXT_SIZE];
+    for (const struct placement_group *at = cluster->groups; at < cluster->groups + cluster->group_count; at++)
+        if (placement_describe_change(at, text))
+            add_sentence(&running, at->number, span_string(text));
+    for (uint64_t place = 0; node_goal_at(front->node, place, &goal); place++)
+        if (goal.kind == GOAL_FAILURE)
+            add_sentence(&failures, goal.number, goal.value);
+    (void)reply_map(out, 12);
+    put_number(out, "automatic", cluster->goals.automatic);
+    for (const struct shard_setting *at = shard_settings; at->name != NULL; at++)
+        put_number(out, at->name, node_balance_setting(front->node, at->setting));
+    put_number(out, "pending", running.count + next.count + unfinished(front, cluster));
+    bool good = put_sentences(out, "running", &running);
+    good &= put_sentences(out, "next", &next);
+    good &= put_sentences(out, "obstacles", &obstacles);
+    good &= put_sentences(out, "failures", &failures);
+    good &= reply_bulk(out, span_string("nodes")) && reply_array(out, cluster->node_count);
+    for (uint32_t i = 0; i < cluster->node_count; i++)
+        put_node(front, cluster, &cluster->nodes[i], out);
+    return good && count >= 0;
+}

@@ -1,0 +1,237 @@
+/* What the answer to a move leads to: the next move, the same one again, a new attempt, or the end of the job
+ * (coordinator.h). */
+#include "front/resp/core/front_rules.h"
+#include "front/resp/core/front_text.h"
+#include "front/resp/shards/shards_rules.h"
+#include "front/resp/tx/coordinator.h"
+#include "service/kv/kv_room.h"
+#include "service/kv/once/kv_once.h"
+
+/* What was lent goes to the host; what the host has changed, to its owners. NULL, or the error. */
+static const char *pass_on(struct coordinator *coordinator, const struct move *move, struct span parcel)
+{
+    bool kept = true;
+    if ((move->flags & TX_LEND) != 0) {
+        while ((move->flags & TX_HOST) == 0)
+            move++;
+        kept = buffer_append(&coordinator->parties[move->party].parcel, parcel.data, parcel.size);
+        parcel.size = 0;
+    }
+    for (struct tx_parcelled item; kept && tx_parcel_next(&parcel, &item);) {
+        struct party *owner = plan_party_of(coordinator, item.key);
+        if (owner == NULL || !owner->involved || owner == &coordinator->parties[move->party])
+            return TX_ERROR_STRAYS;
+        kept = tx_parcel_add(&owner->parcel, item);
+    }
+    return kept ? NULL : "OOM no memory left for the values of the transaction; nothing was executed";
+}
+
+const char *coordinator_take_step(struct coordinator *coordinator, const struct move *move, struct span values)
+{
+    struct party *party = &coordinator->parties[move->party];
+    struct span answers = values;
+    party->undo_from = 0;
+    buffer_clear(&party->watched);
+    if ((move->flags & TX_KEEPS) != 0)
+        return NULL;
+    for (; party->count > 0; party->count--)
+        (void)resp_next(&values);
+    buffer_clear(&party->commands);
+    buffer_clear(&party->parcel);
+    (void)buffer_append(&party->answers, answers.data, answers.size - values.size);
+    if ((move->flags & TX_DECIDE) == 0)
+        return pass_on(coordinator, move, resp_content(values));
+    coordinator_conclude(coordinator, TX_COMMIT);
+    return NULL;
+}
+
+/* A split refuses steps, and aborts the parts that are not prepared. No step is sent elsewhere: the transaction is
+ * aborted, and its command is repeated as a new one for as long as its client's patience lasts. */
+static bool is_repeated(struct coordinator *coordinator, struct span error)
+{
+    if (coordinator->whole.size == 0 || coordinator->outcome != 0 ||
+        (!tx_text_begins(error, TX_ERROR_STRAYS) && !tx_text_begins(error, TX_ERROR_ENDED)) ||
+        await_left_ms(&coordinator->front->access, &coordinator->patience) == 0)
+        return false;
+    coordinator->repeats = true;
+    coordinator_abort(coordinator);
+    return true;
+}
+
+/* Nothing need be returned to a group of whose keys none has changed. */
+static void next_move(struct coordinator *coordinator)
+{
+    const struct move *moves = coordinator->moves;
+    do
+        coordinator->move++;
+    while (coordinator->move < coordinator->move_count && moves[coordinator->move].flags == TX_RETURN &&
+           coordinator->parties[moves[coordinator->move].party].parcel.size == 0);
+    coordinator->patience.again_ns = 0;
+    bool ends_stage = coordinator->move == coordinator->move_count && coordinator->stages.kind != STAGE_NONE;
+    struct span error = ends_stage ? stages_go_on(coordinator) : (struct span){0};
+    if (error.size > 0 && is_repeated(coordinator, error))
+        return;
+    if (error.size > 0)
+        coordinator_fail(coordinator, error);
+    else if (coordinator->repeats)
+        coordinator_abort(coordinator);
+    else if (coordinator->move < coordinator->move_count)
+        coordinator_list(coordinator);
+    else
+        coordinator_succeed(coordinator);
+}
+
+/* Takes the answers that only a transaction under ONCE can get. Returns false for all others. */
+static bool hear_of_token(struct coordinator *coordinator, const struct move *move, const struct answer *answer)
+{
+    struct span value = answer->kind == ANSWER_VALUE ? answer->bytes : (struct span){0};
+    struct buffer *failure = &coordinator->once.failure, reply = {.heap = coordinator->front->heap};
+    if (move->flags == TX_HOST && coordinator->once.of_script && once_reply_asks_again(resp_elements(value))) {
+        value = resp_elements(value);
+        (void)reply_append(&reply, resp_next(&value));
+    } else if ((move->flags & (TX_DECIDE | MOVE_LOOK)) == 0) {
+        return false;
+    } else if (tx_text_begins(value, "$")) {
+        coordinator->index = answer->index;
+        once_answer_from(coordinator, resp_content(value), &reply);
+    } else if (tx_text_begins(value, "-" KV_ERROR_UNKNOWN)) {
+        (void)reply_error(&reply, "CROSSGROUP ONCE over several groups needs level 7, which a group takes when all its "
+                                  "members are upgraded and connected; nothing was executed");
+    } else if (move->flags != MOVE_LOOK) {
+        return false;
+    } else if (tx_text_begins(value, "-TOKENUSED")) {
+        (void)reply_append(&reply, value);
+    } else if (tx_text_begins(value, "_") || tx_text_begins(buffer_span(failure), "-")) {
+        (void)reply_append(&reply, buffer_span(failure));
+    } else { /* null would tell the client that the token is still unused */
+        front_print(&reply,
+                    "-ABORTED group '%s' has not said whether the token is used; send the transaction again\r\n",
+                    front_name_of_group(coordinator->front, coordinator->parties[move->party].group));
+    }
+    coordinator_end_failed(coordinator, &reply);
+    return true;
+}
+
+/* A step was deferred since its answer needs that many bytes. It is made again, with more room if the reserve has it.
+ */
+static void widen(struct coordinator *coordinator, uint64_t needed)
+{
+    struct connection *connection = coordinator->connection;
+    coordinator_slot(coordinator)->room_needed = (uint8_t)kv_room_holding(needed);
+    if (reserve_never_fits(connection, coordinator_slot(coordinator), needed))
+        coordinator_fail(coordinator, span_string(reserve_error_answer(connection, needed)));
+    else if (!reserve_widen(connection, coordinator_slot(coordinator)) &&
+             await_left_ms(&coordinator->front->access, &coordinator->patience) == 0)
+        coordinator_fail(coordinator, span_string(reserve_error_full(coordinator->front)));
+    else
+        coordinator_list(coordinator);
+}
+
+/* What a front does without that rule. */
+static bool is_rerouted(struct coordinator *coordinator, struct party *party, struct span value)
+{
+    const struct directory *directory = node_directory(coordinator->front->node);
+    if ((!tx_text_begins(value, "-" TX_ERROR_STRAYS) && !tx_text_begins(value, "-" TX_ERROR_ENDED)) ||
+        !front_rule_is_off(coordinator->front, SHARD_STEP_REROUTED))
+        return false;
+    for (uint32_t i = directory->count; i-- > 0;) {
+        if (directory->groups[i].shard.standing == SHARD_NONE || directory->groups[i].shard.parent != party->group)
+            continue;
+        party->group = directory->groups[i].number;
+        party->joined = false;
+        coordinator_list(coordinator);
+        return true;
+    }
+    return false;
+}
+
+/* The host has named more keys that it needs. They are taken in a new attempt, since groups are taken in order. */
+static void want(struct coordinator *coordinator, struct span parcel)
+{
+    if (await_left_ms(&coordinator->front->access, &coordinator->patience) == 0) {
+        coordinator_fail(coordinator,
+                         span_string("TRYAGAIN the keys that the command needs from other shards have been changing "
+                                     "for all of request-timeout; nothing was executed"));
+    } else if (!buffer_append(&coordinator->lessons.wanted, parcel.data, parcel.size)) {
+        coordinator_fail(coordinator, span_string("OOM no memory left to hold the request"));
+    } else {
+        coordinator->repeats = true;
+        coordinator_abort(coordinator);
+    }
+}
+
+static void repeat_at(struct coordinator *coordinator, uint32_t keeper)
+{
+    coordinator->lessons.has_keeper = true;
+    coordinator->lessons.keeper = keeper;
+    coordinator->repeats = true;
+    coordinator_abort(coordinator);
+}
+
+/* The step was executed, but its answer was dropped. After a decision, the home tells the other groups the outcome. */
+static void lose_values(struct coordinator *coordinator, const struct move *move)
+{
+    static const char executed[] = "INDETERMINATE the transaction was executed, but its answer is larger than the "
+                                   "node's memory for clients allows; ask for less at once";
+    static const char aborted[] = "ERR nothing was executed: the answer is larger than the node's memory for clients "
+                                  "allows; ask for less at once";
+    bool decides = (move->flags & TX_DECIDE) != 0;
+    coordinator_conclude(coordinator, decides ? TX_ASK : TX_ABORT);
+    coordinator_fail(coordinator, span_string(decides ? executed : aborted));
+}
+
+void coordinator_hear(struct coordinator *coordinator, const struct answer *answer)
+{
+    const struct move *move = &coordinator->moves[coordinator->move];
+    struct span value = front_explain_unknown(answer->bytes);
+    const char *error = NULL;
+    if (answer->kind == ANSWER_VALUE && await_is_deferred(value)) {
+        if (await_room_needed(value) > 0)
+            widen(coordinator, await_room_needed(value));
+        else
+            coordinator_list(coordinator);
+        return;
+    }
+    if (is_rerouted(coordinator, &coordinator->parties[move->party], value))
+        return;
+    bool first = !coordinator->parties[move->party].joined;
+    coordinator->parties[move->party].joined |= answer->kind != ANSWER_REFUSED;
+    if (answer->kind == ANSWER_VALUE && tx_text_begins(value, "-") && is_repeated(coordinator, span_from(value, 1)))
+        return;
+    if (answer->kind == ANSWER_VALUE && (move->flags & TX_MAY_KEEP) != 0 && tx_text_begins(value, "-" TX_ERROR_KEEPS)) {
+        repeat_at(coordinator, coordinator->parties[move->party].group);
+        return;
+    }
+    if (answer->kind == ANSWER_VALUE && move->flags == TX_HOST && tx_text_begins(value, "$")) {
+        want(coordinator, resp_content(value));
+        return;
+    }
+    if (coordinator_has_token(coordinator) && hear_of_token(coordinator, move, answer))
+        return;
+    if (move->flags == MOVE_TOLD) {
+        next_move(coordinator);
+    } else if (answer->kind == ANSWER_REFUSED) {
+        coordinator_fail(coordinator, value);
+    } else if (answer->kind != ANSWER_VALUE || value.size < 3 || tx_text_begins(value, "-INDETERMINATE")) {
+        coordinator->parties[move->party].may_join_late = first;
+        coordinator_lose_answer(coordinator, move);
+    } else if (service_left_unbuilt(value)) {
+        lose_values(coordinator, move);
+    } else if (tx_text_begins(value, "-" TX_ERROR_MALFORMED) && coordinator_needs_level(coordinator, move)) {
+        /* This is a gateway, or the step was waiting for a remote group's level when this node got a copy, which took
+         * it at once. */
+        coordinator_fail(coordinator, span_string(COORDINATOR_ERROR_LEVEL));
+    } else if (value.data[0] == '-') {
+        coordinator_fail(coordinator, span_of(value.data + 1, value.size - 3));
+    } else if (value.data[0] != '*') {
+        struct buffer null = {.heap = coordinator->front->heap};
+        (void)reply_null(&null);
+        coordinator_end_failed(coordinator, &null);
+    } else if ((error = coordinator_take_step(coordinator, move, resp_elements(value))) != NULL) {
+        if (!is_repeated(coordinator, span_string(error))) /* a split has given a lent key another owner */
+            coordinator_fail(coordinator, span_string(error));
+    } else {
+        coordinator->index = (move->flags & TX_DECIDE) != 0 ? answer->index : coordinator->index;
+        next_move(coordinator);
+    }
+}

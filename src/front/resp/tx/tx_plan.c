@@ -1,0 +1,447 @@
+/* From commands to the moves of a job (coordinator.h).
+ *
+ * Where each command has its keys in one group, each group executes its own. Else values travel: the others lend them
+ * to one group, which executes all, and get back those that changed. Groups are taken in descending order, by all
+ * fronts, so whole transactions never wait for each other in a circle; the last one decides, in the same step.
+ *
+ * Of a long queue, a shard lends only an excerpt (service/kv/tx/tx_excerpt.h). The host is the last group, unless a
+ * shard has refused to lend such a queue whole. In the next attempt that shard only locks its keys in its turn, and is
+ * the host when all others have lent theirs. Commands without keys need `default` as the host, so then none refuses.
+ *
+ * Under ONCE every attempt must find the same home, so that is the oldest group of the commands, whatever is watched.
+ * If a watched key belongs to a still older group, the home takes its keys in its turn and decides in one more step.
+ * With shards the home is the shard of the first key, since that has the record however the shards have been split. */
+#include "base/array.h"
+#include "front/resp/core/front_text.h"
+#include "front/resp/shards/sharded.h"
+#include "front/resp/tx/coordinator.h"
+#include "service/kv/kv_exec.h"
+
+static const char no_memory[] = "OOM no memory left to hold the request";
+
+struct party *plan_party_in(struct coordinator *coordinator, uint32_t group)
+{
+    for (uint32_t i = 0; i < coordinator->party_count; i++)
+        if (coordinator->parties[i].group == group)
+            return &coordinator->parties[i];
+    return NULL;
+}
+
+struct party *plan_party_of(struct coordinator *coordinator, struct span key)
+{
+    return plan_party_in(coordinator, front_group_of_key(coordinator->front, key));
+}
+
+static const char *unfit(struct coordinator *coordinator, uint32_t group)
+{
+    struct front *front = coordinator->front;
+    const char *name = front_name_of_group(front, group), *why = node_calls_hindered(front->node, group, group);
+    for (uint32_t i = 0; i < coordinator->party_count && why == NULL; i++)
+        why = node_calls_hindered(front->node, group, coordinator->parties[i].group);
+    bool here = front_reach(coordinator->connection, group, (struct span){0}) == NULL;
+    buffer_clear(&front->text);
+    if (!here)
+        front_print(&front->text,
+                    "CROSSGROUP group '%s' is not served here; nothing was executed: ask a node that is in "
+                    "all groups of the transaction%s",
+                    name, route_is_gateway(&front->access) ? "" : ", or a gateway");
+    else if (why != NULL)
+        front_print(&front->text, "CROSSGROUP with group '%s' the transaction would have %s; nothing was executed",
+                    name, why);
+    else if (coordinator->party_count == shards_tx_groups_max(coordinator->front))
+        front_print(&front->text, "CROSSGROUP a transaction has at most %d groups; nothing was executed",
+                    TX_GROUPS_MAX);
+    return front->text.size > 0 ? front_error_text(front) : NULL;
+}
+
+const char *plan_involve(struct coordinator *coordinator, uint32_t group)
+{
+    struct heap *heap = coordinator->front->heap;
+    struct party *party = plan_party_in(coordinator, group);
+    const char *error = party == NULL ? unfit(coordinator, group) : NULL;
+    if (error != NULL)
+        return error;
+    if (party == NULL) {
+        /* A job has at most two moves for each party, and two more. */
+        uint32_t count = coordinator->party_count + 1;
+        if (!array_reserve(heap, &coordinator->moves, &coordinator->move_capacity, 2 * count + 2) ||
+            !array_reserve(heap, &coordinator->parties, &coordinator->party_capacity, count))
+            return no_memory;
+        party = &coordinator->parties[coordinator->party_count++];
+        *party = (struct party){.group = group,
+                                .commands.heap = heap,
+                                .watched.heap = heap,
+                                .parcel.heap = heap,
+                                .answers.heap = heap,
+                                .versions.heap = heap};
+    }
+    party->involved = true;
+    return NULL;
+}
+
+void plan_clear(struct coordinator *coordinator)
+{
+    coordinator->move = coordinator->move_count = 0;
+    coordinator->command_count = coordinator->route_count = 0;
+    coordinator->has_pieces = false;
+    buffer_clear(&coordinator->kept);
+    for (struct party *party = coordinator->parties; party < coordinator->parties + coordinator->party_count; party++) {
+        party->involved = false;
+        party->count = 0;
+        buffer_free(&party->commands);
+        buffer_free(&party->parcel);
+        buffer_free(&party->answers);
+    }
+}
+
+/* ---- whose keys ---- */
+
+static bool next_of_service(struct span *commands, struct command *out)
+{
+    while (command_next(commands, out))
+        if ((out->flags & TRANSACTION_LOCAL) == 0)
+            return true;
+    return false;
+}
+
+/* A wrapper's own are in the group of those that it wraps. */
+static struct command_keys keys_of(struct command command)
+{
+    struct command_keys keys = command_keys_of(command_of_service(command.op), &command);
+    while (keys.rest.size == 0 && command_unwrap(&command, &command))
+        keys = command_keys_of(command_of_service(command.op), &command);
+    return keys;
+}
+
+static bool has_keys(struct command command)
+{
+    struct command_keys keys = keys_of(command);
+    return command_keys_next(&keys, &(struct span){0});
+}
+
+static uint32_t group_of(const struct front *front, struct command command)
+{
+    struct command_keys keys = keys_of(command);
+    struct span key;
+    return command_keys_next(&keys, &key) ? front_group_of_key(front, key) : 0;
+}
+
+/* The keys that an earlier attempt has found a host to need. */
+static const char *involve_wanted(struct coordinator *coordinator)
+{
+    struct span rest = buffer_span(&coordinator->lessons.wanted);
+    const char *error = NULL;
+    for (struct tx_parcelled item; error == NULL && tx_parcel_next(&rest, &item);)
+        error = plan_involve(coordinator, front_group_of_key(coordinator->front, item.key));
+    return error;
+}
+
+const char *plan_involve_all_of(struct coordinator *coordinator, struct command command)
+{
+    const char *error = NULL;
+    do {
+        struct command_keys keys = keys_of(command);
+        error = plan_involve(coordinator, group_of(coordinator->front, command));
+        for (struct span key; error == NULL && command_keys_next(&keys, &key);)
+            error = plan_involve(coordinator, front_group_of_key(coordinator->front, key));
+    } while (error == NULL && command_unwrap(&command, &command));
+    return error;
+}
+
+/* The record of ONCE is made of whole answers, so nothing is cut under a token. */
+static enum join join_of(const struct coordinator *coordinator, const struct command *command)
+{
+    return shards_hide_groups(coordinator->front) && !coordinator_has_token(coordinator) ? cut_join_of(command)
+                                                                                         : JOIN_NOT;
+}
+
+struct survey {
+    bool travels, wraps, has_keyless;
+    uint32_t command_parties; /* in a whole transaction, so many of the first parties have keys of commands */
+};
+
+static const char *survey(struct coordinator *coordinator, struct span commands, struct span watched,
+                          struct survey *out)
+{
+    const char *error = NULL;
+    struct span key;
+    for (struct command command; error == NULL && next_of_service(&commands, &command);) {
+        uint32_t first = group_of(coordinator->front, command);
+        struct command_keys keys = keys_of(command);
+        bool is_cut = join_of(coordinator, &command) != JOIN_NOT;
+        out->wraps |= command_wraps(command.op);
+        out->has_keyless |= !has_keys(command);
+        out->travels |= coordinator->whole.size > 0 && span_has_patterns(command);
+        for (error = plan_involve(coordinator, first); error == NULL && command_keys_next(&keys, &key);) {
+            uint32_t group = front_group_of_key(coordinator->front, key);
+            out->travels |= group != first && !is_cut;
+            error = plan_involve(coordinator, group);
+        }
+    }
+    out->command_parties = coordinator->party_count;
+    if (error == NULL)
+        error = involve_wanted(coordinator);
+    for (uint64_t version; error == NULL && kv_watched_next(&watched, &version, &key);)
+        error = plan_involve(coordinator, front_group_of_key(coordinator->front, key));
+    if (error == NULL && out->travels && out->wraps)
+        return "CROSSGROUP GUARD cannot be in a transaction with a command over keys of several groups; nothing was "
+               "executed";
+    return error;
+}
+
+/* The involved party with the lowest number, which is taken last. */
+static uint32_t last_party(const struct coordinator *coordinator)
+{
+    uint32_t last = 0;
+    for (uint32_t i = 0; i < coordinator->party_count; i++)
+        if (coordinator->parties[i].involved &&
+            (!coordinator->parties[last].involved || coordinator->parties[i].group < coordinator->parties[last].group))
+            last = i;
+    return last;
+}
+
+/* The last group takes its own keys when it runs the commands. */
+static bool lend(struct coordinator *coordinator, struct tx_parcelled item, const struct party *host)
+{
+    struct party *owner = plan_party_of(coordinator, item.key);
+    if (owner != host)
+        return tx_parcel_add(&owner->parcel, item);
+    return !coordinator->lessons.has_keeper || host == &coordinator->parties[last_party(coordinator)] ||
+           tx_parcel_add(&coordinator->kept, item);
+}
+
+static bool lend_keys(struct coordinator *coordinator, struct command command, const struct party *host)
+{
+    struct command_keys keys = keys_of(command);
+    for (struct span key; command_keys_next(&keys, &key);)
+        if (!lend(coordinator, (struct tx_parcelled){command.flags & KV_FLAG_DATABASE, key, {0}}, host))
+            return false;
+    return true;
+}
+
+static bool lend_wanted(struct coordinator *coordinator, const struct party *host)
+{
+    struct span rest = buffer_span(&coordinator->lessons.wanted);
+    for (struct tx_parcelled item; tx_parcel_next(&rest, &item);)
+        if (!lend(coordinator, item, host))
+            return false;
+    return true;
+}
+
+bool plan_add_route(struct coordinator *coordinator, struct party *party, enum join join)
+{
+    party->count++;
+    return array_append(coordinator->front->heap, &coordinator->routes, &coordinator->route_count,
+                        &coordinator->route_capacity,
+                        (struct route){(uint32_t)(party - coordinator->parties), join, 1});
+}
+
+static bool deal_pieces(struct coordinator *coordinator, const struct command *command, enum join join)
+{
+    uint32_t first = coordinator->route_count;
+    for (struct span rest = command->arguments; rest.size > 0;) {
+        struct span from_key = rest, key = {0};
+        (void)argument_next(&from_key, &key);
+        struct party *party = plan_party_of(coordinator, key);
+        if (!cut_piece(command, &rest, &party->commands) || !plan_add_route(coordinator, party, join))
+            return false;
+    }
+    coordinator->routes[first].pieces = coordinator->route_count - first;
+    coordinator->has_pieces |= coordinator->routes[first].pieces > 1;
+    return true;
+}
+
+/* `host`: NULL unless values travel. */
+static bool deal(struct coordinator *coordinator, struct span commands, struct span watched, struct party *host)
+{
+    for (struct command command; next_of_service(&commands, &command);) {
+        enum join join = host == NULL ? join_of(coordinator, &command) : JOIN_NOT;
+        coordinator->command_count++;
+        if (join != JOIN_NOT) {
+            if (!deal_pieces(coordinator, &command, join))
+                return false;
+            continue;
+        }
+        struct party *party = host != NULL ? host : plan_party_in(coordinator, group_of(coordinator->front, command));
+        if (!command_argument(&party->commands, command.whole) || !plan_add_route(coordinator, party, JOIN_NOT) ||
+            (host != NULL && !lend_keys(coordinator, command, host)))
+            return false;
+    }
+    struct span key;
+    for (uint64_t version; kv_watched_next(&watched, &version, &key);)
+        if (!buffer_append(&plan_party_of(coordinator, key)->watched, key.data - KV_WATCHED_HEAD_SIZE,
+                           KV_WATCHED_HEAD_SIZE + key.size))
+            return false;
+    return host == NULL || lend_wanted(coordinator, host);
+}
+
+/* ---- moves ---- */
+
+static void add(struct coordinator *coordinator, uint32_t party, uint32_t flags)
+{
+    coordinator->moves[coordinator->move_count++] = (struct move){party, flags};
+}
+
+static uint32_t descending(const struct coordinator *coordinator, uint32_t places[FRONT_GROUPS_MAX])
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < coordinator->party_count; i++) {
+        if (!coordinator->parties[i].involved)
+            continue;
+        uint32_t at = count++;
+        for (; at > 0 && coordinator->parties[places[at - 1]].group < coordinator->parties[i].group; at--)
+            places[at] = places[at - 1];
+        places[at] = i;
+    }
+    return count;
+}
+
+bool plan_is_shard(const struct coordinator *coordinator, uint32_t party)
+{
+    const struct directory_group *group = directory_find_number(node_directory(coordinator->front->node),
+                                                                coordinator->parties[party].group);
+    return group != NULL && directory_is_shard(group);
+}
+
+/* For once_identify: the shards and `default` count as one group. */
+static bool commands_span(const struct coordinator *coordinator, const struct survey *found)
+{
+    bool has_prefix = false;
+    for (uint32_t i = 0; i < found->command_parties; i++)
+        has_prefix |= coordinator->parties[i].group != 0 && !plan_is_shard(coordinator, i);
+    return found->command_parties > 1 && has_prefix;
+}
+
+static uint32_t home_of_token(const struct coordinator *coordinator, const struct survey *found, uint32_t last)
+{
+    for (uint32_t i = 0; i < found->command_parties; i++)
+        if (plan_is_shard(coordinator, i))
+            return i;
+    uint32_t home = found->command_parties > 0 ? 0 : last;
+    for (uint32_t i = 1; i < found->command_parties; i++)
+        if (coordinator->parties[i].group < coordinator->parties[home].group)
+            home = i;
+    return home;
+}
+
+/* Only a whole transaction of a sharded cluster can be repeated with another host. */
+static bool may_have_keeper(const struct coordinator *coordinator, const struct survey *found)
+{
+    return coordinator->whole.size > 0 && coordinator->stages.kind == STAGE_NONE && !found->has_keyless;
+}
+
+/* The last party, unless an earlier attempt has found a long queue. */
+static uint32_t host_party(struct coordinator *coordinator)
+{
+    const struct party *keeper = plan_party_in(coordinator, coordinator->lessons.keeper);
+    return coordinator->lessons.has_keeper && keeper != NULL ? (uint32_t)(keeper - coordinator->parties)
+                                                             : last_party(coordinator);
+}
+
+/* The flags of a party's move that lends. A group with a prefix may be at a level that knows only whole values. */
+static uint32_t lending(const struct coordinator *coordinator, const struct survey *found, uint32_t party)
+{
+    bool is_shard = plan_is_shard(coordinator, party);
+    bool may_cut = coordinator->whole.size > 0 && (is_shard || coordinator->parties[party].group == 0);
+    bool may_keep = is_shard && may_have_keeper(coordinator, found) && !coordinator->lessons.has_keeper;
+    return TX_LEND | (may_cut ? TX_MAY_WANT : 0u) | (may_keep ? TX_MAY_KEEP : 0u);
+}
+
+/* Unless the moves commit, `home` is `host`. Unless values travel, that is the last party. */
+static void add_moves(struct coordinator *coordinator, const struct survey *found, bool commits, uint32_t host,
+                      uint32_t home)
+{
+    uint32_t places[FRONT_GROUPS_MAX];
+    uint32_t count = descending(coordinator, places);
+    bool travels = found->travels;
+    for (uint32_t i = 0; travels && i < count; i++) {
+        if (places[i] != host)
+            add(coordinator, places[i], lending(coordinator, found, places[i]));
+        else if (i < count - 1)
+            add(coordinator, host, TX_LEND | TX_KEEPS);
+    }
+    if (travels)
+        add(coordinator, host, TX_HOST);
+    for (uint32_t i = 0; i < count; i++)
+        if (places[i] != host)
+            add(coordinator, places[i], (travels ? TX_RETURN : 0u) | (commits && places[i] != home ? TX_PREPARE : 0u));
+    if (home != host)
+        add(coordinator, host, TX_PREPARE);
+    if (commits || !travels)
+        add(coordinator, home, commits ? TX_DECIDE : 0);
+}
+
+const char *plan_commands(struct coordinator *coordinator, struct span commands, struct span watched)
+{
+    struct survey found = {0};
+    plan_clear(coordinator);
+    const char *error = survey(coordinator, commands, watched, &found);
+    if (error == NULL && coordinator->party_count == 0)
+        error = plan_involve(coordinator, 0);
+    if (error != NULL)
+        return error;
+    uint32_t host = found.travels ? host_party(coordinator) : last_party(coordinator);
+    bool whole = coordinator->depth == 0;
+    uint32_t home = coordinator_has_token(coordinator) ? home_of_token(coordinator, &found, host) : host;
+    if (home != host && found.wraps)
+        return "CROSSGROUP under ONCE, a transaction with GUARD cannot watch a key of a group that is older than those "
+               "of its commands; nothing was executed";
+    if (!deal(coordinator, commands, watched, found.travels ? &coordinator->parties[host] : NULL) ||
+        (coordinator_has_token(coordinator) &&
+         !once_identify(coordinator, commands, commands_span(coordinator, &found))))
+        return no_memory;
+    add_moves(coordinator, &found, whole, host, home);
+    if (coordinator->id.node == 0)
+        coordinator->home = whole ? home : coordinator->moves[0].party;
+    return NULL;
+}
+
+const char *plan_stage(struct coordinator *coordinator, struct span commands, struct span watched, bool commits)
+{
+    struct survey found = {0};
+    const char *error = survey(coordinator, commands, watched, &found);
+    if (error != NULL)
+        return error;
+    uint32_t last = last_party(coordinator);
+    bool has_token = coordinator_has_token(coordinator), first = coordinator->id.node == 0;
+    found.command_parties = coordinator->stages.command_parties;
+    if (first)
+        coordinator->home = has_token ? home_of_token(coordinator, &found, last) : last;
+    if (!deal(coordinator, commands, watched, found.travels ? &coordinator->parties[last] : NULL) ||
+        (first && has_token &&
+         !once_identify(coordinator, buffer_span(&coordinator->stages.commands), commands_span(coordinator, &found))))
+        return no_memory;
+    add_moves(coordinator, &found, commits, last, commits ? coordinator->home : last);
+    return NULL;
+}
+
+const char *plan_enlist(struct coordinator *coordinator, uint32_t outsider)
+{
+    uint32_t place = 0;
+    plan_clear(coordinator);
+    while (place < coordinator->outsider_count && coordinator->outsiders[place] != outsider)
+        place++;
+    if (place == TX_OUTSIDERS_MAX)
+        return "ERR a transaction has at most 8 outside participants";
+    if (coordinator->id.node == 0) {
+        const char *error = plan_involve(coordinator, 0);
+        if (error != NULL)
+            return error;
+        coordinator->home = (uint32_t)(plan_party_in(coordinator, 0) - coordinator->parties);
+    }
+    coordinator->outsiders[place] = coordinator->enlisted = outsider;
+    coordinator->outsider_count += place == coordinator->outsider_count;
+    add(coordinator, coordinator->home, 0);
+    return NULL;
+}
+
+void plan_commit(struct coordinator *coordinator)
+{
+    plan_clear(coordinator);
+    for (uint32_t i = 0; i < coordinator->party_count; i++)
+        if (coordinator->parties[i].joined && i != coordinator->home)
+            add(coordinator, i, TX_PREPARE);
+    add(coordinator, coordinator->home, TX_DECIDE);
+    if (coordinator->outsider_count > 0)
+        add(coordinator, coordinator->home, MOVE_TOLD);
+}
