@@ -106,6 +106,9 @@ struct event_start {
     uint64_t position; /* the last one stored, 0 if none; the next STORE gets the one after it */
     int64_t doubt_ns;  /* not 0: the last write cannot be read, and may have been durable. For so long the others may be
                           asked for what it held; then it counts as torn */
+    /* Not 0 if the member has run before in this incarnation, so that answers to its former questions may still come.
+     * It is above all numbers that those questions had. */
+    uint64_t numbers_from;
 };
 
 struct event_stored {

@@ -195,8 +195,10 @@ static void put_event(struct recorder *recorder, const struct protocol *protocol
         put_u8(recorder, (uint8_t)event->start.kind);
         put_u64(recorder, event->start.incarnation);
         put_u64(recorder, event->start.position);
-        if (event->start.doubt_ns != 0)
+        if (event->start.doubt_ns != 0 || event->start.numbers_from != 0)
             put_i64(recorder, event->start.doubt_ns);
+        if (event->start.numbers_from != 0)
+            put_u64(recorder, event->start.numbers_from);
         break;
     case EVENT_STORED:
         put_u64(recorder, event->stored.position);

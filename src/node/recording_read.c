@@ -253,6 +253,8 @@ static bool take_event(struct reader *reader, struct recording_step *out)
         event->start.position = take_u64(reader);
         if (reader->rest.size > RECORDING_STEP_END)
             event->start.doubt_ns = take_i64(reader);
+        if (reader->rest.size > RECORDING_STEP_END)
+            event->start.numbers_from = take_u64(reader);
         return true;
     case EVENT_STORED:
         event->stored.position = take_u64(reader);

@@ -234,7 +234,8 @@ void paxos_start(struct paxos *self, const struct event *event, struct effects *
 {
     const struct event_start *start = &event->start;
     self->started = true;
-    self->incarnation = start->incarnation;
+    self->incarnation = start->incarnation + start->numbers_from; /* it only serves as a nonce */
+    self->reads.last_number = start->numbers_from;
     self->disk.written = self->disk.stored = start->position;
     /* First of all, before any other record, it is stored that promises may be lost: that must survive a crash now. */
     self->state_dirty = self->restore_untold.either; /* from here on records follow one another again */

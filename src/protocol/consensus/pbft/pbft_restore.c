@@ -132,12 +132,13 @@ void pbft_start(struct pbft *self, const struct event *event, struct effects *ou
     self->started = true;
     self->busy_ns = self->now_ns;
     self->incarnation = start->incarnation;
+    self->barrier = start->numbers_from;
     self->last_position = self->stored_position = start->position;
     bool forgot = self->forgot || self->part_lost || start->kind == START_AMNESIAC;
     self->forgot = false;
     if (forgot && !pbft_ablated(self, PBFT_ABLATION_VOTE_FORGOTTEN)) {
         slots_clear(self); /* a part of what was promised is of no use */
-        pbft_forget(self, hash_mix(self->seed, start->incarnation));
+        pbft_forget(self, hash_mix(self->seed, start->incarnation + start->numbers_from));
     }
     if (!forgot)
         commit_learned(self);

@@ -255,7 +255,8 @@ void raft_start(struct raft *self, const struct event *event, struct effects *ou
 {
     const struct event_start *start = &event->start;
     self->started = true;
-    self->incarnation = start->incarnation;
+    self->incarnation = start->incarnation + start->numbers_from; /* it only serves as a nonce */
+    self->reads.last_number = start->numbers_from;
     self->disk.written = self->disk.stored = start->position;
     if (self->log.base_index > self->restore_index) { /* the checkpoint that the log follows is gone */
         raft_log_reset(&self->log, self->restore_index, self->restore_term, self->restore_time_ns);
