@@ -22,7 +22,6 @@ enum step { TO_LOOK, LOOKING, TO_TAKE, TAKING, TO_WATCH, WATCHING };
 
 struct span_wait {
     struct connection *connection;
-    struct span_wait *next, *previous;
     struct span_words words;
     enum step step;
     uint32_t sequence;
@@ -35,13 +34,16 @@ struct span_wait {
     int64_t step_ns, deadline_ns;
 };
 
+static void resume(struct connection *connection);
+static const struct parking waiting = {.reason = PARK_SPAN_WAIT, .resume = resume};
+
 /* The answers of the asks that are under way no longer count. */
 static void go_to(struct span_wait *wait, enum step step)
 {
     wait->step = step;
     wait->step_ns = 0;
     wait->round++;
-    wait->connection->front->span_waits.due_ns = 0;
+    park(wait->connection, &waiting, PARK_AT_ONCE);
 }
 
 static void look_again_later(struct span_wait *wait)
@@ -56,14 +58,10 @@ static void look_again_later(struct span_wait *wait)
 static bool begin(struct connection *connection, struct span command)
 {
     struct front *front = connection->front;
-    struct span_waits *all = &front->span_waits;
     struct span_wait *wait = connection->span_wait = heap_alloc_zero(front->heap, sizeof *wait);
     if (wait == NULL)
         return false;
-    *wait = (struct span_wait){
-        .connection = connection, .previous = all->last, .sequence = connection->head, .checked = connection->held};
-    *(all->last != NULL ? &all->last->next : &all->first) = wait;
-    all->last = wait;
+    *wait = (struct span_wait){.connection = connection, .sequence = connection->head, .checked = connection->held};
     if (!span_words_read(&wait->words, front->heap, command)) {
         span_wait_free(connection);
         return false;
@@ -123,11 +121,9 @@ bool span_wait_adopt(struct connection *connection, struct span refusal)
 void span_wait_free(struct connection *connection)
 {
     struct span_wait *wait = connection->span_wait;
-    struct span_waits *all = &connection->front->span_waits;
     if (wait == NULL)
         return;
-    *(wait->previous != NULL ? &wait->previous->next : &all->first) = wait->next;
-    *(wait->next != NULL ? &wait->next->previous : &all->last) = wait->previous;
+    unpark(connection, PARK_SPAN_WAIT);
     span_words_free(&wait->words);
     heap_free(connection->front->heap, wait);
     connection->span_wait = NULL;
@@ -409,34 +405,18 @@ static bool may_go_on(struct span_wait *wait)
     return false;
 }
 
-static void note_due(struct front *front, int64_t due_ns)
+static void resume(struct connection *connection)
 {
-    if (due_ns < front->span_waits.due_ns)
-        front->span_waits.due_ns = due_ns;
-}
-
-void span_wait_turn(struct front *front)
-{
-    if (front->span_waits.first == NULL || (front->span_waits.due_ns > front->now_ns && !front->handover.leaves))
+    struct span_wait *wait = connection->span_wait;
+    park(connection, &waiting, PARK_FOR_EVER);
+    if (!may_go_on(wait))
         return;
-    front->span_waits.due_ns = INT64_MAX;
-    for (struct span_wait *wait = front->span_waits.first, *next; wait != NULL; wait = next) {
-        next = wait->next;
-        if (!may_go_on(wait))
-            continue;
-        if (has_tried(wait))
-            note_due(front, wait->deadline_ns);
-        if (wait->step_ns > front->now_ns)
-            note_due(front, wait->step_ns);
-        else if (wait->step == TO_LOOK || wait->step == TO_WATCH)
-            ask_about_all(wait, wait->step == TO_LOOK ? LOOKING : WATCHING);
-        else if (wait->step == TO_TAKE)
-            take(wait);
-    }
-}
-
-int64_t span_wait_next_ns(const struct front *front)
-{
-    const struct span_waits *all = &front->span_waits;
-    return all->first == NULL ? INT64_MAX : all->due_ns > front->now_ns ? all->due_ns : front->now_ns;
+    if (has_tried(wait))
+        park_hasten(connection, PARK_SPAN_WAIT, wait->deadline_ns);
+    if (wait->step_ns > connection->front->now_ns)
+        park_hasten(connection, PARK_SPAN_WAIT, wait->step_ns);
+    else if (wait->step == TO_LOOK || wait->step == TO_WATCH)
+        ask_about_all(wait, wait->step == TO_LOOK ? LOOKING : WATCHING);
+    else if (wait->step == TO_TAKE)
+        take(wait);
 }

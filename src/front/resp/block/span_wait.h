@@ -30,7 +30,5 @@ const char *span_wait_error_for(struct front *front, struct span encoded, const 
 /* CLIENT UNBLOCK. False: it may be taking something right now, so ask again in a moment. */
 bool span_wait_unblock(struct connection *connection, bool error);
 void span_wait_free(struct connection *connection);
-void span_wait_turn(struct front *front);
-int64_t span_wait_next_ns(const struct front *front);
 
 #endif

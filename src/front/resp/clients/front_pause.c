@@ -1,4 +1,4 @@
-/* Commands that wait for a time, unconsumed in their connection's input; CLIENT PAUSE and UNPAUSE.
+/* CLIENT PAUSE and UNPAUSE.
  *
  * A pause holds the clients of this node. Those of other nodes go on, and so do expiry and eviction, which are the
  * group's. */
@@ -8,25 +8,10 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
 
-enum front_outcome front_postpone(struct connection *connection, int64_t until_ns)
-{
-    struct front *front = connection->front;
-    if (front->queues[LIST_POSTPONED].first == NULL || until_ns < front->wake_ns)
-        front->wake_ns = until_ns;
-    connection_list_add(connection, LIST_POSTPONED);
-    return front_stall(connection, STALL_TIME);
-}
-
 void front_pause_turn(struct front *front)
 {
     if (front->writes_paused_ns <= front->now_ns)
         front->writes_paused_ns = 0;
-    if (front->wake_ns > front->now_ns)
-        return;
-    for (struct connection *connection; (connection = connection_list_take(front, LIST_POSTPONED)) != NULL;) {
-        connection->active_ns = front->now_ns;
-        connection_list_add(connection, LIST_RUNNABLE); /* who is too early is postponed again */
-    }
 }
 
 static bool declares_no_writes(struct front *front, uint16_t op, struct span script)
@@ -99,6 +84,6 @@ void front_client_unpause(struct front_call *call, struct buffer *reply)
 {
     struct front *front = call->front;
     front->all_paused_ns = front->writes_paused_ns = 0;
-    front->wake_ns = front->now_ns;
+    park_wake_all(front, PARK_TIME);
     (void)reply_simple(reply, "OK");
 }

@@ -88,6 +88,35 @@ enum front_outcome front_stall(struct connection *connection, enum stall stall)
     return FRONT_STALL;
 }
 
+/* A command that is tried too early is parked again. */
+static void try_command_again(struct connection *connection)
+{
+    unpark(connection, connection->parked[PARKED_COMMAND].parking->reason);
+    connection->active_ns = connection->front->now_ns; /* it was not idle while it waited */
+    connection_list_add(connection, LIST_RUNNABLE);
+}
+
+enum front_outcome front_postpone(struct connection *connection, int64_t until_ns)
+{
+    static const struct parking postponed = {.reason = PARK_TIME, .resume = try_command_again};
+    park(connection, &postponed, until_ns);
+    return front_stall(connection, STALL_TIME);
+}
+
+/* When one has waited in vain, the others may no longer have to. */
+static void try_all_that_await_users(struct connection *first_due)
+{
+    for (struct connection *connection; (connection = park_first(first_due->front, PARK_USERS)) != NULL;)
+        try_command_again(connection);
+}
+
+void front_await_users(struct connection *connection, int64_t until_ns)
+{
+    static const struct parking for_users = {.reason = PARK_USERS, .resume = try_all_that_await_users};
+    park(connection, &for_users, until_ns);
+    (void)front_stall(connection, STALL_USERS);
+}
+
 void front_unstall(struct connection *connection)
 {
     bool free = false;
@@ -454,8 +483,6 @@ void connection_break(struct connection *connection)
         return;
     connection->broken = true;
     connection->ending = true;
-    if (connection->span_wait != NULL)
-        connection->front->span_waits.due_ns = 0;
     front_untie(connection);
     buffer_free(&connection->output);
     connection->output_sent = connection->share.owed = 0;
@@ -465,8 +492,7 @@ void connection_break(struct connection *connection)
     front_wait_free(connection);
     connection_list_remove(connection, LIST_RUNNABLE);
     connection_list_remove(connection, LIST_ROOM);
-    connection_list_remove(connection, LIST_POSTPONED);
-    connection_list_remove(connection, LIST_USERS);
+    park_abandon(connection);
     rights_bind(connection, &connection->front->rights.nobody);
     if (!connection->gone)
         connection_list_add(connection, LIST_READY);
@@ -481,8 +507,7 @@ void connection_break_slow(struct connection *connection)
 void connection_end(struct connection *connection)
 {
     connection->ending = true;
-    if (connection->span_wait != NULL)
-        connection->front->span_waits.due_ns = 0;
+    park_hasten(connection, PARK_SPAN_WAIT, PARK_AT_ONCE);
     if (connection->held || connection->blocks)
         front_untie(connection);
     if (connection_unanswered(connection) == 0)

@@ -16,6 +16,7 @@
 #include "front/resp/core/front.h"
 #include "front/resp/memory/front_growth.h"
 #include "front/resp/core/front_reserve.h"
+#include "front/resp/core/park.h"
 #include "front/resp/core/resp_parser.h"
 
 enum slot_kind {
@@ -61,12 +62,6 @@ enum connection_list {
     LIST_RESUMED,   /* may be read again, which the host does not know yet */
     LIST_RUNNABLE,  /* was stopped by its own unanswered requests and can go on */
     LIST_ROOM,      /* stopped because the node's window is full, or until its update is admitted */
-    LIST_WAITING,   /* in WAIT */
-    LIST_POSTPONED, /* stopped until some time (front_pause.c) */
-    LIST_TRIED,     /* has trials that failed (front_trial.h) */
-    LIST_DEFERRED,  /* has deferred requests, and none with the node (tx/defer.c) */
-    LIST_BATCHED,   /* has a stretch that waits for the next batch (tx/batch.c) */
-    LIST_USERS,     /* stopped until the cluster has told its users (rights/rights_learn.c) */
     LIST_MEMORY,    /* waits for space in the reserve (front_reserve.h) */
     /* For listen/listen_order.c: */
     LIST_STALLED,     /* has stopped, or got input while it stood, since that was last searched for subscriptions */
@@ -143,10 +138,8 @@ struct wait {
     uint32_t group;
     uint64_t index;
     int64_t deadline_ns; /* INT64_MAX: none */
-    int64_t poll_ns;     /* when to ask again */
     int64_t pause_ns;    /* between the last two questions */
     bool with_local;     /* WAITAOF */
-    bool asked;          /* a count is under way */
 };
 
 enum lack {
@@ -223,6 +216,7 @@ struct connection {
     bool of_route : 1;    /* it has no socket, and the host does not know it (routes/routes.h) */
 
     bool counts_as_waiting : 1; /* share.held is part of reserve.waiting */
+    bool has_failed_trials : 1; /* they are in their slots (front_trial.h) */
     bool asked_sentinel : 1;    /* it has sent SENTINEL */
 
     bool head_awaited; /* the request before the deferred ones has had its turn */
@@ -262,6 +256,7 @@ struct connection {
     uint64_t bytes_at_last_key; /* with LACKS_HINT: bytes_in at its last command that had a key, */
     int64_t hinted_ns;          /* and the change among the nodes for which it last got a hint */
     struct connection_link links[LIST_SUBSCRIBING];
+    struct parked parked[PARKED_PLACES];
     struct login login;
 };
 

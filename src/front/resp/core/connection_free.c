@@ -14,6 +14,7 @@ void connection_free(struct connection *connection)
     tx_abandon(connection);
     for (int list = 0; list < LIST_COUNT; list++)
         connection_list_remove(connection, (enum connection_list)list);
+    park_abandon(connection);
     connection_drop_early(connection);
     reserve_release_all(connection);
     front_multi_free(connection);

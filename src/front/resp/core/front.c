@@ -3,9 +3,9 @@
  * A connection stops parsing (it *stalls*) when its next command must wait: for its own unanswered requests, or for
  * room in the node's window. What was received of it is kept, the host is asked not to read more, and a connection that
  * can go on is in one of two lists, which front_turn works off: RUNNABLE, whose own answers have come, and ROOM, in the
- * order in which they found the window full. Nothing here waits, and nothing looks at all connections but the commands
- * that list them; the sweep that finds idle ones looks at a few a turn. */
-#include "front/resp/block/span_wait.h"
+ * order in which they found the window full. What waits for a time, or must be submitted again, is parked (park.h).
+ * Nothing here waits, and nothing looks at all connections but the commands that list them; the sweep that finds idle
+ * ones looks at a few a turn. */
 #include "front/resp/core/front.h"
 
 #include <stdio.h>
@@ -18,7 +18,6 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/settings/cluster_settings.h"
 #include "front/resp/topics/topics.h"
-#include "front/resp/core/front_trial.h"
 #include "front/resp/members/membership.h"
 #include "front/resp/routes/routes.h"
 #include "front/resp/sentinel/sentinel.h"
@@ -92,6 +91,7 @@ struct front *front_create(struct heap *heap, struct node *node, const struct fr
         return NULL;
     }
     front->local_reads = (struct local_reads){.at_gateway = route_is_gateway(&front->access), .due_ns = INT64_MAX};
+    park_init(front);
     reserve_init(front);
     front_stats_init(front);
     listening_init(front);
@@ -234,6 +234,7 @@ void front_disconnected(struct front *front, struct connection *connection)
     front_multi_free(connection);
     for (int list = 0; list < LIST_COUNT; list++)
         connection_list_remove(connection, (enum connection_list)list);
+    park_abandon(connection);
     front->counters.clients--;
     if (connection->pending == 0)
         errand_release(connection);
@@ -273,12 +274,8 @@ static void resume_all(struct front *front)
 {
     struct connection *connection;
     resume_with_room(front);
-    while ((connection = connection_list_take(front, LIST_RUNNABLE)) != NULL) {
-        if (connection->gone && connection->errand != NULL && connection->errand->alone != NULL)
-            errand_go_on_alone(connection);
-        else
-            front_resume(connection);
-    }
+    while ((connection = connection_list_take(front, LIST_RUNNABLE)) != NULL)
+        front_resume(connection);
 }
 
 static void resume_with_memory(struct connection *connection)
@@ -340,7 +337,6 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     if (front->audit.scripted != 0)
         audit_claim(front, NULL, NULL);
     rights_turn(front);
-    front_wait_turn(front);
     front_upkeep_turn(front);
     front_leaving_turn(front);
     if (now_ns >= front->sentinel_ns)
@@ -349,14 +345,11 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     front_latency_turn(front);
     if (front->handover.arrives)
         handover_arrive_turn(front);
-    trials_turn(front);
     reserve_turn(front, resume_with_memory);
     ask_turn(&front->access);
     if (now_ns >= front->local_reads.due_ns)
         freshness_turn(front);
-    span_wait_turn(front);
-    defer_turn(front);
-    batch_turn(front);
+    park_turn(front);
     tx_turn(front, requested || front->access.handed_in);
     outside_turn(front);
     resume_all(front);
@@ -378,17 +371,11 @@ int64_t front_next_timer_ns(const struct front *front)
         return front->now_ns; /* its answers have left since the turn */
     if (listen_keys_over(front))
         return front->now_ns;
-    int64_t next = front_wait_next_ns(front);
+    int64_t next = park_next_ns(front);
     if (ask_next_ns(&front->access) < next)
         next = ask_next_ns(&front->access);
     if (front->local_reads.due_ns < next)
         next = front->local_reads.due_ns;
-    if (defer_next_ns(front) < next)
-        next = defer_next_ns(front);
-    if (batch_next_ns(front) < next)
-        next = batch_next_ns(front);
-    if (span_wait_next_ns(front) < next)
-        next = span_wait_next_ns(front);
     if (front->listening.flow_until_ns > 0 && front->listening.flow_until_ns < next)
         next = front->listening.flow_until_ns;
     if (reserve_next_ns(front) < next)
@@ -405,8 +392,6 @@ int64_t front_next_timer_ns(const struct front *front)
         next = cluster_settings_next_ns(front);
     if (rights_next_ns(front) < next)
         next = rights_next_ns(front);
-    if (front->queues[LIST_POSTPONED].first != NULL && front->wake_ns < next)
-        next = front->wake_ns;
     if (front->handover.patience_ns != 0 && front->handover.patience_ns < next)
         next = front->handover.patience_ns;
     if (front->access.leaving.count > 0 && front->leaving_look_ns < next)

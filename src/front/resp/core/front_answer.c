@@ -201,6 +201,15 @@ static void track_awaited_streams(struct connection *connection, const struct sl
         listen_track(connection, key);
 }
 
+/* Deferred requests are submitted again before failed trials, which are behind them. */
+static inline void park_the_rest(struct connection *connection)
+{
+    if (connection->deferred > 0)
+        defer_go_on(connection);
+    else if (connection->has_failed_trials)
+        trials_go_on(connection);
+}
+
 void front_answer(void *context, uint64_t cookie, const struct answer *answer)
 {
     struct front *front = context;
@@ -222,8 +231,10 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
                                   : NULL;
     struct answer amended;
     if (slot != NULL && connection->errand == NULL && slot->kind != SLOT_WAIT) {
-        if (connection->caller.trials > 0 && slot->kind == SLOT_READ && trial_failed(connection, sequence, answer))
+        if (connection->caller.trials > 0 && slot->kind == SLOT_READ && trial_failed(connection, sequence, answer)) {
+            park_the_rest(connection);
             return;
+        }
         if ((slot->bytes != NULL || slot->awaits || connection->deferred > 0 || await_is_deferred(answer->bytes)) &&
             defer_hears(connection, sequence, answer))
             return;
@@ -236,8 +247,7 @@ void front_answer(void *context, uint64_t cookie, const struct answer *answer)
             errand_release(connection);
         return;
     }
-    if (connection->deferred > 0)
-        defer_go_on(connection);
+    park_the_rest(connection);
     if (slot == NULL)
         return; /* a count for a WAIT that has timed out */
     if (slot->kind == SLOT_WAIT) {

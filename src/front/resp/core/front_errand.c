@@ -125,20 +125,30 @@ bool errand_send(struct connection *connection)
     return true;
 }
 
-void errand_release(struct connection *connection)
+static void go_on_alone(struct connection *connection)
 {
-    if (connection->errand != NULL && connection->errand->alone != NULL)
-        connection_list_add(connection, LIST_RUNNABLE); /* nothing may be handed in while the node answers */
-    else
-        connection_free(connection);
-}
-
-void errand_go_on_alone(struct connection *connection)
-{
+    unpark(connection, PARK_ERRAND);
     if (connection->errand->alone(connection))
         return;
     connection->errand->alone = NULL;
     if (connection->pending == 0)
+        connection_free(connection);
+}
+
+void errand_postpone(struct connection *connection, int64_t until_ns)
+{
+    static const struct parking alone = {.reason = PARK_ERRAND, .resume = go_on_alone};
+    if (connection->gone)
+        park(connection, &alone, until_ns);
+    else
+        (void)front_postpone(connection, until_ns);
+}
+
+void errand_release(struct connection *connection)
+{
+    if (connection->errand != NULL && connection->errand->alone != NULL)
+        errand_postpone(connection, PARK_AT_ONCE);
+    else
         connection_free(connection);
 }
 

@@ -64,7 +64,7 @@ void errand_free(struct connection *connection);
 bool errand_send(struct connection *connection);
 /* The client is gone, and the node has answered everything. Frees the connection, unless its errand goes on alone. */
 void errand_release(struct connection *connection);
-/* The turn of such a connection. */
-void errand_go_on_alone(struct connection *connection);
+/* The errand goes on at that time, with or without its client. */
+void errand_postpone(struct connection *connection, int64_t until_ns);
 
 #endif

@@ -5,6 +5,7 @@
  *     front_receive.c      from bytes to commands
  *     connection.c         lists, slots, answers in order, output
  *     connection_free.c    what each feature holds of a connection that has ended
+ *     park.c               requests that wait for a time, or to be submitted again
  *     front_preview.c      what other threads can do for a command
  *     front_resolve.c      a parsed command: its line of the table, its arity
  *     front_absent.c       the reason, if lockstep leaves it out
@@ -186,12 +187,6 @@ struct running_routes {
     bool link_has_news;
 };
 
-/* Blocking commands over several shards, the oldest first (block/span_wait.h). */
-struct span_waits {
-    struct span_wait *first, *last;
-    int64_t due_ns; /* none of them has anything to do before then */
-};
-
 /* What became of a command. */
 enum front_outcome {
     FRONT_DONE,  /* it has its answer or its slot */
@@ -224,6 +219,7 @@ struct front {
     front_journal *journal;
     void *journal_context;
     struct connection_queue queues[LIST_COUNT];
+    struct park_queues parked;
 
     uint16_t memory_flags;     /* enum kv_flag */
     bool full;                 /* there is more data than memory_bytes_max: as of the last turn */
@@ -245,7 +241,6 @@ struct front {
     struct probes probes;
     struct member_intent intent;
     int64_t writes_paused_ns, all_paused_ns; /* until then; the first is never the earlier, and 0 without a pause */
-    int64_t wake_ns;                         /* of the earliest in LIST_POSTPONED */
     struct reserve reserve;
     struct listening listening;
     struct rights rights;
@@ -262,7 +257,6 @@ struct front {
     int64_t sentinel_ns;       /* when it looks at the cluster next */
     struct coordinators coordinators;
     struct batches batches;
-    struct span_waits span_waits;
     struct running_routes routes;
     struct local_reads local_reads;
     struct outside *outside; /* tx/outside.c; NULL: there are no participants */
@@ -366,6 +360,10 @@ void front_shrink_scratch(struct front *front);
 void front_resume(struct connection *connection);
 /* Stops the connection's stream for that reason. */
 enum front_outcome front_stall(struct connection *connection, enum stall stall);
+/* Parks the command, which is tried again at that time, or earlier. */
+enum front_outcome front_postpone(struct connection *connection, int64_t until_ns);
+/* The same, and park_wake_all(PARK_USERS) ends the wait. */
+void front_await_users(struct connection *connection, int64_t until_ns);
 
 /* front_stats.c */
 /* May work for long by itself, so that its end is worth a look at the clock. */
@@ -590,14 +588,10 @@ front_plain front_wait_in_transaction;
 void front_wait_answer(struct connection *connection, uint32_t sequence, const struct answer *answer);
 /* False: it is not in WAIT. */
 bool front_wait_unblock(struct connection *connection, bool error);
-void front_wait_turn(struct front *front);
-int64_t front_wait_next_ns(const struct front *front);
 void front_wait_free(struct connection *connection);
 
 /* front_pause.c */
 front_plain front_client_pause, front_client_unpause;
-/* The command is tried again at that time, or earlier. */
-enum front_outcome front_postpone(struct connection *connection, int64_t until_ns);
 /* 0: no pause holds this command. */
 int64_t front_paused_until_ns(const struct front_call *call);
 void front_pause_turn(struct front *front);

@@ -46,7 +46,7 @@ bool trial_is_promising(const struct front_call *call, uint32_t group)
     if (front_encoded_size(&call->words, 1) > TRIAL_BYTES_MAX || !node_request_room(front->node, group, true))
         return false;
     if (connection->caller.trials > 0)
-        return connection->caller.group == group && !connection_is_in(connection, LIST_TRIED);
+        return connection->caller.group == group && !connection->has_failed_trials;
     bool futile = has_keyspace(front, group) && is_futile_here(call, group);
     connection->trial_rest = futile ? 0 : LOOK_REST;
     return futile;
@@ -73,7 +73,7 @@ bool trial_failed(struct connection *connection, uint32_t sequence, const struct
         return false;
     }
     connection->trial_rest = TRIAL_REST;
-    connection_list_add(connection, LIST_TRIED);
+    connection->has_failed_trials = true;
     return true;
 }
 
@@ -101,28 +101,31 @@ static void hand_in(struct connection *connection, uint32_t sequence)
     connection_answer(connection, sequence, span_string(error));
 }
 
-/* False: some must wait, for requests that are still out or for room. */
-static bool hand_in_all(struct connection *connection)
+static bool lacks_room(const struct connection *connection)
 {
-    if (connection->pending > 0 || connection->deferred > 0)
-        return false;
-    for (uint32_t at = connection->head; connection->caller.trials > 0 && !connection->broken; at++) {
-        const struct slot *slot = connection_slot(connection, at);
-        if (!node_request_room(connection->front->node, connection->caller.group, false))
-            return false;
-        if (slot->kind == SLOT_READ && !slot->answered)
-            hand_in(connection, at);
-    }
-    return true;
+    return !node_request_room(connection->front->node, connection->caller.group, false);
 }
 
-void trials_turn(struct front *front)
+/* Those that find no room are parked again when the others are answered. */
+static void hand_in_all(struct connection *connection)
 {
-    for (struct connection *at = front->queues[LIST_TRIED].first, *next; at != NULL; at = next) {
-        next = at->links[LIST_TRIED].next;
-        if (!hand_in_all(at))
-            continue;
-        connection_list_remove(at, LIST_TRIED);
-        front_unstall(at);
+    for (uint32_t at = connection->head; connection->caller.trials > 0 && !connection->broken; at++) {
+        const struct slot *slot = connection_slot(connection, at);
+        if (lacks_room(connection))
+            return;
+        if (slot->kind == SLOT_READ && !slot->answered)
+            hand_in(connection, at);
+        if (connection->pending > 0)
+            unpark(connection, PARK_TRIALS);
     }
+    unpark(connection, PARK_TRIALS);
+    connection->has_failed_trials = false;
+    front_unstall(connection);
+}
+
+void trials_go_on(struct connection *connection)
+{
+    static const struct parking failed = {.reason = PARK_TRIALS, .resume = hand_in_all, .is_held_up = lacks_room};
+    if (connection->pending == 0 && !connection->broken)
+        park(connection, &failed, PARK_AT_ONCE);
 }

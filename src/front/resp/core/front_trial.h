@@ -18,7 +18,7 @@ enum { TRIAL_REST = 32 };
 bool trial_is_promising(const struct front_call *call, uint32_t group);
 /* Hears the node's answer to a trial. True: it is not for the client. */
 bool trial_failed(struct connection *connection, uint32_t sequence, const struct answer *answer);
-/* Hands failed ones in as updates, as far as there is room. */
-void trials_turn(struct front *front);
+/* After any answer to a connection that has failed trials, and no deferred requests. */
+void trials_go_on(struct connection *connection);
 
 #endif

@@ -8,6 +8,7 @@
 void handover_leave(struct front *front)
 {
     front->handover.leaves = true;
+    park_wake_all(front, PARK_SPAN_WAIT);
 }
 
 bool handover_rests(const struct front *front)

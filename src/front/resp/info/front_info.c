@@ -79,13 +79,7 @@ static bool section_server_for(const struct connection *connection, struct buffe
 
 static void section_clients(struct front *front, struct buffer *out)
 {
-    uint32_t waiting = front_held_count(front);
-    for (const struct connection *at = front->queues[LIST_WAITING].first; at != NULL;
-         at = at->links[LIST_WAITING].next)
-        waiting++;
-    for (const struct connection *at = front->queues[LIST_POSTPONED].first; at != NULL;
-         at = at->links[LIST_POSTPONED].next)
-        waiting++;
+    uint32_t waiting = front_held_count(front) + front->parked.of[PARK_WAIT].count + front->parked.of[PARK_TIME].count;
     front_print(out, "# Clients\r\nconnected_clients:%u\r\nmaxclients:%u\r\nblocked_clients:%u\r\n",
                 front->counters.clients, front->options.clients_max, waiting);
     listening_print_clients(front, out);

@@ -15,7 +15,7 @@ static const int64_t PAUSE_NS_MAX = 10 * NS_PER_MS; /* the pauses grow by a mill
 
 void front_wait_free(struct connection *connection)
 {
-    connection_list_remove(connection, LIST_WAITING);
+    unpark(connection, PARK_WAIT);
     heap_free(connection->front->heap, connection->wait);
     connection->wait = NULL;
 }
@@ -51,16 +51,27 @@ bool front_wait_unblock(struct connection *connection, bool error)
     return true;
 }
 
+static void resume(struct connection *connection);
+static const struct parking counting = {.reason = PARK_WAIT, .resume = resume};
+
 /* The node may answer before node_request_count returns; so nothing of the connection is used after it. */
 static void ask(struct connection *connection)
 {
     struct wait *wait = connection->wait;
-    wait->asked = true;
+    park(connection, &counting, wait->deadline_ns);
     connection->pending++;
     connection->front->access.handed_in = true;
     (void)node_reach_group(connection->front->node, wait->group); /* an unused remote member has been dropped */
     node_request_count(connection->front->node, wait->group, wait->index,
                        connection_cookie(connection, wait->sequence));
+}
+
+static void resume(struct connection *connection)
+{
+    if (connection->wait->deadline_ns <= connection->front->now_ns)
+        finish(connection, false);
+    else
+        ask(connection);
 }
 
 static enum front_outcome answer_now(struct connection *connection)
@@ -142,11 +153,9 @@ enum front_outcome front_wait(struct front_call *call)
         .group = connection->last_write_group,
         .index = connection->last_write_index,
         .deadline_ns = for_ever ? INT64_MAX : now_ns + timeout_ms * NS_PER_MS,
-        .poll_ns = INT64_MAX,
     };
     connection->wait = wait;
     connection->barrier = true;
-    connection_list_add(connection, LIST_WAITING);
     ask(connection);
     return FRONT_DONE;
 }
@@ -164,12 +173,11 @@ void front_wait_answer(struct connection *connection, uint32_t sequence, const s
     struct wait *wait = connection->wait;
     if (wait == NULL || wait->sequence != sequence)
         return; /* the connection is broken */
-    wait->asked = false;
     if (answer->kind == ANSWER_COUNT && answer->count > wait->seen + 1)
         wait->seen = answer->count - 1; /* the one that ordered it is no replica */
     if (wait->pause_ns < PAUSE_NS_MAX)
         wait->pause_ns += NS_PER_MS;
-    wait->poll_ns = connection->front->now_ns + wait->pause_ns;
+    park_hasten(connection, PARK_WAIT, connection->front->now_ns + wait->pause_ns);
     const struct directory *directory = node_directory(connection->front->node);
     bool dropped = wait->group != 0 && wait->group < directory->next_number && /* after a handover it may be behind */
                    directory_find_number(directory, wait->group) == NULL;
@@ -179,30 +187,4 @@ void front_wait_answer(struct connection *connection, uint32_t sequence, const s
         connection_end(connection); /* the commands behind it may rely on the copies */
         finish(connection, false);
     }
-}
-
-void front_wait_turn(struct front *front)
-{
-    struct connection *next;
-    for (struct connection *at = front->queues[LIST_WAITING].first; at != NULL; at = next) {
-        next = at->links[LIST_WAITING].next;
-        const struct wait *wait = at->wait;
-        if (wait->deadline_ns <= front->now_ns)
-            finish(at, false);
-        else if (!wait->asked && wait->poll_ns <= front->now_ns)
-            ask(at);
-    }
-}
-
-int64_t front_wait_next_ns(const struct front *front)
-{
-    int64_t next = INT64_MAX;
-    for (const struct connection *at = front->queues[LIST_WAITING].first; at != NULL;
-         at = at->links[LIST_WAITING].next) {
-        const struct wait *wait = at->wait;
-        int64_t due = wait->asked || wait->deadline_ns < wait->poll_ns ? wait->deadline_ns : wait->poll_ns;
-        if (due < next)
-            next = due;
-    }
-    return next;
 }

@@ -25,7 +25,7 @@ struct users_asking {
     bool loads;                    /* the one that is under way brings the named users */
     bool load_due;
     bool failed; /* the last one, or patience with it */
-    int64_t next_ns, wake_ns;
+    int64_t next_ns;
 };
 
 struct clients_memory {

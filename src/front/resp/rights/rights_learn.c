@@ -135,15 +135,6 @@ static bool read_answered(struct front *front, struct span answer)
     return true;
 }
 
-static void wake_all(struct front *front)
-{
-    front->rights.asking.wake_ns = INT64_MAX;
-    for (struct connection *connection; (connection = connection_list_take(front, LIST_USERS)) != NULL;) {
-        connection->active_ns = front->now_ns; /* it was not idle while it waited */
-        connection_list_add(connection, LIST_RUNNABLE);
-    }
-}
-
 static void answered(const struct ask *question, const struct answer *answer)
 {
     struct front *front = question->context;
@@ -158,7 +149,7 @@ static void answered(const struct ask *question, const struct answer *answer)
     if (!asking->failed && (asking->loads || asking->load_due))
         asking->wanted = asking->begun + 1;
     asking->next_ns = front->now_ns + (front->rights.users.confirmed ? POLL_NS : AGAIN_NS);
-    wake_all(front);
+    park_wake_all(front, PARK_USERS);
 }
 
 /* ---- asking ---- */
@@ -184,17 +175,6 @@ static void ask(struct front *front)
     buffer_free(&command);
 }
 
-/* The command is tried again at that time, or after the next answer. */
-static bool stall_until(struct connection *connection, int64_t until_ns)
-{
-    struct users_asking *asking = &connection->front->rights.asking;
-    if (until_ns < asking->wake_ns)
-        asking->wake_ns = until_ns;
-    connection_list_add(connection, LIST_USERS);
-    front_stall(connection, STALL_USERS);
-    return true;
-}
-
 bool rights_await(struct connection *connection, int64_t patience_ns)
 {
     struct front *front = connection->front;
@@ -213,12 +193,14 @@ bool rights_await(struct connection *connection, int64_t patience_ns)
         asking->failed |= patience_ns >= front->options.users_patience_ns;
         return false;
     }
-    return stall_until(connection, login->until_ns);
+    front_await_users(connection, login->until_ns);
+    return true;
 }
 
 bool rights_await_cluster(struct connection *connection)
 {
-    return stall_until(connection, connection->front->now_ns + POLL_NS);
+    front_await_users(connection, connection->front->now_ns + POLL_NS);
+    return true;
 }
 
 /* ---- each turn ---- */
@@ -244,8 +226,6 @@ void rights_turn(struct front *front)
     bool polls = !follows || !rights->users.confirmed || asking->failed || has_users_to_bring(front);
     if (asking->wanted > asking->begun || (polls && asking->next_ns <= front->now_ns && rights_cluster_answers(front)))
         ask(front);
-    if (asking->wake_ns <= front->now_ns)
-        wake_all(front);
     if (rights->keep_ns <= front->now_ns)
         keep(front);
 }
@@ -253,6 +233,6 @@ void rights_turn(struct front *front)
 int64_t rights_next_ns(const struct front *front)
 {
     const struct users_asking *asking = &front->rights.asking;
-    int64_t next_ns = asking->wake_ns < front->rights.keep_ns ? asking->wake_ns : front->rights.keep_ns;
+    int64_t next_ns = front->rights.keep_ns;
     return asking->next_ns > front->now_ns && asking->next_ns < next_ns ? asking->next_ns : next_ns;
 }

@@ -22,7 +22,6 @@ bool rights_init(struct front *front)
         .users.keeper = {front, rights_log_outside, limits_charge_outside, limits_take_outside, limits_count_outside},
         .users.confirmed = front->options.users_patience_ns == 0,
         .keep_ns = INT64_MAX,
-        .asking.wake_ns = INT64_MAX,
         .log_count_max = LOG_COUNT_USUAL,
     };
     buffer_init(&rights->users.table, front->heap);

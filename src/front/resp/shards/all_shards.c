@@ -142,7 +142,7 @@ static bool postpone(struct connection *connection)
     if (errand->until_ns == 0)
         errand->until_ns = now_ns + errand->patience_ns;
     if (now_ns < errand->until_ns)
-        (void)front_postpone(connection, now_ns + LOOK_AGAIN_NS);
+        errand_postpone(connection, now_ns + LOOK_AGAIN_NS);
     return now_ns < errand->until_ns;
 }
 

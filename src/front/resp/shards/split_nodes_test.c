@@ -316,7 +316,7 @@ static void a_setting_awaits_the_directory_when_its_client_leaves(void **state)
         pass(10);
     }
     bench->lose = is_of_directory_at_third;
-    for (int waits = 0; fronts[3]->queues[LIST_POSTPONED].first == NULL; waits++) {
+    for (int waits = 0; park_first(fronts[3], PARK_ERRAND) == NULL; waits++) {
         assert_true(waits < 500);
         pass(10);
     }

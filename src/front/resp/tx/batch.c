@@ -50,15 +50,13 @@ static uint32_t take_riders(struct connection *first)
                                                                          : BYTES_MAX;
     uint64_t bytes = size_of(first);
     uint32_t count = first->stretch;
-    for (struct connection *last = first, *next; (next = front->queues[LIST_BATCHED].first) != NULL;) {
-        if (!next->broken) {
-            bytes += size_of(next);
-            if (bytes > bytes_max || count + next->stretch > COMMANDS_MAX)
-                break;
-            count += next->stretch;
-            last = last->rider = next;
-        }
-        connection_list_remove(next, LIST_BATCHED);
+    for (struct connection *last = first, *next; (next = park_first(front, PARK_BATCH)) != NULL;) {
+        bytes += size_of(next);
+        if (bytes > bytes_max || count + next->stretch > COMMANDS_MAX)
+            break;
+        count += next->stretch;
+        last = last->rider = next;
+        unpark(next, PARK_BATCH);
     }
     return count;
 }
@@ -128,23 +126,29 @@ static void begin(struct connection *first)
     batches->awaited_until_ns = front->now_ns + TURN_MS * NS_PER_MS + travel_ns(first->coordinator);
 }
 
-int64_t batch_next_ns(const struct front *front)
+/* Until when the next batch must wait for the one that runs. */
+static int64_t next_batch_ns(const struct batches *batches)
 {
-    const struct batches *batches = &front->batches;
-    if (front->queues[LIST_BATCHED].first == NULL)
-        return INT64_MAX;
-    bool waits = batches->latest != NULL && front->now_ns < batches->cautious_until_ns &&
-                 front->now_ns < batches->awaited_until_ns;
-    return waits ? batches->awaited_until_ns : front->now_ns;
+    if (batches->latest == NULL)
+        return PARK_AT_ONCE;
+    return batches->cautious_until_ns < batches->awaited_until_ns ? batches->cautious_until_ns
+                                                                  : batches->awaited_until_ns;
 }
 
-void batch_turn(struct front *front)
+static void resume(struct connection *connection)
 {
-    while (batch_next_ns(front) <= front->now_ns) {
-        struct connection *first = connection_list_take(front, LIST_BATCHED);
-        if (!first->broken)
-            begin(first);
+    if (next_batch_ns(&connection->front->batches) > connection->front->now_ns) {
+        batch_await(connection);
+        return;
     }
+    unpark(connection, PARK_BATCH);
+    begin(connection);
+}
+
+void batch_await(struct connection *connection)
+{
+    static const struct parking ready = {.reason = PARK_BATCH, .resume = resume};
+    park(connection, &ready, next_batch_ns(&connection->front->batches));
 }
 
 void batch_note_conflict(const struct connection *first)
@@ -199,8 +203,10 @@ void batch_hear(struct connection *first, const struct answer *answer)
     bool committed = answer->kind == ANSWER_VALUE && answer->bytes.size > 0 && answer->bytes.data[0] == '*';
     struct span values = committed ? resp_elements(answer->bytes) : (struct span){0};
     uint32_t home = first->caller.group;
-    if (first->front->batches.latest == first)
+    if (first->front->batches.latest == first) {
         first->front->batches.latest = NULL;
+        park_wake_all(first->front, PARK_BATCH);
+    }
     first->pending++;
     for (struct connection *at = first, *next; at != NULL; at = next) {
         next = at->rider;

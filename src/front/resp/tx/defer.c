@@ -197,12 +197,6 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
     return true;
 }
 
-void defer_go_on(struct connection *connection)
-{
-    if (connection->pending == 0)
-        connection_list_add(connection, LIST_DEFERRED);
-}
-
 /* ---- handing in again ---- */
 
 static const char *hand_in_alone(struct connection *connection, uint32_t sequence, struct span command)
@@ -346,7 +340,7 @@ void defer_resume(struct connection *connection)
 {
     if (connection->pending > 0)
         return;
-    connection_list_remove(connection, LIST_DEFERRED);
+    unpark(connection, PARK_DEFERRED);
     if (node_request_room(connection->front->node, connection->caller.group, false))
         hand_in_some(connection);
     else
@@ -355,7 +349,7 @@ void defer_resume(struct connection *connection)
 
 static bool awaits_reader(const struct connection *connection)
 {
-    return connection->deferred > 0 && !connection->broken &&
+    return connection->deferred > 0 &&
            reserve_awaits_reader(connection, &connection->slots[connection->head & (connection->slot_capacity - 1)]);
 }
 
@@ -369,32 +363,24 @@ static void read_on(struct connection *connection)
     connection_list_add(connection, LIST_RESUMED);
 }
 
-static int64_t due_ns(const struct connection *connection)
+static bool is_held_up(const struct connection *connection)
 {
-    return connection->head_awaited ? 0 : connection->patience.again_ns;
+    return awaits_reader(connection) || !node_request_room(connection->front->node, connection->caller.group, false);
 }
 
-void defer_turn(struct front *front)
+static void resume(struct connection *connection)
 {
-    for (struct connection *at = front->queues[LIST_DEFERRED].first, *next; at != NULL; at = next) {
-        next = at->links[LIST_DEFERRED].next;
-        if (awaits_reader(at)) {
-            read_on(at);
-            continue;
-        }
-        if (!at->broken && (due_ns(at) > front->now_ns || !node_request_room(front->node, at->caller.group, false)))
-            continue;
-        connection_list_remove(at, LIST_DEFERRED);
-        hand_in_some(at);
+    if (!is_held_up(connection)) {
+        unpark(connection, PARK_DEFERRED);
+        hand_in_some(connection);
+    } else if (awaits_reader(connection)) {
+        read_on(connection);
     }
 }
 
-int64_t defer_next_ns(const struct front *front)
+void defer_go_on(struct connection *connection)
 {
-    int64_t next_ns = INT64_MAX;
-    for (const struct connection *at = front->queues[LIST_DEFERRED].first; at != NULL;
-         at = at->links[LIST_DEFERRED].next)
-        if (due_ns(at) < next_ns && node_request_room(front->node, at->caller.group, false) && !awaits_reader(at))
-            next_ns = due_ns(at);
-    return next_ns < front->now_ns ? front->now_ns : next_ns;
+    static const struct parking deferred = {.reason = PARK_DEFERRED, .resume = resume, .is_held_up = is_held_up};
+    if (connection->pending == 0 && !connection->broken)
+        park(connection, &deferred, connection->head_awaited ? PARK_AT_ONCE : connection->patience.again_ns);
 }

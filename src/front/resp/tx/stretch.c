@@ -31,7 +31,7 @@ bool stretch_suits(const struct command_spec *spec)
 /* A stretch that waits for its batch takes more commands, unless one that the front has answered lies in between. */
 static bool may_grow(const struct connection *connection)
 {
-    if (connection_is_in(connection, LIST_BATCHED) && connection->stretch != connection_unanswered(connection))
+    if (is_parked(connection, PARK_BATCH) && connection->stretch != connection_unanswered(connection))
         return false;
     return (connection->gathers || connection->deferred == 0) && connection->stretch < STRETCH_COMMANDS_MAX;
 }
@@ -109,10 +109,10 @@ enum stretch_way stretch_run(struct connection *connection)
         connection->leads--;
     if (pays && !scatters && connection->stretch == connection->deferred &&
         connection->stretch == connection_unanswered(connection)) {
-        connection_list_add(connection, LIST_BATCHED);
+        batch_await(connection);
         return STRETCH_BATCHED;
     }
-    connection_list_remove(connection, LIST_BATCHED);
+    unpark(connection, PARK_BATCH);
     connection->gathers = false;
     connection->stretch = 0;
     return scatters ? STRETCH_SCATTERED : STRETCH_IN_TURN;

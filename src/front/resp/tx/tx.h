@@ -30,8 +30,6 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
 void defer_go_on(struct connection *connection);
 /* The connection has waited for space in the reserve, and it is its turn. */
 void defer_resume(struct connection *connection);
-void defer_turn(struct front *front);
-int64_t defer_next_ns(const struct front *front);
 
 /* coordinator.c */
 /* `requested`: clients have handed something in since the last one. */
@@ -84,8 +82,8 @@ enum stretch_way {
 enum stretch_way stretch_run(struct connection *connection);
 
 /* batch.c */
-void batch_turn(struct front *front);
-int64_t batch_next_ns(const struct front *front);
+/* Parks a connection whose stretch is ready, until a batch takes it. */
+void batch_await(struct connection *connection);
 /* The batch that the connection has begun has to be repeated. */
 void batch_note_conflict(const struct connection *first);
 /* Takes the answer to the batch that the connection has begun. The connection may be freed by that. */

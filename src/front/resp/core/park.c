@@ -1,0 +1,136 @@
+/* The queues of parked requests (park.h). */
+#include "front/resp/core/park.h"
+
+#include "front/resp/core/front_internal.h"
+
+static int place_of(enum park_reason reason)
+{
+    return reason < PARK_WAIT ? PARKED_COMMAND : PARKED_REQUESTS;
+}
+
+static struct parked *parked_at(struct link *link)
+{
+    return LINK_OWNER(link, struct parked, link);
+}
+
+static struct connection *connection_of(struct parked *parked)
+{
+    return LINK_OWNER(parked - place_of(parked->parking->reason), struct connection, parked);
+}
+
+void park_init(struct front *front)
+{
+    for (struct park_queue *queue = front->parked.of; queue < front->parked.of + PARK_REASONS; queue++) {
+        list_init(&queue->list);
+        queue->due_ns = PARK_FOR_EVER;
+    }
+}
+
+bool is_parked(const struct connection *connection, enum park_reason reason)
+{
+    const struct parking *parking = connection->parked[place_of(reason)].parking;
+    return parking != NULL && parking->reason == reason;
+}
+
+void unpark(struct connection *connection, enum park_reason reason)
+{
+    struct park_queues *queues = &connection->front->parked;
+    struct parked *parked = &connection->parked[place_of(reason)];
+    if (!is_parked(connection, reason))
+        return;
+    if (queues->next == &parked->link)
+        queues->next = parked->link.next;
+    link_remove(&parked->link);
+    parked->parking = NULL;
+    if (--queues->of[reason].count == 0)
+        queues->of[reason].due_ns = PARK_FOR_EVER;
+}
+
+void park(struct connection *connection, const struct parking *parking, int64_t due_ns)
+{
+    struct park_queue *queue = &connection->front->parked.of[parking->reason];
+    struct parked *parked = &connection->parked[place_of(parking->reason)];
+    if (parked->parking != parking) {
+        if (parked->parking != NULL)
+            unpark(connection, parked->parking->reason);
+        parked->parking = parking;
+        list_append(&queue->list, &parked->link);
+        queue->count++;
+    }
+    parked->due_ns = due_ns;
+    if (due_ns < queue->due_ns)
+        queue->due_ns = due_ns;
+}
+
+void park_hasten(struct connection *connection, enum park_reason reason, int64_t due_ns)
+{
+    const struct parked *parked = &connection->parked[place_of(reason)];
+    if (is_parked(connection, reason) && due_ns < parked->due_ns)
+        park(connection, parked->parking, due_ns);
+}
+
+void park_wake_all(struct front *front, enum park_reason reason)
+{
+    struct park_queue *queue = &front->parked.of[reason];
+    for (struct link *at = queue->list.next; at != &queue->list; at = at->next)
+        parked_at(at)->due_ns = queue->due_ns = PARK_AT_ONCE;
+}
+
+void park_abandon(struct connection *connection)
+{
+    park_hasten(connection, PARK_SPAN_WAIT, PARK_AT_ONCE);
+    for (const struct parked *at = connection->parked; at < connection->parked + PARKED_PLACES; at++)
+        if (at->parking != NULL && at->parking->reason != PARK_SPAN_WAIT)
+            unpark(connection, at->parking->reason);
+}
+
+struct connection *park_first(const struct front *front, enum park_reason reason)
+{
+    const struct link *list = &front->parked.of[reason].list;
+    return list_is_empty(list) ? NULL : connection_of(parked_at(list->next));
+}
+
+static void resume_due(struct front *front, struct park_queue *queue)
+{
+    for (struct link *at = queue->list.next; at != &queue->list; at = front->parked.next) {
+        struct parked *parked = parked_at(at);
+        front->parked.next = at->next;
+        if (parked->due_ns <= front->now_ns)
+            parked->parking->resume(connection_of(parked));
+    }
+    queue->due_ns = PARK_FOR_EVER;
+    for (struct link *at = queue->list.next; at != &queue->list; at = at->next)
+        if (parked_at(at)->due_ns < queue->due_ns)
+            queue->due_ns = parked_at(at)->due_ns;
+}
+
+void park_turn(struct front *front)
+{
+    for (struct park_queue *queue = front->parked.of; queue < front->parked.of + PARK_REASONS; queue++)
+        if (queue->due_ns <= front->now_ns)
+            resume_due(front, queue);
+}
+
+/* Of a queue in which some are due already. */
+static int64_t next_ns_beside_held_up(const struct front *front, const struct park_queue *queue)
+{
+    int64_t next_ns = PARK_FOR_EVER;
+    for (struct link *at = queue->list.next; at != &queue->list; at = at->next) {
+        struct parked *parked = parked_at(at);
+        if (parked->due_ns > front->now_ns)
+            next_ns = parked->due_ns < next_ns ? parked->due_ns : next_ns;
+        else if (parked->parking->is_held_up == NULL || !parked->parking->is_held_up(connection_of(parked)))
+            return front->now_ns;
+    }
+    return next_ns;
+}
+
+int64_t park_next_ns(const struct front *front)
+{
+    int64_t next_ns = PARK_FOR_EVER;
+    for (const struct park_queue *queue = front->parked.of; queue < front->parked.of + PARK_REASONS; queue++) {
+        int64_t due_ns = queue->due_ns > front->now_ns ? queue->due_ns : next_ns_beside_held_up(front, queue);
+        next_ns = due_ns < next_ns ? due_ns : next_ns;
+    }
+    return next_ns;
+}
