@@ -12,6 +12,7 @@
 #include "base/time.h"
 #include "contract/command.h"
 #include "contract/protocol.h"
+#include "node/capabilities.h"
 #include "node/node_admission.h"
 #include "node/node_members.h"
 #include "node/node_tie.h"
@@ -74,6 +75,11 @@ bool node_reaches_remotely(const struct node *node, uint32_t group)
 {
     (void)node, (void)group;
     return false;
+}
+
+const struct node_capabilities *node_can(const struct node *node)
+{
+    return node_capabilities_for(&node->spec);
 }
 
 bool node_group_status(const struct node *node, uint32_t group, struct node_group_status *out)

@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "contract/command.h"
 #include "contract/level.h"
+#include "node/capabilities.h"
 #include "node/node_shards.h"
 #include "node/node_tie.h"
 #include "service/commands.h"
@@ -60,7 +61,7 @@ static void hear_level(const struct ask *ask, const struct answer *answer)
 
 /* A gateway does not see a group's level. If its cluster began below LEVEL_DISTANCE, it asks the group for the sake of
  * later attempts. LEVEL_REDIS_8 is the next level that has such a question. */
-static bool gateway_may_allow(struct access *access, uint32_t group)
+static bool is_known_to_allow(struct access *access, uint32_t group)
 {
     if (node_birth_level(access->node) >= LEVEL_DISTANCE || known_group_has_level(access, group, LEVEL_DISTANCE))
         return true;
@@ -83,8 +84,8 @@ static uint32_t deadlock_allowance_ms(struct access *access, uint32_t group)
         return 0;
     /* Only a group at LEVEL_SHARDS serves a node that does not host it. */
     bool allowed = !node_group_status(access->node, group, &status) ? node_reaches_remotely(access->node, group)
-                   : status.spec->served_by != NULL                 ? gateway_may_allow(access, group)
-                                                                    : status.level >= LEVEL_DISTANCE;
+                   : node_can(access->node)->see_levels             ? status.level >= LEVEL_DISTANCE
+                                                                    : is_known_to_allow(access, group);
     return allowed ? whole_ms(DEADLOCK_STEPS * travel_ns) : 0;
 }
 

@@ -2,6 +2,7 @@
 #include "access/known_group.h"
 
 #include "access/access.h"
+#include "node/capabilities.h"
 #include "node/node_shards.h"
 
 /* There are as many places as a node can host groups, so this frees one; if not, the last will be learnt again. */
@@ -59,7 +60,7 @@ bool known_group_has_level(struct access *access, uint32_t group, uint32_t level
     struct node_group_status status;
     if (entry->level < level && node_reaches_remotely(access->node, group) && !node_hosts(access->node, group))
         return level <= LEVEL_SHARDS;
-    if (entry->level < level && node_group_status(access->node, group, &status) && status.spec->served_by == NULL)
+    if (entry->level < level && node_group_status(access->node, group, &status) && node_can(access->node)->see_levels)
         raise_level(entry, status.level);
     return entry->level >= level;
 }

@@ -21,7 +21,7 @@ static inline uint32_t route_group_of_key(const struct directory *directory, str
     const struct directory_group *owner = directory_owner(directory, key);
     if (owner != NULL)
         return owner->number;
-    return directory_is_sharded(directory) ? directory_slot_owner(directory, slot_of_key(key)) : 0;
+    return directory_range_owner(directory, key);
 }
 
 /* The group of an encoded command's keys. `*group` stays as it is if there are none. False: they belong to several
@@ -38,7 +38,7 @@ enum route_reach {
 /* `default` is always ROUTE_HERE. */
 enum route_reach route_reach(const struct access *access, const struct caller *caller, uint32_t group);
 
-/* Is this node a client of its groups rather than a member? */
+/* For what people are told. To decide anything else, ask node_can (node/capabilities.h). */
 bool route_is_gateway(const struct access *access);
 /* By the newest roster. */
 bool route_is_member(const struct access *access, uint32_t group, uint32_t node);

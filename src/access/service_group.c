@@ -5,6 +5,7 @@
 
 #include "base/time.h"
 #include "contract/reply_read.h"
+#include "node/capabilities.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
 #include "protocol/registry.h"
@@ -98,7 +99,7 @@ static bool ask_to_create(struct service_group *group, struct access *access, co
     bool asked = access_compose(&command, OP_GROUP_CREATE, arguments, TEXTS + 1 + count);
     /* A node that still waits for its cluster only supposes the level at which that began. A gateway sees no other. */
     const struct ask ask = {.command = buffer_span(&command),
-                            .level = route_is_gateway(access) ? 0 : group->kind->level,
+                            .level = node_can(access->node)->see_levels ? group->kind->level : 0,
                             .done = on_answer,
                             .context = group};
     asked = asked && ask_begin(access, &ask);
@@ -130,7 +131,7 @@ static const char *create(struct service_group *group, struct access *access, ch
     }
     if (is_changing(&roster))
         return "the members of the cluster are being changed; wait for that";
-    const struct protocol *usual = first.spec->served_by != NULL ? first.spec->served_by : first.spec->protocol;
+    const struct protocol *usual = group_protocol(first.spec);
     const struct protocol *protocol = group->protocol != NULL ? protocol_find(group->protocol) : usual;
     if (!service_group_takes_protocol(protocol->name)) {
         snprintf(why, WHY_SIZE,

@@ -182,8 +182,6 @@ struct node_part {
     bool (*forbids_stop)(const struct member *member);
     /* True: that must wait, and the part is asked again soon. After false it happens. */
     bool (*keeps_stream)(struct member *member, enum stream_loss loss);
-    /* Takes the events of a learner, which has no core. */
-    void (*step_learner)(struct member *member, const struct event *event);
     /* True if there is no room for a request under that number, which names no hosted group. */
     bool (*is_full)(const struct node *node, uint32_t group);
     /* The voice that the member's service gets for each update, or NULL. Threads call its `watches`. */
@@ -191,20 +189,6 @@ struct node_part {
     /* The answer to a request that is tied to a connection; and the cookie under which its front waits for that. */
     void (*tie_answered)(struct member *member, uint64_t connection, const struct answer *answer);
     uint64_t (*tie_cookie)(const struct member *member, uint64_t connection);
-    /* A message of HEADER_CLIENT from a gateway; and the answer to a gateway's update that was executed here. */
-    void (*gateway_asks)(struct member *member, struct peer *gateway, const struct header *header, struct span body);
-    void (*gateway_answer)(struct member *member, const struct peer *gateway, const struct client_answer *answer);
-    /* The remote member of a group that is not hosted, or NULL; and the place-th of all, NULL behind the last. */
-    struct member *(*remote_of)(const struct node *node, uint32_t group);
-    struct member *(*remote_at)(const struct node *node, uint32_t place);
-    /* While member.has_guests: the value of member.for_guest for a bundle, and what guests may have to hear of. */
-    bool (*guest_asks)(struct member *member, const struct bundle *bundle);
-    void (*guest_answer)(struct member *member, const struct command *command, const struct client_answer *answer);
-    void (*guest_notices)(struct member *member, const struct delivery *delivery, const struct notices *notices,
-                          uint64_t cookie);
-    void (*guest_news)(struct member *member, enum guest_news news, const struct asker_id *asker, struct span bytes);
-    /* The session table has no room for the reply to that update of a remote member. */
-    void (*keep_large_reply)(struct member *member, const struct bundle *bundle, uint64_t number, struct span reply);
 };
 
 #define PART_DECLARE(name) extern const struct node_part name##_part;

@@ -4,6 +4,7 @@
  *   seat   = u32 node, u64 start, u8 flags, u8 size of key, u8 size of address, key, address */
 #include "node/roster.h"
 
+#include "node/capabilities.h"
 #include "protocol/registry.h"
 #include "service/directory/directory.h"
 
@@ -63,7 +64,7 @@ bool replica_follows(const struct replica *replica, const char *group)
 bool replica_copies(const struct replica *replica, const struct directory_group *group)
 {
     const struct protocol *protocol = replica_follows(replica, group->name) ? protocol_find(group->protocol) : NULL;
-    return protocol != NULL && protocol_is_consensus(protocol) && protocol->masks != MASKS_ARBITRARY;
+    return protocol != NULL && protocol_is_consensus(protocol) && protocol_can(protocol)->serve_outsiders;
 }
 
 static bool is_of_name(uint8_t c)

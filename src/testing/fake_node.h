@@ -5,6 +5,7 @@
 #define LOCKSTEP_TESTING_FAKE_NODE_H
 
 #include "base/heap_system.h"
+#include "node/capabilities.h"
 #include "node/node_admission.h"
 #include "node/node_leadership.h"
 #include "node/node_links.h"
@@ -169,6 +170,11 @@ enum node_memory node_memory(struct node *node, uint64_t bytes_max)
 {
     (void)node;
     return bytes_max != 0 && bytes_max < 12345 ? MEMORY_FULL : MEMORY_ROOM;
+}
+
+const struct node_capabilities *node_can(const struct node *node)
+{
+    return node_capabilities_for(&node->spec);
 }
 
 bool node_group_status(const struct node *node, uint32_t group, struct node_group_status *out)

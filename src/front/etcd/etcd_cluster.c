@@ -5,6 +5,7 @@
 
 #include "front/etcd/etcd_front.h"
 #include "front/etcd/pb.h"
+#include "node/capabilities.h"
 #include "proto/admin.pb-c.h"
 #include "node/node_balance.h"
 #include "node/node_members.h"
@@ -14,7 +15,7 @@
 /* Has that node no vote in the group `names`, or in `default` before there is one? */
 static bool is_learner(const struct etcd_front *front, uint32_t id)
 {
-    return !route_is_gateway(&front->access) && !route_is_member(&front->access, front->group.number, id);
+    return node_can(front->access.node)->join_cluster && !route_is_member(&front->access, front->group.number, id);
 }
 
 /* ---- members ---- */
@@ -64,7 +65,8 @@ static void take_member_list(struct etcd_call *call, const ProtobufCMessage *req
         etcd_call_lacks_memory(call);
         return;
     }
-    uint32_t ids[ROSTER_NODES_MAX], count = route_is_gateway(access) ? 0 : node_cluster_nodes(access->node, ids);
+    uint32_t ids[ROSTER_NODES_MAX],
+        count = node_can(access->node)->trust_one_member ? node_cluster_nodes(access->node, ids) : 0;
     if (count == 0)
         ids[count++] = node_id(access->node);
     for (uint32_t i = 0; i < count; i++) {
@@ -105,7 +107,7 @@ static void status_answered(struct etcd_call *call, struct names_answer *answer)
     response.raftappliedindex = group.state_index;
     response.islearner = is_learner(front, node_id(front->access.node));
     response.errors = errors;
-    if (is_here && group.member.orderer == 0 && !route_is_gateway(&front->access))
+    if (is_here && group.member.orderer == 0 && node_can(front->access.node)->see_progress)
         errors[response.n_errors++] = no_leader;
     snprintf(alarm, sizeof alarm, "memberID:%u alarm:NOSPACE ", node_id(front->access.node));
     if (status.refuses)

@@ -9,6 +9,7 @@
 #include "front/etcd/etcd_memory.h"
 #include "front/etcd/long_read.h"
 #include "front/etcd/watch/watch.h"
+#include "node/capabilities.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
 #include "service/names/names_request.h"
@@ -238,9 +239,9 @@ static bool hears_leader(const struct node *node, uint32_t group)
 
 /* Clients such as Patroni shun a node whose term is below one that they have seen, but pass over a term of 0. The
  * protocol's terms begin anew with each instance. A gateway's own is not the group's, and a learner has none. */
-static uint64_t term_for_clients(const struct node_group_status *status)
+static uint64_t term_for_clients(const struct node *node, const struct node_group_status *status)
 {
-    if (status->spec->served_by != NULL || status->member.term == 0)
+    if (!node_can(node)->see_progress || status->member.term == 0)
         return 0;
     return ((uint64_t)status->spec->instance << 32) + status->member.term;
 }
@@ -260,7 +261,7 @@ static void look_at_group(struct etcd_front *front)
     struct node_group_status status;
     bool hosted = front->group.exists && node_group_status(node, front->group.number, &status);
     front->cluster_id = cluster_id_for_clients(front);
-    front->term = hosted ? term_for_clients(&status) : 0;
+    front->term = hosted ? term_for_clients(front->access.node, &status) : 0;
     uint64_t index;
     front->copy_caught_up &= etcd_copy_index(front, &index);
     if ((!hosted && front->feed->watcher_count == 0) || hears_leader(node, front->group.number))

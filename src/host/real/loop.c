@@ -16,6 +16,7 @@
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
 #include "host/real/promotion/promotion.h"
+#include "node/capabilities.h"
 #include "node/node_leadership.h"
 #include "node/node_members.h"
 #include "node/node_scrub.h"
@@ -60,7 +61,7 @@ static void step(struct real_host *host)
 /* In a group that masks lies all members speak to all about each write, so there it tells nothing of other work. */
 static bool follows(const struct real_host *host)
 {
-    return !spec_proven(&host->spec) && node_is_led(host->node, host->spec.group);
+    return group_can(&host->spec)->rely_on_leader && node_is_led(host->node, host->spec.group);
 }
 
 /* What a follower sends while nothing has become durable is no acknowledgement of a write. */

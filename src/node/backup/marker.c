@@ -95,7 +95,7 @@ bool member_marker_say(struct member *member, const struct marker_word *word)
 static bool believes(struct member *member, uint32_t origin, const struct marker_word *word)
 {
     struct marking *marking = marking_of(member);
-    if (!spec_proven(member->spec))
+    if (group_can(member->spec)->trust_one_node)
         return true;
     if (marking->instance != member->spec->instance)
         memset(marking->said, 0, sizeof marking->said);

@@ -19,14 +19,6 @@ bool group_is_in_points(const struct directory_group *group)
     return group_has_stream(group) && group->shard.standing != SHARD_RESERVED;
 }
 
-uint32_t directory_slots_end(const struct directory *directory, uint32_t number)
-{
-    const struct directory_group *group = directory_find_number(directory, number);
-    if (number == 0)
-        return directory_is_sharded(directory) ? 0 : SLOT_COUNT;
-    return group != NULL && directory_is_shard(group) ? group->shard.end_slot : SLOT_COUNT;
-}
-
 bool directory_needs_markers(const struct directory *directory)
 {
     for (uint32_t i = 0; i < directory->count; i++)
@@ -100,7 +92,8 @@ static bool has_marked(const struct member *first, const struct directory_group 
     if ((here != NULL && marking_of(here)->last.round == marking_of(first)->last.round) || !group_is_in_points(group))
         return true;
     /* This node need not know the members of a shard that it does not host. */
-    if (said_by != 0 && !spec_proven(first->spec) && (directory_is_shard(group) || said_by >> MARKER_FOLLOWERS_PLACE))
+    if (said_by != 0 && group_can(first->spec)->trust_one_node &&
+        (directory_is_shard(group) || said_by >> MARKER_FOLLOWERS_PLACE))
         return true;
     if (said_by == 0 || !node_roster(first->node, group->number, &roster))
         return false;
@@ -151,7 +144,7 @@ static void speak(struct member *member, struct member *first, bool all_marked)
 static int64_t costly_wait_since_ns(const struct member *member)
 {
     const struct lane *lane = &member->lanes[0];
-    if (!spec_proven(member->spec) || lane->first_incomplete == lane->next_number)
+    if (group_can(member->spec)->rely_on_leader || lane->first_incomplete == lane->next_number)
         return INT64_MAX;
     const struct pending *oldest = &lane->ring[lane->first_incomplete & lane->mask];
     return oldest->deadline_ns != INT64_MAX ? oldest->taken_ns : member->node->now_ns;
@@ -174,7 +167,7 @@ static int64_t nudge(struct member *member)
 
 static void spread_news(struct member *member)
 {
-    if (marking_of(member)->news && !spec_proven(member->spec) && member->spec->member_count > 1)
+    if (marking_of(member)->news && group_can(member->spec)->rely_on_leader && member->spec->member_count > 1)
         (void)member_marker_say(member, &(struct marker_word){.kind = MARKER_NUDGE});
     marking_of(member)->news = false;
 }

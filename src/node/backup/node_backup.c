@@ -34,7 +34,7 @@ int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *ou
                                             .first_slot = spec->first_slot,
                                             .protocol = spec->protocol,
                                             .service = spec->service},
-                                 .liars = spec_proven(spec) ? spec->k : 0,
+                                 .liars = group_liars(spec),
                                  .level = member_level(member),
                                  .checkpoint_index = member->checkpoint_index,
                                  .index = member->state_index,

@@ -3,6 +3,7 @@
 #define LOCKSTEP_NODE_BACKUP_NODE_BACKUP_H
 
 #include "node/node_stream.h"
+#include "service/directory/directory_shards.h"
 
 /* ---- markers (marker_internal.h) ---- */
 
@@ -39,10 +40,6 @@ static inline uint64_t rounds_seen_from(uint64_t round, uint64_t newest, uint64_
 bool group_has_stream(const struct directory_group *group);
 /* A point has a state of each such group, except for a shard that is only reserved. */
 bool group_is_in_points(const struct directory_group *group);
-/* The end of the slots that the directory gives to a group; SLOT_COUNT if its keys do not go by slots. A split lowers
- * that end in the parent's state first, and later in the directory. A shard's first slot never changes. So states cover
- * each slot once if all of them have the end that the directory says. */
-uint32_t directory_slots_end(const struct directory *directory, uint32_t group);
 /* Has the first group any group with a stream beside it? */
 bool directory_needs_markers(const struct directory *directory);
 

@@ -152,7 +152,7 @@ bool learner_checkpoints_add(struct learner_checkpoints *learners, const struct 
     for (uint32_t i = 0; i < node->member_count; i++) {
         const struct member *member = node->members[i];
         const struct learner_checkpoint own = {member->spec->group, member->state_index};
-        if (member_learns(member) && !array_append(heap, &learners->list, &learners->count, &learners->capacity, own))
+        if (member->role->is_fed && !array_append(heap, &learners->list, &learners->count, &learners->capacity, own))
             return false;
     }
     return true;
@@ -198,14 +198,14 @@ static void execute_log(struct member *member, const struct learner_checkpoints 
     struct effect_deliver next = {0};
     struct member_status status;
     uint64_t cursor = 0;
-    if (member_learns(member)) /* its time is that of the last delivery that was not held behind a marker */
+    if (member->role->is_fed) /* its time is that of the last delivery that was not held behind a marker */
         member_marker_give_up(member);
     member_status(member, &status);
     *tail = (struct log_tail){.instance = member->instance.roster->instance,
                               .decided_index = member->state_index,
                               .decided_time_ns = status.time_ns,
                               .decided_fingerprint = fingerprint_of(member, learners)};
-    if (member_learns(member) || member->protocol->undelivered == NULL)
+    if (!member_has_core(member) || member->protocol->undelivered == NULL)
         return;
     while (!member->instance.stopped && !member->node->failed &&
            member->protocol->undelivered(member->runner.core, &cursor, &next)) {

@@ -20,7 +20,7 @@ void member_note_whole_round(struct member *member)
 {
     struct whole_rounds *rounds = &marking_of(member)->rounds;
     uint64_t round = marking_of(member)->last.round;
-    if (!member->has_stream || !member_learns(member) || !member->role->holds_copy)
+    if (!member->has_stream || !member->role->is_fed || !member->role->holds_copy)
         return;
     uint64_t version = member->spec->group == 0 && directory_of(member) != NULL ? directory_of(member)->version : 0;
     bool alike = version == rounds->directory_version && member_slots_end(member) == rounds->slots_end;
@@ -255,7 +255,7 @@ bool member_keeps_point(struct member *member, enum stream_loss loss)
     struct whole_rounds *rounds = &marking_of(member)->rounds;
     if (loss == STREAM_REPLACED)
         rounds->stuck_at = member->state_index + 1;
-    if (member->has_stream && member_learns(member) && member->role->holds_copy && member->state_index > 0 &&
+    if (member->has_stream && member->role->is_fed && member->role->holds_copy && member->state_index > 0 &&
         is_standby(member->node) && must_wait(member, loss))
         return true;
     if (loss == STREAM_CUT)

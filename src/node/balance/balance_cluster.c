@@ -181,7 +181,7 @@ bool node_describe_cluster(const struct node *node, struct heap *heap, struct pl
                                                     .end_slot = at->shard.end_slot});
     describe_goals(node, out);
     return out->group_count > 0 &&
-           (first->spec->served_by != NULL || kv_groups_keyspace(first->service, first->service_self) != NULL);
+           (!first->role->has_state || kv_groups_keyspace(first->service, first->service_self) != NULL);
 }
 
 bool node_figures_are_whole(const struct node *node)

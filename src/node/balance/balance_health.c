@@ -43,8 +43,7 @@ static bool is_down(const struct node *node, uint32_t group, uint32_t id)
     struct cluster_node listed;
     if (figures != NULL && figures->health != PLACEMENT_UP)
         return true;
-    bool can_tell = node->members[0]->spec->served_by == NULL &&
-                    (node_hosts(node, group) || node->members[0]->orderer == 0);
+    bool can_tell = node_can(node)->see_progress && (node_hosts(node, group) || node->members[0]->orderer == 0);
     return can_tell && node_cluster_node(node, id, &listed) && !listed.up;
 }
 

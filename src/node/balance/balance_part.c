@@ -40,7 +40,7 @@ static void receive(struct node *node, struct peer *from, const struct header *h
         return;
     if (balance_of(node)->active)
         take(node, from->id, header->type, &said);
-    else if (header->type == BALANCE_TABLE && first->served_by != NULL && !spec_proven(first))
+    else if (header->type == BALANCE_TABLE && !node_can(node)->join_cluster && group_can(first)->trust_one_node)
         balance_hears_table(node, &said.rows); /* a gateway only shows the figures */
 }
 
@@ -61,7 +61,8 @@ static bool is_wanted(const struct node *node)
 {
     const struct member *first = node->members[0];
     struct goal_entry goal;
-    return first->spec->served_by == NULL && !spec_proven(first->spec) && member_level(first) >= LEVEL_SHARDS &&
+    return node_can(node)->change_cluster && group_can(first->spec)->serve_outsiders &&
+           member_level(first) >= LEVEL_SHARDS &&
            (directory_is_sharded(&node->directory) || (node_goal_at(node, 0, &goal) && goal.kind != GOAL_INTENT));
 }
 

@@ -90,7 +90,7 @@ uint32_t node_group_leader(const struct node *node, uint32_t group)
 {
     const struct member *member = node_member_of(node, group);
     const struct group_figures *figures = node_group_figures(node, group);
-    if (member != NULL && member->orderer != 0 && member->spec->served_by == NULL)
+    if (member != NULL && member->orderer != 0 && node_can(node)->see_progress)
         return member->orderer;
     return figures != NULL ? figures->leader : 0;
 }

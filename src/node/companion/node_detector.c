@@ -25,7 +25,7 @@ const char *node_detector_unfit(const struct detector *detector, const struct pr
 {
     if (detector->step == NULL)
         return NULL;
-    if (protocol->masks == MASKS_ARBITRARY)
+    if (!protocol_can(protocol)->trust_one_node)
         return "nodes may lie under this protocol, and a detector believes what it is told";
     return node_count > ROSTER_MEMBERS_MAX ? "it watches at most 16 nodes" : NULL;
 }

@@ -34,7 +34,7 @@ bool node_view_now(const struct node *node, uint32_t group, struct view_now *out
         return true;
     }
     const struct member *member = node_member_of(node, group);
-    if (member == NULL || member->spec->served_by != NULL || member->spec->member_count > ROSTER_MEMBERS_MAX)
+    if (member == NULL || !node_can(node)->see_progress || member->spec->member_count > ROSTER_MEMBERS_MAX)
         return false;
     *out = (struct view_now){.instance = member->spec->instance,
                              .number = member->view_number,

@@ -227,7 +227,7 @@ struct member *node_host_group(struct node *node, const struct directory_group *
     home->member.home = home;
     home->member.sessions.level = node->identity.birth_level;
     insert(node, &home->member);
-    if (node->observer.succeeded != NULL && !member_learns(&home->member))
+    if (node->observer.succeeded != NULL && member_has_core(&home->member))
         node->observer.succeeded(node->observer.context, group->number, home->member.spec);
     return &home->member;
 }

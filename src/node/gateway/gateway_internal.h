@@ -73,6 +73,7 @@ static inline struct learning *learning_of(const struct node *node)
 
 /* gateway_role.c */
 extern const struct member_role gateway_role;
+extern const struct serving gateway_serving;
 
 /* node_client.c */
 void member_clients_init(struct member *member);

@@ -4,6 +4,7 @@
 
 static void node_made(struct node *node)
 {
+    node->for_gateways = &gateway_serving;
     directory_init(&learning_of(node)->heard, node->heap);
 }
 
@@ -35,11 +36,6 @@ static bool before_deliver(struct member *member, const struct effect_deliver *d
     return true;
 }
 
-static void answer_update(struct member *member, const struct peer *gateway, const struct client_answer *answer)
-{
-    member_tell_client(member, gateway, false, answer);
-}
-
 static const char *member_check(struct member *member)
 {
     const struct clients *clients = clients_of(member);
@@ -64,6 +60,4 @@ const struct node_part gateway_part = {
                   [MEMBER_VIEW_CHANGED] = view_changed},
     .member_next_ns = member_deadline_ns,
     .before_deliver = before_deliver,
-    .gateway_asks = member_client_message,
-    .gateway_answer = answer_update,
 };

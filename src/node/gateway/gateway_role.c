@@ -53,8 +53,18 @@ static void answered(struct member *member, uint64_t cookie, const struct answer
 
 const struct member_role gateway_role = {
     .sends = HEADER_CLIENT,
+    .compares_answers = true,
     .may_receive = may_receive,
     .is_settled = is_settled,
     .gathers_until_ns = gathers_until_ns,
     .answered = answered,
 };
+
+static void answer_update(struct member *member, const struct peer *gateway, const struct command *command,
+                          const struct client_answer *answer)
+{
+    (void)command;
+    member_tell_client(member, gateway, false, answer);
+}
+
+const struct serving gateway_serving = {.answer = answer_update, .receive = member_client_message};

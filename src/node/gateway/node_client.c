@@ -159,7 +159,8 @@ static bool answered_from_session(struct member *member, const struct peer *clie
     return true;
 }
 
-static void hand_in(struct member *member, enum request_kind kind, const struct bundle *bundle, uint64_t first,
+/* False: the core has given it back. */
+static bool hand_in(struct member *member, enum request_kind kind, const struct bundle *bundle, uint64_t first,
                     uint32_t count, struct span bytes)
 {
     struct event event = {.kind = EVENT_REQUEST};
@@ -170,22 +171,17 @@ static void hand_in(struct member *member, enum request_kind kind, const struct 
                                            .count = count,
                                            .first_incomplete = bundle->first_incomplete,
                                            .bytes = bytes};
-    member->asked_by_client = true;
-    member_step(member, &event);
-    member->asked_by_client = false;
+    return member_step_for_client(member, &event);
 }
 
 void member_client_request(struct member *member, const struct peer *client, const struct bundle *bundle,
                            struct span bytes)
 {
     if (answered_from_session(member, client, bundle)) return;
-    if (!member_client_waits(member, bundle) && !member_lacks_first_grant(member))
-        hand_in(member, REQUEST_UPDATE, bundle, bundle->first_number, bundle->count, bytes);
-    else
-        member->gave_back = true;
-    if (member->gave_back && !rule_is_off(member->spec, RULE_RETURNED_KEPT))
+    bool taken = !member_client_waits(member, bundle) && !member_lacks_first_grant(member) &&
+                 hand_in(member, REQUEST_UPDATE, bundle, bundle->first_number, bundle->count, bytes);
+    if (!taken && !rule_is_off(member->spec, RULE_RETURNED_KEPT))
         member_client_keep(member, bundle, bytes);
-    member->gave_back = false;
 }
 
 /* ---- looks ---- */
@@ -226,7 +222,7 @@ static void take_look(struct member *member, const struct peer *client, const st
     look->incarnation = bundle->incarnation;
     look->deadline_ns = member->node->now_ns + node_request_timeout_ns(member->node);
     clients_of(member)->look_bytes += look->bundle.size;
-    hand_in(member, REQUEST_READ, bundle, look->number, 1, bytes);
+    (void)hand_in(member, REQUEST_READ, bundle, look->number, 1, bytes);
 }
 
 static void execute_look(struct member *member, const struct look *look, int64_t time_ns)

@@ -57,7 +57,7 @@ static bool is_named(const struct node *node, uint32_t id)
 static uint32_t first_quorum(const struct node *node)
 {
     const struct group_spec *spec = &node->options->groups[0];
-    return (spec_proven(spec) ? quorum_byzantine : quorum_majority)(others(node) + 1, spec->k);
+    return (group_can(spec)->trust_one_node ? quorum_majority : quorum_byzantine)(others(node) + 1, spec->k);
 }
 
 /* Nodes that come late count as having lost their disks, and only a quorum of the others can fill them. So a cluster
@@ -261,7 +261,7 @@ static bool all_new(const struct node *node)
             return false;
         founds = founds || peer->card.founds;
     }
-    return founds && !node_knows_rosters(node) && !member_learns(node->members[0]);
+    return founds && !node_knows_rosters(node) && node->members[0]->role->votes;
 }
 
 static bool is_first(const struct node *node)
@@ -459,11 +459,11 @@ static bool member_waits(const struct node *node, struct text *out)
         struct member_status status;
         struct member_progress progress;
         member_status(member, &status);
-        if ((status.voter && !status.doubts) || member->spec->served_by != NULL)
+        if ((status.voter && !status.doubts) || !member->role->has_state)
             continue;
-        if (member_learns(member) && member->orderer != 0)
+        if (member->role->is_fed && member->orderer != 0)
             continue;
-        if (member_learns(member)) {
+        if (member->role->is_fed) {
             const struct roster *roster = node_known_roster(node, member->spec->group);
             bool leaves = node_is_removed(node) ||
                           (roster != NULL && roster_has(roster, node->options->id, SEAT_LEAVES));

@@ -170,7 +170,7 @@ static bool may_have_absent_founders(const struct node *node, const struct ident
 {
     const struct identity_nodes given = given_members(node);
     struct identity_nodes named = *mentioned;
-    uint32_t members_per_failure = spec_proven(first_spec(node)) ? 3 : 2;
+    uint32_t members_per_failure = group_can(first_spec(node))->trust_one_node ? 2 : 3;
     if (!set_is_within(mentioned, &given) || given.count == mentioned->count || 2 * mentioned->count <= given.count)
         return false;
     set_add(&named, node->options->missing, node->options->missing_count);
@@ -220,7 +220,7 @@ int node_founders_check(struct opening *opening)
 {
     const struct node *node = opening->node;
     const struct identity *identity = &opening->identity;
-    if (!is_checked(node) || first_spec(node)->served_by != NULL)
+    if (!is_checked(node) || !node_can(node)->join_cluster)
         return 0;
     const struct identity_nodes given = given_members(node);
     const struct roster *roster = node_known_roster(node, first_spec(node)->group);
@@ -249,7 +249,7 @@ int node_founders_check_early(struct opening *opening)
 
 bool node_founders_are_unconfirmed(const struct node *node, const struct identity *identity)
 {
-    return is_checked(node) && first_spec(node)->served_by == NULL && identity->founders.count == 0 &&
+    return is_checked(node) && node_can(node)->join_cluster && identity->founders.count == 0 &&
            identity->level < LEVEL_LIVES;
 }
 
@@ -260,7 +260,8 @@ uint32_t node_founders_hash(const struct node *node)
     const struct group_spec *spec = first_spec(node);
     const struct roster *roster = node_known_roster(node, spec->group);
     /* A gateway that masks lies takes its k from its list. Another gateway may list only the nodes that it asks. */
-    bool matters = spec->served_by != NULL ? spec_proven(spec) : spec_member_place(spec, node->options->id) >= 0;
+    bool matters = node_can(node)->join_cluster ? spec_member_place(spec, node->options->id) >= 0
+                                                : !group_can(spec)->trust_one_node;
     if (!is_checked(node) || !matters || (roster != NULL && nodes_have_changed(roster)))
         return 0;
     uint64_t hash = 0;

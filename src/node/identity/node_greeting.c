@@ -21,7 +21,7 @@ enum { GREETING_TYPE = 1, REFUSAL_TYPE = 2 };
 static uint32_t level_between(const struct node *node, uint32_t other)
 {
     const struct peer *peer = node_peer_of(node, other);
-    bool client = node->options->groups[0].served_by != NULL || (peer != NULL && !peer_is_node(peer));
+    bool client = !node_can(node)->join_cluster || (peer != NULL && !peer_is_node(peer));
     return client ? node_level_of_clients(node) : node_level(node);
 }
 
@@ -144,7 +144,7 @@ static bool may_be_enrolled(const struct node *node, const struct node_card *car
     uint64_t version;
     if (card->standing != STANDING_NEW || card->birth_level != LEVEL_OLDEST)
         return false;
-    return node->arriving || (member_learns(first) && first->orderer == 0) ||
+    return node->arriving || (first->role->is_fed && first->orderer == 0) ||
            (node_copy_directory_version(node, 0, &version) && version > node->directory.version);
 }
 

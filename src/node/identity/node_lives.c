@@ -268,7 +268,7 @@ uint32_t node_witnesses(const struct node *node)
 uint64_t node_cluster_number(const struct node *node)
 {
     const struct group_spec *spec = node->members[0]->spec;
-    if (spec->served_by == NULL)
+    if (node_can(node)->join_cluster)
         return node->identity.cluster;
     for (uint32_t i = 0; i < spec->member_count; i++) {
         const struct peer *one = node_peer_of(node, spec->members[i]);
@@ -403,11 +403,6 @@ static struct past past_of(const struct node *node, const struct peer *peer)
     return past;
 }
 
-static bool is_client(const struct node *node)
-{
-    return node->options->groups[0].served_by != NULL;
-}
-
 /* A client whose directory is new and whose clock is behind has a session that ended long ago: it is to begin a later
  * one. */
 static void client_greeted(struct node *node, struct peer *client)
@@ -419,7 +414,7 @@ static void client_greeted(struct node *node, struct peer *client)
 
 void node_lives_greeted(struct node *node, struct peer *peer)
 {
-    if (is_client(node) || peer->card.level < LEVEL_LIVES)
+    if (!node_can(node)->join_cluster || peer->card.level < LEVEL_LIVES)
         return;
     if (!peer_is_node(peer)) {
         client_greeted(node, peer);
@@ -460,7 +455,7 @@ static bool went_back(const struct node *node, uint64_t *latest)
     *latest = 0;
     for (uint32_t i = 0; i < node->peer_count; i++) {
         uint64_t known = starts_of(node, &node->peers[i])->known_of_self;
-        bool missed = is_client(node) ? known > node->incarnation : misses(node->identity.starts, known);
+        bool missed = node_can(node)->keep_data ? misses(node->identity.starts, known) : known > node->incarnation;
         if (!missed || known == node->incarnation)
             continue;
         say++;
@@ -478,12 +473,12 @@ static void judge_own_past(struct node *node)
     if (rule_is_off(&node->options->groups[0], ABLATION_PAST_UNNOTICED))
         return;
     struct identity identity = node->identity;
-    identity.forgot = !is_client(node);
+    identity.forgot = node_can(node)->keep_data;
     if (latest > identity.incarnation)
         identity.incarnation = latest;
     int error = node_identity_write(node, &identity);
     node->begins_anew = error == OK || error == ERROR_NO_SPACE; /* a start waits for room; then it is told again */
-    if (is_client(node)) {
+    if (!node_can(node)->keep_data) {
         node_fail(node, "the nodes know a later start of this one: its start is counted on from there: %s (%s)",
                   "the identity was written", error);
         return;
@@ -525,7 +520,7 @@ static bool all_count(const struct node *node)
  * amnesiac by itself. */
 static bool has_no_loss_to_note(const struct member *member)
 {
-    if (member_learns(member))
+    if (member->role->is_fed)
         return node_known_roster(member->node, member->spec->group) == NULL;
     return member->protocol->records.count == 0 ||
            (!member->node->identity.initialised && member_is_lost_for_good(member));
@@ -544,7 +539,7 @@ static bool all_noted_loss(const struct node *node)
 
 void node_lives_turn(struct node *node)
 {
-    if (node->options->groups[0].served_by != NULL || node->failed || identity_of(node)->lives_again_ns > node->now_ns)
+    if (!node_can(node)->join_cluster || node->failed || identity_of(node)->lives_again_ns > node->now_ns)
         return;
     if (node->lives_due)
         note_lives(node);

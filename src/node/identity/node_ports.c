@@ -87,7 +87,7 @@ static void tell_front_ports(struct node *node)
 {
     struct own_identity *own = identity_of(node);
     own->front_ports_due = false;
-    for (uint32_t i = 0; i < node->peer_count && node->options->groups[0].served_by == NULL; i++)
+    for (uint32_t i = 0; i < node->peer_count && node_can(node)->join_cluster; i++)
         if (peer_is_node(&node->peers[i]) && node->peers[i].card.level >= LEVEL_SHARDS)
             for (uint32_t place = 0; place < own->fronts.count; place++)
                 identity_send(node, &node->peers[i], NODE_FRONT_PORTS, &own->fronts.list[place]);
@@ -110,7 +110,7 @@ void node_ports_greeted(struct node *node, struct peer *peer)
 static void tell_cluster_ports(struct node *node)
 {
     identity_of(node)->cluster_ports_due = false;
-    for (uint32_t i = 0; i < node->peer_count && node->options->groups[0].served_by == NULL; i++)
+    for (uint32_t i = 0; i < node->peer_count && node_can(node)->join_cluster; i++)
         if (peer_is_node(&node->peers[i]) && node->peers[i].card.level >= LEVEL_REDIS_8)
             identity_send(node, &node->peers[i], NODE_CLUSTER_PORTS, &identity_of(node)->cluster_ports);
 }
@@ -128,7 +128,7 @@ void node_ports_tell(struct node *node)
     if (identity_of(node)->front_ports_due)
         tell_front_ports(node);
     /* A gateway does not know the cluster's level, and goes by what each member speaks. */
-    if (node->options->groups[0].served_by == NULL && node_level(node) < LEVEL_OPERATED)
+    if (node_can(node)->see_levels && node_level(node) < LEVEL_OPERATED)
         return;
     identity_of(node)->ports_due = false;
     for (uint32_t i = 0; i < node->peer_count; i++)

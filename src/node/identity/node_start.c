@@ -36,8 +36,7 @@ static int refuse(struct opening *opening, int error, const char *text)
 
 const char *node_protocol_name(const struct node_options *options)
 {
-    const struct group_spec *first = &options->groups[0];
-    return first->served_by != NULL ? first->served_by->name : first->protocol->name;
+    return group_protocol(&options->groups[0])->name;
 }
 
 /* Directories of level 1 have nothing noted. */
@@ -49,7 +48,7 @@ static bool is_noted(const char *noted, const char *name)
 /* Of a directory that does not say whose it is. */
 static struct identity new_identity(const struct node_options *options)
 {
-    bool client = options->groups[0].served_by != NULL; /* whose members may be of an older build */
+    bool client = !node_capabilities_for(&options->groups[0])->see_levels; /* whose members may be of an older build */
     struct identity identity = {.tag = options->cluster,
                                 .node = options->id,
                                 .standing = STANDING_NEW,
@@ -91,7 +90,7 @@ static int check_identity(struct opening *opening)
         snprintf(opening->why, opening->why_size, "the file identity cannot be read: %s", error_text(error));
         return error;
     }
-    if (opening->identity.standing == STANDING_NEW && options->groups[0].served_by == NULL) {
+    if (opening->identity.standing == STANDING_NEW && node_can(opening->node)->join_cluster) {
         find_unborn(opening);
         return 0;
     }
@@ -134,8 +133,8 @@ static uint64_t next_incarnation(const struct opening *opening)
 
 static enum start_kind judge(const struct opening *opening)
 {
-    const struct node_options *options = opening->node->options;
-    if (options->groups[0].served_by != NULL) return START_FIRST; /* a client: it stores nothing and promises nothing */
+    if (!node_can(opening->node)->keep_data) /* it stores nothing and promises nothing */
+        return START_FIRST;
     if (opening->identity.forgot)
         return START_AMNESIAC;
     if (opening->restoring[0].has_state) return START_RESTARTED;
@@ -164,7 +163,7 @@ static enum start_kind judge_noted(const struct opening *opening, const struct r
 static int read_note(struct opening *opening)
 {
     struct node *node = opening->node;
-    if (node->options->groups[0].served_by != NULL)
+    if (!node_can(node)->keep_data)
         return 0;
     int error = node_groups_read(node);
     if (error == ERROR_NOT_FOUND) return 0;
@@ -259,7 +258,7 @@ static void judge_members(struct opening *opening)
 static bool arrives(const struct opening *opening)
 {
     const struct node_options *options = opening->node->options;
-    if (options->groups[0].served_by != NULL || opening->identity.standing == STANDING_MEMBER)
+    if (!node_can(opening->node)->join_cluster || opening->identity.standing == STANDING_MEMBER)
         return false;
     bool certainly_new = options->init && !node_knows_rosters(opening->node); /* others may have joined a lone server */
     return opening->identity.standing == STANDING_BORN || !(certainly_new || opening->alone);
@@ -284,8 +283,8 @@ static void renew_identity(struct opening *opening)
     if (forgot_all)
         node_forget_starts(identity);
     if (identity->standing != STANDING_MEMBER) { /* certainly new */
-        identity->standing = options->groups[0].served_by != NULL ? STANDING_NEW : STANDING_MEMBER;
-        identity->cluster = options->groups[0].served_by != NULL ? 0 : options->cluster;
+        identity->standing = node_can(node)->join_cluster ? STANDING_MEMBER : STANDING_NEW;
+        identity->cluster = node_can(node)->join_cluster ? options->cluster : 0;
         if (options->peer_count == 0)
             identity->cluster = hash_mix(options->seed, options->cluster) | 1;
         identity->initialised = true;
@@ -435,8 +434,7 @@ static int open_directory(struct opening *opening)
     recall_peers(opening);
     opening->alone = node_is_alone(node);
     doubt_lone_side(opening);
-    bool recalls_level = opening->alone && opening->identity.standing == STANDING_NEW &&
-                         node->options->groups[0].served_by == NULL;
+    bool recalls_level = opening->alone && opening->identity.standing == STANDING_NEW && node_can(node)->join_cluster;
     if (error == 0)
         error = node_restore_checkpoints(opening);
     if (error == 0 && recalls_level)

@@ -261,7 +261,7 @@ bool node_service_figures(const struct node *node, uint32_t group, struct servic
 bool node_member_progress(const struct node *node, uint32_t group, uint32_t place, struct member_progress *out)
 {
     const struct member *member = node_member_of(node, group);
-    if (member == NULL || member_learns(member) || member->protocol->progress == NULL ||
+    if (member == NULL || !member_has_core(member) || member->protocol->progress == NULL ||
         !member->protocol->progress(member->runner.core, place, out))
         return false;
     out->stored_index += out->stored_index > 0 ? member->spec->before : 0;
@@ -274,6 +274,11 @@ uint64_t node_log_room(const struct node *node)
     return wal_room(node->wal);
 }
 const struct wal_counters *node_wal_counters(const struct node *node) { return wal_counters(node->wal); }
+const struct node_capabilities *node_can(const struct node *node)
+{
+    return node_capabilities_for(&node->options->groups[0]);
+}
+
 uint32_t node_id(const struct node *node) { return node->options->id; }
 uint64_t node_incarnation(const struct node *node) { return node->incarnation; }
 void *node_member(const struct node *node, uint32_t group)

@@ -2,7 +2,6 @@
 #include "node/node_admission.h"
 
 #include "node/kernel/node_lane.h"
-#include "node/kernel/node_parts.h"
 #include "node/node_shards.h"
 
 enum { WINDOW_MESSAGES = 16 }; /* twice what a leader sends ahead (PACING_FULL_FLIGHTS), so it never runs dry */
@@ -54,9 +53,8 @@ void node_count_admitted(struct node *node)
     uint64_t bytes = 0;
     for (const struct member *member = node->awake; member != NULL; member = member->rest.next)
         bytes += bytes_counted(member);
-    const struct member *remote;
-    FOR_PARTS_WITH(remote_at, for (uint32_t i = 0; (remote = part->remote_at(node, i)) != NULL; i++)
-                                  bytes += bytes_counted(remote));
+    for (uint32_t i = 0; i < node->remote_count; i++)
+        bytes += bytes_counted(node->remotes[i]);
     node->admitted_bytes = bytes;
 }
 

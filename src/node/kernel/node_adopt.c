@@ -378,7 +378,8 @@ static void take_chunk(struct member *member, const struct chunk *chunk)
                                                .size = chunk->size,
                                                .digest = chunk->digest,
                                                .origin = PART_ADOPTED,
-                                               .sealed = spec_proven(member->spec) || state->seal.size != 0,
+                                               .sealed = !group_can(member->spec)->checkpoint_alone ||
+                                                         state->seal.size != 0,
                                                .seal = state->seal};
         checkpoint_follow(&state->head, &member->checkpoint_head);
         int error = checkpoint_begin(&state->writer, member->node->heap, member->node->disk, &state->head);

@@ -37,7 +37,8 @@ static inline struct delivery delivery_of_update(const struct member *member, co
 {
     bool own = member_sent_bundle(member, bundle) || member->for_guest;
     /* Any replica may have to answer a remote member, if the one that serves it fails. */
-    bool awaited = own || deliver->result || (bundle->flags == BUNDLE_OF_NODE && !spec_proven(member->spec)) ||
+    bool awaited = own || deliver->result ||
+                   (bundle->flags == BUNDLE_OF_NODE && group_can(member->spec)->serve_outsiders) ||
                    member_client(member, bundle->node, bundle->incarnation) != NULL;
     return (struct delivery){.read = deliver->kind == DELIVER_READ,
                              .index = index,

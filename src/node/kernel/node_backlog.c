@@ -39,7 +39,8 @@ static uint64_t bytes_kept(const struct member *member)
     const struct node *node = member->node;
     if (member->log_awaits_split)
         return wal_bytes_from(node->wal, member->spec->group, 0);
-    if (!directory_is_crowded(&node->directory) || spec_proven(member->spec) || !will_checkpoint(member))
+    if (!directory_is_crowded(&node->directory) || !group_can(member->spec)->checkpoint_alone ||
+        !will_checkpoint(member))
         return 0;
     return wal_bytes_from(node->wal, member->spec->group, member->checkpoint_head.keep_from);
 }

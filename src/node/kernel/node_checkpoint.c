@@ -134,7 +134,7 @@ void member_checkpoint_begin(struct member *member, const struct effect_checkpoi
                                              .cluster = node->options->cluster,
                                              .index = member->state_index,
                                              .keep_from = effect->keep_from,
-                                             .sealed = spec_proven(member->spec),
+                                             .sealed = !group_can(member->spec)->checkpoint_alone,
                                              .part_size = effect->part.size}};
     state->began_position = wal_next_position(node->wal, member->spec->group);
     state->data_bytes = member->service->bytes_used(member->service_self);

@@ -34,7 +34,7 @@ enum {
 static uint64_t carried_records(const struct member *member)
 {
     const struct node *node = member->node;
-    if (!spec_proven(member->spec) || member->spec->served_by != NULL ||
+    if (group_can(member->spec)->checkpoint_alone || !member->role->has_state ||
         member->state_index == member->checkpoint_index)
         return 0;
     uint64_t first = wal_first_position(node->wal, member->spec->group), began = member->checkpointing.began_position;
@@ -56,7 +56,7 @@ static void look_at_all(struct node *node, uint64_t interval_records)
 bool member_carries_too_much(struct member *member)
 {
     struct node *node = member->node;
-    if (node->member_count == 1 || !spec_proven(member->spec) || member_level(member) < LEVEL_BOUNDS ||
+    if (node->member_count == 1 || group_can(member->spec)->checkpoint_alone || member_level(member) < LEVEL_BOUNDS ||
         rule_is_off(member->spec, SAFEGUARD_WINDOWS_BOUNDED))
         return false;
     uint64_t interval_records = (uint64_t)RECORDS_A_NUMBER * member->spec->tuning.checkpoint_interval;
@@ -90,7 +90,7 @@ bool member_may_repeat(struct member *member, const struct effect_send *send)
 void member_wave_note(struct member *member, uint64_t number)
 {
     struct node *node = member->node;
-    if (node->member_count == 1 || !spec_proven(member->spec) || member->spec->served_by != NULL ||
+    if (node->member_count == 1 || group_can(member->spec)->rely_on_leader || !member->role->has_state ||
         member->view_number == 0 || number <= member->view_number || rule_is_off(member->spec, SAFEGUARD_WAVE_PATIENCE))
         return;
     if (node->now_ns >= node->wave_ends_ns) {

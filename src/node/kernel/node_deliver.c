@@ -117,7 +117,8 @@ void member_execute(struct member *member, const struct delivery *delivery)
     member->has_reports |= out.reports;
     if (out.needs_voice && !delivery->read)
         parts_on_member(member, MEMBER_NEEDS_VOICE);
-    if (out.departed && !spec_proven(member->spec)) /* where lies are masked, so is this, and no word stops a member */
+    if (out.departed && group_can(member->spec)->trust_one_node) /* where lies are masked, so is this, and no word stops
+                                                                    a member */
         node_fail(member->node,
                   "scripts have written other data here than at the majority of group %s (%s); give this node the "
                   "build that the others run, and an empty data directory",
@@ -189,10 +190,8 @@ static void execute_update(struct member *member, const struct effect_deliver *d
 static void tell_client(struct member *member, const struct peer *client, const struct command *command,
                         const struct client_answer *answer)
 {
-    if (member->for_guest)
-        PARTS_CALL(guest_answer, member, command, answer);
-    else
-        PARTS_CALL(gateway_answer, member, client, answer);
+    const struct serving *serving = member->for_guest ? member->node->for_guests : member->node->for_gateways;
+    serving->answer(member, client, command, answer);
 }
 
 static void tell_again(struct member *member, const struct peer *client, const struct session *session,
@@ -237,7 +236,7 @@ static void deliver_in_session(struct member *member, const struct effect_delive
         reply = (struct span){member->reply.data, member->reply.size};
         session_record(&member->sessions, session, number, reply);
         if (reply.size > SESSION_REPLY_BYTES_MAX && member->of_node)
-            PARTS_CALL(keep_large_reply, member, bundle, number, reply);
+            node->for_guests->keep_large_reply(member, bundle, number, reply);
         node->answering.executed = command;
         if (member_sent_bundle(member, bundle))
             answer_own(member, number, index, reply);
@@ -284,7 +283,7 @@ static void after_bundle(struct member *member, const struct effect_deliver *del
  * Byzantine. */
 static bool takes_any_session(const struct member *member)
 {
-    return member_level(member) >= LEVEL_SHARDS && !spec_proven(member->spec);
+    return member_level(member) >= LEVEL_SHARDS && group_can(member->spec)->trust_one_node;
 }
 
 void member_execute_bundle(struct member *member, const struct effect_deliver *deliver, struct span bytes)
@@ -299,7 +298,7 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
     /* Sessions of nodes that have left stay, for their commands may yet come again; they take no client's room. */
     bool has_room = member->sessions.count < SESSION_CLIENTS_MAX + member->instance.roster->departed ||
                     member_seats(member, bundle.node) || takes_any_session(member);
-    member->of_node = bundle.flags != 0 && !spec_proven(member->spec);
+    member->of_node = bundle.flags != 0 && group_can(member->spec)->serve_outsiders;
     struct session *session = ordered && bundle.count > 0 ? session_open(&member->sessions, &bundle, has_room) : NULL;
     if (ordered && session == NULL && bundle.count > 0 && member_sent_bundle(member, &bundle)) {
         parts_on_member(member, MEMBER_OVERTAKEN);
@@ -309,7 +308,7 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
         session_judge(session, bundle.first_number) == SESSION_EXECUTE)
         lane_forget_bytes(member, &bundle);
     if (member->has_guests)
-        FOR_PARTS_WITH(guest_asks, member->for_guest = part->guest_asks(member, &bundle));
+        member->for_guest = member->node->for_guests->asks(member, &bundle);
     const struct peer *client = member->for_guest ? node_peer_of(member->node, bundle.node)
                                                   : member_client(member, bundle.node, bundle.incarnation);
     struct span rest = bundle.commands;
@@ -378,7 +377,7 @@ bool member_read(struct member *member, struct span command_bytes, int64_t time_
 static uint64_t reply_bytes_at_once(const struct member *member)
 {
     enum { MESSAGES = 4 };
-    bool may_wait = protocol_is_consensus(member->spec->protocol) && !spec_proven(member->spec);
+    bool may_wait = protocol_is_consensus(member->spec->protocol) && group_can(member->spec)->rely_on_leader;
     return may_wait ? MESSAGES * member->spec->tuning.append_bytes_max : UINT64_MAX;
 }
 
@@ -475,7 +474,8 @@ void member_deliver(struct member *member, const struct effect_deliver *deliver)
 bool node_read_local(struct node *node, uint32_t group, struct span command, struct buffer *reply)
 {
     struct member *member = node_member_of(node, group);
-    if (member == NULL || member->adopting.phase != ADOPT_NONE || member->spec->served_by != NULL) return false;
+    if (member == NULL || member->adopting.phase != ADOPT_NONE || !member->role->has_state)
+        return false;
     if (member->protocol->traits.reads == READS_WITH_BYTES)
         return false;
     return member_read(member, command, member_time_ns(member), node->options->id, reply);
@@ -485,8 +485,7 @@ bool node_copy_index(const struct node *node, uint32_t group, uint64_t *index)
 {
     const struct member *member = node_member_of(node, group);
     if (member == NULL || !member->role->holds_copy || member->adopting.phase != ADOPT_NONE ||
-        member->spec->served_by != NULL || member->stand_in != NULL ||
-        member->protocol->traits.reads == READS_WITH_BYTES)
+        member->stand_in != NULL || member->protocol->traits.reads == READS_WITH_BYTES)
         return false;
     bool known = member->protocol->traits.one_log && (member->state_index > 0 || member->orderer != 0);
     *index = known ? member_executed_index(member) : NODE_INDEX_UNKNOWN;

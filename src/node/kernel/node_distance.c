@@ -32,7 +32,7 @@ int64_t member_awaited_round_trip_ns(const struct member *member)
     const struct group_spec *spec = member->spec;
     if (member->node->farthest_ns == 0)
         return 0;
-    bool follows = member->orderer != 0 && member->orderer != spec->self && !spec_proven(spec);
+    bool follows = member->orderer != 0 && member->orderer != spec->self && group_can(spec)->rely_on_leader;
     return follows ? node_round_trip_ns(member->node, member->orderer) : member_round_trip_ns(member);
 }
 

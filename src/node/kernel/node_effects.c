@@ -56,8 +56,8 @@ static bool copy_records(struct member *member, const struct effect_send *send, 
 static bool fetched_too_fast(const struct member *member, const struct effect_send *send, size_t size)
 {
     const struct peer *peer = node_peer_of(member->node, send->to[0]);
-    return send->records_first != 0 && spec_proven(member->spec) && peer != NULL && peer->large_bytes > 0 &&
-           peer->large_bytes + size > FETCHED_BYTES_MAX;
+    return send->records_first != 0 && !group_can(member->spec)->rely_on_leader && peer != NULL &&
+           peer->large_bytes > 0 && peer->large_bytes + size > FETCHED_BYTES_MAX;
 }
 
 /* Lays out and seals the message of that kind: in node->message, or in a blob of its own if it is large. Empty when
@@ -174,8 +174,8 @@ static bool send_queued_copy(struct member *member, const struct effect_send *se
         return false;
     if (member_queued_copy(member, receiver, send) != NULL)
         return true;
-    bool shares = member->orderer == node->options->id && !spec_proven(member->spec) && send->to_incarnation == 0 &&
-                  stored_already(member, send->after) && node->tamper.sends_to == NULL;
+    bool shares = member->orderer == node->options->id && group_can(member->spec)->rely_on_leader &&
+                  send->to_incarnation == 0 && stored_already(member, send->after) && node->tamper.sends_to == NULL;
     for (uint32_t i = 0; shares && i < node->peer_count; i++) {
         struct blob *blob = member_queued_copy(member, &node->peers[i], send);
         if (blob != NULL) {
@@ -237,7 +237,7 @@ static void answer_numbers(struct member *member, const struct effect_reply *rep
  * them earlier, and that they may still be executed. */
 static bool may_have_been_ordered(struct member *member, const struct effect_reply *reply)
 {
-    if (reply->read || !protocol_is_consensus(member->protocol) || spec_proven(member->spec))
+    if (reply->read || !protocol_is_consensus(member->protocol) || !group_can(member->spec)->serve_outsiders)
         return false;
     const struct outgoing *outgoing = lane_find(&member->lanes[0], reply->first_number);
     return outgoing != NULL && outgoing->handed > 1;
@@ -246,8 +246,8 @@ static bool may_have_been_ordered(struct member *member, const struct effect_rep
 static void interpret_reply(struct member *member, const struct effect_reply *reply)
 {
     /* Its numbers would be taken for those of this node's own requests. */
-    if (member->asked_by_client) {
-        member->gave_back = member->gave_back || (reply->kind == REPLY_AGAIN && !reply->read);
+    if (member->given_back != NULL) {
+        *member->given_back |= reply->kind == REPLY_AGAIN && !reply->read;
         return;
     }
     switch (reply->kind) {
@@ -354,7 +354,7 @@ static void interpret_store(struct member *member, const struct effect_store *st
         return;
     }
     invariant(position == store->position, "a STORE gets the position that the member counted");
-    if (log->segment_bytes > log_bytes && spec_proven(member->spec))
+    if (log->segment_bytes > log_bytes && !group_can(member->spec)->checkpoint_alone)
         member->node->log_proven_bytes += log->segment_bytes - log_bytes;
     if (store->tail.size >= BULK_BYTES)
         member->bulk_position = position;
@@ -368,7 +368,7 @@ static void note_leader(struct member *member)
         return;
     member->led_view_leader = member->orderer;
     member->led_view_number = member->view_number;
-    if (former != 0 && member->protocol->traits.needs_leader && !spec_proven(member->spec))
+    if (former != 0 && member->protocol->traits.needs_leader && group_can(member->spec)->rely_on_leader)
         member_drop_outdated(member, former != member->orderer ? former : 0);
 }
 
@@ -424,8 +424,9 @@ static void interpret_deliver(struct member *member, struct effect_deliver deliv
     if (member->instance.closed)
         return;
     /* PBFT stores requests before they are ordered, so it may deliver a later record first. */
-    if (member->bulk_position != 0 && (deliver.record == member->bulk_position ||
-                                       (deliver.record > member->bulk_position && !spec_proven(member->spec))))
+    if (member->bulk_position != 0 &&
+        (deliver.record == member->bulk_position ||
+         (deliver.record > member->bulk_position && group_can(member->spec)->rely_on_leader)))
         forget_bulk_record(member);
     deliver = member_deliver_of(member, deliver);
     member_deliver(member, &deliver);

@@ -62,7 +62,7 @@ static void begin_transit(const struct member *member, struct lane *lane, const 
     lane->expected_until_ns = earlier_ns(lane->leaving_until_ns,
                                          member->node->now_ns + node_bundle_timeout_ns(member->node, size) / 3);
     /* A gateway cannot see how far the members have got with it. */
-    if (member->spec->served_by != NULL && lane->in_transit_until_ns < lane->expected_until_ns)
+    if (member->role->compares_answers && lane->in_transit_until_ns < lane->expected_until_ns)
         lane->in_transit_until_ns = lane->expected_until_ns;
 }
 
@@ -109,7 +109,7 @@ static void hand_in_one(struct member *member, struct lane *lane, struct outgoin
  * it reaches enough members. */
 static bool may_hand_in(const struct member *member)
 {
-    bool needs_orderer = member->protocol->traits.needs_leader || member->spec->served_by != NULL;
+    bool needs_orderer = member->protocol->traits.needs_leader || member->role->compares_answers;
     return member->adopting.phase == ADOPT_NONE && (member->orderer != 0 || !needs_orderer);
 }
 
@@ -226,7 +226,7 @@ bool member_postpones_updates(struct member *member)
     struct lane *lane = &member->lanes[0];
     for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++) {
         struct outgoing *outgoing = lane_bundle(lane, place);
-        if (outgoing->handed == 0 || outgoing->bytes.size < BULK_BYTES || member->spec->served_by != NULL)
+        if (outgoing->handed == 0 || outgoing->bytes.size < BULK_BYTES || member->role->compares_answers)
             continue;
         outgoing->with_member = true; /* also if a try became due while there was no leader */
         begin_transit(member, lane, outgoing);

@@ -4,7 +4,8 @@
  *     node_parts.h       the calls to the parts; node_parts.c keeps their state
  *     node_turn.c        the order of one turn; stepping
  *     node_effects.c     interpreting effects
- *     node_member.c      making a member, and ending one; node_role.c says whom it listens to
+ *     node_member.c      making a member, and ending one
+ *     node_role.h        the roles that it can have
  *     node_lane.h        this node's own requests: bundles, handing them in, answers
  *     node_defer.c       their order, when the service has deferred one
  *     node_deliver.c     commands to services, answers from them
@@ -34,6 +35,8 @@
 
 /* node_turn.c */
 void member_step(struct member *member, struct event *event);
+/* Hands in a request of another node's. False: the core has given it back. */
+bool member_step_for_client(struct member *member, struct event *event);
 /* Tells it what is new of the log, if anything is. */
 void member_step_stored(struct member *member);
 bool member_has_input(const struct member *member);
@@ -46,12 +49,12 @@ void member_queue_state(struct member *member, const struct event_state *event, 
 struct member *node_member_of(const struct node *node, uint32_t group);
 /* The member that takes this node's requests for a group: the replica here, or a remote member. May be NULL. */
 struct member *node_asker_of(const struct node *node, uint32_t group);
+/* The place that a remote member of that group has in node.remotes, or would have. */
+uint32_t node_remote_place(const struct node *node, uint32_t group);
+struct member *node_remote_of(const struct node *node, uint32_t group);
 /* Parts the body from its proof, which is empty where none is borne. False: it lacks one, or it is not the sender's. */
 bool member_take_proof(const struct member *member, const struct message_type *type, const struct header *header,
                        struct span *body, struct span *proof);
-
-/* node_role.c */
-extern const struct member_role replica_role;
 
 /* node_parts.c */
 /* Makes the parts' state for the node and its peers, and tells them NODE_MADE. False: no memory. */
@@ -211,7 +214,7 @@ const struct peer *member_client(const struct member *member, uint32_t id, uint6
 void member_tell_peer(struct member *member, uint32_t peer, enum peer_state state);
 void node_tell_members(struct node *node, uint32_t peer, enum peer_state state);
 struct peer *node_peer_of(const struct node *node, uint32_t id);
-/* Has this group's service another way of living with members that forgot, in which nobody believes one node's word? */
+/* True if the cluster's nodes do not believe what one of them says, so that node_witnesses of them must agree. */
 bool node_doubts(const struct node *node);
 /* Has it no other node? */
 bool node_is_alone(const struct node *node);
@@ -292,9 +295,9 @@ void member_adopt_abandon(struct member *member);
 int member_load_piece(struct member *member, struct checkpoint_reader *reader, const struct checkpoint_head *head);
 
 /* node_member.c */
-static inline bool member_learns(const struct member *member)
+static inline bool member_has_core(const struct member *member)
 {
-    return member->runner.core == NULL;
+    return member->runner.core != NULL;
 }
 static inline uint8_t member_record_slot(const struct member *member)
 {
@@ -416,9 +419,6 @@ void member_fail_to_read(const struct member *member, int error);
 void member_notices_tell(struct member *member, const struct delivery *delivery, const struct notices *notices);
 /* To this node's fronts alone. */
 void node_notices_tell(struct node *node, const struct notices *notices, uint32_t origin, uint64_t cookie);
-/* What a service does to a connection of a node that may be a guest here. STANDING: that node has entered the view, is
- * in doubt, or was given up. */
-enum guest_news { GUEST_REPLY, GUEST_PUSH, GUEST_ENDED, GUEST_STANDING };
 void member_tell_guest(struct member *member, enum guest_news news, const struct asker_id *asker, struct span bytes);
 /* It has gone past deliveries. */
 void member_notices_missed(struct member *member);

@@ -10,7 +10,7 @@ bool node_leadership(const struct node *node, uint32_t group, struct node_leader
     if (member == NULL || node->arriving || member_quorum(member) == 0 ||
         spec_member_place(member->spec, member->spec->self) < 0)
         return false;
-    if (member->spec->is_shard && member_learns(member)) /* while it is filled, it replays former members */
+    if (member->spec->is_shard && member->role->is_fed) /* while it is filled, it replays former members */
         return false;
     const struct group_spec *spec = member->spec;
     struct member_status status;

@@ -8,8 +8,8 @@ void member_loading_begin(struct member *member)
 {
     struct member_status status;
     member_status(member, &status);
-    bool replays = member->protocol->traits.needs_leader && !spec_proven(member->spec) && member->role->holds_copy &&
-                   status.last_index > status.applied_index;
+    bool replays = member->protocol->traits.needs_leader && group_can(member->spec)->rely_on_leader &&
+                   member->role->holds_copy && status.last_index > status.applied_index;
     member->loads_until = replays ? status.last_index : 0;
 }
 

@@ -34,7 +34,7 @@ static uint64_t spacing_of_large_commands(const struct member *member, uint64_t 
 {
     uint64_t usual = member->spec->tuning.checkpoint_log_bytes;
     bool are_few = member->state_index - member->checkpoint_index < usual / LARGE_COMMAND_BYTES;
-    return are_few && !spec_proven(member->spec) ? 2 * (data < usual ? data : usual) : 0;
+    return are_few && group_can(member->spec)->checkpoint_alone ? 2 * (data < usual ? data : usual) : 0;
 }
 
 /* Half of the data: then checkpoints write twice as much as the log, and a restart executes half as much as it loads.
@@ -93,7 +93,7 @@ static uint64_t gap_cut(struct member *member)
     if (wal_first_position(member->node->wal, member->spec->group) >= member->mended_from)
         member->mended_from = 0;
     member_status(member, &status);
-    return status.voter || member_learns(member) ? member->mended_from : 0;
+    return status.voter || member->role->is_fed ? member->mended_from : 0;
 }
 
 /* A PBFT member writes to the log in order to cut it: a few records, or below LEVEL_BOUNDS empty requests up to its
@@ -104,7 +104,8 @@ static bool is_worth_hurry(const struct member *member)
     bool alone = member_level(member) >= LEVEL_BOUNDS && !rule_is_off(member->spec, SAFEGUARD_CUTS_ALONE);
     uint64_t each = alone ? CUT_BYTES_A_GROUP
                           : (uint64_t)member->spec->tuning.checkpoint_interval * HURRY_BYTES_A_NUMBER;
-    return !spec_proven(member->spec) || wal_cut(node->wal, member->spec->group, node->member_count * each, 0) != 0;
+    return group_can(member->spec)->checkpoint_alone ||
+           wal_cut(node->wal, member->spec->group, node->member_count * each, 0) != 0;
 }
 
 bool member_may_save(const struct member *member)
@@ -142,7 +143,7 @@ static bool is_long_to_replay(struct member *member)
 static void note_tight_disk(struct member *member)
 {
     struct node *node = member->node;
-    if (node->leaves_room || !spec_proven(member->spec))
+    if (node->leaves_room || group_can(member->spec)->checkpoint_alone)
         return;
     const struct adopting *adopting = &member->adopting;
     uint64_t files = member->service->bytes_used(member->service_self) + CHECKPOINT_OVERHEAD +
@@ -274,7 +275,7 @@ void node_leave_room(struct node *node)
         uint64_t used = member->service->bytes_used(member->service_self);
         data = used > data ? used : data;
         all_data += used;
-        proven |= spec_proven(member->spec);
+        proven |= !group_can(member->spec)->checkpoint_alone;
         fetched += bytes_to_fetch(member);
         awaited |= adoption_awaits_log(member);
     }

@@ -149,8 +149,8 @@ void member_core_free(struct member *member)
 
 void member_status(const struct member *member, struct member_status *out)
 {
-    uint64_t before = member_learns(member) ? member->state_index : member->spec->before;
-    if (member_learns(member))
+    uint64_t before = !member_has_core(member) ? member->state_index : member->spec->before;
+    if (!member_has_core(member))
         *out = (struct member_status){.role = "learner", .orderer = member->orderer, .time_ns = member->state_time_ns};
     else
         member->protocol->status(member->runner.core, out);
@@ -178,12 +178,12 @@ bool member_make(struct node *node, struct member *member, const struct group_sp
                               .tick_at_ns = SERVICE_NO_TICK,
                               .runner.timers = {TIMERS_KEEP_PLACE, .list = member->timers, .capacity = TIMERS_MAX}};
     member->notices_wanted = node->notices_wanted;
-    member->admits = !spec_proven(spec);
+    member->admits = group_can(spec)->admit_at_one_node;
     random_seed(&member->random, seed ^ 0x72656164);
     member_time_begin(member);
-    member->role = &replica_role;
+    member->role = &voter_role;
     member->instance.spec = *spec;
-    member->has_stream = spec->served_by == NULL && protocol_is_consensus(member->protocol);
+    member->has_stream = protocol_is_consensus(member->protocol);
     member->seed = seed;
     bool learns = member->has_stream && (spec->is_shard || spec_member_place(spec, spec->self) < 0);
     if (!make_memory(node, member) || (!learns && !member_core_make(member))) {

@@ -1,5 +1,5 @@
 /* Notices (contract/notice.h), on their way from a service to all fronts of its node. */
-#include "node/kernel/node_parts.h"
+#include "node/kernel/node_internal.h"
 #include "node/node_rules.h"
 #include "node/node_shards.h"
 
@@ -28,7 +28,7 @@ void member_notices_tell(struct member *member, const struct delivery *delivery,
         return;
     uint64_t cookie = delivery != NULL && !member->for_guest ? asked_cookie(member, &member->lanes[read]) : 0;
     if (member->has_guests)
-        PARTS_CALL(guest_notices, member, delivery, notices, cookie);
+        member->node->for_guests->notices(member, delivery, notices, cookie);
     /* The notices of a forwarded read belong only to the node of its client. */
     if (read ? cookie >> NODE_DOOR_SHIFT != GUEST_DOOR
              : member->stand_in == NULL && member->state_index >= member->noticed_index)
@@ -38,7 +38,7 @@ void member_notices_tell(struct member *member, const struct delivery *delivery,
 void member_tell_guest(struct member *member, enum guest_news news, const struct asker_id *asker, struct span bytes)
 {
     if (member->has_guests && !member->role->is_silent)
-        PARTS_CALL(guest_news, member, news, asker, bytes);
+        member->node->for_guests->news(member, news, asker, bytes);
 }
 
 bool node_notices_behind(struct node *node, uint32_t group, uint64_t index)

@@ -190,7 +190,8 @@ static uint32_t members_needed(const struct member *member)
     const struct group_spec *spec = member->spec;
     if (member->orderer == 0)
         return member_quorum(member);
-    if (!spec_proven(spec) || !member->role->holds_copy || spec_member_place(spec, member->node->options->id) < 0)
+    if (group_can(spec)->rely_on_leader || !member->role->holds_copy ||
+        spec_member_place(spec, member->node->options->id) < 0)
         return 0;
     uint32_t quorum = member_quorum(member);
     return quorum < spec->k + 2 ? quorum : spec->k + 2;
@@ -253,7 +254,7 @@ const char *member_why_unread(const struct member *member)
 /* With a known leader, an update was behind large ones (node_hand_in.c), or the leader had no room for it. */
 static const char *why_refused(const struct member *member, const struct lane *lane)
 {
-    if (member->spec->served_by != NULL)
+    if (member->role->compares_answers)
         return too_few;
     if (lane->read || why_behind(member) != NULL)
         return member_why_unread(member);

@@ -518,7 +518,7 @@ static bool may_be_earlier_command(const struct node *node, uint64_t bytes)
     uint32_t higher = 0;
     for (uint32_t i = 0; i < node->peer_count; i++)
         higher += peer_is_node(&node->peers[i]) && (uint64_t)node->peers[i].card.command_mib >= bytes >> 20;
-    return !spec_proven(spec) || higher > spec->k;
+    return group_can(spec)->trust_one_node || higher > spec->k;
 }
 
 static bool is_too_large(const struct node *node, const struct peer *peer, uint64_t size)
@@ -696,7 +696,7 @@ bool member_may_prove(const struct member *member, const struct peer *client)
 const struct peer *member_client(const struct member *member, uint32_t id, uint64_t incarnation)
 {
     const struct peer *peer = id == member->node->options->id ? NULL : node_peer_of(member->node, id);
-    bool here = peer != NULL && peer_is_gateway(peer) && !member_learns(member) && peer->connected &&
+    bool here = peer != NULL && peer_is_gateway(peer) && member->role->votes && peer->connected &&
                 peer->incarnation == incarnation;
     return here && member_may_prove(member, peer) ? peer : NULL;
 }
@@ -734,5 +734,5 @@ bool node_talk_decode(struct node *node, const struct message_type *layout, stru
 
 bool node_doubts(const struct node *node)
 {
-    return spec_proven(&node->options->groups[0]);
+    return !group_can(&node->options->groups[0])->trust_one_node;
 }

@@ -30,7 +30,7 @@ static inline uint64_t member_held_from(const struct member *member)
     const struct node *node = member->node;
     uint32_t group = member->spec->group;
     uint64_t excess = node->log_excess_bytes;
-    if (excess > 0 && !spec_proven(member->spec))
+    if (excess > 0 && group_can(member->spec)->checkpoint_alone)
         excess = excess > node->log_proven_bytes ? excess - node->log_proven_bytes : 0;
     /* Only whole segments can be held. A new shard goes on copying, since the backlog may be waiting for just that. */
     uint64_t backlog = node->backlog.held_bytes;
@@ -46,7 +46,8 @@ static inline uint64_t member_held_from(const struct member *member)
 /* Under PBFT: must a client whose writes have reached this position of the log wait? */
 static inline bool member_holds_client(const struct member *member, uint64_t position)
 {
-    return member->cutting.held_from != 0 && position >= member->cutting.held_from && spec_proven(member->spec);
+    return member->cutting.held_from != 0 && position >= member->cutting.held_from &&
+           !group_can(member->spec)->checkpoint_alone;
 }
 
 #endif

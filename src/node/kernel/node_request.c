@@ -99,9 +99,8 @@ bool node_awaits_answers(const struct node *node)
     bool awaits = false;
     for (uint32_t i = 0; i < node->member_count; i++)
         awaits |= awaits_answers(node->members[i]);
-    const struct member *remote;
-    FOR_PARTS_WITH(remote_at, for (uint32_t i = 0; (remote = part->remote_at(node, i)) != NULL; i++)
-                                  awaits |= awaits_answers(remote));
+    for (uint32_t i = 0; i < node->remote_count; i++)
+        awaits |= awaits_answers(node->remotes[i]);
     return awaits;
 }
 

@@ -49,11 +49,6 @@ static bool orders(const struct member *member)
     return member->orderer == member->spec->self;
 }
 
-static bool is_client(const struct member *member)
-{
-    return member->spec->served_by != NULL;
-}
-
 /* ---- those that are awake ---- */
 
 void node_awake_add(struct member *member)
@@ -120,7 +115,7 @@ static bool holds_records(const struct member *member)
 static bool is_busy(const struct member *member)
 {
     bool files = member->checkpointing.writer != NULL || member->adopting.phase != ADOPT_NONE || holds_records(member);
-    bool successor = member_learns(member) || member->instance.stopped || parts_busy(member, NEEDS_EVERY_TURN);
+    bool successor = !member_has_core(member) || member->instance.stopped || parts_busy(member, NEEDS_EVERY_TURN);
     return files || successor || member->rest.untidy || member->resume_due || member_has_input(member);
 }
 
@@ -148,7 +143,7 @@ static bool has_work(struct member *member)
 
 static bool can_rest(struct member *member)
 {
-    bool suits = is_client(member) || (member->protocol->rests && member_level(member) >= LEVEL_RESTS);
+    bool suits = member->role->compares_answers || (member->protocol->rests && member_level(member) >= LEVEL_RESTS);
     return suits && !has_work(member) && !member_is_cramped(member) && !parts_busy(member, NEEDS_NO_REST) &&
            member->role->is_settled(member);
 }
@@ -219,7 +214,7 @@ static void follow(struct member *member)
 
 static void consider(struct member *member)
 {
-    if (is_client(member) && can_rest(member))
+    if (member->role->compares_answers && can_rest(member))
         begin(member);
     else if (member->protocol->rests && orders(member))
         lead(member);
@@ -238,7 +233,7 @@ static void wake(struct member *member)
     member->rest.has_beaten = false;
     member->touched = true;
     runner_postpone_overdue(&member->runner, node->now_ns); /* they are not late */
-    if (!is_client(member) && member_hears_node(member, member->orderer))
+    if (!member->role->compares_answers && member_hears_node(member, member->orderer))
         member_tell_peer(member, member->orderer, PEER_RESTED);
 }
 
@@ -249,7 +244,7 @@ void member_wake_for(struct member *member, const struct peer *from)
         return;
     wake(member);
     /* The orderer must beat again; and if it does not, all are to miss it from the same moment on. */
-    if ((from == NULL || !peer_is_node(from)) && !orders(member) && !is_client(member))
+    if ((from == NULL || !peer_is_node(from)) && !orders(member) && !member->role->compares_answers)
         say_to_all(member, WORD_AWAKE);
 }
 

@@ -200,7 +200,7 @@ static int restore_checkpoint(struct restoring *restoring, char *why, size_t why
 static bool decode_record(struct member *member, const struct wal_found *record)
 {
     const struct message_type *type = message_type_of(&member->protocol->records, record->type);
-    return type != NULL && !member_learns(member) &&
+    return type != NULL && member_has_core(member) &&
            (record->slot == member_record_slot(member) || !member->has_stream) &&
            message_decode(type, record->body, member->decoded);
 }
@@ -210,7 +210,8 @@ static bool decode_record(struct member *member, const struct wal_found *record)
 static bool is_of_former_core(const struct restoring *restoring, const struct wal_found *record)
 {
     const struct member *member = restoring->member;
-    bool is_of_learner = restoring->checkpoint > 0 && member->checkpoint_head.part_size == 0 && member_learns(member);
+    bool is_of_learner = restoring->checkpoint > 0 && member->checkpoint_head.part_size == 0 &&
+                         !member_has_core(member);
     return is_of_learner && !restoring->told && !record->gap && record->slot != RECORD_SLOT_OWN &&
            record->position == restoring->next_position;
 }

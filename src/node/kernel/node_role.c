@@ -1,8 +1,8 @@
-/* The role of a member that replicates its group (struct member_role). */
+/* The role of a voter (node_role.h). */
 #include "node/kernel/node_internal.h"
 
 /* Members speak with members, and gateways with members. A proof says who sent a message, and not whether it may. */
-static bool may_receive(const struct member *member, const struct peer *from, enum header_kind kind)
+bool member_with_state_may_receive(const struct member *member, const struct peer *from, enum header_kind kind)
 {
     if (from == NULL)
         return true;
@@ -10,7 +10,7 @@ static bool may_receive(const struct member *member, const struct peer *from, en
         return peer_is_gateway(from) && kind == HEADER_CLIENT;
     if (spec_member_place(member->spec, from->id) >= 0)
         return kind != HEADER_CLIENT;
-    if (member == member->node->members[0] ? from->follows : from->copies && !spec_proven(member->spec))
+    if (member == member->node->members[0] ? from->follows : from->copies && group_can(member->spec)->serve_outsiders)
         return kind != HEADER_MESSAGE;
     if (member->spec->is_shard && kind == HEADER_CLIENT) /* a learner may not know yet that it has lost its seat */
         return true;
@@ -43,5 +43,11 @@ static bool is_settled(const struct member *member)
                                                  : member_hears_node(member, member->orderer);
 }
 
-const struct member_role replica_role = {
-    .sends = HEADER_MESSAGE, .holds_copy = true, .may_receive = may_receive, .is_settled = is_settled};
+const struct member_role voter_role = {
+    .sends = HEADER_MESSAGE,
+    .has_state = true,
+    .holds_copy = true,
+    .votes = true,
+    .may_receive = member_with_state_may_receive,
+    .is_settled = is_settled,
+};

@@ -8,6 +8,7 @@
 #include "contract/header.h"
 #include "contract/memory.h"
 #include "contract/runner.h"
+#include "node/kernel/node_role.h"
 #include "node/node.h"
 #include "node/kernel/session.h"
 #include "node/node_suspended.h"
@@ -224,27 +225,6 @@ struct rest {
     uint64_t offered_index;
 };
 
-/* What differs between a member that replicates, whether it votes or only learns, and those that parts make of it. */
-struct member_role {
-    enum header_kind sends; /* the kind of its core's messages */
-    /* Its state is a copy of its group's. Only then may it be served or backed up, and is its roster the group's. */
-    bool holds_copy;
-    /* It executes commands that another member answers, so no client, log or observer hears of them from it. */
-    bool is_silent;
-    /* The group in which its log began, if that is not its own. May be NULL. */
-    const struct group_spec *(*log_origin)(const struct member *member);
-    /* May it take a message of that kind from that peer? `from` is NULL for its own. */
-    bool (*may_receive)(const struct member *member, const struct peer *from, enum header_kind kind);
-    /* Is its core at a point at which the group could rest? NULL if a part keeps the member busy in this role. */
-    bool (*is_settled)(const struct member *member);
-    /* Until when the lane's open batch waits for more commands; 0: it does not. May be NULL. */
-    int64_t (*gathers_until_ns)(const struct member *member, const struct lane *lane);
-    /* Sees each answer before a front does, and those to the node's own requests. May be NULL. */
-    void (*answered)(struct member *member, uint64_t cookie, const struct answer *answer);
-    /* Takes the events of a member that has no core and is no learner. May be NULL. */
-    void (*step)(struct member *member, const struct event *event);
-};
-
 /* A group changes its members by ending one *instance* of its protocol and beginning the next (succession/). This is
  * what the kernel must know of the present one. */
 struct instance {
@@ -272,7 +252,7 @@ struct member {
     struct heap *heap, *service_heap;
     struct restoring *restoring; /* while the node's directory is opened */
     size_t refused_to_reads;     /* of heap_refused(service_heap): they leave the state as it is */
-    bool admits; /* the node that takes a command sees to its limit; where lies are masked all members do */
+    bool admits;                 /* admit_at_one_node (capabilities.h), which each command needs */
     void *service_self;
     uint64_t seed;
     struct runner runner; /* a learner has no core */
@@ -325,8 +305,8 @@ struct member {
     uint64_t next_count_id;
     bool counts_due; /* some are not handed in */
 
-    bool asked_by_client; /* the step under way is about a client's numbers, not about those of the lanes, */
-    bool gave_back;       /* and it was not taken */
+    /* While a step is about a client's numbers, and not those of the lanes: set if the request is not taken. */
+    bool *given_back;
 
     struct buffer held;    /* messages and replies that wait for a position */
     size_t held_at;        /* where the first of them begins */
@@ -507,6 +487,9 @@ struct node {
     uint64_t clocks_changed;                  /* how often a node's wall clock was seen to have moved */
     struct member *members[NODE_MEMBERS_MAX]; /* ascending by group, but the first of the options comes first */
     uint32_t member_count;
+    struct member **remotes; /* the remote members, ascending by group; remote/ makes and drops them */
+    uint32_t remote_count, remote_capacity;
+    const struct serving *for_gateways, *for_guests;
     struct member *awake, **awake_end; /* those that do not rest, the first one first */
     uint32_t resting_count, patrolled;
     uint64_t resting_bytes;

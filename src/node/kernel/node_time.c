@@ -15,7 +15,7 @@ void member_time_begin(struct member *member)
 uint32_t member_quorum(const struct member *member)
 {
     const struct group_spec *spec = member->spec;
-    if (spec->served_by != NULL || !protocol_is_consensus(spec->protocol))
+    if (!protocol_is_consensus(spec->protocol))
         return 0;
     return spec->protocol->traits.quorum(spec->member_count, spec->k);
 }
@@ -61,7 +61,7 @@ void member_time_heard(struct member *member, int64_t time_ns)
 {
     /* What a liar adds, within what the members let pass, must not be the base of what he adds next. What they did not
      * let pass here, others did. */
-    int64_t tolerated_ns = spec_proven(member->spec) ? TIME_AHEAD_S_MAX * NS_PER_S : 0;
+    int64_t tolerated_ns = group_can(member->spec)->trust_one_node ? 0 : TIME_AHEAD_S_MAX * NS_PER_S;
     if (member_time_ns(member) < time_ns - tolerated_ns)
         member->agreed.time_ns = time_ns;
 }

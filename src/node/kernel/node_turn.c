@@ -33,6 +33,25 @@ struct member *node_member_of(const struct node *node, uint32_t group)
     return NULL;
 }
 
+uint32_t node_remote_place(const struct node *node, uint32_t group)
+{
+    uint32_t low = 0, high = node->remote_count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (node->remotes[middle]->spec->group < group)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+struct member *node_remote_of(const struct node *node, uint32_t group)
+{
+    uint32_t place = node_remote_place(node, group);
+    return place < node->remote_count && node->remotes[place]->spec->group == group ? node->remotes[place] : NULL;
+}
+
 struct member *node_asker_of(const struct node *node, uint32_t group)
 {
     if (node->members[0]->spec->group == group)
@@ -40,8 +59,7 @@ struct member *node_asker_of(const struct node *node, uint32_t group)
     struct member *member = node_member_of(node, group);
     if (member != NULL)
         return member->stand_in != NULL ? member->stand_in : member;
-    FOR_PARTS_WITH(remote_of, return part->remote_of(node, group));
-    return NULL;
+    return node_remote_of(node, group);
 }
 
 static void step_peers(struct member *member);
@@ -105,16 +123,22 @@ void member_step(struct member *member, struct event *event)
         member_wake(member);
         step_peers(member);
     }
-    if (member_learns(member)) {
-        if (member->role->step != NULL)
-            member->role->step(member, event);
-        else
-            PARTS_CALL(step_learner, member, event);
+    if (!member_has_core(member)) {
+        member->role->step(member, event);
         return;
     }
     if (tamper->event != NULL && !comes_once(event->kind))
         times = tamper->event(tamper->context, member->spec->group, event);
     for (; times > 0 && !member->node->failed; times--) step_once(member, event);
+}
+
+bool member_step_for_client(struct member *member, struct event *event)
+{
+    bool given_back = false;
+    member->given_back = &given_back;
+    member_step(member, event);
+    member->given_back = NULL;
+    return !given_back;
 }
 
 void member_queue_state(struct member *member, const struct event_state *event, struct span part)
@@ -233,7 +257,7 @@ bool member_take_proof(const struct member *member, const struct message_type *t
 /* NULL: the member takes no such message. */
 static const struct message_type *type_of(const struct member *member, const struct header *header)
 {
-    if (member->spec->served_by != NULL && header->type != CLIENT_ANSWERS)
+    if (member->role->compares_answers && header->type != CLIENT_ANSWERS)
         return NULL;
     return protocol_message(member->protocol, header->slot, header->type);
 }
@@ -243,7 +267,7 @@ static bool is_needless(struct member *member, const struct message_type *type, 
                         struct span body)
 {
     if (member->protocol->needless == NULL || proof_kind(member->spec, type) != PROOF_SIGNATURE ||
-        member_learns(member) || body.size < PROOF_SIGNATURE_SIZE)
+        !member_has_core(member) || body.size < PROOF_SIGNATURE_SIZE)
         return false;
     const struct event_message message = {
         .from = {header->sender, header->group}, .slot = header->slot, .type = header->type, .body = member->decoded};
@@ -256,7 +280,7 @@ static bool shows_life(const struct node *node, const struct peer *from, const s
                        uint16_t type)
 {
     return receiver == NULL || (receiver->messages_unproven & MESSAGE_BIT(type)) == 0 ||
-           (peer_is_node(from) && node->options->groups[0].served_by == NULL);
+           (peer_is_node(from) && node_can(node)->join_cluster);
 }
 
 void node_step_message(struct node *node, struct peer *from, const uint8_t *bytes)
@@ -312,7 +336,7 @@ void node_step_message(struct node *node, struct peer *from, const uint8_t *byte
         return;
     }
     if (from != NULL && header.kind != member->role->sends) {
-        PARTS_CALL(gateway_asks, member, from, &header, body);
+        node->for_gateways->receive(member, from, &header, body);
         return;
     }
     const struct message_type *type = type_of(member, &header);
@@ -374,7 +398,7 @@ static void step_timeouts(struct member *member)
          fired < TIMEOUTS_A_TURN_MAX && (hastened || runner_next_ns(&member->runner) <= member->node->now_ns);
          fired++, hastened = false) {
         /* A gateway that stopped waiting for a large answer would make every member send it a second time. */
-        if (member->spec->served_by != NULL && node_awaits_bulk(member->node, member->spec->group)) {
+        if (member->role->compares_answers && node_awaits_bulk(member->node, member->spec->group)) {
             runner_move_earliest(&member->runner, member->node->now_ns + member->spec->tuning.heartbeat_ns);
             continue;
         }
@@ -422,7 +446,7 @@ static void after_turn(struct member *member)
 /* Else member_step has more to do than one step. */
 static bool steps_plainly(const struct member *member)
 {
-    return member->rest.state == REST_AWAKE && !member_learns(member);
+    return member->rest.state == REST_AWAKE && member_has_core(member);
 }
 
 /* step_turn and after_turn of several, whose services may execute at the same time (node_ahead.h). An observer still

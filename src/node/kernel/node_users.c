@@ -4,7 +4,7 @@
 bool node_users_version(const struct node *node, uint64_t *out)
 {
     const struct member *member = node_member_of(node, 0);
-    if (member == NULL || member->spec->served_by != NULL || member->adopting.phase != ADOPT_NONE)
+    if (member == NULL || !member->role->has_state || member->adopting.phase != ADOPT_NONE)
         return false;
     *out = member->service->users_version != NULL ? member->service->users_version(member->service_self) : 0;
     return true;

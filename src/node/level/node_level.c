@@ -40,7 +40,7 @@ static inline struct level_proposal *proposal_of(const struct member *member)
 uint32_t node_birth_level(const struct node *node)
 {
     const struct group_spec *spec = node->members[0]->spec;
-    if (spec->served_by == NULL)
+    if (node_can(node)->see_levels)
         return node->identity.birth_level;
     uint32_t named[LEVEL_NEWEST + 1] = {0}, most = LEVEL_OLDEST;
     for (uint32_t i = 0; i < spec->member_count; i++) {
@@ -82,7 +82,7 @@ static struct node_levels levels_of(const struct member *member)
 
 struct node_levels node_levels(const struct node *node)
 {
-    if (node->arriving || node->members[0]->spec->served_by != NULL)
+    if (node->arriving || !node_can(node)->see_levels)
         return (struct node_levels){0};
     struct node_levels levels = levels_of(node->members[0]);
     if (levels.agreed < node->identity.level) /* it is executing its log again */
@@ -116,8 +116,8 @@ static bool may_propose(const struct member *member)
 {
     const struct node *node = member->node;
     return member->sessions.level < LEVEL_NEWEST &&
-           (member->orderer == node->options->id || proposal_of(member)->level_asked) &&
-           member->spec->served_by == NULL && member->adopting.phase == ADOPT_NONE;
+           (member->orderer == node->options->id || proposal_of(member)->level_asked) && member->role->has_state &&
+           member->adopting.phase == ADOPT_NONE;
 }
 
 /* Before anything newer is written: what this directory may hold from now on. */
@@ -167,7 +167,7 @@ static void member_level_raise(struct member *member, const struct command *comm
     uint32_t level = load_u32(argument.data);
     if (level <= member->sessions.level)
         return;
-    if (level > LEVEL_NEWEST && spec_proven(member->spec))
+    if (level > LEVEL_NEWEST && !group_can(member->spec)->trust_one_node)
         return;
     if (level > LEVEL_NEWEST) {
         node_fail(member->node,

@@ -159,7 +159,7 @@ static uint64_t grantable(const struct member *member, bool last_resort)
     uint64_t others = 0, others_later = 0, copies = 1;
     for (uint32_t i = 0; i < node->member_count && !rule_is_off(member->spec, SAFEGUARD_MEMORY_SHARED); i++) {
         const struct member *other = node->members[i], *parent = member_splitting_parent(other);
-        bool yields = last_resort && other->spec->group == 0 && member_learns(other);
+        bool yields = last_resort && other->spec->group == 0 && !other->role->votes;
         uint64_t bytes = other == member ? 0 : yields ? used_by(other) : held(other);
         others += bytes;
         if (parent == member)
@@ -182,8 +182,8 @@ static uint64_t available(const struct member *member)
 
 static bool grants(const struct member *member)
 {
-    return member->memory != NULL && member->spec->served_by == NULL && !member_learns(member) &&
-           member->protocol->traits.one_log && member_level(member) >= LEVEL_BOUNDS;
+    return member->memory != NULL && member->role->votes && member->protocol->traits.one_log &&
+           member_level(member) >= LEVEL_BOUNDS;
 }
 
 static bool is_wanting(const struct member *member)
@@ -285,7 +285,7 @@ static bool is_joining(const struct member *member)
 {
     const struct group_spec *spec = member->spec;
     struct roster roster;
-    return spec->group != 0 && member_learns(member) && spec_member_place(spec, spec->self) < 0 &&
+    return spec->group != 0 && member->role->is_fed && spec_member_place(spec, spec->self) < 0 &&
            node_roster(member->node, spec->group, &roster) &&
            (roster_has(&roster, spec->self, SEAT_PLANNED) || roster_has(&roster, spec->self, SEAT_MEMBER));
 }
@@ -295,7 +295,7 @@ static bool is_joining(const struct member *member)
 static bool will_grant(const struct member *member)
 {
     const struct group_spec *spec = member->spec;
-    return member->memory != NULL && member_learns(member) &&
+    return member->memory != NULL && member->role->is_fed &&
            (spec_member_place(spec, spec->self) >= 0 || is_joining(member)) &&
            member_splitting_parent(member) == NULL &&
            (!member->role->is_silent || node_twin_has_room(member->node, spec->group));
@@ -370,7 +370,7 @@ static bool have_same_members(const struct group_spec *a, const struct group_spe
  * answers to an open want into a refusal. */
 static bool lowers_alone(const struct member *member, const struct member *wanting)
 {
-    return !have_same_members(member->spec, wanting->spec) && !spec_proven(member->spec) &&
+    return !have_same_members(member->spec, wanting->spec) && group_can(member->spec)->trust_one_node &&
            member->memory->want_answered;
 }
 
@@ -538,7 +538,7 @@ static bool lowering_is_pending(const struct member *member)
         if (is_joining(other) && !is_being_filled(other))
             continue; /* the copy or the plan may wait for a node that never comes */
         uint64_t tolerated = needed_by(other) + (yields(other) ? 0 : data_of(other) / 32);
-        bool bound_will_fall = other->orderer == 0 || member_learns(other) ||
+        bool bound_will_fall = other->orderer == 0 || !other->role->votes ||
                                have_same_members(other->spec, member->spec) || lowers_alone(other, member);
         if ((bound_will_fall ? member_granted(other) : own_grant(other)) > tolerated ||
             (used_by(other) > tolerated && other->state_index > other->checkpoint_index))
@@ -762,7 +762,7 @@ void member_grant_turn(struct member *member)
     if (member->memory == NULL || member->node->options->memory_bytes == 0 ||
         rule_is_off(member->spec, SAFEGUARD_MEMORY_BOUND))
         return;
-    if (member_learns(member))
+    if (member->role->is_fed)
         note_filling(member);
     const struct grant_inputs inputs = inputs_of(member);
     /* Half of the heap is freed after a split. That goes back in small steps, since clients wait for each. */

@@ -60,7 +60,7 @@ static enum node_memory own_memory(struct node *node, uint64_t bytes_max)
     if (largest == NULL)
         return MEMORY_FULL;
     /* Nobody has checked that a follower has room for `default`, so its lack of memory must not cost that any keys. */
-    if (largest == node->members[0] && member_learns(largest))
+    if (largest == node->members[0] && !largest->role->votes)
         bytes_max = limit.wanted;
     if (bytes <= bytes_max || (node_only_copies(node) && !rule_is_off(largest->spec, REPLICA_EVICTS)))
         return cramped ? MEMORY_FULL : MEMORY_ROOM;

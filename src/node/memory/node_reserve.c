@@ -3,11 +3,6 @@
 #include "node/memory/memory_internal.h"
 #include "node/memory/memory_rules.h"
 
-static bool is_gateway(const struct node *node)
-{
-    return node->options->groups[0].served_by != NULL;
-}
-
 /* The memory that a member has told of in its greeting; UINT64_MAX: none. */
 static uint64_t memory_of(const struct peer *peer)
 {
@@ -19,7 +14,7 @@ static uint64_t memory_of(const struct peer *peer)
 static uint64_t memory_of_members(const struct node *node)
 {
     const struct group_spec *spec = &node->options->groups[0];
-    uint32_t ignored = spec_proven(spec) ? spec->k : 0;
+    uint32_t ignored = group_liars(spec);
     uint64_t least = UINT64_MAX;
     for (uint32_t i = 0; i < node->peer_count; i++) {
         uint64_t bytes = memory_of(&node->peers[i]);
@@ -34,7 +29,8 @@ static uint64_t memory_of_members(const struct node *node)
 /* A gateway's requests and answers pass through its members, so it takes no more than one of them would. */
 static uint64_t memory_for_clients(const struct node *node)
 {
-    uint64_t own = node->options->memory_bytes, members = is_gateway(node) ? memory_of_members(node) : UINT64_MAX;
+    uint64_t own = node->options->memory_bytes,
+             members = node_can(node)->keep_data ? UINT64_MAX : memory_of_members(node);
     return own < members ? own : members;
 }
 

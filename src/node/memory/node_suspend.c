@@ -55,7 +55,7 @@ bool node_lacks_memory(const struct node *node)
 /* Large members go first, so that they are few. Groups that can go on without this node are preferred. */
 static uint64_t weight_of(const struct member *member)
 {
-    bool is_spare = member->spec->k > 0 || member_learns(member);
+    bool is_spare = member->spec->k > 0 || !member->role->votes;
     return data_of(member) * (is_spare ? REPLICATED_WEIGHT : 1);
 }
 

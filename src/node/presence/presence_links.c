@@ -29,7 +29,7 @@ static void find_sharers(const struct node *node)
         bool seated = i > 0 ? !member_follows(node->members[i])
                             : node->arriving || roster_place(known, node->options->id) >= 0;
         uint32_t count = known != NULL ? known->seat_count : spec->member_count;
-        for (uint32_t place = 0; spec->served_by == NULL && seated && place < count; place++)
+        for (uint32_t place = 0; node_can(node)->join_cluster && seated && place < count; place++)
             note_sharer(node, known != NULL ? known->seats[place].node : spec->members[place]);
     }
 }
@@ -55,7 +55,7 @@ void presence_choose_links(struct node *node)
     struct presence *self = presence_of(node);
     bool was_active = self->active;
     self->arriving = node->arriving;
-    self->active = node->members[0]->spec->served_by == NULL && has_followers(node);
+    self->active = node_can(node)->join_cluster && has_followers(node);
     if (self->active)
         find_sharers(node);
     for (struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++) {

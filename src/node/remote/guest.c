@@ -113,7 +113,8 @@ void guest_refuse(struct guest *guest, enum refuse_reason reason)
 static struct member *replica_of(const struct node *node, uint32_t group)
 {
     struct member *member = node_member_of(node, group);
-    bool serves = member != NULL && member->has_stream && member->role->holds_copy && !spec_proven(member->spec);
+    bool serves = member != NULL && member->has_stream && member->role->holds_copy &&
+                  group_can(member->spec)->serve_outsiders;
     return serves && !node->arriving ? member : NULL;
 }
 
@@ -186,7 +187,7 @@ static void begin_line(struct guest *guest, const struct remote_ask *ask)
 static bool strands_guest(const struct member *member, uint32_t guest)
 {
     uint32_t leader = replica_leader(member);
-    return member_follows(member) || (member_learns(member) && leader != 0 && leader != guest);
+    return member_follows(member) || (!member->role->votes && leader != 0 && leader != guest);
 }
 
 void guest_hears_piece(struct node *node, const struct header *header, const struct remote_ask *ask)
@@ -301,7 +302,7 @@ void guests_sweep(struct node *node)
 uint32_t replica_leader(const struct member *member)
 {
     bool is_self = member->orderer == member->node->options->id;
-    if (member->instance.stopped || (is_self && (member_learns(member) || member->stand_in != NULL)))
+    if (member->instance.stopped || (is_self && (!member->role->votes || member->stand_in != NULL)))
         return 0;
     return member->orderer;
 }
@@ -309,7 +310,7 @@ uint32_t replica_leader(const struct member *member)
 static bool takes_requests(const struct guest *guest)
 {
     const struct member *member = guest->member;
-    if (member_learns(member) || member->stand_in != NULL || replica_leader(member) == 0)
+    if (!member->role->votes || member->stand_in != NULL || replica_leader(member) == 0)
         return false;
     return guest->insists || replica_leader(member) == member->node->options->id;
 }
@@ -337,11 +338,7 @@ static bool submit_updates(struct guest *guest, const struct bundle *bundle, str
                                            .count = bundle->count,
                                            .first_incomplete = bundle->first_incomplete,
                                            .bytes = bytes};
-    member->asked_by_client = true;
-    member_step(member, &event);
-    bool taken = !member->gave_back;
-    member->asked_by_client = member->gave_back = false;
-    return taken;
+    return member_step_for_client(member, &event);
 }
 
 static bool submit_reads(struct guest *guest, const struct bundle *bundle)

@@ -187,9 +187,11 @@ static void tell_answer(struct guest *guest, const struct command *command, cons
                                      .bytes = bytes});
 }
 
-void guest_answer(struct member *member, const struct command *command, const struct client_answer *answer)
+void guest_answer(struct member *member, const struct peer *to, const struct command *command,
+                  const struct client_answer *answer)
 {
     struct guest *guest = guests_of(member)->asking;
+    (void)to;
     tell_denials(member->node, guest->is_open ? guest : NULL);
     if (guest->is_open)
         tell_answer(guest, command, answer);
@@ -290,7 +292,7 @@ static void tell_state(struct guest *guest)
         tell(guest, (struct line_record){.kind = RECORD_SEATS, .value = guest->version, .bytes = bytes});
     }
     /* Terms of a later instance are higher than all of an earlier one. A learner knows none. */
-    uint64_t term = ((uint64_t)member->spec->instance + 1) << 44 | (member_learns(member) ? 0 : member->view_number);
+    uint64_t term = ((uint64_t)member->spec->instance + 1) << 44 | (!member->role->votes ? 0 : member->view_number);
     uint8_t received[8];
     store_u64(received, guest->line.received);
     tell(guest,

@@ -182,7 +182,7 @@ static bool has_requests(const struct member *member)
 
 static int64_t poll_interval_ns(const struct node *node)
 {
-    return (POLL_MS + POLL_MS_A_REMOTE * (int64_t)remotes_of(node)->count) * NS_PER_MS;
+    return (POLL_MS + POLL_MS_A_REMOTE * (int64_t)node->remote_count) * NS_PER_MS;
 }
 
 /* When the replica is asked for a sign of life, which also shows whether the last piece was lost. */

@@ -127,8 +127,6 @@ struct large_reply {
 };
 
 struct remotes {
-    struct remote **list; /* ascending by group */
-    uint32_t count, capacity;
     uint64_t lines;
     uint64_t next_number;   /* no dropped member has used this or a higher one for an update */
     uint64_t changes_seen;  /* of groups and rosters */
@@ -142,6 +140,12 @@ struct remotes {
     size_t reply_bytes;
     struct buffer denials; /* records, of the guest's command that is being executed */
 };
+
+/* The place-th of node.remotes. Its member is its first field. */
+static inline struct remote *remote_at(const struct node *node, uint32_t place)
+{
+    return (struct remote *)node->remotes[place];
+}
 
 static inline struct remotes *remotes_of(const struct node *node)
 {
@@ -264,7 +268,8 @@ void guest_tell_kept(struct guest *guest, const struct session *session, const s
 void guest_door_answer(void *context, uint64_t cookie, const struct answer *answer);
 uint64_t guest_cookie(const struct guest *guest, uint64_t number);
 bool guest_asks(struct member *member, const struct bundle *bundle);
-void guest_answer(struct member *member, const struct command *command, const struct client_answer *answer);
+void guest_answer(struct member *member, const struct peer *to, const struct command *command,
+                  const struct client_answer *answer);
 void guest_notices(struct member *member, const struct delivery *delivery, const struct notices *notices,
                    uint64_t cookie);
 void guest_news(struct member *member, enum guest_news news, const struct asker_id *asker, struct span bytes);

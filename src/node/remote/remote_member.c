@@ -13,24 +13,9 @@
 
 enum { UNUSED_S = 10, LOSS_TIMEOUTS = 10 };
 
-static uint32_t place_of(const struct remotes *remotes, uint32_t group)
-{
-    uint32_t low = 0, high = remotes->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (remotes->list[middle]->member.spec->group < group)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
-}
-
 struct remote *remote_find(const struct node *node, uint32_t group)
 {
-    const struct remotes *remotes = remotes_of(node);
-    uint32_t place = place_of(remotes, group);
-    return place < remotes->count && remotes->list[place]->member.spec->group == group ? remotes->list[place] : NULL;
+    return (struct remote *)node_remote_of(node, group);
 }
 
 /* ---- making and dropping ---- */
@@ -38,10 +23,10 @@ struct remote *remote_find(const struct node *node, uint32_t group)
 bool node_reaches_remotely(const struct node *node, uint32_t group)
 {
     const struct directory_group *listed = directory_find_number(&node->directory, group);
-    if (listed == NULL || !directory_is_sharded(&node->directory) || node->options->groups[0].served_by != NULL)
+    if (listed == NULL || !directory_is_sharded(&node->directory) || !node_can(node)->join_cluster)
         return false;
     const struct protocol *protocol = protocol_find(listed->protocol);
-    return protocol != NULL && protocol_is_consensus(protocol) && protocol->masks != MASKS_ARBITRARY &&
+    return protocol != NULL && protocol_is_consensus(protocol) && protocol_can(protocol)->serve_outsiders &&
            service_find(listed->service) != NULL;
 }
 
@@ -112,7 +97,7 @@ struct remote *remote_make(struct node *node, uint32_t group)
     describe(remote, node, listed);
     bool lanes = lane_init(member, false);
     if (!(lane_init(member, true) && lanes) || !member_mirror_make(member) ||
-        !array_reserve(node->heap, &remotes->list, &remotes->capacity, remotes->count + 1)) {
+        !array_reserve(node->heap, &node->remotes, &node->remote_capacity, node->remote_count + 1)) {
         remote_free(remote);
         return NULL;
     }
@@ -120,9 +105,10 @@ struct remote *remote_make(struct node *node, uint32_t group)
     remote->used_ns = node->now_ns;
     /* Listeners that are there already must hear what a new group has done since its birth. */
     remote->resumes = remotes->wants_followed != 0 && group_is_heard_from_birth(&node->directory, listed);
-    uint32_t place = place_of(remotes, group);
-    memmove(remotes->list + place + 1, remotes->list + place, (remotes->count++ - place) * sizeof(struct remote *));
-    return remotes->list[place] = remote;
+    uint32_t place = node_remote_place(node, group);
+    memmove(node->remotes + place + 1, node->remotes + place, (node->remote_count++ - place) * sizeof(struct member *));
+    node->remotes[place] = member;
+    return remote;
 }
 
 static void note_numbers(const struct member *member)
@@ -135,10 +121,9 @@ static void note_numbers(const struct member *member)
 static void remote_drop(struct remote *remote)
 {
     struct node *node = remote->member.node;
-    struct remotes *remotes = remotes_of(node);
     struct member *replica = node_member_of(node, remote->member.spec->group);
-    uint32_t place = place_of(remotes, remote->member.spec->group);
-    memmove(remotes->list + place, remotes->list + place + 1, (--remotes->count - place) * sizeof(struct remote *));
+    uint32_t place = node_remote_place(node, remote->member.spec->group);
+    memmove(node->remotes + place, node->remotes + place + 1, (--node->remote_count - place) * sizeof(struct member *));
     note_numbers(&remote->member);
     if (replica != NULL)
         guest_stands_in(replica, 0);
@@ -159,7 +144,7 @@ static bool is_idle(const struct member *member)
 /* It has never caught up, and has taken no request. */
 static bool is_being_filled(const struct member *replica)
 {
-    return member_learns(replica) && replica->led_view_leader == 0 && !guests_of(replica)->has_served &&
+    return replica->role->is_fed && replica->led_view_leader == 0 && !guests_of(replica)->has_served &&
            is_idle(replica);
 }
 
@@ -307,7 +292,7 @@ static void stand_in_turn(struct remote *remote, struct member *replica)
         node_let_go(node, replica->spec->group);
     guest_stands_in(replica, leaves ? 0 : remote_wants(remote));
     bool is_ready = !leaves && !has_lost_seat(replica) && replica->adopting.phase == ADOPT_NONE &&
-                    (replica->orderer != 0 || !member_learns(replica));
+                    (replica->orderer != 0 || replica->role->votes);
     if (is_ready && index > remote->member.state_index)
         remote_hear_journal(remote, replica);
     bool has_gap = is_ready && index > remote->member.state_index;
@@ -347,7 +332,7 @@ bool replica_serves_again(struct member *replica)
 bool node_reach_group(struct node *node, uint32_t group)
 {
     struct member *replica = node_member_of(node, group);
-    if (replica != NULL && (!member_learns(replica) || replica->stand_in != NULL || !is_being_filled(replica)))
+    if (replica != NULL && (!replica->role->is_fed || replica->stand_in != NULL || !is_being_filled(replica)))
         return true;
     struct remote *remote = remote_find(node, group);
     if (remote != NULL) {
@@ -405,8 +390,8 @@ bool node_notices_flow(const struct node *node)
     const struct remotes *remotes = remotes_of(node);
     if (directory_is_sharded(&node->directory) && (node->notices_wanted & ~remotes->wants_followed) != 0)
         return false;
-    for (uint32_t i = 0; i < remotes->count; i++)
-        if (awaited_notices(remotes->list[i]) != 0)
+    for (uint32_t i = 0; i < node->remote_count; i++)
+        if (awaited_notices(remote_at(node, i)) != 0)
             return false;
     return true;
 }
@@ -414,9 +399,8 @@ bool node_notices_flow(const struct node *node)
 /* A first line that resumes either brings all earlier messages or tells of the gap by itself. */
 void node_notices_stop_waiting(struct node *node)
 {
-    const struct remotes *remotes = remotes_of(node);
-    for (uint32_t i = 0; i < remotes->count; i++) {
-        struct remote *remote = remotes->list[i];
+    for (uint32_t i = 0; i < node->remote_count; i++) {
+        struct remote *remote = remote_at(node, i);
         uint8_t awaited = awaited_notices(remote);
         remote->excused |= awaited;
         remote->misses_messages |= (awaited & WANTS_MESSAGES) != 0 && !(remote->resumes && remote->wants == 0);
@@ -482,8 +466,8 @@ void remotes_follow(struct node *node)
     for (uint32_t i = 0; node->notices_wanted != 0 && i < node->directory.count; i++)
         if (directory_group_has_keys(&node->directory.groups[i]))
             (void)node_reach_group(node, node->directory.groups[i].number);
-    for (uint32_t i = 0; i < remotes->count; i++)
-        remotes->list[i]->has_news = true;
+    for (uint32_t i = 0; i < node->remote_count; i++)
+        remote_at(node, i)->has_news = true;
     remotes->changes_seen = changes;
     remotes->wants_followed = node->notices_wanted;
 }
@@ -522,8 +506,8 @@ void remotes_turn(struct node *node)
 {
     struct remotes *remotes = remotes_of(node);
     remotes->servers_lack_memory = false;
-    for (uint32_t i = 0; i < remotes->count;) {
-        struct remote *remote = remotes->list[i];
+    for (uint32_t i = 0; i < node->remote_count;) {
+        struct remote *remote = remote_at(node, i);
         uint32_t group = remote->member.spec->group;
         bool is_due = remote->member.touched || remote->has_news || remote->member.counts_due ||
                       !remote->member.rest.calm || remote->due_ns <= node->now_ns ||
@@ -533,6 +517,6 @@ void remotes_turn(struct node *node)
         if (is_due)
             remote_turn(remote);
         remotes->servers_lack_memory |= remote->memory != MEMORY_ROOM;
-        i = is_due ? place_of(remotes, group) + 1 : i + 1; /* an answer may have made another remote member */
+        i = is_due ? node_remote_place(node, group) + 1 : i + 1; /* an answer may have made another remote member */
     }
 }

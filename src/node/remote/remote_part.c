@@ -7,6 +7,12 @@
 
 static void node_made(struct node *node)
 {
+    static const struct serving serving = {.answer = guest_answer,
+                                           .asks = guest_asks,
+                                           .notices = guest_notices,
+                                           .news = guest_news,
+                                           .keep_large_reply = large_reply_keep};
+    node->for_guests = &serving;
     node->doors[GUEST_DOOR] = (struct node_door){
         .context = node, .number = GUEST_DOOR, .answer = guest_door_answer, .tally = guest_tally(node)};
 }
@@ -15,7 +21,7 @@ static void turn(struct node *node)
 {
     struct remotes *remotes = remotes_of(node);
     remotes_follow(node);
-    if (remotes->count > 0 || remotes->servers_lack_memory)
+    if (node->remote_count > 0 || remotes->servers_lack_memory)
         remotes_turn(node);
     large_replies_expire(node);
     for (uint32_t i = 0; i < remotes->guest_count; i++)
@@ -28,16 +34,16 @@ static int64_t next_ns(const struct node *node)
 {
     const struct remotes *remotes = remotes_of(node);
     int64_t next = earlier_ns(remotes->guest_count > 0 ? remotes->sweep_ns : INT64_MAX, large_replies_next_ns(node));
-    for (uint32_t i = 0; i < remotes->count; i++)
-        next = earlier_ns(next, remotes->list[i]->due_ns);
+    for (uint32_t i = 0; i < node->remote_count; i++)
+        next = earlier_ns(next, remote_at(node, i)->due_ns);
     return next;
 }
 
 static bool wants_turn(const struct node *node)
 {
     const struct remotes *remotes = remotes_of(node);
-    for (uint32_t i = 0; i < remotes->count; i++) {
-        const struct remote *remote = remotes->list[i];
+    for (uint32_t i = 0; i < node->remote_count; i++) {
+        const struct remote *remote = remote_at(node, i);
         if (remote->has_news || !remote->member.rest.calm || line_can_send(&remote->line, node, remote->server))
             return true;
     }
@@ -71,25 +77,13 @@ static void receive(struct node *node, struct peer *from, const struct header *h
 
 static void peer_hint(struct node *node, uint32_t peer, enum peer_state state)
 {
-    const struct remotes *remotes = remotes_of(node);
-    for (uint32_t i = 0; i < remotes->count; i++) {
-        struct remote *remote = remotes->list[i];
+    for (uint32_t i = 0; i < node->remote_count; i++) {
+        struct remote *remote = remote_at(node, i);
         if (state == PEER_CONNECTED && spec_member_place(remote->member.spec, peer) >= 0)
             remote->standby_ns = 0;
         if (state == PEER_LOST && remote->server == peer && remote->line.number != 0)
             remote_redial(remote, 0, 0);
     }
-}
-
-static struct member *remote_of(const struct node *node, uint32_t group)
-{
-    struct remote *remote = remote_find(node, group);
-    return remote != NULL ? &remote->member : NULL;
-}
-
-static struct member *remote_at(const struct node *node, uint32_t place)
-{
-    return place < remotes_of(node)->count ? &remotes_of(node)->list[place]->member : NULL;
 }
 
 /* ---- a replica ---- */
@@ -124,7 +118,7 @@ static void after_bundle(struct member *member, const struct effect_deliver *del
     (void)deliver;
     if (member->stand_in != NULL)
         replica_advanced(member);
-    if (member->has_guests && guests_of(member)->journals && !member_learns(member))
+    if (member->has_guests && guests_of(member)->journals && member->role->votes)
         guests_introduce(member);
 }
 
@@ -174,11 +168,4 @@ const struct node_part remote_part = {
     .peer_hint = peer_hint,
     .after_bundle = after_bundle,
     .blocks_ahead = blocks_ahead,
-    .remote_of = remote_of,
-    .remote_at = remote_at,
-    .guest_asks = guest_asks,
-    .guest_answer = guest_answer,
-    .guest_notices = guest_notices,
-    .guest_news = guest_news,
-    .keep_large_reply = large_reply_keep,
 };

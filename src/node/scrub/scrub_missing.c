@@ -98,8 +98,7 @@ void node_scrub_find_missing(struct node *node)
     struct scrub *scrub = scrub_of(node);
     struct listing found = {.node = node};
     uint32_t number;
-    if (node->failed || node->arriving || node->options->groups[0].served_by != NULL ||
-        node->now_ns < scrub->missing_ns)
+    if (node->failed || node->arriving || !node_can(node)->keep_data || node->now_ns < scrub->missing_ns)
         return;
     if (directory_is_crowded(&node->directory))
         scrub->missing_ns = node->now_ns + node->member_count * PAUSE_MS_A_GROUP * NS_PER_MS;
@@ -121,7 +120,7 @@ static bool is_stuck(struct member *member, uint64_t position)
 {
     struct member_scrub *state = member_scrub_of(member);
     int64_t now_ns = member->node->now_ns;
-    if (position < member->checkpoint_head.keep_from || spec_proven(member->spec))
+    if (position < member->checkpoint_head.keep_from || !group_can(member->spec)->rely_on_leader)
         return false;
     bool may_be_cut = member->saving.failed || parts_forbid_checkpoint(member);
     if (may_be_cut || state->unreadable.index != member->state_index ||

@@ -116,7 +116,7 @@ void node_scrub_ask(struct node *node, uint64_t rate_bytes)
         struct member *member = node->members[i];
         member_scrub_of(member)->due_ns = node->now_ns;
         member_scrub_of(member)->is_asked = true;
-        member_scrub_of(member)->was_led = member_is_led(member) && !member_learns(member);
+        member_scrub_of(member)->was_led = member_is_led(member) && member->role->votes;
         member_scrub_of(member)->asked_marks = UINT64_MAX;
         member->rest.calm = false;
     }
@@ -133,7 +133,7 @@ static void node_made(struct node *node)
     scrub_file_name(&(struct scrub_file){.kind = FILE_JOINED}, name);
     if (node->disk == NULL) /* the learner that executes a backup has none */
         return;
-    if (node->options->groups[0].served_by == NULL && note_read(node->disk, name, 0, 0, &scrub->joined) != OK)
+    if (node_can(node)->keep_data && note_read(node->disk, name, 0, 0, &scrub->joined) != OK)
         buffer_free(&scrub->joined);
 }
 

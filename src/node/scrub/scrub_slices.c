@@ -20,7 +20,7 @@ enum {
 
 static bool has_log(const struct member *member)
 {
-    return member->protocol->traits.one_log && member->spec->served_by == NULL && member->role->holds_copy;
+    return member->protocol->traits.one_log && member->role->holds_copy;
 }
 
 bool member_has_equals(const struct member *member)

@@ -192,7 +192,7 @@ void scrub_mark(struct member *member, uint64_t index, const struct service_slic
         grow_marks(node->heap, state);
     if (state->marks == NULL)
         return;
-    while (state->mark_count - state->settled >= (member_learns(member) ? state->mark_capacity : VOTER_MARKS_OPEN_MAX))
+    while (state->mark_count - state->settled >= (member->role->is_fed ? state->mark_capacity : VOTER_MARKS_OPEN_MAX))
         settle_oldest(member);
     /* The end of the slice is part of the digest, since the next one begins where the leader's has ended. */
     uint64_t end = hash_mix(hash_mix(slice->next.table, slice->next.position), slice->next.offset);
@@ -215,7 +215,7 @@ void scrub_mark(struct member *member, uint64_t index, const struct service_slic
 static int64_t asks_ns(const struct member *member)
 {
     const struct member_scrub *state = member_scrub_of(member);
-    return member_learns(member) && state->settled < state->mark_count ? state->ask_ns : INT64_MAX;
+    return member->role->is_fed && state->settled < state->mark_count ? state->ask_ns : INT64_MAX;
 }
 
 /* A learner that the leader feeds may come to a mark before the other voters, which send theirs only to each other. */
@@ -390,7 +390,7 @@ void scrub_receive(struct node *node, struct peer *from, const struct header *he
     struct member *member = node_member_of(node, header->group);
     struct span proof;
     if (member == NULL || !member->started || !member_is_comparable(member) ||
-        !(member_seats(member, from->id) || (from->copies && !spec_proven(member->spec))))
+        !(member_seats(member, from->id) || (from->copies && group_can(member->spec)->serve_outsiders)))
         return;
     if (header->incarnation < from->incarnation)
         node_reject(node, REJECT_INCARNATION);

@@ -14,7 +14,7 @@ static const char *split_hindrance(const struct member *first)
 {
     if (splitting_of(first)->shard == NULL || first->node->options->groups_max == 0)
         return "ERR this node has no directory of groups; ask a node that was started by lockstep server";
-    if (spec_proven(first->spec))
+    if (!group_can(first->spec)->serve_outsiders)
         return "ERR shards need a cluster that runs raft or paxos, and this one runs a Byzantine protocol";
     if (member_level(first) < LEVEL_SHARDS)
         return "ERR shards need level 10, and the cluster is at a lower one; upgrade all nodes, and let the level rise";
@@ -210,7 +210,7 @@ static uint64_t duplicate_bytes(const struct member *member)
 static const char *member_check(struct member *member)
 {
     const struct kv_shard *shard = splitting_of(member)->shard;
-    if (member_is_twin(member) && !member_learns(member))
+    if (member_is_twin(member) && member_has_core(member))
         return "SHARD-1 a twin has a core, and could vote with its parent's state";
     if (member_is_twin(member) != member_has_foreign_state(member))
         return "SHARD-2 a member's role does not fit the group whose state it has";

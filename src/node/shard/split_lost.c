@@ -41,7 +41,7 @@ void twin_recall_birth(struct member *twin, struct member *parent)
 bool twin_has_lost_birth(struct member *twin, struct member *parent)
 {
     struct splitting *state = splitting_of(twin);
-    if (!member_is_only_copy(twin) || !twin->started || !member_may_replace_state(twin) || member_learns(parent))
+    if (!member_is_only_copy(twin) || !twin->started || !member_may_replace_state(twin) || !parent->role->votes)
         return false;
     state->parent_has_replayed |= member_has_executed_all(parent);
     return state->parent_has_replayed && twin_has_taken_all(twin, parent);
@@ -108,7 +108,7 @@ bool member_has_forgotten_heir(const struct member *member)
 {
     const struct node *node = member->node;
     const struct member *first = node->members[0];
-    if (member_lacks_slots_to(member) == 0 || !member_is_only_copy(member) || member_learns(first) ||
+    if (member_lacks_slots_to(member) == 0 || !member_is_only_copy(member) || !first->role->votes ||
         !member_has_executed_all(first))
         return false;
     const struct directory *latest = kv_groups_directory(first->service, first->service_self);

@@ -81,7 +81,7 @@ void member_note_heir(struct member *parent)
 
 static bool leads(const struct member *member)
 {
-    return member->orderer == member->spec->self && !member_learns(member);
+    return member->orderer == member->spec->self && member->role->votes;
 }
 
 bool heir_has_committed(const struct member *parent)
@@ -92,7 +92,7 @@ bool heir_has_committed(const struct member *parent)
     return (listed != NULL && listed->shard.standing == SHARD_LISTED) || member_has_forgotten_heir(parent) ||
            (heir != NULL && !member_is_twin(heir) &&
             (heir->state_index > split->index ||
-             (member_is_only_copy(heir) && !member_learns(heir) && splitting_of(heir)->shard->born != split->index)));
+             (member_is_only_copy(heir) && heir->role->votes && splitting_of(heir)->shard->born != split->index)));
 }
 
 static bool has_ready(const struct kv_split *split, const struct directory_group *heir, uint32_t node)
@@ -146,7 +146,7 @@ static uint16_t op_while_filling(struct member *parent, const struct directory_g
 static uint16_t op_for_lost_split(const struct member *parent, const struct directory_group *heir)
 {
     const struct member *born = node_member_of(parent->node, heir->number);
-    return leads(parent) && has_counted(parent) && born != NULL && !member_learns(born) ? OP_SPLIT_NOW : 0;
+    return leads(parent) && has_counted(parent) && born != NULL && born->role->votes ? OP_SPLIT_NOW : 0;
 }
 
 /* An older split that is still reserved ends first, since the slots of that heir are not lost. The checkpoint is for

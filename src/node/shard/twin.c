@@ -23,13 +23,15 @@ static const struct group_spec *first_group(const struct member *twin)
     return twin->node->members[0]->spec;
 }
 
-static bool may_receive(const struct member *twin, const struct peer *from, enum header_kind kind)
-{
-    return replica_role.may_receive(twin, from, kind);
-}
-
 const struct member_role twin_role = {
-    .sends = HEADER_MESSAGE, .is_silent = true, .log_origin = first_group, .may_receive = may_receive};
+    .sends = HEADER_MESSAGE,
+    .has_state = true,
+    .is_fed = true,
+    .is_silent = true,
+    .log_origin = first_group,
+    .may_receive = member_with_state_may_receive,
+    .step = member_learner_event,
+};
 
 bool member_has_foreign_state(const struct member *member)
 {
@@ -42,7 +44,7 @@ void member_take_role(struct member *member)
     if (member_has_foreign_state(member)) {
         member->role = &twin_role;
     } else if (member_is_twin(member)) {
-        member->role = &replica_role;
+        member_vote_or_learn(member);
         splitting_of(member)->is_early = true;
     }
 }

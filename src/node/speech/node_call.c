@@ -48,14 +48,9 @@ static bool look_up(const struct node *node, uint32_t group, struct group_spec *
     return out->protocol != NULL;
 }
 
-static uint32_t liars_of(const struct group_spec *spec)
-{
-    return spec_proven(spec) ? spec->k : 0;
-}
-
 static bool doubts(const struct member *member, const struct group_spec *other)
 {
-    return spec_proven(member->spec) || spec_proven(other);
+    return !group_can(member->spec)->trust_one_node || !group_can(other)->trust_one_node;
 }
 
 /* Says a word in another group. */
@@ -172,7 +167,7 @@ static void call_connector(struct member *member, const struct row *call)
     const struct connector_call asked = {.connector = call->who & ~SPEECH_CONNECTOR,
                                          .group = member->spec->group,
                                          .number = call->number,
-                                         .witnesses = liars_of(member->spec) + 1};
+                                         .witnesses = group_liars(member->spec) + 1};
     if (door->call != NULL)
         door->call(door->context, &asked, row_bytes(call));
     else
@@ -184,12 +179,12 @@ static bool are_apart(const struct group_spec *one, const struct group_spec *oth
     uint32_t shared = 0;
     for (uint32_t i = 0; i < one->member_count; i++)
         shared += spec_member_place(other, one->members[i]) >= 0;
-    return shared <= 2 * liars_of(one) || shared <= 2 * liars_of(other);
+    return shared <= 2 * group_liars(one) || shared <= 2 * group_liars(other);
 }
 
 static bool orders_by_quorums(const struct group_spec *spec)
 {
-    return protocol_is_consensus(spec->served_by != NULL ? spec->served_by : spec->protocol);
+    return protocol_is_consensus(group_protocol(spec));
 }
 
 const char *node_calls_hindered(const struct node *node, uint32_t one, uint32_t other)
@@ -199,7 +194,7 @@ const char *node_calls_hindered(const struct node *node, uint32_t one, uint32_t 
     if (!look_up(node, one, &first, members[0]) || !look_up(node, other, &second, members[1]) ||
         !orders_by_quorums(&first) || !orders_by_quorums(&second))
         return "a group that does not order by quorums";
-    bool doubted = spec_proven(&first) || spec_proven(&second);
+    bool doubted = !group_can(&first)->trust_one_node || !group_can(&second)->trust_one_node;
     return doubted && are_apart(&first, &second) ? "a group that masks lies and shares at most 2k nodes with another"
                                                  : NULL;
 }
@@ -253,7 +248,8 @@ static void answer_call(struct member *member, const struct row *last, bool exec
     if (!look_up(member->node, last->who, &caller, members))
         return;
     const struct row *awaited = here != NULL ? call_to(here, member->spec->group) : NULL;
-    bool witness = executed_now && spec_proven(&caller) && awaited != NULL && awaited->number == last->value;
+    bool witness = executed_now && !group_can(&caller)->trust_one_node && awaited != NULL &&
+                   awaited->number == last->value;
     if (member->started && (speech_of(member)->delivery->asked_here || witness))
         carry(member, &caller, &(struct word){OP_ANSWER, member->spec->group, last->value, row_bytes(last)});
 }

@@ -13,8 +13,7 @@ enum { WORD_HEAD_SIZE = 12, HEARSAY_OF_NODE_MAX = 128, HEARSAY_S = 10 };
 
 bool member_takes_words(const struct member *member)
 {
-    return member->spec->served_by == NULL && protocol_is_consensus(member->protocol) &&
-           member_level(member) >= LEVEL_SPEECH;
+    return protocol_is_consensus(member->protocol) && member_level(member) >= LEVEL_SPEECH;
 }
 
 static bool may_speak(const struct member *member)
@@ -111,7 +110,7 @@ bool member_say(struct member *member, const struct word *word, uint64_t cookie)
 
 bool member_is_speaker(const struct member *member)
 {
-    return spec_proven(member->spec) || member->orderer == member->spec->self;
+    return !group_can(member->spec)->rely_on_leader || member->orderer == member->spec->self;
 }
 
 bool member_repeats(const struct member *member, int64_t *again_ns)
@@ -182,7 +181,8 @@ static struct row *hearsay(const struct member *member, uint32_t node, struct sp
 bool member_has_said(const struct member *member, const struct word *word)
 {
     uint8_t digest[SHA256_SIZE];
-    return spec_proven(member->spec) && hearsay(member, member->spec->self, digest_of(word, digest)) != NULL;
+    return !group_can(member->spec)->trust_one_node &&
+           hearsay(member, member->spec->self, digest_of(word, digest)) != NULL;
 }
 
 /* Else one who missed a node once, long ago, would be a liar's second witness. What still holds is said again. */
@@ -214,7 +214,7 @@ static void note_hearsay(struct member *member, struct span digest)
 bool member_believes(struct member *member, const struct word *word)
 {
     const struct group_spec *spec = member->spec;
-    if (!spec_proven(spec) || rule_is_off(member->spec, ABLATION_ONE_WORD_BELIEVED))
+    if (group_can(spec)->trust_one_node || rule_is_off(member->spec, ABLATION_ONE_WORD_BELIEVED))
         return true;
     uint8_t bytes[SHA256_SIZE];
     struct span digest = digest_of(word, bytes);

@@ -6,7 +6,6 @@
  * index the time of its limit, or 0. */
 #include "node/node_tie.h"
 
-#include "node/kernel/node_parts.h"
 #include "node/node_rules.h"
 #include "node/speech/speech_internal.h"
 #include "node/speech/speech_rules.h"
@@ -170,9 +169,8 @@ void node_untie(struct node *node, uint64_t connection)
 {
     for (struct member *member = node->awake; member != NULL; member = member->rest.next)
         untie(member, connection);
-    struct member *remote;
-    FOR_PARTS_WITH(remote_at,
-                   for (uint32_t i = 0; (remote = part->remote_at(node, i)) != NULL; i++) untie(remote, connection));
+    for (uint32_t i = 0; i < node->remote_count; i++)
+        untie(node->remotes[i], connection);
 }
 
 /* ---- from the group ---- */

@@ -13,7 +13,7 @@ void member_seat(struct member *member, const struct roster *roster)
     spec->member_count = roster_list(roster, SEAT_MEMBER, member->instance.members);
     spec->k = roster->k;
     spec->instance = roster->instance;
-    spec->before = spec->served_by == NULL ? roster->index : 0;
+    spec->before = member->role->has_state ? roster->index : 0;
     spec->first = roster->first;
     member->spec = spec;
     member->node->clocks_changed++;
@@ -49,12 +49,19 @@ void member_seat_by_state(struct member *member)
 
 /* ---- cores ---- */
 
+void member_core_changed(struct member *member)
+{
+    if (member->role->holds_copy)
+        member_vote_or_learn(member);
+}
+
 void member_renew_core(struct member *member, bool with_core)
 {
     struct node *node = member->node;
     struct succession *state = succession_of(member);
     member_withdraw_suspicions(member);
     member_core_free(member);
+    member_core_changed(member);
     member->peers_changed_count = member->orderer = 0;
     member->held.size = member->held_at = member->to_self.size = member->results.size = 0;
     member->state_queued = false;
@@ -69,6 +76,7 @@ void member_renew_core(struct member *member, bool with_core)
     if (with_core && !member_core_make(member))
         node_fail(node, "there is no memory left for the new member of group %s (%s)", member->spec->name,
                   ERROR_NO_MEMORY);
+    member_core_changed(member);
     if (node->observer.succeeded != NULL)
         node->observer.succeeded(node->observer.context, member->spec->group,
                                  member_learns(member) ? NULL : member->spec);
@@ -228,7 +236,7 @@ static void stop_turn(struct member *member)
         if (member->orderer == spec->self) /* followers may hear of a commit only with the next entry */
             (void)member_say(member, &(struct word){.op = OP_READY}, NODE_COOKIE_OWN);
         /* Counting the copies makes a thrifty leader send what it has withheld, which its end would leave unsent. */
-        if (member->orderer == spec->self && spec->tuning.thrift_ns != 0 && !spec_proven(spec))
+        if (member->orderer == spec->self && spec->tuning.thrift_ns != 0 && group_can(spec)->rely_on_leader)
             node_request_count(node, spec->group, member->state_index, NODE_COOKIE_OWN);
     }
     uint8_t bytes[ROSTER_BYTES_MAX + 4 + ROSTER_MEMBERS_MAX * CERTIFICATE_VOTE_SIZE];
@@ -266,7 +274,7 @@ void member_instance_turn(struct member *member, const struct roster *known)
         member_adopt_abandon(member); /* who held that checkpoint may have left, or have later ones alone */
     if (member->adopting.phase != ADOPT_NONE)
         return;
-    if (outdated && member->spec->served_by != NULL) {
+    if (outdated && member->role->compares_answers) {
         member_seat(member, known);
         member_renew_core(member, true);
         start_core(member, 0);
@@ -291,8 +299,8 @@ bool member_takes_instance(struct member *member, const struct header *header, c
     struct buffer *early = &succession_of(member)->early;
     /* Where no proofs are laid out by members' places, a gateway need not know the instance. */
     bool any = header->kind == HEADER_CLIENT && !spec_proven(spec);
-    if (!member_learns(member) &&
-        (header->sequence == spec->instance || (any && (header->sequence < spec->instance || spec->served_by != NULL))))
+    if (!member_learns(member) && (header->sequence == spec->instance ||
+                                   (any && (header->sequence < spec->instance || member->role->compares_answers))))
         return true;
     size_t size = HEADER_SIZE + (size_t)header->length;
     if (header->sequence < spec->instance || early->size + size > EARLY_BYTES_MAX || !buffer_append(early, bytes, size))

@@ -5,7 +5,7 @@
 
 void member_restore_instance(struct member *member)
 {
-    if (member->spec->served_by != NULL || node_known_roster(member->node, member->spec->group) == NULL)
+    if (!member->role->has_state || node_known_roster(member->node, member->spec->group) == NULL)
         return;
     bool of_learner = !member->role->holds_copy ||
                       (member->checkpoint_index > 0 && member->checkpoint_head.part_size == 0);
@@ -90,9 +90,11 @@ bool member_replay(struct member *member)
         return true;
     void *core = member->runner.core;
     member->runner.core = NULL; /* up to its core's beginning it learns, from its own disk */
+    member_core_changed(member);
     member_seat_by_state(member);
     bool whole = (!lacks_founders && replay_records(member, 0, begin_position)) || core == NULL;
     member->runner.core = core;
+    member_core_changed(member);
     if (!whole)
         member_renew_core(member, false);
     else if (!lacks_founders)

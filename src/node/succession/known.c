@@ -88,7 +88,7 @@ static bool is_news(struct node *node, uint32_t group, const struct roster *rost
 
 static bool may_have_followers(const struct node *node, uint32_t group)
 {
-    return group == node->options->groups[0].group && !node_doubts(node);
+    return group == node->options->groups[0].group && group_can(&node->options->groups[0])->serve_outsiders;
 }
 
 /* Their bytes stand in the place of the chain, so they are told and stored with the roster. */
@@ -115,7 +115,7 @@ static void know(struct node *node, uint32_t group, const struct roster *roster,
     if (!is_news(node, group, roster))
         return;
     struct known *known = node_known(node, group);
-    bool to_be_noted = node->options->groups[0].served_by == NULL && must_be_noted(node, group, roster);
+    bool to_be_noted = node_can(node)->keep_data && must_be_noted(node, group, roster);
     if (may_have_followers(node, group))
         know_followers(node, known, followers);
     known->roster = *roster;
@@ -428,10 +428,10 @@ void node_known_turn(struct node *node)
     forget_dropped(node);
     node_seat_peers(node);
     int64_t strangers_ns = see_strangers_out(node) ? node->now_ns + first->tuning.heartbeat_ns : INT64_MAX;
-    int64_t tell_ns = first->served_by == NULL ? node_tell_rosters(node) : INT64_MAX;
+    int64_t tell_ns = node_can(node)->join_cluster ? node_tell_rosters(node) : INT64_MAX;
     rosters_of(node)->known_next_ns = tell_ns < strangers_ns ? tell_ns : strangers_ns;
-    if (cluster == NULL || first->served_by != NULL || !has_left(node, cluster, node->options->id) || node->failed ||
-        !(node->arriving || node_known_is_noted(node)))
+    if (cluster == NULL || !node_can(node)->join_cluster || !has_left(node, cluster, node->options->id) ||
+        node->failed || !(node->arriving || node_known_is_noted(node)))
         return;
     rosters_of(node)->removed = true;
     node_fail(node, "%s", "it was removed from its cluster, which needs its data directory no more", OK);

@@ -26,7 +26,7 @@ static const struct protocol *protocol_of(const struct node *node, uint32_t grou
 {
     const struct member *member = node_member_of(node, group);
     if (member != NULL)
-        return member->spec->served_by != NULL ? member->spec->served_by : member->spec->protocol;
+        return group_protocol(member->spec);
     const struct directory_group *listed = directory_find_number(&node->directory, group);
     return listed != NULL ? protocol_find(listed->protocol) : NULL;
 }
@@ -416,7 +416,7 @@ void node_hears_roster(struct node *node, struct peer *from, uint32_t group, con
         hear_digests(node, from, said->bytes);
         return;
     }
-    if (member != NULL ? !member->has_stream && member->spec->served_by == NULL
+    if (member != NULL ? !member->has_stream && member->role->has_state
                        : directory_find_number(&node->directory, group) == NULL)
         return; /* it is told again */
     const struct roster *known = &node_known(node, group)->roster;

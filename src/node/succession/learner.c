@@ -219,7 +219,7 @@ static void take_batches(struct member *member, const struct roster *known)
             continue;
         buffer_free(&fellow->batch);
         fellow->taken = 0;
-        if (follows ? fellow->node == state->source.node : went_on || spec_proven(member->spec))
+        if (follows ? fellow->node == state->source.node : went_on || !group_can(member->spec)->trust_one_node)
             ask(member, fellow->node, member->state_index, WANT_NEXT);
     }
 }
@@ -385,7 +385,7 @@ void member_learner_turn(struct member *member, const struct roster *known)
 static void forward(struct member *member, struct span bundle)
 {
     const struct group_spec *spec = member->spec;
-    bool to_all = spec_proven(spec) || !node_reaches(member->node, member->orderer);
+    bool to_all = !group_can(spec)->rely_on_leader || !node_reaches(member->node, member->orderer);
     for (uint32_t i = 0; i < spec->member_count; i++)
         if (spec->members[i] != spec->self && (to_all || spec->members[i] == member->orderer))
             member_send_client(member, spec->members[i], 0, CLIENT_REQUEST, &(struct client_bundle){bundle});
@@ -418,4 +418,17 @@ void member_learner_event(struct member *member, const struct event *event)
         write_checkpoint(member, event->stored.cut);
     else if (event->kind == EVENT_STATE && event->state.kind == STATE_ADOPTED)
         note_adopted(succession_of(member));
+}
+
+void member_vote_or_learn(struct member *member)
+{
+    static const struct member_role learner_role = {
+        .sends = HEADER_MESSAGE,
+        .has_state = true,
+        .holds_copy = true,
+        .is_fed = true,
+        .may_receive = member_with_state_may_receive,
+        .step = member_learner_event,
+    };
+    member->role = member_has_core(member) ? &voter_role : &learner_role;
 }

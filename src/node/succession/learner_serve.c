@@ -123,7 +123,8 @@ static void save_state_at_stop(struct member *member)
     const struct group_spec *spec = member->spec;
     uint64_t begin_position = member->instance.begin_position;
     bool is_saved = member->checkpoint_index >= spec->before && !member->checkpoint_is_damaged;
-    if (!spec_proven(spec) || member->state_index != spec->before || is_saved || !member_may_save(member))
+    if (group_can(spec)->checkpoint_alone || member->state_index != spec->before || is_saved ||
+        !member_may_save(member))
         return;
     if (directory_is_crowded(&member->node->directory) && member->node->checkpoints_open >= CROWDED_STOP_OPEN_MAX)
         return;
@@ -145,7 +146,8 @@ static void save_state_at_standstill(struct member *member)
 {
     struct succession *state = succession_of(member);
     int64_t now_ns = member->node->now_ns;
-    if (!spec_proven(member->spec) || member_learns(member) || member->state_index <= member->checkpoint_index)
+    if (group_can(member->spec)->checkpoint_alone || member_learns(member) ||
+        member->state_index <= member->checkpoint_index)
         return;
     if (state->still_index != member->state_index) {
         state->still_index = member->state_index;

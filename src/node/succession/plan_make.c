@@ -16,7 +16,7 @@ static bool refuse(char *why, const char *format, ...)
 
 static bool open_roster(const struct member *member, struct roster *out, char *why)
 {
-    if (member == NULL || member->spec->served_by != NULL)
+    if (member == NULL || !member->role->has_state)
         return refuse(why, "ERR this node is no member of that group; ask one that is");
     const char *name = member->spec->name;
     if (!member->has_stream)
@@ -36,7 +36,7 @@ static struct word plan_word(const struct member *member, const struct member_pl
 {
     struct word word = {.op = OP_PLAN};
     if (plan == NULL || plan->member_count == 0 || plan->k == PLAN_K_KEPT || member != member->node->members[0] ||
-        spec_proven(member->spec) || member_level(member) < LEVEL_TOLERANCE)
+        !group_can(member->spec)->serve_outsiders || member_level(member) < LEVEL_TOLERANCE)
         return word;
     word.number = plan->provisional ? K_OF_BALANCER : K_OF_OPERATOR;
     word.who = plan->k;
@@ -63,7 +63,7 @@ static bool refuse_seats(char *why)
 
 static bool takes_followers(const struct member *member, char *why)
 {
-    if (spec_proven(member->spec))
+    if (!group_can(member->spec)->serve_outsiders)
         return refuse(why, "ERR a cluster that runs %s has no followers or replicas; make the node a member",
                       member->protocol->name);
     return member_level(member) >= LEVEL_SHARDS ||
@@ -359,7 +359,8 @@ static bool plan_transfer(struct member *member)
     struct member_progress progress;
     struct roster roster = {0};
     char why[NODE_WHY_SIZE];
-    if (spec_proven(member->spec) || !open_roster(member, &roster, why) || roster_list(&roster, SEAT_PLANNED, NULL) > 0)
+    if (!group_can(member->spec)->rely_on_leader || !open_roster(member, &roster, why) ||
+        roster_list(&roster, SEAT_PLANNED, NULL) > 0)
         return false;
     uint64_t most = 0;
     for (uint32_t place = 0; node_member_progress(member->node, plan.group, place, &progress); place++) {

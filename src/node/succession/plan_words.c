@@ -49,7 +49,8 @@ static void changed(struct member *member)
 static bool take_over(const struct member *member, struct roster *roster, struct followers *followers,
                       const struct roster *wanted)
 {
-    bool proven = spec_proven(member->spec), may_follow = !proven && member_level(member) >= LEVEL_SHARDS;
+    bool proven = spec_proven(member->spec),
+         may_follow = group_can(member->spec)->serve_outsiders && member_level(member) >= LEVEL_SHARDS;
     const uint32_t wishes = SEAT_PLANNED | SEAT_LEAVES | (may_follow ? SEAT_FOLLOWS : 0);
     for (const struct seat *wish = wanted->seats; wish < wanted->seats + wanted->seat_count; wish++) {
         struct seat *seat = followers_seat(followers, roster, wish->node);
@@ -74,7 +75,7 @@ static bool take_replica(const struct member *member, const struct roster *roste
                          struct span rest)
 {
     struct replica replica;
-    if (rest.size == 0 || spec_proven(member->spec) || member_level(member) < LEVEL_REPLICAS)
+    if (rest.size == 0 || !group_can(member->spec)->serve_outsiders || member_level(member) < LEVEL_REPLICAS)
         return true;
     bool taken = replica_decode(&rest, &replica) && replicas_put(followers, &replica);
     replicas_prune(followers, roster);

@@ -151,7 +151,7 @@ bool node_copies_group(const struct node *node, const struct directory_group *gr
 bool member_is_copied_by(const struct member *member, uint32_t id)
 {
     const struct replica *replica = node_replica(member->node, id);
-    return replica != NULL && member->has_stream && !spec_proven(member->spec) &&
+    return replica != NULL && member->has_stream && group_can(member->spec)->serve_outsiders &&
            (member == member->node->members[0] || replica_follows(replica, member->spec->name));
 }
 

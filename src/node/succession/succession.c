@@ -33,6 +33,7 @@ void member_succession_init(struct member *member)
 {
     struct succession *state = succession_of(member);
     struct heap *heap = member->node->heap;
+    member_vote_or_learn(member);
     member->instance.roster = &state->plan.roster;
     kv_groups_set_seats(member->service, member->service_self, (struct kv_groups_seats){&state->plan.roster, has_seat});
     state->early.heap = state->replay.heap = heap;
@@ -122,7 +123,8 @@ void succession_receive(struct node *node, struct peer *from, const struct heade
     const struct message_type *type = &messages[header->type];
     struct member *member = node_member_of(node, header->group);
     bool hosted = member != NULL && member->has_stream && member->started && peer_is_node(from) &&
-                  (header->type < FILL_FEED || header->type == SAY_SUSPENDED || !spec_proven(member->spec));
+                  (header->type < FILL_FEED || header->type == SAY_SUSPENDED ||
+                   group_can(member->spec)->serve_outsiders);
     struct fellow *fellow = hosted ? member_fellow(member, from->id) : NULL;
     struct span proof;
     if (fellow != NULL && header->type != SAY_ROSTER && header->type != FILL_ASK)

@@ -66,6 +66,10 @@ void node_tell_suspended(struct node *node, uint32_t group);
 bool node_knows_rosters(const struct node *node);
 /* Has it a seat in that group, or does it follow it as a replica? */
 bool node_is_to_host(const struct node *node, const struct directory_group *group);
+/* Makes a voter of a member that has a core, and a learner of one that has none. */
+void member_vote_or_learn(struct member *member);
+/* What a learner does with an event (member_role.step). */
+void member_learner_event(struct member *member, const struct event *event);
 /* Is this node a follower or a replica of the member's group, without a seat? */
 bool member_follows(const struct member *member);
 /* At a follower: an index of the first group that is later than all that a former life of this node can have seen, and

@@ -167,6 +167,8 @@ bool member_lacks_founders(const struct member *member);
 void member_renew_core(struct member *member, bool with_core);
 /* Tells a new core of the checkpoint that it begins with, if that is not the state at STOP. */
 void member_give_part(struct member *member);
+/* It has gained or lost its core. A twin or a gateway keeps its role. */
+void member_core_changed(struct member *member);
 void member_store_role(struct member *member, enum own_record type);
 /* Is the state one that a core of the known instance can begin with? */
 bool member_may_begin(const struct member *member, const struct roster *known);
@@ -205,7 +207,11 @@ uint64_t member_trail_store(struct member *member, enum own_record type);
 void member_trail_replay(struct member *member, struct span record);
 
 /* learner.c */
-void member_learner_event(struct member *member, const struct event *event);
+/* A learner or a twin. Other parts ask its role for what they need. */
+static inline bool member_learns(const struct member *member)
+{
+    return !member_has_core(member);
+}
 void member_learner_turn(struct member *member, const struct roster *known);
 void member_hears_batch(struct member *member, struct fellow *from, const struct fill_batch *batch);
 void member_hears_feed(struct member *member, struct fellow *from, const struct fill_feed *feed);

@@ -168,6 +168,8 @@ static const char *member_check(struct member *member)
         member_is_copied_by(member, member->spec->self) &&
         roster_has(known_roster(member->node, member->spec->group), member->spec->self, SEAT_MEMBER))
         return "SUCCESSION-5 a replica that has become a member submits commands as if it had no seat";
+    if (member->role->is_fed != member_learns(member))
+        return "SUCCESSION-6 a member has gained or lost its core, and kept its role";
     return NULL;
 }
 
@@ -208,5 +210,4 @@ const struct node_part succession_part = {
     .restore_record = member_restore_own,
     .restore_end = member_replay,
     .roster = known_roster,
-    .step_learner = member_learner_event,
 };

@@ -41,7 +41,7 @@ static inline struct peer_clock *peer_clock_of(const struct node *node, const st
 
 static inline bool node_clock_is_told(const struct node *node, const struct peer *peer)
 {
-    return peer->id != 0 && peer_is_node(peer) && peer->connected && node->options->groups[0].served_by == NULL;
+    return peer->id != 0 && peer_is_node(peer) && peer->connected && node_can(node)->join_cluster;
 }
 
 /* clock_report.c */

@@ -41,6 +41,14 @@ bool directory_index_slots(struct directory *directory)
     return owned == 0 || owned == SLOT_COUNT;
 }
 
+uint32_t directory_slots_end(const struct directory *directory, uint32_t number)
+{
+    const struct directory_group *group = directory_find_number(directory, number);
+    if (number == 0)
+        return directory->sharded ? 0 : SLOT_COUNT;
+    return group != NULL && directory_is_shard(group) ? group->shard.end_slot : SLOT_COUNT;
+}
+
 void directory_follow_heir(struct directory *directory, uint32_t heir)
 {
     const struct directory_group *group = directory_find_number(directory, heir);

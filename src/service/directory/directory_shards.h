@@ -22,11 +22,23 @@ static inline bool directory_has_many_shards(const struct directory *directory)
     return directory->shard_count > DIRECTORY_GROUPS_FEW;
 }
 
-/* The number of the group that owns a slot; 0 in a cluster without shards. */
+/* The map of slots is a list of ranges, each with the number of the group that owns it. Without shards it has a single
+ * range, which `default` (0) owns. */
 static inline uint32_t directory_slot_owner(const struct directory *directory, uint32_t slot)
 {
     return directory->sharded ? directory->slot_owners[slot] : 0;
 }
+
+/* The owner of the key's slot, whatever its prefix. With a single range the slot need not be computed. */
+static inline uint32_t directory_range_owner(const struct directory *directory, struct span key)
+{
+    return directory->sharded ? directory->slot_owners[slot_of_key(key)] : 0;
+}
+
+/* The end of the slots that the directory gives to a group; SLOT_COUNT if its keys do not go by slots. A split lowers
+ * that end in the parent's state first, and later in the directory. A shard's first slot never changes. So states cover
+ * each slot once if all of them have the end that the directory says. */
+uint32_t directory_slots_end(const struct directory *directory, uint32_t number);
 
 static inline bool directory_is_shard(const struct directory_group *group)
 {

@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/time.h"
 #include "contract/text.h"
+#include "node/capabilities.h"
 #include "node/node_leadership.h"
 #include "node/node_members.h"
 #include "protocol/registry.h"
@@ -168,7 +169,7 @@ static void tell_quorum_lost(const struct look *look)
 static bool is_short(const struct node_leadership *seen)
 {
     return seen->reached < seen->quorum &&
-           (seen->leader == 0 || seen->leader == seen->spec->self || spec_proven(seen->spec));
+           (seen->leader == 0 || seen->leader == seen->spec->self || !group_can(seen->spec)->rely_on_leader);
 }
 
 static void follow_quorum(const struct look *look)

@@ -9,6 +9,7 @@
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"
 #include "host/real/promotion/promotion.h"
+#include "node/capabilities.h"
 #include "node/node_members.h"
 
 static void explain(const struct host_options *options, const char *directory, char *why, size_t why_size)
@@ -57,7 +58,8 @@ uint8_t superseded_hear(void *context, const uint8_t *notice, const char *from)
     if (own != 0 && own == load_u64(notice + NOTICE_SUCCESSOR_AT))
         return NOTICE_AT_SUCCESSOR;
     /* Where lies are masked no single node is believed, and there are no replicas to promote. */
-    if (own == 0 || own != load_u64(notice + NOTICE_FORMER_AT) || !knows_name || spec_proven(&host->spec))
+    if (own == 0 || own != load_u64(notice + NOTICE_FORMER_AT) || !knows_name ||
+        !group_can(&host->spec)->trust_one_node)
         return NOTICE_IGNORED;
     mark(host, from);
     host->heard_of_promotion = true;
