@@ -1,4 +1,4 @@
-# lockstep: one static library for each floor of src/ (ARCHITECTURE.md), one test executable for each *_test.c.
+# lockstep: one static library for each layer (ARCHITECTURE.md), and one test executable for each *_test.c.
 #
 # To build and run one module's tests only:   cmake --preset dev && ninja -C build-dev test_base
 #
@@ -16,7 +16,7 @@ if(PROJECT_IS_TOP_LEVEL)
     set(tests_default ON)
   endif()
 endif()
-option(LOCKSTEP_LIBRARY_ONLY "leave out the program and its laboratory, and the libraries that only they need" ${library_only_default})
+option(LOCKSTEP_LIBRARY_ONLY "leave out the programs, and the libraries that only they need" ${library_only_default})
 option(LOCKSTEP_TESTS "build the tests; by default where there is cmocka, which they need" ${tests_default})
 option(LOCKSTEP_WERROR "turn warnings into errors" OFF)
 option(LOCKSTEP_LTO "optimise the program across files as it is linked (needs gcc); libraries stay plain" OFF)
@@ -65,10 +65,9 @@ if(LOCKSTEP_LTO)
   if(NOT CMAKE_C_COMPILER_ID STREQUAL GNU)
     message(FATAL_ERROR "LOCKSTEP_LTO needs gcc: configure with -DLOCKSTEP_LTO=OFF")
   endif()
-  # Objects have machine code too, and all but the program are linked from that. Below, those that only the program
-  # needs are excepted, which halves their time to compile.
+  # Objects have machine code too. All is linked from that, but for the programs that set this property.
   add_compile_options(-flto -ffat-lto-objects)
-  add_link_options($<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,lockstep>,-flto=auto,-fno-lto>)
+  add_link_options($<IF:$<BOOL:$<TARGET_PROPERTY:LOCKSTEP_LINKS_WHOLE>>,-flto=auto,-fno-lto>)
 endif()
 if(LOCKSTEP_SANITIZE)
   add_compile_options(-fsanitize=${LOCKSTEP_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer
@@ -120,9 +119,9 @@ if(LOCKSTEP_TESTS OR LOCKSTEP_FUZZ)
   lockstep_module(testing DIR src/testing)
 endif()
 
-# Floors, from the ground up. tests/layout_test.py checks the includes.
+# ---- the database, from the ground up; tests/layout_test.py checks the includes ----
+
 lockstep_module(base DIR src/base LIBRARIES PkgConfig::ISAL)
-lockstep_module(check DIR src/check DEPENDS base)
 lockstep_module(mqtt_codec DIR src/proto/mqtt DEPENDS base)
 lockstep_module(placement DIR src/placement DEPENDS base)
 lockstep_module(contract DIR src/contract DEPENDS base)
@@ -130,10 +129,9 @@ lockstep_module(protocol DIR src/protocol DEPENDS contract)
 lockstep_module(service DIR src/service DEPENDS contract mqtt_codec LIBRARIES PkgConfig::LZF)
 target_include_directories(lockstep_service SYSTEM PRIVATE ${XXHASH_INCLUDE_DIRS})
 lockstep_add_lua51(lockstep_service)
-lockstep_module(group DIR src/group DEPENDS protocol)
 lockstep_module(storage DIR src/storage DEPENDS base contract)
-lockstep_module(node DIR src/node DEPENDS storage contract protocol service placement)
-lockstep_module(access DIR src/access DEPENDS node)
+lockstep_module(node DIR src/node DEPENDS storage contract protocol service placement TESTS_NEED registry)
+lockstep_module(access DIR src/access DEPENDS node TESTS_NEED registry)
 # Each front is a module of its own, whose folder the list of fronts names.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/host/fronts/front_list.h)
 file(STRINGS src/host/fronts/front_list.h fronts REGEX "^FRONT\\(")
@@ -146,55 +144,52 @@ set(front_libraries_etcd lockstep_etcd_proto PkgConfig::NGHTTP2 PkgConfig::JANSS
 set(front_libraries_dns PkgConfig::LDNS PkgConfig::JANSSON)
 foreach(front IN LISTS fronts)
   string(REGEX REPLACE "^front$" resp folder_${front} ${front})
-  lockstep_module(${front} DIR src/front/${folder_${front}} DEPENDS access LIBRARIES ${front_libraries_${front}})
+  lockstep_module(${front} DIR src/front/${folder_${front}} DEPENDS access LIBRARIES ${front_libraries_${front}}
+    TESTS_NEED registry)
 endforeach()
-lockstep_module(host_fronts DIR src/host/fronts DEPENDS ${fronts})
+lockstep_module(host_fronts DIR src/host/fronts DEPENDS ${fronts} TESTS_NEED registry)
 if(LOCKSTEP_LIBRARY_ONLY)
   target_compile_definitions(lockstep_host_fronts PRIVATE LOCKSTEP_EMBEDDED)
 endif()
-lockstep_module(host_embedded DIR src/host/embedded DEPENDS front)
-lockstep_module(host_real DIR src/host/real DEPENDS host_fronts host_embedded group LIBRARIES PkgConfig::UV PkgConfig::SODIUM PkgConfig::SSL Threads::Threads)
+lockstep_module(host_real DIR src/host/real DEPENDS host_fronts TESTS_NEED registry
+  LIBRARIES PkgConfig::UV PkgConfig::SODIUM PkgConfig::SSL Threads::Threads)
 if(LOCKSTEP_ADVERSARY)
   target_compile_definitions(lockstep_host_real PRIVATE LOCKSTEP_ADVERSARY)
 endif()
-lockstep_module(host_stations DIR src/host/stations DEPENDS group check)
-target_sources(lockstep_host_stations PRIVATE src/host/world/world_schedule.c) # the library has no more of the world
-lockstep_module(saga DIR src/saga DEPENDS host_real)
-target_sources(lockstep_saga PRIVATE src/admin/addresses.c src/admin/reach.c src/admin/resp_client.c) # without jansson
+
+# ---- the lessons, and the library's protocols, on which some of them build ----
+
+lockstep_module(library_protocol DIR lib/protocol DEPENDS protocol)
+lockstep_module(lessons DIR lessons EXCEPT "_exhibit\\.c$|^lessons/module\\.c$" DEPENDS library_protocol service)
+# For a program that links the lessons. What uses their registry comes later on the linker's command line.
+add_library(lockstep_registry INTERFACE)
+target_link_libraries(lockstep_registry INTERFACE lockstep_lessons)
+target_link_options(lockstep_registry INTERFACE LINKER:--undefined=protocol_registry)
+
+# ---- the C library ----
+
+lockstep_module(check DIR lib/check DEPENDS base)
+lockstep_module(group DIR lib/group DEPENDS library_protocol)
+lockstep_module(host_embedded DIR lib/embedded DEPENDS front TESTS_NEED registry)
+lockstep_module(host_stations DIR lib/stations DEPENDS group check)
+lockstep_module(library DIR lib/node lib/host lib/cpg lib/checkpoints lib/saga DEPENDS host_real host_embedded group
+  TESTS_NEED registry)
+set(sagas_client addresses reach resp_client saga_link saga_store) # the rest of src/admin needs jansson
+list(TRANSFORM sagas_client REPLACE ".+" "src/admin/\\0.c")
+target_sources(lockstep_library PRIVATE ${sagas_client})
 include(cmake/library.cmake)
+
 if(NOT LOCKSTEP_LIBRARY_ONLY)
-  lockstep_module(host_world DIR src/host/world DEPENDS host_fronts host_embedded check)
-  lockstep_module(host_light DIR src/host/light DEPENDS host_world LIBRARIES m)
-  lockstep_module(host_explore DIR src/host/explore DEPENDS protocol check)
-  lockstep_module(host_replay DIR src/host/replay DEPENDS front)
-  lockstep_module(lab DIR src/lab DEPENDS check host_replay host_world host_light host_explore LIBRARIES PkgConfig::JANSSON lockstep_lua54)
-  include(cmake/viewer.cmake)
-  lockstep_module(admin DIR src/admin DEPENDS host_real LIBRARIES PkgConfig::JANSSON)
-  lockstep_program(lockstep DIR src/cli DEPENDS admin saga lab host_world host_real host_replay)
-  if(LOCKSTEP_LTO AND NOT LOCKSTEP_TESTS)
-    foreach(module IN ITEMS "" _admin _lab _host_world _host_light _host_explore _host_replay _etcd _dns _mqtt)
-      target_compile_options(lockstep${module} PRIVATE -fno-fat-lto-objects)
-    endforeach()
-  endif()
-  include(cmake/plugins.cmake)
-  include(cmake/own.cmake)
-  include(cmake/dashboard.cmake)
-  include(cmake/lessons.cmake)
-  target_link_libraries(lockstep PRIVATE PkgConfig::SYSTEMD)
-  set(commit_header ${PROJECT_BINARY_DIR}/commit.h)
-  add_custom_target(lockstep_commit BYPRODUCTS ${commit_header} VERBATIM COMMAND ${CMAKE_COMMAND} -DOUT=${commit_header}
-    -DSOURCE=${PROJECT_SOURCE_DIR} -DGIVEN=${LOCKSTEP_COMMIT} -P ${PROJECT_SOURCE_DIR}/cmake/commit.cmake)
-  add_dependencies(lockstep lockstep_commit)
-  set_source_files_properties(src/cli/build.c PROPERTIES COMPILE_OPTIONS "-include;${commit_header}")
+  include(cmake/programs.cmake)
 endif()
 
 if(LOCKSTEP_FUZZ)
-  lockstep_fuzz_targets(DIR fuzz DEPENDS lab host_world host_real host_replay)
+  lockstep_fuzz_targets(DIR fuzz DEPENDS lab host_real)
   foreach(reader aof rdb_file requests rewrite unsupported) # of the program, which is no library
-    target_sources(import_fuzz PRIVATE src/cli/moving/${reader}.c)
+    target_sources(import_fuzz PRIVATE src/tools/moving/${reader}.c)
   endforeach()
   foreach(part packed pieces_open pieces_read pieces_write secret)
-    target_sources(pieces_fuzz PRIVATE src/cli/backup/pieces/${part}.c)
+    target_sources(pieces_fuzz PRIVATE src/tools/backup/pieces/${part}.c)
   endforeach()
   foreach(front IN LISTS fronts)
     lockstep_fuzz_targets(DIR src/front/${folder_${front}} DEPENDS ${front})
@@ -205,7 +200,6 @@ if(LOCKSTEP_TESTS AND NOT LOCKSTEP_LIBRARY_ONLY)
 endif()
 
 if(NOT LOCKSTEP_LIBRARY_ONLY)
-  install(TARGETS lockstep RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
   install(FILES docs/man/lockstep.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
   install(FILES docs/man/lockstep.conf.5 DESTINATION ${CMAKE_INSTALL_MANDIR}/man5)
   install(FILES packaging/completion/lockstep.bash RENAME lockstep

@@ -29,7 +29,7 @@ function(lockstep_library name)
   set(map ${PROJECT_SOURCE_DIR}/packaging/lockstep.map)
   list(TRANSFORM arg_SOURCE PREPEND ${PROJECT_SOURCE_DIR}/)
   add_library(${shared} SHARED ${arg_SOURCE})
-  target_link_libraries(${shared} PRIVATE ${arg_OBJECTS} ${arg_MODULES})
+  target_link_libraries(${shared} PRIVATE ${arg_OBJECTS} ${arg_MODULES} ${arg_PARTS})
   target_include_directories(${shared} PUBLIC
     $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
   target_link_options(${shared} PRIVATE -Wl,--version-script=${map} -Wl,--as-needed)
@@ -77,34 +77,34 @@ function(lockstep_library name)
 endfunction()
 
 # Both the archive of the floor and the shared library are made from library.c, which says its version.
-set_source_files_properties(${PROJECT_SOURCE_DIR}/src/host/real/library.c
+set_source_files_properties(${PROJECT_SOURCE_DIR}/lib/node/library.c
   PROPERTIES COMPILE_DEFINITIONS LOCKSTEP_VERSION="${PROJECT_VERSION}")
 
 # These lists lack the protocols, services and fronts that a program's node never runs. They are linked first, so those
 # stay out, and with them the libraries that they need.
-add_library(lockstep_embedded_registry OBJECT ${PROJECT_SOURCE_DIR}/src/protocol/registry.c
-  ${PROJECT_SOURCE_DIR}/src/service/registry.c ${PROJECT_SOURCE_DIR}/src/host/fronts/fronts.c)
+add_library(lockstep_embedded_registry OBJECT ${PROJECT_SOURCE_DIR}/lessons/registry.c
+  ${PROJECT_SOURCE_DIR}/src/host/fronts/fronts.c)
 target_compile_definitions(lockstep_embedded_registry PRIVATE LOCKSTEP_EMBEDDED)
-target_link_libraries(lockstep_embedded_registry PRIVATE lockstep_contract)
+target_link_libraries(lockstep_embedded_registry PRIVATE lockstep_library_protocol)
 
 lockstep_library(lockstep PREFIX lockstep SHARED lockstep STATIC static
   DESCRIPTION "replicated data and coordination inside a program"
   OBJECTS lockstep_embedded_registry
-  HEADER lockstep.h SOURCE src/host/real/library.c src/host/real/cpg/cpg.c src/host/stations/simulate.c
-    src/host/real/cpg/corotypes.c src/host/real/cpg/cpg_zcb.c
-    src/saga/sagas.c
-    src/group/calls_use.c src/group/marshal.c src/group/logical_clocks.c
-    src/group/calls_values.c
-    src/host/real/checkpoints/checkpoints.c
-  MODULES saga base contract placement storage node access front group host_stations host_embedded host_real
-  PARTS service mqtt_codec protocol check
+  HEADER lockstep.h SOURCE lib/node/library.c lib/cpg/cpg.c lib/stations/simulate.c
+    lib/cpg/corotypes.c lib/cpg/cpg_zcb.c
+    lib/saga/sagas.c
+    lib/group/calls_use.c lib/group/marshal.c lib/group/logical_clocks.c
+    lib/group/calls_values.c
+    lib/checkpoints/checkpoints.c
+  MODULES library base contract placement storage node access front group host_stations host_embedded host_real
+  PARTS lessons library_protocol service mqtt_codec protocol check
   NEEDS ${UV_STATIC_LDFLAGS} ${ISAL_STATIC_LDFLAGS} ${LZF_STATIC_LDFLAGS} ${SODIUM_STATIC_LDFLAGS}
     ${SSL_STATIC_LDFLAGS} -lpthread -lm)
 # Its code frees a thread's memory for scripts when that thread ends, which may be after dlclose.
 target_link_options(lockstep_shared PRIVATE -Wl,-z,nodelete)
 lockstep_library(lockstep-check PREFIX lockstep_check SHARED check STATIC check_static
   DESCRIPTION "checkers of recorded histories inside a test program"
-  HEADER lockstep_check.h SOURCE src/check/check_library.c MODULES base check
+  HEADER lockstep_check.h SOURCE lib/check/check_library.c MODULES base check
   NEEDS ${ISAL_STATIC_LDFLAGS})
 
 # ---- process groups, which are in liblockstep, and the headers that stand in for libcpg's ----

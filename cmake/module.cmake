@@ -1,9 +1,14 @@
-# How a folder becomes a library, its tests, a program or fuzz targets. Files are found by name, so adding one needs no
+# How a folder becomes a library, its tests or fuzz targets. Files are found by name, so adding one needs no
 # line here; a folder that does not exist is skipped.
 
-# Splits the C files below DIR into sources and tests (*_test.c). Fuzz targets (*_fuzz.c) are neither.
-function(lockstep_files dir sources_out tests_out)
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${dir}/*.c)
+# Splits the C files below the folders into sources and tests (*_test.c). Fuzz targets (*_fuzz.c) are neither, and nor
+# is a file whose path matches the expression `except`.
+function(lockstep_files folders except sources_out tests_out)
+  list(TRANSFORM folders REPLACE ".+" "${PROJECT_SOURCE_DIR}/\\0/*.c")
+  file(GLOB_RECURSE sources RELATIVE ${PROJECT_SOURCE_DIR} CONFIGURE_DEPENDS ${folders})
+  if(except)
+    list(FILTER sources EXCLUDE REGEX "${except}")
+  endif()
   set(tests ${sources})
   list(FILTER tests INCLUDE REGEX "_test\\.c$")
   list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.c$")
@@ -24,7 +29,7 @@ function(lockstep_tests module tests)
     target_link_libraries(${name} PRIVATE lockstep_testing ${ARGN} PkgConfig::CMOCKA)
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/unit)
     # The tests of the real host use ports and the clock, so they run one at a time, and all others yield to them.
-    if(module STREQUAL host_real)
+    if(module MATCHES "^(host_real|library)$")
       add_test(NAME ${name} COMMAND ${name})
       set_tests_properties(${name} PROPERTIES RESOURCE_LOCK machine)
     else()
@@ -48,10 +53,12 @@ function(lockstep_tests module tests)
     DEPENDS ${names} USES_TERMINAL VERBATIM)
 endfunction()
 
-# lockstep_module(name DIR dir [DEPENDS module...] [LIBRARIES library...]): the library lockstep_<name> and its tests.
+# lockstep_module(name DIR folder... [EXCEPT regex] [DEPENDS module...] [LIBRARIES library...] [TESTS_NEED module...])
+# makes the library lockstep_<name> and its tests.
 function(lockstep_module module)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "DIR" "DEPENDS;LIBRARIES")
-  lockstep_files(${arg_DIR} sources tests)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "EXCEPT" "DIR;DEPENDS;LIBRARIES;TESTS_NEED")
+  lockstep_files("${arg_DIR}" "${arg_EXCEPT}" sources tests)
+  list(TRANSFORM arg_TESTS_NEED PREPEND lockstep_)
   list(TRANSFORM arg_DEPENDS PREPEND lockstep_)
   set(target lockstep_${module})
   if(sources)
@@ -66,24 +73,12 @@ function(lockstep_module module)
     set(scope INTERFACE)
   endif()
   target_include_directories(${target} ${scope} ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
-  target_link_libraries(${target} ${scope} ${arg_DEPENDS} ${arg_LIBRARIES})
-  lockstep_tests(${module} "${tests}" ${target})
-endfunction()
-
-# lockstep_program(name DIR dir [DEPENDS module...]): an executable and its tests.
-function(lockstep_program program)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "DIR" "DEPENDS")
-  lockstep_files(${arg_DIR} sources tests)
-  list(TRANSFORM arg_DEPENDS PREPEND lockstep_)
-  if(sources)
-    add_executable(${program} ${sources})
-    target_link_libraries(${program} PRIVATE ${arg_DEPENDS})
-    target_compile_definitions(${program} PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
-    if(LOCKSTEP_PROFILE)
-      lockstep_use_profile(${program})
-    endif()
+  # Headers outside src/ are named from the root, as in "lab/world/world.h". The database cannot see them.
+  if(NOT arg_DIR MATCHES "^src/")
+    target_include_directories(${target} ${scope} ${PROJECT_SOURCE_DIR})
   endif()
-  lockstep_tests(${program} "${tests}" ${arg_DEPENDS})
+  target_link_libraries(${target} ${scope} ${arg_DEPENDS} ${arg_LIBRARIES})
+  lockstep_tests(${module} "${tests}" ${target} ${arg_TESTS_NEED})
 endfunction()
 
 # lockstep_fuzz_targets(DIR dir [DEPENDS module...]): each *_fuzz.c becomes a libFuzzer executable. One that
@@ -103,9 +98,9 @@ function(lockstep_fuzz_targets)
     list(FILTER above EXCLUDE REGEX "\"(base|contract|placement|protocol|service|storage|node|access|front/resp|testing)/")
     target_link_libraries(${name} PRIVATE lockstep_testing)
     if(above)
-      target_link_libraries(${name} PRIVATE ${arg_DEPENDS})
+      target_link_libraries(${name} PRIVATE ${arg_DEPENDS} lockstep_registry)
     else()
-      target_link_libraries(${name} PRIVATE lockstep_front)
+      target_link_libraries(${name} PRIVATE lockstep_front lockstep_registry)
     endif()
     target_link_options(${name} PRIVATE -fsanitize=fuzzer)
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/fuzz)

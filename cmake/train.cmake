@@ -10,10 +10,10 @@ endif()
 execute_process(COMMAND ${CMAKE_COMMAND} -S ${SOURCE} -B ${training} -G ${GENERATOR} -C ${training}.cmake
   -DLOCKSTEP_TESTS=OFF -DLOCKSTEP_COMMIT=training -DLOCKSTEP_DEBUG_INFO=-g0
   OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
-execute_process(COMMAND ${CMAKE_COMMAND} --build ${training} --target lockstep --parallel ${cores}
+execute_process(COMMAND ${CMAKE_COMMAND} --build ${training} --target lockstep-lab --parallel ${cores}
   COMMAND_ERROR_IS_FATAL ANY)
 
-file(SHA256 ${training}/lockstep program)
+file(SHA256 ${training}/lockstep-lab program)
 file(SHA256 ${CMAKE_CURRENT_LIST_FILE} script)
 set(header "/* ${program} ${script} */\n")
 if(EXISTS ${HEADER})
@@ -36,7 +36,7 @@ foreach(run IN ITEMS
     "paxos --features all --seeds 13..20")
   message(STATUS "Training the optimiser: lockstep sim ${run}")
   separate_arguments(run)
-  execute_process(COMMAND ${training}/lockstep sim ${run} OUTPUT_VARIABLE said RESULT_VARIABLE failed)
+  execute_process(COMMAND ${training}/lockstep-lab sim ${run} OUTPUT_VARIABLE said RESULT_VARIABLE failed)
   if(failed)
     message(FATAL_ERROR "${said}This simulation failed, so the program may be faulty when it is compiled here. Please "
       "report that. To build without the simulations, configure with -DLOCKSTEP_PROFILE=OFF, or give make PROFILE=no.")

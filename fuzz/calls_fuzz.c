@@ -4,10 +4,10 @@
 #include <stdlib.h>
 
 #include "base/panic.h"
-#include "group/journal.h"
+#include "lib/group/journal.h"
 #include "lockstep_call.h"
 #include "logger_fuzzing.h"
-#include "protocol/call/rpc.h"
+#include "lib/protocol/call/rpc.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

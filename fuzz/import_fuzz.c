@@ -3,9 +3,9 @@
 #include <setjmp.h>
 
 #include "base/panic.h"
-#include "cli/moving/aof.h"
-#include "cli/moving/rdb_file.h"
-#include "cli/moving/rewrite.h"
+#include "tools/moving/aof.h"
+#include "tools/moving/rdb_file.h"
+#include "tools/moving/rewrite.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

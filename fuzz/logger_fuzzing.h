@@ -8,7 +8,7 @@
 
 #include "base/error.h"
 #include "base/panic.h"
-#include "protocol/logging/logger.h"
+#include "lib/protocol/logging/logger.h"
 
 enum { LOGGERS = 3, FLYING_MAX = 32, LOGGER_BYTES = 120, HOPS_MAX = 6, LOGGER_STEPS_MAX = 200, TURNS_MAX = 8 };
 enum logger_step { STEP_ARRIVE, STEP_CHANGE, STEP_LOSE, STEP_INPUT, STEP_WRITTEN, STEP_TICK, STEP_CRASH, STEP_SETTLE };

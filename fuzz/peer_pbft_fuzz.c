@@ -4,7 +4,7 @@
 #define PEER_MASKED 0
 #include "peer_fuzzing.h"
 
-#include "protocol/consensus/pbft/pbft.h"
+#include "lessons/pbft/pbft.h"
 
 static void oblige_message(uint16_t type, struct span bytes)
 {

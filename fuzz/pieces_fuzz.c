@@ -10,8 +10,8 @@
 
 #include "base/heap_system.h"
 #include "base/panic.h"
-#include "cli/backup/pieces/packed.h"
-#include "cli/backup/pieces/pieces_internal.h"
+#include "tools/backup/pieces/packed.h"
+#include "tools/backup/pieces/pieces_internal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "contract/header.h"
-#include "group/station_testing.h"
+#include "lib/group/station_testing.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -8,11 +8,11 @@
 #include "base/error.h"
 #include "base/heap_system.h"
 #include "base/panic.h"
-#include "lab/diagram/diagram.h"
-#include "lab/trace/trace_journal.h"
-#include "lab/trace/trace_merge.h"
+#include "trace/diagram/diagram.h"
+#include "trace/trace_journal.h"
+#include "trace/trace_merge.h"
 #include "lab/trace/trace_shiviz.h"
-#include "lab/trace/trace_store.h"
+#include "trace/trace_store.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

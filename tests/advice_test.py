@@ -4,7 +4,7 @@
 
 Each case produces a fault in a cluster of its own, and says which condition of the advice holds. The commands are taken
 from doctor's output. Afterwards doctor must find nothing, and the data must be whole. The test fails if a finding of
-src/cli/watch/findings.h has no case, or is missing in the manual.
+src/tools/watch/findings.h has no case, or is missing in the manual.
 
 usage: advice_test.py [CASE]...
 """
@@ -836,7 +836,7 @@ def main():
     with fast_disk() as root, concurrent.futures.ThreadPoolExecutor(6) as pool:
         passed = list(pool.map(lambda function: run(function, root), chosen))
     assert passed and all(passed), "a case has failed"
-    names = set(re.findall(r'X\(\w+, "([\w-]+)"', (SOURCE / "src/cli/watch/findings.h").read_text()))
+    names = set(re.findall(r'X\(\w+, "([\w-]+)"', (SOURCE / "src/tools/watch/findings.h").read_text()))
     manual = (SOURCE / "docs/operating/watching.md").read_text()
     assert not [name for name in names if f"`{name}`" not in manual], "the manual lacks a finding"
     assert chosen != CASES or followed == names, f"findings without a case: {names - followed}"

@@ -15,7 +15,7 @@ targets=all
 case $preset in
 release) set -- -DLOCKSTEP_DEBUG_INFO=-g1 ;; # the same machine code as with -g, and quicker to make
 # Optimising would take longer than fuzzing. The program is for determinism_test.sh.
-fuzz) set -- -DLOCKSTEP_SANITIZE_OPTIMISATION=-O0 && targets='fuzzers lockstep' ;;
+fuzz) set -- -DLOCKSTEP_SANITIZE_OPTIMISATION=-O0 && targets='fuzzers programs' ;;
 *) set -- ;;
 esac
 mkdir -p "$build"

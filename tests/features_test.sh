@@ -14,7 +14,7 @@ for campaign in "raft --seeds 1..50" "paxos --seeds 51..100"; do
     "$program" sim $campaign --features all --jobs 2 >>"$folder/all" || fail "$(cat "$folder/all")"
 done
 cat "$folder/all"
-sed -n 's/^ *FEATURE(\(.*\)).*/\1/p' "${LOCKSTEP_SOURCE:-.}/src/lab/mix/feature_list.h" | while read -r feature; do
+sed -n 's/^ *FEATURE(\(.*\)).*/\1/p' "${LOCKSTEP_SOURCE:-.}/lab/mix/feature_list.h" | while read -r feature; do
     grep -Eq "^$feature +[0-9]+ +[1-9]" "$folder/all" || fail "$feature has never occurred"
 done
 

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # test: quick computes timeout=900
 # test: quick computes timeout=900 --self-test
-"""Checks that every header compiles alone: include/ as strict C99 and as C++17, src/ as C17.
+"""Checks that every header compiles alone: include/ as strict C99 and as C++17, the others as C17.
 
 A header that compiles only after another one makes the order of includes matter. The public ones are for users'
 compilers, so they must be clean in both languages. usage: headers_test.py [--self-test]
@@ -48,7 +48,7 @@ def compile_alone(root, header, flags):
     if header.endswith("_mpi.h"):  # mpi.h is the user's, so its own warnings do not count
         found = subprocess.check_output(["pkg-config", "--cflags-only-I", "mpi-c"], text=True)
         flags = [*flags, "-DOMPI_SKIP_MPICXX", *found.replace("-I", "-isystem").split()]
-    command = [COMPILER, *flags, *WARNINGS, f"-I{root}/src", f"-I{root}/include", "-"]
+    command = [COMPILER, *flags, *WARNINGS, f"-I{root}/src", f"-I{root}", f"-I{root}/include", "-"]
     run = subprocess.run(command, input=text, capture_output=True, text=True)
     if run.returncode == 0:
         return None
@@ -59,7 +59,8 @@ def compile_alone(root, header, flags):
 def complaints(root):
     public = languages_here(PUBLIC)
     jobs = [(header, flags) for header in headers_below(f"{root}/include") for flags in public]
-    jobs += [(header, flags) for header in headers_below(f"{root}/src") for flags in PRIVATE]
+    jobs += [(header, flags) for top in ("src", "lib", "lessons", "lab")
+             for header in headers_below(f"{root}/{top}") for flags in PRIVATE]
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         results = list(pool.map(lambda job: compile_alone(root, *job), jobs))
     return [result for result in results if result], len(jobs)

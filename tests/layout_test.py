@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # test: quick computes
 # test: quick computes --self-test
-"""Checks that every file under src/ includes only what stands on its own floor or below.
+"""Checks that every file under src/, lib/, lessons/ and lab/ includes only what stands on its own floor or below.
 
 usage: layout_test.py [--self-test]
 """
@@ -23,23 +23,28 @@ FRONTS = [f"front/{name}" for name in FRONTS + (["pigeon"] if "--self-test" in s
 # From the ground up. What stands in one line shares a floor.
 FLOORS = [
     ["base"],
-    ["check", "proto"],
+    ["proto"],
     ["contract", "placement"],
     ["protocol", "service"],
-    ["storage", "group"],
+    ["storage"],
     ["node"],
     ["access"],
     ["front"],
     ["host"],
-    ["lab", "admin"],
-    ["saga"],
-    ["cli"],
+    ["admin", "trace"],
+    ["tools"],
+    ["lib"],
+    ["lessons"],
+    ["lab"],
     ["testing"],  # test doubles: test code on any floor may include them
 ]
 HEIGHT = {name: height for height, names in enumerate(FLOORS) for name in names}
 
+# These floors stand beside src/. The others are folders in it, and are the database.
+BESIDE = ("lib", "lessons", "lab")
+
 # The folders of protocol/consensus/ beside shared/, which they may include and which includes none of them.
-CONSENSUS = ["raft", "paxos", "pbft", "rounds"]
+CONSENSUS = ["raft", "paxos"]
 
 # Neighbours on one floor that must not know each other: else a service could depend on a protocol, or the simulated
 # host on the real one.
@@ -47,16 +52,18 @@ STRANGERS = [
     [f"protocol/consensus/{name}" for name in CONSENSUS],
     ["protocol", "service"],
     ["contract", "placement"],
-    ["storage", "group"],
-    ["lab", "admin"],
+    ["admin", "trace"],
     FRONTS,
-    ["host/world", "host/real", "host/replay", "host/explore"],
-    ["host/light", "host/real", "host/replay", "host/explore"],
+    ["lab/world", "host/real", "lab/replay", "lab/explore"],
+    ["lab/light", "host/real", "lab/replay", "lab/explore"],
 ]
 
-# Floors that include less than what lies below them: checkers know no protocol, so that any program can link them.
-ALONE = {"check": ["check", "base"], "proto": ["proto", "base"], "placement": ["placement", "base"],
-         "group": ["group", "protocol", "contract", "base"]}
+# Folders that include less than what lies below them: checkers know no protocol, so that any program can link them.
+CORE = ["protocol", "contract", "base"]
+ALONE = {"lib/check": ["lib/check", "base"], "proto": ["proto", "base"], "placement": ["placement", "base"],
+         "lib/protocol": ["lib/protocol", *CORE], "lib/group": ["lib/group", "lib/protocol", *CORE],
+         "trace": ["trace", "service", *CORE],
+         "lessons": ["lessons", "lib/protocol", "service", "trace/picture.h", "tools/lessons.h", *CORE]}
 
 # The parts of a node that use other parts, and which. The kernel uses none, and no part uses one that uses it.
 PART_USES = {
@@ -75,7 +82,7 @@ PART_STATE = re.compile(r"\bPART_([a-z]\w*)\b|&([a-z]\w*)_part\b")
 
 TEST_NAME = re.compile(r"^testing/|[/_]test(ing)?[._][^/]*$")
 
-# The simulator knows a service through its file in host/world/workload/. Every simulated node has these two.
+# The simulator knows a service through its file in lab/world/workload/. Every simulated node has these two.
 SERVICES_OF_THE_WORLD = ("service/kv/", "service/none/")
 
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.MULTILINE)
@@ -87,11 +94,19 @@ def stranger_of(path, group):
             return member
     return None
 
+def on_disk(root: str, path: str) -> str:
+    """Where a file is, given its name in an include."""
+    return os.path.join(root, path if path.split("/")[0] in BESIDE else f"src/{path}")
+
+def floor_of(path: str) -> str:
+    """An exhibit lies beside its lesson, and belongs to the laboratory."""
+    return "lab" if re.match(r"lessons/.*_exhibit\.[ch]$", path) else path.split("/")[0]
+
 def resolve(root, path, quote, name):
     """The path below src/ that an include names, or None when it is no header of ours."""
     if quote == '"':
         beside = os.path.normpath(os.path.join(os.path.dirname(path), name))
-        if os.path.exists(os.path.join(root, beside)):
+        if os.path.exists(on_disk(root, beside)):
             return beside
     below = os.path.normpath(name)
     if below.split("/")[0] in HEIGHT:
@@ -107,9 +122,9 @@ def is_private(root: str, path: str) -> bool:
     """A part's header is private if it includes node/part.h, by which the part finds its state; also indirectly."""
     if path == "node/part.h":
         return True
-    if folder_in_node(path) in (None, "kernel") or not os.path.exists(os.path.join(root, path)):
+    if folder_in_node(path) in (None, "kernel") or not os.path.exists(on_disk(root, path)):
         return False
-    with open(os.path.join(root, path), encoding="utf-8") as file:
+    with open(on_disk(root, path), encoding="utf-8") as file:
         targets = [resolve(root, path, *match) for match in INCLUDE.findall(file.read())]
     return any(target is not None and is_private(root, target) for target in targets)
 
@@ -118,9 +133,9 @@ def is_test_code(root: str, path: str) -> bool:
     """True for a file that is named as test code, and for a header that includes test code; also indirectly."""
     if TEST_NAME.search(path) or path.endswith("_fuzz.c"):
         return True
-    if not path.endswith(".h") or not os.path.exists(os.path.join(root, path)):
+    if not path.endswith(".h") or not os.path.exists(on_disk(root, path)):
         return False
-    with open(os.path.join(root, path), encoding="utf-8") as file:
+    with open(on_disk(root, path), encoding="utf-8") as file:
         targets = [resolve(root, path, *match) for match in INCLUDE.findall(file.read())]
     return any(target is not None and is_test_code(root, target) for target in targets)
 
@@ -141,7 +156,7 @@ def node_complaint(root: str, path: str, target: str) -> str | None:
 
 def names_a_service(path: str, target: str) -> bool:
     """Whether a file of the simulator, outside its workloads, includes a particular service."""
-    in_world = os.path.dirname(path) == "host/world" and not re.search(r"_test(ing)?\.[ch]$", path)
+    in_world = os.path.dirname(path) == "lab/world" and not re.search(r"_test(ing)?\.[ch]$", path)
     return in_world and bool(re.match(r"service/\w+/", target)) and not target.startswith(SERVICES_OF_THE_WORLD)
 
 
@@ -154,37 +169,39 @@ def foreign_state(path: str, text: str) -> list[str]:
 
 def complaints_about(root, path):
     """One line for each include of the file that breaks the layout."""
-    floor = path.split("/")[0]
+    floor, shown = floor_of(path), on_disk("", path)
+    alone = stranger_of(path, ALONE) if floor != "lab" else None
     if floor not in HEIGHT or "/" not in path:
-        yield f"src/{path}: stands on no floor; the floors are {', '.join(HEIGHT)}"
+        yield f"{shown}: stands on no floor; the floors are {', '.join(HEIGHT)}"
         return
-    with open(os.path.join(root, path), encoding="utf-8") as file:
+    with open(on_disk(root, path), encoding="utf-8") as file:
         text = file.read()
     if TEST_NAME.search(path) and path.endswith(".c") and not path.endswith("_test.c") and floor != "testing":
-        yield f"src/{path}: would be compiled into a library that is installed; move it to src/testing/"
+        yield f"{shown}: would be compiled into a library that is installed; move it to src/testing/"
     if floor == "front" and not stranger_of(path, FRONTS):
-        yield f"src/{path}: belongs into the folder of a front that the list of fronts names"
+        yield f"{shown}: belongs into the folder of a front that the list of fronts names"
     if os.path.dirname(path) == "protocol/consensus":
-        yield f"src/{path}: belongs into one of the folders {', '.join(CONSENSUS)} or shared"
+        yield f"{shown}: belongs into one of the folders {', '.join(CONSENSUS)} or shared"
     for part in foreign_state(path, text):
-        yield f"src/{path}: only the part {part} may name its own state"
+        yield f"{shown}: only the part {part} may name its own state"
     for match in INCLUDE.finditer(text):
-        place = f"src/{path}:{text.count(chr(10), 0, match.start()) + 1}"
+        place = f"{shown}:{text.count(chr(10), 0, match.start()) + 1}"
         target = resolve(root, path, match[1], match[2])
         if target is None:
             continue
         if is_test_code(root, target) and not is_test_code(root, path):
             yield f"{place}: only test code may include {match[2]}, which is test code or includes some"
             continue
-        target_floor = target.split("/")[0]
-        if target_floor == "testing":
+        target_floor = floor_of(target)
+        # Tests of the database may use the simulator and the lessons.
+        if target_floor == "testing" or (target_floor in BESIDE and floor not in BESIDE and is_test_code(root, path)):
             continue
         if target_floor not in HEIGHT:
-            yield f"{place}: includes {match[2]}, which lies outside the floors of src/"
+            yield f"{place}: includes {match[2]}, which lies on no floor"
         elif HEIGHT[target_floor] > HEIGHT[floor]:
             yield f"{place}: {floor} must not include {match[2]}, because {target_floor} stands above it"
-        elif target_floor not in ALONE.get(floor, HEIGHT):
-            yield f"{place}: {floor} must not include {match[2]}, but only {' and '.join(ALONE[floor])}"
+        elif alone and target not in ALONE[alone] and not stranger_of(target, ALONE[alone]):
+            yield f"{place}: {alone} must not include {match[2]}, but only {', '.join(ALONE[alone])}"
         elif stranger_of(target, FRONTS[1:]) and HEIGHT[floor] > HEIGHT[target_floor]:
             yield f"{place}: {floor} must not include {match[2]}: it knows that front by the list of fronts alone"
         if why := node_complaint(root, path, target):
@@ -193,7 +210,7 @@ def complaints_about(root, path):
                 tuple(f"protocol/consensus/{name}/" for name in CONSENSUS)):
             yield f"{place}: code that protocols share must not include {match[2]}, which belongs to one of them"
         if names_a_service(path, target):
-            yield f"{place}: only host/world/workload/ may include {match[2]}"
+            yield f"{place}: only lab/world/workload/ may include {match[2]}"
         for group in STRANGERS:
             mine, its = stranger_of(path, group), stranger_of(target, group)
             if mine and its and mine != its:
@@ -201,32 +218,38 @@ def complaints_about(root, path):
 
 def complaints(root):
     """All complaints about the tree, in order of path."""
-    for folder, folders, files in os.walk(root):
-        folders.sort()
-        for file in sorted(files):
-            if file.endswith((".c", ".h")):
-                yield from complaints_about(root, os.path.relpath(os.path.join(folder, file), root))
+    for top in ("src", *BESIDE):
+        for folder, folders, files in os.walk(os.path.join(root, top)):
+            folders.sort()
+            for file in sorted(files):
+                if file.endswith((".c", ".h")):
+                    path = os.path.relpath(os.path.join(folder, file), root)
+                    yield from complaints_about(root, path.removeprefix("src/"))
 
 def self_test():
     """Every rule must be broken by some tree, and a good tree must pass."""
-    header = {"base/a.h": "", "node/n.h": "", "service/kv/kv.h": "", "host/real/r.h": "", "lab/l.h": "", "check/c.h": ""}
+    header = {"base/a.h": "", "node/n.h": "", "service/kv/kv.h": "", "host/real/r.h": "", "lab/l.h": "", "lib/check/c.h": ""}
     good = {"node/n.c": '#include "base/a.h"\n#include <stdio.h>\n#include "n.h"\n',
             "node/backup/a.c": '#include "node/speech/speech.h"\n#include "node/kernel/k.h"\nint a = PART_backup;\n',
             "base/a_test.c": '#include "testing/t.h"\n',
-            "lab/m.c": '#include "check/c.h"\n',
-            "check/d.c": '#include "check/c.h"\n#include "base/a.h"\n'}
+            "lessons/pbft/pbft_exhibit.c": '#include "lab/l.h"\n',
+            "lab/m.c": '#include "lib/check/c.h"\n',
+            "lib/check/d.c": '#include "lib/check/c.h"\n#include "base/a.h"\n'}
     bad = [
         {"base/b.c": '#include "node/n.h"\n'},
         {"base/b.c": '#  include <node/n.h>\n'},
         {"base/b.c": '#include "../node/n.h"\n'},
         {"protocol/consensus/raft/r.c": '#include "protocol/consensus/paxos/p.h"\n'},
-        {"protocol/consensus/shared/s.c": '#include "protocol/consensus/pbft/p.h"\n'},
+        {"protocol/consensus/shared/s.c": '#include "protocol/consensus/paxos/p.h"\n'},
         {"protocol/consensus/r.c": ""},
         {"protocol/consensus/raft/raft.c": '#include "service/kv/kv.h"\n'},
-        {"host/world/w.c": '#include "host/real/r.h"\n'},
-        {"host/world/w.h": '#include "lab/l.h"\n'},
-        {"check/c.c": '#include "node/n.h"\n'},
-        {"check/c.c": '#include "contract/c.h"\n', "contract/c.h": ""},
+        {"lab/world/w.c": '#include "host/real/r.h"\n'},
+        {"tools/t.c": '#include "lab/l.h"\n'},
+        {"node/o.c": '#include "lessons/pbft/pbft.h"\n'},
+        {"lessons/pbft/pbft.c": '#include "lessons/pbft/pbft_exhibit.h"\n'},
+        {"lessons/pbft/pbft.c": '#include "node/n.h"\n'},
+        {"lib/check/c.c": '#include "node/n.h"\n'},
+        {"lib/check/c.c": '#include "contract/c.h"\n', "contract/c.h": ""},
         {"access/a.c": '#include "front/resp/f.h"\n'},
         {"front/pigeon/p.c": '#include "front/resp/f.h"\n'},
         {"front/resp/f.c": '#include "front/pigeon/p.h"\n'},
@@ -237,11 +260,11 @@ def self_test():
         {"node/backup/b.c": '#include "node/speech/s.h"\n', "node/speech/s.h": '#include "node/part.h"\n'},
         {"node/speech/s.c": '#include "node/backup/backup.h"\n'},
         {"front/resp/f.c": '#include "node/kernel/k.h"\n'},
-        {"cli/c.c": '#include "testing/t.h"\n'},
+        {"tools/c.c": '#include "testing/t.h"\n'},
         {"node/o.c": '#include "node/o.h"\n', "node/o.h": '#include "node/o_testing.h"\n'},
         {"storage/s_testing.c": ""},
-        {"host/world/w.c": '#include "service/till/till.h"\n'},
-        {"admin/a.c": '#include "cli/option.h"\n'},
+        {"lab/world/w.c": '#include "service/till/till.h"\n'},
+        {"admin/a.c": '#include "tools/option.h"\n'},
         {"admin/a.c": '#include "lab/l.h"\n'},
         {"front/f.c": ""},
         {"misc/m.c": ""},
@@ -251,8 +274,8 @@ def self_test():
     for index, tree in enumerate([good] + bad):
         with tempfile.TemporaryDirectory() as root:
             for path, text in {**header, **tree}.items():
-                os.makedirs(os.path.join(root, os.path.dirname(path)), exist_ok=True)
-                with open(os.path.join(root, path), "w", encoding="utf-8") as file:
+                os.makedirs(os.path.dirname(on_disk(root, path)), exist_ok=True)
+                with open(on_disk(root, path), "w", encoding="utf-8") as file:
                     file.write(text)
             found = list(complaints(root))
             if bool(found) != (index > 0) or len(found) > 1:
@@ -263,7 +286,7 @@ def main():
     if "--self-test" in sys.argv[1:]:
         self_test()
         return
-    found = list(complaints(os.path.join(SOURCE, "src")))
+    found = list(complaints(SOURCE))
     for line in found:
         print(line)
     if found:

@@ -103,7 +103,7 @@ class Index(InFolder):
     def test_each_item_and_protocol_has_a_lesson(self):
         names = [line.split()[0] for line in lockstep("lessons", "--coverage").splitlines()[1:]]
         self.assertLessEqual({"FM-1", "TX-3", "TR", *protocols()}, set(names))
-        chapters = re.findall(r'\{"([a-z]+)", ', Path(SOURCE, "src/cli/lessons/course.c").read_text(encoding="utf-8"))
+        chapters = re.findall(r'\{"([a-z]+)", ', Path(SOURCE, "lab/cli/lessons/course.c").read_text(encoding="utf-8"))
         for name, text in SCRIPTS.items():
             self.assertIn("".join(re.findall(r'^chapter "(.*)"$', text, re.M)), chapters, name)
             self.assertLessEqual(set(" ".join(re.findall(r'^covers "(.*)"$', text, re.M)).split()), set(names), name)

@@ -13,7 +13,8 @@ import sys
 SOURCE = os.environ.get("LOCKSTEP_SOURCE") or os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 
 # What the library runs on. Commands' answers, of front/, are for clients of any node and name servers' options.
-FLOORS = ["base", "contract", "protocol", "service", "storage", "node", "host/real"]
+FLOORS = [*(f"src/{name}" for name in ("base", "contract", "protocol", "service", "storage", "node", "host/real")),
+          "lib/node", "lib/host", "lib/cpg", "lib/checkpoints", "lib/protocol"]
 
 # A program is never told of these: only servers and gateways have what they are about.
 OF_SERVERS = {"--adversary", "--detector", "--gateways", "--hold-level", "--join", "--keys", "--lab",
@@ -29,7 +30,7 @@ OPTION = re.compile(r"(?<![\w/-])--[a-z][a-z-]*[a-z]")
 
 def sources():
     for floor in FLOORS:
-        for place, _, files in os.walk(f"{SOURCE}/src/{floor}"):
+        for place, _, files in os.walk(f"{SOURCE}/{floor}"):
             for file in sorted(files):
                 if file.endswith(".c") and not file.endswith("_test.c") and file != "library_options.c":
                     yield os.path.join(place, file)
@@ -45,7 +46,7 @@ def options_said(path):
 
 
 def main():
-    with open(f"{SOURCE}/src/host/real/library_options.c", encoding="utf-8") as file:
+    with open(f"{SOURCE}/lib/node/library_options.c", encoding="utf-8") as file:
         names = dict(re.findall(r'\{"(--[a-z-]+)[a-z ]*", "options\.([a-z_]+)"\}', file.read()))
     with open(f"{SOURCE}/include/lockstep.h", encoding="utf-8") as file:
         fields = set(re.findall(r"\b([a-z_]+);", file.read()))

@@ -8,7 +8,8 @@ from pathlib import Path
 
 SOURCE = Path(__file__).resolve().parent.parent
 PAGES = sorted(SOURCE.glob("docs/**/*.md"))
-FOLDERS = "bench cmake docs examples exercises fuzz include packaging plugins scenarios src tests tools web".split()
+FOLDERS = "bench cmake docs examples exercises fuzz include lab lessons lib packaging plugins scenarios src tests tools web"
+FOLDERS = FOLDERS.split()
 
 
 def read(path):

@@ -65,7 +65,7 @@ while read -r task name what by <&3; do
     case $task in
     runs) found "$name" "$what" "$by" ;;
     explored) explored "$name" "$what" "$by" ;;
-    test) find "$(dirname "$0")/../src/protocol" -name "$by.c" | grep . || fail "$name leaves $what to a test that is not there" ;;
+    test) find "$(dirname "$0")/../src/protocol" "$(dirname "$0")/../lib" "$(dirname "$0")/../lessons" -name "$by.c" | grep . || fail "$name leaves $what to a test that is not there" ;;
     whole) whole "$name" "$what" ;;
     *) fail "there is no task '$task'" ;;
     esac

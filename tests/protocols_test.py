@@ -5,8 +5,8 @@
 
 usage: protocols_test.py [--self-test]
 
-Each line of src/protocol/protocol_list.h needs code, header and test below src/protocol/, an exhibit in
-src/lab/exhibit/, timers, a scenario whose group runs it, and a section of protocols.md that says more than its
+Each protocol in src/protocol/protocol_list.h and lessons/lesson_list.h needs code, header and test, an exhibit,
+timers, a scenario whose group runs it, and a section of protocols.md that says more than its
 card. With LOCKSTEP_PROGRAM, the cards must be what tools/gen_protocols.py makes of that program.
 """
 
@@ -32,8 +32,8 @@ def read_all(pattern):
 
 
 def listed():
-    text = read_all("src/protocol/protocol_list.h")["src/protocol/protocol_list.h"]
-    return re.findall(r"^ +(?:NOT_IN_LIBRARY\()?X\((\w+)\)", text, re.MULTILINE)
+    text = "".join({**read_all("src/protocol/protocol_list.h"), **read_all("lessons/lesson_list.h")}.values())
+    return re.findall(r"^ +(?:NOT_IN_LIBRARY\()?X\((\w+), ", text, re.MULTILINE)
 
 
 def definition(files, kind, name):
@@ -46,13 +46,14 @@ def definition(files, kind, name):
 
 
 def complaints(names, page):
-    code, exhibits = read_all("src/protocol/**/*.c"), read_all("src/lab/exhibit/*.c")
+    code = {**read_all("src/protocol/**/*.c"), **read_all("lib/protocol/**/*.c"), **read_all("lessons/**/*.c")}
+    exhibits = {**read_all("lab/exhibit/*.c"), **read_all("lessons/**/*_exhibit.c")}
     scenarios = read_all("scenarios/*.lua")
     for name in names:
         people = name.replace("_", "-")
         protocol = definition(code, "protocol", name)
         if protocol is None:
-            yield f"{people}: no src/protocol/ file defines {name}_protocol"
+            yield f"{people}: no file defines {name}_protocol"
             continue
         path, body = protocol
         stem = path.removesuffix(".c")
@@ -62,7 +63,7 @@ def complaints(names, page):
         if ".timers =" not in body:
             yield f"{people}: {name}_protocol declares no .timers ({path}), so the explorer would never let one run out"
         if definition(exhibits, "exhibit", name) is None:
-            yield f"{people}: src/lab/exhibit/{name}.c is missing: what the laboratory knows of it (exhibit.h)"
+            yield f"{people}: {name}_exhibit is missing: what the laboratory knows of it (exhibit.h)"
         if not any(re.search(rf'protocol = "{people}"', text) for text in scenarios.values()):
             yield f"{people}: no scenario in scenarios/ runs it: which figure or claim does it stand for?"
         section = re.search(rf"^## {people}\n(.*?)(?=^## |\Z)", page, re.MULTILINE | re.DOTALL)

@@ -17,7 +17,7 @@ import tempfile
 BUILD = os.environ.get("LOCKSTEP_BUILD", "build")
 COMPILER = os.environ.get("CC", "gcc")
 
-CORES = ["protocol", "service", "group"]
+CORES = ["protocol", "service", "library_protocol", "lessons", "group"]
 BELOW = ["contract", "base", "mqtt_codec"]
 
 # Objects of base that are not for cores: memory from the system, and the way a broken invariant stops the process.

@@ -18,7 +18,7 @@ notes=$build/notes${1-}
 mkdir -p "$notes"
 echo "subdirs(\"$build\")" >"$notes/CTestTestfile.cmake"
 if [ "${1-}" = --real ]; then
-    exec ctest --test-dir "$notes" --output-on-failure --no-tests=error -L host_real
+    exec ctest --test-dir "$notes" --output-on-failure --no-tests=error -L 'host_real|library$'
 fi
 # These long searches would take minutes here, and other tests run the same code.
 searches='campaign|cards|detectors|explore|explore_rounds|liveness|mutants|shrink|synchrony_crashes|turned'
@@ -34,7 +34,7 @@ fi
 shortened='answers|balance|handover|listening|locks|once|participants|prefixes|remote|replicas|rights|shards|topics'
 shortened="$shortened|transactions"
 unit_tests() {
-    ctest --test-dir "$notes" --output-on-failure --no-tests=error -LE 'scripts|host_real' -j "$(nproc)" "$@"
+    ctest --test-dir "$notes" --output-on-failure --no-tests=error -LE 'scripts|host_real|library$' -j "$(nproc)" "$@"
 }
 if [ "${1-}" = --simulated ]; then
     unit_tests -R '^world_' -E "^($searches|world_($shortened))_test\$"
@@ -44,11 +44,11 @@ if [ "${1-}" = --simulated ]; then
     exit
 fi
 unit_tests -E "^($searches|world_.*)_test\$"
-modules='testing front access node placement storage service mqtt_codec protocol contract base'
+modules='testing front access node placement storage lessons library_protocol service mqtt_codec protocol contract base'
 # with_threads FILE...: a test under the thread sanitizer, which sees these files and all copying; the rest is linked.
 with_threads() {
     # shellcheck disable=SC2046
-    gcc -std=c17 -D_DEFAULT_SOURCE -g1 -fsanitize=thread -Isrc "$@" \
+    gcc -std=c17 -D_DEFAULT_SOURCE -g1 -fsanitize=thread -Isrc -Wl,--undefined=protocol_registry "$@" \
         $(for module in $modules; do echo "$plain/liblockstep_$module.a"; done) \
         $(pkg-config --libs cmocka libisal liblzf) -lm -o "$build/with_threads"
     if setarch -R true 2>/dev/null; then # some kernels scatter a program over the addresses that this sanitizer needs

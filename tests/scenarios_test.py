@@ -185,7 +185,7 @@ def documentation_is_real():
     # Up to its numbers: what is drawn from the seed may change with the world.
     masked = [re.sub(r"[0-9]+", "0", part) for part in (f"```\n{output}\n```", text)]
     check(masked[0] in masked[1], f"docs/laboratory/scenarios.md does not show the output as it is:\n{output}")
-    plan = open(os.path.join(SOURCE, "src", "host", "world", "world_plan.h"), encoding="utf-8").read()
+    plan = open(os.path.join(SOURCE, "lab", "world", "world_plan.h"), encoding="utf-8").read()
     for kind in re.findall(r'^    X\([A-Z_]+, "([a-z-]+)"', plan, re.M):
         if kind not in ("request", "leave"):
             check(kind.replace("-", "_") in text, f"docs/laboratory/scenarios.md does not tell of {kind}")

@@ -54,7 +54,8 @@ def table(protocols: list[Protocol]) -> str:
 
 def card(protocol: Protocol) -> str:
     name = protocol["name"]
-    code = files_with("src/protocol/**/*.c", f"const struct protocol {name.replace('-', '_')}_protocol = ")
+    code = [path for folder in ("src/protocol", "lib/protocol", "lessons")
+            for path in files_with(f"{folder}/**/*.c", f"const struct protocol {name.replace('-', '_')}_protocol = ")]
     of_fronts = files_with("scenarios/*.lua", "fronts = ")  # the page of each front lists its own
     scenarios = [path for path in files_with("scenarios/*.lua", f'protocol = "{name}"') if path not in of_fronts]
     delivery = [f"order: {protocol['order']}"]

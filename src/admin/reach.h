@@ -1,6 +1,6 @@
 /* How this process reaches the servers of its cluster: with TLS or without, and as which user.
  *
- * The options are in cli/reach_options.h, and cluster_login_of_process follows them. What no option says the
+ * The options are in tools/reach_options.h, and cluster_login_of_process follows them. What no option says the
  * environment does: LOCKSTEP_CLI_CACERT for --cacert. A password is never an option, since process lists show those. */
 #ifndef LOCKSTEP_ADMIN_REACH_H
 #define LOCKSTEP_ADMIN_REACH_H

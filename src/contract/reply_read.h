@@ -1,7 +1,7 @@
 /* Reads replies in RESP2 or RESP3; reply.h writes them. The bytes may be incomplete or malformed. Nothing here
  * allocates or recurses, and all spans point into the caller's bytes.
  *
- * The simulator's clients have a reader of their own (host/world/world_reply.c), so that a mistake here cannot hide
+ * The simulator's clients have a reader of their own (lab/world/world_reply.c), so that a mistake here cannot hide
  * from them. */
 #ifndef LOCKSTEP_CONTRACT_REPLY_READ_H
 #define LOCKSTEP_CONTRACT_REPLY_READ_H

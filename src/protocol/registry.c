@@ -4,21 +4,17 @@
 #include "base/bytes.h"
 #include "protocol/protocol_list.h"
 
-#define PROTOCOL_DECLARE(name) extern const struct protocol name##_protocol;
-PROTOCOL_LIST(PROTOCOL_DECLARE)
-
-#define PROTOCOL_ADDRESS(name) &name##_protocol,
-static const struct protocol *const protocols[] = {PROTOCOL_LIST(PROTOCOL_ADDRESS) NULL};
-
-const struct protocol *const *protocol_registry(void)
+static const struct protocol *find_in(const struct protocol *const *list, const char *name)
 {
-    return protocols;
+    for (; *list != NULL; list++)
+        if (span_equal(span_string((*list)->name), span_string(name)))
+            return *list;
+    return NULL;
 }
 
 const struct protocol *protocol_find(const char *name)
 {
-    for (const struct protocol *const *at = protocols; *at != NULL; at++)
-        if (span_equal(span_string((*at)->name), span_string(name)))
-            return *at;
-    return NULL;
+    static const struct protocol *const of_database[] = {PROTOCOL_LIST(PROTOCOL_ADDRESS) NULL};
+    const struct protocol *found = find_in(of_database, name);
+    return found != NULL ? found : find_in(protocol_registry(), name);
 }

@@ -1,10 +1,11 @@
-/* All services of this build. A new one is a line in registry.c. */
+/* All services that a program has: those of the database (service_list.h), and the lessons. The program defines
+ * service_registry(), as it does for protocols (protocol/registry.h). */
 #ifndef LOCKSTEP_SERVICE_REGISTRY_H
 #define LOCKSTEP_SERVICE_REGISTRY_H
 
 #include "contract/service.h"
 
-/* All of them, in the order of the list, ending with NULL. Static. */
+/* All of them, in the order of the lists, ending with NULL. Static. */
 const struct service *const *service_registry(void);
 
 /* The service of that name, or NULL. */

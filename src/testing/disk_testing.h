@@ -1,5 +1,5 @@
 /* A disk in memory for tests: its requests complete when the test says so, and a crash keeps any
- * part of what was not durable. (The world has its own, with latencies and more faults: host/world/world_disk.h.) */
+ * part of what was not durable. (The world has its own, with latencies and more faults: lab/world/world_disk.h.) */
 #ifndef LOCKSTEP_TESTING_DISK_TESTING_H
 #define LOCKSTEP_TESTING_DISK_TESTING_H
 

@@ -1,4 +1,4 @@
-// Shows /overview (src/cli/watch/overview.c) once a second. It judges nothing, and what it is told stays text.
+// Shows /overview (src/tools/watch/overview.c) once a second. It judges nothing, and what it is told stays text.
 
 const INTERVAL_MS = 1000;
 const PATIENCE_MS = 10000;

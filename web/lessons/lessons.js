@@ -1,4 +1,4 @@
-// The search of the lessons' index. It finds what `lockstep lessons WORD...` finds (src/cli/lessons/index.c).
+// The search of the lessons' index. It finds what `lockstep lessons WORD...` finds (lab/cli/lessons/index.c).
 "use strict";
 {
   const search = document.getElementById("search");

@@ -14,7 +14,7 @@
 #include <uv.h>
 
 #include "front/resp/core/front.h"
-#include "host/embedded/client_door.h"
+#include "host/fronts/client_door.h"
 #include "host/fronts/fronts.h"
 #include "host/real/client_ports.h"
 #include "host/real/crew.h"

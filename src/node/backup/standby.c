@@ -14,7 +14,7 @@ static const struct directory *directory_of(const struct member *member)
 
 /* ---- is there a point in the streams? ----
  *
- * The answer may be no although there is one, but yes only where cli/backup/points.c finds it. */
+ * The answer may be no although there is one, but yes only where tools/backup/points.c finds it. */
 
 void member_note_whole_round(struct member *member)
 {

@@ -1,5 +1,5 @@
 /* Whether a shard would survive the failures that it was set up to survive (node_balance.h), as far as this node knows.
- * `lockstep doctor` judges zones and machines in the same way (cli/watch/findings_tolerance.c). */
+ * `lockstep doctor` judges zones and machines in the same way (tools/watch/findings_tolerance.c). */
 #include <string.h>
 
 #include "node/balance/balance_internal.h"

@@ -11,7 +11,7 @@
 #include "node/kernel/node_crowd.h"
 #include "node/kernel/node_internal.h"
 #include "node/node_rules.h"
-#include "protocol/consensus/pbft/pbft_rules.h"
+#include "protocol/consensus/shared/pbft_rules.h"
 
 enum {
     FULL_RETRY_MS = 500,             /* after one that found no room, when there seems to be enough */

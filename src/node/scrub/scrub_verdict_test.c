@@ -1,4 +1,4 @@
-/* Who goes to be refilled, and above all who does not. The simulator has the rest (host/world/world_scrub.h). */
+/* Who goes to be refilled, and above all who does not. The simulator has the rest (lab/world/world_scrub.h). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

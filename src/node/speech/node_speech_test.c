@@ -8,7 +8,7 @@
 #include "node/speech/speech_internal.h"
 #include "testing/node_testing.h"
 #include "protocol/registry.h"
-#include "service/desk/desk.h"
+#include "lessons/desk/desk.h"
 
 static struct member *member_of(struct bench *bench, uint32_t id)
 {

@@ -57,7 +57,7 @@ bool synchrony_has_reached(const void *self, const struct synchrony_frontier *fr
 void synchrony_want_leftovers(void *self);
 
 /* Whose majority counts, as bits by place: at first that of all. A host that changes it must let a member hear only
- * those with the same version, and keep the majorities of all versions in use overlapping (group/census.h). */
+ * those with the same version, and keep the majorities of all versions in use overlapping (lib/group/census.h). */
 struct synchrony_electorate {
     uint64_t version;
     uint32_t listed; /* who may take part; it is only handed on with the views */

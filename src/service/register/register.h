@@ -7,7 +7,7 @@
 #include "contract/service.h"
 
 extern const struct service register_service;
-/* The same with the further commands of the lessons on replication (protocol/replica/copies/), whose registers are not
+/* The same with the further commands of the lessons on replication (lessons/replica/copies/), whose registers are not
  * linearizable. */
 extern const struct service copies_service;
 

@@ -1,0 +1,292 @@
+/* Reading and searching the index of lessons (index.h). */
+#include "lab/cli/lessons/index.h"
+
+#include <ctype.h>
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+
+#include "lab/cli/cli.h"
+#include "lab/cli/lessons/course.h"
+#include "lab/scenario/scenario_lua.h"
+#include "protocol/registry.h"
+
+/* ---- texts and lists ---- */
+
+static void *must(void *memory)
+{
+    if (memory != NULL)
+        return memory;
+    fputs("lockstep lessons: there is no memory for the lessons\n", stderr);
+    exit(CLI_FAILED);
+}
+
+FILE *lesson_text_begin(struct lesson_text *text)
+{
+    text->out = must(open_memstream(&text->text, &text->size));
+    return text->out;
+}
+
+char *lesson_text_end(struct lesson_text *text)
+{
+    return must(fclose(text->out) == 0 ? text->text : NULL);
+}
+
+bool lesson_list_next(const char **list, struct span *word)
+{
+    *list += strspn(*list, " ");
+    *word = span_of(*list, strcspn(*list, " "));
+    *list += word->size;
+    return word->size > 0;
+}
+
+bool lesson_list_has(const char *list, struct span word)
+{
+    for (struct span each; lesson_list_next(&list, &each);)
+        if (each.size == word.size && strncasecmp((const char *)each.data, (const char *)word.data, word.size) == 0)
+            return true;
+    return false;
+}
+
+/* Letters and digits in lower case, each run of them behind one space. */
+static void write_words(FILE *out, const char *text)
+{
+    bool within = false;
+    for (const unsigned char *at = (const unsigned char *)text; *at != '\0'; at++) {
+        bool letter = isalnum(*at) || *at >= 0x80;
+        if (letter && !within)
+            putc(' ', out);
+        if (letter)
+            putc(tolower(*at), out);
+        within = letter;
+    }
+}
+
+/* ---- one script ---- */
+
+static const char *next_line(const char *line)
+{
+    line += strcspn(line, "\n");
+    return line + (*line == '\n');
+}
+
+/* What follows `beginning` in the line, or NULL. */
+static const char *behind(const char *line, const char *beginning)
+{
+    return strncmp(line, beginning, strlen(beginning)) == 0 ? line + strlen(beginning) : NULL;
+}
+
+/* The quoted argument of the first line that begins with the word. */
+static char *argument_of(const char *script, const char *word, const char *otherwise)
+{
+    for (const char *line = script; *line != '\0'; line = next_line(line)) {
+        const char *at = behind(line, word);
+        at = at != NULL ? at + strspn(at, " (") : "";
+        if (*at != '"' && *at != '\'')
+            continue;
+        struct lesson_text text;
+        FILE *out = lesson_text_begin(&text);
+        for (char quote = *at++; *at != quote && *at != '\n' && *at != '\0'; at++) {
+            at += at[0] == '\\' && at[1] != '\0' && strchr("\"'\\", at[1]) != NULL;
+            putc(*at, out);
+        }
+        return lesson_text_end(&text);
+    }
+    return must(strdup(otherwise));
+}
+
+static void read_comment(struct lesson *lesson, const char *script)
+{
+    struct lesson_text text, rules, real;
+    lesson_text_begin(&text);
+    lesson_text_begin(&rules);
+    lesson_text_begin(&real);
+    for (const char *line = script; behind(line, "--") != NULL; line = next_line(line)) {
+        const char *rule = behind(line, "-- Disagrees with --break "), *command = behind(line, "-- On real nodes: ");
+        const char *words = line + 2 + strspn(line + 2, " ");
+        if (rule != NULL) {
+            size_t size = strcspn(rule, " \r\n");
+            fprintf(rules.out, "%.*s ", (int)size - (size > 0 && rule[size - 1] == ':'), rule);
+        } else if (command != NULL) {
+            fprintf(real.out, "%.*s\n", (int)strcspn(command, "\r\n"), command);
+        } else {
+            fprintf(text.out, "%s%.*s", ftell(text.out) > 0 ? " " : "", (int)strcspn(words, "\r\n"), words);
+        }
+    }
+    lesson->text = lesson_text_end(&text);
+    lesson->rules = lesson_text_end(&rules);
+    lesson->real = lesson_text_end(&real);
+}
+
+static char *protocols_of(const char *script)
+{
+    struct lesson_text text;
+    FILE *out = lesson_text_begin(&text);
+    for (const struct protocol *const *at = protocol_registry(); *at != NULL; at++) {
+        char quoted[128], single[128];
+        snprintf(quoted, sizeof quoted, "\"%s\"", (*at)->name);
+        snprintf(single, sizeof single, "'%s'", (*at)->name);
+        if (strstr(script, quoted) != NULL || strstr(script, single) != NULL)
+            fprintf(out, "%s ", (*at)->name);
+    }
+    return lesson_text_end(&text);
+}
+
+static char *words_of(const struct lesson *lesson)
+{
+    const char *parts[] = {lesson->name, lesson->title, lesson->chapter, lesson->tags, lesson->text, lesson->protocols};
+    struct lesson_text text;
+    FILE *out = lesson_text_begin(&text);
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+        write_words(out, parts[i]);
+    const char *tags = lesson->tags;
+    for (struct span tag; lesson_list_next(&tags, &tag);) {
+        const struct course_entry *item = course_find(course_items, tag);
+        write_words(out, item->name != NULL ? item->title : "");
+        write_words(out, item->name != NULL ? item->words : "");
+    }
+    const struct course_entry *chapter = course_find(course_chapters, span_string(lesson->chapter));
+    write_words(out, chapter->name != NULL ? chapter->words : "");
+    return lesson_text_end(&text);
+}
+
+/* NULL after a message. */
+static char *read_script(const char *path)
+{
+    struct stat status;
+    const char *why = stat(path, &status) != 0                     ? strerror(errno)
+                      : !S_ISREG(status.st_mode)                   ? "it is no regular file"
+                      : status.st_size > SCENARIO_SCRIPT_BYTES_MAX ? "it is longer than the 8 MiB of a script"
+                                                                   : NULL;
+    FILE *file = why == NULL ? fopen(path, "rb") : NULL;
+    if (file == NULL) {
+        fprintf(stderr, "lockstep lessons: cannot read %s: %s\n", path, why != NULL ? why : strerror(errno));
+        return NULL;
+    }
+    char *script = must(malloc((size_t)status.st_size + 1));
+    script[fread(script, 1, (size_t)status.st_size, file)] = '\0';
+    fclose(file);
+    return script;
+}
+
+static bool read_lesson(const char *folder, const char *file, struct lesson *out)
+{
+    struct lesson_text path;
+    fprintf(lesson_text_begin(&path), "%s/%s", folder, file);
+    *out = (struct lesson){.path = lesson_text_end(&path), .name = must(strndup(file, strlen(file) - strlen(".lua")))};
+    out->script = read_script(out->path);
+    if (out->script == NULL)
+        return false;
+    const char *marked = behind(out->script, "\xef\xbb\xbf"), *script = marked != NULL ? marked : out->script;
+    out->title = argument_of(script, "scenario", out->name);
+    out->chapter = argument_of(script, "chapter", "other");
+    out->tags = argument_of(script, "covers", "");
+    out->protocols = protocols_of(script);
+    read_comment(out, script);
+    out->words = words_of(out);
+    return true;
+}
+
+/* ---- the index ---- */
+
+static int is_script(const struct dirent *entry)
+{
+    size_t length = strlen(entry->d_name);
+    return entry->d_name[0] != '.' && length > 4 && strcmp(entry->d_name + length - 4, ".lua") == 0;
+}
+
+static const struct course_entry *first_item(const struct lesson *lesson)
+{
+    const char *tags = lesson->tags;
+    struct span tag;
+    lesson_list_next(&tags, &tag);
+    return course_find(course_items, tag);
+}
+
+static int in_order(const void *first, const void *second)
+{
+    const struct lesson *a = first, *b = second;
+    ptrdiff_t order = course_find(course_chapters, span_string(a->chapter)) -
+                      course_find(course_chapters, span_string(b->chapter));
+    order = order != 0 ? order : strcmp(a->chapter, b->chapter);
+    order = order != 0 ? order : first_item(a) - first_item(b);
+    return order != 0 ? (int)order : strcmp(a->name, b->name);
+}
+
+bool lesson_index_read(const char *folder, struct lesson_index *out)
+{
+    struct dirent **entries;
+    int count = scandir(folder, &entries, is_script, NULL);
+    if (count < 0) {
+        fprintf(stderr, "lockstep lessons: cannot read the folder %s: %s\n", folder, strerror(errno));
+        return false;
+    }
+    bool whole = count > 0;
+    if (count == 0)
+        fprintf(stderr, "lockstep lessons: the folder %s has no scenario; their names end in .lua\n", folder);
+    out->lessons = must(calloc((size_t)count + 1, sizeof *out->lessons));
+    out->count = (size_t)count;
+    for (int i = 0; i < count; i++) {
+        whole = read_lesson(folder, entries[i]->d_name, &out->lessons[i]) && whole;
+        free(entries[i]);
+    }
+    free((void *)entries);
+    if (whole)
+        qsort(out->lessons, out->count, sizeof *out->lessons, in_order);
+    else
+        lesson_index_free(out);
+    return whole;
+}
+
+void lesson_index_free(struct lesson_index *index)
+{
+    for (struct lesson *at = index->lessons; at < index->lessons + index->count; at++) {
+        char *texts[] = {at->name, at->path,  at->script,    at->title, at->chapter, at->text,
+                         at->tags, at->rules, at->protocols, at->real,  at->words};
+        for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+            free(texts[i]);
+    }
+    free(index->lessons);
+}
+
+/* The word has a space before it. */
+static void cut_ending(char *word, size_t size)
+{
+    enum { STEM_MIN = 4 };
+    static const char *const endings[] = {"s", "ed", "ing"};
+    for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
+        size_t length = strlen(endings[i]);
+        if (size > STEM_MIN + length && strcmp(word + size - length, endings[i]) == 0)
+            word[size - length] = '\0';
+    }
+}
+
+/* Such as " 8 1", which must not find figure 8-12. */
+static bool is_figure_number(const char *wanted)
+{
+    return wanted[strspn(wanted, " 0123456789")] == '\0' && strrchr(wanted, ' ') != wanted;
+}
+
+static bool has_words(const char *words, const char *wanted)
+{
+    const char *at = strstr(words, wanted);
+    while (at != NULL && is_figure_number(wanted) && isdigit((unsigned char)at[strlen(wanted)]))
+        at = strstr(at + 1, wanted);
+    return at != NULL;
+}
+
+bool lesson_matches(const struct lesson *lesson, const char *word)
+{
+    struct lesson_text text;
+    if (course_find(course_items, span_string(word))->name != NULL)
+        return lesson_list_has(lesson->tags, span_string(word));
+    write_words(lesson_text_begin(&text), word);
+    char *wanted = lesson_text_end(&text);
+    cut_ending(wanted, text.size);
+    bool found = text.size > 0 && has_words(lesson->words, wanted);
+    free(wanted);
+    return found;
+}

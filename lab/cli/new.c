@@ -1,0 +1,175 @@
+/* lockstep new: writes a protocol to begin with, or copies an exercise out. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lab/cli/cli.h"
+#include "lab/cli/scenario_folder.h"
+#include "tools/words.h"
+
+enum { PATH_SIZE = SCENARIO_PATH_SIZE + NAME_MAX + 32, LINE_SIZE = 256 };
+
+/* Exercises lie beside the scenarios, in the source and where they are installed. */
+static bool bundled(const char *name, const char *ending, char out[PATH_SIZE])
+{
+    char folder[SCENARIO_PATH_SIZE];
+    out[0] = '\0';
+    return scenario_folder(folder) &&
+           snprintf(out, PATH_SIZE, "%s/../exercises/%s%s", folder, name, ending) < PATH_SIZE && access(out, F_OK) == 0;
+}
+
+static int not_installed(void)
+{
+    fputs("lockstep new: the folder `exercises` is missing from ../share/lockstep of the program; install it again\n",
+          stderr);
+    return CLI_FAILED;
+}
+
+/* Never overwrites a file, and leaves none half written. */
+static bool copy(const char *from, const char *to)
+{
+    FILE *in = fopen(from, "r"), *out = in != NULL ? fopen(to, "wx") : NULL;
+    bool done = out != NULL;
+    for (int byte; done && (byte = getc(in)) != EOF;)
+        done = putc(byte, out) != EOF;
+    if (out != NULL)
+        done = fclose(out) == 0 && done && !ferror(in);
+    if (!done && errno == EEXIST)
+        fprintf(stderr,
+                "lockstep new: %s exists already, and nothing was written; move it away, or use another folder\n", to);
+    else if (!done)
+        fprintf(stderr, "lockstep new: cannot %s %s: %s\n", in == NULL ? "read" : "write", in == NULL ? from : to,
+                strerror(errno));
+    if (!done && out != NULL)
+        unlink(to);
+    if (in != NULL)
+        fclose(in);
+    return done;
+}
+
+static int new_protocol(const char *name)
+{
+    char from[PATH_SIZE], file[PATH_MAX], quoted[4 * PATH_MAX];
+    if (name[0] == '\0' || name[strlen(name) - 1] == '/' ||
+        snprintf(file, sizeof file, "%s%s%s", name[0] == '-' ? "./" : "", name,
+                 words_end_with(name, ".c") ? "" : ".c") >= (int)sizeof file)
+        subcommand_refuse(&cli_new, "'%.100s' is no name for a file", name);
+    if (!bundled("template", ".c", from))
+        return not_installed();
+    if (!copy(from, file))
+        return CLI_FAILED;
+    words_for_shell(file, quoted, sizeof quoted);
+    printf("wrote %s; try\n"
+           "  lockstep sim %s --seeds 1..20\n"
+           "  lockstep sim %s --seeds 1..20 --break value-not-stored\n"
+           "  lockstep explore %s\n",
+           file, quoted, quoted, quoted);
+    return CLI_OK;
+}
+
+/* ---- exercises ---- */
+
+static int is_scenario(const struct dirent *entry)
+{
+    return words_end_with(entry->d_name, ".lua");
+}
+
+struct exercise {
+    char name[NAME_MAX + 1];
+    char line[LINE_SIZE]; /* the first of its skeleton, which begins with its number */
+};
+
+static void describe(const char *scenario, struct exercise *out)
+{
+    char path[PATH_SIZE];
+    snprintf(out->name, sizeof out->name, "%.*s", (int)(strlen(scenario) - strlen(".lua")), scenario);
+    FILE *in = bundled(out->name, ".c", path) ? fopen(path, "r") : NULL;
+    if (in == NULL)
+        return;
+    if (fgets(out->line, sizeof out->line, in) == NULL)
+        out->line[0] = '\0';
+    out->line[strcspn(out->line, "\n")] = '\0';
+    fclose(in);
+}
+
+static int by_line(const void *a, const void *b)
+{
+    return strcmp(((const struct exercise *)a)->line, ((const struct exercise *)b)->line);
+}
+
+static int list_exercises(void)
+{
+    char folder[PATH_SIZE];
+    struct dirent **entries;
+    int count = bundled("", "", folder) ? scandir(folder, &entries, is_scenario, NULL) : -1;
+    if (count < 0)
+        return not_installed();
+    struct exercise *all = calloc((size_t)count + 1, sizeof *all);
+    for (int i = 0; i < count; i++) {
+        if (all != NULL)
+            describe(entries[i]->d_name, &all[i]);
+        free(entries[i]);
+    }
+    free(entries);
+    if (all == NULL)
+        return CLI_FAILED;
+    qsort(all, (size_t)count, sizeof *all, by_line);
+    for (int i = 0; i < count; i++)
+        printf("%-20s %s\n", all[i].name, all[i].line + strspn(all[i].line, "/* "));
+    free(all);
+    return CLI_OK;
+}
+
+static int new_exercise(const char *name)
+{
+    char skeleton[PATH_SIZE], scenario[PATH_SIZE];
+    if (!bundled("", "", skeleton))
+        return not_installed();
+    if (strchr(name, '/') != NULL || !bundled(name, ".c", skeleton) || !bundled(name, ".lua", scenario))
+        subcommand_refuse(&cli_new, "there is no exercise '%.100s'; `lockstep new exercise` lists them", name);
+    const char *code = strrchr(skeleton, '/') + 1, *script = strrchr(scenario, '/') + 1;
+    if (!copy(skeleton, code))
+        return CLI_FAILED;
+    if (!copy(scenario, script)) {
+        unlink(code);
+        return CLI_FAILED;
+    }
+    printf("wrote %s, which states the task, and %s; you are done when these pass:\n"
+           "  lockstep run %s\n"
+           "  lockstep sim %s --seeds 1..100\n",
+           code, script, script, code);
+    return CLI_OK;
+}
+
+static int new_main(int argc, char **argv)
+{
+    char nothing = 0;
+    int count = subcommand_read(&cli_new, &nothing, argc, argv);
+    bool exercise = count > 0 && strcmp(argv[1], "exercise") == 0;
+    if (exercise && count == 1)
+        return list_exercises();
+    if (count != 2 || (!exercise && strcmp(argv[1], "protocol") != 0))
+        subcommand_refuse(&cli_new, "it takes `protocol NAME`, `exercise NAME`, or `exercise` for a list");
+    return exercise ? new_exercise(argv[2]) : new_protocol(argv[2]);
+}
+
+static const struct option options[] = {{0}};
+
+const struct subcommand cli_new = {
+    "new",
+    NULL,
+    new_main,
+    .argument = "protocol|exercise [NAME]",
+    .options = options,
+    .about =
+        "Writes files to begin with, and never overwrites one. `sim`, `explore`, `mutants` and scenarios take such a\n"
+        "C file in place of a protocol's name, and compile it with $CC or cc. See lockstep_protocol(3).\n"
+        "\n"
+        "  protocol NAME   writes NAME.c, a small protocol that works\n"
+        "  exercise        lists the exercises\n"
+        "  exercise NAME   writes NAME.c, which states a task, and NAME.lua, which fails until that is solved"};

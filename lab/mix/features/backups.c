@@ -1,0 +1,239 @@
+/* A backup follows every group through the faults (lab/world/sites/backup.h). At the end one of its points is
+ * restored, by the steps of `lockstep restore`, and the sequel runs the new cluster.
+ *
+ *     POINT    once all has healed, a new round of markers becomes whole in all groups
+ *     ATOMIC   the restored state has each transaction whole or not at all
+ *     PREFIX   with a transaction it has all that were acknowledged before that one began
+ *     RESTORE  the new cluster keeps that state */
+#include "base/crc32c.h"
+#include "base/error.h"
+#include "base/panic.h"
+#include "lab/world/sites/backup.h"
+#include "lab/mix/feature.h"
+#include "service/commands.h"
+
+static struct {
+    struct refounding refounding;
+    struct revival *revivals[BACKUP_GROUPS_MAX]; /* by the number of the group */
+    bool has_point;
+    uint64_t round_min;            /* the first that begins after all has settled; 0: not known yet */
+    uint32_t last_keys[SLOTS_MAX]; /* of the former cluster */
+    uint32_t checksum;             /* of their values */
+} restore;
+
+static void forget_revivals(void)
+{
+    for (uint32_t group = 0; group < BACKUP_GROUPS_MAX; group++) {
+        revival_free(restore.revivals[group]);
+        restore.revivals[group] = NULL;
+    }
+}
+
+static void configure(struct mix *mix)
+{
+    restore.round_min = 0;
+    if (mix->is_sequel)
+        return;
+    forget_revivals();
+    restore.has_point = false;
+    backup_begin();
+    backup.takes_states = true;
+}
+
+static void act(struct mix *mix)
+{
+    const struct process *process = &mix->world->processes[draw(mix->world->node_count)];
+    if (!mix->is_sequel && mix_is_due(60))
+        backup_follow(process);
+}
+
+/* Like `lockstep backup save --hold 1s`, it asks for rounds while there is no point. */
+static bool has_converged(struct mix *mix)
+{
+    const struct process *voter = draw_member(mix->world, WORLD_GROUP);
+    struct backup_offer first, other;
+    if (voter == NULL || node_backup_offer(voter->node, WORLD_GROUP, &first) != OK)
+        return UNSETTLED("POINT a member of default offers no backup");
+    if (restore.round_min == 0)
+        restore.round_min = first.marker.round + 1;
+    bool is_new = first.marker.round >= restore.round_min && marker_is_whole(&first.marker);
+    const struct directory *directory = node_directory(voter->node);
+    for (uint32_t i = 0; i < directory->count; i++) {
+        const struct directory_group *group = &directory->groups[i];
+        if (!group_is_in_points(group))
+            continue;
+        const struct process *member = draw_member(mix->world, group->number);
+        if (is_new && member != NULL && node_backup_offer(member->node, group->number, &other) == OK &&
+            other.marker.round == first.marker.round && marker_is_whole(&other.marker))
+            continue;
+        if (mix_is_due(MARKER_INTERVAL_MS))
+            (void)node_marker_ask(voter->node, first.marker.round + 1, MARKER_HOLD_MS_MAX);
+        return UNSETTLED("POINT no new round of markers is whole in both default and %s", group->name);
+    }
+    return true;
+}
+
+/* ---- restoring ---- */
+
+static bool is_cut_in_all_groups(const struct directory *directory, uint32_t round)
+{
+    for (uint32_t i = 0; i <= directory->count; i++) {
+        uint32_t group = i > 0 ? directory->groups[i - 1].number : 0;
+        if (i > 0 && !group_is_in_points(&directory->groups[i - 1]))
+            continue;
+        const struct backup_cut *cut = group < BACKUP_GROUPS_MAX ? &backup.groups[group].cuts[round] : NULL;
+        if (cut == NULL || !cut->whole || cut->slots_end != directory_slots_end(directory, group))
+            return false;
+    }
+    return true;
+}
+
+/* Revives `default` at a round that is whole in all groups, and returns that round. 0: there is none. A cluster of one
+ * group has no rounds, and any state of it is a point. */
+static uint32_t choose_point(void)
+{
+    const struct followed *first = &backup.groups[0];
+    for (uint32_t i = 0, from = 1 + draw(8); i < ROUNDS_MAX; i++) {
+        uint32_t round = (from + i) % ROUNDS_MAX;
+        if (!first->cuts[round].whole)
+            continue;
+        restore.revivals[0] = backup_revive(first, first->cuts[round].index, false);
+        if (is_cut_in_all_groups(revival_status(restore.revivals[0]).directory, round))
+            return round;
+        forget_revivals();
+    }
+    if (first->revival == NULL || revival_status(first->revival).directory->count > 0)
+        return 0;
+    uint64_t span = revival_status(first->revival).index - first->base.index;
+    restore.revivals[0] = backup_revive(first, first->base.index + random_below(&sites.random, span + 1), false);
+    return 1;
+}
+
+/* Every group gets the founders as its members. */
+static void refound_group(struct directory_group *group)
+{
+    struct revival *revival = restore.revivals[group->number];
+    struct roster roster;
+    struct tx_settled settled;
+    group->k = 1;
+    for (group->member_count = 0; group->member_count < MIX_FOUNDERS; group->member_count++)
+        group->members[group->member_count] = group->member_count + 1;
+    bool done = roster_found(&roster, group->members, group->member_count, group->k) &&
+                (!directory_is_shard(group) || revival_become_shard(revival, group, &restore.refounding)) &&
+                revival_refound(revival, &roster, &restore.refounding, &settled);
+    invariant(done, "a restore has the memory that it needs");
+}
+
+static void refound(const struct mix *mix, uint32_t round)
+{
+    struct directory *directory = &restore.refounding.directory;
+    restore.refounding = backup_refounding(mix->world, true);
+    restore.refounding.rules_off = NULL; /* the world's list ends with its run */
+    bool done = directory_copy(directory, revival_status(restore.revivals[0]).directory);
+    for (uint32_t i = directory->count; i-- > 0;)
+        if (directory->groups[i].shard.standing == SHARD_RESERVED)
+            directory_end_split(directory, directory->groups[i].number, false);
+    done &= revival_note_commits(restore.revivals[0], &restore.refounding);
+    for (uint32_t i = 0; i < directory->count; i++) {
+        const struct followed *followed = &backup.groups[directory->groups[i].number];
+        struct revival *revival = backup_revive(followed, followed->cuts[round].index, false);
+        restore.revivals[directory->groups[i].number] = revival;
+        done &= revival_note_commits(revival, &restore.refounding);
+    }
+    invariant(done, "a restore has the memory that it needs");
+    for (uint32_t i = 0; i < directory->count; i++)
+        refound_group(&directory->groups[i]);
+    refound_group(&(struct directory_group){0});
+}
+
+/* ---- judging ---- */
+
+static void read_restored(struct world *world, struct touch *touch)
+{
+    struct buffer command = {.heap = world->heap}, value = {.heap = world->heap};
+    uint32_t group = directory_slot_owner(&restore.refounding.directory, slot_of_key(key_name(touch->key)));
+    bool read = key_compose_read(&command, touch->key) &&
+                revival_read(restore.revivals[group], buffer_span(&command), &value);
+    if (!read || !touch_hear(touch, buffer_span(&value)))
+        world_fail(world, "ATOMIC", "the restored state has no value for the key %s", key_name(touch->key).data);
+    buffer_free(&command);
+    buffer_free(&value);
+}
+
+static uint32_t checksum_former_keys(struct world *world, void (*read)(struct world *, struct touch *))
+{
+    uint32_t checksum = 0;
+    for (uint32_t slot = 0; slot < SLOTS_MAX; slot++) {
+        for (uint32_t key = slot; key <= restore.last_keys[slot]; key += SLOTS_MAX) {
+            struct touch touch = {.key = key};
+            read(world, &touch);
+            checksum = crc32c(checksum + key, touch.numbers, touch.count * sizeof touch.numbers[0]);
+        }
+    }
+    return checksum;
+}
+
+static void check_deeds(struct world *world)
+{
+    bool lacks_one = false; /* that has been acknowledged by now */
+    for (const struct deed_event *event = deeds.events; event < deeds.events + deeds.event_count; event++) {
+        uint32_t appends, found = deed_count_appends(world, event->deed, read_restored, &appends);
+        if (found != 0 && found != appends)
+            world_fail(world, "ATOMIC", "the restored state has %u of the %u writes of a transaction", found, appends);
+        if (!event->ends && found != 0 && lacks_one)
+            world_fail(world, "PREFIX",
+                       "the restored state has a transaction that began at %lld ms, and lacks an earlier one",
+                       (long long)(event->at_ns / NS_PER_MS));
+        lacks_one |= event->ends && found < appends;
+    }
+}
+
+static void judge(struct mix *mix)
+{
+    if (mix->is_sequel) {
+        if (checksum_former_keys(mix->world, touch_read_settled) != restore.checksum)
+            world_fail(mix->world, "RESTORE", "the keys do not have the values that were restored");
+        return;
+    }
+    uint32_t round = choose_point();
+    if (round == 0)
+        return;
+    refound(mix, round);
+    check_deeds(mix->world);
+    memcpy(restore.last_keys, clients.keys, sizeof restore.last_keys);
+    restore.checksum = checksum_former_keys(mix->world, read_restored);
+    restore.has_point = true;
+}
+
+/* ---- the sequel ---- */
+
+static bool has_sequel(const struct mix *mix)
+{
+    return !mix->is_sequel && restore.has_point;
+}
+
+static void start(struct mix *mix)
+{
+    if (!mix->is_sequel)
+        return;
+    backup_write_nodes(mix->world, &restore.refounding, restore.revivals, BACKUP_GROUPS_MAX);
+    forget_revivals();
+    backup_end();
+}
+
+static bool has_occurred(const struct mix *mix)
+{
+    return mix->is_sequel && clients.spanning_ns > 0;
+}
+
+const struct feature backups_feature = {.name = "backups",
+                                        .evidence = "a restored cluster served clients",
+                                        .percent = 20,
+                                        .lasts = true,
+                                        .configure = configure,
+                                        .start = start,
+                                        .act = act,
+                                        .has_occurred = has_occurred,
+                                        .has_converged = has_converged,
+                                        .judge = judge,
+                                        .has_sequel = has_sequel};

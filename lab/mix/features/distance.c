@@ -1,0 +1,39 @@
+/* The nodes are far apart, with round trips of up to 300 ms (lab/world/world_distance.h). */
+#include "lab/world/world_distance.h"
+#include "lab/mix/feature.h"
+
+enum { CLIENT_ROUND_TRIPS = 10 }; /* that the world's own clients wait longer */
+/* A leader may send this much in a round trip. With less than these many clients write, commands would wait in its log
+ * for ever longer, which looks as if the group's time stood still. */
+enum { INFLIGHT_BYTES_MIN = 32 << 10 };
+/* Adopting a checkpoint takes two round trips. If the leader cut its log more often than that, a member that has fallen
+ * behind would adopt one after the other for as long as clients write. */
+enum { CHECKPOINT_LOG_BYTES_MIN = 16 << 10 };
+
+static void start(struct mix *mix)
+{
+    struct world *world = mix->world;
+    distance_spread(world, &sites.random);
+    distance_widen(&world->tuning, INFLIGHT_BYTES_MIN);
+    if (world->tuning.checkpoint_log_bytes < CHECKPOINT_LOG_BYTES_MIN)
+        world->tuning.checkpoint_log_bytes = CHECKPOINT_LOG_BYTES_MIN;
+    world->client_timeout_ns += CLIENT_ROUND_TRIPS * world_round_trip_ns(world);
+    for (uint32_t place = 0; place < world->node_count; place++) {
+        struct tuning *tuning = &world->processes[place].spec.tuning;
+        tuning->election_timeout_ns = world->tuning.election_timeout_ns;
+        tuning->heartbeat_ns = world->tuning.heartbeat_ns;
+        tuning->append_bytes_max = world->tuning.append_bytes_max;
+        tuning->checkpoint_log_bytes = world->tuning.checkpoint_log_bytes;
+    }
+}
+
+static bool has_occurred(const struct mix *mix)
+{
+    return !mix->world->healed && clients.spanning_ns > 0;
+}
+
+const struct feature distance_feature = {.name = "distance",
+                                         .evidence = "distant nodes committed before the faults ended",
+                                         .percent = 20,
+                                         .start = start,
+                                         .has_occurred = has_occurred};

@@ -1,0 +1,85 @@
+/* An archive (node/backup/archive.h) in a file or a stream, plain or packed (pieces/packed.h). As in moving/, whatever
+ * fails in this folder says why and ends the process. */
+#ifndef LOCKSTEP_CLI_BACKUP_BACKUP_FILE_H
+#define LOCKSTEP_CLI_BACKUP_BACKUP_FILE_H
+
+#include "base/error.h"
+#include "tools/backup/pieces/packed.h"
+
+/* ---- reading (backup_read.c) ---- */
+
+/* It points into itself, so it cannot be copied. */
+struct backup_reader {
+    struct record_source source; /* of a plain backup, which is mapped */
+    struct span bytes;
+    size_t released, taken; /* its pages are given back up to here, when enough has been taken since */
+    struct packed *packed;  /* NULL: it is plain */
+
+    const char *name;
+    struct chapter *chapters; /* those before any damage, all checked */
+    uint32_t chapter_count, chapter_capacity;
+    struct archive_place saved; /* behind the last of them */
+    uint64_t unfinished;        /* bytes behind that, in each file */
+    bool damaged;
+    bool foreign;     /* it counts as damaged, but may never have been a backup */
+    bool lacks_magic; /* its first bytes are damaged, and it is read all the same */
+    char damage[200]; /* what follows the name in a sentence */
+};
+
+/* "-" is standard input. It warns of each file that is not a whole piece. False: it ends, or is damaged, before its
+ * first save is complete. */
+bool backup_try_read(struct backup_reader *out, const struct backup_paths *paths, const struct secret *secret);
+/* The same, but there is at least one chapter. */
+void backup_read(struct backup_reader *out, const struct backup_paths *paths, const struct secret *secret);
+/* Fails if it is damaged. The message suggests restoring to `last_ns`, unless that is 0. */
+void backup_refuse_damage(const struct backup_reader *reader, int64_t last_ns);
+void backup_read_end(struct backup_reader *reader);
+
+/* For writers, which have opened it themselves and keep it. */
+void backup_scan_plain(struct backup_reader *out, int file, const char *name);
+void backup_scan_packed(struct backup_reader *out, struct packed *packed);
+/* Is that file encrypted, or a piece? */
+bool backup_is_packed(int file);
+/* For files of which none is a piece: fails, unless all are absent or empty, and not all absent if `must_exist`. */
+void backup_refuse_foreign(const struct pieces *pieces, bool must_exist);
+
+/* ---- writing (backup_write.c) ---- */
+
+struct backup_form {
+    uint32_t k, m; /* 1+0 for one file */
+    const struct secret *secret;
+    struct piece_disks *disks; /* NULL: all pieces are needed; else up to m may be lost while it is written */
+};
+
+struct backup_writer {
+    const char *name;
+    struct packed *packed; /* NULL: it is plain, in `file` */
+    int file;
+    bool stream;
+    struct archive_place place, saved;
+    uint64_t checked; /* bytes of a plain file that were read back, */
+    uint32_t crc;     /* and of those since */
+    size_t cached;    /* for durable_write_behind */
+};
+
+/* Goes on behind the last SAVED. "-" is standard output; what is printed from then on goes to standard error. What
+ * exists must have that form. If it is not whole, that is a failure, or with `may_decline` a warning and false. */
+bool backup_append(struct backup_writer *out, const struct backup_paths *paths, const struct backup_form *form,
+                   bool may_decline);
+/* Fails if that backup has another form or secret. False: its files do not tell. */
+bool backup_require_form(const struct backup_paths *paths, const struct backup_form *form);
+void backup_write(struct backup_writer *writer, enum archive_kind kind, uint32_t group, struct span body);
+/* Makes all durable, reads it back, and lets it count. */
+void backup_commit(struct backup_writer *writer, int64_t time_ns);
+/* Gives up what does not count yet; a stream goes on with a new chapter. */
+void backup_abandon(struct backup_writer *writer);
+/* Between two saves: spends up to that long on the pieces that are lost (pieces_regain). */
+void backup_regain(struct backup_writer *writer, int64_t duration_ns);
+/* The bytes that count, in all of its files together. */
+uint64_t backup_size(const struct backup_writer *writer);
+void backup_write_end(struct backup_writer *writer);
+
+/* Makes the name of a file or directory durable. */
+void backup_sync_name(const char *path);
+
+#endif

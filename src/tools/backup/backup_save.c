@@ -1,0 +1,590 @@
+/* lockstep backup save: each group's checkpoint unless the archive has one, then its deliveries up to a point.
+ *
+ * A pass that fails is begun again, with whichever nodes are there, from where the archive stands.
+ *
+ * A follower that begins a new file goes on with the former one until the new one can be restored. The two then
+ * overlap, so no second is missing between them. */
+#include "tools/backup/backup_save.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <uv.h>
+
+#include "base/crc32c.h"
+#include "tools/backup/backup_time.h"
+#include "tools/backup/donors.h"
+#include "tools/backup/points.h"
+#include "tools/backup/series.h"
+#include "tools/backup/window.h"
+
+enum { AGAIN_MS = 25, FOLLOW_MS = 1000, KEEP_S = 1, POINTLESS_SAVES = 5 };
+
+/* A window that takes this long is slow. That of a log is one answer, and twice as much must not time out. */
+enum { STATE_WINDOW_S = 2, LOG_WINDOW_S = 1 };
+enum { BEHIND_MS = 250 }; /* a log that takes longer to copy gets the widest window, lest the nodes drop it */
+
+enum { TELL_S = 10 }; /* how often a backup that follows tells the nodes, each of which then writes a file */
+
+enum { PROPOSALS_MAX = 64 }; /* as many rounds as an offer tells of */
+
+/* When a round was first proposed in the first group. */
+struct proposal {
+    uint64_t round;
+    int64_t time_ns;
+};
+
+struct saving {
+    uint64_t tell_ns;
+    const struct backup_wish *wish;
+    struct series *series;     /* NULL: files were named */
+    struct backup_paths paths; /* of its file in the series, */
+    int64_t begun_ns;          /* and that file's time */
+    struct saving *former;     /* which this one takes over from, or NULL */
+    struct donors *donors;
+    struct offers offers;
+    struct backup_writer writer;
+    uint64_t size_before;
+    uint64_t compared;   /* donors.connections, when the archive's end was last compared with the cluster */
+    uint64_t kept_ns;    /* when the donors were told what to keep */
+    uint64_t round_min;  /* the first that begins after this save and its checkpoints; 0: not known */
+    uint64_t version;    /* of the directory then */
+    uint64_t followed;   /* the last round that a follower has found whole in all groups */
+    uint64_t mark_ns;    /* a later round is asked for no earlier */
+    int64_t cut_ns;      /* without markers: the time up to which this save reaches; 0: not chosen yet */
+    uint64_t failing_ns; /* since when passes fail; 0: the last one did not */
+    uint64_t pointless;  /* saves in a row that found neither the last round whole, nor a new one */
+    int64_t reached_ns;  /* after an exact save: the time up to which it can be restored */
+    struct proposal proposals[PROPOSALS_MAX];
+};
+
+static volatile sig_atomic_t interrupted;
+
+static void on_signal(int number)
+{
+    interrupted = 1;
+    signal(number, SIG_DFL);
+}
+
+static struct archive_group *archived(struct saving *saving, const struct offer *offer)
+{
+    return archive_group_of(&saving->writer.place, offer->origin.group);
+}
+
+static void save(struct saving *saving, bool exact);
+
+static void keep_streams(struct saving *saving)
+{
+    if (uv_hrtime() - saving->kept_ns < KEEP_S * NS_PER_S)
+        return;
+    donors_keep(saving->donors, saving->offers.list, saving->offers.count, &saving->writer.place);
+    if (saving->former != NULL)
+        save(saving->former, false);
+    saving->kept_ns = uv_hrtime();
+}
+
+/* The time since then was spent on work, and does not count as failing. */
+static void spare_patience(struct saving *saving, uint64_t began_ns)
+{
+    if (saving->failing_ns != 0)
+        saving->failing_ns += uv_hrtime() - began_ns;
+}
+
+/* Always false: the pass is over. */
+static bool begin_anew(struct saving *saving, const struct offer *offer, const char *reason)
+{
+    snprintf(saving->donors->why, sizeof saving->donors->why, "group %s %s", offer->origin.name, reason);
+    if (saving->writer.place.saved_ns > 0)
+        moving_say("%s: saving all data anew. Times between %s and the cluster's last checkpoint cannot be restored",
+                   saving->donors->why, time_text(saving->writer.place.saved_ns).text);
+    backup_abandon(&saving->writer);
+    saving->writer.place.group_count = 0;
+    memset(saving->proposals, 0, sizeof saving->proposals);
+    return false;
+}
+
+/* ---- states ---- */
+
+static void write_base(struct saving *saving, const struct offer *offer, const struct archive_base *base)
+{
+    uint8_t bytes[ARCHIVE_GROUP_SIZE];
+    if (saving->writer.place.group_count == 0)
+        backup_write(&saving->writer, ARCHIVE_CHAPTER, 0, (struct span){0});
+    backup_write(&saving->writer, ARCHIVE_GROUP, base->origin.group, archive_base_encode(base, bytes));
+    donors_keep(saving->donors, offer, 1, &saving->writer.place);
+    keep_streams(saving);
+}
+
+/* The copying of one checkpoint. */
+struct transfer {
+    uint8_t head[STATE_PIECE_HEAD_SIZE];
+    uint64_t offset, step; /* of the next piece; the size of the last one */
+    struct window window;
+};
+
+/* Pieces may come from different nodes, whose checkpoints of one index need not be the same bytes. */
+static bool write_piece(struct saving *saving, const struct offer *offer, struct transfer *transfer,
+                        struct resp_value *piece)
+{
+    uint8_t *head = transfer->head;
+    if (piece->size <= STATE_PIECE_HEAD_SIZE ||
+        (transfer->offset > 0 && memcmp(head, piece->text, STATE_PIECE_HEAD_SIZE) != 0))
+        return false;
+    if (transfer->offset == 0) {
+        memcpy(head, piece->text, STATE_PIECE_HEAD_SIZE);
+        write_base(saving, offer,
+                   &(struct archive_base){offer->origin, offer->checkpoint, load_u64(head), load_u64(head + 8)});
+    }
+    uint8_t *body = (uint8_t *)piece->text + STATE_PIECE_HEAD_SIZE - 8;
+    store_u64(body, transfer->offset);
+    transfer->step = piece->size - STATE_PIECE_HEAD_SIZE;
+    transfer->offset += transfer->step;
+    backup_write(&saving->writer, ARCHIVE_STATE, offer->origin.group, span_of(body, 8 + transfer->step));
+    return true;
+}
+
+static bool copy_pieces(struct saving *saving, const struct offer *offer, struct transfer *transfer)
+{
+    struct resp_value pieces[BACKUP_PIECES_MAX];
+    uint64_t offset = transfer->offset, step = transfer->step, began_ns = uv_hrtime();
+    uint32_t asked = 1;
+    while (asked < transfer->window.pieces && offset + asked * step < load_u64(transfer->head))
+        asked++;
+    uint32_t count = donors_fetch_pieces(saving->donors, offer, offset, step, asked, pieces), written = 0;
+    while (written < count && transfer->offset == offset + written * step &&
+           write_piece(saving, offer, transfer, &pieces[written]))
+        written++;
+    for (uint32_t i = 0; i < count; i++)
+        resp_value_free(&pieces[i]);
+    window_adapt(&transfer->window, written < asked, uv_hrtime() - began_ns >= STATE_WINDOW_S * NS_PER_S);
+    return written > 0 || asked > 1;
+}
+
+/* The group may have made a new checkpoint, and cut its log, while other groups were copied. */
+static bool is_outdated(struct saving *saving, const struct offer *offer)
+{
+    struct resp_value empty;
+    int error = donors_fetch_log(saving->donors, offer, offer->checkpoint, offer->checkpoint, 1, &empty);
+    if (error == OK)
+        resp_value_free(&empty);
+    return error == ERROR_NOT_FOUND;
+}
+
+static bool copy_state(struct saving *saving, const struct offer *offer)
+{
+    saving->round_min = 0;
+    saving->cut_ns = 0;
+    bool crowded = directory_is_crowded(&saving->offers.directory);
+    if (saving->writer.place.group_count >= (crowded ? ARCHIVE_GROUPS_MAX : ARCHIVE_GROUPS_FEW))
+        return begin_anew(saving, offer,
+                          crowded ? "is one more than the 2,048 that can follow one full save"
+                                  : "is one more than the 64 that can follow one full save");
+    uint64_t began_ns = uv_hrtime();
+    if (is_outdated(saving, offer))
+        return false;
+    struct transfer transfer = {.window = window_for(uv_hrtime() - began_ns)};
+    if (offer->checkpoint == 0)
+        write_base(saving, offer, &(struct archive_base){.origin = offer->origin});
+    else if (!copy_pieces(saving, offer, &transfer))
+        return false;
+    for (const struct archive_group *group = archived(saving, offer); group->state_have < group->state_size;) {
+        uint64_t before = transfer.offset;
+        if (!copy_pieces(saving, offer, &transfer)) {
+            backup_abandon(&saving->writer);
+            return false;
+        }
+        keep_streams(saving);
+        if (transfer.offset > before)
+            saving->failing_ns = 0;
+        if (moving_progress_due())
+            moving_say("group %s: %" PRIu64 " of %" PRIu64 " MiB of its checkpoint", offer->origin.name,
+                       group->state_have >> 20, group->state_size >> 20);
+    }
+    return true;
+}
+
+/* ---- deliveries ---- */
+
+/* A cluster of one keeps its identity when it accepts a loss, or its directory is put back. */
+static bool has_gone_back(struct saving *saving, const struct offer *offer)
+{
+    const struct archive_group *group = archived(saving, offer);
+    struct resp_value last;
+    if (offer->index < group->index)
+        return offer->origin.group == 0 && offer->witnesses == 1; /* others may lag */
+    if (group->last_first == 0 ||
+        donors_fetch_log(saving->donors, offer, group->last_first - 1, group->index, 1, &last) != OK)
+        return false;
+    bool differs = crc32c(0, last.text, last.size) != group->last_crc;
+    resp_value_free(&last);
+    return differs;
+}
+
+static void note_proposals(struct saving *saving, struct span deliveries)
+{
+    for (struct stream_delivery delivery; stream_next(&deliveries, &delivery);) {
+        uint64_t round = marker_round_proposed(&delivery);
+        struct proposal *proposal = &saving->proposals[round % PROPOSALS_MAX];
+        if (round != 0 && proposal->round != round)
+            *proposal = (struct proposal){round, delivery.time_ns};
+    }
+}
+
+static bool copy_deliveries(struct saving *saving, const struct offer *offer, uint64_t last)
+{
+    uint64_t began_ns = uv_hrtime();
+    struct window window = {.pieces = 1};
+    for (const struct archive_group *group = archived(saving, offer); group->index < last;) {
+        struct resp_value next;
+        uint64_t asked_ns = uv_hrtime();
+        uint32_t asked = window.pieces;
+        int error = donors_fetch_log(saving->donors, offer, group->index, last, asked, &next);
+        uint64_t now_ns = uv_hrtime();
+        if (window.pieces_max == 0)
+            window = window_for(now_ns - asked_ns);
+        if (now_ns - began_ns > BEHIND_MS * NS_PER_MS)
+            window.pieces_max = BACKUP_PIECES_MAX;
+        window_adapt(&window, error != OK, now_ns - asked_ns >= LOG_WINDOW_S * NS_PER_S);
+        if (error != OK && asked > 1)
+            continue;
+        if (error == ERROR_NOT_FOUND)
+            return begin_anew(saving, offer, "has a log that no longer reaches back to the backup");
+        if (error != OK)
+            return false;
+        backup_write(&saving->writer, ARCHIVE_DELIVERIES, group->group, answer_text(&next));
+        if (group->group == 0 && saving->offers.count > 1)
+            note_proposals(saving, answer_text(&next));
+        resp_value_free(&next);
+        keep_streams(saving);
+        if (group->index < last && uv_hrtime() - began_ns > NS_PER_S && moving_progress_due())
+            moving_say("group %s: %" PRIu64 " commands to go", offer->origin.name, last - group->index);
+    }
+    spare_patience(saving, began_ns);
+    return true;
+}
+
+/* ---- passes ---- */
+
+/* A group in which the last round is not whole, or NULL. */
+static const struct offer *late_group(const struct offers *offers)
+{
+    const struct offer *first = offers->list, *late = NULL;
+    for (const struct offer *offer = first; offer < first + offers->count; offer++)
+        if (offer->round != first->round || (late == NULL && offer->whole_end == 0))
+            late = offer;
+    return late;
+}
+
+/* The last round that is whole in all groups, or 0. The first group is asked before the others, so over a slow link
+ * their last rounds may never be the same. */
+static uint64_t common_round(const struct offers *offers)
+{
+    uint64_t last = offers->list[0].round, common = UINT64_MAX;
+    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++)
+        common &= rounds_seen_from(last, offer->round, offer->whole_rounds);
+    return common != 0 ? last - (uint64_t)__builtin_ctzll(common) : 0;
+}
+
+/* The archive may end in rounds that have failed or are still open. It cannot be restored to their times. */
+static int64_t end_of_common_round(const struct saving *saving)
+{
+    uint64_t next = common_round(&saving->offers) + 1;
+    const struct proposal *proposal = &saving->proposals[next % PROPOSALS_MAX];
+    int64_t saved_ns = saving->writer.saved.saved_ns, stale_ns = POINT_STALE_MS_MAX * NS_PER_MS;
+    bool has_begun = next <= saving->offers.list[0].round && proposal->round == next;
+    return has_begun && proposal->time_ns < saved_ns - stale_ns ? proposal->time_ns + stale_ns : saved_ns;
+}
+
+/* A group that has given slots to a shard which the directory does not list yet, or NULL. */
+static const struct offer *splitting_group(const struct offers *offers)
+{
+    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++)
+        if (offer->slots_end != directory_slots_end(&offers->directory, offer->origin.group))
+            return offer;
+    return NULL;
+}
+
+/* Else one is asked for; after a round that was given up only once a second, since each delays the clients. */
+static bool has_point(struct saving *saving)
+{
+    const struct offers *offers = &saving->offers;
+    const struct offer *first = offers->list, *late = late_group(offers);
+    if (saving->round_min == 0 || saving->version != offers->directory.version)
+        saving->round_min = first->round + 1;
+    saving->version = offers->directory.version;
+    const struct offer *splitting = splitting_group(offers);
+    if (splitting != NULL) {
+        snprintf(saving->donors->why, sizeof saving->donors->why,
+                 "there is no point over all groups until the split of %s has ended. See `lockstep status`",
+                 splitting->origin.name);
+        return false;
+    }
+    if ((late == NULL ? first->round : common_round(offers)) >= saving->round_min)
+        return donors_confirm_directory(saving->donors, offers);
+    uint32_t hold_ms = (uint32_t)(saving->wish->hold_ns / NS_PER_MS);
+    if (first->round < saving->round_min || saving->mark_ns <= uv_hrtime()) {
+        donors_mark(saving->donors, first, hold_ms);
+        saving->mark_ns = uv_hrtime() + MARKER_INTERVAL_MS * NS_PER_MS * 3 / 4; /* out of step with the nodes' own */
+    }
+    snprintf(
+        saving->donors->why, sizeof saving->donors->why,
+        "there is no point over all groups: %s does not end a marker within %u ms. See `lockstep status`; under heavy "
+        "load, or on slow disks or networks, raise --hold",
+        (late != NULL ? late : first)->origin.name, hold_ms);
+    return false;
+}
+
+/* Below LEVEL_OPERATED there are no markers, and a point over several groups is a time (points.h). One pass chooses it.
+ * A later pass, in which all groups have come so far, gets all that they have ordered until then. */
+static bool has_reached_cut(struct saving *saving)
+{
+    const struct offers *offers = &saving->offers;
+    const struct offer *slowest = offers->list, *fastest = offers->list;
+    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
+        slowest = offer->now_ns < slowest->now_ns ? offer : slowest;
+        fastest = offer->now_ns > fastest->now_ns ? offer : fastest;
+    }
+    if (saving->cut_ns != 0 && slowest->now_ns > saving->cut_ns)
+        return true;
+    if (saving->cut_ns == 0)
+        saving->cut_ns = fastest->now_ns;
+    snprintf(saving->donors->why, sizeof saving->donors->why,
+             "the clock of group %s is behind that of group %s. Set the nodes' clocks right", slowest->origin.name,
+             fastest->origin.name);
+    return false;
+}
+
+static bool is_due(const struct saving *saving, int64_t begun_ns)
+{
+    int64_t every_ns = saving->wish->new_file_ns;
+    return every_ns > 0 && saving->offers.list[0].now_ns - begun_ns >= every_ns;
+}
+
+static bool open_in_series(struct saving *saving, int64_t begun_ns, bool may_decline)
+{
+    saving->begun_ns = begun_ns;
+    series_paths(saving->series, begun_ns, &saving->paths);
+    return backup_append(&saving->writer, &saving->paths, &saving->wish->form, may_decline);
+}
+
+/* Adds to the newest file, unless a new one is due or that one is not whole. */
+static void open_series(struct saving *saving)
+{
+    struct series *series = saving->series;
+    const struct offer *first = saving->offers.list;
+    if (saving->former == NULL)
+        series_take(series, first->origin.cluster, &saving->wish->form);
+    int64_t newest_ns = series->count > 0 ? series->times[series->count - 1] : 0;
+    if (newest_ns > 0 && saving->former == NULL && !is_due(saving, newest_ns)) {
+        if (open_in_series(saving, newest_ns, true))
+            return;
+        moving_warn("%s is not whole, so a new file is begun", saving->paths.list[0]);
+    }
+    (void)open_in_series(saving, series_add(series, first->now_ns), false);
+}
+
+static void open_archive(struct saving *saving)
+{
+    const struct directory *directory = &saving->offers.directory;
+    if (saving->series != NULL)
+        open_series(saving);
+    else
+        (void)backup_append(&saving->writer, &saving->wish->paths, &saving->wish->form, false);
+    saving->size_before = backup_size(&saving->writer);
+    for (uint32_t i = 0; i < directory->count; i++) {
+        const struct directory_group *group = &directory->groups[i];
+        if (!group_has_stream(group))
+            moving_say("the data of group %s is left out: %s keeps no common log", group->name, group->protocol);
+    }
+}
+
+/* True when all groups are in the archive, and the offers are younger than their states. */
+static bool prepare(struct saving *saving)
+{
+    struct offers *offers = &saving->offers;
+    bool complete = true;
+    if (saving->writer.name == NULL)
+        open_archive(saving);
+    if (saving->writer.saved.size > 0 && saving->writer.saved.cluster != offers->list[0].origin.cluster)
+        moving_fail("%s is a backup of another cluster (a restored one is another, too); save to a new file",
+                    saving->writer.name);
+    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
+        bool known = archived(saving, offer) != NULL;
+        if (known && saving->compared != saving->donors->connections && has_gone_back(saving, offer))
+            return begin_anew(saving, offer, "has gone back, and lacks what the backup has");
+        uint64_t began_ns = uv_hrtime();
+        if (!known && !copy_state(saving, offer))
+            return false;
+        spare_patience(saving, began_ns);
+        complete = complete && known;
+    }
+    saving->compared = saving->donors->connections;
+    keep_streams(saving);
+    return complete;
+}
+
+/* `exact`: up to a point that is younger than the call; else the nodes' own markers do. */
+static bool pass(struct saving *saving, bool exact)
+{
+    struct offers *offers = &saving->offers;
+    if (!donors_look(saving->donors, exact, offers) || !prepare(saving))
+        return false;
+    bool timed = offers->count > 1 && offers->list[0].lacks_markers;
+    bool marked = directory_needs_markers(&offers->directory) && !timed &&
+                  (exact || saving->writer.place.saved_ns == 0);
+    /* While it waits, the nodes are relieved of what they keep. */
+    bool waits = timed ? !has_reached_cut(saving) : marked && !has_point(saving);
+    bool ends_with_round = marked && !waits && late_group(offers) == NULL;
+    int64_t now_ns = saving->writer.place.saved_ns;
+    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
+        if (!copy_deliveries(saving, offer, ends_with_round ? offer->whole_end : offer->index))
+            return false;
+        now_ns = offer->now_ns > now_ns ? offer->now_ns : now_ns;
+    }
+    if (waits)
+        return false;
+    backup_commit(&saving->writer, timed ? saving->cut_ns : now_ns);
+    saving->reached_ns = marked && !ends_with_round ? end_of_common_round(saving) : saving->writer.saved.saved_ns;
+    if (exact || (saving->pointless == 0 && uv_hrtime() >= saving->tell_ns)) {
+        donors_tell_saved(saving->donors, offers->list);
+        saving->tell_ns = uv_hrtime() + TELL_S * NS_PER_S;
+    }
+    donors_let_go(saving->donors);
+    return true;
+}
+
+static void give_up(const struct saving *saving)
+{
+    const struct donors *donors = saving->donors;
+    bool only_named = donors->hopeful && donors->count == donors->named && saving->writer.name == NULL &&
+                      strstr(donors->why, "--address") == NULL;
+    moving_fail("%s%s", donors->why, only_named ? ". If other nodes of the cluster work, name one with --address" : "");
+}
+
+static void save(struct saving *saving, bool exact)
+{
+    saving->round_min = saving->failing_ns = 0;
+    saving->cut_ns = 0;
+    bool told = false;
+    while (!pass(saving, exact)) {
+        if (saving->failing_ns == 0)
+            saving->failing_ns = uv_hrtime();
+        int64_t failing_ns = (int64_t)(uv_hrtime() - saving->failing_ns);
+        if (!saving->donors->hopeful || failing_ns > saving->wish->remote.patience_ns)
+            give_up(saving);
+        if (!told && failing_ns > 2 * NS_PER_S) {
+            fprintf(stderr, "lockstep backup: still trying: %s\n", saving->donors->why);
+            told = true;
+        }
+        uv_sleep(told ? 4 * AGAIN_MS : AGAIN_MS);
+    }
+    if (told)
+        fputs("lockstep backup: it goes on\n", stderr);
+    moving_leaves("what was saved before can be restored");
+}
+
+static void tell_saved(const struct saving *saving)
+{
+    uint64_t size = backup_size(&saving->writer);
+    moving_say("saved up to %s: %s has %" PRIu64 " bytes, %" PRIu64 " of them new", time_text(saving->reached_ns).text,
+               saving->writer.name, size, size - saving->size_before);
+}
+
+/* A follower goes on saving without points, but none of that can be restored until there is one. */
+static void watch_points(struct saving *saving)
+{
+    const struct offers *offers = &saving->offers;
+    const struct offer *late = offers->count > 1 && !offers->list[0].lacks_markers ? late_group(offers) : NULL;
+    uint64_t common = common_round(offers);
+    if (late == NULL || common > saving->followed)
+        late = splitting_group(offers);
+    saving->followed = common;
+    if (late == NULL && saving->pointless >= POINTLESS_SAVES)
+        fputs("lockstep backup: there are points again\n", stderr);
+    saving->pointless = late != NULL ? saving->pointless + 1 : 0;
+    if (late != NULL && saving->pointless == POINTLESS_SAVES)
+        fprintf(stderr,
+                "lockstep backup: warning: new writes cannot be restored while group %s ends no marker in time. See "
+                "`lockstep status`, or raise --hold\n",
+                late->origin.name);
+}
+
+/* ---- files ---- */
+
+static struct saving *saving_begin(const struct backup_wish *wish, struct donors *donors, struct series *series)
+{
+    struct saving *saving = moving_allocate(sizeof *saving);
+    saving->wish = wish;
+    saving->donors = donors;
+    saving->series = series;
+    directory_init(&saving->offers.directory, moving_heap());
+    return saving;
+}
+
+static void saving_end(struct saving *saving)
+{
+    tell_saved(saving);
+    if (saving->writer.packed != NULL && pieces_lost_count(saving->writer.packed->pieces) > 0)
+        moving_warn("%s lacks %" PRIu32 " of its pieces; run `lockstep backup repair` once all its disks are back",
+                    saving->writer.name, pieces_lost_count(saving->writer.packed->pieces));
+    backup_write_end(&saving->writer);
+    series_paths_free(&saving->paths);
+    directory_free(&saving->offers.directory);
+    heap_free(moving_heap(), saving);
+}
+
+/* Only after the first save to a file. All of that file has then just been read from its disks and found whole, and it
+ * has a point, so the only whole backup is never dropped. */
+static void drop_old_files(const struct saving *saving)
+{
+    if (saving->wish->keep_ns > 0)
+        series_drop(saving->series, saving->writer.saved.saved_ns - saving->wish->keep_ns);
+}
+
+static struct saving *begin_new_file(struct saving *former)
+{
+    struct saving *saving = saving_begin(former->wish, former->donors, former->series);
+    saving->former = former;
+    save(saving, true);
+    saving->former = NULL;
+    save(former, true);
+    saving_end(former);
+    moving_say("following in %s", saving->writer.name);
+    drop_old_files(saving);
+    return saving;
+}
+
+static void pause_between_saves(struct saving *saving)
+{
+    uint64_t until_ns = uv_hrtime() + FOLLOW_MS * NS_PER_MS;
+    backup_regain(&saving->writer, FOLLOW_MS * NS_PER_MS);
+    if (saving->series != NULL && saving->wish->form.disks != NULL)
+        series_follow_losses(saving->series, saving->writer.packed->pieces);
+    while (uv_hrtime() < until_ns && !interrupted)
+        uv_sleep(AGAIN_MS);
+}
+
+void backup_save(const struct backup_wish *wish, struct series *series)
+{
+    static struct donors donors;
+    struct saving *saving = saving_begin(wish, &donors, series);
+    donors_name(&donors, addresses_of_process());
+    signal(SIGPIPE, SIG_IGN);
+    signal(SIGXFSZ, SIG_IGN);
+    save(saving, true);
+    drop_old_files(saving);
+    if (wish->follow) {
+        signal(SIGINT, on_signal);
+        signal(SIGTERM, on_signal);
+        tell_saved(saving);
+        moving_say("following, until Ctrl-C");
+    }
+    for (bool last = !wish->follow; !last;) {
+        pause_between_saves(saving);
+        last = interrupted;
+        save(saving, last || wish->hold_ns > MARKER_HOLD_MS * NS_PER_MS);
+        watch_points(saving);
+        if (!last && saving->pointless == 0 && is_due(saving, saving->begun_ns))
+            saving = begin_new_file(saving);
+    }
+    saving_end(saving);
+}

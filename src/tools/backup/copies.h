@@ -1,0 +1,21 @@
+/* The copies of groups in the data directories that `lockstep recover` has opened. It takes those that
+ * node/backup/salvage.h chooses, and tells the operator what is lost. */
+#ifndef LOCKSTEP_CLI_BACKUP_COPIES_H
+#define LOCKSTEP_CLI_BACKUP_COPIES_H
+
+#include "tools/backup/new_cluster.h"
+#include "node/backup/salvage.h"
+
+struct copies {
+    const char *empty; /* the value of --empty, or NULL */
+    struct salvage salvage;
+};
+
+/* Executes the logs of all groups of those nodes. Their `paths` are borrowed. */
+void copies_add(struct copies *copies, struct node *const *nodes, char *const *paths, uint32_t count);
+/* The copy of `default`. Ends the program if there is none. */
+struct revival *copies_choose_first(const struct copies *copies);
+/* For the other groups. It ends the program if one of them has no copy and is not named in `empty`. */
+struct group_source copies_source(struct copies *copies);
+
+#endif

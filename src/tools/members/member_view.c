@@ -1,0 +1,196 @@
+/* Reading MEMBER.LIST (member_view.h). */
+#include "tools/members/member_view.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <jansson.h>
+#include <sodium.h>
+
+#include "contract/protocol.h"
+#include "protocol/registry.h"
+
+bool node_set_has(const struct node_set *set, uint32_t node)
+{
+    for (uint32_t i = 0; i < set->count; i++)
+        if (set->nodes[i] == node)
+            return true;
+    return false;
+}
+
+void node_set_add(struct node_set *set, uint32_t node)
+{
+    if (set->count == ROSTER_SEATS_MAX || node_set_has(set, node))
+        return;
+    uint32_t place = set->count++;
+    for (; place > 0 && set->nodes[place - 1] > node; place--)
+        set->nodes[place] = set->nodes[place - 1];
+    set->nodes[place] = node;
+}
+
+struct node_set node_set_without(const struct node_set *set, const struct node_set *others)
+{
+    struct node_set rest = {0};
+    for (uint32_t i = 0; i < set->count; i++)
+        if (!node_set_has(others, set->nodes[i]))
+            node_set_add(&rest, set->nodes[i]);
+    return rest;
+}
+
+bool node_set_equal(const struct node_set *one, const struct node_set *other)
+{
+    return one->count == other->count && node_set_without(one, other).count == 0;
+}
+
+const char *node_set_print(const struct node_set *set, char out[NODE_SET_TEXT_SIZE])
+{
+    members_print(set->nodes, set->count, out, NODE_SET_TEXT_SIZE);
+    return out;
+}
+
+/* ---- JSON ---- */
+
+static uint64_t number_of(const json_t *object, const char *name)
+{
+    return (uint64_t)json_integer_value(json_object_get(object, name));
+}
+
+static const char *text_of(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return text != NULL ? text : "";
+}
+
+/* Names and addresses go to terminals. */
+static void copy_word(const json_t *object, const char *name, char *out, size_t size)
+{
+    snprintf(out, size, "%s", text_of(object, name));
+    for (; *out != '\0'; out++)
+        if (*out <= ' ' || *out > '~')
+            *out = '?';
+}
+
+static void seat_read(const json_t *object, struct seat *out)
+{
+    const char *key = text_of(object, "key");
+    out->node = (uint32_t)number_of(object, "node");
+    copy_word(object, "peer_address", out->address, sizeof out->address);
+    if (sodium_hex2bin(out->key, sizeof out->key, key, strlen(key), NULL, NULL, NULL) != 0)
+        memset(out->key, 0, sizeof out->key);
+}
+
+static void node_read(const json_t *object, struct listed_node *out)
+{
+    seat_read(object, &out->seat);
+    copy_word(object, "client_address", out->client_address, sizeof out->client_address);
+    out->connected = json_is_true(json_object_get(object, "connected"));
+    out->follower = json_is_true(json_object_get(object, "follower"));
+    const json_t *replica = json_object_get(object, "replica");
+    out->replica = (struct replica){replica != NULL ? out->seat.node : 0, .promoted = json_is_false(replica)};
+    copy_word(object, "site", out->replica.site, sizeof out->replica.site);
+    copy_word(object, "follows", out->replica.groups, sizeof out->replica.groups);
+}
+
+/* Those with that flag; NULL: all. */
+static struct node_set seats_of(const json_t *group, const char *flag)
+{
+    const json_t *seats = json_object_get(group, "seats");
+    struct node_set set = {0};
+    for (size_t i = 0; i < json_array_size(seats); i++)
+        if (flag == NULL || json_is_true(json_object_get(json_array_get(seats, i), flag)))
+            node_set_add(&set, (uint32_t)number_of(json_array_get(seats, i), "node"));
+    return set;
+}
+
+static void group_read(const json_t *object, struct listed_group *out)
+{
+    *out = (struct listed_group){.number = (uint32_t)number_of(object, "group"),
+                                 .instance = (uint32_t)number_of(object, "instance"),
+                                 .k = (uint32_t)number_of(object, "k"),
+                                 .planned_k = (uint32_t)number_of(object, "planned_k"),
+                                 .asked_k = (uint32_t)number_of(object, "asked_k"),
+                                 .version = number_of(object, "version"),
+                                 .seated = seats_of(object, NULL),
+                                 .members = seats_of(object, "member"),
+                                 .planned = seats_of(object, "planned"),
+                                 .filled = seats_of(object, "filled"),
+                                 .leaving = seats_of(object, "leaves"),
+                                 .shard = json_is_true(json_object_get(object, "shard")),
+                                 .leader = (uint32_t)number_of(object, "leader"),
+                                 .stays_for = (uint32_t)number_of(object, "stays_for"),
+                                 .voter = json_is_true(json_object_get(object, "voter"))};
+    if (out->asked_k < out->k) /* an older release does not tell it */
+        out->asked_k = out->k;
+    copy_word(object, "name", out->name, sizeof out->name);
+    copy_word(object, "protocol", out->protocol, sizeof out->protocol);
+}
+
+static struct node_set changing_nodes(const json_t *intents)
+{
+    struct node_set set = {0};
+    for (size_t i = 0; i < json_array_size(intents); i++) {
+        const json_t *nodes = json_object_get(json_array_get(intents, i), "nodes");
+        for (size_t j = 0; j < json_array_size(nodes); j++)
+            node_set_add(&set, (uint32_t)json_integer_value(json_array_get(nodes, j)));
+    }
+    return set;
+}
+
+bool member_view_read(struct member_view *out, const char *json, size_t size)
+{
+    json_t *root = json_loadb(json, size, 0, NULL);
+    *out = (struct member_view){.node = (uint32_t)number_of(root, "node"),
+                                .next = (uint32_t)number_of(root, "next"),
+                                .cluster = strtoull(text_of(root, "cluster"), NULL, 16),
+                                .tag = strtoull(text_of(root, "tag"), NULL, 16),
+                                .directory = number_of(root, "directory"),
+                                .signatures = json_is_true(json_object_get(root, "signatures"))};
+    snprintf(out->name, sizeof out->name, "%s", text_of(root, "name"));
+    out->changing = changing_nodes(json_object_get(root, "intents"));
+    const json_t *list = json_object_get(root, "nodes");
+    for (size_t i = 0; i < json_array_size(list) && i < ROSTER_NODES_MAX; i++)
+        node_read(json_array_get(list, i), &out->nodes[out->node_count++]);
+    list = json_object_get(root, "gateways");
+    for (size_t i = 0; i < json_array_size(list) && i < DIRECTORY_CLIENTS_MAX; i++)
+        seat_read(json_array_get(list, i), &out->gateways[out->gateway_count++]);
+    list = json_object_get(root, "groups");
+    for (size_t i = 0; i < json_array_size(list) && i <= DIRECTORY_GROUPS_MAX; i++)
+        group_read(json_array_get(list, i), &out->groups[out->group_count++]);
+    json_decref(root);
+    return out->node != 0 && out->groups[0].number == 0 && out->groups[0].members.count > 0;
+}
+
+const struct listed_group *member_view_group(const struct member_view *view, uint32_t number)
+{
+    /* Numbers ascend, so none stands behind its own place. */
+    for (uint32_t i = number < view->group_count ? number + 1 : view->group_count; i > 0; i--)
+        if (view->groups[i - 1].number == number)
+            return &view->groups[i - 1];
+    return NULL;
+}
+
+const struct listed_node *member_view_node(const struct member_view *view, uint32_t node)
+{
+    for (uint32_t i = 0; i < view->node_count; i++)
+        if (view->nodes[i].seat.node == node)
+            return &view->nodes[i];
+    return NULL;
+}
+
+bool listed_node_is_replica(const struct listed_node *node)
+{
+    return node != NULL && node->replica.node != 0 && !node->replica.promoted;
+}
+
+bool listed_group_masks_lies(const struct listed_group *group)
+{
+    const struct protocol *protocol = protocol_find(group->protocol);
+    return protocol != NULL && protocol->masks == MASKS_ARBITRARY;
+}
+
+bool listed_group_can_change(const struct listed_group *group)
+{
+    const struct protocol *protocol = protocol_find(group->protocol);
+    return protocol != NULL && protocol_is_consensus(protocol);
+}

@@ -1,0 +1,228 @@
+/* lockstep shard: a thin client of the SHARD commands. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/time.h"
+#include "tools/cli.h"
+#include "tools/reach_options.h"
+#include "tools/shards/shard_client.h"
+#include "service/directory/directory.h"
+
+enum { ARRIVAL_LOOKS = 20, LOOK_US = 100000 };
+
+struct wish {
+    struct shard_client client;
+    uint32_t into; /* 0: not given */
+    bool dry_run, json;
+};
+
+static const char *text_of(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return text != NULL && *text != '\0' ? text : "-";
+}
+
+static int print_nodes(const json_t *list)
+{
+    int width = 0;
+    for (size_t i = 0; i < json_array_size(list); i++)
+        width += printf("%s%lld", i > 0 ? "," : "", (long long)json_integer_value(json_array_get(list, i)));
+    return width;
+}
+
+static void print_list(const json_t *shards)
+{
+    puts(json_array_size(shards) > 0
+             ? "SHARD       SLOTS        LEADER        KEYS       MIB     OPS/S  MEMBERS         STATE"
+             : "The cluster has no shards; `lockstep shard split --into N` makes some.");
+    for (size_t i = 0; i < json_array_size(shards); i++) {
+        const json_t *shard = json_array_get(shards, i), *moving = json_object_get(shard, "moving");
+        printf("%-10s %5lld-%-6lld %7lld %11lld %9.1f %9lld  ", text_of(shard, "name"),
+               shard_number(shard, "first_slot"), shard_number(shard, "last_slot"), shard_number(shard, "leader"),
+               shard_number(shard, "keys"), (double)shard_number(shard, "bytes") / (1 << 20),
+               shard_number(shard, "ops"));
+        int width = print_nodes(json_object_get(shard, "members"));
+        printf("%*s %s%s", width < 15 ? 15 - width : 0, "", text_of(shard, "state"),
+               json_array_size(moving) > 0 ? " to " : "");
+        print_nodes(moving);
+        putchar('\n');
+    }
+}
+
+static void print_lines(const char *label, const json_t *lines)
+{
+    for (size_t i = 0; i < json_array_size(lines); i++)
+        printf("%s%s\n", label, json_string_value(json_array_get(lines, i)));
+}
+
+static void print_steps(const json_t *steps)
+{
+    print_lines("", steps);
+    puts(json_array_size(steps) > 0 ? "This was a dry run: nothing was changed." : "There is nothing to do.");
+}
+
+static void print_status(const json_t *status)
+{
+    const json_t *nodes = json_object_get(status, "nodes");
+    printf("automatic balancing is %s; steps pending: %lld\n", shard_number(status, "automatic") != 0 ? "on" : "off",
+           shard_number(status, "pending"));
+    printf("copies %lld, moves %lld, split-bytes %lld, split-ops %lld, dead-after-ms %lld\n",
+           shard_number(status, "copies"), shard_number(status, "moves"), shard_number(status, "split-bytes"),
+           shard_number(status, "split-ops"), shard_number(status, "dead-after-ms"));
+    print_lines("now: ", json_object_get(status, "running"));
+    print_lines("next: ", json_object_get(status, "next"));
+    print_lines("waiting: ", json_object_get(status, "obstacles"));
+    print_lines("given up: ", json_object_get(status, "failures"));
+    puts("\nNODE  SHARDS   LEADS       MIB        OF  ZONE          STATE");
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        printf("%4lld %7lld %7lld %9lld %9lld  %-13s %s%s%s\n", shard_number(node, "node"),
+               shard_number(node, "shards"), shard_number(node, "leads"), shard_number(node, "bytes") >> 20,
+               shard_number(node, "capacity") >> 20, text_of(node, "zone"), text_of(node, "state"),
+               shard_number(node, "replica") != 0 ? ", replica" : "",
+               shard_number(node, "draining") != 0 ? ", draining" : "");
+    }
+}
+
+static bool show(const struct wish *wish, const char *command, const char *word, void (*print)(const json_t *))
+{
+    json_t *reply = shard_ask(&wish->client, (const char *const[]){command, word, NULL});
+    if (reply != NULL && wish->json && json_dumpf(reply, stdout, JSON_INDENT(2)) == 0)
+        putchar('\n');
+    else if (reply != NULL && !wish->json)
+        print(reply);
+    json_decref(reply);
+    return reply != NULL;
+}
+
+static bool await(struct wish *wish)
+{
+    return shard_await(&wish->client) && show(wish, "SHARD.LIST", NULL, print_list);
+}
+
+static bool change(struct wish *wish, const char *const *words)
+{
+    return shard_tell(&wish->client, words) && await(wish);
+}
+
+static bool has_copy(const json_t *shards, const char *name, const char *node)
+{
+    for (size_t i = 0; i < json_array_size(shards); i++) {
+        const json_t *shard = json_array_get(shards, i), *members = json_object_get(shard, "members");
+        if (strcmp(text_of(shard, "name"), name) != 0)
+            continue;
+        for (size_t j = 0; j < json_array_size(members); j++)
+            if (json_integer_value(json_array_get(members, j)) == strtoll(node, NULL, 10))
+                return true;
+    }
+    return false;
+}
+
+/* An idle balancer does not prove it, because another request may have replaced this one. The node that is asked may
+ * hear of the new members a moment late. `from` may be NULL. */
+static bool has_moved(const struct wish *wish, const char *name, const char *from, const char *to)
+{
+    bool arrived = false;
+    for (int look = 0; look < ARRIVAL_LOOKS; look++) {
+        json_t *shards = shard_ask(&wish->client, (const char *const[]){"SHARD.LIST", NULL});
+        if (shards == NULL)
+            return false;
+        arrived = has_copy(shards, name, to);
+        bool left = from == NULL || !has_copy(shards, name, from);
+        json_decref(shards);
+        if (arrived && left)
+            return true;
+        usleep(LOOK_US);
+    }
+    fprintf(stderr,
+            "lockstep shard: node %s %s copy of %s. Another request may have replaced or undone this move; look at "
+            "`lockstep shard list` before you repeat it.\n",
+            arrived ? from : to, arrived ? "still has a" : "has no", name);
+    return false;
+}
+
+static bool move(struct wish *wish, char **arguments, int count)
+{
+    const char *words[] = {"SHARD.MOVE", arguments[0], arguments[1], count == 3 ? arguments[2] : NULL, NULL};
+    return shard_tell(&wish->client, words) && shard_await(&wish->client) &&
+           has_moved(wish, arguments[0], count == 3 ? arguments[1] : NULL, arguments[count - 1]) &&
+           show(wish, "SHARD.LIST", NULL, print_list);
+}
+
+static bool carry_out(struct wish *wish, const char *verb, char **arguments, int count)
+{
+    const char *first = count > 0 ? arguments[0] : NULL, *second = count > 1 ? arguments[1] : NULL;
+    bool splits = strcmp(verb, "split") == 0, rebalances = strcmp(verb, "rebalance") == 0 && count == 0;
+    char into[16];
+    snprintf(into, sizeof into, "%u", wish->into != 0 ? wish->into : 2);
+    if ((wish->into != 0 && !splits) || (wish->dry_run && !rebalances))
+        subcommand_refuse(&cli_shard, "--into goes with `split`, and --dry-run with `rebalance`");
+    wish->client.tells_if_stale = !wish->json && (strcmp(verb, "list") == 0 || strcmp(verb, "status") == 0);
+    if (strcmp(verb, "list") == 0 && count == 0)
+        return show(wish, "SHARD.LIST", NULL, print_list);
+    if (strcmp(verb, "status") == 0 && count == 0)
+        return show(wish, "SHARD.STATUS", NULL, print_status);
+    if (splits && count == 0 && wish->into != 0)
+        return change(wish, (const char *const[]){"SHARD.SPLIT", "INTO", into, NULL});
+    if (splits && count == 1) /* a repetition would split the first of the pieces again */
+        return shard_tell_once(&wish->client, (const char *const[]){"SHARD.SPLIT", first, "INTO", into, NULL}) &&
+               await(wish);
+    if (strcmp(verb, "move") == 0 && (count == 2 || count == 3))
+        return move(wish, arguments, count);
+    if (rebalances)
+        return wish->dry_run ? show(wish, "SHARD.REBALANCE", "DRYRUN", print_steps)
+                             : change(wish, (const char *const[]){"SHARD.REBALANCE", NULL});
+    const char *command = NULL;
+    if (count == 0 && (strcmp(verb, "pause") == 0 || strcmp(verb, "resume") == 0))
+        command = verb[0] == 'p' ? "SHARD.PAUSE" : "SHARD.RESUME";
+    else if (count == 2 && strcmp(verb, "set") == 0)
+        command = "SHARD.SET";
+    else
+        subcommand_refuse(&cli_shard,
+                          "it takes `list`, `status`, `split --into N`, `split NAME`, `move NAME [FROM] TO`, "
+                          "`rebalance`, `pause`, `resume` or `set NAME NUMBER`");
+    return shard_tell(&wish->client, (const char *const[]){command, first, second, NULL}) &&
+           show(wish, "SHARD.STATUS", NULL, print_status);
+}
+
+static int shard(int argc, char **argv)
+{
+    struct wish wish = {.client = {"shard", .timeout_ns = 3600 * NS_PER_S, .doubts_port = true}};
+    int count = subcommand_read(&cli_shard, &wish, argc, argv);
+    wish.client.addresses = addresses_of_process();
+    wish.client.quiet = wish.json;
+    return carry_out(&wish, count > 0 ? argv[1] : "", argv + 2, count - 1) ? CLI_OK : CLI_FAILED;
+}
+
+#define AT(field) OPTION_AT(struct wish, field)
+
+static const struct option options[] = {
+    ADDRESS_OPTIONS,
+    {"into", 0, OPTION_NUMBER, "N", AT(into), 1, DIRECTORY_GROUPS_MAX, .help = "how many shards `split` is to produce"},
+    {"dry-run", 0, OPTION_ON, NULL, AT(dry_run), .help = "print the steps of `rebalance` without taking them"},
+    {"timeout", 0, OPTION_SECONDS, "TIME", AT(client.timeout_ns), NS_PER_MS, 86400 * NS_PER_S,
+     .help = "how long to wait for a change; the cluster goes on with it after that"},
+    {"output", 'o', OPTION_WORD, "table|json", AT(json), .help = "the format of what is printed at the end"},
+    REACH_OPTIONS,
+    {0}};
+
+const struct subcommand cli_shard = {
+    "shard",
+    "list, split, move and balance the shards of a cluster",
+    shard,
+    "list|status|split|move|rebalance|pause|resume|set [ARGUMENT]...",
+    .options = options,
+    .about = "Spreads the keys of a running cluster over shards, and the shards over its nodes.\n"
+             "\n"
+             "  list                    shows each shard's slots, members, leader, size and load\n"
+             "  status                  shows the nodes, the settings and the pending steps\n"
+             "  split --into N          splits until the cluster has N shards\n"
+             "  split NAME [--into N]   splits one shard into N, or in two\n"
+             "  move NAME [FROM] TO     moves one copy of a shard to the node TO\n"
+             "  rebalance [--dry-run]   evens out copies and leaders, also while paused\n"
+             "  pause, resume           stops and starts automatic moves and splits\n"
+             "  set NAME NUMBER         sets copies, moves, split-bytes, split-ops or dead-after-ms\n"
+             "\n"
+             "The cluster stores each request, and finishes it even if this command or a node dies."};

@@ -1,0 +1,159 @@
+/* The figures of one node (figures.h). */
+#include "tools/watch/figures.h"
+
+#include <math.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static json_t *scalar_of(const char *text)
+{
+    char *end;
+    double number = strtod(text, &end);
+    return end != text && *end == '\0' && isfinite(number) ? json_real(number) : json_string(text);
+}
+
+/* Takes the text apart. */
+static json_t *fields_of(char *text, const char *separators, char sign)
+{
+    json_t *fields = json_object();
+    for (char *value; (value = strsep(&text, separators)) != NULL;) {
+        const char *name = strsep(&value, (char[]){sign, '\0'});
+        if (value != NULL)
+            json_object_set_new(fields, name,
+                                sign == ':' && strchr(value, '=') != NULL ? fields_of(value, ",", '=')
+                                                                          : scalar_of(value));
+    }
+    return fields;
+}
+
+void figures_add_info(json_t *status, const char *info)
+{
+    char *copy = strdup(info);
+    json_object_set_new(status, "info", fields_of(copy, "\r\n", ':'));
+    free(copy);
+}
+
+json_t *figures_read(const char *status, const char *info)
+{
+    /* Incarnations take all of 64 bits, which jansson's integers do not. */
+    json_t *figures = json_loads(status, JSON_DECODE_INT_AS_REAL, NULL);
+    if (figure_id(figures, "node") == 0) {
+        json_decref(figures);
+        return NULL;
+    }
+    figures_add_info(figures, info);
+    return figures;
+}
+
+json_t *figure_at(const json_t *object, const char *path)
+{
+    for (const char *dot; (dot = strchr(path, '.')) != NULL; path = dot + 1)
+        object = json_object_getn(object, path, (size_t)(dot - path));
+    return json_object_get(object, path);
+}
+
+double figure(const json_t *object, const char *path)
+{
+    const json_t *value = figure_at(object, path);
+    if (json_is_boolean(value))
+        return json_is_true(value);
+    return json_is_number(value) ? json_number_value(value) : (double)NAN;
+}
+
+bool figure_holds(const json_t *object, const char *path)
+{
+    return figure(object, path) > 0;
+}
+
+uint32_t figure_id(const json_t *object, const char *path)
+{
+    double id = figure(object, path);
+    return id > 0 && id <= UINT32_MAX ? (uint32_t)id : 0;
+}
+
+const char *figure_text(const json_t *object, const char *path)
+{
+    const char *text = json_string_value(figure_at(object, path));
+    return text != NULL ? text : "";
+}
+
+json_t *figure_find(const json_t *array, const char *path, uint32_t id)
+{
+    json_t *likely = json_array_get(array, id); /* as with groups, of which there may be many */
+    if (likely != NULL && figure_id(likely, path) == id)
+        return likely;
+    FOR_EACH (item, array)
+        if (figure_id(item, path) == id)
+            return item;
+    return NULL;
+}
+
+static json_t *escaped(const uint8_t *bytes, size_t size, bool ascii)
+{
+    char *text = malloc(4 * size + 1);
+    size_t length = 0;
+    for (size_t i = 0; i < size && text != NULL; i++) {
+        /* U+0080 to U+009F control terminals too. Half of one is no UTF-8, so all is done again in ASCII. */
+        bool controls = bytes[i] < ' ' || bytes[i] == 0x7f || (i > 0 && bytes[i - 1] == 0xc2 && bytes[i] < 0xa0);
+        if (controls || (ascii && bytes[i] > 0x7f))
+            length += (size_t)sprintf(text + length, "\\x%02x", bytes[i]);
+        else
+            text[length++] = (char)bytes[i];
+    }
+    json_t *string = json_stringn(text, length);
+    free(text);
+    return string;
+}
+
+json_t *printable(const char *bytes, size_t size)
+{
+    json_t *string = escaped((const uint8_t *)bytes, size, false);
+    return string != NULL ? string : escaped((const uint8_t *)bytes, size, true);
+}
+
+struct phrase phrase_of(const char *format, ...)
+{
+    struct phrase phrase;
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(phrase.text, sizeof phrase.text, format, arguments);
+    va_end(arguments);
+    return phrase;
+}
+
+void phrase_add(struct phrase *phrase, const char *format, ...)
+{
+    size_t length = strlen(phrase->text);
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(phrase->text + length, sizeof phrase->text - length, format, arguments);
+    va_end(arguments);
+}
+
+static struct amount amount_of(double value, double step, const char *const *units)
+{
+    struct amount amount = {"-"};
+    size_t unit = 0;
+    for (; fabs(value) >= step && units[unit + 1] != NULL; unit++)
+        value /= step;
+    if (!isnan(value))
+        snprintf(amount.text, sizeof amount.text, "%.*f%s", unit > 0 && fabs(value) < 10, value, units[unit]);
+    return amount;
+}
+
+struct amount amount_of_us(double us)
+{
+    return amount_of(us, 1000, (const char *const[]){" us", " ms", " s", NULL});
+}
+
+struct amount amount_of_bytes(double bytes)
+{
+    return amount_of(bytes, 1024, (const char *const[]){" B", " KiB", " MiB", " GiB", " TiB", NULL});
+}
+
+struct amount amount_of_count(double count)
+{
+    return amount_of(count, 1, (const char *const[]){"", NULL});
+}

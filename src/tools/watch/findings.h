@@ -1,0 +1,123 @@
+/* What is wrong with a cluster, and what to do: a function of its nodes' figures (survey.h). Every threshold of
+ * `doctor`, `top`, the dashboard and the probes is in findings*.c; docs/operating/watching.md lists them.
+ *
+ * A finding names a cause. A symptom that a cause explains, such as a missing leader when two of three nodes are down,
+ * is not a finding of its own. tests/advice_test.py produces each finding and follows its advice, and fails if it has
+ * no case for one. */
+#ifndef LOCKSTEP_CLI_WATCH_FINDINGS_H
+#define LOCKSTEP_CLI_WATCH_FINDINGS_H
+
+#include "tools/watch/figures.h"
+
+/* Name, kind and severity, in the order in which the findings should be mended. Programs rely on names and kinds. */
+#define FINDINGS(X)                                                                                                    \
+    X(SUPERSEDED, "superseded", "superseded", "critical")                                                              \
+    X(TWO_CLUSTERS, "two-clusters", "two-clusters", "critical")                                                        \
+    X(DOWN, "down", "down", "critical")                                                                                \
+    X(CUT_OFF, "cut-off", "cut-off", "critical")                                                                       \
+    X(STALLED_DISK, "stalled-disk", "stalled-disk", "critical")                                                        \
+    X(FULL_DIRECTORY, "full-directory", "full-directory", "critical")                                                  \
+    X(NOT_FORMED, "not-formed", "no-leader", "critical")                                                               \
+    X(NO_QUORUM, "no-quorum", "no-leader", "critical")                                                                 \
+    X(NO_LEADER, "no-leader", "no-leader", "critical")                                                                 \
+    X(WRONG_KEYS, "wrong-keys", "no-read", "critical")                                                                 \
+    X(NO_READ, "no-read", "no-read", "critical")                                                                       \
+    X(OLD_GATEWAY, "old-gateway", "old-gateway", "critical")                                                           \
+    X(PAUSED, "paused", "paused", "critical")                                                                          \
+    X(MEMORY_FULL, "memory-full", "setting", "critical")                                                               \
+    X(WRONG_ANSWERS, "wrong-answers", "wrong-answers", "critical")                                                     \
+    X(DATA_DIFFERS, "data-differs", "data-differs", "critical")                                                        \
+    X(IN_DOUBT, "in-doubt", "in-doubt", "critical")                                                                    \
+    X(MIRROR, "mirror-degraded", "mirror-degraded", "warning")                                                         \
+    X(SLOW_DISK, "slow-disk", "slow-disk", "warning")                                                                  \
+    X(ROT, "rot", "rot", "warning")                                                                                    \
+    X(GRAY_PEER, "gray-peer", "gray-peer", "warning")                                                                  \
+    X(BAD_LINK, "bad-link", "bad-link", "warning")                                                                     \
+    X(WRONG_CLOCK, "wrong-clock", "wrong-clock", "warning")                                                            \
+    X(LITTLE_ROOM, "little-room", "little-room", "warning")                                                            \
+    X(CHECKPOINT_FAILED, "checkpoint-failed", "little-room", "warning")                                                \
+    X(UNFINISHED_CHANGE, "unfinished-change", "unfinished-change", "warning")                                          \
+    X(LEARNER, "learner", "no-vote", "warning")                                                                        \
+    X(NO_VOTE, "no-vote", "no-vote", "warning")                                                                        \
+    X(DEGRADED, "degraded", "degraded", "warning")                                                                     \
+    X(FAILURE_DOMAIN, "failure-domain", "degraded", "warning")                                                         \
+    X(LONG_TRANSACTION, "long-transaction", "long-transaction", "warning")                                             \
+    X(UNCONFIRMED_TRANSACTION, "unconfirmed-transaction", "long-transaction", "warning")                               \
+    X(ROUTE_STUCK, "route-stuck", "route-stuck", "warning")                                                            \
+    X(NOT_ASKED, "not-asked", "not-asked", "warning")                                                                  \
+    X(ETCD_EXPOSED, "etcd-keys-exposed", "setting", "warning")                                                         \
+    X(RELOAD_FAILED, "certificate-not-reloaded", "certificate", "warning")                                             \
+    X(CERTIFICATE, "certificate", "certificate", "warning")                                                            \
+    X(REQUEST_TIMEOUT, "request-timeout-short", "setting", "warning")                                                  \
+    X(ELECTION_TIMEOUT, "election-timeout-short", "setting", "warning")                                                \
+    X(MAXMEMORY_ABOVE_LIMIT, "maxmemory-above-limit", "setting", "warning")                                            \
+    X(MAXMEMORY_DIFFERS, "maxmemory-differs", "setting", "warning")                                                    \
+    X(OPTIONS_IGNORED, "options-ignored", "setting", "warning")                                                        \
+    X(MEMORY_NEARLY_FULL, "memory-nearly-full", "setting", "warning")                                                  \
+    X(MAXCLIENTS, "maxclients-nearly-used", "setting", "warning")                                                      \
+    X(NAME_TAKEN, "group-name-taken", "setting", "warning")                                                            \
+    X(DNS_WITHOUT_NAMES, "dns-without-names", "setting", "warning")                                                    \
+    X(RECORDING, "recording", "setting", "warning")                                                                    \
+    X(TMPFS, "data-on-tmpfs", "setting", "warning")
+#define FINDING_ENUM(id, name, kind, severity) FINDING_##id,
+enum finding { FINDINGS(FINDING_ENUM) FINDING_COUNT };
+
+const char *finding_kind(enum finding finding);
+const char *finding_severity(enum finding finding);
+
+/* An array of {name, kind, severity, node, what, advice, remedies, variables} in the order above; remedies.h describes
+ * the last two. The nodes may be one alone: then it is what that one can tell. */
+json_t *findings_of(const json_t *nodes);
+
+/* What is wrong with a node's connection to one of its peers, in a few words; "": nothing. */
+struct link_fault {
+    char text[64];
+    double round_trip_us; /* if the fault is that round trips are slow; otherwise 0 */
+};
+struct link_fault link_fault(const json_t *node, const json_t *peer);
+
+/* Is this node in touch with that one, or is it that one? */
+bool node_hears(const json_t *node, uint32_t id);
+bool disk_is_full(const json_t *node);
+bool disk_is_stalled(const json_t *node);
+
+/* ---- between the files of findings ---- */
+
+#define FINDING_NEARLY 0.9 /* of a limit */
+
+/* One look at a cluster. */
+struct exam {
+    const json_t *nodes;
+    const json_t *groups; /* groups_of(nodes) */
+    json_t *found;
+    json_t *needing; /* by node, the groups that cannot spare it; remedies.c fills it when it needs them */
+};
+
+/* The text is what was found, a line break, and what to do. Returns the finding, which `exam` owns. */
+__attribute__((format(printf, 4, 5))) json_t *finding_add(const struct exam *exam, enum finding finding, uint32_t node,
+                                                          const char *format, ...);
+
+/* The node neither answers nor is connected with one that does. */
+bool node_is_down(const json_t *nodes, uint32_t id);
+/* The node answers, but hears none of the others, although they hear each other. */
+bool node_is_cut_off(const json_t *nodes, const json_t *node);
+/* Some node lists the group as a shard. */
+bool group_is_shard(const json_t *nodes, const json_t *group);
+/* Can the members that are left still decide anything in this group? */
+bool group_has_quorum(const json_t *nodes, const json_t *group);
+/* All nodes have empty directories, and wait for --init. */
+bool cluster_is_unformed(const json_t *nodes);
+
+void findings_of_disks(const struct exam *exam);
+void findings_of_exposure(const struct exam *exam);
+void findings_of_groups(const struct exam *exam);
+void findings_of_members(const struct exam *exam);
+void findings_of_memory(const struct exam *exam);
+void findings_of_network(const struct exam *exam);
+void findings_of_routes(const struct exam *exam);
+void findings_of_scrubbing(const struct exam *exam);
+void findings_of_settings(const struct exam *exam);
+void findings_of_tolerance(const struct exam *exam);
+void findings_of_transactions(const struct exam *exam);
+
+#endif

@@ -1,0 +1,532 @@
+/* Findings about memory (findings.h): whether the keys, the name service or the broker is full, and of what. */
+#include <math.h>
+#include <string.h>
+
+#include "tools/watch/quorums.h"
+#include "tools/watch/remedies.h"
+#include "tools/watch/survey.h"
+#include "tools/watch/tally.h"
+#include "host/real/host.h"
+#include "service/broker/broker.h"
+#include "service/names/names.h"
+
+static const double FULL = 0.97;
+static const double TINY_BYTES = 1 << 20; /* a lower limit leaves hardly any room even in an empty group */
+static const double ALIKE = 1 + 1.0 / 64; /* what nodes with the same memory allow a group can differ a little */
+/* Parts of a node's memory limit: what its data may take, and a maxmemory that lets eviction begin before that. */
+static const double DATA_SHARE = 1.0 / 2, SAFE_SHARE = 3.0 / 8;
+
+static struct phrase as_megabytes(double bytes)
+{
+    return phrase_of("%.0fmb", ceil(bytes / 0x1p20));
+}
+
+/* That of its container, or of --memory-limit. An older release tells only the size of its machine. */
+static double memory_of(const json_t *node)
+{
+    return fmin(figure(node, "settings.memory_limit_bytes"), figure(node, "info.total_system_memory"));
+}
+
+/* A figure that an older release does not tell. */
+static double figure_or(const json_t *object, const char *path, double otherwise)
+{
+    return figure_holds(object, path) ? figure(object, path) : otherwise;
+}
+
+static double keys_of(const json_t *node)
+{
+    return figure(node, "info.used_memory_dataset") - figure_or(node, "service_bytes", 0);
+}
+
+static bool runs_service(const json_t *group)
+{
+    const char *service = figure_text(group, "service");
+    return strcmp(service, NAMES_SERVICE) == 0 || strcmp(service, BROKER_SERVICE) == 0;
+}
+
+/* What the memory for data leaves to the keys. */
+static double room_for_keys(const json_t *node)
+{
+    return figure_or(node, "key_bytes_max", DATA_SHARE * memory_of(node));
+}
+
+/* ---- keys ---- */
+
+/* The highest maxmemory that fits every node. */
+static double safe_maxmemory(const json_t *nodes)
+{
+    double memory = INFINITY;
+    FOR_EACH (node, nodes)
+        if (holds_data(node))
+            memory = fmin(memory, fmin(memory_of(node), room_for_keys(node) / DATA_SHARE));
+    return SAFE_SHARE * memory;
+}
+
+/* With shards, or with groups on some of the nodes, they hold different amounts. */
+static double most_data(const json_t *nodes)
+{
+    double bytes = 0;
+    FOR_EACH (node, nodes)
+        if (holds_data(node))
+            bytes = fmax(bytes, keys_of(node));
+    return bytes;
+}
+
+static void set_maxmemory_everywhere(struct advice advice, double bytes)
+{
+    FOR_EACH (node, advice.exam->nodes)
+        if (holds_data(node))
+            step_set(advice, node, "maxmemory", as_megabytes(bytes).text);
+}
+
+static void look_at_memory_limit(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    double limit = figure(node, "info.maxmemory"), memory = memory_of(node);
+    if (!(limit > memory || (limit == 0 && figure(node, "info.used_memory_rss") > FINDING_NEARLY * memory)))
+        return;
+    struct advice advice = {
+        exam, finding_add(exam, FINDING_MAXMEMORY_ABOVE_LIMIT, id,
+                          "maxmemory of node %u is %s, but its machine, container or --memory-limit allows the whole "
+                          "process only %s\nLower maxmemory to less than half of that, or give the node more memory.",
+                          id, limit > 0 ? amount_of_bytes(limit).text : "not set", amount_of_bytes(memory).text)};
+    double safe = safe_maxmemory(exam->nodes), held = most_data(exam->nodes);
+    if (held > safe)
+        remedy_begin(advice, "If keys may be evicted, or writes refused, until %s of data have shrunk to %s",
+                     amount_of_bytes(held).text, amount_of_bytes(safe).text);
+    else
+        remedy_begin(advice, "To lower it on all nodes");
+    set_maxmemory_everywhere(advice, safe);
+}
+
+/* Restarts the nodes with memory for so many bytes of keys and of the services. `maxmemory` may be NULL. */
+static void remedy_more_memory(struct advice advice, double keys, double services, const char *maxmemory)
+{
+    double memory = fmax(keys / SAFE_SHARE + services / DATA_SHARE, HOST_MEMORY_ENOUGH);
+    remedy_begin(advice, "If all data must stay, first give each machine or container %s of memory for its node",
+                 amount_of_bytes(memory).text);
+    FOR_EACH (node, advice.exam->nodes) {
+        if (!holds_data(node))
+            continue;
+        step_restart(
+            advice, node,
+            SETTINGS("memory-limit", as_megabytes(memory).text, maxmemory != NULL ? "maxmemory" : NULL, maxmemory));
+        step_lockstep(advice, "status --wait 10m");
+    }
+}
+
+static void advise_on_memory(struct advice advice, const json_t *node)
+{
+    const json_t *nodes = advice.exam->nodes;
+    double wanted = fmax(2 * most_data(nodes), 0x1p24);
+    if (wanted <= safe_maxmemory(nodes)) {
+        remedy_begin(advice, "If all data must stay");
+        set_maxmemory_everywhere(advice, wanted);
+    } else {
+        remedy_more_memory(advice, wanted, figure_or(node, "service_bytes", 0), as_megabytes(wanted).text);
+    }
+    remedy_begin(advice, "If the data is a cache, from which any key may be evicted");
+    step_set(advice, node, "maxmemory-policy", "allkeys-lru");
+    if (!figure_holds(node, "info.maxmemory"))
+        set_maxmemory_everywhere(advice, safe_maxmemory(nodes));
+}
+
+static bool is_at_limit(const json_t *group, double part)
+{
+    double bytes = figure(group, "bytes"), most = figure(group, "bytes_max");
+    return bytes > part * most || (figure_holds(group, "refuses_writes") && bytes > most / 2);
+}
+
+/* Is the group full at a limit or cap of this node, although another member allows more? */
+static bool holds_back(const json_t *nodes, const json_t *own)
+{
+    double most = figure(own, "bytes_max");
+    if (!(is_at_limit(own, FULL) && figure(own, "own_bytes_max") <= ALIKE * most))
+        return false;
+    FOR_EACH (id, figure_at(own, "member_ids"))
+        if (figure(group_at(figure_find(nodes, "node", id_in(id)), own), "own_bytes_max") > ALIKE * most)
+            return true;
+    return false;
+}
+
+static struct phrase groups_held_back(const json_t *nodes, const json_t *node)
+{
+    json_t *groups = json_array();
+    FOR_EACH (own, figure_at(node, "groups"))
+        if (figure_holds(own, "member") && !runs_service(own) && holds_back(nodes, own))
+            json_array_append(groups, (json_t *)own);
+    struct phrase clause = {""};
+    if (json_array_size(groups) > 0)
+        phrase_add(&clause, "; it also limits %s, whose writes get OOM at all nodes", tally_groups(groups).text);
+    json_decref(groups);
+    return clause;
+}
+
+/* Names the services that have taken more than their reserves. */
+static struct phrase services_beside_keys(const json_t *node)
+{
+    struct phrase clause = {""};
+    FOR_EACH (own, figure_at(node, "groups"))
+        if (figure(own, "bytes") - figure(own, "history_bytes") > figure(own, "reserve_bytes"))
+            phrase_add(&clause, ", less %s in group %s", amount_of_bytes(figure(own, "bytes")).text,
+                       figure_text(own, "name"));
+    return clause;
+}
+
+static bool has_refusing_keys(const json_t *node)
+{
+    FOR_EACH (own, figure_at(node, "groups"))
+        if (figure_holds(own, "refuses_writes") && !runs_service(own))
+            return true;
+    return false;
+}
+
+static bool has_maxmemory(const json_t *node)
+{
+    return figure(node, "info.maxmemory") > 0 && !(figure(node, "info.maxmemory") > memory_of(node));
+}
+
+static bool evicts_keys(const json_t *node)
+{
+    return figure(node, "info.maxmemory") > 0 && strcmp(figure_text(node, "info.maxmemory_policy"), "noeviction") != 0;
+}
+
+static double limit_of_keys(const json_t *node)
+{
+    return has_maxmemory(node) ? figure_or(node, "effective_maxmemory", figure(node, "info.maxmemory"))
+                               : room_for_keys(node);
+}
+
+/* Without maxmemory it is the groups that refuse writes, and they refuse large ones well below the limit. */
+static bool is_full_of_keys(const json_t *node)
+{
+    double part = has_refusing_keys(node) ? 0.5 : has_maxmemory(node) ? INFINITY : FULL;
+    return figure_holds(node, "memory_full") || (!evicts_keys(node) && keys_of(node) > part * limit_of_keys(node));
+}
+
+static void look_at_memory_used(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    double limit = limit_of_keys(node);
+    bool full = is_full_of_keys(node), by_maxmemory = has_maxmemory(node) && limit >= figure(node, "info.maxmemory");
+    if (!full && (evicts_keys(node) || !(keys_of(node) > FINDING_NEARLY * limit)))
+        return;
+    json_t *finding =
+        finding_add(exam, full ? FINDING_MEMORY_FULL : FINDING_MEMORY_NEARLY_FULL, id,
+                    "node %u has room for %s of Redis keys (%s%s), holds %s, and evicts nothing: %s writes get OOM%s\n"
+                    "%s, delete keys, or choose a maxmemory-policy.",
+                    id, amount_of_bytes(limit).text, by_maxmemory ? "maxmemory" : "its memory for data",
+                    by_maxmemory ? "" : services_beside_keys(node).text, amount_of_bytes(keys_of(node)).text,
+                    full ? "its" : "at the limit", groups_held_back(exam->nodes, node).text,
+                    by_maxmemory ? "Raise maxmemory" : "Give the node more memory");
+    advise_on_memory((struct advice){exam, finding}, node);
+}
+
+static void look_at_memory_of_others(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    double limit = figure(node, "info.maxmemory");
+    if (figure_at(node, "shards") != NULL) /* the nodes hold different data */
+        return;
+    FOR_EACH (other, limit > 0 ? exam->nodes : NULL) {
+        double others = figure(other, "info.maxmemory");
+        if (!holds_data(other) || !(others == 0 || others > limit))
+            continue;
+        struct advice advice = {
+            exam, finding_add(exam, FINDING_MAXMEMORY_DIFFERS, id,
+                              "maxmemory of node %u is %s, but node %u lets in more, and all hold the same data\n"
+                              "Give all nodes the same maxmemory.",
+                              id, amount_of_bytes(limit).text, figure_id(other, "node"))};
+        remedy_begin(advice, "To use the value of node %u", figure_id(other, "node"));
+        step_set(advice, node, "maxmemory", amount_of_count(others).text);
+        return;
+    }
+}
+
+/* ---- groups that one member limits ---- */
+
+/* A group's limit is the least that a member allows. If all that are up allow more, it comes from one that is down.
+ * Returns the members that are down in that case, and otherwise an empty array. */
+static json_t *down_and_limiting(const json_t *nodes, const json_t *group)
+{
+    json_t *down = json_array();
+    FOR_EACH (id, figure_at(group, "member_ids")) {
+        const json_t *own = group_at(figure_find(nodes, "node", id_in(id)), group);
+        if (node_is_down(nodes, id_in(id))) {
+            json_array_append(down, id);
+        } else if (!(figure(own, "own_bytes_max") > ALIKE * figure(group, "bytes_max"))) {
+            json_array_clear(down);
+            return down;
+        }
+    }
+    return down;
+}
+
+static void add_limit_of_down(const struct exam *exam, const json_t *groups)
+{
+    const json_t *first = json_array_get(groups, 0);
+    bool full = false;
+    FOR_EACH (group, groups)
+        if (!full && is_at_limit(group, FULL))
+            full = true, first = group;
+    json_t *down = down_and_limiting(exam->nodes, first);
+    uint32_t id = id_in(json_array_get(down, 0));
+    struct advice advice = {
+        exam,
+        finding_add(exam, full ? FINDING_MEMORY_FULL : FINDING_MEMORY_NEARLY_FULL, id,
+                    "the memory of node %s still limits %s although that node is down: %s holds %s of at most "
+                    "%s, and writes beyond that get OOM\n"
+                    "Start the node with more memory, replace or remove it, or delete keys.",
+                    tally_ids(down, " or ").text, tally_groups(groups).text, figure_text(first, "name"),
+                    amount_of_bytes(figure(first, "bytes")).text, amount_of_bytes(figure(first, "bytes_max")).text)};
+    remedy_begin(advice, "When you have given %s more memory", tally_nodes(down).text);
+    FOR_EACH (each, down)
+        step_start(advice, id_in(each), NULL);
+    if (json_array_size(down) == 1 && others_can_refill_all(exam, id))
+        remedy_replace(advice, id, "If it is lost");
+    json_decref(down);
+}
+
+static void look_at_limits_of_down(const struct exam *exam)
+{
+    json_t *tally = json_object();
+    FOR_EACH (group, exam->groups) {
+        if (!is_at_limit(group, FINDING_NEARLY))
+            continue;
+        json_t *down = down_and_limiting(exam->nodes, group);
+        if (json_array_size(down) > 0)
+            tally_add(tally, tally_ids(down, " ").text, group);
+        json_decref(down);
+    }
+    TALLY_EACH (ids, groups, tally)
+        add_limit_of_down(exam, groups);
+    json_decref(tally);
+}
+
+static bool is_limited_by_down(const json_t *nodes, const json_t *group)
+{
+    json_t *down = down_and_limiting(nodes, group);
+    bool is = json_array_size(down) > 0 && is_at_limit(group, FINDING_NEARLY);
+    json_decref(down);
+    return is;
+}
+
+/* The member that allows a full group least, unless another finding explains the group. */
+static const json_t *unexplained_limiter(const json_t *nodes, const json_t *group)
+{
+    const json_t *limiter = NULL;
+    bool full = false;
+    FOR_EACH (id, figure_at(group, "member_ids")) {
+        const json_t *node = figure_find(nodes, "node", id_in(id)), *own = group_at(node, group);
+        if (own == NULL)
+            continue;
+        if (is_full_of_keys(node))
+            return NULL;
+        bool limits = figure(own, "own_bytes_max") <= ALIKE * figure(own, "bytes_max");
+        full |= figure_holds(own, "refuses_writes") || (limits && is_at_limit(own, FULL));
+        if (limiter == NULL || figure(own, "own_bytes_max") < figure(group_at(limiter, group), "own_bytes_max"))
+            limiter = node;
+    }
+    return full && !is_limited_by_down(nodes, group) ? limiter : NULL;
+}
+
+/* A cap, a small region of address space, or a cache whose writes are larger than its room to spare. */
+static void look_at_full_groups(const struct exam *exam)
+{
+    json_t *tally = json_object();
+    FOR_EACH (group, exam->groups) {
+        const json_t *limiter = runs_service(group) ? NULL : unexplained_limiter(exam->nodes, group);
+        if (limiter != NULL)
+            tally_add(tally, phrase_of("%u", figure_id(limiter, "node")).text, group);
+    }
+    TALLY_EACH (id, groups, tally) {
+        const json_t *first = json_array_get(groups, 0), *node = unexplained_limiter(exam->nodes, first);
+        struct advice advice = {
+            exam, finding_add(exam, FINDING_MEMORY_FULL, figure_id(node, "node"),
+                              "writes to %s get OOM: %s holds %s, and node %s allows it at most %s\n"
+                              "Give that node more memory, or more address space if it runs under ulimit -v; or "
+                              "delete keys.",
+                              tally_groups(groups).text, figure_text(first, "name"),
+                              amount_of_bytes(figure(first, "bytes")).text, id,
+                              amount_of_bytes(figure(group_at(node, first), "own_bytes_max")).text)};
+        remedy_more_memory(advice, 2 * most_data(exam->nodes), figure_or(node, "service_bytes", 0), NULL);
+    }
+    json_decref(tally);
+}
+
+/* ---- the name service and the broker ---- */
+
+/* What one member tells of such a group. */
+struct service_room {
+    const json_t *node, *group;
+    double bytes; /* without the history, which gives way */
+    double limit;
+    bool by_maxmemory, full;
+};
+
+/* At an older release, the maxmemory with which any member was started is the limit. */
+static struct service_room room_at(const json_t *node, const json_t *own)
+{
+    bool tells = figure_at(own, "limit_bytes") != NULL;
+    double maxmemory = figure_or(tells ? own : node, tells ? "maxmemory" : "settings.maxmemory", INFINITY);
+    struct service_room room = {.node = node,
+                                .group = own,
+                                .bytes = figure(own, "bytes") - figure_or(own, "history_bytes", 0),
+                                .limit = fmin(maxmemory, figure(own, tells ? "limit_bytes" : "bytes_max"))};
+    room.by_maxmemory = maxmemory <= room.limit && isfinite(maxmemory);
+    room.full = figure_holds(own, "refuses_writes") || room.bytes > FULL * room.limit;
+    return room;
+}
+
+static bool is_tight(const struct service_room *room)
+{
+    return room->full || room->bytes > FINDING_NEARLY * room->limit || (room->by_maxmemory && room->limit < TINY_BYTES);
+}
+
+/* NULL at an older release. */
+static const json_t *largest_content(const json_t *group)
+{
+    const json_t *largest = NULL;
+    FOR_EACH (kind, figure_at(group, "contents"))
+        if (largest == NULL || figure(kind, "bytes") > figure(largest, "bytes"))
+            largest = kind;
+    return largest;
+}
+
+static struct phrase contents_of(const json_t *group)
+{
+    struct phrase list = {""};
+    FOR_EACH (kind, figure_at(group, "contents"))
+        if (figure_holds(kind, "count"))
+            phrase_add(&list, "%s%s: %.0f with %s", list.text[0] == '\0' ? " (" : "; ", figure_text(kind, "name"),
+                       figure(kind, "count"), amount_of_bytes(figure(kind, "bytes")).text);
+    phrase_add(&list, "%s", list.text[0] != '\0' ? ")" : "");
+    return list;
+}
+
+static struct phrase how_to_free(const json_t *group)
+{
+    const char *kind = figure_text(largest_content(group), "name"), *client = figure_text(group, "large_queue.client");
+    if (strcmp(figure_text(group, "service"), NAMES_SERVICE) == 0)
+        return phrase_of("%s", strcmp(kind, "leases") == 0 ? "Revoke leases that are not needed (etcdctl lease list)"
+                                                           : "Delete keys through etcd's API (etcdctl del)");
+    if (strcmp(kind, "retained messages") == 0)
+        return phrase_of("Remove retained messages, by publishing an empty retained one to their topics");
+    struct phrase how = phrase_of("End the sessions that are no longer used, by connecting with their client "
+                                  "identifiers and a clean start");
+    if (strcmp(kind, "queued messages") == 0 && client[0] != '\0')
+        phrase_add(&how, "; %s has %s queued. Let the others read, lower --mqtt-queue-max", shell_word(client).text,
+                   amount_of_bytes(figure(group, "large_queue.bytes")).text);
+    return how;
+}
+
+static void remedy_higher_maxmemory(struct advice advice, double limit)
+{
+    struct phrase higher = as_megabytes(fmax(2 * limit, 0x1p24));
+    bool is_an_option = false;
+    FOR_EACH (node, advice.exam->nodes)
+        is_an_option |= figure(node, "settings.maxmemory") == limit;
+    remedy_begin(advice, "If all data must stay, and Redis keys may take as much");
+    FOR_EACH (node, advice.exam->nodes) {
+        if (!holds_data(node) || (is_an_option && figure(node, "settings.maxmemory") != limit))
+            continue;
+        step_restart(advice, node, SETTINGS("maxmemory", higher.text));
+        step_lockstep(advice, "status --wait 10m");
+    }
+}
+
+static void add_full_service(const struct exam *exam, const struct service_room *room)
+{
+    bool is_names = strcmp(figure_text(room->group, "service"), NAMES_SERVICE) == 0;
+    uint32_t id = figure_id(room->node, "node");
+    struct phrase cause = room->by_maxmemory ? phrase_of("the --maxmemory of the start")
+                                             : phrase_of("what the memory of node %u leaves beside its other data", id);
+    struct advice advice = {
+        exam,
+        finding_add(exam, room->full ? FINDING_MEMORY_FULL : FINDING_MEMORY_NEARLY_FULL, id,
+                    "the %s (group %s) has room for %s, which is %s, and holds %s%s: %s%s\n%s, or %s.",
+                    is_names ? "name service" : "MQTT broker", figure_text(room->group, "name"),
+                    amount_of_bytes(room->limit).text, cause.text, amount_of_bytes(figure(room->group, "bytes")).text,
+                    contents_of(room->group).text, room->full ? "" : "at the limit ",
+                    is_names ? "etcd's puts get \"database space exceeded\""
+                             : "new messages and sessions get \"Quota exceeded\"",
+                    how_to_free(room->group).text,
+                    room->by_maxmemory ? "restart with a higher --maxmemory; CONFIG SET does not change this limit"
+                                       : "give the nodes more memory")};
+    if (room->by_maxmemory)
+        remedy_higher_maxmemory(advice, room->limit);
+    else
+        remedy_more_memory(advice, 2 * most_data(exam->nodes), 2 * figure_or(room->node, "service_bytes", room->bytes),
+                           NULL);
+}
+
+/* One finding for the group, as the member with the least room sees it. */
+static void look_at_room_of_service(const struct exam *exam, const json_t *group)
+{
+    struct service_room worst = {.node = NULL};
+    FOR_EACH (node, exam->nodes) {
+        const json_t *own = group_at(node, group);
+        if (!figure_holds(own, "member") || !runs_service(own))
+            continue;
+        const struct service_room room = room_at(node, own);
+        if (is_tight(&room) && (worst.node == NULL || room.limit < worst.limit))
+            worst = room;
+    }
+    if (worst.node != NULL)
+        add_full_service(exam, &worst);
+}
+
+/* ---- suspended members ---- */
+
+static void look_at_suspended(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    const json_t *groups = figure_at(node, "suspended_groups");
+    if (json_array_size(groups) == 0)
+        return;
+    double bytes = figure_or(node, "info.used_memory_dataset", 0);
+    FOR_EACH (group, groups)
+        bytes += figure(group, "bytes");
+    struct advice advice = {
+        exam, finding_add(exam, FINDING_MEMORY_FULL, id,
+                          "node %u has too little memory for its data of at least %s, and has suspended its member "
+                          "of %s\nNothing is lost. Restart the node with more memory, or after deleting data; or move "
+                          "groups to other nodes.",
+                          id, amount_of_bytes(bytes).text, tally_groups(groups).text)};
+    double memory = fmax(bytes / SAFE_SHARE, HOST_MEMORY_ENOUGH);
+    remedy_begin(advice, "If all data must stay, first give its machine or container %s of memory",
+                 amount_of_bytes(memory).text);
+    step_restart(advice, node, SETTINGS("memory-limit", as_megabytes(memory).text));
+}
+
+/* ---- clients ---- */
+
+static void look_at_memory_for_clients(const struct exam *exam, const json_t *node, uint32_t id)
+{
+    double bytes = figure(node, "full_client_memory_bytes");
+    if (!(bytes > 0))
+        return;
+    struct advice advice = {
+        exam, finding_add(exam, FINDING_MEMORY_FULL, id,
+                          "requests and unread replies have filled the %s that node %u keeps for its clients: in the "
+                          "last 30 seconds some requests got OOM\n"
+                          "Find the clients that send much or do not read (tot-mem in CLIENT LIST), or give the node "
+                          "more memory.",
+                          amount_of_bytes(bytes).text, id)};
+    remedy_begin(advice, "If the clients need that much, first give its machine or container %s of memory",
+                 amount_of_bytes(2 * memory_of(node)).text);
+    step_restart(advice, node, SETTINGS("memory-limit", as_megabytes(2 * memory_of(node)).text));
+}
+
+void findings_of_memory(const struct exam *exam)
+{
+    look_at_limits_of_down(exam);
+    FOR_EACH (node, exam->nodes) {
+        look_at_memory_for_clients(exam, node, figure_id(node, "node"));
+        if (!holds_data(node))
+            continue;
+        look_at_suspended(exam, node, figure_id(node, "node"));
+        look_at_memory_limit(exam, node, figure_id(node, "node"));
+        look_at_memory_used(exam, node, figure_id(node, "node"));
+        look_at_memory_of_others(exam, node, figure_id(node, "node"));
+    }
+    look_at_full_groups(exam);
+    FOR_EACH (group, exam->groups)
+        look_at_room_of_service(exam, group);
+}

@@ -1,0 +1,201 @@
+/* What is shown of a cluster (overview.h). */
+#include "tools/watch/overview.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/watch/findings.h"
+#include "tools/watch/shard_rows.h"
+#include "tools/watch/survey.h"
+
+enum { SLOW_MAX = 10, QUEUES_MAX = 20 };
+
+struct pick {
+    const char *name, *path;
+};
+
+/* Adds a row with those of the figures that are there, and returns it. */
+static json_t *add_row(json_t *rows, const json_t *from, const struct pick *picks)
+{
+    json_t *row = json_object();
+    for (; picks->name != NULL; picks++) {
+        const json_t *value = figure_at(from, picks->path);
+        if (json_is_string(value))
+            json_object_set_new(row, picks->name, printable(json_string_value(value), json_string_length(value)));
+        else if (json_is_number(value) && fabs(json_number_value(value)) < 0x1p63)
+            json_object_set_new(row, picks->name, json_integer((json_int_t)json_number_value(value)));
+    }
+    return json_array_append_new(rows, row) == 0 ? row : NULL;
+}
+
+static const char *role_of(const json_t *node)
+{
+    if (!survey_answered(node))
+        return "no answer";
+    return figure_holds(node, "gateway") ? "gateway"
+                                         : figure_text(json_array_get(figure_at(node, "groups"), 0), "role");
+}
+
+static void add_member(json_t *rows, const json_t *node)
+{
+    static const struct pick picks[] = {
+        {"node", "node"},
+        {"address", "address"},
+        {"silent", "silent"},
+        {"version", "version"},
+        {"uptime_ms", "uptime_ms"},
+        {"clients", "info.connected_clients"},
+        {"commands_per_s", "info.instantaneous_ops_per_sec"},
+        {"memory_bytes", "info.used_memory_rss"},
+        {"write_usual_us", "disk.writes.usual_us"},
+        {"write_worst_us", "disk.writes.worst_us"},
+        {"free_bytes", "disk.free_bytes"},
+        {0},
+    };
+    json_t *row = add_row(rows, node, picks);
+    json_object_set_new(row, "role", printable(role_of(node), strlen(role_of(node))));
+    if (!figure_holds(row, "write_worst_us"))
+        json_object_del(row, "write_worst_us");
+}
+
+static const json_t *member_of(const json_t *node, uint32_t group)
+{
+    return figure_holds(node, "gateway") ? NULL : figure_find(figure_at(node, "groups"), "group", group);
+}
+
+/* Who votes, since the others remember a leader that is gone; then who knows a leader, then who has seen most
+ * committed. Terms come last: they begin anew with new members. */
+static bool knows_better(const json_t *member, const json_t *other)
+{
+    if (figure_holds(member, "voter") != figure_holds(other, "voter"))
+        return figure_holds(member, "voter");
+    if (figure_holds(member, "leader") != figure_holds(other, "leader"))
+        return figure_holds(member, "leader");
+    const char *by = figure(member, "commit") != figure(other, "commit") ? "commit" : "term";
+    return figure(member, by) > figure(other, by);
+}
+
+static void add_group(json_t *rows, const json_t *nodes, const json_t *best)
+{
+    static const struct pick picks[] = {
+        {"group", "group"}, {"name", "name"},       {"protocol", "protocol"}, {"leader", "leader"}, {"term", "term"},
+        {"keys", "items"},  {"members", "members"}, {"commit", "commit"},     {"bytes", "bytes"},   {0},
+    };
+    char voting[CLUSTER_NODES_MAX * 12] = "";
+    size_t length = 0;
+    FOR_EACH (node, nodes) {
+        const json_t *member = member_of(node, figure_id(best, "group"));
+        if (member != NULL && knows_better(member, best))
+            best = member;
+        if (figure_holds(member, "voter"))
+            length += (size_t)snprintf(voting + length, sizeof voting - length, "%s%u", length > 0 ? "," : "",
+                                       figure_id(node, "node"));
+    }
+    json_t *row = add_row(rows, best, picks);
+    json_object_set_new(row, "voting", json_string(voting));
+    const json_t *leader = figure_find(nodes, "node", figure_id(best, "leader"));
+    bool only_remembered = !figure_holds(best, "voter") && leader != NULL && !survey_answered(leader);
+    if (!figure_holds(best, "leader") || only_remembered || figure(best, "ordered") == 0)
+        json_object_del(row, "leader");
+}
+
+static void add_link(json_t *rows, const json_t *node, const json_t *peer)
+{
+    static const struct pick picks[] = {
+        {"to", "node"}, {"usual_us", "round_trips.usual_us"}, {"worst_us", "round_trips.worst_us"}, {0}};
+    json_t *row = add_row(rows, peer, picks);
+    json_object_set_new(row, "from", json_integer(figure_id(node, "node")));
+    json_object_set_new(row, "fault", json_string(link_fault(node, peer).text));
+    if (!figure_holds(peer, "connected") || !figure_holds(peer, "round_trips.count")) {
+        json_object_del(row, "usual_us");
+        json_object_del(row, "worst_us");
+    }
+}
+
+static void add_doubt(json_t *rows, const json_t *node, const json_t *group, double count, const char *what)
+{
+    if (!(count > 0 && count < 0x1p63))
+        return;
+    json_t *row = add_row(rows, group, (const struct pick[]){{"group", "name"}, {0}});
+    json_object_set_new(row, "node", json_integer(figure_id(node, "node")));
+    json_object_set_new(row, "count", json_integer((json_int_t)count));
+    json_object_set_new(row, "what", json_string(what));
+}
+
+static void add_doubts(json_t *rows, const json_t *node)
+{
+    add_doubt(rows, node, NULL, figure(node, "counters.indeterminate"), "answered INDETERMINATE since its start");
+    FOR_EACH (group, figure_at(node, "groups")) {
+        add_doubt(rows, node, group, figure(group, "doubts"), "last write unreadable; the others are asked for it");
+        add_doubt(rows, node, group, figure(group, "pending_updates"), "writes not yet answered");
+        add_doubt(rows, node, group, figure(group, "last") - figure(group, "commit"), "in the log, not yet committed");
+    }
+}
+
+/* The latest first. */
+static void add_slow(json_t *rows, json_t *command)
+{
+    size_t place = 0;
+    while (figure(json_array_get(rows, place), "time_s") >= figure(command, "time_s"))
+        place++;
+    json_array_insert(rows, place, command);
+    json_array_remove(rows, SLOW_MAX);
+}
+
+/* The queue whose messages have waited longest comes first, then the one with more dead letters. */
+static bool is_more_urgent(const json_t *queue, const json_t *other)
+{
+    const char *by = figure(queue, "age") != figure(other, "age") ? "age" : "dead";
+    if (figure(queue, by) != figure(other, by))
+        return figure(queue, by) > figure(other, by);
+    return strcmp(figure_text(queue, "key"), figure_text(other, "key")) < 0;
+}
+
+/* Several nodes have a copy of each queue. The first that lists it is believed. */
+static json_t *queue_rows_of(const json_t *nodes)
+{
+    json_t *rows = json_array(), *seen = json_object();
+    FOR_EACH (node, nodes) {
+        FOR_EACH (queue, figure_at(node, "queues")) {
+            struct phrase name = phrase_of("%u %s", figure_id(queue, "db"), figure_text(queue, "key"));
+            if (json_object_get(seen, name.text) != NULL)
+                continue;
+            json_object_set_new_nocheck(seen, name.text, json_true());
+            size_t place = json_array_size(rows);
+            while (place > 0 && is_more_urgent(queue, json_array_get(rows, place - 1)))
+                place--;
+            json_array_insert(rows, place, queue);
+            json_array_remove(rows, QUEUES_MAX);
+        }
+    }
+    json_decref(seen);
+    return rows;
+}
+
+json_t *overview_of(const json_t *nodes)
+{
+    json_t *members = json_array(), *groups = json_array(), *links = json_array();
+    json_t *doubts = json_array(), *slow = json_array();
+    const char *cluster = "";
+    FOR_EACH (node, nodes) {
+        if (survey_answered(node))
+            cluster = figure_text(node, "cluster");
+        add_member(members, node);
+        add_doubts(doubts, node);
+        FOR_EACH (command, figure_at(node, "slow"))
+            add_slow(slow, command);
+        if (figure_holds(node, "gateway"))
+            continue;
+        FOR_EACH (group, figure_at(node, "groups"))
+            if (figure_find(groups, "group", figure_id(group, "group")) == NULL)
+                add_group(groups, nodes, group);
+        FOR_EACH (peer, figure_at(node, "peers"))
+            if (!figure_holds(peer, "gateway"))
+                add_link(links, node, peer);
+    }
+    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "cluster",
+                     printable(cluster, strlen(cluster)), "findings", findings_of(nodes), "members", members, "groups",
+                     groups, "links", links, "doubts", doubts, "slow", slow, "shards", shard_rows_of(nodes), "balancer",
+                     shard_balancer_of(nodes), "queues", queue_rows_of(nodes));
+}
