@@ -5,8 +5,8 @@
 
 const struct paxos_accessors PAXOS_ACCESSORS = {
     .promised = paxos_promised,
-    .role = paxos_role,
-    .recovering = paxos_recovering,
+    .role = consensus_role,
+    .recovering = consensus_recovering,
     .commit_slot = paxos_commit_slot,
     .first_slot = paxos_first_slot,
     .top_slot = paxos_top_slot,
@@ -156,7 +156,7 @@ void paxos_state_facts(const struct paxos_accessors *look, const struct explore_
         return;
     }
     struct paxos_ballot ballot = look->promised(view->self);
-    bool leads = view->up && look->role(view->self) == PAXOS_LEADER;
+    bool leads = view->up && look->role(view->self) == CONSENSUS_LEADER;
     bool elected = leads && !paxos_ballot_same(told->led, ballot);
     if (elected) {
         told->led = ballot;

@@ -32,7 +32,7 @@ extern const struct fact_kind paxos_kinds[], synod_kinds[];
 /* How to look into a member: by those of paxos.h, and in tests by others. */
 struct paxos_accessors {
     struct paxos_ballot (*promised)(const void *paxos);
-    enum paxos_role (*role)(const void *paxos);
+    enum consensus_role (*role)(const void *paxos);
     bool (*recovering)(const void *paxos);
     uint64_t (*commit_slot)(const void *paxos);
     uint64_t (*first_slot)(const void *paxos);

@@ -17,7 +17,7 @@ enum { SLOTS = 8, MEMBERS = 3 };
 /* A member as the checker sees it. */
 struct fake {
     struct paxos_ballot promised;
-    enum paxos_role role;
+    enum consensus_role role;
     bool recovering;
     uint64_t commit, first, top;
     struct paxos_accepted_slot slots[SLOTS]; /* position 0: a hole */
@@ -28,7 +28,7 @@ static struct paxos_ballot promised(const void *self)
     return ((const struct fake *)self)->promised;
 }
 
-static enum paxos_role role(const void *self)
+static enum consensus_role role(const void *self)
 {
     return ((const struct fake *)self)->role;
 }
@@ -162,13 +162,13 @@ static void what_paxos_does_is_accepted(void **state)
 {
     struct stage *stage = *state;
     choose_first(stage);
-    stage->members[0].role = PAXOS_LEADER;
+    stage->members[0].role = CONSENSUS_LEADER;
     assert_null(turn(stage, 0));
     /* A later ballot proposes the same, and goes on with another slot; the old leader follows. */
-    stage->members[0].role = PAXOS_FOLLOWER;
+    stage->members[0].role = CONSENSUS_FOLLOWER;
     accept(stage, 1, 1, two, 10, 2);
     accept(stage, 2, 1, two, 10, 1);
-    stage->members[1].role = PAXOS_LEADER;
+    stage->members[1].role = CONSENSUS_LEADER;
     accept(stage, 1, 2, two, 20, 3);
     accept(stage, 2, 2, two, 20, 2);
     assert_null(stored(stage, 1, 3));
@@ -271,7 +271,7 @@ static void two_leaders_of_one_ballot(void **state)
 {
     struct stage *stage = *state;
     stage->members[0].promised = stage->members[1].promised = one;
-    stage->members[0].role = stage->members[1].role = PAXOS_LEADER;
+    stage->members[0].role = stage->members[1].role = CONSENSUS_LEADER;
     assert_null(turn(stage, 0));
     assert_tag(turn(stage, 1), "PAX-5");
 }
@@ -280,7 +280,7 @@ static void a_ballot_of_a_former_life(void **state)
 {
     struct stage *stage = *state;
     stage->members[0].promised = one;
-    stage->members[0].role = PAXOS_LEADER;
+    stage->members[0].role = CONSENSUS_LEADER;
     assert_null(turn(stage, 0));
     assert_tag(start(stage, 0, START_RESTARTED), "PAX-5");
 }
@@ -346,7 +346,7 @@ static void a_leader_lacks_what_was_chosen(void **state)
     struct stage *stage = *state;
     choose_first(stage);
     stage->members[2].promised = three;
-    stage->members[2].role = PAXOS_LEADER;
+    stage->members[2].role = CONSENSUS_LEADER;
     assert_tag(turn(stage, 2), "PAX-3");
 }
 

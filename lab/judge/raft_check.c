@@ -14,12 +14,12 @@
 
 const struct raft_accessors RAFT_ACCESSORS = {
     .term = raft_term,
-    .role = raft_role,
+    .role = consensus_role,
     .voted_for = raft_voted_for,
     .commit_index = raft_commit_index,
     .first_index = raft_first_index,
     .last_index = raft_last_index,
-    .recovering = raft_recovering,
+    .recovering = consensus_recovering,
     .entry_at = raft_entry_at,
 };
 
@@ -142,7 +142,7 @@ void raft_state_facts(const struct raft_accessors *look, const struct explore_vi
         told->position = end.position;
     told->stored = view->stored;
     told->commit = view->up ? look->commit_index(view->self) : 0;
-    told->led = view->up && look->role(view->self) == RAFT_LEADER ? look->term(view->self) : 0;
+    told->led = view->up && look->role(view->self) == CONSENSUS_LEADER ? look->term(view->self) : 0;
     out->unchanged = told->position == before->position && told->stored == before->stored &&
                      told->commit == before->commit && told->led == before->led;
     if (out->unchanged)

@@ -30,7 +30,7 @@ extern const struct fact_kind raft_kinds[];
 /* How to look into a member: by those of raft.h, and in tests by others. */
 struct raft_accessors {
     uint64_t (*term)(const void *raft);
-    enum raft_role (*role)(const void *raft);
+    enum consensus_role (*role)(const void *raft);
     uint32_t (*voted_for)(const void *raft); /* node id, 0: nobody yet in this term */
     uint64_t (*commit_index)(const void *raft);
     uint64_t (*first_index)(const void *raft);

@@ -25,7 +25,7 @@ struct entry {
 
 struct fake {
     uint64_t term, commit, written;
-    enum raft_role role;
+    enum consensus_role role;
     uint32_t voted_for;
     bool recovering;
     uint64_t base; /* index */
@@ -37,7 +37,7 @@ static uint64_t fake_term(const void *raft)
 {
     return ((const struct fake *)raft)->term;
 }
-static enum raft_role fake_role(const void *raft)
+static enum consensus_role fake_role(const void *raft)
 {
     return ((const struct fake *)raft)->role;
 }
@@ -158,7 +158,7 @@ static void lead(uint32_t place, uint64_t term)
 {
     members[place].term = term;
     members[place].voted_for = place + 1;
-    members[place].role = RAFT_LEADER;
+    members[place].role = CONSENSUS_LEADER;
 }
 
 static void follow(uint32_t place, uint64_t term)
@@ -166,7 +166,7 @@ static void follow(uint32_t place, uint64_t term)
     if (members[place].term != term)
         members[place].voted_for = 0;
     members[place].term = term;
-    members[place].role = RAFT_FOLLOWER;
+    members[place].role = CONSENSUS_FOLLOWER;
 }
 
 static void commit(uint32_t place, uint64_t index)
@@ -373,14 +373,15 @@ static void state_machine_safety_of_commands(void **state)
 static void within_a_life_a_member_checks_itself(void **state)
 {
     (void)state;
-#define OWN(...) raft_protocol.check(&(struct raft){.started = true, __VA_ARGS__})
+#define OWN(...) raft_protocol.check(&(struct raft){.common.started = true, __VA_ARGS__})
     assert_holds(OWN(.term = 1));
     assert_breaks(OWN(.shadow = {.term = 1}), "RAFT-6 the term fell");
     assert_breaks(OWN(.voted_for = 3, .shadow = {.voted_for = 1}), "RAFT-6 a second vote");
     assert_breaks(OWN(.shadow = {.commit = 1}), "RAFT-7 the commit index fell");
     assert_breaks(OWN(.shadow = {.applied = 1}), "RAFT-7 the applied index fell");
     assert_breaks(OWN(.applied = 1), "RAFT-7 applied is ahead");
-    assert_breaks(OWN(.role = RAFT_LEADER, .shadow = {.role = RAFT_LEADER, .last_index = 1}), "RAFT-2");
+    assert_breaks(OWN(.common.role = CONSENSUS_LEADER, .shadow = {.role = CONSENSUS_LEADER, .last_index = 1}),
+                  "RAFT-2");
 }
 
 static const struct raft_vote_ack granted = {.term = 4, .asked = 4, .granted = 1};

@@ -14,10 +14,10 @@
 /* Entry i has index i and lies at position 10 i; all are of one term. */
 struct fake {
     uint64_t term, entry_term, commit, first, last;
-    enum raft_role role;
+    enum consensus_role role;
 };
 
-static enum raft_role role(const void *raft)
+static enum consensus_role role(const void *raft)
 {
     return ((const struct fake *)raft)->role;
 }
@@ -78,8 +78,8 @@ static int begin(void **state)
     run = facts_run_create(heap, &property, 3);
     watch = facts_run_begin(run);
     for (uint32_t i = 0; i < 3; i++)
-        members[i] = (struct fake){.term = 1, .entry_term = 1, .first = 1, .last = 3, .role = RAFT_FOLLOWER};
-    members[0].role = RAFT_LEADER;
+        members[i] = (struct fake){.term = 1, .entry_term = 1, .first = 1, .last = 3, .role = CONSENSUS_FOLLOWER};
+    members[0].role = CONSENSUS_LEADER;
     return 0;
 }
 

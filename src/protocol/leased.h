@@ -9,9 +9,8 @@
  * `core` is NULL. */
 static inline int64_t leased_until_ns(const struct protocol *protocol, const void *core)
 {
-    if (core != NULL && protocol == &raft_protocol)
-        return raft_leased_until_ns(core);
-    return core != NULL && protocol == &paxos_protocol ? paxos_leased_until_ns(core) : 0;
+    bool has_leases = protocol == &raft_protocol || protocol == &paxos_protocol;
+    return core != NULL && has_leases ? consensus_leased_until_ns(core) : 0;
 }
 
 #endif

@@ -1,5 +1,4 @@
 /* Multi-Paxos: tables, sizes, creation and the dispatch of events (paxos.h tells what the other files hold). */
-#include "contract/command.h"
 #include "protocol/consensus/paxos/paxos_internal.h"
 #include "protocol/detect/silence.h"
 
@@ -18,7 +17,7 @@ FIELDS(leader_count, LEADER_COUNT_FIELDS)
 FIELDS(leader_count_ack, LEADER_COUNT_ACK_FIELDS)
 FIELDS(leader_lease, LEADER_LEASE_FIELDS)
 FIELDS(paxos_install, PAXOS_INSTALL_FIELDS)
-FIELDS(paxos_recover, PAXOS_RECOVER_FIELDS)
+FIELDS(leader_recover, LEADER_RECOVER_FIELDS)
 FIELDS(paxos_recover_ack, PAXOS_RECOVER_ACK_FIELDS)
 FIELDS(paxos_entry, PAXOS_ENTRY_FIELDS)
 FIELDS(paxos_state, PAXOS_STATE_FIELDS)
@@ -39,7 +38,7 @@ static const struct message_type message_types[] = {
     [PAXOS_COUNT] = MESSAGE_TYPE("COUNT", leader_count, leader_count_fields),
     [PAXOS_COUNT_ACK] = MESSAGE_TYPE("COUNT_ACK", leader_count_ack, leader_count_ack_fields),
     [PAXOS_INSTALL] = MESSAGE_TYPE("INSTALL", paxos_install, paxos_install_fields),
-    [PAXOS_RECOVER] = MESSAGE_TYPE("RECOVER", paxos_recover, paxos_recover_fields),
+    [PAXOS_RECOVER] = MESSAGE_TYPE("RECOVER", leader_recover, leader_recover_fields),
     [PAXOS_RECOVER_ACK] = MESSAGE_TYPE("RECOVER_ACK", paxos_recover_ack, paxos_recover_ack_fields),
     [PAXOS_LEASE] = MESSAGE_TYPE_SINCE(LEVEL_LEASES, "LEASE", leader_lease, leader_lease_fields),
     [PAXOS_LEASE_ACK] = MESSAGE_TYPE_SINCE(LEVEL_LEASES, "LEASE_ACK", leader_lease, leader_lease_fields),
@@ -60,56 +59,39 @@ const struct message_type paxos_part_type = MESSAGE_TYPE("PART", paxos_part, pax
 uint64_t paxos_store(struct paxos *self, const struct event *event, uint16_t type, const void *body,
                     struct effects *out)
 {
-    uint64_t position = effect_store(out, &paxos_records, PAXOS_SLOT, type, body);
-    own_disk_write(&self->disk, position, event->now_ns);
+    uint64_t position = effect_store(out, &paxos_records, CONSENSUS_SLOT, type, body);
+    own_disk_write(&self->common.disk, position, event->now_ns);
     return position;
-}
-
-uint8_t paxos_flags(const struct paxos *self)
-{
-    return (uint8_t)((self->recovering ? PAXOS_RECOVERING : 0) |
-                     (lease_is_owed(&self->lease, self->now_ns) ? PAXOS_OWES_LEASE : 0));
 }
 
 static void state_store(struct paxos *self, const struct event *event, uint8_t flags, struct effects *out)
 {
     const struct paxos_state record = {
-        .sequence = ++self->state_sequence,
+        .sequence = ++self->common.state_sequence,
         .round = self->promised.round,
         .node = self->promised.node,
-        .flags = (uint8_t)(flags | paxos_flags(self)),
+        .flags = (uint8_t)(flags | consensus_flags(&self->common)),
     };
-    self->state_position = paxos_store(self, event, PAXOS_STATE, &record, out);
-    self->state_dirty = false;
+    self->common.state_position = paxos_store(self, event, PAXOS_STATE, &record, out);
+    self->common.state_dirty = false;
 }
 
 void paxos_store_loss(struct paxos *self, const struct event *event, struct effects *out)
 {
-    /* Beyond the sequence of any record that is lost now, should a disk ever find it again. */
-    self->state_sequence += UINT64_C(1) << 32;
-    state_store(self, event, PAXOS_AFTER_LOSS, out);
+    consensus_forget(&self->common);
+    state_store(self, event, CONSENSUS_AFTER_LOSS, out);
 }
 
 uint64_t paxos_state_after(struct paxos *self, const struct event *event, struct effects *out)
 {
-    if (self->state_dirty)
+    if (self->common.state_dirty)
         state_store(self, event, 0, out);
-    return own_disk_after(&self->disk, self->state_position);
-}
-
-void paxos_reject(struct effects *out, const char *why, uint32_t node)
-{
-    effect_note(out, why, node);
+    return own_disk_after(&self->common.disk, self->common.state_position);
 }
 
 bool paxos_entry_sound(const struct paxos_entry *entry)
 {
-    struct bundle bundle;
-    if (entry->slot == 0 || entry->count == 0 || entry->slot == UINT64_MAX)
-        return false;
-    if (!bundle_open(entry->bundle, &bundle))
-        return false;
-    return entry->bundle.size == 0 ? entry->count == 1 : bundle.count == entry->count;
+    return entry->slot != 0 && entry->slot != UINT64_MAX && consensus_bundle_sound(entry->bundle, entry->count);
 }
 
 struct paxos_cell *paxos_take_entry(struct paxos *self, const struct event *event, const struct paxos_entry *entry,
@@ -140,64 +122,45 @@ struct paxos_cell *paxos_take_entry(struct paxos *self, const struct event *even
 
 static void on_stored(struct paxos *self, const struct event *event, struct effects *out)
 {
-    if (!own_disk_stored(&self->disk, &event->stored, event->now_ns))
+    if (!own_disk_stored(&self->common.disk, &event->stored, event->now_ns))
         return;
-    if (self->role == PAXOS_LEADER)
+    if (self->common.role == CONSENSUS_LEADER)
         paxos_lead_stored(self);
     else
         paxos_candidate_stored(self, event, out);
 }
 
-static void on_rested(struct paxos *self, const struct event *event)
-{
-    if (self->role == PAXOS_LEADER) {
-        peers_expect(&self->peers, event->now_ns + event->late_ns, self->spec->tuning.election_timeout_ns);
-        lease_rested(&self->lease, &self->peers, event->now_ns);
-    } else if (self->leader == event->peer.node) {
-        self->heard_ns = event->now_ns;
-        election_timer_led(&self->timer, event->now_ns);
-    }
-}
-
 static void on_peer(struct paxos *self, const struct event *event, struct effects *out)
 {
-    if (event->peer.state == PEER_RESTED) {
-        on_rested(self, event);
-        return;
-    }
-    struct peer *peer = peers_find(&self->peers, event->peer.node);
-    if (peer == NULL || peer->node == self->peers.self_node)
+    struct peer *peer = consensus_on_peer(&self->common, event);
+    if (peer == NULL)
         return;
     if (event->peer.state == PEER_ANEW) {
         paxos_peer_anew(self, peer);
-        return;
-    }
-    if (event->peer.state == PEER_CONNECTED)
-        peer->incarnation_open = true;
-    if (self->role == PAXOS_LEADER && peer->pace == PACE_STREAM) {
+    } else if (self->common.role == CONSENSUS_LEADER && peer->pace == PACE_STREAM) {
         /* What was on the way is lost, or may be. */
         paxos_stream_from(self, peer, peer->match);
-    } else if (self->role == PAXOS_LEADER && event->peer.state == PEER_CONNECTED) {
-        peer->paused = false;
+    } else if (event->peer.state == PEER_LOST && peer->node == self->common.leader) {
+        paxos_set_leader(self, event, 0, out);
+        consensus_leader_lost(&self->common, event->now_ns, out);
     }
-    if (event->peer.state == PEER_LOST)
-        paxos_peer_lost(self, event, peer->node, out);
 }
 
 static void on_timeout(struct paxos *self, const struct event *event, struct effects *out)
 {
-    if (event->timeout.slot != PAXOS_SLOT)
+    if (event->timeout.slot != CONSENSUS_SLOT)
         return;
-    if (event->timeout.name == PAXOS_TIMER_ELECTION)
+    if (event->timeout.name == CONSENSUS_TIMER_ELECTION)
         paxos_election_timeout(self, event, out);
-    else if (event->timeout.name == PAXOS_TIMER_HEARTBEAT)
+    else if (event->timeout.name == CONSENSUS_TIMER_HEARTBEAT)
         paxos_heartbeat(self, event, out);
-    else if (event->timeout.name == PAXOS_TIMER_READ)
-        paxos_read_timeout(self, event, out);
+    else if (event->timeout.name == CONSENSUS_TIMER_READ && self->common.role != CONSENSUS_LEADER)
+        reads_timeout(&self->common.reads, self->common.leader, event, out);
 }
 
 typedef void handler(struct paxos *self, const struct event *event, struct effects *out);
 
+/* The messages that are missing here mean the same in Raft and Paxos. */
 static handler *const handlers[PAXOS_MESSAGE_COUNT] = {
     [PAXOS_PREPARE] = paxos_on_prepare,
     [PAXOS_PROMISE] = paxos_on_promise,
@@ -205,35 +168,24 @@ static handler *const handlers[PAXOS_MESSAGE_COUNT] = {
     [PAXOS_ACCEPTED] = paxos_on_accepted,
     [PAXOS_NACK] = paxos_on_nack,
     [PAXOS_BEAT_ACK] = paxos_on_beat_ack,
-    [PAXOS_FORWARD] = paxos_on_leader_message,
-    [PAXOS_REFUSE] = paxos_on_leader_message,
-    [PAXOS_READ] = paxos_on_leader_message,
-    [PAXOS_READ_ACK] = paxos_on_leader_message,
-    [PAXOS_COUNT] = paxos_on_leader_message,
-    [PAXOS_COUNT_ACK] = paxos_on_leader_message,
     [PAXOS_INSTALL] = paxos_on_install,
     [PAXOS_RECOVER] = paxos_on_recover,
     [PAXOS_RECOVER_ACK] = paxos_on_recover_ack,
     [PAXOS_LEASE] = paxos_on_lease,
-    [PAXOS_LEASE_ACK] = paxos_on_lease_ack,
-    [PAXOS_INSIST] = paxos_on_leader_message,
 };
 
 static void on_message(struct paxos *self, const struct event *event, struct effects *out)
 {
-    const struct event_message *message = &event->message;
-    struct peer *peer = peers_find(&self->peers, message->from.node);
-    if (peer == NULL || peer->node == self->peers.self_node || message->slot != PAXOS_SLOT ||
-        message->type >= PAXOS_MESSAGE_COUNT) {
-        paxos_reject(out, "rejected: not from a member, or of no known type", message->from.node);
-        return;
-    }
-    enum peer_life life = peers_life(peer, message->incarnation);
+    struct peer *peer;
+    enum peer_life life = consensus_sender(&self->common, event, &peer, out);
     if (life == PEER_FORMER)
         return;
     if (life == PEER_RESTARTED)
         paxos_peer_restarted(self, peer);
-    handlers[message->type](self, event, out);
+    if (handlers[event->message.type] != NULL)
+        handlers[event->message.type](self, event, out);
+    else
+        consensus_on_leader_message(&self->common, event, out);
 }
 
 /* Everything of this turn is in. The followers come first, so that their disks work while this member's service does
@@ -241,7 +193,7 @@ static void on_message(struct paxos *self, const struct event *event, struct eff
 static void on_turn(struct paxos *self, const struct event *event, struct effects *out)
 {
     paxos_candidate_turn(self, event, out);
-    if (self->role == PAXOS_LEADER)
+    if (self->common.role == CONSENSUS_LEADER)
         paxos_lead_turn(self, event, out);
     else
         paxos_accept_turn(self, event, out);
@@ -253,18 +205,13 @@ static void on_turn(struct paxos *self, const struct event *event, struct effect
 static void step(void *member, const struct event *event, struct effects *out)
 {
     struct paxos *self = member;
-    if (peers_detect(&self->peers, event, out))
+    if (!consensus_begin_step(&self->common, event, out))
         return;
-    self->now_ns = event->now_ns;
-    self->timer.late_ns = event->late_ns;
-    if (refill_step(&self->refill, event))
-        paxos_doubt_no_more(self, "a member is missing: the last write counts as torn", out);
     switch (event->kind) {
     case EVENT_RESTORE:
         paxos_restore(self, event);
         return;
     case EVENT_START:
-        lease_start(&self->lease, event);
         paxos_start(self, event, out);
         break;
     case EVENT_STORED:
@@ -291,19 +238,14 @@ static void step(void *member, const struct event *event, struct effects *out)
         on_turn(self, event, out);
         break;
     }
-    if (self->state_dirty)
+    if (self->common.state_dirty)
         state_store(self, event, 0, out);
 }
 
-/* Memory comes as a few blocks whose sizes follow from the specification. The heap's own header, its classes' runs
- * and the rounding of each block are covered by an eighth and a fixed sum. */
 static size_t heap_bytes(const struct group_spec *spec)
 {
-    size_t cells = paxos_window_capacity(spec->tuning.log_entries_max);
-    size_t bytes = sizeof(struct paxos) + cells * sizeof(struct paxos_cell);
-    bytes += peers_bytes(spec) + spec->member_count * sizeof(uint64_t);
-    bytes += bytes / 8 + ((size_t)128 << 10);
-    return bytes > HEAP_REGION_SIZE_MIN ? bytes : HEAP_REGION_SIZE_MIN;
+    size_t window_bytes = paxos_window_capacity(spec->tuning.log_entries_max) * sizeof(struct paxos_cell);
+    return consensus_heap_bytes(spec, sizeof(struct paxos) + window_bytes + spec->member_count * sizeof(uint64_t));
 }
 
 /* The longest steps: an ACCEPT of a new leader (a record each, the promise, all waiting reads handed back, peers that
@@ -315,11 +257,9 @@ static uint32_t effects_max(const struct group_spec *spec)
            (PACING_SENDS_MAX + 6) * spec->member_count + DETECTOR_EFFECTS_MAX;
 }
 
-/* An effect's head is never longer than its struct, aligned; besides there are lists of receivers. */
 static size_t scratch_max(const struct group_spec *spec)
 {
-    return effects_max(spec) * (sizeof(struct paxos_promise) + 32) +
-           (size_t)(PACING_SENDS_MAX + 4) * (spec->member_count * sizeof(uint32_t) + 8) + 1024 + DETECTOR_SCRATCH_MAX;
+    return consensus_scratch_max(spec, effects_max(spec), sizeof(struct paxos_promise));
 }
 
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
@@ -330,18 +270,11 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     struct paxos_cell *ring = heap_alloc(heap, capacity * sizeof *ring);
     invariant(self != NULL && ring != NULL, "heap_size covers what a member takes");
     paxos_window_init(&self->window, ring, capacity);
-    random_seed(&self->random, seed);
-    self->spec = spec;
-    peers_create(&self->peers, heap, spec, seed);
-    if (paxos_ablated(self, PAXOS_ABLATION_QUORUM_SMALL) && self->peers.majority > 1)
-        self->peers.majority--;
+    consensus_create(&self->common, heap, spec, seed, &paxos_order, &self->promised.round);
+    if (paxos_ablated(self, PAXOS_ABLATION_QUORUM_SMALL) && self->common.peers.majority > 1)
+        self->common.peers.majority--;
     self->reported = heap_alloc_zero(heap, spec->member_count * sizeof *self->reported);
     invariant(self->reported != NULL, "heap_size covers what a member takes");
-    election_timer_create(&self->timer, &self->random, spec->tuning.election_timeout_ns, PAXOS_SLOT,
-                          PAXOS_TIMER_ELECTION);
-    self->refill.peers = &self->peers;
-    self->peers.thrift = (struct thrift){.disk = &self->disk, .period_ns = spec->tuning.thrift_ns};
-    paxos_request_create(self);
     return self;
 }
 
@@ -357,36 +290,22 @@ static uint64_t index_of(const struct paxos *self, uint64_t slot)
 static void status(const void *member, struct member_status *out)
 {
     const struct paxos *self = member;
-    *out = (struct member_status){
-        .role = paxos_refills(self) ? "recovering" : paxos_role_name(self->role),
-        .term = self->promised.round,
-        .orderer = self->leader,
-        .commit_index = self->commit_index,
-        .applied_index = self->applied_index,
-        .time_ns = self->applied_time_ns,
-        .last_index = index_of(self, self->window.top > self->commit ? self->window.top : self->commit),
-        .voter = !self->recovering,
-        .doubts = self->refill.doubts,
-    };
+    *out = consensus_status(&self->common);
+    out->commit_index = self->commit_index;
+    out->applied_index = self->applied_index;
+    out->last_index = index_of(self, self->window.top > self->commit ? self->window.top : self->commit);
+    out->time_ns = self->applied_time_ns;
 }
 
 static bool progress(const void *member, uint32_t place, struct member_progress *out)
 {
     const struct paxos *self = member;
-    if ((self->role != PAXOS_LEADER && !paxos_refills(self)) || place + 1 >= self->peers.count)
+    if (!consensus_progress(self, place, out))
         return false;
-    const struct peer *peer = &self->peers.list[place + (place >= self->peers.self_place)];
-    *out = (struct member_progress){peer->node, paxos_refills(self) ? 0 : index_of(self, peer->match),
-                                    peer->suspected ? 1 : 0, paxos_refills(self) && !peer->recover_answered};
+    if (!consensus_refills(&self->common))
+        out->stored_index = index_of(self, out->stored_index);
     return true;
 }
-
-_Static_assert((int)PAXOS_TIMER_READ < THRIFT_TIMER, "the timers have different numbers");
-static const struct timer_kind timers[] = {{"election", PAXOS_TIMER_ELECTION, false},
-                                           {"heartbeat", PAXOS_TIMER_HEARTBEAT, false},
-                                           {"read", PAXOS_TIMER_READ, false},
-                                           {"thrift", THRIFT_TIMER, false},
-                                           {0}};
 
 static const char *const ablations[] = {
     "promise-not-stored", "accept-not-stored", "choose-own-value", "choose-first-seen", "accept-lower-ballot",
@@ -408,7 +327,7 @@ const struct protocol paxos_protocol = {
     .maturity = MATURITY_PRODUCTION,
     .messages = {message_types, PAXOS_MESSAGE_COUNT},
     .records = {record_types, PAXOS_RECORD_COUNT},
-    .timers = timers,
+    .timers = consensus_timers,
     .parts = {[DETECTOR_SLOT] = &silence_detector.part},
     .ablations = ablations,
     .settings = lease_settings,

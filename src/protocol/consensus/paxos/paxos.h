@@ -14,8 +14,7 @@
  * acceptor), paxos_lead.c and paxos_progress.c (phase 2: the leader), paxos_accept.c (phase 2: the acceptor and
  * learner), paxos_request.c (what clients ask for), paxos_snapshot.c (delivery, checkpoints, adoption), paxos_recover.c
  * (members that forgot), paxos_check.c (invariants), paxos_print.c, paxos_look.c, paxos_canonical.c. Shared with Raft:
- * peers.h (who counts), pacing.h (what each is sent), reads.h, lease.h, intake.h (updates, forwarding),
- * election_timer.h, own_disk.h, quorum.h.
+ * consensus_internal.h, and the modules that it includes.
  *
  * Deviations, each explained where it is made: a value that a new leader proposes anew is not written again, a RENEW
  * record says that it was accepted in the new ballot; reports of phase 1 come in pieces that the candidate asks for;
@@ -29,6 +28,7 @@
 
 #include "contract/message.h"
 #include "contract/protocol.h"
+#include "protocol/consensus/shared/consensus.h"
 #include "protocol/consensus/shared/paxos_rules.h"
 
 extern const struct protocol paxos_protocol;
@@ -101,9 +101,6 @@ MESSAGE_STRUCT(paxos_beat_ack, PAXOS_BEAT_ACK_FIELDS)
         FIELD(S, U64, last)
 MESSAGE_STRUCT(paxos_install, PAXOS_INSTALL_FIELDS)
 
-#define PAXOS_RECOVER_FIELDS(FIELD, S) FIELD(S, INCARNATION, nonce)
-MESSAGE_STRUCT(paxos_recover, PAXOS_RECOVER_FIELDS)
-
 /* The ballot that the answerer promised; leads: it leads that ballot, and `last` is its last slot now. */
 #define PAXOS_RECOVER_ACK_FIELDS(FIELD, S)                                                                             \
     FIELD(S, INCARNATION, nonce) FIELD(S, U64, round) FIELD(S, NODE, node) FIELD(S, U64, last) FIELD(S, U8, leads)
@@ -125,16 +122,11 @@ enum paxos_record {
         FIELD(S, NODE, origin) FIELD(S, U8, reported) FIELD(S, BYTES, bundle)
 MESSAGE_STRUCT(paxos_entry, PAXOS_ENTRY_FIELDS)
 
-/* The one with the highest sequence holds. flags: enum paxos_state_flag. */
+/* The one with the highest sequence holds. The flags are those of enum consensus_flag. CONSENSUS_AFTER_LOSS
+ * means that the member began anew here, without any slot above its checkpoint. */
 #define PAXOS_STATE_FIELDS(FIELD, S)                                                                                   \
     FIELD(S, U64, sequence) FIELD(S, U64, round) FIELD(S, NODE, node) FIELD(S, U8, flags)
 MESSAGE_STRUCT(paxos_state, PAXOS_STATE_FIELDS)
-
-enum paxos_state_flag {
-    PAXOS_RECOVERING = 1, /* the member forgot promises and is not filled yet: it neither promises nor counts */
-    PAXOS_AFTER_LOSS = 2, /* it began anew here, without any slot above its checkpoint */
-    PAXOS_OWES_LEASE = 4, /* it may have promised a lease (lease.h) */
-};
 
 #define PAXOS_RENEW_FIELDS(FIELD, S) FIELD(S, U64, round) FIELD(S, NODE, node) FIELD(S, U64, first) FIELD(S, U64, last)
 MESSAGE_STRUCT(paxos_renew, PAXOS_RENEW_FIELDS)
@@ -144,8 +136,6 @@ enum {
     PAXOS_DELIVERIES_MAX = 64,      /* slots delivered in one step */
     PAXOS_FILLS_MAX = 64,           /* holes filled in one step */
 };
-
-enum paxos_role { PAXOS_FOLLOWER, PAXOS_PRE_CANDIDATE, PAXOS_CANDIDATE, PAXOS_LEADER };
 
 /* Rules that the laboratory can switch off: bits of spec.ablations, in the order of paxos_protocol.ablations. */
 enum paxos_ablation {
@@ -170,10 +160,6 @@ bool paxos_is_part(struct span bytes);
 
 /* For the laboratory's checks across members; `self` is what paxos_protocol.create returned. */
 struct paxos_ballot paxos_promised(const void *self);
-enum paxos_role paxos_role(const void *self);
-const char *paxos_role_name(enum paxos_role role);
-bool paxos_recovering(const void *self);
-int64_t paxos_leased_until_ns(const void *self); /* see leased.h */
 uint64_t paxos_commit_slot(const void *self);  /* all up to it are known to be chosen */
 uint64_t paxos_first_slot(const void *self); /* that is kept in memory; top + 1 when there is none */
 uint64_t paxos_top_slot(const void *self);   /* highest one that was accepted, or the one before the first */

@@ -18,26 +18,20 @@ bool paxos_follow_leader(struct paxos *self, const struct event *event, uint64_t
         paxos_nack(self, event, round, false, out);
         return false;
     }
-    if (paxos_ballot_compare(ballot, self->promised) > 0 || self->role != PAXOS_FOLLOWER || self->leader != from)
+    if (paxos_ballot_compare(ballot, self->promised) > 0 || self->common.role != CONSENSUS_FOLLOWER ||
+        self->common.leader != from)
         paxos_become_follower(self, event, ballot, from, out);
-    self->heard_ns = event->now_ns;
-    election_timer_led(&self->timer, event->now_ns);
-    if (self->state_dirty)
+    consensus_hear_leader(&self->common, beat, event->now_ns);
+    if (self->common.state_dirty)
         (void)paxos_state_after(self, event, out); /* the promise lies in the log before the ballot's proposals */
-    if (beat > self->beat_seen) {
-        self->beat_seen = beat;
-        self->beat_ack_due = true;
-    }
     return true;
 }
 
 void paxos_match_anew(struct paxos *self)
 {
     self->matched = self->commit;
-    self->match_after = self->disk.written;
-    self->beat_seen = 0;
-    self->beat_ack_due = self->ack_due = false;
-    self->takeover = (struct takeover){0};
+    self->match_after = self->common.disk.written;
+    consensus_forget_leader(&self->common);
 }
 
 /* Moves the prefix over what was accepted in the promised ballot. */
@@ -70,7 +64,7 @@ void paxos_learn(struct paxos *self, uint64_t commit)
  * be chosen. So a full disk stores a small first proposal, as it stores promises. */
 static bool opens_instance(const struct paxos *self, const struct paxos_entry *entry)
 {
-    return self->spec->instance > 0 && entry->slot == 1 && entry->bundle.size <= PAXOS_OPENING_BYTES_MAX;
+    return self->common.spec->instance > 0 && entry->slot == 1 && entry->bundle.size <= PAXOS_OPENING_BYTES_MAX;
 }
 
 /* Accepts one proposal. False: there is no room for it, nor for those after it. */
@@ -82,14 +76,14 @@ static bool take_proposal(struct paxos *self, const struct event *event, const s
     struct paxos_cell *held = paxos_window_at(&self->window, entry->slot);
     if (held != NULL && !held->reported && paxos_ballot_same(held->ballot, ballot)) {
         if (held->count != entry->count || held->time_ns != entry->time || held->origin != entry->origin) {
-            paxos_reject(out, "rejected: PAX-1 another value in the same slot and ballot", event->message.from.node);
+            effect_note(out, "rejected: PAX-1 another value in the same slot and ballot", event->message.from.node);
             return false;
         }
         return true; /* doubled on the way */
     }
     paxos_make_room(self);
     if (!paxos_window_fits(&self->window, entry->slot) ||
-        !(opens_instance(self, entry) || own_disk_takes(&self->disk, entry->bundle.size, event->now_ns)))
+        !(opens_instance(self, entry) || own_disk_takes(&self->common.disk, entry->bundle.size, event->now_ns)))
         return false; /* the prefix tells the leader, and it sends the rest again */
     struct paxos_entry accepted = *entry;
     accepted.reported = 0;
@@ -99,7 +93,7 @@ static bool take_proposal(struct paxos *self, const struct event *event, const s
 
 static bool entry_of(const struct record_view *record, struct paxos_ballot ballot, struct paxos_entry *entry)
 {
-    return record->type == PAXOS_ENTRY && record->slot == PAXOS_SLOT &&
+    return record->type == PAXOS_ENTRY && record->slot == CONSENSUS_SLOT &&
            message_decode(&paxos_records.types[PAXOS_ENTRY], record->body, entry) && paxos_entry_sound(entry) &&
            paxos_ballot_compare(paxos_ballot_of(entry->round, entry->node), ballot) <= 0;
 }
@@ -111,7 +105,7 @@ static void take_records(struct paxos *self, const struct event *event, struct s
     for (uint32_t i = 0; i < PAXOS_ACCEPT_RECORDS_MAX && record_next(&rest, &record); i++) {
         struct paxos_entry entry;
         if (!entry_of(&record, ballot, &entry)) {
-            paxos_reject(out, "rejected: malformed proposal", event->message.from.node);
+            effect_note(out, "rejected: malformed proposal", event->message.from.node);
             return;
         }
         if (!take_proposal(self, event, &entry, ballot, out))
@@ -126,8 +120,8 @@ static void accept_lower(struct paxos *self, const struct event *event, struct e
     struct paxos_ballot ballot = paxos_ballot_of(accept->round, event->message.from.node);
     take_records(self, event, accept->records, ballot, out);
     const struct paxos_accepted ack = {.round = accept->round, .match = accept->last, .voter = 1};
-    effect_send_one(out, &paxos_messages, PAXOS_SLOT, PAXOS_ACCEPTED, &ack, event->message.from.node)->after =
-        own_disk_after(&self->disk, self->disk.written);
+    effect_send_one(out, &paxos_messages, CONSENSUS_SLOT, PAXOS_ACCEPTED, &ack, event->message.from.node)->after =
+        own_disk_after(&self->common.disk, self->common.disk.written);
 }
 
 void paxos_on_accept(struct paxos *self, const struct event *event, struct effects *out)
@@ -141,13 +135,13 @@ void paxos_on_accept(struct paxos *self, const struct event *event, struct effec
     }
     if (!paxos_follow_leader(self, event, accept->round, accept->beat, out))
         return;
-    takeover_hear(&self->takeover, accept->commit, accept->last);
+    takeover_hear(&self->common.takeover, accept->commit, accept->last);
     if (accept->records.size > 0)
         take_records(self, event, accept->records, ballot, out);
     match_on(self);
-    self->ack_due |= accept->records.size > 0 || accept->ask;
+    self->common.ack_due |= accept->records.size > 0 || accept->ask;
     paxos_learn(self, accept->commit < self->matched ? accept->commit : self->matched);
-    if (paxos_refills(self))
+    if (consensus_refills(&self->common))
         paxos_recover_progress(self, accept->last, out);
 }
 
@@ -155,11 +149,11 @@ static void send_beat_ack(struct paxos *self, struct effects *out)
 {
     const struct paxos_beat_ack ack = {
         .round = self->promised.round,
-        .beat = self->beat_seen,
+        .beat = self->common.beat_seen,
         .received = self->matched,
-        .voter = peers_word(!paxos_refills(self), self->disk.full),
+        .voter = consensus_word(&self->common),
     };
-    effect_send_one(out, &paxos_messages, PAXOS_SLOT, PAXOS_BEAT_ACK, &ack, self->leader);
+    effect_send_one(out, &paxos_messages, CONSENSUS_SLOT, PAXOS_BEAT_ACK, &ack, self->common.leader);
 }
 
 /* Phase 2b. It leaves when the promise and every acceptance that it tells of are on disk. */
@@ -168,24 +162,25 @@ static void send_accepted(struct paxos *self, const struct event *event, struct 
     const struct paxos_accepted ack = {
         .round = self->promised.round,
         .match = self->matched,
-        .voter = peers_word(!paxos_refills(self), self->disk.full),
+        .voter = consensus_word(&self->common),
     };
     uint64_t after = paxos_state_after(self, event, out);
-    if (after < own_disk_after(&self->disk, self->match_after))
+    if (after < own_disk_after(&self->common.disk, self->match_after))
         after = self->match_after;
     if (paxos_ablated(self, PAXOS_ABLATION_ACCEPT_NOT_STORED))
         after = 0;
-    effect_send_one(out, &paxos_messages, PAXOS_SLOT, PAXOS_ACCEPTED, &ack, self->leader)->after = after;
+    effect_send_one(out, &paxos_messages, CONSENSUS_SLOT, PAXOS_ACCEPTED, &ack, self->common.leader)->after = after;
 }
 
 void paxos_accept_turn(struct paxos *self, const struct event *event, struct effects *out)
 {
-    if (self->leader != 0 && self->beat_ack_due)
+    if (self->common.leader != 0 && self->common.beat_ack_due)
         send_beat_ack(self, out);
-    bool is_held = self->ack_due && self->takeover.is_done && own_disk_holds(&self->disk, self->match_after);
-    if (self->leader != 0 && self->ack_due && !is_held)
+    bool is_held = self->common.ack_due && self->common.takeover.is_done &&
+                   own_disk_holds(&self->common.disk, self->match_after);
+    if (self->common.leader != 0 && self->common.ack_due && !is_held)
         send_accepted(self, event, out);
-    self->beat_ack_due = false;
-    self->ack_due = is_held;
-    paxos_read_ask(self, event, out);
+    self->common.beat_ack_due = false;
+    self->common.ack_due = is_held;
+    reads_follow_turn(&self->common.reads, self->common.leader, event, out);
 }

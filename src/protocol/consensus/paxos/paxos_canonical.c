@@ -44,34 +44,34 @@ static void canon_promise(struct canon *out, const struct paxos *self, uint64_t 
 {
     canon_ballot(out, self->promised);
     canon_u64(out, self->round_seen);
-    canon_u8(out, self->recovering);
-    canon_u8(out, self->state_dirty);
-    canon_position(out, self->state_position, stored);
-    own_disk_canonical(&self->disk, stored, self->now_ns, out);
+    canon_u8(out, self->common.recovering);
+    canon_u8(out, self->common.state_dirty);
+    canon_position(out, self->common.state_position, stored);
+    own_disk_canonical(&self->common.disk, stored, self->common.now_ns, out);
 }
 
 static void canon_role(struct canon *out, const struct paxos *self, uint64_t stored)
 {
-    canon_u8(out, (uint8_t)self->role);
-    canon_node(out, self->leader);
+    canon_u8(out, (uint8_t)self->common.role);
+    canon_node(out, self->common.leader);
     canon_u8(out, paxos_ballot_same(self->view_ballot, self->promised));
-    election_timer_canonical(&self->timer, out);
+    election_timer_canonical(&self->common.timer, out);
     canon_u64(out, self->commit);
     canon_u64(out, self->commit_index);
     canon_u64(out, self->applied);
     canon_u64(out, self->matched);
     canon_position(out, self->match_after, stored);
-    canon_u64(out, self->beat_seen);
-    canon_u8(out, self->beat_ack_due);
-    canon_u8(out, self->ack_due);
+    canon_u64(out, self->common.beat_seen);
+    canon_u8(out, self->common.beat_ack_due);
+    canon_u8(out, self->common.ack_due);
 }
 
 /* Who would promise: read until the campaign begins. */
 static void canon_pre_candidate(struct canon *out, const struct paxos *self)
 {
     canon_u64(out, self->pre_grants);
-    for (uint32_t i = 0; i < self->peers.count; i++)
-        canon_u8(out, self->peers.list[canon_place(out, i)].granted);
+    for (uint32_t i = 0; i < self->common.peers.count; i++)
+        canon_u8(out, self->common.peers.list[canon_place(out, i)].granted);
 }
 
 /* Who did promise and report: set anew when the campaign begins, so what an earlier one left there is not read. */
@@ -80,7 +80,7 @@ static void canon_candidate(struct canon *out, const struct paxos *self)
     canon_u64(out, self->prepare_from);
     canon_u8(out, self->own_stored);
     canon_u64(out, self->fill_next);
-    for (uint32_t i = 0; i < self->peers.count; i++)
+    for (uint32_t i = 0; i < self->common.peers.count; i++)
         canon_u64(out, self->reported[canon_place(out, i)]);
 }
 
@@ -90,50 +90,50 @@ static void canon_leader(struct canon *out, const struct paxos *self, uint64_t s
     canon_position(out, self->takeover_renew, stored);
     canon_u64(out, self->own_match);
     canon_u64(out, self->checkpoint_wanted);
-    peers_canonical_leader(&self->peers, out);
-    for (uint32_t i = 0; i < self->peers.count; i++)
-        canon_u64(out, self->peers.list[canon_place(out, i)].next);
+    peers_canonical_leader(&self->common.peers, out);
+    for (uint32_t i = 0; i < self->common.peers.count; i++)
+        canon_u64(out, self->common.peers.list[canon_place(out, i)].next);
 }
 
 static void canon_checkpoints(struct canon *out, const struct paxos *self)
 {
     canon_u64(out, self->checkpoint_slot);
-    canon_u64(out, self->checkpoints.index);
-    canon_u8(out, self->checkpoints.writing);
-    canon_u8(out, self->checkpoints.adopting);
-    canon_node(out, self->checkpoints.holder);
+    canon_u64(out, self->common.checkpoints.index);
+    canon_u8(out, self->common.checkpoints.writing);
+    canon_u8(out, self->common.checkpoints.adopting);
+    canon_node(out, self->common.checkpoints.holder);
     canon_u64(out, self->adopt_slot);
 }
 
 static void canon_recovery(struct canon *out, const struct paxos *self)
 {
-    canon_u8(out, self->restore_damaged);
-    canon_u8(out, self->restore_adopted);
-    if (self->recovering)
-        refill_canonical(&self->refill, out);
+    canon_u8(out, self->common.restore.damaged);
+    canon_u8(out, self->common.restore.adopted);
+    if (self->common.recovering)
+        refill_canonical(&self->common.refill, out);
 }
 
 void paxos_canonical(const void *member, struct canon *out)
 {
     const struct paxos *self = member;
     /* Before START everything that was restored is on disk. */
-    uint64_t stored = self->started ? self->disk.stored : UINT64_MAX;
-    canon_u8(out, self->started);
-    if (self->started || self->promised.round != 0) /* before, nothing tells one member from another */
-        canon_u64(out, self->peers.self_node);
-    canon_u64(out, self->incarnation);
+    uint64_t stored = self->common.started ? self->common.disk.stored : UINT64_MAX;
+    canon_u8(out, self->common.started);
+    if (self->common.started || self->promised.round != 0) /* before, nothing tells one member from another */
+        canon_u64(out, self->common.peers.self_node);
+    canon_u64(out, self->common.incarnation);
     canon_promise(out, self, stored);
     canon_window(out, self, stored);
     canon_role(out, self, stored);
-    peers_canonical(&self->peers, out);
-    intake_canonical(&self->intake, out);
-    if (self->role == PAXOS_LEADER)
+    peers_canonical(&self->common.peers, out);
+    intake_canonical(&self->common.intake, out);
+    if (self->common.role == CONSENSUS_LEADER)
         canon_leader(out, self, stored);
-    else if (self->role == PAXOS_PRE_CANDIDATE)
+    else if (self->common.role == CONSENSUS_PRE_CANDIDATE)
         canon_pre_candidate(out, self);
-    else if (self->role == PAXOS_CANDIDATE)
+    else if (self->common.role == CONSENSUS_CANDIDATE)
         canon_candidate(out, self);
-    reads_canonical(&self->reads, out);
+    reads_canonical(&self->common.reads, out);
     canon_checkpoints(out, self);
     canon_recovery(out, self);
 }

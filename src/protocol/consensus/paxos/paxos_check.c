@@ -14,7 +14,7 @@ static const char *check_step(const struct paxos *self)
         return "MPX-1 the commit slot fell";
     if (self->applied < before->applied || self->applied_index < before->applied_index)
         return "MPX-2 what was applied got less";
-    bool leads_on = self->role == PAXOS_LEADER && before->role == PAXOS_LEADER &&
+    bool leads_on = self->common.role == CONSENSUS_LEADER && before->role == CONSENSUS_LEADER &&
                     paxos_ballot_same(self->promised, before->promised);
     if (leads_on && self->window.top < before->top)
         return "PAX-1 a leader took a proposal back";
@@ -31,26 +31,26 @@ static const char *check_ends(const struct paxos *self)
         return "MPX-1 a slot is known to be chosen that is not held";
     if (self->window.top + 1 < self->window.head || self->window.top - self->window.head + 1 > self->window.mask + 1)
         return "PAX-WINDOW the window's ends are wrong";
-    if (self->role == PAXOS_FOLLOWER && self->matched > self->window.top && self->matched > self->commit)
+    if (self->common.role == CONSENSUS_FOLLOWER && self->matched > self->window.top && self->matched > self->commit)
         return "PAX-2 more is acknowledged than was accepted";
-    if (self->disk.stored > self->disk.written)
+    if (self->common.disk.stored > self->common.disk.written)
         return "PAX-WINDOW more is on disk than was stored";
     return NULL;
 }
 
 static const char *check_role(const struct paxos *self)
 {
-    bool proposes = self->role == PAXOS_LEADER || self->role == PAXOS_CANDIDATE;
-    if (proposes && self->recovering)
+    bool proposes = self->common.role == CONSENSUS_LEADER || self->common.role == CONSENSUS_CANDIDATE;
+    if (proposes && self->common.recovering)
         return "PAX-2 a member that forgot uses a ballot";
-    if (proposes && self->promised.node != self->peers.self_node)
+    if (proposes && self->promised.node != self->common.peers.self_node)
         return "PAX-5 a member uses a ballot that is not its own";
-    if (self->role == PAXOS_LEADER && self->leader != self->peers.self_node)
+    if (self->common.role == CONSENSUS_LEADER && self->common.leader != self->common.peers.self_node)
         return "PAX-5 a leader does not follow itself";
-    if (self->leader != 0 && self->leader != self->promised.node)
+    if (self->common.leader != 0 && self->common.leader != self->promised.node)
         return "MPX-4 a member would ask the leader of a lower ballot about its reads";
     const struct paxos_cell *top = paxos_window_at(&self->window, self->window.top);
-    if (self->role == PAXOS_LEADER && self->window.top > self->commit &&
+    if (self->common.role == CONSENSUS_LEADER && self->window.top > self->commit &&
         !paxos_ballot_same(top->ballot, self->promised))
         return "PAX-3 a leader's open slots are not of its ballot";
     return NULL;
@@ -59,7 +59,7 @@ static const char *check_role(const struct paxos *self)
 const char *paxos_check(void *member)
 {
     struct paxos *self = member;
-    if (!self->started)
+    if (!self->common.started)
         return NULL;
     const char *broken = self->broken;
     if (broken == NULL)
@@ -74,7 +74,7 @@ const char *paxos_check(void *member)
         .applied = self->applied,
         .applied_index = self->applied_index,
         .top = self->window.top,
-        .role = self->role,
+        .role = self->common.role,
     };
     return broken;
 }

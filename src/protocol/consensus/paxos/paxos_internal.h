@@ -3,29 +3,11 @@
 #ifndef LOCKSTEP_PROTOCOL_CONSENSUS_PAXOS_INTERNAL_H
 #define LOCKSTEP_PROTOCOL_CONSENSUS_PAXOS_INTERNAL_H
 
-#include "base/panic.h"
-#include "base/random.h"
-#include "base/time.h"
-#include "contract/event.h"
-#include "contract/protocol.h"
 #include "protocol/consensus/paxos/paxos.h"
 #include "protocol/consensus/paxos/paxos_window.h"
-#include "protocol/consensus/shared/checkpoints.h"
-#include "protocol/consensus/shared/election_timer.h"
-#include "protocol/consensus/shared/intake.h"
-#include "protocol/consensus/shared/leader_room.h"
-#include "protocol/consensus/shared/lease.h"
-#include "protocol/consensus/shared/own_disk.h"
-#include "protocol/consensus/shared/pacing.h"
-#include "protocol/consensus/shared/reads.h"
-#include "protocol/consensus/shared/refill.h"
-#include "protocol/consensus/shared/untold_part.h"
+#include "protocol/consensus/shared/consensus_internal.h"
 
 enum {
-    PAXOS_SLOT = 0,              /* everything of Paxos' own is in the member's first slot of the contract */
-    PAXOS_TIMER_ELECTION = 1,    /* follower, candidate: the deadline; recovering: ask again */
-    PAXOS_TIMER_HEARTBEAT = 2,   /* leader; candidate: asks again who has not reported all */
-    PAXOS_TIMER_READ = 3,        /* a read that the leader has not answered is asked anew */
     PAXOS_REPORTS_MAX = 8,       /* PROMISEs in answer to one PREPARE */
     PAXOS_ROOM_RESERVED = 8,     /* slots of the window that a leader leaves free */
 };
@@ -38,35 +20,19 @@ enum { PAXOS_OPENING_BYTES_MAX = 4096 }; /* of the bundle in a later instance's 
 struct paxos_shadow {
     struct paxos_ballot promised;
     uint64_t commit, applied, applied_index, top;
-    enum paxos_role role;
+    enum consensus_role role;
 };
 
 struct paxos {
-    const struct group_spec *spec;
-    struct random random;
+    struct consensus common;
     struct paxos_window window;
-    struct peers peers;
-    struct own_disk disk;
-    struct election_timer timer;
-    struct reads reads;
-    struct lease lease;
-    struct intake intake;
-    uint64_t incarnation;
-    int64_t now_ns; /* of the event under way */
-    bool started;
 
-    /* the acceptor's promise, and where it lies */
+    /* the acceptor's promise */
     struct paxos_ballot promised;
-    bool recovering;
-    uint64_t state_sequence, state_position;
-    bool state_dirty; /* must be stored before anything that depends on it is sent */
 
     /* role */
-    enum paxos_role role;
-    uint32_t leader;                 /* node that orders; 0: not known */
-    struct paxos_ballot view_ballot; /* with `leader`: the VIEW told last */
+    struct paxos_ballot view_ballot; /* of the VIEW that was told last */
     uint64_t round_seen;             /* highest round heard of: the next campaign goes above it */
-    int64_t heard_ns;                /* last sign of life of the leader */
     uint32_t pre_grants;
 
     /* candidate: phase 1 */
@@ -84,9 +50,6 @@ struct paxos {
     /* acceptor of the promised ballot's leader */
     uint64_t matched;     /* accepted in that ballot, or known to be chosen, up to here */
     uint64_t match_after; /* position of the last record that `matched` depends on */
-    uint64_t beat_seen;
-    bool beat_ack_due, ack_due;
-    struct takeover takeover;
 
     /* leader */
     uint64_t takeover_last;  /* reads wait until everything up to it is chosen again */
@@ -96,17 +59,12 @@ struct paxos {
     uint64_t checkpoint_wanted; /* slot that somebody's checkpoint must cover */
 
     /* checkpoints */
-    struct checkpoints checkpoints;
     uint64_t checkpoint_slot;            /* with which the latest durable one ends */
     uint64_t pending_slot, pending_keep; /* of the one under way */
     uint64_t adopt_slot; /* with which the checkpoint that is adopted ends */
 
-    /* restart and recovery */
-    bool restore_damaged, restore_given, restore_adopted, restore_part_seen, restore_begun;
-    struct untold_part restore_untold;
-    uint64_t restore_position; /* of the first record behind the part */
+    /* restart */
     uint64_t restore_commit; /* as the records tell */
-    struct refill refill;
 
     const char *broken; /* an invariant that check() is to report */
     struct paxos_shadow shadow;
@@ -125,15 +83,13 @@ extern const struct message_table paxos_messages, paxos_records;
 /* paxos.c */
 static inline bool paxos_ablated(const struct paxos *self, uint32_t bit)
 {
-    return (self->spec->ablations & bit) != 0;
+    return (self->common.spec->ablations & bit) != 0;
 }
 /* The ballot that this member uses, or would use, in that round. */
 static inline struct paxos_ballot paxos_ballot_of(uint64_t round, uint32_t node)
 {
     return (struct paxos_ballot){round, node};
 }
-/* The flags of the state that is stored, in a record or in a checkpoint. */
-uint8_t paxos_flags(const struct paxos *self);
 /* Stores a record and keeps account of the write. */
 uint64_t paxos_store(struct paxos *self, const struct event *event, uint16_t type, const void *body,
                      struct effects *out);
@@ -142,8 +98,6 @@ void paxos_store_loss(struct paxos *self, const struct event *event, struct effe
 /* Position that must be stored before anything that depends on the promise leaves; 0 when it is. Stores the promise
  * when that is due. */
 uint64_t paxos_state_after(struct paxos *self, const struct event *event, struct effects *out);
-/* Counts one message or record as bad: a note in the trace. */
-void paxos_reject(struct effects *out, const char *why, uint32_t node);
 /* True when the entry is whole and its bundle agrees with its header: bytes of a peer or a disk. */
 bool paxos_entry_sound(const struct paxos_entry *entry);
 /* Takes an entry over: stores it as accepted in `ballot` and puts it into the window, where it must fit. */
@@ -161,7 +115,6 @@ void paxos_become_follower(struct paxos *self, const struct event *event, struct
                            struct effects *out);
 void paxos_set_leader(struct paxos *self, const struct event *event, uint32_t leader, struct effects *out);
 void paxos_election_timeout(struct paxos *self, const struct event *event, struct effects *out);
-void paxos_peer_lost(struct paxos *self, const struct event *event, uint32_t node, struct effects *out);
 void paxos_candidate_stored(struct paxos *self, const struct event *event, struct effects *out);
 void paxos_candidate_turn(struct paxos *self, const struct event *event, struct effects *out);
 /* The candidate's timer: asks again those who have not reported all. */
@@ -176,7 +129,6 @@ void paxos_nack(struct paxos *self, const struct event *event, uint64_t asked, b
 
 /* paxos_lead.c */
 void paxos_lead(struct paxos *self, const struct event *event, struct effects *out);
-void paxos_unlead(struct paxos *self, struct effects *out);
 void paxos_heartbeat(struct paxos *self, const struct event *event, struct effects *out);
 void paxos_lead_turn(struct paxos *self, const struct event *event, struct effects *out);
 /* A new proposal of this leader in the next slot, accepted by itself. */
@@ -205,17 +157,11 @@ void paxos_learn(struct paxos *self, uint64_t commit);
 void paxos_match_anew(struct paxos *self);
 
 /* paxos_request.c */
-void paxos_request_create(struct paxos *self);
+extern const struct intake_order paxos_order;
 void paxos_on_request(struct paxos *self, const struct event *event, struct effects *out);
-/* FORWARD to COUNT_ACK: what is handed on to the leader, and its answers. */
-void paxos_on_leader_message(struct paxos *self, const struct event *event, struct effects *out);
 void paxos_on_lease(struct paxos *self, const struct event *event, struct effects *out);
-void paxos_on_lease_ack(struct paxos *self, const struct event *event, struct effects *out);
-void paxos_read_timeout(struct paxos *self, const struct event *event, struct effects *out);
 /* Leader, before it sends: ends the round that a majority answered, begins the next one. */
 void paxos_read_beats(struct paxos *self, const struct event *event, struct effects *out);
-/* Follower, in TURN: asks the leader for what was gathered. */
-void paxos_read_ask(struct paxos *self, const struct event *event, struct effects *out);
 /* After deliveries: reads that are safe now. */
 void paxos_read_deliver(struct paxos *self, struct effects *out);
 
@@ -230,21 +176,11 @@ void paxos_on_state(struct paxos *self, const struct event *event, struct effect
 /* First slot whose record may be named in a message. */
 static inline uint64_t paxos_first_sendable(const struct paxos *self)
 {
-    return self->checkpoints.send_from > self->window.head ? self->checkpoints.send_from : self->window.head;
+    return self->common.checkpoints.send_from > self->window.head ? self->common.checkpoints.send_from
+                                                                  : self->window.head;
 }
 
 /* paxos_recover.c */
-/* It has forgotten, or doubts: what it stores does not count. */
-static inline bool paxos_refills(const struct paxos *self)
-{
-    return self->recovering || self->refill.doubts;
-}
-static inline bool paxos_abstains(const struct paxos *self)
-{
-    return self->recovering || refill_abstains(&self->refill);
-}
-void paxos_doubt_no_more(struct paxos *self, const char *why, struct effects *out);
-void paxos_recover_ask(struct paxos *self, struct effects *out);
 void paxos_on_recover(struct paxos *self, const struct event *event, struct effects *out);
 void paxos_on_recover_ack(struct paxos *self, const struct event *event, struct effects *out);
 /* An ACCEPT of the leader said that its last slot is `last`. */

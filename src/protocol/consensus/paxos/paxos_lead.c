@@ -22,75 +22,50 @@ void paxos_propose(struct paxos *self, const struct event *event, struct span bu
         .bundle = bundle,
     };
     self->open_bytes += paxos_take_entry(self, event, &entry, self->promised, out)->size;
-    self->peers.commit_due |= paxos_ablated(self, PAXOS_ABLATION_LEARN_EARLY);
+    self->common.peers.commit_due |= paxos_ablated(self, PAXOS_ABLATION_LEARN_EARLY);
 }
 
 void paxos_lead(struct paxos *self, const struct event *event, struct effects *out)
 {
-    self->reads.remote_gathered = 0;
-    self->lease.ask_due = true;
+    consensus_lead(&self->common, event, self->window.top + 1, out);
     self->own_match = self->commit;
     self->checkpoint_wanted = 0;
-    peers_lead(&self->peers, self->window.top + 1, event->now_ns + event->late_ns,
-               self->spec->tuning.election_timeout_ns);
     self->open_bytes = 0;
     for (uint64_t slot = self->commit + 1; slot <= self->window.top; slot++) {
         const struct paxos_cell *cell = paxos_window_at(&self->window, slot);
         self->open_bytes += cell == NULL ? 0 : cell->size;
     }
-    paxos_set_leader(self, event, self->peers.self_node, out);
+    paxos_set_leader(self, event, self->common.peers.self_node, out);
     paxos_lead_stored(self);
-    self->peers.commit_due = self->peers.heartbeat_due = true;
-    effect_arm(out, PAXOS_SLOT, PAXOS_TIMER_HEARTBEAT, 0, event->now_ns + self->spec->tuning.heartbeat_ns);
-}
-
-void paxos_unlead(struct paxos *self, struct effects *out)
-{
-    effect_disarm(out, PAXOS_SLOT, PAXOS_TIMER_HEARTBEAT, 0);
-    peers_unlead(&self->peers, out);
-    reads_unlead(&self->reads, &self->peers);
-}
-
-/* Why it should lead no more, or NULL. */
-static const char *better_not(struct paxos *self, int64_t now_ns)
-{
-    int64_t timeout_ns = election_timer_patience_ns(&self->timer);
-    if (peers_alone(&self->peers, now_ns, timeout_ns))
-        return "steps down: no majority answers";
-    if (self->peers.count > 1 && own_disk_stalled(&self->disk, now_ns, timeout_ns))
-        return "steps down: the disk hangs";
-    if (!paxos_ablated(self, PAXOS_ABLATION_FULL_LEADS) &&
-        leader_room_elsewhere(&self->peers, &self->disk, self->window.top, now_ns, timeout_ns))
-        return "steps down: the disk is full, and another's is not";
-    return NULL;
+    self->common.peers.heartbeat_due = true;
+    consensus_arm_heartbeat(&self->common, event->now_ns, out);
 }
 
 void paxos_heartbeat(struct paxos *self, const struct event *event, struct effects *out)
 {
-    if (self->role == PAXOS_CANDIDATE)
+    if (self->common.role == CONSENSUS_CANDIDATE)
         paxos_prepare_again(self, event, out);
-    if (self->role != PAXOS_LEADER)
+    if (self->common.role != CONSENSUS_LEADER)
         return;
-    const char *why = better_not(self, event->now_ns);
-    if (why != NULL) {
-        effect_note(out, why, self->promised.round);
+    if (consensus_steps_down(&self->common, self->window.top, paxos_ablated(self, PAXOS_ABLATION_FULL_LEADS),
+                             event->now_ns, out)) {
         paxos_become_follower(self, event, self->promised, 0, out);
         return;
     }
     /* Updates are refused, but the log cannot be cut before a slot is chosen (opens_instance in paxos_accept.c). */
-    if (self->spec->instance > 0 && self->window.top == 0 && peers_room(&self->peers, self->disk.full).full_node != 0)
+    if (self->common.spec->instance > 0 && self->window.top == 0 &&
+        peers_room(&self->common.peers, self->common.disk.full).full_node != 0)
         paxos_propose(self, event, (struct span){0}, 1, 0, out);
-    peers_heartbeat(&self->peers, event->now_ns, out);
-    self->lease.ask_due = true;
-    effect_arm(out, PAXOS_SLOT, PAXOS_TIMER_HEARTBEAT, 0, event->now_ns + self->spec->tuning.heartbeat_ns);
+    consensus_heartbeat(&self->common, event->now_ns, out);
 }
 
 /* `last`, or the slot before the first one up to there that is held. Reads wait for the slots that were taken
  * over, so those are not. */
 static uint64_t before_held(const struct paxos *self, uint64_t last)
 {
-    for (uint64_t slot = self->commit + 1; self->disk.held_from != 0 && slot <= last; slot++)
-        if (slot > self->takeover_last && own_disk_holds(&self->disk, paxos_window_at(&self->window, slot)->position))
+    for (uint64_t slot = self->commit + 1; self->common.disk.held_from != 0 && slot <= last; slot++)
+        if (slot > self->takeover_last &&
+            own_disk_holds(&self->common.disk, paxos_window_at(&self->window, slot)->position))
             return slot - 1;
     return last;
 }
@@ -99,8 +74,8 @@ static uint64_t before_held(const struct paxos *self, uint64_t last)
 static void choose_counted(struct paxos *self)
 {
     uint64_t before = self->commit;
-    uint64_t matched = peers_matched(&self->peers), chosen = before_held(self, matched);
-    self->peers.commit_due = chosen < matched;
+    uint64_t matched = peers_matched(&self->common.peers), chosen = before_held(self, matched);
+    self->common.peers.commit_due = chosen < matched;
     if (paxos_ablated(self, PAXOS_ABLATION_LEARN_EARLY))
         chosen = self->own_match;
     if (chosen <= before)
@@ -109,7 +84,7 @@ static void choose_counted(struct paxos *self)
     for (uint64_t slot = before + 1; slot <= chosen; slot++) {
         const struct paxos_cell *cell = paxos_window_at(&self->window, slot);
         self->open_bytes -= cell->size;
-        peers_tell(&self->peers, cell->origin);
+        peers_tell(&self->common.peers, cell->origin);
     }
 }
 
@@ -134,7 +109,7 @@ static struct pacing_run run_from(const struct paxos *self, uint64_t first)
     while (run.next - first < PAXOS_ACCEPT_RECORDS_MAX) {
         const struct paxos_cell *next = paxos_window_at(&self->window, run.next);
         if (next == NULL || next->position != last->position + 1 ||
-            run.bytes + next->size > self->spec->tuning.append_bytes_max)
+            run.bytes + next->size > self->common.spec->tuning.append_bytes_max)
             break;
         run.bytes += next->size;
         run.last = run.next++;
@@ -149,11 +124,11 @@ static struct effect_send *send_accept(struct paxos *self, bool ask, const uint3
     const struct paxos_accept accept = {
         .round = self->promised.round,
         .commit = self->commit,
-        .beat = self->peers.beat,
+        .beat = self->common.peers.beat,
         .last = self->window.top,
         .ask = ask,
     };
-    return effect_send(out, &paxos_messages, PAXOS_SLOT, PAXOS_ACCEPT, &accept, to, count);
+    return effect_send(out, &paxos_messages, CONSENSUS_SLOT, PAXOS_ACCEPT, &accept, to, count);
 }
 
 static struct pacing_run send_records(void *member, uint64_t first, const uint32_t *to, uint32_t count,
@@ -183,16 +158,16 @@ static const struct pacing_source source = {
 
 void paxos_lead_turn(struct paxos *self, const struct event *event, struct effects *out)
 {
-    if (self->peers.commit_due)
+    if (self->common.peers.commit_due)
         choose_counted(self);
     paxos_read_beats(self, event, out);
-    const struct pacing_bounds bounds = {self->now_ns,
-                                         &self->spec->tuning,
+    const struct pacing_bounds bounds = {self->common.now_ns,
+                                         &self->common.spec->tuning,
                                          self->window.head,
-                                         self->checkpoints.send_from,
-                                         self->spec->instance > 0 ? 1 : 0,
+                                         self->common.checkpoints.send_from,
+                                         self->common.spec->instance > 0 ? 1 : 0,
                                          self->commit,
                                          self->checkpoint_slot};
-    pacing_turn(&self->peers, &source, self, &bounds, out);
-    lease_ask(&self->lease, &self->peers, self->promised.round, event, out);
+    pacing_turn(&self->common.peers, &source, self, &bounds, out);
+    lease_ask(&self->common.lease, &self->common.peers, self->promised.round, event, out);
 }

@@ -1,34 +1,9 @@
 /* Paxos: what the laboratory and people may look at (paxos.h). */
 #include "protocol/consensus/paxos/paxos_internal.h"
 
-const char *paxos_role_name(enum paxos_role role)
-{
-    switch (role) {
-    case PAXOS_FOLLOWER:
-        return "follower";
-    case PAXOS_PRE_CANDIDATE:
-        return "pre-candidate";
-    case PAXOS_CANDIDATE:
-        return "candidate";
-    case PAXOS_LEADER:
-        return "leader";
-    }
-    return "?";
-}
-
 struct paxos_ballot paxos_promised(const void *self)
 {
     return ((const struct paxos *)self)->promised;
-}
-
-enum paxos_role paxos_role(const void *self)
-{
-    return ((const struct paxos *)self)->role;
-}
-
-bool paxos_recovering(const void *self)
-{
-    return ((const struct paxos *)self)->recovering;
 }
 
 uint64_t paxos_commit_slot(const void *self)

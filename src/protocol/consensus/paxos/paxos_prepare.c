@@ -16,37 +16,16 @@
  * Lynch, Paterson). */
 #include "protocol/consensus/paxos/paxos_internal.h"
 
-static const char *const role_notes[4][4] = {
-    [PAXOS_FOLLOWER] = {[PAXOS_PRE_CANDIDATE] = "FOLLOWER -> PRE-CANDIDATE",
-                        [PAXOS_CANDIDATE] = "FOLLOWER -> CANDIDATE",
-                        [PAXOS_LEADER] = "FOLLOWER -> LEADER"},
-    [PAXOS_PRE_CANDIDATE] = {[PAXOS_FOLLOWER] = "PRE-CANDIDATE -> FOLLOWER",
-                             [PAXOS_CANDIDATE] = "PRE-CANDIDATE -> CANDIDATE",
-                             [PAXOS_LEADER] = "PRE-CANDIDATE -> LEADER"},
-    [PAXOS_CANDIDATE] = {[PAXOS_FOLLOWER] = "CANDIDATE -> FOLLOWER",
-                         [PAXOS_PRE_CANDIDATE] = "CANDIDATE -> PRE-CANDIDATE",
-                         [PAXOS_LEADER] = "CANDIDATE -> LEADER"},
-    [PAXOS_LEADER] = {[PAXOS_FOLLOWER] = "LEADER -> FOLLOWER"},
-};
-
-static void set_role(struct paxos *self, enum paxos_role role, struct effects *out)
-{
-    if (self->role == role)
-        return;
-    effect_note(out, role_notes[self->role][role], self->promised.round);
-    self->role = role;
-}
-
 void paxos_set_leader(struct paxos *self, const struct event *event, uint32_t leader, struct effects *out)
 {
     if (leader != 0)
-        self->heard_ns = event->now_ns;
-    if (self->leader == leader && (leader == 0 || paxos_ballot_same(self->view_ballot, self->promised)))
+        self->common.heard_ns = event->now_ns;
+    if (self->common.leader == leader && (leader == 0 || paxos_ballot_same(self->view_ballot, self->promised)))
         return;
-    self->leader = leader;
+    self->common.leader = leader;
     self->view_ballot = self->promised;
     effect_view(out, self->promised.round, leader);
-    reads_leader_changed(&self->reads, leader, out);
+    reads_leader_changed(&self->common.reads, leader, out);
 }
 
 static void take_ballot(struct paxos *self, struct paxos_ballot ballot)
@@ -56,14 +35,14 @@ static void take_ballot(struct paxos *self, struct paxos_ballot ballot)
     self->promised = ballot;
     if (self->round_seen < ballot.round)
         self->round_seen = ballot.round;
-    self->state_dirty = true;
+    self->common.state_dirty = true;
     paxos_match_anew(self);
 }
 
 static void stop_candidate(struct paxos *self, struct effects *out)
 {
-    if (self->role == PAXOS_CANDIDATE)
-        effect_disarm(out, PAXOS_SLOT, PAXOS_TIMER_HEARTBEAT, 0);
+    if (self->common.role == CONSENSUS_CANDIDATE)
+        effect_disarm(out, CONSENSUS_SLOT, CONSENSUS_TIMER_HEARTBEAT, 0);
     self->fill_next = 0;
 }
 
@@ -71,34 +50,30 @@ void paxos_become_follower(struct paxos *self, const struct event *event, struct
                            struct effects *out)
 {
     take_ballot(self, ballot);
-    bool led = self->role == PAXOS_LEADER;
     stop_candidate(self, out);
-    set_role(self, PAXOS_FOLLOWER, out);
-    if (led) {
-        paxos_unlead(self, out);
+    if (consensus_follow(&self->common, event->now_ns, out))
         paxos_match_anew(self);
-        election_timer_draw(&self->timer, event->now_ns);
-    }
     paxos_set_leader(self, event, leader, out);
-    election_timer_arm(&self->timer, out);
+    election_timer_arm(&self->common.timer, out);
 }
 
 /* Asks one member for what it accepted from `from` on. */
 static void ask_promise(struct paxos *self, uint32_t node, uint64_t from, struct effects *out)
 {
-    const struct paxos_prepare prepare = {.round = self->promised.round, .from = from, .nonce = self->incarnation};
-    effect_send_one(out, &paxos_messages, PAXOS_SLOT, PAXOS_PREPARE, &prepare, node);
+    const struct paxos_prepare prepare = {
+        .round = self->promised.round, .from = from, .nonce = self->common.incarnation};
+    effect_send_one(out, &paxos_messages, CONSENSUS_SLOT, PAXOS_PREPARE, &prepare, node);
 }
 
 static void ask_all(struct paxos *self, uint64_t round, bool pre, struct effects *out)
 {
     const struct paxos_prepare prepare = {
-        .round = round, .from = self->commit + 1, .nonce = self->incarnation, .pre = pre};
-    for (uint32_t i = 0; i < self->peers.count; i++)
-        self->peers.list[i].in_doubt = false;
-    if (self->peers.count > 1)
-        effect_send(out, &paxos_messages, PAXOS_SLOT, PAXOS_PREPARE, &prepare, self->peers.others,
-                    self->peers.count - 1);
+        .round = round, .from = self->commit + 1, .nonce = self->common.incarnation, .pre = pre};
+    for (uint32_t i = 0; i < self->common.peers.count; i++)
+        self->common.peers.list[i].in_doubt = false;
+    if (self->common.peers.count > 1)
+        effect_send(out, &paxos_messages, CONSENSUS_SLOT, PAXOS_PREPARE, &prepare, self->common.peers.others,
+                    self->common.peers.count - 1);
 }
 
 /* Rounds count elections, so none comes near the last one but in a message that nobody meant: then nobody leads. */
@@ -112,18 +87,17 @@ static void campaign(struct paxos *self, const struct event *event, struct effec
 {
     if (no_round_left(self))
         return;
-    take_ballot(self, paxos_ballot_of(self->round_seen + 1, self->peers.self_node));
-    set_role(self, PAXOS_CANDIDATE, out);
+    take_ballot(self, paxos_ballot_of(self->round_seen + 1, self->common.peers.self_node));
+    consensus_set_role(&self->common, CONSENSUS_CANDIDATE, out);
     self->prepare_from = self->commit + 1;
     self->own_stored = false;
     self->fill_next = 0;
-    for (uint32_t i = 0; i < self->peers.count; i++)
+    for (uint32_t i = 0; i < self->common.peers.count; i++)
         self->reported[i] = 0;
     (void)paxos_state_after(self, event, out);
     ask_all(self, self->promised.round, false, out);
-    effect_arm(out, PAXOS_SLOT, PAXOS_TIMER_HEARTBEAT, 0, event->now_ns + self->spec->tuning.heartbeat_ns);
-    election_timer_draw(&self->timer, event->now_ns);
-    election_timer_arm(&self->timer, out);
+    consensus_arm_heartbeat(&self->common, event->now_ns, out);
+    consensus_wait_anew(&self->common, event->now_ns, out);
 }
 
 /* Would a majority promise? While the connection to the leader is known to be broken but others have not noticed yet,
@@ -134,69 +108,42 @@ static void pre_campaign(struct paxos *self, const struct event *event, struct e
     paxos_set_leader(self, event, 0, out);
     if (no_round_left(self))
         return;
-    set_role(self, PAXOS_PRE_CANDIDATE, out);
+    consensus_set_role(&self->common, CONSENSUS_PRE_CANDIDATE, out);
     self->pre_grants = 1;
-    for (uint32_t i = 0; i < self->peers.count; i++)
-        self->peers.list[i].granted = false;
-    election_timer_try(&self->timer, event->now_ns);
-    if (refill_elects(&self->refill, self->pre_grants)) {
+    for (uint32_t i = 0; i < self->common.peers.count; i++)
+        self->common.peers.list[i].granted = false;
+    election_timer_try(&self->common.timer, event->now_ns);
+    if (refill_elects(&self->common.refill, self->pre_grants)) {
         campaign(self, event, out);
         return;
     }
     ask_all(self, self->round_seen + 1, true, out);
-    election_timer_arm(&self->timer, out);
+    election_timer_arm(&self->common.timer, out);
 }
 
 void paxos_election_timeout(struct paxos *self, const struct event *event, struct effects *out)
 {
-    election_timer_fired(&self->timer);
-    if (self->role == PAXOS_LEADER)
-        return;
-    if (self->role == PAXOS_CANDIDATE && self->peers.count == 1)
-        return; /* it leads when its promise is stored; another try would only have to store another */
-    if (paxos_refills(self))
-        paxos_recover_ask(self, out); /* again, those who have not answered */
-    if (event->now_ns < self->timer.deadline_ns) {
-        election_timer_arm(&self->timer, out);
-        return;
-    }
-    if (lease_defers_campaign(&self->lease, &self->timer, event->now_ns, out))
+    if (!consensus_election_due(&self->common, event, out))
         return;
     paxos_make_room(self);
-    bool hangs = own_disk_stalled(&self->disk, event->now_ns, election_timer_patience_ns(&self->timer));
-    bool able = !paxos_abstains(self) && !self->checkpoints.adopting && !hangs && paxos_window_room(&self->window) > 0;
-    if (able && election_timer_leaves(&self->timer, self->disk.full, event->now_ns)) {
-        election_timer_arm(&self->timer, out);
-        return;
-    }
-    if (able) {
+    if (!consensus_may_campaign(&self->common, event->now_ns) || paxos_window_room(&self->window) == 0) {
+        if (self->common.role != CONSENSUS_FOLLOWER || self->common.leader != 0)
+            paxos_become_follower(self, event, self->promised, 0, out);
+        consensus_wait_anew(&self->common, event->now_ns, out);
+    } else if (election_timer_leaves(&self->common.timer, self->common.disk.full, event->now_ns)) {
+        election_timer_arm(&self->common.timer, out);
+    } else {
         pre_campaign(self, event, out);
-        return;
     }
-    /* A member that may not promise, that is being replaced, or whose disk hangs, would only be in the way. */
-    if (self->role != PAXOS_FOLLOWER || self->leader != 0)
-        paxos_become_follower(self, event, self->promised, 0, out);
-    election_timer_draw(&self->timer, event->now_ns);
-    election_timer_arm(&self->timer, out);
-}
-
-void paxos_peer_lost(struct paxos *self, const struct event *event, uint32_t node, struct effects *out)
-{
-    if (node != self->leader || self->role == PAXOS_LEADER)
-        return;
-    paxos_set_leader(self, event, 0, out);
-    lease_leader_lost(&self->lease);
-    election_timer_broken(&self->timer, event->now_ns);
-    election_timer_arm(&self->timer, out);
 }
 
 /* A majority has promised, this member among them, and reported everything. */
 static bool prepared(const struct paxos *self)
 {
     uint32_t count = self->own_stored;
-    for (uint32_t i = 0; i < self->peers.count; i++)
-        count += i != self->peers.self_place && self->reported[i] == PAXOS_REPORTED_ALL;
-    return self->own_stored && refill_elects(&self->refill, count);
+    for (uint32_t i = 0; i < self->common.peers.count; i++)
+        count += i != self->common.peers.self_place && self->reported[i] == PAXOS_REPORTED_ALL;
+    return self->own_stored && refill_elects(&self->common.refill, count);
 }
 
 /* What is held above the commit slot is accepted here in the new ballot, all at once. */
@@ -240,7 +187,7 @@ static void fill_holes(struct paxos *self, const struct event *event, struct eff
 
 void paxos_candidate_turn(struct paxos *self, const struct event *event, struct effects *out)
 {
-    if (self->role != PAXOS_CANDIDATE)
+    if (self->common.role != CONSENSUS_CANDIDATE)
         return;
     if (self->fill_next == 0) {
         if (!prepared(self))
@@ -253,9 +200,6 @@ void paxos_candidate_turn(struct paxos *self, const struct event *event, struct 
     if (self->fill_next <= self->takeover_last)
         return;
     self->fill_next = 0;
-    set_role(self, PAXOS_LEADER, out);
-    paxos_doubt_no_more(self, "elected: it has all that it may have acknowledged", out);
-    self->timer.quick_tries = 0;
     paxos_lead(self, event, out);
 }
 
@@ -263,18 +207,19 @@ void paxos_candidate_stored(struct paxos *self, const struct event *event, struc
 {
     (void)event;
     (void)out;
-    if (self->role == PAXOS_CANDIDATE && self->disk.stored >= self->state_position && !self->state_dirty)
+    if (self->common.role == CONSENSUS_CANDIDATE && self->common.disk.stored >= self->common.state_position &&
+        !self->common.state_dirty)
         self->own_stored = true;
 }
 
 void paxos_prepare_again(struct paxos *self, const struct event *event, struct effects *out)
 {
-    for (uint32_t i = 0; i < self->peers.count; i++) {
-        if (i != self->peers.self_place && self->reported[i] != PAXOS_REPORTED_ALL)
-            ask_promise(self, self->peers.list[i].node,
+    for (uint32_t i = 0; i < self->common.peers.count; i++) {
+        if (i != self->common.peers.self_place && self->reported[i] != PAXOS_REPORTED_ALL)
+            ask_promise(self, self->common.peers.list[i].node,
                         self->reported[i] == 0 ? self->prepare_from : self->reported[i], out);
     }
-    effect_arm(out, PAXOS_SLOT, PAXOS_TIMER_HEARTBEAT, 0, event->now_ns + self->spec->tuning.heartbeat_ns);
+    consensus_arm_heartbeat(&self->common, event->now_ns, out);
 }
 
 /* Takes what was accepted elsewhere, where that was in a higher ballot than what is known here. False: no room. */
@@ -306,12 +251,12 @@ static bool take_reports(struct paxos *self, const struct event *event, struct e
     struct record_view record;
     for (uint32_t i = 0; i < PAXOS_ACCEPT_RECORDS_MAX && record_next(&rest, &record); i++) {
         struct paxos_entry entry;
-        bool good = record.type == PAXOS_ENTRY && record.slot == PAXOS_SLOT &&
+        bool good = record.type == PAXOS_ENTRY && record.slot == CONSENSUS_SLOT &&
                     message_decode(&paxos_records.types[PAXOS_ENTRY], record.body, &entry) &&
                     paxos_entry_sound(&entry) && entry.slot >= promise->from && entry.slot <= promise->upto &&
                     ballot.round != 0 && paxos_ballot_compare(ballot, self->promised) <= 0;
         if (!good) {
-            paxos_reject(out, "rejected: malformed report", event->message.from.node);
+            effect_note(out, "rejected: malformed report", event->message.from.node);
             return false;
         }
         if (!take_report(self, event, &entry, ballot, out))
@@ -324,29 +269,30 @@ static void on_pre_promise(struct paxos *self, const struct event *event, struct
                            struct effects *out)
 {
     const struct paxos_promise *promise = event->message.body;
-    if (self->role != PAXOS_PRE_CANDIDATE || promise->round != self->round_seen + 1 || peer->granted)
+    if (self->common.role != CONSENSUS_PRE_CANDIDATE || promise->round != self->round_seen + 1 || peer->granted)
         return;
     peer->granted = true;
     peer->in_doubt = (promise->ask & REFILL_IN_DOUBT) != 0;
     self->pre_grants++;
-    if (refill_elects(&self->refill, self->pre_grants))
+    if (refill_elects(&self->common.refill, self->pre_grants))
         campaign(self, event, out);
 }
 
 void paxos_on_promise(struct paxos *self, const struct event *event, struct effects *out)
 {
     const struct paxos_promise *promise = event->message.body;
-    struct peer *peer = peers_find(&self->peers, event->message.from.node);
-    if (promise->nonce != self->incarnation)
+    struct peer *peer = peers_find(&self->common.peers, event->message.from.node);
+    if (promise->nonce != self->common.incarnation)
         return;
     if (promise->pre) {
         on_pre_promise(self, event, peer, out);
         return;
     }
-    uint64_t *reported = &self->reported[peer - self->peers.list];
+    uint64_t *reported = &self->reported[peer - self->common.peers.list];
     uint64_t expected = *reported == 0 ? self->prepare_from : *reported;
-    if (self->role != PAXOS_CANDIDATE || promise->round != self->promised.round || promise->from != expected ||
-        promise->upto < promise->from || self->fill_next != 0 || *reported == PAXOS_REPORTED_ALL)
+    if (self->common.role != CONSENSUS_CANDIDATE || promise->round != self->promised.round ||
+        promise->from != expected || promise->upto < promise->from || self->fill_next != 0 ||
+        *reported == PAXOS_REPORTED_ALL)
         return;
     if (!take_reports(self, event, out))
         return;
@@ -354,7 +300,7 @@ void paxos_on_promise(struct paxos *self, const struct event *event, struct effe
     peer->in_doubt |= (promise->ask & REFILL_IN_DOUBT) != 0;
     if ((promise->ask & ~REFILL_IN_DOUBT) != 0) {
         ask_promise(self, peer->node, *reported, out);
-        election_timer_postpone(&self->timer, event->now_ns); /* a long report takes many round trips */
+        election_timer_postpone(&self->common.timer, event->now_ns); /* a long report takes many round trips */
     }
 }
 
@@ -368,6 +314,6 @@ void paxos_on_nack(struct paxos *self, const struct event *event, struct effects
     struct paxos_ballot promised = paxos_ballot_of(nack->round, nack->node);
     bool concerns = !nack->pre && nack->asked == self->promised.round &&
                     paxos_ballot_compare(promised, self->promised) > 0;
-    if (concerns && (self->role == PAXOS_LEADER || self->role == PAXOS_CANDIDATE))
+    if (concerns && (self->common.role == CONSENSUS_LEADER || self->common.role == CONSENSUS_CANDIDATE))
         paxos_become_follower(self, event, self->promised, 0, out);
 }

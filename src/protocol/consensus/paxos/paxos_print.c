@@ -1,15 +1,6 @@
 /* A Paxos member's state in one line for people (protocol.print): role and promise first, then the slots, then what
  * only some roles have. Ballots are round.node. */
-#include "contract/text.h"
 #include "protocol/consensus/paxos/paxos_internal.h"
-
-static void number(struct text *out, const char *name, uint64_t value)
-{
-    text_add(out, " ");
-    text_add(out, name);
-    text_add(out, "=");
-    text_add_u64(out, value);
-}
 
 static void ballot(struct text *out, struct paxos_ballot value)
 {
@@ -46,12 +37,12 @@ static void print_candidate(struct text *out, const struct paxos *self)
 {
     text_add(out, " reported=");
     bool first = true;
-    for (uint32_t i = 0; i < self->peers.count; i++) {
-        bool own = i == self->peers.self_place && self->own_stored;
+    for (uint32_t i = 0; i < self->common.peers.count; i++) {
+        bool own = i == self->common.peers.self_place && self->own_stored;
         if (!own && self->reported[i] != PAXOS_REPORTED_ALL)
             continue;
         text_add(out, first ? "" : ",");
-        text_add_u64(out, self->peers.list[i].node);
+        text_add_u64(out, self->common.peers.list[i].node);
         first = false;
     }
     text_add(out, first ? "none" : "");
@@ -60,31 +51,24 @@ static void print_candidate(struct text *out, const struct paxos *self)
 void paxos_print(const void *member, struct text *out)
 {
     const struct paxos *self = member;
-    text_add(out, "role=");
-    text_add(out, self->recovering ? "recovering" : paxos_role_name(self->role));
+    consensus_print_role(&self->common, out);
     text_add(out, " promised=");
     ballot(out, self->promised);
-    number(out, "leader", self->leader);
-    number(out, "commit", self->commit);
-    number(out, "applied", self->applied);
-    number(out, "index", self->applied_index);
-    number(out, "top", self->window.top);
+    consensus_print_number(out, "leader", self->common.leader);
+    consensus_print_number(out, "commit", self->commit);
+    consensus_print_number(out, "applied", self->applied);
+    consensus_print_number(out, "index", self->applied_index);
+    consensus_print_number(out, "top", self->window.top);
     print_slots(out, &self->window);
-    number(out, "written", self->disk.written);
-    number(out, "stored", self->disk.stored);
-    if (self->role == PAXOS_LEADER) {
-        peers_print(&self->peers, out);
-        number(out, "beat", self->peers.beat);
-    } else if (self->role == PAXOS_CANDIDATE) {
+    consensus_print_number(out, "written", self->common.disk.written);
+    consensus_print_number(out, "stored", self->common.disk.stored);
+    if (self->common.role == CONSENSUS_LEADER) {
+        peers_print(&self->common.peers, out);
+        consensus_print_number(out, "beat", self->common.peers.beat);
+    } else if (self->common.role == CONSENSUS_CANDIDATE) {
         print_candidate(out, self);
     } else {
-        number(out, "matched", self->matched);
+        consensus_print_number(out, "matched", self->matched);
     }
-    if (self->checkpoint_slot > 0)
-        number(out, "checkpoint", self->checkpoint_slot);
-    if (self->checkpoints.adopting)
-        text_add(out, " adopts=yes");
-    lease_print(&self->lease, &self->peers, self->role == PAXOS_LEADER, self->now_ns, out);
-    if (self->disk.full)
-        text_add(out, " disk=full");
+    consensus_print_end(&self->common, self->checkpoint_slot, out);
 }

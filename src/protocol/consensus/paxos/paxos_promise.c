@@ -18,14 +18,8 @@ void paxos_nack(struct paxos *self, const struct event *event, uint64_t asked, b
         .node = self->promised.node,
         .pre = pre,
     };
-    effect_send_one(out, &paxos_messages, PAXOS_SLOT, PAXOS_NACK, &nack, event->message.from.node)->to_incarnation =
+    effect_send_one(out, &paxos_messages, CONSENSUS_SLOT, PAXOS_NACK, &nack, event->message.from.node)->to_incarnation =
         event->message.incarnation;
-}
-
-static bool leader_heard(const struct paxos *self, int64_t now_ns)
-{
-    return self->role == PAXOS_LEADER ||
-           (self->leader != 0 && now_ns - self->heard_ns < election_timer_patience_ns(&self->timer));
 }
 
 struct report {
@@ -49,7 +43,7 @@ static struct report report_from(const struct paxos *self, uint64_t from)
         if (next == NULL || next->position != last->position + 1 || !paxos_ballot_same(next->ballot, last->ballot))
             break;
         bytes += next->size;
-        if (bytes > self->spec->tuning.append_bytes_max)
+        if (bytes > self->common.spec->tuning.append_bytes_max)
             break;
         last = next;
     }
@@ -68,14 +62,14 @@ static struct effect_send *send_promise(const struct paxos *self, const struct e
         .pre = prepare->pre,
         .from = from,
         .upto = report->upto,
-        .ask = (uint8_t)(ask | (self->refill.doubts ? REFILL_IN_DOUBT : 0)),
+        .ask = (uint8_t)(ask | (self->common.refill.doubts ? REFILL_IN_DOUBT : 0)),
     };
     if (report->first != NULL) {
         promise.accepted_round = report->first->ballot.round;
         promise.accepted_node = report->first->ballot.node;
     }
-    struct effect_send *send =
-        effect_send_one(out, &paxos_messages, PAXOS_SLOT, PAXOS_PROMISE, &promise, event->message.from.node);
+    struct effect_send *send = effect_send_one(out, &paxos_messages, CONSENSUS_SLOT, PAXOS_PROMISE, &promise,
+                                               event->message.from.node);
     send->to_incarnation = event->message.incarnation;
     if (report->first != NULL) {
         send->records_first = report->first->position;
@@ -89,7 +83,7 @@ static void on_pre(struct paxos *self, const struct event *event, bool able, str
     const struct paxos_prepare *prepare = event->message.body;
     const struct report nothing = {.upto = PAXOS_REPORTED_ALL};
     bool higher = prepare->round > self->promised.round;
-    if (able && higher && !leader_heard(self, event->now_ns))
+    if (able && higher && !consensus_leader_heard(&self->common, event->now_ns))
         (void)send_promise(self, event, &nothing, prepare->from, false, out);
     else if (!higher)
         paxos_nack(self, event, prepare->round, true, out); /* it learns which round to go above */
@@ -102,10 +96,10 @@ static uint64_t promise(struct paxos *self, const struct event *event, struct pa
     if (paxos_ballot_same(ballot, self->promised))
         return paxos_state_after(self, event, out);
     paxos_become_follower(self, event, ballot, 0, out);
-    election_timer_postpone(&self->timer, event->now_ns);
+    election_timer_postpone(&self->common.timer, event->now_ns);
     if (!paxos_ablated(self, PAXOS_ABLATION_PROMISE_NOT_STORED))
         return paxos_state_after(self, event, out);
-    self->state_dirty = false;
+    self->common.state_dirty = false;
     return 0;
 }
 
@@ -113,8 +107,8 @@ void paxos_on_prepare(struct paxos *self, const struct event *event, struct effe
 {
     const struct paxos_prepare *prepare = event->message.body;
     struct paxos_ballot ballot = paxos_ballot_of(prepare->round, event->message.from.node);
-    bool able = !paxos_abstains(self) && prepare->from >= paxos_first_sendable(self) &&
-                !lease_forbids_vote(&self->lease, event->now_ns);
+    bool able = !consensus_abstains(&self->common) && prepare->from >= paxos_first_sendable(self) &&
+                !lease_forbids_vote(&self->common.lease, event->now_ns);
     if (prepare->pre) {
         on_pre(self, event, able, out);
         return;
@@ -124,7 +118,7 @@ void paxos_on_prepare(struct paxos *self, const struct event *event, struct effe
         return;
     }
     bool again = paxos_ballot_same(ballot, self->promised);
-    if (!able || (!again && leader_heard(self, event->now_ns)))
+    if (!able || (!again && consensus_leader_heard(&self->common, event->now_ns)))
         return;
     uint64_t after = promise(self, event, ballot, out);
     uint64_t from = prepare->from;

@@ -23,7 +23,7 @@ static void one_may_stay_silent(void **state)
     assert_true(paxos_protocol.progress(member(3), 0, &progress));
     assert_true(progress.awaited);
     driver_run(&driver, 200);
-    assert_false(member(3)->recovering);
+    assert_false(member(3)->common.recovering);
     replica_crash(&driver, 0); /* it counts: three of five go on */
     driver_run(&driver, 1000);
     assert_true(replica_leader(&driver) > 0);
@@ -41,10 +41,10 @@ static void without_lives_all_must_answer(void **state)
     replica_wipe(&driver, 3);
     replica_start(&driver, 3, START_AMNESIAC);
     driver_run(&driver, 500);
-    assert_true(member(3)->recovering);
+    assert_true(member(3)->common.recovering);
     replica_start(&driver, 4, START_RESTARTED);
     driver_run(&driver, 500);
-    assert_false(member(3)->recovering);
+    assert_false(member(3)->common.recovering);
     driver_close(&driver);
 }
 
@@ -62,25 +62,25 @@ static void promise_of_a_former_life_does_not_count(void **state)
         struct paxos *first = member(0);
         replica_isolate(&driver, 1, true);
         replica_campaign(&driver, 0);
-        while (first->role == PAXOS_PRE_CANDIDATE)
+        while (first->common.role == CONSENSUS_PRE_CANDIDATE)
             driver_hop(&driver);
         replica_isolate(&driver, 1, false);
         replica_isolate(&driver, 0, true);
         driver.cut[0][4] = driver.cut[4][0] = false;
         driver_pump(&driver);
-        assert_int_equal(first->role, PAXOS_CANDIDATE);
+        assert_int_equal(first->common.role, CONSENSUS_CANDIDATE);
         assert_true(first->reported[4] == PAXOS_REPORTED_ALL);
         const struct paxos_prepare request = {
-            .round = first->promised.round, .from = first->prepare_from, .nonce = first->incarnation};
+            .round = first->promised.round, .from = first->prepare_from, .nonce = first->common.incarnation};
         replica_isolate(&driver, 0, true);
         replica_isolate(&driver, 2, true);
         replica_wipe(&driver, 4);
         replica_start(&driver, 4, START_AMNESIAC);
         replica_isolate(&driver, 2, false); /* it answers, and then hears no more */
         replica_isolate(&driver, 0, true);
-        while (member(4)->recovering) {
-            driver_disarm(&driver.members[0], PAXOS_TIMER_ELECTION); /* it sleeps */
-            driver_disarm(&driver.members[0], PAXOS_TIMER_HEARTBEAT);
+        while (member(4)->common.recovering) {
+            driver_disarm(&driver.members[0], CONSENSUS_TIMER_ELECTION); /* it sleeps */
+            driver_disarm(&driver.members[0], CONSENSUS_TIMER_HEARTBEAT);
             driver_run(&driver, 1);
         }
         replica_isolate(&driver, 2, true);
@@ -88,10 +88,10 @@ static void promise_of_a_former_life_does_not_count(void **state)
         driver_pump(&driver);
         assert_int_equal(driver.members[1].index, 1);
         driver.cut[0][2] = driver.cut[2][0] = false;
-        member(2)->leader = 0;
+        member(2)->common.leader = 0;
         replica_inject(&driver, 0, 2, driver.members[0].incarnation, PAXOS_PREPARE, &request);
         driver_pump(&driver);
-        assert_int_equal(first->role, ablated ? PAXOS_LEADER : PAXOS_CANDIDATE);
+        assert_int_equal(first->common.role, ablated ? CONSENSUS_LEADER : CONSENSUS_CANDIDATE);
         if (ablated) { /* and now it proposes something else there */
             replica_isolate(&driver, 0, false);
             replica_isolate(&driver, 1, true);
@@ -137,8 +137,8 @@ static void former_leader_goes_on(void)
     driver_pump(&driver);
     replica_isolate(&driver, 2, false);
     driver_run(&driver, 1000); /* it fails here if two values are delivered at one index */
-    assert_false(member(3)->recovering || member(4)->recovering);
-    assert_false(member(3)->refill.doubts);
+    assert_false(member(3)->common.recovering || member(4)->common.recovering);
+    assert_false(member(3)->common.refill.doubts);
     assert_int_equal(driver.members[0].index, driver.members[2].index);
     assert_int_equal(replica_digest(&driver.members[0]), replica_digest(&driver.members[2]));
     driver_close(&driver);
@@ -152,8 +152,8 @@ static void answer_of_one_that_doubts_does_not_count(void **state)
     driver.members[3].stored = driver.members[3].last_position - 1;
     replica_crash(&driver, 3);
     replica_start(&driver, 3, START_RESTARTED);
-    member(3)->refill.doubts = true;
-    member(3)->refill.doubts_until_ns = INT64_MAX;
+    member(3)->common.refill.doubts = true;
+    member(3)->common.refill.doubts_until_ns = INT64_MAX;
     replica_start(&driver, 4, START_AMNESIAC);
     former_leader_goes_on();
 }

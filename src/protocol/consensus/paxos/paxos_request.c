@@ -1,4 +1,4 @@
-/* Paxos: what its clients ask for: how intake.h, reads.h and lease.h see a Paxos member.
+/* Paxos: what its clients ask for: how intake.h and reads.h see its slots.
  *
  * Reads (MPX-4) are confirmed by a majority of which nobody has promised a higher ballot. Whatever was chosen before,
  * in any ballot up to its own, the leader knew or had to choose again; so it must have chosen all that it took over
@@ -7,7 +7,7 @@
 
 static const struct leader_wire wire = {
     .table = &paxos_messages,
-    .slot = PAXOS_SLOT,
+    .slot = CONSENSUS_SLOT,
     .forward = PAXOS_FORWARD,
     .insist = PAXOS_INSIST,
     .refuse = PAXOS_REFUSE,
@@ -17,7 +17,8 @@ static const struct leader_wire wire = {
     .count_ack = PAXOS_COUNT_ACK,
     .lease = PAXOS_LEASE,
     .lease_ack = PAXOS_LEASE_ACK,
-    .read_timer = PAXOS_TIMER_READ,
+    .recover = PAXOS_RECOVER,
+    .read_timer = CONSENSUS_TIMER_READ,
 };
 
 /* A leader takes no more than its window and its followers can bear. */
@@ -27,7 +28,7 @@ static enum intake_load load(void *member)
     paxos_make_room(self);
     if (paxos_window_room(&self->window) <= PAXOS_ROOM_RESERVED)
         return INTAKE_TABLE_FULL;
-    uint64_t bytes_max = intake_window_bytes(&self->intake, &self->spec->tuning);
+    uint64_t bytes_max = intake_window_bytes(&self->common.intake, &self->common.spec->tuning);
     return self->open_bytes > bytes_max ? INTAKE_WINDOW_FULL : INTAKE_HAS_ROOM;
 }
 
@@ -36,7 +37,7 @@ static void append(void *member, const struct event *event, struct span bundle, 
 {
     struct paxos *self = member;
     /* The first slot must fit on a full disk (opens_instance in paxos_accept.c), so a no-op precedes a large bundle. */
-    if (self->spec->instance > 0 && self->window.top == 0 && bundle.size > PAXOS_OPENING_BYTES_MAX)
+    if (self->common.spec->instance > 0 && self->window.top == 0 && bundle.size > PAXOS_OPENING_BYTES_MAX)
         paxos_propose(self, event, (struct span){0}, 1, 0, out);
     paxos_propose(self, event, bundle, count, origin, out);
 }
@@ -60,82 +61,31 @@ static uint64_t slot_of(const struct paxos *self, uint64_t index)
 static bool stored_here(const struct paxos *self, uint64_t slot)
 {
     const struct paxos_cell *cell = paxos_window_at(&self->window, slot);
-    return slot < self->window.head || (cell != NULL && cell->position <= self->disk.stored);
+    return slot < self->window.head || (cell != NULL && cell->position <= self->common.disk.stored);
 }
 
 static uint32_t count_stored(void *member, uint64_t index)
 {
     struct paxos *self = member;
     uint64_t slot = slot_of(self, index);
-    uint32_t count = stored_here(self, slot);
-    for (uint32_t i = 0; self->role == PAXOS_LEADER && i < self->peers.count; i++)
-        count += i != self->peers.self_place && self->peers.list[i].match >= slot;
-    return count;
+    return stored_here(self, slot) + consensus_others_stored(&self->common, slot);
 }
 
-void paxos_request_create(struct paxos *self)
-{
-    static const struct intake_order order = {&wire, load, append, count_stored};
-    self->intake = (struct intake){.order = &order, .self = self, .peers = &self->peers, .reads = &self->reads};
-    self->reads.wire = &wire;
-    self->reads.spec = self->spec;
-    lease_create(&self->lease, self->spec, &wire);
-}
-
-static struct intake_role part(const struct paxos *self, const struct event *event)
-{
-    return leader_room_role(&self->intake, &self->disk, self->role == PAXOS_LEADER, self->leader, event,
-                            self->spec->tuning.election_timeout_ns);
-}
+const struct intake_order paxos_order = {&wire, load, append, count_stored};
 
 void paxos_on_request(struct paxos *self, const struct event *event, struct effects *out)
 {
     if (event->request.kind == REQUEST_CALL)
-        paxos_reject(out, "rejected: Paxos carries no calls between members", event->request.to.node);
+        effect_note(out, "rejected: Paxos carries no calls between members", event->request.to.node);
     else
-        intake_on_request(&self->intake, part(self, event), event, out);
-}
-
-void paxos_on_leader_message(struct paxos *self, const struct event *event, struct effects *out)
-{
-    const char *why = intake_on_message(&self->intake, part(self, event), event, out);
-    if (why != NULL)
-        paxos_reject(out, why, event->message.from.node);
+        consensus_on_request(&self->common, event, out);
 }
 
 void paxos_on_lease(struct paxos *self, const struct event *event, struct effects *out)
 {
-    const struct leader_lease *request = event->message.body;
-    if (request->term != self->promised.round || event->message.from.node != self->leader || paxos_refills(self))
-        return;
-    struct effect_send *answer = lease_promise(&self->lease, event, &self->state_dirty, out);
+    struct effect_send *answer = consensus_on_lease(&self->common, event, out);
     if (answer != NULL)
         answer->after = paxos_state_after(self, event, out);
-}
-
-void paxos_on_lease_ack(struct paxos *self, const struct event *event, struct effects *out)
-{
-    const struct leader_lease *answer = event->message.body;
-    (void)out;
-    if (self->role == PAXOS_LEADER && answer->term == self->promised.round)
-        lease_on_answer(&self->lease, &self->peers, event);
-}
-
-int64_t paxos_leased_until_ns(const void *member)
-{
-    const struct paxos *self = member;
-    return self->role == PAXOS_LEADER ? lease_until_ns(&self->lease, &self->peers) : 0;
-}
-
-void paxos_read_timeout(struct paxos *self, const struct event *event, struct effects *out)
-{
-    if (self->role != PAXOS_LEADER)
-        reads_timeout(&self->reads, self->leader, event, out);
-}
-
-void paxos_read_ask(struct paxos *self, const struct event *event, struct effects *out)
-{
-    reads_follow_turn(&self->reads, self->leader, event, out);
 }
 
 void paxos_read_beats(struct paxos *self, const struct event *event, struct effects *out)
@@ -143,18 +93,18 @@ void paxos_read_beats(struct paxos *self, const struct event *event, struct effe
     const struct reads_leader leader = {
         .commit = self->commit,
         .current = self->commit >= self->takeover_last,
-        .leased = lease_covers_reads(&self->lease, &self->peers, event->now_ns),
+        .leased = lease_covers_reads(&self->common.lease, &self->common.peers, event->now_ns),
         .trust = paxos_ablated(self, PAXOS_ABLATION_READ_NO_ROUND),
         .time_ns = event->wall_ns > self->applied_time_ns ? event->wall_ns : self->applied_time_ns,
     };
-    reads_lead_turn(&self->reads, &self->peers, &leader, out);
+    reads_lead_turn(&self->common.reads, &self->common.peers, &leader, out);
 }
 
 void paxos_read_deliver(struct paxos *self, struct effects *out)
 {
-    if (self->checkpoints.adopting)
+    if (self->common.checkpoints.adopting)
         return;
-    const struct reads_applied applied = {
-        self->applied, self->applied_index, self->applied_time_ns, self->role == PAXOS_LEADER};
-    reads_deliver(&self->reads, &applied, out);
+    const struct reads_applied applied = {self->applied, self->applied_index, self->applied_time_ns,
+                                          self->common.role == CONSENSUS_LEADER};
+    reads_deliver(&self->common.reads, &applied, out);
 }

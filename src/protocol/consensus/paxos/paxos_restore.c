@@ -7,9 +7,7 @@
  *
  * - A record of a slot also tells up to where all slots were known to be chosen when it was written, and those lie
  *   before it in the log: so most of what was learned need not be learned, or proposed, again.
- * - The part of an adopted checkpoint is another member's, or this one's from before its disk was lost: its promise is
- *   not ours. The own one was stored right before the checkpoint was asked for (paxos_snapshot.c): the records begin
- *   with it, or it is lost. untold_part.h has the rules for files that do not say whether they were adopted.
+ * - The part of an adopted checkpoint holds no promise of this member (consensus_restore.c).
  * - Damage in what this member wrote means that promises or acceptances may be lost. It then forgets all that is not
  *   in its checkpoint and is treated as a member that forgot (paxos_recover.c). The first record that it stores says
  *   so (AFTER_LOSS): the next replay, which meets the same damage, begins anew there. Without that record the member
@@ -34,21 +32,10 @@ static void restore_part(struct paxos *self, const struct event_restore *restore
     self->commit_index = self->applied_index = part.index;
     self->applied_time_ns = part.time;
     self->checkpoint_slot = part.slot;
-    self->checkpoints.index = part.index;
-    self->restore_part_seen = true;
-    self->restore_position = restore->position;
     bool by_name = paxos_ablated(self, PAXOS_ABLATION_PART_BY_NAME);
-    self->restore_given = restore->origin == PART_GIVEN;
-    self->restore_adopted = part.owner != self->peers.self_node || self->restore_given ||
-                            (restore->origin == PART_ADOPTED && !by_name);
-    paxos_window_reset(&self->window, self->restore_adopted ? part.slot + 1 : part.head);
-    if (self->restore_adopted)
-        return;
-    self->restore_untold.either = restore->origin == PART_UNTOLD && !by_name;
-    self->promised = paxos_ballot_of(part.round, part.node);
-    self->state_sequence = part.sequence;
-    self->recovering = (part.flags & PAXOS_RECOVERING) != 0;
-    self->lease.restored |= (part.flags & PAXOS_OWES_LEASE) != 0;
+    if (consensus_restore_part(&self->common, restore, part.owner, part.sequence, part.flags, by_name))
+        self->promised = paxos_ballot_of(part.round, part.node);
+    paxos_window_reset(&self->window, self->common.restore.adopted ? part.slot + 1 : part.head);
 }
 
 /* All that is not in the checkpoint is forgotten. */
@@ -58,45 +45,15 @@ static void begin_anew(struct paxos *self)
     self->restore_commit = self->applied;
 }
 
-/* The first record behind the part may tell more of it. */
-static void restore_first(struct paxos *self, const struct event_restore *restore)
-{
-    bool promise = restore->kind == RESTORE_RECORD && restore->slot == PAXOS_SLOT && restore->type == PAXOS_STATE &&
-                   restore->position == self->restore_position;
-    self->restore_begun = true;
-    self->restore_untold.either = self->restore_untold.either && promise;
-    if (self->restore_untold.either)
-        paxos_window_reset(&self->window, self->applied + 1);
-}
-
-static void restore_untold(struct paxos *self, const struct paxos_state *record, uint64_t position)
-{
-    struct paxos_ballot promised = paxos_ballot_of(record->round, record->node);
-    if (paxos_ballot_compare(promised, self->promised) > 0)
-        self->promised = promised;
-    self->recovering = untold_part_promise(&self->restore_untold, self->recovering, record->sequence,
-                                           (record->flags & PAXOS_RECOVERING) != 0,
-                                           (record->flags & PAXOS_AFTER_LOSS) != 0);
-    self->state_sequence = record->sequence;
-    self->state_position = position;
-}
-
 static void restore_state(struct paxos *self, const struct paxos_state *record, uint64_t position)
 {
-    if (self->restore_untold.either) {
-        self->lease.restored |= (record->flags & PAXOS_OWES_LEASE) != 0;
-        restore_untold(self, record, position);
-        return;
-    }
-    if ((record->flags & PAXOS_AFTER_LOSS) != 0)
+    bool either = self->common.restore.untold.either;
+    if (!either && (record->flags & CONSENSUS_AFTER_LOSS) != 0)
         begin_anew(self);
-    if (record->sequence <= self->state_sequence)
-        return; /* older than the part */
-    self->state_sequence = record->sequence;
-    self->state_position = position;
-    self->promised = paxos_ballot_of(record->round, record->node);
-    self->recovering = (record->flags & PAXOS_RECOVERING) != 0;
-    self->lease.restored = (record->flags & PAXOS_OWES_LEASE) != 0;
+    struct paxos_ballot promised = paxos_ballot_of(record->round, record->node);
+    if (consensus_restore_state(&self->common, record->sequence, record->flags, position) &&
+        (!either || paxos_ballot_compare(promised, self->promised) > 0))
+        self->promised = promised;
 }
 
 static bool restore_entry(struct paxos *self, const struct event_restore *restore)
@@ -142,10 +99,10 @@ static void restore_renew(struct paxos *self, const struct paxos_renew *renew)
 
 static bool restore_record(struct paxos *self, const struct event_restore *restore)
 {
-    if (restore->slot != PAXOS_SLOT)
+    if (restore->slot != CONSENSUS_SLOT)
         return false;
-    if (restore->type != PAXOS_STATE && untold_part_accepted(&self->restore_untold)) {
-        self->recovering = true;
+    if (restore->type != PAXOS_STATE && untold_part_accepted(&self->common.restore.untold)) {
+        self->common.recovering = true;
         begin_anew(self);
     }
     switch ((enum paxos_record)restore->type) {
@@ -167,8 +124,8 @@ static bool restore_record(struct paxos *self, const struct event_restore *resto
 static bool goes_on(struct paxos *self, const struct event_restore *restore)
 {
     const struct paxos_state *record = restore->body;
-    if (restore->kind != RESTORE_RECORD || restore->slot != PAXOS_SLOT || restore->type != PAXOS_STATE ||
-        (record->flags & PAXOS_AFTER_LOSS) == 0)
+    if (restore->kind != RESTORE_RECORD || restore->slot != CONSENSUS_SLOT || restore->type != PAXOS_STATE ||
+        (record->flags & CONSENSUS_AFTER_LOSS) == 0)
         return false;
     restore_state(self, record, restore->position);
     return true;
@@ -177,18 +134,18 @@ static bool goes_on(struct paxos *self, const struct event_restore *restore)
 void paxos_restore(struct paxos *self, const struct event *event)
 {
     const struct event_restore *restore = &event->restore;
-    if (restore->kind != RESTORE_PART && self->restore_part_seen && !self->restore_begun)
-        restore_first(self, restore);
+    if (consensus_restore_first(&self->common, restore, PAXOS_STATE))
+        paxos_window_reset(&self->window, self->applied + 1);
     if (restore->kind == RESTORE_PART)
         restore_part(self, restore);
     else if (restore->kind == RESTORE_GAP)
-        self->restore_damaged = true;
-    else if (self->restore_damaged)
-        self->restore_damaged = !goes_on(self, restore);
+        self->common.restore.damaged = true;
+    else if (self->common.restore.damaged)
+        self->common.restore.damaged = !goes_on(self, restore);
     else
-        self->restore_damaged = !restore_record(self, restore);
-    if (self->restore_damaged)
-        self->restore_untold.either = false; /* a loss that is told from here on was one */
+        self->common.restore.damaged = !restore_record(self, restore);
+    if (self->common.restore.damaged)
+        self->common.restore.untold.either = false; /* a loss that is told from here on was one */
 }
 
 /* Slots that the checkpoint covers have their indices from it, backwards; a hole among them hides those before it. */
@@ -223,27 +180,14 @@ static bool promise_lost(const struct paxos *self)
     return false;
 }
 
-/* The checkpoint needs records behind it that are not there. */
-static bool records_are_lost(const struct paxos *self)
-{
-    bool kept = self->restore_untold.either && self->window.head <= self->applied;
-    return self->restore_adopted ? self->state_position == 0 && !self->restore_given : kept && !self->restore_begun;
-}
-
 void paxos_start(struct paxos *self, const struct event *event, struct effects *out)
 {
     const struct event_start *start = &event->start;
-    self->started = true;
-    self->incarnation = start->incarnation + start->numbers_from; /* it only serves as a nonce */
-    self->reads.last_number = start->numbers_from;
-    self->disk.written = self->disk.stored = start->position;
+    consensus_start(&self->common, event, self->window.head <= self->applied);
     /* First of all, before any other record, it is stored that promises may be lost: that must survive a crash now. */
-    self->state_dirty = self->restore_untold.either; /* from here on records follow one another again */
-    self->restore_damaged |= records_are_lost(self);
-    bool forgot = (start->kind == START_AMNESIAC || self->restore_damaged || promise_lost(self)) &&
+    bool forgot = (start->kind == START_AMNESIAC || self->common.restore.damaged || promise_lost(self)) &&
                   !paxos_ablated(self, PAXOS_ABLATION_AMNESIAC_VOTES);
     if (forgot) {
-        self->recovering = true;
         begin_anew(self);
         paxos_store_loss(self, event, out);
     }
@@ -251,14 +195,7 @@ void paxos_start(struct paxos *self, const struct event *event, struct effects *
     restore_learned(self);
     self->round_seen = self->promised.round;
     paxos_match_anew(self);
-    effect_note(out, self->recovering ? "START recovering" : "START", self->promised.round);
-    election_timer_draw(&self->timer, event->now_ns);
-    bool first = self->spec->first == self->spec->self && start->kind == START_FIRST;
-    if ((self->peers.count == 1 || first) && !self->recovering)
-        self->timer.deadline_ns = event->now_ns; /* nobody else to wait for */
-    election_timer_arm(&self->timer, out);
-    if (self->recovering || refill_doubt(&self->refill, event, out))
-        paxos_recover_ask(self, out);
+    consensus_started(&self->common, event, out);
 }
 
 bool paxos_undelivered(const void *member, uint64_t *cursor, struct effect_deliver *next)

@@ -14,7 +14,7 @@
 
 void paxos_deliver(struct paxos *self, struct effects *out)
 {
-    if (self->checkpoints.adopting)
+    if (self->common.checkpoints.adopting)
         return; /* nothing until STATE: the service is being replaced */
     for (uint32_t i = 0; self->applied < self->commit; i++) {
         const struct paxos_cell *cell = paxos_window_at(&self->window, self->applied + 1);
@@ -28,10 +28,10 @@ void paxos_deliver(struct paxos *self, struct effects *out)
         effect_deliver_record(out, cell->index, self->applied_time_ns, cell->position)->count = cell->count;
         self->applied++;
         self->applied_index += cell->count;
-        self->checkpoints.entries++;
+        self->common.checkpoints.entries++;
         if (self->applied_position < cell->position)
             self->applied_position = cell->position;
-        self->checkpoints.bytes += cell->size;
+        self->common.checkpoints.bytes += cell->size;
     }
 }
 
@@ -45,16 +45,16 @@ void paxos_make_room(struct paxos *self)
 /* Is the record of everything that was applied on the own disk? */
 static bool applied_stored(const struct paxos *self)
 {
-    return self->applied_position <= self->disk.stored;
+    return self->applied_position <= self->common.disk.stored;
 }
 
 static bool checkpoint_due(const struct paxos *self)
 {
-    bool ripe = checkpoints_ripe(&self->checkpoints, &self->spec->tuning, &self->disk);
-    bool tight = checkpoints_tight(&self->checkpoints, self->window.mask + 1, paxos_window_room(&self->window));
-    bool wanted = self->role == PAXOS_LEADER && self->checkpoint_slot < self->checkpoint_wanted &&
+    bool ripe = checkpoints_ripe(&self->common.checkpoints, &self->common.spec->tuning, &self->common.disk);
+    bool tight = checkpoints_tight(&self->common.checkpoints, self->window.mask + 1, paxos_window_room(&self->window));
+    bool wanted = self->common.role == CONSENSUS_LEADER && self->checkpoint_slot < self->checkpoint_wanted &&
                   self->applied >= self->checkpoint_wanted;
-    bool cut = self->disk.cut != 0 && self->applied > 0; /* a full disk may be why something is not stored */
+    bool cut = self->common.disk.cut != 0 && self->applied > 0; /* a full disk may be why something is not stored */
     return tight || cut || (applied_stored(self) && (ripe || wanted));
 }
 
@@ -66,14 +66,14 @@ static uint64_t keep_slot(struct paxos *self)
     if (!applied_stored(self))
         return self->applied + 1;
     uint64_t needed_after = UINT64_MAX;
-    if (self->role == PAXOS_LEADER)
-        needed_after = pacing_needed_after(&self->peers, self->window.head - 1, self->applied);
+    if (self->common.role == CONSENSUS_LEADER)
+        needed_after = pacing_needed_after(&self->common.peers, self->window.head - 1, self->applied);
     uint64_t keep = self->applied + 1, bytes = 0;
     for (; keep > self->window.head; keep--) {
         const struct paxos_cell *cell = paxos_window_at(&self->window, keep - 1);
         bytes += cell->size;
-        if (!checkpoints_may_keep(&self->spec->tuning, &self->disk, self->applied + 2 - keep, bytes, cell->position,
-                                  keep - 1 > needed_after))
+        if (!checkpoints_may_keep(&self->common.spec->tuning, &self->common.disk, self->applied + 2 - keep, bytes,
+                                  cell->position, keep - 1 > needed_after))
             break;
     }
     return keep;
@@ -92,30 +92,23 @@ static uint64_t keep_position(const struct paxos *self, uint64_t keep, uint64_t 
 
 void paxos_checkpoint(struct paxos *self, struct effects *out)
 {
-    if (checkpoints_busy(&self->checkpoints) || !checkpoint_due(self))
+    if (checkpoints_busy(&self->common.checkpoints) || !checkpoint_due(self) ||
+        !consensus_may_checkpoint(&self->common, out))
         return;
-    /* It may be on disk before the log is: else it would say of a member that was just filled that it counts, before
-     * what it was filled with is there. */
-    if (self->state_dirty || self->state_position > self->disk.stored)
-        return;
-    if (thrift_end(&self->peers)) { /* else a deferred follower might have to fetch the checkpoint */
-        effect_again(out);
-        return;
-    }
     uint64_t keep = keep_slot(self);
     const struct paxos_part part = {
-        .owner = self->peers.self_node,
+        .owner = self->common.peers.self_node,
         .slot = self->applied,
         .index = self->applied_index,
         .time = self->applied_time_ns,
-        .sequence = self->state_sequence,
+        .sequence = self->common.state_sequence,
         .round = self->promised.round,
         .node = self->promised.node,
-        .flags = paxos_flags(self),
+        .flags = consensus_flags(&self->common),
         .head = keep,
     };
     uint64_t keep_from = keep_position(self, keep, out->next_position);
-    checkpoints_write(&self->checkpoints, &self->disk, &paxos_part_type, &part, keep, keep_from, out);
+    checkpoints_write(&self->common.checkpoints, &self->common.disk, &paxos_part_type, &part, keep, keep_from, out);
     self->pending_slot = self->applied;
     self->pending_keep = keep;
 }
@@ -126,12 +119,12 @@ void paxos_install_send(void *member, uint32_t to, struct effects *out)
     const struct paxos_install install = {
         .round = self->promised.round,
         .slot = self->checkpoint_slot,
-        .index = self->checkpoints.index,
-        .digest = self->checkpoints.digest,
-        .beat = self->peers.beat,
+        .index = self->common.checkpoints.index,
+        .digest = self->common.checkpoints.digest,
+        .beat = self->common.peers.beat,
         .last = self->window.top,
     };
-    effect_send_one(out, &paxos_messages, PAXOS_SLOT, PAXOS_INSTALL, &install, to);
+    effect_send_one(out, &paxos_messages, CONSENSUS_SLOT, PAXOS_INSTALL, &install, to);
 }
 
 void paxos_on_install(struct paxos *self, const struct event *event, struct effects *out)
@@ -139,16 +132,16 @@ void paxos_on_install(struct paxos *self, const struct event *event, struct effe
     const struct paxos_install *install = event->message.body;
     if (!paxos_follow_leader(self, event, install->round, install->beat, out))
         return;
-    self->ack_due = true;
+    self->common.ack_due = true;
     if (install->slot <= self->commit)
         return; /* it can go on from there: the answer says so */
-    if (checkpoints_busy(&self->checkpoints))
+    if (checkpoints_busy(&self->common.checkpoints))
         return; /* one at a time; the leader repeats itself */
-    self->state_dirty = true;
+    self->common.state_dirty = true;
     (void)paxos_state_after(self, event, out);
     self->adopt_slot = install->slot;
-    checkpoints_adopt(&self->checkpoints, event->message.from.node, install->index, install->digest, out)->keep_from =
-        keep_position(self, install->slot + 1, self->state_position);
+    checkpoints_adopt(&self->common.checkpoints, event->message.from.node, install->index, install->digest, out)
+        ->keep_from = keep_position(self, install->slot + 1, self->common.state_position);
 }
 
 /* The service's state is that of the checkpoint now. */
@@ -158,10 +151,10 @@ static void on_adopted(struct paxos *self, const struct event *event, struct eff
     struct paxos_part part = {0};
     if (!message_decode(&paxos_part_type, state->part, &part) || part.index != state->index ||
         part.slot != self->adopt_slot) {
-        paxos_reject(out, "rejected: part of an adopted checkpoint", self->checkpoints.holder);
+        effect_note(out, "rejected: part of an adopted checkpoint", self->common.checkpoints.holder);
         part = (struct paxos_part){.slot = self->adopt_slot, .index = state->index, .time = self->applied_time_ns};
     }
-    if (self->role != PAXOS_FOLLOWER)
+    if (self->common.role != CONSENSUS_FOLLOWER)
         paxos_become_follower(self, event, self->promised, 0, out);
     paxos_window_evict(&self->window, part.slot + 1);
     if (self->commit <= part.slot) {
@@ -174,12 +167,12 @@ static void on_adopted(struct paxos *self, const struct event *event, struct eff
     self->checkpoint_slot = part.slot;
     if (self->matched < self->commit)
         self->matched = self->commit;
-    self->ack_due = true;
+    self->common.ack_due = true;
 }
 
 void paxos_on_state(struct paxos *self, const struct event *event, struct effects *out)
 {
-    checkpoints_ended(&self->checkpoints, &event->state);
+    checkpoints_ended(&self->common.checkpoints, &event->state);
     if (event->state.kind == STATE_DURABLE) {
         self->checkpoint_slot = self->pending_slot;
         paxos_window_evict(&self->window, self->pending_keep);

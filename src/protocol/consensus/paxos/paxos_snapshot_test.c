@@ -57,7 +57,7 @@ static void an_acceptance_above_the_checkpoint_is_kept(void **state)
     assert_int_equal(replica_digest(&driver.members[2]), replica_digest(&driver.members[0]));
     replica_crash(&driver, 2);
     replica_start(&driver, 2, START_RESTARTED);
-    assert_false(member(2)->recovering);
+    assert_false(member(2)->common.recovering);
     assert_int_equal(paxos_window_at(&member(2)->window, 26)->position, kept);
     driver_close(&driver);
 }

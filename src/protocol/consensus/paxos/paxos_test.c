@@ -40,10 +40,10 @@ static void a_majority_of_promises_makes_a_leader(void **state)
     (void)state;
     replica_begin_with(&driver, 0);
     driver_run(&driver, 100);
-    assert_int_equal(member(0)->role, PAXOS_LEADER);
+    assert_int_equal(member(0)->common.role, CONSENSUS_LEADER);
     assert_int_equal(member(0)->window.top, 0);
     for (uint32_t i = 1; i < 3; i++) {
-        assert_int_equal(member(i)->leader, 1);
+        assert_int_equal(member(i)->common.leader, 1);
         assert_true(paxos_ballot_same(member(i)->promised, member(0)->promised));
     }
 }
@@ -57,11 +57,11 @@ static void a_promise_waits_for_the_disk(void **state)
     driver.members[1].auto_store = driver.members[2].auto_store = false;
     replica_campaign(&driver, 0);
     driver_pump(&driver);
-    assert_int_equal(member(0)->role, PAXOS_CANDIDATE);
+    assert_int_equal(member(0)->common.role, CONSENSUS_CANDIDATE);
     assert_int_equal(member(1)->promised.round, 1);
     replica_stored(&driver, 1, 100);
     driver_pump(&driver);
-    assert_int_equal(member(0)->role, PAXOS_LEADER);
+    assert_int_equal(member(0)->common.role, CONSENSUS_LEADER);
 }
 
 /* PMS 2.5: … and before ACCEPTED leaves the acceptance is. */
@@ -203,7 +203,7 @@ static void a_late_proposal_is_refused(void **state)
     assert_true(paxos_ballot_same(member(2)->promised, promised));
     assert_true(replica_waiting(&driver, 0, PAXOS_NACK) > 0);
     driver_pump(&driver);
-    assert_int_equal(member(0)->role, PAXOS_FOLLOWER);
+    assert_int_equal(member(0)->common.role, CONSENSUS_FOLLOWER);
 }
 
 /* PAX-1: the same slot and ballot with another value is not what a leader sends. */
@@ -220,7 +220,7 @@ static void another_value_in_one_ballot_is_rejected(void **state)
     for (uint32_t i = 0; i < 2; i++) {
         entry.time += i;
         size_t size = message_encode(&paxos_records.types[PAXOS_ENTRY], &entry, bytes + RECORD_PREFIX_SIZE, &tail);
-        record_prefix_write(bytes, (uint32_t)size, PAXOS_ENTRY, PAXOS_SLOT);
+        record_prefix_write(bytes, (uint32_t)size, PAXOS_ENTRY, CONSENSUS_SLOT);
         struct span records = span_of(bytes, RECORD_PREFIX_SIZE + size);
         const struct paxos_accept accept = {.round = 1, .last = 2, .records = records};
         replica_inject(&driver, 0, 1, 1, PAXOS_ACCEPT, &accept);
@@ -282,11 +282,11 @@ static void a_member_that_forgot_does_not_promise(void **state)
     replica_isolate(&driver, 0, true);
     replica_start(&driver, 1, START_AMNESIAC);
     driver_run(&driver, 1000);
-    assert_true(member(1)->recovering);
-    assert_int_not_equal(member(2)->role, PAXOS_LEADER); /* it would need this one's promise */
+    assert_true(member(1)->common.recovering);
+    assert_int_not_equal(member(2)->common.role, CONSENSUS_LEADER); /* it would need this one's promise */
     replica_isolate(&driver, 0, false);
     driver_run(&driver, 1000);
-    assert_false(member(1)->recovering);
+    assert_false(member(1)->common.recovering);
     assert_int_equal(driver.members[1].index, replicas.delivered);
 }
 
@@ -306,7 +306,7 @@ static void the_highest_promise_is_taken_to_the_leader(void **state)
     replica_inject(&driver, 2, 1, 1, PAXOS_RECOVER_ACK, &ack);
     replica_isolate(&driver, 1, false);
     driver_run(&driver, 1000);
-    assert_false(member(1)->recovering);
+    assert_false(member(1)->common.recovering);
     assert_true(replica_leader(&driver) >= 0);
     assert_true(member(0)->promised.round > 5);
 }
@@ -357,7 +357,7 @@ static void a_cut_off_member_disturbs_nobody(void **state)
     assert_true(paxos_ballot_same(member(2)->promised, ballot));
     replica_isolate(&driver, 2, false);
     driver_run(&driver, 500);
-    assert_int_equal(member(0)->role, PAXOS_LEADER);
+    assert_int_equal(member(0)->common.role, CONSENSUS_LEADER);
     assert_true(paxos_ballot_same(member(0)->promised, ballot));
 }
 
@@ -384,9 +384,9 @@ static void check_sees_what_is_wrong(void **state)
     assert_broken(self->commit = 0, "MPX-1");
     assert_broken(self->applied = 0, "MPX-2");
     assert_broken(self->applied = 2, "MPX-2");
-    assert_broken(self->leader = 2, "PAX-5");
+    assert_broken(self->common.leader = 2, "PAX-5");
     assert_broken(self->promised.node = 2, "PAX-5");
-    assert_broken(self->recovering = true, "PAX-2");
+    assert_broken(self->common.recovering = true, "PAX-2");
     assert_broken(self->window.top = 0, "PAX-1");
 }
 
@@ -406,14 +406,14 @@ static void updates_of_a_session_elsewhere_are_ordered_or_given_back(void **stat
     driver_pump(&driver);
     delivered += 4;
     assert_int_equal(driver.members[0].index, delivered);
-    assert_true(member(0)->intake.incarnation != 5);
-    assert_true(member(0)->peers.list[1].taken_incarnation != 5);
+    assert_true(member(0)->common.intake.incarnation != 5);
+    assert_true(member(0)->common.peers.list[1].taken_incarnation != 5);
     replica_room(&driver, 0, true, 0);
     replica_update_of(&driver, 0, CLIENT, 5, 5, 1);
     replica_update_of(&driver, 1, CLIENT, 5, 5, 1);
     driver_pump(&driver);
     assert_int_equal(driver.members[0].index, delivered);
-    assert_int_equal(member(0)->peers.list[1].refused_last, 0);
+    assert_int_equal(member(0)->common.peers.list[1].refused_last, 0);
     replica_peer(&driver, 1, 0, PEER_LOST); /* nobody is known to order */
     replica_update_of(&driver, 1, CLIENT, 5, 5, 1);
     assert_int_equal(replica_waiting(&driver, 0, PAXOS_FORWARD), 0);
@@ -429,12 +429,13 @@ static void after_the_last_round_nobody_leads(void **state)
     (void)state;
     replica_begin_with(&driver, 0);
     replica_campaign(&driver, 1);
-    assert_int_equal(member(1)->role, PAXOS_PRE_CANDIDATE);
+    assert_int_equal(member(1)->common.role, CONSENSUS_PRE_CANDIDATE);
     const struct paxos_nack nack = {.round = UINT64_MAX, .node = 3, .pre = true};
-    const struct paxos_promise promise = {.nonce = member(1)->incarnation, .pre = true}; /* of the round after it */
+    const struct paxos_promise promise = {.nonce = member(1)->common.incarnation, .pre = true}; /* of the round after it
+                                                                                                 */
     replica_inject(&driver, 2, 1, 1, PAXOS_NACK, &nack);
     replica_inject(&driver, 2, 1, 1, PAXOS_PROMISE, &promise);
-    assert_int_equal(member(1)->role, PAXOS_PRE_CANDIDATE);
+    assert_int_equal(member(1)->common.role, CONSENSUS_PRE_CANDIDATE);
 }
 
 int main(void)

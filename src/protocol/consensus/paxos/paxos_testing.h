@@ -16,63 +16,13 @@ static inline uint64_t paxos_subject_digest(struct span record, const struct eff
     return hash_mix(hash_mix(value, entry.slot), (uint64_t)deliver->time_ns ^ entry.count);
 }
 
-static inline bool paxos_subject_leads(const void *self)
-{
-    const struct paxos *paxos = self;
-    return paxos->role == PAXOS_LEADER;
-}
-
-static inline uint64_t paxos_subject_rank(const void *self)
-{
-    const struct paxos *paxos = self;
-    return paxos->promised.round;
-}
-
-static inline void paxos_subject_forget_leader(void *self)
-{
-    struct paxos *paxos = self;
-    paxos->leader = 0;
-}
-
-static inline int64_t *paxos_subject_deadline_ns(void *self)
-{
-    struct paxos *paxos = self;
-    return &paxos->timer.deadline_ns;
-}
-
-static inline bool paxos_subject_recovering(const void *self)
-{
-    const struct paxos *paxos = self;
-    return paxos->recovering;
-}
-
-static inline bool paxos_subject_unstored(const void *self)
-{
-    const struct paxos *paxos = self;
-    return paxos->state_position > paxos->disk.stored;
-}
-
-static inline uint32_t paxos_subject_reads(const void *self)
-{
-    const struct paxos *paxos = self;
-    return paxos->reads.ready.count + paxos->reads.flying.count;
-}
-
 static const struct replica_subject paxos_subject = {
     .protocol = &paxos_protocol,
     .entry = PAXOS_ENTRY,
-    .election_timer = PAXOS_TIMER_ELECTION,
     .stale_read = "MPX-4 a stale read",
     .two_at_index = "PAX-4 two values delivered at one index",
     .two_orderers = NULL,
     .digest = paxos_subject_digest,
-    .leads = paxos_subject_leads,
-    .rank = paxos_subject_rank,
-    .forget_leader = paxos_subject_forget_leader,
-    .deadline_ns = paxos_subject_deadline_ns,
-    .recovering = paxos_subject_recovering,
-    .unstored = paxos_subject_unstored,
-    .reads = paxos_subject_reads,
 };
 
 static inline void replica_create(struct driver *driver, uint32_t count, uint64_t seed, uint32_t ablations)

@@ -1,5 +1,4 @@
 /* Raft: tables, sizes, creation and the dispatch of events (raft.h tells what the other files hold). */
-#include "contract/command.h"
 #include "protocol/consensus/raft/raft_internal.h"
 #include "protocol/detect/silence.h"
 
@@ -17,7 +16,7 @@ FIELDS(leader_count, LEADER_COUNT_FIELDS)
 FIELDS(leader_count_ack, LEADER_COUNT_ACK_FIELDS)
 FIELDS(leader_lease, LEADER_LEASE_FIELDS)
 FIELDS(raft_install, RAFT_INSTALL_FIELDS)
-FIELDS(raft_recover, RAFT_RECOVER_FIELDS)
+FIELDS(leader_recover, LEADER_RECOVER_FIELDS)
 FIELDS(raft_recover_ack, RAFT_RECOVER_ACK_FIELDS)
 FIELDS(raft_entry, RAFT_ENTRY_FIELDS)
 FIELDS(raft_hard_state, RAFT_HARD_STATE_FIELDS)
@@ -37,7 +36,7 @@ static const struct message_type message_types[] = {
     [RAFT_COUNT] = MESSAGE_TYPE("COUNT", leader_count, leader_count_fields),
     [RAFT_COUNT_ACK] = MESSAGE_TYPE("COUNT_ACK", leader_count_ack, leader_count_ack_fields),
     [RAFT_INSTALL] = MESSAGE_TYPE("INSTALL", raft_install, raft_install_fields),
-    [RAFT_RECOVER] = MESSAGE_TYPE("RECOVER", raft_recover, raft_recover_fields),
+    [RAFT_RECOVER] = MESSAGE_TYPE("RECOVER", leader_recover, leader_recover_fields),
     [RAFT_RECOVER_ACK] = MESSAGE_TYPE("RECOVER_ACK", raft_recover_ack, raft_recover_ack_fields),
     [RAFT_LEASE] = MESSAGE_TYPE_SINCE(LEVEL_LEASES, "LEASE", leader_lease, leader_lease_fields),
     [RAFT_LEASE_ACK] = MESSAGE_TYPE_SINCE(LEVEL_LEASES, "LEASE_ACK", leader_lease, leader_lease_fields),
@@ -58,42 +57,30 @@ const struct message_type raft_part_type = MESSAGE_TYPE("PART", raft_part, raft_
 uint64_t raft_store(struct raft *self, const struct event *event, uint16_t type, const void *body,
                     struct effects *out)
 {
-    uint64_t position = effect_store(out, &raft_records, RAFT_SLOT, type, body);
-    own_disk_write(&self->disk, position, event->now_ns);
+    uint64_t position = effect_store(out, &raft_records, CONSENSUS_SLOT, type, body);
+    own_disk_write(&self->common.disk, position, event->now_ns);
     return position;
-}
-
-uint8_t raft_flags(const struct raft *self)
-{
-    return (uint8_t)((self->recovering ? RAFT_RECOVERING : 0) |
-                     (lease_is_owed(&self->lease, self->now_ns) ? RAFT_OWES_LEASE : 0));
 }
 
 static void hard_store(struct raft *self, const struct event *event, uint8_t flags, struct effects *out)
 {
     uint64_t end = flags == RAFT_COMMITTED ? self->apply : self->log.tail;
     const struct raft_hard_state record = {
-        .sequence = ++self->hard_sequence,
+        .sequence = ++self->common.state_sequence,
         .term = self->term,
         .voted_for = self->voted_for,
-        .flags = (uint8_t)(flags | raft_flags(self)),
+        .flags = (uint8_t)(flags | consensus_flags(&self->common)),
         .last_index = raft_log_before_index(&self->log, end),
         .last_term = raft_log_before_term(&self->log, end),
     };
-    self->hard_position = raft_store(self, event, RAFT_HARD_STATE, &record, out);
-    self->hard_dirty = false;
-}
-
-static void hard_save(struct raft *self, const struct event *event, struct effects *out)
-{
-    hard_store(self, event, 0, out);
+    self->common.state_position = raft_store(self, event, RAFT_HARD_STATE, &record, out);
+    self->common.state_dirty = false;
 }
 
 void raft_store_loss(struct raft *self, const struct event *event, struct effects *out)
 {
-    /* Beyond the sequence of any record that is lost now, should a disk ever find it again. */
-    self->hard_sequence += UINT64_C(1) << 32;
-    hard_store(self, event, RAFT_AFTER_LOSS, out);
+    consensus_forget(&self->common);
+    hard_store(self, event, CONSENSUS_AFTER_LOSS, out);
 }
 
 /* While no checkpoint succeeds, the table fills up, and each election takes another slot. Once none is left nobody can
@@ -111,129 +98,90 @@ static void store_commit_if_tight(struct raft *self, const struct event *event, 
 
 uint64_t raft_hard_after(struct raft *self, const struct event *event, struct effects *out)
 {
-    if (self->hard_dirty)
-        hard_save(self, event, out);
-    return own_disk_after(&self->disk, self->hard_position);
-}
-
-void raft_reject(struct effects *out, const char *why, uint32_t node)
-{
-    effect_note(out, why, node);
+    if (self->common.state_dirty)
+        hard_store(self, event, 0, out);
+    return own_disk_after(&self->common.disk, self->common.state_position);
 }
 
 bool raft_entry_sound(const struct raft_entry *entry)
 {
-    struct bundle bundle;
-    if (entry->term == 0 || entry->index == 0 || entry->count == 0 || entry->index > UINT64_MAX - entry->count)
-        return false;
-    if (!bundle_open(entry->bundle, &bundle))
-        return false;
-    return entry->bundle.size == 0 ? entry->count == 1 : bundle.count == entry->count;
+    return entry->term != 0 && entry->index != 0 && entry->index <= UINT64_MAX - entry->count &&
+           consensus_bundle_sound(entry->bundle, entry->count);
 }
 
 static void on_stored(struct raft *self, const struct event *event, struct effects *out)
 {
-    if (!own_disk_stored(&self->disk, &event->stored, event->now_ns))
+    if (!own_disk_stored(&self->common.disk, &event->stored, event->now_ns))
         return;
     (void)raft_log_stored(&self->log, event->stored.position);
-    if (self->role == RAFT_LEADER)
+    if (self->common.role == CONSENSUS_LEADER)
         raft_lead_stored(self);
     else
         raft_election_stored(self, event, out);
 }
 
-static void on_rested(struct raft *self, const struct event *event)
-{
-    if (self->role == RAFT_LEADER) {
-        peers_expect(&self->peers, event->now_ns + event->late_ns, self->spec->tuning.election_timeout_ns);
-        lease_rested(&self->lease, &self->peers, event->now_ns);
-    } else if (self->leader == event->peer.node) {
-        self->heard_ns = event->now_ns;
-        election_timer_led(&self->timer, event->now_ns);
-    }
-}
-
 static void on_peer(struct raft *self, const struct event *event, struct effects *out)
 {
-    if (event->peer.state == PEER_RESTED) {
-        on_rested(self, event);
-        return;
-    }
-    struct peer *peer = peers_find(&self->peers, event->peer.node);
-    if (peer == NULL || peer->node == self->peers.self_node)
+    struct peer *peer = consensus_on_peer(&self->common, event);
+    if (peer == NULL)
         return;
     if (event->peer.state == PEER_ANEW) {
         raft_peer_anew(self, peer);
-        return;
-    }
-    if (event->peer.state == PEER_CONNECTED)
-        peer->incarnation_open = true;
-    if (self->role == RAFT_LEADER && peer->pace == PACE_STREAM) {
+    } else if (self->common.role == CONSENSUS_LEADER && peer->pace == PACE_STREAM) {
         /* What was on the way is lost, or may be: find out where the logs agree. */
         raft_probe_from(self, peer, peer->match);
-    } else if (self->role == RAFT_LEADER && event->peer.state == PEER_CONNECTED) {
-        peer->paused = false;
+    } else if (event->peer.state == PEER_LOST && peer->node == self->common.leader) {
+        raft_set_leader(self, event, 0, out);
+        consensus_leader_lost(&self->common, event->now_ns, out);
     }
-    if (event->peer.state == PEER_LOST)
-        raft_election_peer_lost(self, event, peer->node, out);
 }
 
 static void on_timeout(struct raft *self, const struct event *event, struct effects *out)
 {
-    if (event->timeout.slot != RAFT_SLOT)
+    if (event->timeout.slot != CONSENSUS_SLOT)
         return;
-    if (event->timeout.name == RAFT_TIMER_ELECTION)
+    if (event->timeout.name == CONSENSUS_TIMER_ELECTION)
         raft_election_timeout(self, event, out);
-    else if (event->timeout.name == RAFT_TIMER_HEARTBEAT)
+    else if (event->timeout.name == CONSENSUS_TIMER_HEARTBEAT)
         raft_heartbeat(self, event, out);
-    else if (event->timeout.name == RAFT_TIMER_READ)
-        raft_read_timeout(self, event, out);
+    else if (event->timeout.name == CONSENSUS_TIMER_READ && self->common.role != CONSENSUS_LEADER)
+        reads_timeout(&self->common.reads, self->common.leader, event, out);
 }
 
 typedef void handler(struct raft *self, const struct event *event, struct effects *out);
 
+/* The messages that are missing here mean the same in Raft and Paxos. */
 static handler *const handlers[RAFT_MESSAGE_COUNT] = {
     [RAFT_APPEND] = raft_on_append,
     [RAFT_APPEND_ACK] = raft_on_append_ack,
     [RAFT_ROUND_ACK] = raft_on_round_ack,
     [RAFT_VOTE] = raft_on_vote,
     [RAFT_VOTE_ACK] = raft_on_vote_ack,
-    [RAFT_FORWARD] = raft_on_leader_message,
-    [RAFT_REFUSE] = raft_on_leader_message,
-    [RAFT_READ] = raft_on_leader_message,
-    [RAFT_READ_ACK] = raft_on_leader_message,
-    [RAFT_COUNT] = raft_on_leader_message,
-    [RAFT_COUNT_ACK] = raft_on_leader_message,
     [RAFT_INSTALL] = raft_on_install,
     [RAFT_RECOVER] = raft_on_recover,
     [RAFT_RECOVER_ACK] = raft_on_recover_ack,
     [RAFT_LEASE] = raft_on_lease,
-    [RAFT_LEASE_ACK] = raft_on_lease_ack,
-    [RAFT_INSIST] = raft_on_leader_message,
 };
 
 static void on_message(struct raft *self, const struct event *event, struct effects *out)
 {
-    const struct event_message *message = &event->message;
-    struct peer *peer = peers_find(&self->peers, message->from.node);
-    if (peer == NULL || peer->node == self->peers.self_node || message->slot != RAFT_SLOT ||
-        message->type >= RAFT_MESSAGE_COUNT) {
-        raft_reject(out, "rejected: not from a member, or of no known type", message->from.node);
-        return;
-    }
-    enum peer_life life = peers_life(peer, message->incarnation);
+    struct peer *peer;
+    enum peer_life life = consensus_sender(&self->common, event, &peer, out);
     if (life == PEER_FORMER)
         return;
     if (life == PEER_RESTARTED)
         raft_peer_restarted(self, peer);
-    handlers[message->type](self, event, out);
+    if (handlers[event->message.type] != NULL)
+        handlers[event->message.type](self, event, out);
+    else
+        consensus_on_leader_message(&self->common, event, out);
 }
 
 /* Everything of this turn is in. The followers come first, so that their disks work while this member's service does
  * (and while its own disk does: node/ writes after it has sent). */
 static void on_turn(struct raft *self, const struct event *event, struct effects *out)
 {
-    if (self->role == RAFT_LEADER)
+    if (self->common.role == CONSENSUS_LEADER)
         raft_lead_turn(self, event, out);
     else
         raft_follow_turn(self, event, out);
@@ -246,18 +194,13 @@ static void on_turn(struct raft *self, const struct event *event, struct effects
 static void step(void *member, const struct event *event, struct effects *out)
 {
     struct raft *self = member;
-    if (peers_detect(&self->peers, event, out))
+    if (!consensus_begin_step(&self->common, event, out))
         return;
-    self->now_ns = event->now_ns;
-    self->timer.late_ns = event->late_ns;
-    if (refill_step(&self->refill, event))
-        raft_doubt_no_more(self, "a member is missing: the last write counts as torn", out);
     switch (event->kind) {
     case EVENT_RESTORE:
         raft_restore(self, event);
         return;
     case EVENT_START:
-        lease_start(&self->lease, event);
         raft_start(self, event, out);
         break;
     case EVENT_STORED:
@@ -284,18 +227,14 @@ static void step(void *member, const struct event *event, struct effects *out)
         on_turn(self, event, out);
         break;
     }
-    if (self->hard_dirty)
-        hard_save(self, event, out);
+    if (self->common.state_dirty)
+        hard_store(self, event, 0, out);
 }
 
-/* Memory comes as a few blocks whose sizes follow from the specification. The heap's own header, its classes' runs
- * and the rounding of each block are covered by an eighth and a fixed sum. */
 static size_t heap_bytes(const struct group_spec *spec)
 {
-    size_t bytes = sizeof(struct raft) + raft_log_capacity(spec->tuning.log_entries_max) * sizeof(struct raft_slot);
-    bytes += peers_bytes(spec);
-    bytes += bytes / 8 + ((size_t)128 << 10);
-    return bytes > HEAP_REGION_SIZE_MIN ? bytes : HEAP_REGION_SIZE_MIN;
+    size_t slots = raft_log_capacity(spec->tuning.log_entries_max);
+    return consensus_heap_bytes(spec, sizeof(struct raft) + slots * sizeof(struct raft_slot));
 }
 
 /* The longest steps: an APPEND of a new leader (a record each, hard state, all waiting reads handed back, peers that
@@ -307,11 +246,9 @@ static uint32_t effects_max(const struct group_spec *spec)
            (PACING_SENDS_MAX + 6) * spec->member_count + DETECTOR_EFFECTS_MAX;
 }
 
-/* An effect's head is never longer than its struct, aligned; besides there are lists of receivers. */
 static size_t scratch_max(const struct group_spec *spec)
 {
-    return effects_max(spec) * (sizeof(struct raft_append) + 32) +
-           (size_t)(PACING_SENDS_MAX + 4) * (spec->member_count * sizeof(uint32_t) + 8) + 1024 + DETECTOR_SCRATCH_MAX;
+    return consensus_scratch_max(spec, effects_max(spec), sizeof(struct raft_append));
 }
 
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
@@ -322,67 +259,23 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     struct raft_slot *ring = heap_alloc(heap, capacity * sizeof *ring);
     invariant(self != NULL && ring != NULL, "heap_size covers what a member takes");
     raft_log_init(&self->log, ring, capacity);
-    random_seed(&self->random, seed);
-    self->spec = spec;
-    peers_create(&self->peers, heap, spec, seed);
-    election_timer_create(&self->timer, &self->random, spec->tuning.election_timeout_ns, RAFT_SLOT,
-                          RAFT_TIMER_ELECTION);
-    self->refill.peers = &self->peers;
-    self->peers.thrift = (struct thrift){.disk = &self->disk, .period_ns = spec->tuning.thrift_ns};
-    raft_request_create(self);
+    consensus_create(&self->common, heap, spec, seed, &raft_order, &self->term);
     return self;
 }
 
 static void status(const void *member, struct member_status *out)
 {
     const struct raft *self = member;
-    *out = (struct member_status){
-        .role = raft_refills(self) ? "recovering" : raft_role_name(self->role),
-        .term = self->term,
-        .orderer = self->leader,
-        .commit_index = self->commit,
-        .applied_index = self->applied,
-        .last_index = raft_log_last_index(&self->log),
-        .time_ns = self->applied_time_ns,
-        .voter = !self->recovering,
-        .doubts = self->refill.doubts,
-    };
-}
-
-static bool progress(const void *member, uint32_t place, struct member_progress *out)
-{
-    const struct raft *self = member;
-    if ((self->role != RAFT_LEADER && !raft_refills(self)) || place + 1 >= self->peers.count)
-        return false;
-    const struct peer *peer = &self->peers.list[place + (place >= self->peers.self_place)];
-    *out = (struct member_progress){peer->node, raft_refills(self) ? 0 : peer->match, peer->suspected ? 1 : 0,
-                                    raft_refills(self) && !peer->recover_answered};
-    return true;
-}
-
-const char *raft_role_name(enum raft_role role)
-{
-    switch (role) {
-    case RAFT_FOLLOWER:
-        return "follower";
-    case RAFT_PRE_CANDIDATE:
-        return "pre-candidate";
-    case RAFT_CANDIDATE:
-        return "candidate";
-    case RAFT_LEADER:
-        return "leader";
-    }
-    return "?";
+    *out = consensus_status(&self->common);
+    out->commit_index = self->commit;
+    out->applied_index = self->applied;
+    out->last_index = raft_log_last_index(&self->log);
+    out->time_ns = self->applied_time_ns;
 }
 
 uint64_t raft_term(const void *self)
 {
     return ((const struct raft *)self)->term;
-}
-
-enum raft_role raft_role(const void *self)
-{
-    return ((const struct raft *)self)->role;
 }
 
 uint32_t raft_voted_for(const void *self)
@@ -405,11 +298,6 @@ uint64_t raft_last_index(const void *self)
     return raft_log_last_index(&((const struct raft *)self)->log);
 }
 
-bool raft_recovering(const void *self)
-{
-    return ((const struct raft *)self)->recovering;
-}
-
 bool raft_entry_at(const void *member, uint64_t index, uint64_t *term, uint64_t *first, uint32_t *count,
                    uint64_t *position)
 {
@@ -424,13 +312,6 @@ bool raft_entry_at(const void *member, uint64_t index, uint64_t *term, uint64_t 
     *position = slot->position;
     return true;
 }
-
-_Static_assert((int)RAFT_TIMER_READ < THRIFT_TIMER, "the timers have different numbers");
-static const struct timer_kind timers[] = {{"election", RAFT_TIMER_ELECTION, false},
-                                           {"heartbeat", RAFT_TIMER_HEARTBEAT, false},
-                                           {"read", RAFT_TIMER_READ, false},
-                                           {"thrift", THRIFT_TIMER, false},
-                                           {0}};
 
 static const char *const ablations[] = {
     "vote-not-stored", "commit-old-term", "read-without-round", "vote-any-log", "truncate-always", "amnesiac-votes",
@@ -451,7 +332,7 @@ const struct protocol raft_protocol = {
     .maturity = MATURITY_PRODUCTION,
     .messages = {message_types, RAFT_MESSAGE_COUNT},
     .records = {record_types, RAFT_RECORD_COUNT},
-    .timers = timers,
+    .timers = consensus_timers,
     .parts = {[DETECTOR_SLOT] = &silence_detector.part},
     .ablations = ablations,
     .settings = lease_settings,
@@ -463,7 +344,7 @@ const struct protocol raft_protocol = {
     .step = step,
     .check = raft_check,
     .status = status,
-    .progress = progress,
+    .progress = consensus_progress,
     .undelivered = raft_undelivered,
     .print = raft_print,
     .canonical = raft_canonical,

@@ -13,8 +13,7 @@
  * raft_append.c and raft_progress.c (leader), raft_follow.c (follower), raft_request.c (what clients ask for),
  * raft_snapshot.c (delivery, checkpoints, adoption), raft_recover.c (members that forgot), raft_log.c (the log in
  * memory), raft_check.c (invariants), raft_print.c and raft_canonical.c (the state for people and for the explorer).
- * Shared with Paxos: peers.h (who counts), pacing.h (what each is sent), reads.h, lease.h, intake.h (updates,
- * forwarding), election_timer.h, own_disk.h, quorum.h.
+ * Shared with Paxos: consensus_internal.h, and the modules that it includes.
  *
  * Deviations from the thesis, each explained where it is made: entries are bundles; commitment is pushed to the member
  * whose client waits; reads of followers go through the leader's round (section 6.4) and are served locally; a member
@@ -28,6 +27,7 @@
 
 #include "contract/message.h"
 #include "contract/protocol.h"
+#include "protocol/consensus/shared/consensus.h"
 
 extern const struct protocol raft_protocol;
 
@@ -90,9 +90,6 @@ MESSAGE_STRUCT(raft_vote_ack, RAFT_VOTE_ACK_FIELDS)
     FIELD(S, U64, term) FIELD(S, U64, index) FIELD(S, U64, index_term) FIELD(S, U64, digest) FIELD(S, U64, round)
 MESSAGE_STRUCT(raft_install, RAFT_INSTALL_FIELDS)
 
-#define RAFT_RECOVER_FIELDS(FIELD, S) FIELD(S, INCARNATION, nonce)
-MESSAGE_STRUCT(raft_recover, RAFT_RECOVER_FIELDS)
-
 /* leads: the answerer leads `term`, and `last` is its last index now. */
 #define RAFT_RECOVER_ACK_FIELDS(FIELD, S)                                                                              \
     FIELD(S, INCARNATION, nonce) FIELD(S, U64, term) FIELD(S, U64, last) FIELD(S, U8, leads)
@@ -112,18 +109,14 @@ enum raft_record {
     FIELD(S, U64, index) FIELD(S, TIME, time) FIELD(S, U32, count) FIELD(S, NODE, origin) FIELD(S, BYTES, bundle)
 MESSAGE_STRUCT(raft_entry, RAFT_ENTRY_FIELDS)
 
-/* The one with the highest sequence holds. flags: enum raft_hard_flag; last_index and last_term: end of the log. */
+/* The one with the highest sequence holds. last_index and last_term are the end of the log. The flags are
+ * those of enum consensus_flag, and RAFT_COMMITTED. */
 #define RAFT_HARD_STATE_FIELDS(FIELD, S)                                                                               \
     FIELD(S, U64, sequence)                                                                                            \
     FIELD(S, U64, term) FIELD(S, NODE, voted_for) FIELD(S, U8, flags) FIELD(S, U64, last_index) FIELD(S, U64, last_term)
 MESSAGE_STRUCT(raft_hard_state, RAFT_HARD_STATE_FIELDS)
 
-enum raft_hard_flag {
-    RAFT_RECOVERING = 1, /* the member forgot promises and is not filled yet: it neither votes nor counts */
-    RAFT_AFTER_LOSS = 2, /* it knew of all damage before this record, and went on from where its log ended then */
-    RAFT_OWES_LEASE = 4, /* it may have promised a lease (lease.h) */
-    RAFT_COMMITTED = 8,  /* last_index and last_term name a committed entry, and not the end of the log */
-};
+enum { RAFT_COMMITTED = 8 }; /* last_index and last_term name a committed entry, and not the end of the log */
 
 #define RAFT_BASE_FIELDS(FIELD, S) FIELD(S, U64, index) FIELD(S, U64, term) FIELD(S, TIME, time)
 MESSAGE_STRUCT(raft_base, RAFT_BASE_FIELDS)
@@ -132,8 +125,6 @@ enum {
     RAFT_APPEND_RECORDS_MAX = 128, /* entries in one APPEND */
     RAFT_DELIVERIES_MAX = 64,      /* entries delivered in one step */
 };
-
-enum raft_role { RAFT_FOLLOWER, RAFT_PRE_CANDIDATE, RAFT_CANDIDATE, RAFT_LEADER };
 
 /* Rules that the laboratory can switch off: bits of spec.ablations, in the order of raft_protocol.ablations. */
 enum raft_ablation {
@@ -153,14 +144,10 @@ enum raft_ablation {
 
 /* For the laboratory's checks across members; `self` is what raft_protocol.create returned. */
 uint64_t raft_term(const void *self);
-enum raft_role raft_role(const void *self);
-const char *raft_role_name(enum raft_role role);
 uint32_t raft_voted_for(const void *self);       /* in this term; 0: nobody yet */
 uint64_t raft_commit_index(const void *self);
 uint64_t raft_first_index(const void *self);     /* of the log kept in memory; last + 1 when it is empty */
 uint64_t raft_last_index(const void *self);
-bool raft_recovering(const void *self);
-int64_t raft_leased_until_ns(const void *self); /* see leased.h */
 
 /* The entry that covers `index`; false when the log does not hold it. */
 bool raft_entry_at(const void *self, uint64_t index, uint64_t *term, uint64_t *first, uint32_t *count,

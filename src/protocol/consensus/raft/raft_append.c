@@ -37,71 +37,45 @@ void raft_append_entry(struct raft *self, const struct event *event, struct span
     raft_log_append(&self->log, &slot);
     self->uncommitted_bytes += slot.size;
     if (raft_ablated(self, RAFT_ABLATION_COUNT_SELF_EARLY))
-        peers_match(&self->peers, &self->peers.list[self->peers.self_place], raft_slot_last(&slot));
+        peers_match(&self->common.peers, &self->common.peers.list[self->common.peers.self_place],
+                    raft_slot_last(&slot));
 }
 
 void raft_lead(struct raft *self, const struct event *event, struct effects *out)
 {
     self->term_first = raft_log_last_index(&self->log) + 1;
-    self->reads.remote_gathered = 0;
-    self->lease.ask_due = true;
-    peers_lead(&self->peers, self->log.tail, event->now_ns + event->late_ns, self->spec->tuning.election_timeout_ns);
+    consensus_lead(&self->common, event, self->log.tail, out);
     invariant(raft_log_after(&self->log, self->commit, &self->committed), "the commit index is a boundary");
     self->uncommitted_bytes = 0;
     for (uint64_t at = self->committed; at < self->log.tail; at++)
         self->uncommitted_bytes += raft_log_at(&self->log, at)->size;
-    raft_set_leader(self, event, self->peers.self_node, out);
+    raft_set_leader(self, event, self->common.peers.self_node, out);
     raft_append_entry(self, event, (struct span){0}, 1, 0, out); /* thesis 6.4, step 1: the no-op */
     raft_lead_stored(self);
-    self->peers.commit_due = true;
-    effect_arm(out, RAFT_SLOT, RAFT_TIMER_HEARTBEAT, 0, event->now_ns + self->spec->tuning.heartbeat_ns);
-}
-
-void raft_unlead(struct raft *self, struct effects *out)
-{
-    effect_disarm(out, RAFT_SLOT, RAFT_TIMER_HEARTBEAT, 0);
-    peers_unlead(&self->peers, out);
-    reads_unlead(&self->reads, &self->peers);
-}
-
-/* Why it should lead no more, or NULL. */
-static const char *better_not(struct raft *self, int64_t now_ns)
-{
-    int64_t timeout_ns = election_timer_patience_ns(&self->timer);
-    if (peers_alone(&self->peers, now_ns, timeout_ns))
-        return "steps down: no majority answers";
-    if (self->peers.count > 1 && own_disk_stalled(&self->disk, now_ns, timeout_ns))
-        return "steps down: the disk hangs";
-    if (!raft_ablated(self, RAFT_ABLATION_FULL_LEADS) &&
-        leader_room_elsewhere(&self->peers, &self->disk, raft_log_last_index(&self->log), now_ns, timeout_ns))
-        return "steps down: the disk is full, and another's is not";
-    return NULL;
+    consensus_arm_heartbeat(&self->common, event->now_ns, out);
 }
 
 void raft_heartbeat(struct raft *self, const struct event *event, struct effects *out)
 {
-    if (self->role != RAFT_LEADER)
+    if (self->common.role != CONSENSUS_LEADER)
         return;
-    const char *why = better_not(self, event->now_ns);
-    if (why != NULL) {
-        effect_note(out, why, self->term);
+    if (consensus_steps_down(&self->common, raft_log_last_index(&self->log),
+                             raft_ablated(self, RAFT_ABLATION_FULL_LEADS), event->now_ns, out)) {
         raft_become_follower(self, event, self->term, 0, out);
         return;
     }
-    peers_heartbeat(&self->peers, event->now_ns, out);
-    self->lease.ask_due = true;
-    effect_arm(out, RAFT_SLOT, RAFT_TIMER_HEARTBEAT, 0, event->now_ns + self->spec->tuning.heartbeat_ns);
+    consensus_heartbeat(&self->common, event->now_ns, out);
 }
 
 /* `index`, or the boundary before the first entry up to there that is held. Reads wait for the no-op, so neither it nor
  * the entries before it are. */
 static uint64_t before_held(const struct raft *self, uint64_t index)
 {
-    for (uint64_t at = self->committed; self->disk.held_from != 0 && at < self->log.tail; at++) {
+    for (uint64_t at = self->committed; self->common.disk.held_from != 0 && at < self->log.tail; at++) {
         const struct raft_slot *slot = raft_log_at(&self->log, at);
         if (slot->index > index)
             break;
-        if (slot->index > self->term_first && own_disk_holds(&self->disk, slot->position))
+        if (slot->index > self->term_first && own_disk_holds(&self->common.disk, slot->position))
             return slot->index - 1;
     }
     return index;
@@ -110,8 +84,8 @@ static uint64_t before_held(const struct raft *self, uint64_t index)
 /* Thesis 3.6.2 and figure 3.7: counting replicas commits entries of the own term only, earlier ones with them. */
 static void commit_counted(struct raft *self)
 {
-    uint64_t matched = peers_matched(&self->peers), index = before_held(self, matched);
-    self->peers.commit_due = index < matched;
+    uint64_t matched = peers_matched(&self->common.peers), index = before_held(self, matched);
+    self->common.peers.commit_due = index < matched;
     bool own_term = index >= self->term_first || raft_ablated(self, RAFT_ABLATION_COMMIT_OLD_TERM);
     if (index <= self->commit || !own_term)
         return;
@@ -121,7 +95,7 @@ static void commit_counted(struct raft *self)
         if (raft_slot_last(slot) > index)
             break;
         self->uncommitted_bytes -= slot->size;
-        peers_tell(&self->peers, slot->origin);
+        peers_tell(&self->common.peers, slot->origin);
     }
 }
 
@@ -147,7 +121,7 @@ static struct pacing_run run_from(const struct raft *self, uint64_t first)
         if (run.next > first) {
             if (slot->position != raft_log_at(&self->log, run.next - 1)->position + 1)
                 break;
-            if (run.bytes + slot->size > self->spec->tuning.append_bytes_max)
+            if (run.bytes + slot->size > self->common.spec->tuning.append_bytes_max)
                 break;
         }
         run.bytes += slot->size;
@@ -166,11 +140,11 @@ static struct effect_send *send_append(const struct raft *self, uint64_t first, 
         .prev_index = raft_log_before_index(&self->log, first),
         .prev_term = raft_log_before_term(&self->log, first),
         .commit = self->commit,
-        .round = self->peers.beat,
+        .round = self->common.peers.beat,
         .last = raft_log_last_index(&self->log),
         .ask = 1,
     };
-    return effect_send(out, &raft_messages, RAFT_SLOT, RAFT_APPEND, &append, to, count);
+    return effect_send(out, &raft_messages, CONSENSUS_SLOT, RAFT_APPEND, &append, to, count);
 }
 
 static struct pacing_run send_records(void *member, uint64_t first, const uint32_t *to, uint32_t count,
@@ -192,11 +166,11 @@ static void send_light(void *member, bool ask, const uint32_t *to, uint32_t coun
     const struct raft_append append = {
         .term = self->term,
         .commit = self->commit,
-        .round = self->peers.beat,
+        .round = self->common.peers.beat,
         .last = raft_log_last_index(&self->log),
         .ask = ask,
     };
-    effect_send(out, &raft_messages, RAFT_SLOT, RAFT_APPEND, &append, to, count);
+    effect_send(out, &raft_messages, CONSENSUS_SLOT, RAFT_APPEND, &append, to, count);
 }
 
 static const struct pacing_source source = {
@@ -212,7 +186,8 @@ static const struct pacing_source source = {
  * Otherwise it could not execute that log, and so never cut it. */
 static void probe_full_members(struct raft *self, struct effects *out)
 {
-    for (struct peer *peer = self->peers.list; peer < self->peers.list + self->peers.count; peer++) {
+    const struct peers *peers = &self->common.peers;
+    for (struct peer *peer = peers->list; peer < peers->list + peers->count; peer++) {
         if (!peer->full || peer->pace != PACE_PROBE || peer->paused || peer->next < self->log.head ||
             peer->match >= raft_log_before_index(&self->log, peer->next))
             continue;
@@ -224,16 +199,20 @@ static void probe_full_members(struct raft *self, struct effects *out)
 
 void raft_lead_turn(struct raft *self, const struct event *event, struct effects *out)
 {
-    if (self->peers.commit_due)
+    if (self->common.peers.commit_due)
         commit_counted(self);
     raft_read_rounds(self, event, out);
     /* A member needs a committed entry before it can cut its log, so even a full one is sent no-ops until it has one.
      */
-    uint64_t opening = self->commit < self->term_first ? self->term_first : self->spec->instance > 0 ? 1 : 0;
-    const struct pacing_bounds bounds = {
-        self->now_ns, &self->spec->tuning, self->log.head,         self->checkpoints.send_from,
-        opening,      self->commit,        self->checkpoints.index};
-    pacing_turn(&self->peers, &source, self, &bounds, out);
+    uint64_t opening = self->commit < self->term_first ? self->term_first : self->common.spec->instance > 0 ? 1 : 0;
+    const struct pacing_bounds bounds = {.now_ns = self->common.now_ns,
+                                         .tuning = &self->common.spec->tuning,
+                                         .head = self->log.head,
+                                         .send_from = self->common.checkpoints.send_from,
+                                         .opening = opening,
+                                         .commit = self->commit,
+                                         .checkpoint = self->common.checkpoints.index};
+    pacing_turn(&self->common.peers, &source, self, &bounds, out);
     probe_full_members(self, out);
-    lease_ask(&self->lease, &self->peers, self->term, event, out);
+    lease_ask(&self->common.lease, &self->common.peers, self->term, event, out);
 }

@@ -89,7 +89,7 @@ static void leader_counts_itself_only_when_stored(void **state)
         driver.members[0].auto_store = false;
         replica_update(&driver, 0, 1);
         driver_pump(&driver);
-        assert_int_equal(replica_raft(&driver, 0)->peers.list[1].match, 2);
+        assert_int_equal(replica_raft(&driver, 0)->common.peers.list[1].match, 2);
         assert_int_equal(commit(0), ablated ? 2 : 1);
         replica_stored(&driver, 0, driver.members[0].last_position);
         assert_int_equal(commit(0), 2);
@@ -232,7 +232,7 @@ static void lose(uint16_t type)
 static void elect_only(uint32_t place)
 {
     replica_forget_leader(&driver);
-    for (uint32_t tries = 0; replica_raft(&driver, place)->role != RAFT_LEADER; tries++) {
+    for (uint32_t tries = 0; replica_raft(&driver, place)->common.role != CONSENSUS_LEADER; tries++) {
         assert_true(tries < 3); /* higher terms of others have to be passed */
         replica_campaign(&driver, place);
         for (uint32_t i = 0; i < 8; i++) {
@@ -273,7 +273,7 @@ static void figure_8(bool ablated)
     assert_true(raft_entry_at(replica_raft(&driver, 0), 2, &term, &first, &count, &position));
     const struct driver_record *held = &driver.members[0].records[position - 1];
     uint8_t bytes[256];
-    record_prefix_write(bytes, (uint32_t)held->bytes.size, RAFT_ENTRY, RAFT_SLOT);
+    record_prefix_write(bytes, (uint32_t)held->bytes.size, RAFT_ENTRY, CONSENSUS_SLOT);
     memcpy(bytes + RECORD_PREFIX_SIZE, held->bytes.data, held->bytes.size);
     const struct raft_append append = {.term = replica_raft(&driver, 0)->term,
                                        .prev_index = 1,
@@ -288,8 +288,8 @@ static void figure_8(bool ablated)
     }
     lose(RAFT_APPEND);
     driver_hop(&driver); /* the acknowledgements */
-    assert_int_equal(replica_raft(&driver, 0)->peers.list[1].match, 2);
-    assert_int_equal(replica_raft(&driver, 0)->peers.list[2].match, 2);
+    assert_int_equal(replica_raft(&driver, 0)->common.peers.list[1].match, 2);
+    assert_int_equal(replica_raft(&driver, 0)->common.peers.list[2].match, 2);
     assert_int_equal(commit(0), ablated ? 2 : 0);
     assert_int_equal(driver.members[0].index, ablated ? 2 : 0);
 }
@@ -449,7 +449,7 @@ static size_t record(uint8_t *out, const struct raft_entry *entry)
     if (tail.size > 0)
         memcpy(out + RECORD_PREFIX_SIZE + size, tail.data, tail.size);
     size += tail.size;
-    record_prefix_write(out, (uint32_t)size, RAFT_ENTRY, RAFT_SLOT);
+    record_prefix_write(out, (uint32_t)size, RAFT_ENTRY, CONSENSUS_SLOT);
     return RECORD_PREFIX_SIZE + size;
 }
 
@@ -481,7 +481,7 @@ static void impossible_entries_are_rejected(void **state)
         replica_inject(&driver, 0, 1, driver.members[0].incarnation, RAFT_APPEND, &append);
         assert_int_equal(last(1), 3);
     }
-    record_prefix_write(bytes, (uint32_t)append.records.size - RECORD_PREFIX_SIZE, RAFT_HARD_STATE, RAFT_SLOT);
+    record_prefix_write(bytes, (uint32_t)append.records.size - RECORD_PREFIX_SIZE, RAFT_HARD_STATE, CONSENSUS_SLOT);
     replica_inject(&driver, 0, 1, driver.members[0].incarnation, RAFT_APPEND, &append);
     assert_int_equal(last(1), 3);
     /* A "leader" of a later term that conflicts with what is committed. */

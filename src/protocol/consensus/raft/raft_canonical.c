@@ -33,35 +33,35 @@ static void canon_hard_state(struct canon *out, const struct raft *self, uint64_
 {
     canon_u64(out, self->term);
     canon_node(out, self->voted_for);
-    canon_u8(out, self->recovering);
-    canon_u8(out, self->hard_dirty);
-    canon_position(out, self->hard_position, stored);
-    own_disk_canonical(&self->disk, stored, self->now_ns, out);
+    canon_u8(out, self->common.recovering);
+    canon_u8(out, self->common.state_dirty);
+    canon_position(out, self->common.state_position, stored);
+    own_disk_canonical(&self->common.disk, stored, self->common.now_ns, out);
 }
 
 static void canon_role(struct canon *out, const struct raft *self)
 {
-    canon_u8(out, (uint8_t)self->role);
-    canon_node(out, self->leader);
+    canon_u8(out, (uint8_t)self->common.role);
+    canon_node(out, self->common.leader);
     canon_u8(out, self->view_term == self->term);
-    election_timer_canonical(&self->timer, out);
+    election_timer_canonical(&self->common.timer, out);
     canon_u64(out, self->commit);
     canon_u64(out, self->applied);
     canon_u64(out, self->applied_term);
     canon_u64(out, self->matched);
     canon_node(out, self->matched_leader);
-    canon_u64(out, self->round_seen);
-    canon_u8(out, self->round_ack_due);
-    canon_u8(out, self->ack_due);
+    canon_u64(out, self->common.beat_seen);
+    canon_u8(out, self->common.beat_ack_due);
+    canon_u8(out, self->common.ack_due);
 }
 
 static void canon_leader(struct canon *out, const struct raft *self)
 {
     canon_u64(out, self->term_first);
-    peers_canonical_leader(&self->peers, out);
-    for (uint32_t i = 0; i < self->peers.count; i++) {
+    peers_canonical_leader(&self->common.peers, out);
+    for (uint32_t i = 0; i < self->common.peers.count; i++) {
         /* A place in the table by the boundary before it; what is no more held is told apart from the base. */
-        uint64_t next = self->peers.list[canon_place(out, i)].next;
+        uint64_t next = self->common.peers.list[canon_place(out, i)].next;
         bool held = next >= self->log.head && next <= self->log.tail;
         canon_u8(out, held);
         canon_u64(out, held ? raft_log_before_index(&self->log, next) : 0);
@@ -72,49 +72,49 @@ static void canon_leader(struct canon *out, const struct raft *self)
 static void canon_candidate(struct canon *out, const struct raft *self)
 {
     canon_u64(out, self->votes);
-    canon_u8(out, self->role == RAFT_CANDIDATE && self->own_vote_counted);
-    for (uint32_t i = 0; i < self->peers.count; i++)
-        canon_u8(out, self->peers.list[canon_place(out, i)].granted);
+    canon_u8(out, self->common.role == CONSENSUS_CANDIDATE && self->own_vote_counted);
+    for (uint32_t i = 0; i < self->common.peers.count; i++)
+        canon_u8(out, self->common.peers.list[canon_place(out, i)].granted);
 }
 
 static void canon_checkpoints(struct canon *out, const struct raft *self)
 {
-    canon_u64(out, self->checkpoints.index);
+    canon_u64(out, self->common.checkpoints.index);
     canon_u64(out, self->checkpoint_term);
-    canon_u8(out, self->checkpoints.writing);
-    canon_u8(out, self->checkpoints.adopting);
-    canon_node(out, self->checkpoints.holder);
+    canon_u8(out, self->common.checkpoints.writing);
+    canon_u8(out, self->common.checkpoints.adopting);
+    canon_node(out, self->common.checkpoints.holder);
 }
 
 static void canon_recovery(struct canon *out, const struct raft *self)
 {
-    canon_u8(out, self->restore_damaged);
-    canon_u8(out, self->restore_adopted);
-    canon_u8(out, self->restore_part_seen);
+    canon_u8(out, self->common.restore.damaged);
+    canon_u8(out, self->common.restore.adopted);
+    canon_u8(out, self->common.restore.part_seen);
     canon_u64(out, self->restore_index);
     canon_u64(out, self->restore_term);
     canon_u64(out, self->part_base_index);
-    if (self->recovering)
-        refill_canonical(&self->refill, out);
+    if (self->common.recovering)
+        refill_canonical(&self->common.refill, out);
 }
 
 void raft_canonical(const void *member, struct canon *out)
 {
     const struct raft *self = member;
     /* Before START everything that was restored is on disk. */
-    uint64_t stored = self->started ? self->disk.stored : UINT64_MAX;
-    canon_u8(out, self->started);
-    canon_u64(out, self->incarnation);
+    uint64_t stored = self->common.started ? self->common.disk.stored : UINT64_MAX;
+    canon_u8(out, self->common.started);
+    canon_u64(out, self->common.incarnation);
     canon_hard_state(out, self, stored);
     canon_log(out, self, stored);
     canon_role(out, self);
-    peers_canonical(&self->peers, out);
-    intake_canonical(&self->intake, out);
-    if (self->role == RAFT_LEADER)
+    peers_canonical(&self->common.peers, out);
+    intake_canonical(&self->common.intake, out);
+    if (self->common.role == CONSENSUS_LEADER)
         canon_leader(out, self);
-    else if (self->role != RAFT_FOLLOWER)
+    else if (self->common.role != CONSENSUS_FOLLOWER)
         canon_candidate(out, self);
-    reads_canonical(&self->reads, out);
+    reads_canonical(&self->common.reads, out);
     canon_checkpoints(out, self);
     canon_recovery(out, self);
 }

@@ -17,7 +17,7 @@ static const char *check_step(const struct raft *self)
         return "RAFT-7 the commit index fell";
     if (self->applied < before->applied)
         return "RAFT-7 the applied index fell";
-    if (self->role == RAFT_LEADER && before->role == RAFT_LEADER && same_term &&
+    if (self->common.role == CONSENSUS_LEADER && before->role == CONSENSUS_LEADER && same_term &&
         (self->log.tail < before->tail || raft_log_last_index(&self->log) < before->last_index))
         return "RAFT-2 a leader cut its log";
     return NULL;
@@ -35,22 +35,22 @@ static const char *check_state(const struct raft *self)
     if (self->apply < self->log.head || self->apply > self->log.tail ||
         raft_log_before_index(&self->log, self->apply) != self->applied)
         return "RAFT-7 the next entry to apply is not the one after the applied index";
-    if (self->matched > last && self->role == RAFT_FOLLOWER)
+    if (self->matched > last && self->common.role == CONSENSUS_FOLLOWER)
         return "RAFT-3 more agrees with the leader than there is";
     if (raft_log_last_term(&self->log) > self->term)
         return "RAFT-6 an entry is of a later term than its member";
-    if (self->role != RAFT_FOLLOWER && self->recovering)
+    if (self->common.role != CONSENSUS_FOLLOWER && self->common.recovering)
         return "RAFT-1 a member that forgot campaigns";
-    if (self->role == RAFT_CANDIDATE && self->voted_for != self->peers.self_node)
+    if (self->common.role == CONSENSUS_CANDIDATE && self->voted_for != self->common.peers.self_node)
         return "RAFT-1 a candidate did not vote for itself";
-    uint32_t own = self->peers.self_node;
-    if (self->role == RAFT_LEADER && (self->leader != own || self->voted_for != own))
+    uint32_t own = self->common.peers.self_node;
+    if (self->common.role == CONSENSUS_LEADER && (self->common.leader != own || self->voted_for != own))
         return "RAFT-1 a leader does not follow itself";
-    if (self->role == RAFT_LEADER && raft_log_last_term(&self->log) != self->term)
+    if (self->common.role == CONSENSUS_LEADER && raft_log_last_term(&self->log) != self->term)
         return "RAFT-2 a leader's log does not end in its term";
-    if (self->leader != 0 && self->view_term != self->term)
+    if (self->common.leader != 0 && self->view_term != self->term)
         return "RAFT-8 a member would ask the leader of an earlier term about its reads";
-    if (self->disk.stored > self->disk.written)
+    if (self->common.disk.stored > self->common.disk.written)
         return "RAFT-LOG more is on disk than was stored";
     return NULL;
 }
@@ -58,7 +58,7 @@ static const char *check_state(const struct raft *self)
 const char *raft_check(void *member)
 {
     struct raft *self = member;
-    if (!self->started)
+    if (!self->common.started)
         return NULL;
     const char *broken = raft_log_check(&self->log);
     if (broken == NULL)
@@ -72,7 +72,7 @@ const char *raft_check(void *member)
         .last_index = raft_log_last_index(&self->log),
         .tail = self->log.tail,
         .voted_for = self->voted_for,
-        .role = self->role,
+        .role = self->common.role,
     };
     return broken;
 }

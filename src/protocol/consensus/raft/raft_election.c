@@ -11,34 +11,16 @@
  * term again from the same voters, and put other entries under the same index and term. */
 #include "protocol/consensus/raft/raft_internal.h"
 
-static const char *const role_notes[4][4] = {
-    [RAFT_FOLLOWER] = {[RAFT_PRE_CANDIDATE] = "FOLLOWER -> PRE-CANDIDATE", [RAFT_CANDIDATE] = "FOLLOWER -> CANDIDATE",
-                       [RAFT_LEADER] = "FOLLOWER -> LEADER"},
-    [RAFT_PRE_CANDIDATE] = {[RAFT_FOLLOWER] = "PRE-CANDIDATE -> FOLLOWER",
-                            [RAFT_CANDIDATE] = "PRE-CANDIDATE -> CANDIDATE"},
-    [RAFT_CANDIDATE] = {[RAFT_FOLLOWER] = "CANDIDATE -> FOLLOWER", [RAFT_PRE_CANDIDATE] = "CANDIDATE -> PRE-CANDIDATE",
-                        [RAFT_LEADER] = "CANDIDATE -> LEADER"},
-    [RAFT_LEADER] = {[RAFT_FOLLOWER] = "LEADER -> FOLLOWER"},
-};
-
-static void set_role(struct raft *self, enum raft_role role, struct effects *out)
-{
-    if (self->role == role)
-        return;
-    effect_note(out, role_notes[self->role][role], self->term);
-    self->role = role;
-}
-
 void raft_set_leader(struct raft *self, const struct event *event, uint32_t leader, struct effects *out)
 {
     if (leader != 0)
-        self->heard_ns = event->now_ns;
-    if (self->leader == leader && (leader == 0 || self->view_term == self->term))
+        self->common.heard_ns = event->now_ns;
+    if (self->common.leader == leader && (leader == 0 || self->view_term == self->term))
         return;
-    self->leader = leader;
+    self->common.leader = leader;
     self->view_term = self->term;
     effect_view(out, self->term, leader);
-    reads_leader_changed(&self->reads, leader, out);
+    reads_leader_changed(&self->common.reads, leader, out);
 }
 
 /* What agreed with the log of another leader, or of another term, need not agree with this one's; what is committed
@@ -47,9 +29,7 @@ static void forget_agreement(struct raft *self, uint32_t leader)
 {
     self->matched = self->commit;
     self->matched_leader = leader;
-    self->round_seen = 0;
-    self->round_ack_due = self->ack_due = false;
-    self->takeover = (struct takeover){0};
+    consensus_forget_leader(&self->common);
 }
 
 /* Thesis 3.3: whoever sees a higher term takes it over and is a follower from then on. */
@@ -59,7 +39,7 @@ static void take_term(struct raft *self, uint64_t term)
         return;
     self->term = term;
     self->voted_for = 0;
-    self->hard_dirty = true;
+    self->common.state_dirty = true;
     forget_agreement(self, 0);
 }
 
@@ -69,14 +49,9 @@ void raft_become_follower(struct raft *self, const struct event *event, uint64_t
     take_term(self, term);
     if (leader != 0 && leader != self->matched_leader)
         forget_agreement(self, leader);
-    bool led = self->role == RAFT_LEADER;
-    set_role(self, RAFT_FOLLOWER, out);
-    if (led) {
-        raft_unlead(self, out);
-        election_timer_draw(&self->timer, event->now_ns);
-    }
+    (void)consensus_follow(&self->common, event->now_ns, out);
     raft_set_leader(self, event, leader, out);
-    election_timer_arm(&self->timer, out);
+    election_timer_arm(&self->common.timer, out);
 }
 
 static void ask_for_votes(struct raft *self, bool pre, struct effects *out)
@@ -85,13 +60,14 @@ static void ask_for_votes(struct raft *self, bool pre, struct effects *out)
         .term = pre ? self->term + 1 : self->term,
         .last_index = raft_log_last_index(&self->log),
         .last_term = raft_log_last_term(&self->log),
-        .nonce = self->incarnation,
+        .nonce = self->common.incarnation,
         .pre = pre,
     };
-    for (uint32_t i = 0; i < self->peers.count; i++)
-        self->peers.list[i].granted = self->peers.list[i].in_doubt = false;
-    if (self->peers.count > 1)
-        effect_send(out, &raft_messages, RAFT_SLOT, RAFT_VOTE, &request, self->peers.others, self->peers.count - 1);
+    const struct peers *peers = &self->common.peers;
+    for (uint32_t i = 0; i < peers->count; i++)
+        peers->list[i].granted = peers->list[i].in_doubt = false;
+    if (peers->count > 1)
+        effect_send(out, &raft_messages, CONSENSUS_SLOT, RAFT_VOTE, &request, peers->others, peers->count - 1);
 }
 
 /* Thesis 3.4: raise the term, vote for oneself, ask the others. */
@@ -100,14 +76,13 @@ static void campaign(struct raft *self, const struct event *event, struct effect
     if (self->term == UINT64_MAX)
         return; /* from a message that nobody meant; there is no term above it */
     take_term(self, self->term + 1);
-    self->voted_for = self->peers.self_node;
-    set_role(self, RAFT_CANDIDATE, out);
+    self->voted_for = self->common.peers.self_node;
+    consensus_set_role(&self->common, CONSENSUS_CANDIDATE, out);
     self->votes = 0;
     self->own_vote_counted = false;
     (void)raft_hard_after(self, event, out);
     ask_for_votes(self, false, out);
-    election_timer_draw(&self->timer, event->now_ns);
-    election_timer_arm(&self->timer, out);
+    consensus_wait_anew(&self->common, event->now_ns, out);
 }
 
 /* Thesis 9.6: would a majority vote for me? Nothing is stored, no term is raised. While the connection to the leader
@@ -115,85 +90,48 @@ static void campaign(struct raft *self, const struct event *event, struct effect
 static void pre_campaign(struct raft *self, const struct event *event, struct effects *out)
 {
     raft_set_leader(self, event, 0, out);
-    set_role(self, RAFT_PRE_CANDIDATE, out);
+    consensus_set_role(&self->common, CONSENSUS_PRE_CANDIDATE, out);
     self->votes = 1;
-    election_timer_try(&self->timer, event->now_ns);
-    if (refill_elects(&self->refill, self->votes)) {
+    election_timer_try(&self->common.timer, event->now_ns);
+    if (refill_elects(&self->common.refill, self->votes)) {
         campaign(self, event, out);
         return;
     }
     ask_for_votes(self, true, out);
     if (!raft_ablated(self, RAFT_ABLATION_TIMER_NOT_REARMED))
-        election_timer_arm(&self->timer, out);
+        election_timer_arm(&self->common.timer, out);
 }
 
 void raft_election_timeout(struct raft *self, const struct event *event, struct effects *out)
 {
-    election_timer_fired(&self->timer);
-    if (self->role == RAFT_LEADER)
-        return;
-    if (self->role == RAFT_CANDIDATE && self->peers.count == 1)
-        return; /* it leads when its vote is stored; another try would only have to store another */
-    if (raft_refills(self))
-        raft_recover_ask(self, out); /* again, those who have not answered */
-    if (event->now_ns < self->timer.deadline_ns) {
-        election_timer_arm(&self->timer, out);
-        return;
-    }
-    if (lease_defers_campaign(&self->lease, &self->timer, event->now_ns, out))
+    if (!consensus_election_due(&self->common, event, out))
         return;
     raft_log_make_room(self);
-    bool hangs = own_disk_stalled(&self->disk, event->now_ns, election_timer_patience_ns(&self->timer));
-    bool able = !raft_abstains(self) && !self->checkpoints.adopting && !hangs && raft_log_room(&self->log) > 0;
-    if (able && election_timer_leaves(&self->timer, self->disk.full, event->now_ns)) {
-        election_timer_arm(&self->timer, out);
-        return;
-    }
-    if (able) {
+    if (!consensus_may_campaign(&self->common, event->now_ns) || raft_log_room(&self->log) == 0) {
+        if (self->common.role != CONSENSUS_FOLLOWER || self->common.leader != 0)
+            raft_become_follower(self, event, self->term, 0, out);
+        consensus_wait_anew(&self->common, event->now_ns, out);
+    } else if (election_timer_leaves(&self->common.timer, self->common.disk.full, event->now_ns)) {
+        election_timer_arm(&self->common.timer, out);
+    } else {
         pre_campaign(self, event, out);
-        return;
     }
-    /* A member that may not vote, that is being replaced, or whose disk hangs, would only be in the way. */
-    if (self->role != RAFT_FOLLOWER || self->leader != 0)
-        raft_become_follower(self, event, self->term, 0, out);
-    election_timer_draw(&self->timer, event->now_ns);
-    election_timer_arm(&self->timer, out);
-}
-
-void raft_election_peer_lost(struct raft *self, const struct event *event, uint32_t node, struct effects *out)
-{
-    if (node != self->leader || self->role == RAFT_LEADER)
-        return;
-    raft_set_leader(self, event, 0, out);
-    lease_leader_lost(&self->lease);
-    election_timer_broken(&self->timer, event->now_ns);
-    election_timer_arm(&self->timer, out);
 }
 
 static void lead_if_elected(struct raft *self, const struct event *event, struct effects *out)
 {
-    if (!refill_elects(&self->refill, self->votes) || !self->own_vote_counted)
-        return;
-    set_role(self, RAFT_LEADER, out);
-    raft_doubt_no_more(self, "elected: it has all that it may have acknowledged", out);
-    self->timer.quick_tries = 0;
-    raft_lead(self, event, out);
+    if (refill_elects(&self->common.refill, self->votes) && self->own_vote_counted)
+        raft_lead(self, event, out);
 }
 
 void raft_election_stored(struct raft *self, const struct event *event, struct effects *out)
 {
-    if (self->role != RAFT_CANDIDATE || self->own_vote_counted || self->disk.stored < self->hard_position)
+    if (self->common.role != CONSENSUS_CANDIDATE || self->own_vote_counted ||
+        self->common.disk.stored < self->common.state_position)
         return;
     self->own_vote_counted = true;
     self->votes++;
     lead_if_elected(self, event, out);
-}
-
-/* Thesis 4.2.3: a leader is alive as far as this member can tell. */
-static bool leader_heard(const struct raft *self, int64_t now_ns)
-{
-    return self->role == RAFT_LEADER ||
-           (self->leader != 0 && now_ns - self->heard_ns < election_timer_patience_ns(&self->timer));
 }
 
 /* Thesis 3.6.1: the pair (last term, last index) is compared, not one of them. */
@@ -215,10 +153,10 @@ static struct effect_send *answer(struct raft *self, const struct event *event, 
         .asked = request->term,
         .nonce = request->nonce,
         .pre = request->pre,
-        .granted = granted && self->refill.doubts ? REFILL_IN_DOUBT : granted,
+        .granted = granted && self->common.refill.doubts ? REFILL_IN_DOUBT : granted,
     };
-    struct effect_send *send =
-        effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_VOTE_ACK, &ack, event->message.from.node);
+    struct effect_send *send = effect_send_one(out, &raft_messages, CONSENSUS_SLOT, RAFT_VOTE_ACK, &ack,
+                                               event->message.from.node);
     send->to_incarnation = event->message.incarnation;
     return send;
 }
@@ -231,11 +169,11 @@ static void yield_to_rival(struct raft *self, const struct event *event, struct 
     const struct raft_vote *request = event->message.body;
     bool same_log = request->last_term == raft_log_last_term(&self->log) &&
                     request->last_index == raft_log_last_index(&self->log);
-    if (self->role != RAFT_PRE_CANDIDATE || !election_timer_tries_overlap(&self->timer) ||
-        (same_log && event->message.from.node > self->peers.self_node))
+    if (self->common.role != CONSENSUS_PRE_CANDIDATE || !election_timer_tries_overlap(&self->common.timer) ||
+        (same_log && event->message.from.node > self->common.peers.self_node))
         return;
-    self->timer.quick_tries = 0;
-    election_timer_draw(&self->timer, event->now_ns);
+    self->common.timer.quick_tries = 0;
+    election_timer_draw(&self->common.timer, event->now_ns);
     raft_become_follower(self, event, self->term, 0, out);
 }
 
@@ -243,13 +181,14 @@ void raft_on_vote(struct raft *self, const struct event *event, struct effects *
 {
     const struct raft_vote *request = event->message.body;
     uint32_t candidate = event->message.from.node;
-    bool heard = leader_heard(self, event->now_ns);
-    if (lease_forbids_vote(&self->lease, event->now_ns)) {
+    bool heard = consensus_leader_heard(&self->common, event->now_ns);
+    if (lease_forbids_vote(&self->common.lease, event->now_ns)) {
         answer(self, event, false, out);
         return;
     }
     if (request->pre) {
-        bool granted = !raft_abstains(self) && !heard && request->term > self->term && log_current(self, request);
+        bool granted = !consensus_abstains(&self->common) && !heard && request->term > self->term &&
+                       log_current(self, request);
         answer(self, event, granted, out);
         if (granted)
             yield_to_rival(self, event, out);
@@ -260,21 +199,21 @@ void raft_on_vote(struct raft *self, const struct event *event, struct effects *
             return;
         raft_become_follower(self, event, request->term, 0, out);
     }
-    bool granted = !raft_abstains(self) && request->term == self->term &&
+    bool granted = !consensus_abstains(&self->common) && request->term == self->term &&
                    (self->voted_for == 0 || self->voted_for == candidate) && log_current(self, request);
     if (!granted) {
         answer(self, event, false, out);
         return;
     }
-    if (self->role == RAFT_PRE_CANDIDATE)
+    if (self->common.role == CONSENSUS_PRE_CANDIDATE)
         raft_become_follower(self, event, self->term, 0, out);
-    election_timer_postpone(&self->timer, event->now_ns);
+    election_timer_postpone(&self->common.timer, event->now_ns);
     uint64_t after = 0;
     if (raft_ablated(self, RAFT_ABLATION_VOTE_NOT_STORED)) {
         (void)raft_hard_after(self, event, out);
         self->voted_for = candidate;
     } else {
-        self->hard_dirty |= self->voted_for != candidate;
+        self->common.state_dirty |= self->voted_for != candidate;
         self->voted_for = candidate;
         after = raft_hard_after(self, event, out);
     }
@@ -288,11 +227,11 @@ void raft_on_vote_ack(struct raft *self, const struct event *event, struct effec
         raft_become_follower(self, event, ack->term, 0, out);
         return;
     }
-    struct peer *peer = peers_find(&self->peers, event->message.from.node);
-    if (!ack->granted || ack->nonce != self->incarnation || peer->granted)
+    struct peer *peer = peers_find(&self->common.peers, event->message.from.node);
+    if (!ack->granted || ack->nonce != self->common.incarnation || peer->granted)
         return;
-    bool pre = ack->pre && self->role == RAFT_PRE_CANDIDATE && ack->asked == self->term + 1;
-    bool real = !ack->pre && self->role == RAFT_CANDIDATE && ack->asked == self->term;
+    bool pre = ack->pre && self->common.role == CONSENSUS_PRE_CANDIDATE && ack->asked == self->term + 1;
+    bool real = !ack->pre && self->common.role == CONSENSUS_CANDIDATE && ack->asked == self->term;
     if (!pre && !real)
         return;
     peer->granted = true;
@@ -300,6 +239,6 @@ void raft_on_vote_ack(struct raft *self, const struct event *event, struct effec
     self->votes++;
     if (real)
         lead_if_elected(self, event, out);
-    else if (refill_elects(&self->refill, self->votes))
+    else if (refill_elects(&self->common.refill, self->votes))
         campaign(self, event, out);
 }

@@ -16,7 +16,7 @@ static void timeouts_are_drawn_from_one_to_two(void **state)
     for (uint64_t seed = 1; seed <= 50; seed++) {
         replica_create(&driver, 3, seed, 0);
         replica_start(&driver, 0, START_FIRST);
-        int64_t wait = driver_timer_at(&driver.members[0], RAFT_TIMER_ELECTION) - driver.now_ns;
+        int64_t wait = driver_timer_at(&driver.members[0], CONSENSUS_TIMER_ELECTION) - driver.now_ns;
         least = wait < least ? wait : least;
         most = wait > most ? wait : most;
         end();
@@ -46,7 +46,7 @@ static void one_member_leads_at_once(void **state)
     replica_create(&driver, 1, 1, 0);
     replica_start(&driver, 0, START_FIRST);
     driver_run(&driver, 1);
-    assert_int_equal(replica_raft(&driver, 0)->role, RAFT_LEADER);
+    assert_int_equal(replica_raft(&driver, 0)->common.role, CONSENSUS_LEADER);
     replica_update(&driver, 0, 3);
     replica_read(&driver, 0, 1);
     driver_pump(&driver);
@@ -144,10 +144,10 @@ static void candidate_leads_only_with_its_own_vote_stored(void **state)
     driver.members[0].auto_store = false;
     replica_campaign(&driver, 0);
     driver_pump(&driver);
-    assert_int_equal(replica_raft(&driver, 0)->role, RAFT_CANDIDATE);
+    assert_int_equal(replica_raft(&driver, 0)->common.role, CONSENSUS_CANDIDATE);
     assert_int_equal(replica_raft(&driver, 0)->votes, 2);
     replica_stored(&driver, 0, driver.members[0].last_position);
-    assert_int_equal(replica_raft(&driver, 0)->role, RAFT_LEADER);
+    assert_int_equal(replica_raft(&driver, 0)->common.role, CONSENSUS_LEADER);
     end();
 }
 
@@ -159,15 +159,15 @@ static void answers_to_a_former_life_are_not_votes(void **state)
     replica_campaign(&driver, 0);
     struct raft_vote_ack ack = {.asked = 1, .nonce = 77, .pre = 1, .granted = 1};
     replica_inject(&driver, 1, 0, 1, RAFT_VOTE_ACK, &ack);
-    assert_int_equal(replica_raft(&driver, 0)->role, RAFT_PRE_CANDIDATE);
+    assert_int_equal(replica_raft(&driver, 0)->common.role, CONSENSUS_PRE_CANDIDATE);
     ack.nonce = driver.members[0].incarnation;
     replica_inject(&driver, 1, 0, 1, RAFT_VOTE_ACK, &ack);
-    assert_int_equal(replica_raft(&driver, 0)->role, RAFT_CANDIDATE);
+    assert_int_equal(replica_raft(&driver, 0)->common.role, CONSENSUS_CANDIDATE);
     replica_stored(&driver, 0, driver.members[0].last_position);
     ack.pre = 0;
     ack.nonce = 77;
     replica_inject(&driver, 1, 0, 1, RAFT_VOTE_ACK, &ack);
-    assert_int_equal(replica_raft(&driver, 0)->role, RAFT_CANDIDATE);
+    assert_int_equal(replica_raft(&driver, 0)->common.role, CONSENSUS_CANDIDATE);
     end();
 }
 
@@ -197,7 +197,7 @@ static void pre_vote_keeps_the_term(void **state)
     replica_begin_with(&driver, 0);
     replica_isolate(&driver, 2, true);
     driver_run(&driver, 2000);
-    assert_int_equal(replica_raft(&driver, 2)->role, RAFT_PRE_CANDIDATE);
+    assert_int_equal(replica_raft(&driver, 2)->common.role, CONSENSUS_PRE_CANDIDATE);
     assert_int_equal(replica_raft(&driver, 2)->term, 1);
     replica_isolate(&driver, 2, false);
     driver_run(&driver, 500);
@@ -216,9 +216,9 @@ static void leader_without_majority_steps_down(void **state)
     for (uint32_t i = 2; i < 5; i++)
         driver.cut[i][0] = true; /* it is heard, but does not hear: an asymmetric partition */
     driver_run(&driver, 90);
-    assert_int_equal(replica_raft(&driver, 0)->role, RAFT_LEADER);
+    assert_int_equal(replica_raft(&driver, 0)->common.role, CONSENSUS_LEADER);
     driver_run(&driver, 150);
-    assert_int_equal(replica_raft(&driver, 0)->role, RAFT_FOLLOWER);
+    assert_int_equal(replica_raft(&driver, 0)->common.role, CONSENSUS_FOLLOWER);
     driver_run(&driver, 500);
     assert_true(replica_leader(&driver) > 0);
     end();
@@ -275,10 +275,10 @@ static void hanging_disk_costs_leadership(void **state)
     for (uint32_t i = 1; i < 3; i++)
         replica_crash(&driver, i);
     driver_run(&driver, 500);
-    assert_int_equal(replica_raft(&driver, 0)->role, RAFT_FOLLOWER);
+    assert_int_equal(replica_raft(&driver, 0)->common.role, CONSENSUS_FOLLOWER);
     replica_stored(&driver, 0, driver.members[0].last_position);
     driver_run(&driver, 500);
-    assert_int_equal(replica_raft(&driver, 0)->role, RAFT_PRE_CANDIDATE);
+    assert_int_equal(replica_raft(&driver, 0)->common.role, CONSENSUS_PRE_CANDIDATE);
     end();
 }
 
@@ -290,10 +290,10 @@ static void leader_with_a_stale_term_steps_down(void **state)
     replica_begin_with(&driver, 0);
     replica_isolate(&driver, 0, true);
     replica_elect(&driver, 1);
-    assert_int_equal(replica_raft(&driver, 0)->role, RAFT_LEADER); /* of the old term, unaware */
+    assert_int_equal(replica_raft(&driver, 0)->common.role, CONSENSUS_LEADER); /* of the old term, unaware */
     replica_isolate(&driver, 0, false);
     driver_run(&driver, 50);
-    assert_int_equal(replica_raft(&driver, 0)->role, RAFT_FOLLOWER);
+    assert_int_equal(replica_raft(&driver, 0)->common.role, CONSENSUS_FOLLOWER);
     assert_int_equal(replica_raft(&driver, 0)->term, replica_raft(&driver, 1)->term);
     assert_int_equal(driver.members[0].orderer, 2);
     end();

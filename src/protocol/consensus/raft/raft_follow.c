@@ -19,9 +19,9 @@ static void refuse_append(struct raft *self, const struct event *event, uint64_t
         .prev_index = prev_index,
         .hint_index = raft_log_before_index(&self->log, after),
         .hint_term = raft_log_before_term(&self->log, after),
-        .voter = peers_word(!raft_refills(self), self->disk.full),
+        .voter = consensus_word(&self->common),
     };
-    effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_APPEND_ACK, &ack, event->message.from.node);
+    effect_send_one(out, &raft_messages, CONSENSUS_SLOT, RAFT_APPEND_ACK, &ack, event->message.from.node);
 }
 
 bool raft_follow_leader(struct raft *self, const struct event *event, uint64_t term, uint64_t round,
@@ -32,20 +32,15 @@ bool raft_follow_leader(struct raft *self, const struct event *event, uint64_t t
         refuse_append(self, event, 0, 0, out); /* thesis 3.3: it learns the higher term and steps down */
         return false;
     }
-    if (term == self->term && self->role == RAFT_LEADER) {
-        raft_reject(out, "rejected: another leader in the own term", from);
+    if (term == self->term && self->common.role == CONSENSUS_LEADER) {
+        effect_note(out, "rejected: another leader in the own term", from);
         return false;
     }
-    if (term > self->term || self->role != RAFT_FOLLOWER || self->leader != from)
+    if (term > self->term || self->common.role != CONSENSUS_FOLLOWER || self->common.leader != from)
         raft_become_follower(self, event, term, from, out);
-    self->heard_ns = event->now_ns;
-    election_timer_led(&self->timer, event->now_ns);
-    if (self->hard_dirty)
+    consensus_hear_leader(&self->common, round, event->now_ns);
+    if (self->common.state_dirty)
         (void)raft_hard_after(self, event, out); /* the term lies in the log before the term's entries */
-    if (round > self->round_seen) {
-        self->round_seen = round;
-        self->round_ack_due = true;
-    }
     return true;
 }
 
@@ -84,20 +79,20 @@ static bool take_entry(struct raft *self, const struct event *event, const struc
             return true;
         }
         if (entry->index <= self->commit || entry->index <= self->matched) {
-            raft_reject(out, "rejected: conflict with what is committed", event->message.from.node);
+            effect_note(out, "rejected: conflict with what is committed", event->message.from.node);
             return false;
         }
         raft_log_truncate(&self->log, *at); /* thesis 3.5: it conflicts, with all that follows it */
     }
     if (entry->term < raft_log_last_term(&self->log)) {
-        raft_reject(out, "rejected: the term falls", event->message.from.node);
+        effect_note(out, "rejected: the term falls", event->message.from.node);
         return false;
     }
     raft_log_make_room(self);
     /* Only committed entries can be cut from the log, and a new leader commits nothing before its no-op. So a full disk
      * stores no-ops, as it stores votes. There is at most one for each election. */
     bool is_no_op = entry->bundle.size == 0;
-    if (raft_log_room(&self->log) == 0 || !(is_no_op || own_disk_takes(&self->disk, size, event->now_ns)))
+    if (raft_log_room(&self->log) == 0 || !(is_no_op || own_disk_takes(&self->common.disk, size, event->now_ns)))
         return false; /* acknowledged is what had room; the leader sends the rest again */
     struct raft_slot slot = {
         .index = entry->index,
@@ -122,11 +117,11 @@ static void take_records(struct raft *self, const struct event *event, uint64_t 
     for (uint32_t i = 0; i < RAFT_APPEND_RECORDS_MAX && record_next(&rest, &record); i++) {
         struct raft_entry entry;
         const char *fault = "rejected: not an entry";
-        if (record.type == RAFT_ENTRY && record.slot == RAFT_SLOT &&
+        if (record.type == RAFT_ENTRY && record.slot == CONSENSUS_SLOT &&
             message_decode(&raft_records.types[RAFT_ENTRY], record.body, &entry))
             fault = entry_fault(self, append, &entry, index);
         if (fault != NULL) {
-            raft_reject(out, fault, event->message.from.node);
+            effect_note(out, fault, event->message.from.node);
             return;
         }
         if (!take_entry(self, event, &entry, (uint32_t)(RECORD_PREFIX_SIZE + record.body.size), &at, out))
@@ -147,7 +142,7 @@ void raft_on_append(struct raft *self, const struct event *event, struct effects
     const struct raft_append *append = event->message.body;
     if (!raft_follow_leader(self, event, append->term, append->round, out))
         return;
-    takeover_hear(&self->takeover, append->commit, append->last);
+    takeover_hear(&self->common.takeover, append->commit, append->last);
     uint64_t at;
     if (!prev_matches(self, append, &at)) {
         refuse_append(self, event, append->prev_index, append->prev_term, out);
@@ -157,11 +152,11 @@ void raft_on_append(struct raft *self, const struct event *event, struct effects
         self->matched = append->prev_index;
     if (append->records.size > 0)
         take_records(self, event, at, out);
-    self->ack_due |= append->records.size > 0 || append->ask;
+    self->common.ack_due |= append->records.size > 0 || append->ask;
     uint64_t commit = append->commit < self->matched ? append->commit : self->matched;
     if (commit > self->commit)
         self->commit = commit;
-    if (raft_refills(self))
+    if (consensus_refills(&self->common))
         raft_recover_progress(self, append->last, out);
 }
 
@@ -176,30 +171,30 @@ static uint64_t position_of(const struct raft *self, uint64_t index)
 
 void raft_follow_turn(struct raft *self, const struct event *event, struct effects *out)
 {
-    if (self->leader != 0 && self->round_ack_due) {
+    if (self->common.leader != 0 && self->common.beat_ack_due) {
         const struct raft_round_ack ack = {
             .term = self->term,
-            .round = self->round_seen,
+            .round = self->common.beat_seen,
             .received = self->matched,
-            .voter = peers_word(!raft_refills(self), self->disk.full),
+            .voter = consensus_word(&self->common),
         };
-        effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_ROUND_ACK, &ack, self->leader);
+        effect_send_one(out, &raft_messages, CONSENSUS_SLOT, RAFT_ROUND_ACK, &ack, self->common.leader);
     }
-    uint64_t position = self->ack_due ? position_of(self, self->matched) : 0;
-    bool is_held = self->takeover.is_done && own_disk_holds(&self->disk, position);
-    if (self->leader != 0 && self->ack_due && !is_held) {
+    uint64_t position = self->common.ack_due ? position_of(self, self->matched) : 0;
+    bool is_held = self->common.takeover.is_done && own_disk_holds(&self->common.disk, position);
+    if (self->common.leader != 0 && self->common.ack_due && !is_held) {
         const struct raft_append_ack ack = {
             .term = self->term,
             .match = self->matched,
             .ok = 1,
-            .voter = peers_word(!raft_refills(self), self->disk.full),
+            .voter = consensus_word(&self->common),
         };
         uint64_t after = raft_hard_after(self, event, out);
-        uint64_t records = own_disk_after(&self->disk, position);
-        effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_APPEND_ACK, &ack, self->leader)->after =
+        uint64_t records = own_disk_after(&self->common.disk, position);
+        effect_send_one(out, &raft_messages, CONSENSUS_SLOT, RAFT_APPEND_ACK, &ack, self->common.leader)->after =
             records > after ? records : after;
     }
-    self->round_ack_due = false;
-    self->ack_due = is_held;
-    raft_read_ask(self, event, out);
+    self->common.beat_ack_due = false;
+    self->common.ack_due = is_held;
+    reads_follow_turn(&self->common.reads, self->common.leader, event, out);
 }

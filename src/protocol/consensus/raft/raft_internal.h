@@ -2,29 +2,11 @@
 #ifndef LOCKSTEP_PROTOCOL_CONSENSUS_RAFT_INTERNAL_H
 #define LOCKSTEP_PROTOCOL_CONSENSUS_RAFT_INTERNAL_H
 
-#include "base/panic.h"
-#include "base/random.h"
-#include "base/time.h"
-#include "contract/event.h"
-#include "contract/protocol.h"
 #include "protocol/consensus/raft/raft.h"
 #include "protocol/consensus/raft/raft_log.h"
-#include "protocol/consensus/shared/checkpoints.h"
-#include "protocol/consensus/shared/election_timer.h"
-#include "protocol/consensus/shared/intake.h"
-#include "protocol/consensus/shared/leader_room.h"
-#include "protocol/consensus/shared/lease.h"
-#include "protocol/consensus/shared/own_disk.h"
-#include "protocol/consensus/shared/pacing.h"
-#include "protocol/consensus/shared/reads.h"
-#include "protocol/consensus/shared/refill.h"
-#include "protocol/consensus/shared/untold_part.h"
+#include "protocol/consensus/shared/consensus_internal.h"
 
 enum {
-    RAFT_SLOT = 0,              /* everything of Raft's own is in the member's first slot */
-    RAFT_TIMER_ELECTION = 1,    /* follower, candidate: the deadline; recovering: ask again */
-    RAFT_TIMER_HEARTBEAT = 2,   /* leader */
-    RAFT_TIMER_READ = 3,        /* a read that the leader has not answered is asked anew */
     RAFT_ROOM_RESERVED = 8,     /* slots of the table that a leader leaves for the no-ops of its successors */
 };
 
@@ -32,35 +14,19 @@ enum {
 struct raft_shadow {
     uint64_t term, commit, applied, last_index, tail;
     uint32_t voted_for;
-    enum raft_role role;
+    enum consensus_role role;
 };
 
 struct raft {
-    const struct group_spec *spec;
-    struct random random;
+    struct consensus common;
     struct raft_log log;
-    struct peers peers;
-    struct own_disk disk;
-    struct election_timer timer;
-    struct reads reads;
-    struct lease lease;
-    struct intake intake;
-    uint64_t incarnation;
-    int64_t now_ns; /* of the event under way */
-    bool started;
 
-    /* the hard state, and where it lies */
+    /* the hard state */
     uint64_t term;
     uint32_t voted_for;
-    bool recovering;
-    uint64_t hard_sequence, hard_position;
-    bool hard_dirty; /* must be stored before anything that depends on it is sent */
 
     /* role */
-    enum raft_role role;
-    uint32_t leader;    /* node that orders; 0: not known */
-    uint64_t view_term; /* with `leader`: the VIEW told last */
-    int64_t heard_ns;   /* last sign of life of the leader */
+    uint64_t view_term; /* of the VIEW that was told last */
     uint32_t votes;
     bool own_vote_counted;
 
@@ -73,10 +39,7 @@ struct raft {
 
     /* follower */
     uint64_t matched; /* boundary up to which the log is known to be as in the leader's of this term */
-    uint64_t round_seen;
     uint32_t matched_leader; /* whose log that is */
-    bool round_ack_due, ack_due;
-    struct takeover takeover;
 
     /* leader */
     uint64_t term_first; /* index of the no-op that begins the term */
@@ -84,17 +47,13 @@ struct raft {
     uint64_t uncommitted_bytes;
 
     /* checkpoints */
-    struct checkpoints checkpoints;
     uint64_t checkpoint_term; /* of the last index of the latest durable one */
     uint64_t pending_term;    /* of that of the one under way */
 
-    /* restart and recovery */
-    bool restore_damaged, restore_adopted, restore_given, restore_part_seen, restore_begun;
-    struct untold_part restore_untold;
-    uint64_t restore_index, restore_term, restore_position, part_base_index;
+    /* restart */
+    uint64_t restore_index, restore_term, part_base_index;
     uint64_t restore_commit, restore_commit_term; /* of the last hard state with RAFT_COMMITTED */
     int64_t restore_time_ns;
-    struct refill refill;
 
     struct raft_shadow shadow;
 };
@@ -113,10 +72,8 @@ extern const struct message_table raft_messages, raft_records;
 /* raft.c */
 static inline bool raft_ablated(const struct raft *self, uint32_t bit)
 {
-    return (self->spec->ablations & bit) != 0;
+    return (self->common.spec->ablations & bit) != 0;
 }
-/* The flags of the state that is stored, in a record or in a checkpoint. */
-uint8_t raft_flags(const struct raft *self);
 /* Stores a record and keeps account of the write. */
 uint64_t raft_store(struct raft *self, const struct event *event, uint16_t type, const void *body,
                     struct effects *out);
@@ -125,8 +82,6 @@ void raft_store_loss(struct raft *self, const struct event *event, struct effect
 /* Position that must be stored before anything that depends on term and vote leaves; 0 when it is. Stores the hard
  * state when that is due. */
 uint64_t raft_hard_after(struct raft *self, const struct event *event, struct effects *out);
-/* Counts one message or record as bad: a note in the trace. */
-void raft_reject(struct effects *out, const char *why, uint32_t node);
 /* True when the entry is whole and its bundle agrees with its header: bytes of a peer or a disk. */
 bool raft_entry_sound(const struct raft_entry *entry);
 
@@ -141,13 +96,11 @@ void raft_become_follower(struct raft *self, const struct event *event, uint64_t
 void raft_set_leader(struct raft *self, const struct event *event, uint32_t leader, struct effects *out);
 void raft_election_timeout(struct raft *self, const struct event *event, struct effects *out);
 void raft_election_stored(struct raft *self, const struct event *event, struct effects *out);
-void raft_election_peer_lost(struct raft *self, const struct event *event, uint32_t node, struct effects *out);
 void raft_on_vote(struct raft *self, const struct event *event, struct effects *out);
 void raft_on_vote_ack(struct raft *self, const struct event *event, struct effects *out);
 
 /* raft_append.c */
 void raft_lead(struct raft *self, const struct event *event, struct effects *out);
-void raft_unlead(struct raft *self, struct effects *out);
 void raft_heartbeat(struct raft *self, const struct event *event, struct effects *out);
 void raft_lead_turn(struct raft *self, const struct event *event, struct effects *out);
 /* A new entry of this leader at the end of its log, stored. */
@@ -172,17 +125,11 @@ bool raft_follow_leader(struct raft *self, const struct event *event, uint64_t t
                         struct effects *out);
 
 /* raft_request.c */
-void raft_request_create(struct raft *self);
+extern const struct intake_order raft_order;
 void raft_on_request(struct raft *self, const struct event *event, struct effects *out);
-/* FORWARD to COUNT_ACK: what is handed on to the leader, and its answers. */
-void raft_on_leader_message(struct raft *self, const struct event *event, struct effects *out);
 void raft_on_lease(struct raft *self, const struct event *event, struct effects *out);
-void raft_on_lease_ack(struct raft *self, const struct event *event, struct effects *out);
-void raft_read_timeout(struct raft *self, const struct event *event, struct effects *out);
 /* Leader, before it sends: ends the round that a majority answered, begins the next one. */
 void raft_read_rounds(struct raft *self, const struct event *event, struct effects *out);
-/* Follower, in TURN: asks the leader for what was gathered. */
-void raft_read_ask(struct raft *self, const struct event *event, struct effects *out);
 /* After deliveries: reads that are safe now. */
 void raft_read_deliver(struct raft *self, struct effects *out);
 
@@ -196,17 +143,6 @@ void raft_on_install(struct raft *self, const struct event *event, struct effect
 void raft_on_state(struct raft *self, const struct event *event, struct effects *out);
 
 /* raft_recover.c */
-/* It has forgotten, or doubts: what it stores does not count. */
-static inline bool raft_refills(const struct raft *self)
-{
-    return self->recovering || self->refill.doubts;
-}
-static inline bool raft_abstains(const struct raft *self)
-{
-    return self->recovering || refill_abstains(&self->refill);
-}
-void raft_doubt_no_more(struct raft *self, const char *why, struct effects *out);
-void raft_recover_ask(struct raft *self, struct effects *out);
 void raft_on_recover(struct raft *self, const struct event *event, struct effects *out);
 void raft_on_recover_ack(struct raft *self, const struct event *event, struct effects *out);
 /* An APPEND of the leader said that its log ends at `last`. */

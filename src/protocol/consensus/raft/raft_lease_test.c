@@ -4,5 +4,5 @@
 
 int main(void)
 {
-    return leases_main(&raft_subject, raft_leased_until_ns);
+    return leases_main(&raft_subject);
 }

@@ -18,18 +18,18 @@ void raft_probe_from(struct raft *self, struct peer *peer, uint64_t agreed)
 
 void raft_peer_restarted(struct raft *self, struct peer *peer)
 {
-    if (self->role != RAFT_LEADER)
+    if (self->common.role != CONSENSUS_LEADER)
         return;
-    peers_restarted(&self->peers, peer, self->log.tail);
-    reads_forget(&self->reads, peer);
+    peers_restarted(&self->common.peers, peer, self->log.tail);
+    reads_forget(&self->common.reads, peer);
 }
 
 void raft_lead_stored(struct raft *self)
 {
-    uint64_t stored = raft_log_stored(&self->log, self->disk.stored);
-    struct peer *own = &self->peers.list[self->peers.self_place];
+    uint64_t stored = raft_log_stored(&self->log, self->common.disk.stored);
+    struct peer *own = &self->common.peers.list[self->common.peers.self_place];
     if (stored > own->match)
-        peers_match(&self->peers, own, stored);
+        peers_match(&self->common.peers, own, stored);
 }
 
 /* Sorts out the term of an answer to a leader. NULL: it is of no use. */
@@ -37,9 +37,9 @@ static struct peer *answerer(struct raft *self, const struct event *event, uint6
 {
     if (term > self->term)
         raft_become_follower(self, event, term, 0, out);
-    if (self->role != RAFT_LEADER || term != self->term)
+    if (self->common.role != CONSENSUS_LEADER || term != self->term)
         return NULL;
-    return peers_heard(&self->peers, event->message.from.node, event->now_ns, out);
+    return peers_heard(&self->common.peers, event->message.from.node, event->now_ns, out);
 }
 
 /* Thesis 3.5: back up to where the logs may agree; the hint skips whole terms. */
@@ -71,8 +71,8 @@ static void on_match(struct raft *self, struct peer *peer, const struct raft_app
         return; /* no boundary of this log: not an answer of a follower of this term */
     bool rose = ack->match > peer->match;
     if (rose)
-        peers_match(&self->peers, peer, ack->match);
-    pacing_answered(&self->peers, peer, ack->match);
+        peers_match(&self->common.peers, peer, ack->match);
+    pacing_answered(&self->common.peers, peer, ack->match);
     if (peer->pace == PACE_STREAM || !known)
         return;
     if (peer->pace == PACE_PROBE) {
@@ -91,7 +91,7 @@ void raft_on_append_ack(struct raft *self, const struct event *event, struct eff
     struct peer *peer = answerer(self, event, ack->term, out);
     if (peer == NULL)
         return;
-    peers_take_word(&self->peers, peer, ack->voter);
+    peers_take_word(&self->common.peers, peer, ack->voter);
     if (ack->ok)
         on_match(self, peer, ack);
     else
@@ -102,10 +102,10 @@ void raft_on_round_ack(struct raft *self, const struct event *event, struct effe
 {
     const struct raft_round_ack *ack = event->message.body;
     struct peer *peer = answerer(self, event, ack->term, out);
-    if (peer == NULL || ack->round > self->peers.beat)
+    if (peer == NULL || ack->round > self->common.peers.beat)
         return;
-    peers_take_word(&self->peers, peer, ack->voter);
-    peers_beat(&self->peers, peer, ack->round);
+    peers_take_word(&self->common.peers, peer, ack->voter);
+    peers_beat(&self->common.peers, peer, ack->round);
     /* It may also have forgotten, in an election, that its log agrees. */
     if (pacing_lost(peer, ack->round, ack->received))
         raft_probe_from(self, peer, ack->received > peer->match ? ack->received : peer->match);

@@ -58,13 +58,13 @@ static void reads_share_rounds(void **state)
 {
     (void)state;
     begin(3, 0);
-    uint64_t round = replica_raft(&driver, 0)->peers.beat;
+    uint64_t round = replica_raft(&driver, 0)->common.peers.beat;
     for (uint32_t i = 0; i < 10; i++)
         replica_read(&driver, 0, 2);
-    assert_int_equal(replica_raft(&driver, 0)->peers.beat, round + 1);
+    assert_int_equal(replica_raft(&driver, 0)->common.peers.beat, round + 1);
     driver_pump(&driver);
     assert_int_equal(driver.members[0].reads_done, 20);
-    assert_int_equal(replica_raft(&driver, 0)->peers.beat, round + 2);
+    assert_int_equal(replica_raft(&driver, 0)->common.peers.beat, round + 2);
     end();
 }
 
@@ -76,7 +76,7 @@ static void earlier_round_does_not_confirm(void **state)
     replica_isolate(&driver, 1, true);
     replica_isolate(&driver, 2, true);
     replica_read(&driver, 0, 1);
-    const struct raft_round_ack ack = {.term = 1, .round = replica_raft(&driver, 0)->peers.beat - 1, .voter = 1};
+    const struct raft_round_ack ack = {.term = 1, .round = replica_raft(&driver, 0)->common.peers.beat - 1, .voter = 1};
     replica_inject(&driver, 1, 0, 1, RAFT_ROUND_ACK, &ack);
     replica_inject(&driver, 2, 0, 1, RAFT_ROUND_ACK, &ack);
     assert_int_equal(driver.members[0].reads_done, 0);
@@ -95,7 +95,7 @@ static void read_waits_for_the_no_op(void **state)
     replica_stored(&driver, 1, driver.members[1].last_position);
     driver.members[0].auto_store = driver.members[2].auto_store = false; /* rounds are answered, entries not stored */
     driver_pump(&driver);
-    assert_int_equal(replica_raft(&driver, 1)->role, RAFT_LEADER);
+    assert_int_equal(replica_raft(&driver, 1)->common.role, CONSENSUS_LEADER);
     replica_read(&driver, 1, 1);
     replica_read(&driver, 2, 1);
     driver_pump(&driver);
@@ -129,11 +129,11 @@ static void question_confirms_the_leader_only_where_two_are_a_majority(void **st
     (void)state;
     for (uint32_t count = 2; count <= 5; count++) {
         begin(count, 0);
-        uint64_t round = replica_raft(&driver, 0)->peers.beat;
+        uint64_t round = replica_raft(&driver, 0)->common.peers.beat;
         replica_read(&driver, 1, 1);
         driver_pump(&driver);
         assert_int_equal(driver.members[1].reads_done, 1);
-        assert_int_equal(replica_raft(&driver, 0)->peers.beat, round + (count > 3));
+        assert_int_equal(replica_raft(&driver, 0)->common.peers.beat, round + (count > 3));
         end();
     }
 }
@@ -153,7 +153,7 @@ static void question_of_a_member_that_forgot_confirms_nothing(void **state)
     replica_start(&driver, 2, START_AMNESIAC);
     driver_run(&driver, 45);
     replica_read(&driver, 2, 1);
-    assert_int_equal(replica_raft(&driver, 0)->role, RAFT_LEADER);
+    assert_int_equal(replica_raft(&driver, 0)->common.role, CONSENSUS_LEADER);
     assert_int_equal(replica_waiting(&driver, 0, RAFT_READ), 1);
     driver_run(&driver, 400);
     assert_int_equal(driver.members[2].reads_done, 0);

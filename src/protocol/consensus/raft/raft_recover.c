@@ -12,68 +12,54 @@
  * (thesis 3.6.3), and names an index beyond it; or the leader has dropped the old one. */
 #include "protocol/consensus/raft/raft_internal.h"
 
-void raft_recover_ask(struct raft *self, struct effects *out)
-{
-    const struct raft_recover question = {.nonce = self->incarnation};
-    refill_ask(&self->refill, &raft_messages, RAFT_SLOT, RAFT_RECOVER, &question, out);
-}
-
 void raft_on_recover(struct raft *self, const struct event *event, struct effects *out)
 {
-    const struct raft_recover *question = event->message.body;
-    if (self->refill.lives && self->recovering)
+    const struct leader_recover *question = event->message.body;
+    if (self->common.refill.lives && self->common.recovering)
         return;
     const struct raft_recover_ack ack = {
         .nonce = question->nonce,
         .term = self->term,
-        .last = raft_abstains(self) ? REFILL_UNSURE : raft_log_last_index(&self->log),
-        .leads = self->role == RAFT_LEADER,
+        .last = consensus_abstains(&self->common) ? REFILL_UNSURE : raft_log_last_index(&self->log),
+        .leads = self->common.role == CONSENSUS_LEADER,
     };
-    effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_RECOVER_ACK, &ack, event->message.from.node)
+    effect_send_one(out, &raft_messages, CONSENSUS_SLOT, RAFT_RECOVER_ACK, &ack, event->message.from.node)
         ->to_incarnation = event->message.incarnation;
 }
 
 static struct refill_own own(const struct raft *self)
 {
-    return (struct refill_own){.ballot = {.round = self->term}, .led = self->leader != 0, .matched = self->matched};
+    return (struct refill_own){
+        .ballot = {.round = self->term}, .led = self->common.leader != 0, .matched = self->matched};
 }
 
 static void count_again(struct raft *self, struct effects *out)
 {
-    self->recovering = self->refill.doubts = false;
+    self->common.recovering = self->common.refill.doubts = false;
     if (self->voted_for == 0)
-        self->voted_for = self->leader;
-    self->hard_dirty = true;
-    self->ack_due = true;
+        self->voted_for = self->common.leader;
+    self->common.state_dirty = true;
+    self->common.ack_due = true;
     effect_note(out, "RECOVERING -> VOTER", self->term);
-}
-
-void raft_doubt_no_more(struct raft *self, const char *why, struct effects *out)
-{
-    if (!self->refill.doubts)
-        return;
-    self->refill.doubts = false;
-    self->ack_due |= self->role == RAFT_FOLLOWER && self->leader != 0;
-    effect_note(out, why, self->refill.answers);
 }
 
 void raft_on_recover_ack(struct raft *self, const struct event *event, struct effects *out)
 {
     const struct raft_recover_ack *ack = event->message.body;
-    if (!raft_refills(self) || ack->nonce != self->incarnation)
+    if (!consensus_refills(&self->common) || ack->nonce != self->common.incarnation)
         return;
     const struct refill_answer answer = {event->message.from.node, {.round = ack->term}, ack->leads, ack->last};
-    if (refill_answered(&self->refill, &answer, own(self).ballot, "enough terms are known", out))
-        raft_become_follower(self, event, self->refill.highest.round, 0, out);
-    if (refill_done(&self->refill, own(self)))
+    if (refill_answered(&self->common.refill, &answer, own(self).ballot, "enough terms are known", out))
+        raft_become_follower(self, event, self->common.refill.highest.round, 0, out);
+    if (refill_done(&self->common.refill, own(self)))
         count_again(self, out);
 }
 
 void raft_recover_progress(struct raft *self, uint64_t last, struct effects *out)
 {
-    if (refill_leader_is_new(&self->refill, own(self).ballot))
-        raft_recover_ask(self, out);
-    if (refill_done_at(&self->refill, own(self), last))
+    if (refill_leader_is_new(&self->common.refill, own(self).ballot))
+        consensus_recover_ask(&self->common, out);
+    if (refill_done_at(&self->common.refill, own(self), last))
         count_again(self, out);
 }
 
@@ -81,7 +67,7 @@ void raft_peer_anew(struct raft *self, struct peer *peer)
 {
     if (raft_ablated(self, RAFT_ABLATION_FORMER_LIFE))
         return;
-    if (peer->granted && (self->role == RAFT_PRE_CANDIDATE || self->role == RAFT_CANDIDATE)) {
+    if (peer->granted && (self->common.role == CONSENSUS_PRE_CANDIDATE || self->common.role == CONSENSUS_CANDIDATE)) {
         peer->granted = false;
         self->votes--;
     }

@@ -19,7 +19,7 @@ static void end(void)
 
 static bool recovering(uint32_t place)
 {
-    return replica_raft(&driver, place)->recovering;
+    return replica_raft(&driver, place)->common.recovering;
 }
 
 /* It says nothing of weight, and is filled; then it counts again. */
@@ -39,7 +39,7 @@ static void forgetful_member_is_filled_first(void **state)
     assert_false(recovering(2));
     assert_int_equal(driver.members[2].index, 4);
     assert_int_equal(replica_raft(&driver, 2)->voted_for, 1); /* whom it may have voted for */
-    assert_true(replica_raft(&driver, 0)->peers.list[2].voter);
+    assert_true(replica_raft(&driver, 0)->common.peers.list[2].voter);
     end();
 }
 
@@ -86,7 +86,7 @@ static void everybody_must_answer(void **state)
     assert_true(recovering(2));
     const struct raft_recover_ack old = {.nonce = driver.members[2].incarnation - 1, .term = 1};
     replica_inject(&driver, 1, 2, 1, RAFT_RECOVER_ACK, &old);
-    assert_int_equal(replica_raft(&driver, 2)->refill.answers, 1);
+    assert_int_equal(replica_raft(&driver, 2)->common.refill.answers, 1);
     replica_start(&driver, 1, START_RESTARTED);
     driver_run(&driver, 1500);
     assert_false(recovering(2));
@@ -112,7 +112,7 @@ static void target_is_the_leaders_index_after_the_loss(void **state)
     const struct raft_append late = {.term = 1, .last = 0};
     replica_inject(&driver, 0, 2, 1, RAFT_APPEND, &late);
     assert_true(recovering(2));
-    assert_int_equal(replica_raft(&driver, 2)->refill.target, 4);
+    assert_int_equal(replica_raft(&driver, 2)->common.refill.target, 4);
     replica_isolate(&driver, 2, false);
     driver_run(&driver, 100);
     assert_false(recovering(2));
@@ -174,7 +174,7 @@ static void recovery_survives_restarts(void **state)
         replica_start(&driver, 2, START_RESTARTED);
         assert_true(recovering(2));
         driver_run(&driver, 300);
-        assert_int_equal(replica_raft(&driver, 2)->role, RAFT_FOLLOWER); /* it does not campaign */
+        assert_int_equal(replica_raft(&driver, 2)->common.role, CONSENSUS_FOLLOWER); /* it does not campaign */
     }
     replica_isolate(&driver, 2, false);
     driver_run(&driver, 300); /* it asks again with its timer */
@@ -193,7 +193,7 @@ static void forgetting_is_stored_first(void **state)
     replica_wipe(&driver, 2);
     replica_start(&driver, 2, START_AMNESIAC);
     assert_int_equal(driver.members[2].records[0].type, RAFT_HARD_STATE);
-    assert_int_equal(driver.members[2].records[0].bytes.data[20], RAFT_RECOVERING | RAFT_AFTER_LOSS);
+    assert_int_equal(driver.members[2].records[0].bytes.data[20], CONSENSUS_RECOVERING | CONSENSUS_AFTER_LOSS);
     end();
 }
 
@@ -307,7 +307,7 @@ static void forgetful_member_does_not_count(void **state)
     replica_update(&driver, 0, 1);
     replica_read(&driver, 0, 1);
     driver_run(&driver, 60);
-    assert_int_equal(replica_raft(&driver, 0)->peers.list[2].match, 5); /* it follows, */
+    assert_int_equal(replica_raft(&driver, 0)->common.peers.list[2].match, 5); /* it follows, */
     assert_int_equal(raft_commit_index(replica_raft(&driver, 0)), 4);   /* and does not count */
     assert_int_equal(driver.members[0].reads_done, 0);
     driver_run(&driver, 300);
@@ -350,21 +350,23 @@ static void vote_of_a_former_life_does_not_count(void **state)
         struct raft *first = replica_raft(&driver, 0);
         replica_isolate(&driver, 1, true);
         replica_campaign(&driver, 0);
-        while (first->role == RAFT_PRE_CANDIDATE)
+        while (first->common.role == CONSENSUS_PRE_CANDIDATE)
             driver_hop(&driver);
         replica_isolate(&driver, 1, false);
         replica_isolate(&driver, 0, true);
         driver.cut[0][4] = driver.cut[4][0] = false;
         driver_pump(&driver);
-        assert_int_equal(first->role, RAFT_CANDIDATE);
+        assert_int_equal(first->common.role, CONSENSUS_CANDIDATE);
         assert_int_equal(first->votes, 2);
-        const struct raft_vote request = {
-            .term = first->term, .last_index = raft_last_index(first), .last_term = 1, .nonce = first->incarnation};
+        const struct raft_vote request = {.term = first->term,
+                                          .last_index = raft_last_index(first),
+                                          .last_term = 1,
+                                          .nonce = first->common.incarnation};
         replica_isolate(&driver, 0, true);
         replica_wipe(&driver, 4);
         replica_start(&driver, 4, START_AMNESIAC);
         while (recovering(4)) {
-            driver_disarm(&driver.members[0], RAFT_TIMER_ELECTION); /* it sleeps */
+            driver_disarm(&driver.members[0], CONSENSUS_TIMER_ELECTION); /* it sleeps */
             driver_run(&driver, 1);
         }
         assert_int_equal(raft_term(replica_raft(&driver, 4)), 1);
@@ -378,7 +380,7 @@ static void vote_of_a_former_life_does_not_count(void **state)
         replica_inject(&driver, 0, 1, driver.members[0].incarnation, RAFT_VOTE, &request);
         driver_pump(&driver);
         assert_int_equal(replicas.violated, ablated);
-        assert_int_equal(first->role, ablated ? RAFT_LEADER : RAFT_CANDIDATE);
+        assert_int_equal(first->common.role, ablated ? CONSENSUS_LEADER : CONSENSUS_CANDIDATE);
         end();
     }
 }
@@ -418,7 +420,7 @@ static void former_leader_goes_on(void)
     replica_isolate(&driver, 2, false);
     driver_run(&driver, 1000); /* it fails here if two entries are delivered at one index */
     assert_false(recovering(3) || recovering(4));
-    assert_false(replica_raft(&driver, 3)->refill.doubts);
+    assert_false(replica_raft(&driver, 3)->common.refill.doubts);
     assert_int_equal(driver.members[0].index, driver.members[2].index);
     assert_int_equal(replica_digest(&driver.members[0]), replica_digest(&driver.members[2]));
     end();
@@ -432,8 +434,8 @@ static void answer_of_one_that_doubts_does_not_count(void **state)
     driver.members[3].stored = driver.members[3].last_position - 1;
     replica_crash(&driver, 3);
     replica_start(&driver, 3, START_RESTARTED);
-    replica_raft(&driver, 3)->refill.doubts = true;
-    replica_raft(&driver, 3)->refill.doubts_until_ns = INT64_MAX;
+    replica_raft(&driver, 3)->common.refill.doubts = true;
+    replica_raft(&driver, 3)->common.refill.doubts_until_ns = INT64_MAX;
     replica_start(&driver, 4, START_AMNESIAC);
     former_leader_goes_on();
 }
@@ -459,13 +461,13 @@ static void answer_counts_when_the_doubt_is_over(void **state)
     replica_create(&driver, 5, 1, 0);
     replica_begin_with(&driver, 0);
     replica_crash(&driver, 2);
-    replica_raft(&driver, 3)->refill.doubts = true;
-    replica_raft(&driver, 3)->refill.doubts_until_ns = INT64_MAX;
+    replica_raft(&driver, 3)->common.refill.doubts = true;
+    replica_raft(&driver, 3)->common.refill.doubts_until_ns = INT64_MAX;
     replica_wipe(&driver, 4);
     replica_start(&driver, 4, START_AMNESIAC);
     driver_run(&driver, 500);
     assert_true(recovering(4));
-    replica_raft(&driver, 3)->refill.doubts_until_ns = driver.now_ns;
+    replica_raft(&driver, 3)->common.refill.doubts_until_ns = driver.now_ns;
     driver_run(&driver, 1500);
     assert_false(recovering(4));
     end();

@@ -1,4 +1,4 @@
-/* Raft: what its clients ask for (thesis 6.2 to 6.4): how intake.h, reads.h and lease.h see a Raft member.
+/* Raft: what its clients ask for (thesis 6.2 to 6.4): how intake.h and reads.h see its log.
  *
  * Reads are served by a leader that has committed an entry of its own term, else its commit index may be behind (6.4,
  * step 1). The read's mark is the commit index. */
@@ -6,7 +6,7 @@
 
 static const struct leader_wire wire = {
     .table = &raft_messages,
-    .slot = RAFT_SLOT,
+    .slot = CONSENSUS_SLOT,
     .forward = RAFT_FORWARD,
     .insist = RAFT_INSIST,
     .refuse = RAFT_REFUSE,
@@ -16,7 +16,8 @@ static const struct leader_wire wire = {
     .count_ack = RAFT_COUNT_ACK,
     .lease = RAFT_LEASE,
     .lease_ack = RAFT_LEASE_ACK,
-    .read_timer = RAFT_TIMER_READ,
+    .recover = RAFT_RECOVER,
+    .read_timer = CONSENSUS_TIMER_READ,
 };
 
 /* A leader takes no more than its table and its followers can bear. */
@@ -26,7 +27,7 @@ static enum intake_load load(void *member)
     raft_log_make_room(self);
     if (raft_log_room(&self->log) <= RAFT_ROOM_RESERVED)
         return INTAKE_TABLE_FULL;
-    uint64_t bytes_max = intake_window_bytes(&self->intake, &self->spec->tuning);
+    uint64_t bytes_max = intake_window_bytes(&self->common.intake, &self->common.spec->tuning);
     return self->uncommitted_bytes > bytes_max ? INTAKE_WINDOW_FULL : INTAKE_HAS_ROOM;
 }
 
@@ -39,75 +40,25 @@ static void append(void *member, const struct event *event, struct span bundle, 
 static uint32_t count_stored(void *member, uint64_t index)
 {
     struct raft *self = member;
-    uint32_t count = raft_log_stored(&self->log, self->disk.stored) >= index;
-    for (uint32_t i = 0; self->role == RAFT_LEADER && i < self->peers.count; i++)
-        count += i != self->peers.self_place && self->peers.list[i].match >= index;
-    return count;
+    return (raft_log_stored(&self->log, self->common.disk.stored) >= index) +
+           consensus_others_stored(&self->common, index);
 }
 
-void raft_request_create(struct raft *self)
-{
-    static const struct intake_order order = {&wire, load, append, count_stored};
-    self->intake = (struct intake){.order = &order, .self = self, .peers = &self->peers, .reads = &self->reads};
-    self->reads.wire = &wire;
-    self->reads.spec = self->spec;
-    lease_create(&self->lease, self->spec, &wire);
-}
-
-static struct intake_role part(const struct raft *self, const struct event *event)
-{
-    return leader_room_role(&self->intake, &self->disk, self->role == RAFT_LEADER, self->leader, event,
-                            self->spec->tuning.election_timeout_ns);
-}
+const struct intake_order raft_order = {&wire, load, append, count_stored};
 
 void raft_on_request(struct raft *self, const struct event *event, struct effects *out)
 {
     if (event->request.kind == REQUEST_CALL)
-        raft_reject(out, "rejected: Raft carries no calls between members", event->request.to.node);
+        effect_note(out, "rejected: Raft carries no calls between members", event->request.to.node);
     else
-        intake_on_request(&self->intake, part(self, event), event, out);
-}
-
-void raft_on_leader_message(struct raft *self, const struct event *event, struct effects *out)
-{
-    const char *why = intake_on_message(&self->intake, part(self, event), event, out);
-    if (why != NULL)
-        raft_reject(out, why, event->message.from.node);
+        consensus_on_request(&self->common, event, out);
 }
 
 void raft_on_lease(struct raft *self, const struct event *event, struct effects *out)
 {
-    const struct leader_lease *request = event->message.body;
-    if (request->term != self->term || event->message.from.node != self->leader || raft_refills(self))
-        return;
-    struct effect_send *answer = lease_promise(&self->lease, event, &self->hard_dirty, out);
+    struct effect_send *answer = consensus_on_lease(&self->common, event, out);
     if (answer != NULL)
         answer->after = raft_hard_after(self, event, out);
-}
-
-void raft_on_lease_ack(struct raft *self, const struct event *event, struct effects *out)
-{
-    const struct leader_lease *answer = event->message.body;
-    (void)out;
-    if (self->role == RAFT_LEADER && answer->term == self->term)
-        lease_on_answer(&self->lease, &self->peers, event);
-}
-
-int64_t raft_leased_until_ns(const void *member)
-{
-    const struct raft *self = member;
-    return self->role == RAFT_LEADER ? lease_until_ns(&self->lease, &self->peers) : 0;
-}
-
-void raft_read_timeout(struct raft *self, const struct event *event, struct effects *out)
-{
-    if (self->role != RAFT_LEADER)
-        reads_timeout(&self->reads, self->leader, event, out);
-}
-
-void raft_read_ask(struct raft *self, const struct event *event, struct effects *out)
-{
-    reads_follow_turn(&self->reads, self->leader, event, out);
 }
 
 void raft_read_rounds(struct raft *self, const struct event *event, struct effects *out)
@@ -115,18 +66,18 @@ void raft_read_rounds(struct raft *self, const struct event *event, struct effec
     const struct reads_leader leader = {
         .commit = self->commit,
         .current = self->commit >= self->term_first,
-        .leased = lease_covers_reads(&self->lease, &self->peers, event->now_ns),
+        .leased = lease_covers_reads(&self->common.lease, &self->common.peers, event->now_ns),
         .trust = raft_ablated(self, RAFT_ABLATION_READ_NO_ROUND),
         .time_ns = event->wall_ns > self->applied_time_ns ? event->wall_ns : self->applied_time_ns,
     };
-    reads_lead_turn(&self->reads, &self->peers, &leader, out);
+    reads_lead_turn(&self->common.reads, &self->common.peers, &leader, out);
 }
 
 void raft_read_deliver(struct raft *self, struct effects *out)
 {
-    if (self->checkpoints.adopting)
+    if (self->common.checkpoints.adopting)
         return;
-    const struct reads_applied applied = {
-        self->applied, self->applied, self->applied_time_ns, self->role == RAFT_LEADER};
-    reads_deliver(&self->reads, &applied, out);
+    const struct reads_applied applied = {self->applied, self->applied, self->applied_time_ns,
+                                          self->common.role == CONSENSUS_LEADER};
+    reads_deliver(&self->common.reads, &applied, out);
 }

@@ -20,8 +20,8 @@ static void fill_disk(uint32_t place, bool full)
 {
     replica_room(&driver, place, full, 0);
     for (uint32_t i = 0; i < 3; i++)
-        replica_raft(&driver, place)->peers.list[i].full = full && i != place;
-    replica_raft(&driver, place)->disk.full_since_ns = 0; /* for long */
+        replica_raft(&driver, place)->common.peers.list[i].full = full && i != place;
+    replica_raft(&driver, place)->common.disk.full_since_ns = 0; /* for long */
 }
 
 static void update_is_forwarded_and_delivered_at_its_origin(void **state)
@@ -32,7 +32,7 @@ static void update_is_forwarded_and_delivered_at_its_origin(void **state)
     assert_int_equal(replica_waiting(&driver, 0, RAFT_FORWARD), 1);
     driver_pump(&driver);
     assert_int_equal(driver.members[1].index, 5);
-    assert_int_equal(replica_raft(&driver, 0)->peers.list[1].taken_last, 4);
+    assert_int_equal(replica_raft(&driver, 0)->common.peers.list[1].taken_last, 4);
     end();
 }
 
@@ -234,14 +234,14 @@ static void updates_of_a_session_elsewhere_are_ordered_or_given_back(void **stat
     driver_pump(&driver);
     delivered += 4;
     assert_int_equal(driver.members[0].index, delivered);
-    assert_true(replica_raft(&driver, 0)->intake.incarnation != 5);
-    assert_true(replica_raft(&driver, 0)->peers.list[1].taken_incarnation != 5);
+    assert_true(replica_raft(&driver, 0)->common.intake.incarnation != 5);
+    assert_true(replica_raft(&driver, 0)->common.peers.list[1].taken_incarnation != 5);
     fill_disk(0, true);
     replica_update_of(&driver, 0, CLIENT, 5, 5, 1);
     replica_update_of(&driver, 1, CLIENT, 5, 5, 1);
     driver_pump(&driver);
     assert_int_equal(driver.members[0].index, delivered);
-    assert_int_equal(replica_raft(&driver, 0)->peers.list[1].refused_last, 0);
+    assert_int_equal(replica_raft(&driver, 0)->common.peers.list[1].refused_last, 0);
     replica_peer(&driver, 1, 0, PEER_LOST); /* nobody is known to order */
     replica_update_of(&driver, 1, CLIENT, 5, 5, 1);
     assert_int_equal(replica_waiting(&driver, 0, RAFT_FORWARD), 0);

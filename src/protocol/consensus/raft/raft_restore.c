@@ -6,10 +6,7 @@
  * - A service's checkpoint may be ahead of the own log, because committed entries are delivered before the own disk
  *   has them. Then, and after adopting another member's checkpoint, the log goes on after the checkpoint; a BASE record
  *   says so to the next replay.
- * - The part of an adopted checkpoint is another member's, or this one's from before its disk was lost: its term and
- *   vote are not ours. The own hard state was stored in the log right before the checkpoint was asked for
- *   (raft_snapshot.c): the records begin with it, or it is lost. untold_part.h has the rules for files that do not say
- *   whether they were adopted.
+ * - The part of an adopted checkpoint holds no term and vote of this member (consensus_restore.c).
  *
  * Damage in the middle of what this member wrote means that promises may be lost: it keeps the good prefix and is
  * treated as a member that forgot (raft_recover.c). The first record that it stores then says so, and where the log
@@ -21,7 +18,7 @@
 /* The own log's base is not known: it begins with the first entry that follows. */
 static void begin_behind_checkpoint(struct raft *self)
 {
-    self->restore_adopted = true;
+    self->common.restore.adopted = true;
     raft_log_reset(&self->log, self->restore_index, self->restore_term, self->restore_time_ns);
 }
 
@@ -29,58 +26,26 @@ static void restore_part(struct raft *self, const struct event_restore *restore)
 {
     struct raft_part part = {0};
     if (!message_decode(&raft_part_type, restore->part, &part) || part.last_index != restore->index) {
-        self->restore_damaged = true;
+        self->common.restore.damaged = true;
         part = (struct raft_part){.last_index = restore->index};
     }
-    self->restore_part_seen = true;
     self->restore_index = part.last_index;
     self->restore_term = part.last_term;
     self->restore_time_ns = part.last_time;
     self->commit = self->applied = part.last_index;
     self->applied_term = part.last_term;
     self->applied_time_ns = part.last_time;
-    self->checkpoints.index = part.last_index;
     self->checkpoint_term = part.last_term;
-    self->restore_position = restore->position;
     bool by_name = raft_ablated(self, RAFT_ABLATION_PART_BY_NAME);
-    self->restore_given = restore->origin == PART_GIVEN;
-    if (part.node != self->peers.self_node || self->restore_given || (restore->origin == PART_ADOPTED && !by_name)) {
+    if (!consensus_restore_part(&self->common, restore, part.node, part.sequence, part.flags, by_name)) {
         self->term = part.last_term; /* at least: the adopted entries are of this term */
         begin_behind_checkpoint(self);
         return;
     }
-    self->restore_untold.either = restore->origin == PART_UNTOLD && !by_name;
     self->term = part.term;
     self->voted_for = part.voted_for;
-    self->hard_sequence = part.sequence;
-    self->recovering = (part.flags & RAFT_RECOVERING) != 0;
-    self->lease.restored |= (part.flags & RAFT_OWES_LEASE) != 0;
     self->part_base_index = part.base_index;
     raft_log_reset(&self->log, part.base_index, part.base_term, 0);
-}
-
-/* The first record behind the part may tell more of it. */
-static void restore_first(struct raft *self, const struct event_restore *restore)
-{
-    bool hard_state = restore->kind == RESTORE_RECORD && restore->slot == RAFT_SLOT &&
-                      restore->type == RAFT_HARD_STATE && restore->position == self->restore_position;
-    self->restore_begun = true;
-    self->restore_untold.either = self->restore_untold.either && hard_state;
-    if (self->restore_untold.either)
-        begin_behind_checkpoint(self);
-}
-
-static void restore_untold(struct raft *self, const struct raft_hard_state *record, uint64_t position)
-{
-    if (record->term > self->term || (record->term == self->term && record->voted_for != 0)) {
-        self->term = record->term;
-        self->voted_for = record->voted_for;
-    }
-    self->recovering = untold_part_promise(&self->restore_untold, self->recovering, record->sequence,
-                                           (record->flags & RAFT_RECOVERING) != 0,
-                                           (record->flags & RAFT_AFTER_LOSS) != 0);
-    self->hard_sequence = record->sequence;
-    self->hard_position = position;
 }
 
 static void restore_hard_state(struct raft *self, const struct raft_hard_state *record, uint64_t position)
@@ -89,19 +54,12 @@ static void restore_hard_state(struct raft *self, const struct raft_hard_state *
         self->restore_commit = record->last_index;
         self->restore_commit_term = record->last_term;
     }
-    if (self->restore_untold.either) {
-        self->lease.restored |= (record->flags & RAFT_OWES_LEASE) != 0;
-        restore_untold(self, record, position);
-        return;
+    bool is_highest = record->term > self->term || (record->term == self->term && record->voted_for != 0);
+    if (consensus_restore_state(&self->common, record->sequence, record->flags, position) &&
+        (is_highest || !self->common.restore.untold.either)) {
+        self->term = record->term;
+        self->voted_for = record->voted_for;
     }
-    if (record->sequence <= self->hard_sequence)
-        return; /* older than the part */
-    self->hard_sequence = record->sequence;
-    self->hard_position = position;
-    self->term = record->term;
-    self->voted_for = record->voted_for;
-    self->recovering = (record->flags & RAFT_RECOVERING) != 0;
-    self->lease.restored = (record->flags & RAFT_OWES_LEASE) != 0;
 }
 
 /* Makes the log end right before `index`. False when it cannot. */
@@ -109,7 +67,7 @@ static bool cut_before(struct raft *self, uint64_t index)
 {
     uint64_t at;
     /* With an adopted checkpoint the own base is lost; START drops everything up to the checkpoint anyway. */
-    bool floating = self->restore_adopted && index <= self->restore_index;
+    bool floating = self->common.restore.adopted && index <= self->restore_index;
     if (floating && (raft_log_count(&self->log) == 0 || index <= self->log.base_index))
         raft_log_reset(&self->log, index - 1, 0, 0);
     if (index > raft_log_last_index(&self->log) + 1 || !raft_log_after(&self->log, index - 1, &at))
@@ -123,13 +81,13 @@ static bool restore_entry(struct raft *self, const struct event_restore *restore
     const struct raft_entry *entry = restore->body;
     if (!raft_entry_sound(entry))
         return false;
-    if (!self->restore_adopted && entry->index <= self->part_base_index) {
+    if (!self->common.restore.adopted && entry->index <= self->part_base_index) {
         raft_log_truncate(&self->log, self->log.head); /* older than what the part keeps; it superseded what follows */
         return true;
     }
     /* Behind a checkpoint lie entries that were superseded while one before them reached across the base: they follow
      * nothing that is kept. What superseded them is older than the base, or comes later. */
-    if (!self->restore_adopted && raft_log_count(&self->log) == 0 && entry->index > self->log.base_index + 1)
+    if (!self->common.restore.adopted && raft_log_count(&self->log) == 0 && entry->index > self->log.base_index + 1)
         return true;
     if (!cut_before(self, entry->index) || entry->term < raft_log_last_term(&self->log))
         return false;
@@ -159,9 +117,9 @@ static bool joins(const struct raft *self, uint64_t index, uint64_t term, uint64
 static void restore_base(struct raft *self, const struct raft_base *base)
 {
     uint64_t at;
-    if (self->restore_untold.either && joins(self, base->index, base->term, &at) && at < self->log.tail)
-        self->recovering = true; /* the log was left out for no reason, what was acknowledged with it */
-    if (!self->restore_adopted && base->index <= self->part_base_index)
+    if (self->common.restore.untold.either && joins(self, base->index, base->term, &at) && at < self->log.tail)
+        self->common.recovering = true; /* the log was left out for no reason, what was acknowledged with it */
+    if (!self->common.restore.adopted && base->index <= self->part_base_index)
         raft_log_truncate(&self->log, self->log.head);
     else
         raft_log_reset(&self->log, base->index, base->term, base->time);
@@ -171,7 +129,7 @@ static void restore_base(struct raft *self, const struct raft_base *base)
 static bool end_where_it_did(struct raft *self, const struct raft_hard_state *record)
 {
     uint64_t at;
-    if ((record->flags & RAFT_AFTER_LOSS) == 0 || self->restore_untold.either)
+    if ((record->flags & CONSENSUS_AFTER_LOSS) == 0 || self->common.restore.untold.either)
         return true;
     if (joins(self, record->last_index, record->last_term, &at))
         raft_log_truncate(&self->log, at);
@@ -184,10 +142,10 @@ static bool end_where_it_did(struct raft *self, const struct raft_hard_state *re
 
 static bool restore_record(struct raft *self, const struct event_restore *restore)
 {
-    if (restore->slot != RAFT_SLOT)
+    if (restore->slot != CONSENSUS_SLOT)
         return false;
-    if (restore->type != RAFT_HARD_STATE && untold_part_accepted(&self->restore_untold))
-        self->recovering = true;
+    if (restore->type != RAFT_HARD_STATE && untold_part_accepted(&self->common.restore.untold))
+        self->common.recovering = true;
     switch ((enum raft_record)restore->type) {
     case RAFT_ENTRY:
         return restore_entry(self, restore);
@@ -207,8 +165,8 @@ static bool restore_record(struct raft *self, const struct event_restore *restor
 static bool goes_on(struct raft *self, const struct event_restore *restore)
 {
     const struct raft_hard_state *record = restore->body;
-    if (restore->slot != RAFT_SLOT || restore->type != RAFT_HARD_STATE || (record->flags & RAFT_AFTER_LOSS) == 0 ||
-        !end_where_it_did(self, record))
+    if (restore->slot != CONSENSUS_SLOT || restore->type != RAFT_HARD_STATE ||
+        (record->flags & CONSENSUS_AFTER_LOSS) == 0 || !end_where_it_did(self, record))
         return false;
     restore_hard_state(self, record, restore->position);
     return true;
@@ -217,18 +175,18 @@ static bool goes_on(struct raft *self, const struct event_restore *restore)
 void raft_restore(struct raft *self, const struct event *event)
 {
     const struct event_restore *restore = &event->restore;
-    if (restore->kind != RESTORE_PART && self->restore_part_seen && !self->restore_begun)
-        restore_first(self, restore);
+    if (consensus_restore_first(&self->common, restore, RAFT_HARD_STATE))
+        begin_behind_checkpoint(self);
     if (restore->kind == RESTORE_PART)
         restore_part(self, restore);
     else if (restore->kind == RESTORE_GAP)
-        self->restore_damaged = true;
-    else if (self->restore_damaged)
-        self->restore_damaged = !goes_on(self, restore);
+        self->common.restore.damaged = true;
+    else if (self->common.restore.damaged)
+        self->common.restore.damaged = !goes_on(self, restore);
     else
-        self->restore_damaged = !restore_record(self, restore);
-    if (self->restore_damaged)
-        self->restore_untold.either = false; /* a loss that is told from here on was one */
+        self->common.restore.damaged = !restore_record(self, restore);
+    if (self->common.restore.damaged)
+        self->common.restore.untold.either = false; /* a loss that is told from here on was one */
 }
 
 /* The log must hold the checkpoint's index as a boundary of the checkpoint's term; else it begins anew after it. */
@@ -239,28 +197,18 @@ static void align_log(struct raft *self, const struct event *event, struct effec
         const struct raft_base base = {self->restore_index, self->restore_term, self->restore_time_ns};
         raft_log_reset(&self->log, base.index, base.term, base.time);
         (void)raft_store(self, event, RAFT_BASE, &base, out);
-    } else if (self->restore_adopted) {
+    } else if (self->common.restore.adopted) {
         raft_log_evict(&self->log, at);
     }
-}
-
-/* The checkpoint needs records behind it that are not there. */
-static bool records_are_lost(const struct raft *self)
-{
-    bool kept = self->restore_untold.either && self->part_base_index < self->restore_index;
-    return self->restore_adopted ? self->hard_position == 0 && !self->restore_given : kept && !self->restore_begun;
 }
 
 void raft_start(struct raft *self, const struct event *event, struct effects *out)
 {
     const struct event_start *start = &event->start;
-    self->started = true;
-    self->incarnation = start->incarnation + start->numbers_from; /* it only serves as a nonce */
-    self->reads.last_number = start->numbers_from;
-    self->disk.written = self->disk.stored = start->position;
+    consensus_start(&self->common, event, self->part_base_index < self->restore_index);
     if (self->log.base_index > self->restore_index) { /* the checkpoint that the log follows is gone */
         raft_log_reset(&self->log, self->restore_index, self->restore_term, self->restore_time_ns);
-        self->restore_damaged = true;
+        self->common.restore.damaged = true;
     }
     /* First of all, before any other record, it is stored that promises may be lost: that must survive a crash now. */
     uint64_t last_term = raft_log_last_term(&self->log);
@@ -269,17 +217,13 @@ void raft_start(struct raft *self, const struct event *event, struct effects *ou
     if (last_term > self->term) { /* the hard state of that term is lost */
         self->term = last_term;
         self->voted_for = 0;
-        self->restore_damaged = true;
+        self->common.restore.damaged = true;
     }
-    self->hard_dirty = self->restore_untold.either; /* from here on records follow one another again */
-    self->restore_damaged |= records_are_lost(self);
-    bool forgot = (start->kind == START_AMNESIAC || self->restore_damaged) &&
+    bool forgot = (start->kind == START_AMNESIAC || self->common.restore.damaged) &&
                   !raft_ablated(self, RAFT_ABLATION_AMNESIAC_VOTES);
-    if (forgot) {
-        self->recovering = true;
+    if (forgot)
         raft_store_loss(self, event, out);
-    }
-    if (self->restore_part_seen)
+    if (self->common.restore.part_seen)
         align_log(self, event, out);
     invariant(raft_log_after(&self->log, self->commit, &self->apply), "the log joins the checkpoint");
     (void)raft_log_stored(&self->log, start->position);
@@ -288,14 +232,7 @@ void raft_start(struct raft *self, const struct event *event, struct effects *ou
         self->commit = self->restore_commit;
     invariant(raft_log_after(&self->log, self->commit, &self->commit_stored), "the commit index is a boundary");
     self->matched = self->commit;
-    effect_note(out, self->recovering ? "START recovering" : "START", self->term);
-    election_timer_draw(&self->timer, event->now_ns);
-    bool first = self->spec->first == self->spec->self && start->kind == START_FIRST;
-    if ((self->peers.count == 1 || first) && !self->recovering)
-        self->timer.deadline_ns = event->now_ns; /* nobody else to wait for */
-    election_timer_arm(&self->timer, out);
-    if (self->recovering || refill_doubt(&self->refill, event, out))
-        raft_recover_ask(self, out);
+    consensus_started(&self->common, event, out);
 }
 
 /* An entry keeps its term when a later leader commits it (figure 8 of the paper). But the leader that made the last

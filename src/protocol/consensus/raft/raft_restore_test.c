@@ -235,7 +235,7 @@ static void restore_told(struct driver_member *restart, const struct told *told)
     driver_member_step(restart, &start);
 }
 
-enum { REC = RAFT_RECOVERING, LOSS = RAFT_AFTER_LOSS | RAFT_RECOVERING, GAP = 255 };
+enum { REC = CONSENSUS_RECOVERING, LOSS = CONSENSUS_AFTER_LOSS | CONSENSUS_RECOVERING, GAP = 255 };
 #define LIFE (UINT64_C(1) << 32) /* by which a loss raises the sequence */
 #define ENTRY(term) {0, term, 0, 0}
 #define NOTHING {0, 0, 0, 0}
@@ -368,11 +368,11 @@ static void the_answers_to_a_member_that_forgot_are_canonical(void **state)
     struct raft *raft = restart.self;
     size_t size = write_canonical(&restart, before, sizeof before);
     for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
-        raft->refill = changes[i];
+        raft->common.refill = changes[i];
         assert_int_equal(write_canonical(&restart, after, sizeof after), size);
         assert_memory_not_equal(before, after, size);
     }
-    raft->refill = (struct refill){0};
+    raft->common.refill = (struct refill){0};
     assert_int_equal(write_canonical(&restart, after, sizeof after), size);
     assert_memory_equal(before, after, size);
     driver_member_free(&restart);

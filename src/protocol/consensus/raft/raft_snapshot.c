@@ -14,7 +14,7 @@
 
 void raft_deliver(struct raft *self, struct effects *out)
 {
-    if (self->checkpoints.adopting)
+    if (self->common.checkpoints.adopting)
         return; /* nothing until STATE: the service is being replaced */
     for (uint32_t i = 0; self->apply < self->log.tail; i++) {
         const struct raft_slot *slot = raft_log_at(&self->log, self->apply);
@@ -28,8 +28,8 @@ void raft_deliver(struct raft *self, struct effects *out)
         self->applied = raft_slot_last(slot);
         self->applied_term = slot->term;
         self->applied_time_ns = slot->time_ns;
-        self->checkpoints.entries++;
-        self->checkpoints.bytes += slot->size;
+        self->common.checkpoints.entries++;
+        self->common.checkpoints.bytes += slot->size;
         self->apply++;
     }
 }
@@ -38,29 +38,30 @@ void raft_log_make_room(struct raft *self)
 {
     if (raft_log_room(&self->log) > 2 * RAFT_ROOM_RESERVED || self->log.head >= self->apply)
         return;
-    if (raft_slot_last(raft_log_at(&self->log, self->log.head)) <= self->checkpoints.index)
+    if (raft_slot_last(raft_log_at(&self->log, self->log.head)) <= self->common.checkpoints.index)
         raft_log_evict(&self->log, self->log.head + 1);
 }
 
 static bool checkpoint_due(const struct raft *self)
 {
-    bool tight = checkpoints_tight(&self->checkpoints, self->log.mask + 1, raft_log_room(&self->log));
-    bool wanted = self->disk.cut != 0 && self->applied > 0;
-    return checkpoints_ripe(&self->checkpoints, &self->spec->tuning, &self->disk) || tight || wanted;
+    bool tight = checkpoints_tight(&self->common.checkpoints, self->log.mask + 1, raft_log_room(&self->log));
+    bool wanted = self->common.disk.cut != 0 && self->applied > 0;
+    return checkpoints_ripe(&self->common.checkpoints, &self->common.spec->tuning, &self->common.disk) || tight ||
+           wanted;
 }
 
 /* The first entry to keep for laggards. */
 static uint64_t keep_ordinal(struct raft *self)
 {
     uint64_t needed_after = UINT64_MAX;
-    if (self->role == RAFT_LEADER)
-        needed_after = pacing_needed_after(&self->peers, self->log.base_index, self->applied);
+    if (self->common.role == CONSENSUS_LEADER)
+        needed_after = pacing_needed_after(&self->common.peers, self->log.base_index, self->applied);
     uint64_t keep = self->apply, bytes = 0;
     for (; keep > self->log.head; keep--) {
         const struct raft_slot *slot = raft_log_at(&self->log, keep - 1);
         bytes += slot->size;
-        if (!checkpoints_may_keep(&self->spec->tuning, &self->disk, self->apply - keep + 1, bytes, slot->position,
-                                  slot->index > needed_after))
+        if (!checkpoints_may_keep(&self->common.spec->tuning, &self->common.disk, self->apply - keep + 1, bytes,
+                                  slot->position, slot->index > needed_after))
             break;
     }
     return keep;
@@ -68,31 +69,24 @@ static uint64_t keep_ordinal(struct raft *self)
 
 void raft_checkpoint(struct raft *self, struct effects *out)
 {
-    if (checkpoints_busy(&self->checkpoints) || !checkpoint_due(self))
+    if (checkpoints_busy(&self->common.checkpoints) || !checkpoint_due(self) ||
+        !consensus_may_checkpoint(&self->common, out))
         return;
-    /* It may be on disk before the log is: else it would say of a member that was just filled that it counts, before
-     * what it was filled with is there. */
-    if (self->hard_dirty || self->hard_position > self->disk.stored)
-        return;
-    if (thrift_end(&self->peers)) { /* else a deferred follower might have to fetch the checkpoint */
-        effect_again(out);
-        return;
-    }
     uint64_t keep = keep_ordinal(self);
     const struct raft_part part = {
-        .node = self->peers.self_node,
+        .node = self->common.peers.self_node,
         .last_index = self->applied,
         .last_term = self->applied_term,
         .last_time = self->applied_time_ns,
-        .sequence = self->hard_sequence,
+        .sequence = self->common.state_sequence,
         .term = self->term,
         .voted_for = self->voted_for,
-        .flags = raft_flags(self),
+        .flags = consensus_flags(&self->common),
         .base_index = raft_log_before_index(&self->log, keep),
         .base_term = raft_log_before_term(&self->log, keep),
     };
     uint64_t keep_from = keep < self->log.tail ? raft_log_at(&self->log, keep)->position : out->next_position;
-    checkpoints_write(&self->checkpoints, &self->disk, &raft_part_type, &part, keep, keep_from, out);
+    checkpoints_write(&self->common.checkpoints, &self->common.disk, &raft_part_type, &part, keep, keep_from, out);
     self->pending_term = self->applied_term;
 }
 
@@ -101,12 +95,12 @@ void raft_install_send(void *member, uint32_t to, struct effects *out)
     struct raft *self = member;
     const struct raft_install install = {
         .term = self->term,
-        .index = self->checkpoints.index,
+        .index = self->common.checkpoints.index,
         .index_term = self->checkpoint_term,
-        .digest = self->checkpoints.digest,
-        .round = self->peers.beat,
+        .digest = self->common.checkpoints.digest,
+        .round = self->common.peers.beat,
     };
-    effect_send_one(out, &raft_messages, RAFT_SLOT, RAFT_INSTALL, &install, to);
+    effect_send_one(out, &raft_messages, CONSENSUS_SLOT, RAFT_INSTALL, &install, to);
 }
 
 void raft_on_install(struct raft *self, const struct event *event, struct effects *out)
@@ -118,7 +112,7 @@ void raft_on_install(struct raft *self, const struct event *event, struct effect
         /* All that is committed is as in the leader's log: it can go on from there. */
         if (self->matched < self->commit)
             self->matched = self->commit;
-        self->ack_due = true;
+        self->common.ack_due = true;
         return;
     }
     uint64_t at;
@@ -128,14 +122,14 @@ void raft_on_install(struct raft *self, const struct event *event, struct effect
         self->commit = install->index;
         if (self->matched < self->commit)
             self->matched = self->commit;
-        self->ack_due = true;
+        self->common.ack_due = true;
         return;
     }
-    if (checkpoints_busy(&self->checkpoints))
+    if (checkpoints_busy(&self->common.checkpoints))
         return; /* one at a time; the leader repeats itself */
-    self->hard_dirty = true;
+    self->common.state_dirty = true;
     (void)raft_hard_after(self, event, out);
-    checkpoints_adopt(&self->checkpoints, event->message.from.node, install->index, install->digest, out);
+    checkpoints_adopt(&self->common.checkpoints, event->message.from.node, install->index, install->digest, out);
 }
 
 /* Records before this position are gone: their entries have been applied. */
@@ -154,13 +148,13 @@ static void on_adopted(struct raft *self, const struct event *event, struct effe
     const struct event_state *state = &event->state;
     struct raft_part part = {0};
     if (!message_decode(&raft_part_type, state->part, &part) || part.last_index != state->index) {
-        raft_reject(out, "rejected: part of an adopted checkpoint", self->checkpoints.holder);
+        effect_note(out, "rejected: part of an adopted checkpoint", self->common.checkpoints.holder);
         part = (struct raft_part){.last_index = state->index};
     }
     bool joined = raft_log_after(&self->log, part.last_index, &self->apply) &&
                   raft_log_before_term(&self->log, self->apply) == part.last_term;
     if (!joined) {
-        if (self->role != RAFT_FOLLOWER)
+        if (self->common.role != CONSENSUS_FOLLOWER)
             raft_become_follower(self, event, self->term, 0, out);
         const struct raft_base base = {part.last_index, part.last_term, part.last_time};
         raft_log_reset(&self->log, base.index, base.term, base.time);
@@ -176,13 +170,13 @@ static void on_adopted(struct raft *self, const struct event *event, struct effe
     self->applied_term = part.last_term;
     self->applied_time_ns = part.last_time;
     self->checkpoint_term = part.last_term;
-    self->ack_due = true;
+    self->common.ack_due = true;
     drop_before(self, state->position);
 }
 
 void raft_on_state(struct raft *self, const struct event *event, struct effects *out)
 {
-    checkpoints_ended(&self->checkpoints, &event->state);
+    checkpoints_ended(&self->common.checkpoints, &event->state);
     if (event->state.kind == STATE_DURABLE) {
         self->checkpoint_term = self->pending_term;
         drop_before(self, event->state.position);

@@ -119,7 +119,7 @@ static void laggard_adopts_the_leaders_checkpoint(void **state)
     replica_start(&driver, 2, START_RESTARTED);
     assert_int_equal(replica_raft(&driver, 2)->term, term);
     assert_int_equal(replica_raft(&driver, 2)->voted_for, 3);
-    assert_false(replica_raft(&driver, 2)->recovering);
+    assert_false(replica_raft(&driver, 2)->common.recovering);
     driver_run(&driver, 600);
     assert_int_equal(driver.members[2].index, driver.members[0].index);
     end();
@@ -152,13 +152,13 @@ static void install_of_what_is_there_only_commits(void **state)
     driver_hop(&driver); /* the follower has it, and does not know that it is committed */
     struct raft_install install = {.term = 1, .index = 5, .index_term = 1, .round = 99};
     replica_inject(&driver, 0, 2, 1, RAFT_INSTALL, &install);
-    assert_false(replica_raft(&driver, 2)->checkpoints.adopting);
+    assert_false(replica_raft(&driver, 2)->common.checkpoints.adopting);
     assert_int_equal(driver.members[2].index, 5);
     replica_update(&driver, 0, 4);
     driver_hop(&driver);
     install.index = 7; /* inside the entry */
     replica_inject(&driver, 0, 2, 1, RAFT_INSTALL, &install);
-    assert_true(replica_raft(&driver, 2)->checkpoints.adopting);
+    assert_true(replica_raft(&driver, 2)->common.checkpoints.adopting);
     end();
 }
 
@@ -172,7 +172,7 @@ static void failed_adoption_is_tried_again(void **state)
     assert_true(driver.members[2].adopting);
     driver.cut[0][2] = true; /* its chunks do not come */
     replica_state(&driver, 2);
-    assert_false(replica_raft(&driver, 2)->checkpoints.adopting);
+    assert_false(replica_raft(&driver, 2)->common.checkpoints.adopting);
     driver.cut[0][2] = false;
     driver.members[2].auto_store = true;
     driver_run(&driver, 100);
@@ -196,7 +196,7 @@ static void installation_is_repeated_only_with_heartbeats(void **state)
         installs += driver.messages[i].type == RAFT_INSTALL;
     assert_int_equal(installs, 0);
     assert_true(driver.members[0].sends > before);
-    assert_int_equal(replica_raft(&driver, 0)->peers.list[2].pace, PACE_INSTALL);
+    assert_int_equal(replica_raft(&driver, 0)->common.peers.list[2].pace, PACE_INSTALL);
     replica_stored(&driver, 2, driver.members[2].last_position);
     driver.members[2].auto_store = true;
     driver_run(&driver, 100);
@@ -213,7 +213,7 @@ static void entries_after_an_adopted_checkpoint_stay(void **state)
     driver_run(&driver, 30);
     struct raft *raft = replica_raft(&driver, 2);
     uint64_t tail = raft->log.tail;
-    raft->checkpoints.adopting = true;
+    raft->common.checkpoints.adopting = true;
     driver.members[2].index = 5;
     const struct raft_part part = {.node = 1, .last_index = 9, .last_term = 1, .term = 77, .voted_for = 1};
     uint8_t bytes[MESSAGE_HEAD_SIZE_MAX];

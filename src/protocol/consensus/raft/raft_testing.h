@@ -16,63 +16,13 @@ static inline uint64_t raft_subject_digest(struct span record, const struct effe
     return hash_keyed(key, record.data, record.size);
 }
 
-static inline bool raft_subject_leads(const void *self)
-{
-    const struct raft *raft = self;
-    return raft->role == RAFT_LEADER;
-}
-
-static inline uint64_t raft_subject_rank(const void *self)
-{
-    const struct raft *raft = self;
-    return raft->term;
-}
-
-static inline void raft_subject_forget_leader(void *self)
-{
-    struct raft *raft = self;
-    raft->leader = 0;
-}
-
-static inline int64_t *raft_subject_deadline_ns(void *self)
-{
-    struct raft *raft = self;
-    return &raft->timer.deadline_ns;
-}
-
-static inline bool raft_subject_recovering(const void *self)
-{
-    const struct raft *raft = self;
-    return raft->recovering;
-}
-
-static inline bool raft_subject_unstored(const void *self)
-{
-    const struct raft *raft = self;
-    return raft->hard_position > raft->disk.stored;
-}
-
-static inline uint32_t raft_subject_reads(const void *self)
-{
-    const struct raft *raft = self;
-    return raft->reads.ready.count + raft->reads.flying.count;
-}
-
 static const struct replica_subject raft_subject = {
     .protocol = &raft_protocol,
     .entry = RAFT_ENTRY,
-    .election_timer = RAFT_TIMER_ELECTION,
     .stale_read = "RAFT-8 a stale read",
     .two_at_index = "RAFT-5 two entries delivered at one index",
     .two_orderers = "RAFT-1 two leaders in one term",
     .digest = raft_subject_digest,
-    .leads = raft_subject_leads,
-    .rank = raft_subject_rank,
-    .forget_leader = raft_subject_forget_leader,
-    .deadline_ns = raft_subject_deadline_ns,
-    .recovering = raft_subject_recovering,
-    .unstored = raft_subject_unstored,
-    .reads = raft_subject_reads,
 };
 
 static inline void replica_create(struct driver *driver, uint32_t count, uint64_t seed, uint32_t ablations)

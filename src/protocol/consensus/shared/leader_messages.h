@@ -34,10 +34,14 @@ MESSAGE_STRUCT(leader_count_ack, LEADER_COUNT_ACK_FIELDS)
 #define LEADER_LEASE_FIELDS(FIELD, S) FIELD(S, U64, term) FIELD(S, TIME, sent) FIELD(S, U32, length_ms)
 MESSAGE_STRUCT(leader_lease, LEADER_LEASE_FIELDS)
 
+/* A member that forgot what it promised asks all others (refill.h). `nonce` is its incarnation. */
+#define LEADER_RECOVER_FIELDS(FIELD, S) FIELD(S, INCARNATION, nonce)
+MESSAGE_STRUCT(leader_recover, LEADER_RECOVER_FIELDS)
+
 struct leader_wire {
     const struct message_table *table;
     uint8_t slot; /* of the contract */
-    uint16_t forward, insist, refuse, read, read_ack, count, count_ack, lease, lease_ack; /* types */
+    uint16_t forward, insist, refuse, read, read_ack, count, count_ack, lease, lease_ack, recover; /* types */
     uint16_t read_timer;
 };
 

@@ -10,7 +10,6 @@
 #include "protocol/consensus/shared/replica_testing.h"
 
 static const struct replica_subject *leases_subject;
-static int64_t (*leases_until_ns)(const void *self);
 static struct driver leases;
 
 /* Three members, of which the first leads. Heartbeats come every 20 ms, and the election timeout is 100 ms. */
@@ -36,7 +35,7 @@ static struct member_status leases_status(uint32_t place)
 
 static int64_t leases_left_ms(void)
 {
-    int64_t left_ns = leases_until_ns(leases.members[0].self) - leases.now_ns;
+    int64_t left_ns = consensus_leased_until_ns(leases.members[0].self) - leases.now_ns;
     return left_ns > 0 ? left_ns / NS_PER_MS : 0;
 }
 
@@ -239,9 +238,8 @@ static void answers_that_were_not_asked_for_give_no_lease(void **state)
     driver_close(&leases);
 }
 
-static int leases_main(const struct replica_subject *subject, int64_t (*until_ns)(const void *self))
+static int leases_main(const struct replica_subject *subject)
 {
-    leases_until_ns = until_ns;
     leases_subject = subject;
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_setting_is_checked),

@@ -35,7 +35,7 @@ static inline bool may_forget(const struct driver *driver, uint32_t place)
     uint32_t whole = 0;
     for (uint32_t i = 0; i < driver->member_count; i++) {
         const void *self = driver->members[i].self;
-        whole += i != place && self != NULL && !replicas.subject->recovering(self) && !replicas.subject->unstored(self);
+        whole += i != place && self != NULL && !consensus_recovering(self) && !replica_unstored(self);
     }
     return 2 * whole > driver->member_count;
 }
@@ -157,9 +157,9 @@ static inline void heal(struct driver *driver)
         const struct driver_member *member = &driver->members[i];
         assert_int_equal(member->index, replicas.delivered);
         assert_true(replica_digest(member) == replica_digest(&driver->members[0]));
-        assert_false(replicas.subject->recovering(member->self));
+        assert_false(consensus_recovering(member->self));
         assert_int_equal(member->orderer, leader + 1);
-        assert_int_equal(replicas.subject->reads(member->self), 0);
+        assert_int_equal(replica_reads(member->self), 0);
     }
     assert_true(driver->members[leader].reads_done > 0);
 }

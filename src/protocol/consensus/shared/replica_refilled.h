@@ -12,7 +12,7 @@ static struct driver driver;
 
 static inline bool counts(uint32_t place)
 {
-    return !subject->recovering(driver.members[place].self);
+    return !consensus_recovering(driver.members[place].self);
 }
 
 static inline void updates(uint32_t place, uint32_t times)
@@ -75,10 +75,10 @@ static void a_checkpoint_that_came_back_is_not_the_own_one(void **state)
 {
     (void)state;
     give_back(0);
-    uint64_t rank = subject->rank(driver.members[0].self);
+    uint64_t rank = replica_rank(driver.members[0].self);
     two_with_their_disks_lead();
     assert_true(counts(0) && counts(1));
-    assert_int_equal(subject->rank(driver.members[0].self), rank);
+    assert_int_equal(replica_rank(driver.members[0].self), rank);
     driver_run(&driver, 1500);
     assert_true(replica_leader(&driver) >= 0);
     assert_true(counts(2));
@@ -101,11 +101,11 @@ static void untold_it_is_found_out(void **state)
 {
     (void)state;
     give_back(0);
-    uint64_t rank = subject->rank(driver.members[0].self);
+    uint64_t rank = replica_rank(driver.members[0].self);
     driver.untold = true;
     two_with_their_disks_lead();
     assert_true(counts(0) && counts(1));
-    assert_int_equal(subject->rank(driver.members[0].self), rank);
+    assert_int_equal(replica_rank(driver.members[0].self), rank);
     driver_run(&driver, 1500);
     assert_true(replica_leader(&driver) >= 0);
     driver_close(&driver);
@@ -117,7 +117,7 @@ static void what_was_taken_for_lost_is_found_again(void **state)
     (void)state;
     for (uint32_t starts = 1; starts < 4; starts++) {
         give_back(by_name);
-        uint64_t rank = subject->rank(driver.members[0].self);
+        uint64_t rank = replica_rank(driver.members[0].self);
         for (uint32_t i = 0; i < starts; i++) {
             two_with_their_disks_lead();
             driver_run(&driver, 500);
@@ -127,7 +127,7 @@ static void what_was_taken_for_lost_is_found_again(void **state)
         replicas.ablations = 0;
         two_with_their_disks_lead();
         assert_true(counts(0) && counts(1));
-        assert_true(subject->rank(driver.members[0].self) >= rank);
+        assert_true(replica_rank(driver.members[0].self) >= rank);
         driver_run(&driver, 1500);
         assert_true(replica_leader(&driver) >= 0 && counts(2));
         /* That holds from then on, before and after the next checkpoint. */

@@ -316,7 +316,7 @@ static void a_sole_candidate_waits_for_its_disk(void **state)
     room_begin_alone();
     room_write_slowly();
     assert_int_equal(replica_leader(&room), 0);
-    assert_int_equal(room_subject->rank(room.members[0].self), 1);
+    assert_int_equal(replica_rank(room.members[0].self), 1);
     assert_true(room_serves(0));
 }
 
@@ -329,7 +329,7 @@ static void a_sole_leader_waits_for_its_disk(void **state)
     replica_update(&room, 0, 1);
     room_write_slowly();
     assert_int_equal(replica_leader(&room), 0);
-    assert_int_equal(room_subject->rank(room.members[0].self), 1);
+    assert_int_equal(replica_rank(room.members[0].self), 1);
     assert_int_equal(room.members[0].index, before + 1);
 }
 

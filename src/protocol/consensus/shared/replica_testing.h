@@ -24,25 +24,41 @@
 #include "base/time.h"
 #include "contract/spec.h"
 #include "contract/text.h"
+#include "protocol/consensus/shared/consensus_internal.h"
 #include "testing/protocol_driver.h"
 
 /* What is particular to one protocol: raft_testing.h, paxos_testing.h. */
 struct replica_subject {
     const struct protocol *protocol;
     uint16_t entry; /* type of the records that are delivered and sent along */
-    uint16_t election_timer;
     const char *stale_read, *two_at_index; /* tag of the rule, and what happened against it */
     const char *two_orderers;              /* the same; NULL: views of one number may have two */
     /* Checks a record against its delivery; a digest of what must be the same at this index everywhere. */
     uint64_t (*digest)(struct span record, const struct effect_deliver *deliver);
-    bool (*leads)(const void *self);
-    uint64_t (*rank)(const void *self);  /* of two that lead the later one has the higher */
-    void (*forget_leader)(void *self);   /* as if it had heard none */
-    int64_t *(*deadline_ns)(void *self); /* when it campaigns */
-    bool (*recovering)(const void *self);
-    bool (*unstored)(const void *self);  /* what it promised is not on its disk yet */
-    uint32_t (*reads)(const void *self); /* how many wait in it: for a round, or to be delivered */
 };
+
+static inline struct consensus *replica_common(void *self)
+{
+    return self;
+}
+
+/* Of two that lead, the later one has the higher rank. */
+static inline uint64_t replica_rank(const struct consensus *self)
+{
+    return *self->term;
+}
+
+/* What it promised is not on its disk yet. */
+static inline bool replica_unstored(const struct consensus *self)
+{
+    return self->state_position > self->disk.stored;
+}
+
+/* How many reads wait in it: for a round, or to be delivered. */
+static inline uint32_t replica_reads(const struct consensus *self)
+{
+    return self->reads.ready.count + self->reads.flying.count;
+}
 
 static struct replicas {
     const struct replica_subject *subject;
@@ -315,9 +331,9 @@ static inline void replica_peer(struct driver *driver, uint32_t place, uint32_t 
 static inline void replica_campaign(struct driver *driver, uint32_t place)
 {
     struct driver_member *member = &driver->members[place];
-    uint16_t timer = replicas.subject->election_timer;
-    *replicas.subject->deadline_ns(member->self) = driver->now_ns;
-    replicas.subject->forget_leader(member->self);
+    uint16_t timer = CONSENSUS_TIMER_ELECTION;
+    replica_common(member->self)->timer.deadline_ns = driver->now_ns;
+    replica_common(member->self)->leader = 0;
     driver_disarm(member, timer);
     replica_step(driver, place, (struct event){.kind = EVENT_TIMEOUT, .timeout = {.name = timer}});
 }
@@ -327,8 +343,8 @@ static inline void replica_forget_leader(struct driver *driver)
 {
     for (uint32_t i = 0; i < driver->member_count; i++) {
         void *self = driver->members[i].self;
-        if (self != NULL && !replicas.subject->leads(self))
-            replicas.subject->forget_leader(self);
+        if (self != NULL && consensus_role(self) != CONSENSUS_LEADER)
+            replica_common(self)->leader = 0;
     }
 }
 
@@ -338,7 +354,7 @@ static inline void replica_elect(struct driver *driver, uint32_t place)
     replica_forget_leader(driver);
     replica_campaign(driver, place);
     driver_pump(driver);
-    assert_true(replicas.subject->leads(driver->members[place].self));
+    assert_true(consensus_role(driver->members[place].self) == CONSENSUS_LEADER);
 }
 
 /* Place of the member that leads the highest term or round and is up, or -1. */
@@ -347,9 +363,9 @@ static inline int replica_leader(struct driver *driver)
     int found = -1;
     for (uint32_t i = 0; i < driver->member_count; i++) {
         const void *self = driver->members[i].self;
-        if (self == NULL || !replicas.subject->leads(self))
+        if (self == NULL || consensus_role(self) != CONSENSUS_LEADER)
             continue;
-        if (found < 0 || replicas.subject->rank(self) > replicas.subject->rank(driver->members[found].self))
+        if (found < 0 || replica_rank(self) > replica_rank(driver->members[found].self))
             found = (int)i;
     }
     return found;
