@@ -18,15 +18,15 @@ CTEST = ctest --preset dev --no-tests=error -j $(JOBS)
 all: build
 
 help:
-	@echo 'make            build build/lockstep'
-	@echo 'make up         build, then run a local cluster (ARGS=..., FRESH=1 for empty data)'
+	@echo 'make            build everything in build/'
+	@echo 'make up         build the database alone, then run a local cluster (ARGS=..., FRESH=1 for empty data)'
 	@echo 'make quick      build in build-dev, check the layout, and run the unit tests that a change affects'
 	@echo 'make test       unit tests, static checks, short campaigns, the README and real failures'
 	@echo 'make test-long  the long tests: lint, real clusters, searches, sanitizers, fuzzing, packages, upgrades'
 	@echo 'make test-extra the variants of long tests for which CI has no time'
 	@echo 'make lint       check the format and the scripts of what has changed (ARGS=--fix formats)'
-	@echo 'make release    build build-release/lockstep, the fastest build (PROFILE=no compiles once instead of twice)'
-	@echo 'make bench      build the release and run the benchmarks (ARGS=...)'
+	@echo 'make release    build build-release/lockstep, the optimised build (PROFILE=yes adds a profile, and takes far longer)'
+	@echo 'make bench      build the release with a profile, and run the benchmarks (ARGS=...)'
 	@echo 'make install    build the release and install it (PREFIX, DESTDIR; SITE=no leaves out the site of the lessons)'
 	@echo 'make deb        make Debian packages in build-deb (ARGS="--pack build-release" takes that build)'
 	@echo 'make clean      remove all build directories'
@@ -57,13 +57,16 @@ build: setup-build
 	@cmake --build --preset plain
 
 release: setup-build
-	@cmake --preset release -DLOCKSTEP_PROFILE=$(if $(filter no,$(PROFILE)),OFF,ON) >/dev/null
+	@cmake --preset release -DLOCKSTEP_PROFILE=$(if $(filter yes,$(PROFILE)),ON,OFF) >/dev/null
 	@cmake --build --preset release
 
-# The libraries and the examples are left to `make`, so that a first cluster runs sooner.
+# All but the database is left to `make`, so that a first cluster runs sooner. PBFT and the lessons are built if the
+# arguments or the environment name them, or if they were built before, since the server takes no outdated ones.
+STUDIED = $(filter-out raft paxos,$(LOCKSTEP_PROTOCOL) $(patsubst --protocol=%,%,$(filter --protocol=%, \
+	$(subst --protocol ,--protocol=,$(strip $(ARGS)))))) $(filter yes,$(LOCKSTEP_LAB)) $(wildcard build/lessons.so)
 program: setup-build
 	@cmake --preset plain >/dev/null
-	@cmake --build --preset plain --target lockstep
+	@cmake --build --preset plain --target lockstep $(if $(strip $(STUDIED)),lessons)
 
 up: program
 	@exec build/lockstep up $(if $(filter-out 0,$(FRESH)),--fresh) $(ARGS)
@@ -91,6 +94,7 @@ test-extra: build-dev/build.ninja setup-long
 lint: setup-lint
 	@tools/lint $(ARGS)
 
+bench: PROFILE ?= yes
 bench: setup-bench release
 	@exec bench/run $(ARGS)
 

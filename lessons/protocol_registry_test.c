@@ -14,7 +14,7 @@
 #include "contract/text.h"
 
 #define LOCKSTEP_EMBEDDED
-#include "protocol/protocol_list.h"
+#include "lessons/lesson_list.h"
 
 static void names_are_found_and_differ(void **state)
 {
@@ -32,10 +32,7 @@ static void names_are_found_and_differ(void **state)
 static void the_library_has_exactly_the_protocols_that_its_node_can_run(void **state)
 {
     (void)state;
-#define DECLARE(name) extern const struct protocol name##_protocol;
-#define ADDRESS(name) &name##_protocol,
-    PROTOCOL_LIST(DECLARE)
-    const struct protocol *const embedded[] = {PROTOCOL_LIST(ADDRESS) NULL}, *const *next = embedded;
+    const struct protocol *const embedded[] = {PROTOCOL_LIST(PROTOCOL_ADDRESS) LESSON_PROTOCOL_LIST(PROTOCOL_ADDRESS) NULL}, *const *next = embedded;
     for (const struct protocol *const *at = protocol_registry(); *at != NULL; at++) {
         bool kept = *next == *at;
         if (kept ? (*at)->masks > MASKS_TIMING : (*at)->maturity != MATURITY_LAB && (*at)->masks <= MASKS_TIMING)

@@ -13,7 +13,8 @@ const struct protocol *const *protocol_registry(void)
 
 const struct service *const *service_registry(void)
 {
-    static const struct service *const all[] = {SERVICE_LIST(SERVICE_ADDRESS) LESSON_SERVICE_LIST(SERVICE_ADDRESS) NULL};
+    static const struct service *const all[] = {SERVICE_LIST(SERVICE_ADDRESS) LESSON_SERVICE_LIST(SERVICE_ADDRESS)
+                                                    NULL};
     return all;
 }
 

@@ -40,7 +40,7 @@ class Engine:
 
     def __init__(self, folder, root):
         self.folder, self.root, self.created, self.names = Path(folder), root, 0, {}
-        last_stage = FILES.joinpath("Containerfile").read_text().rsplit("\nFROM ", 1)[1]
+        last_stage = FILES.joinpath("Containerfile").read_text().split(" AS server\n")[1]  # the last one adds to it
         lines = dict(re.findall(r"^(ENV|USER|ENTRYPOINT) (.*)", last_stage, re.MULTILINE))
         self.environment = dict(word.split("=", 1) for word in lines["ENV"].split())
         self.user, self.entrypoint = int(lines["USER"].split(":")[0]), json.loads(lines["ENTRYPOINT"])

@@ -4,8 +4,8 @@
 
 usage: deb_test.py [FOLDER]    with the packages that `make deb` left there, instead
 
-One machine lives through a package's life, one builds programs, and four follow docs/operating/installing.md as it is
-written.
+One machine lives through a package's life, one has the database alone, one builds programs, and four follow
+docs/operating/installing.md as it is written.
 Where there can be no machines, only lintian judges, and the status is 77.
 """
 import contextlib
@@ -188,6 +188,19 @@ def life_of_a_package(packages):
         purging_leaves_nothing_enabled(machine)
 
 
+def the_database_alone(packages):
+    with machine_with(packages, 7) as machine:
+        machine.run("apt-get install -y ./lockstep-server_*.deb; systemctl enable --now lockstep")
+        machine.insist(f"{ASK} SET kept yes")
+        machine.run("test -f /usr/share/doc/lockstep/operating/installing.md; test -f /etc/logrotate.d/lockstep")
+        assert "lua5.4" not in machine.run("dpkg-query -W -f '${Depends}' lockstep-server")
+        assert "Install the package lockstep" in machine.attempt("lockstep sim raft 2>&1").stdout
+        machine.run(f"{INSTALL}; dpkg --purge lockstep-server; test -e {MODE}; test -e /etc/lockstep/lockstep.conf")
+        assert service(machine, "UnitFileState") == "enabled"
+        machine.run("systemctl start lockstep; lockstep sim raft --time 1s; lockstep complete up --protocol pb | grep pbft")
+        assert machine.insist(f"{ASK} GET kept") == "yes"
+
+
 def library(packages):
     with machine_with(packages, 5) as machine:
         machine.run("dpkg --install liblockstep0_*.deb liblockstep-dev_*.deb")
@@ -296,8 +309,8 @@ def main():
         if len(sys.argv) == 1:
             timed(pack, folder)
         packages = [path for path in Path(*sys.argv[1:] or [folder]).glob("*.deb") if "dbgsym" not in path.name]
-        assert len(packages) == 3, packages
-        parts = [lintian] if obstacle else [lintian, life_of_a_package, library, the_page]
+        assert len(packages) == 4, packages
+        parts = [lintian] if obstacle else [lintian, life_of_a_package, the_database_alone, library, the_page]
         failures = [started.exception() for started in [pool.submit(timed, part, packages) for part in parts]]
     if any(failures):
         raise ExceptionGroup("the packages", [failure for failure in failures if failure])

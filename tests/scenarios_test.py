@@ -168,7 +168,9 @@ def errors_say_where(folder):
 def found_where_installed(folder):
     os.makedirs(os.path.join(folder, "bin"))
     os.makedirs(os.path.join(folder, "share", "lockstep"))
+    os.makedirs(os.path.join(folder, "libexec", "lockstep"))
     program = shutil.copy(PROGRAM, os.path.join(folder, "bin", "lockstep"))
+    shutil.copy(f"{PROGRAM}-lab", os.path.join(folder, "libexec", "lockstep"))
     status, _, err = run("--all", program=program)
     check(status == 2 and "neither beside the program nor" in err, f"no folder: {status} {err}")
     shutil.copytree(os.path.join(SOURCE, "scenarios"), os.path.join(folder, "share", "lockstep", "scenarios"))

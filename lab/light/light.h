@@ -1,5 +1,5 @@
 /* The light host: the members of one protocol in virtual time, without node/, disks, service or clients, so that there
- * can be thousands. It is for counting and timing; host/world is for finding bugs.
+ * can be thousands. It is for counting and timing; lab/world is for finding bugs.
  *
  * The nodes are 1 to member_count, and all start at time 0. A step takes no time, all clocks are exact, and every input
  * is followed by a TURN. Messages are datagrams: they may be lost and overtake each other, and there are no hints of

@@ -1,6 +1,6 @@
 /* The campaign of all features: each seed draws its own mix of features, as it does of faults.
  *
- * A run has a cluster of Raft or Paxos nodes with groups, and clients at sites (host/world/sites/) whose history must
+ * A run has a cluster of Raft or Paxos nodes with groups, and clients at sites (lab/world/sites/) whose history must
  * be strictly serializable. Each feature adds nodes, settings, clients, an operator or checks to that (feature.h). The
  * faults begin at once or after a few seconds. When they have ended, the run goes on until the cluster and every
  * feature have settled, and it violates PROGRESS if that takes too long. */

@@ -24,8 +24,8 @@ static const struct picture_label cache_labels[] = {{"READ", "READ {key}"},
                                                     {0}};
 const struct exhibit_picture cache_picture = {.labels = cache_labels, .shown = "cache", .bulk = cache_bulk};
 
-const struct exhibit_picture host_picture = {
-    .labels = (const struct picture_label[]){{"HOSTS", "HOSTS {weight}"}, {0}}, .sets = "weight"};
+const struct exhibit_picture host_picture = {.labels = (const struct picture_label[]){{"HOSTS", "HOSTS {weight}"}, {0}},
+                                             .sets = "weight"};
 
 static void add_word(struct text *out, const char *before, const struct word *word)
 {
@@ -48,34 +48,29 @@ static void bulk(const struct message_type *type, struct span bytes, struct text
 
 #define PICTURE(...) {.labels = LABELS(__VA_ARGS__, {"ACK", "ACK {number}"}), .bulk = bulk}
 
-const struct exhibit_picture primary_backup_picture =
-    PICTURE({"UPDATE kind=9", "UPDATE {number}: new epoch"},
-            {"UPDATE epoch", "UPDATE {number}: {key}={value}, epoch {epoch}"},
-            {"UPDATE", "UPDATE {number}: {key}={value}"}, {"FORWARD", "FORWARD {key}={value}"},
-            {"TAKEOVER", "TAKEOVER epoch {epoch}"}, {"FENCED", "FENCED epoch {epoch}"},
-            {"-> PRIMARY", "-> PRIMARY, epoch #"}, {"undoes the writes after", "undoes the writes after #"});
+const struct exhibit_picture primary_backup_picture = PICTURE(
+    {"UPDATE kind=9", "UPDATE {number}: new epoch"}, {"UPDATE epoch", "UPDATE {number}: {key}={value}, epoch {epoch}"},
+    {"UPDATE", "UPDATE {number}: {key}={value}"}, {"FORWARD", "FORWARD {key}={value}"},
+    {"TAKEOVER", "TAKEOVER epoch {epoch}"}, {"FENCED", "FENCED epoch {epoch}"}, {"-> PRIMARY", "-> PRIMARY, epoch #"},
+    {"undoes the writes after", "undoes the writes after #"});
 
-const struct exhibit_picture local_write_picture =
-    PICTURE({"UPDATE", "UPDATE {key}={value}"}, {"FETCH", "FETCH {key}"},
-            {"TRANSFER", "TRANSFER {key}={value}"});
+const struct exhibit_picture local_write_picture = PICTURE({"UPDATE", "UPDATE {key}={value}"}, {"FETCH", "FETCH {key}"},
+                                                           {"TRANSFER", "TRANSFER {key}={value}"});
 
-const struct exhibit_picture active_replication_picture =
-    PICTURE({"UPDATE kind=3", "UPDATE {number}: {key}+={amount}"},
-            {"UPDATE kind=4", "UPDATE {number}: {key}={value}*{amount}"},
-            {"UPDATE", "UPDATE {number}: {key}={value}"}, {"SEQ", "SEQ {number}"});
+const struct exhibit_picture active_replication_picture = PICTURE(
+    {"UPDATE kind=3", "UPDATE {number}: {key}+={amount}"}, {"UPDATE kind=4", "UPDATE {number}: {key}={value}*{amount}"},
+    {"UPDATE", "UPDATE {number}: {key}={value}"}, {"SEQ", "SEQ {number}"});
 
-const struct exhibit_picture conits_picture =
-    PICTURE({"UPDATE kind=3", "UPDATE {key}+={amount}, time {stamp}"},
-            {"UPDATE", "UPDATE {key}={value}*{amount}, time {stamp}"}, {"STATUS", "STATUS time {stamp}"});
+const struct exhibit_picture conits_picture = PICTURE({"UPDATE kind=3", "UPDATE {key}+={amount}, time {stamp}"},
+                                                      {"UPDATE", "UPDATE {key}={value}*{amount}, time {stamp}"},
+                                                      {"STATUS", "STATUS time {stamp}"});
 
-const struct exhibit_picture causal_memory_picture =
-    PICTURE({"UPDATE", "UPDATE {key}={value} [{vector}]"});
+const struct exhibit_picture causal_memory_picture = PICTURE({"UPDATE", "UPDATE {key}={value} [{vector}]"});
 
-const struct exhibit_picture weak_consistency_picture =
-    PICTURE({"UPDATE", "UPDATE {key}={value}"});
+const struct exhibit_picture weak_consistency_picture = PICTURE({"UPDATE", "UPDATE {key}={value}"});
 
-const struct exhibit_picture entry_consistency_picture =
-    PICTURE({"FETCH", "FETCH {key}"}, {"TRANSFER", "TRANSFER {key}={value}"});
+const struct exhibit_picture entry_consistency_picture = PICTURE({"FETCH", "FETCH {key}"},
+                                                                 {"TRANSFER", "TRANSFER {key}={value}"});
 
 const struct exhibit_picture session_guarantees_picture =
     PICTURE({"UPDATE", "UPDATE {key}={value}"}, {"READ", "READ {key}, needs [{vector}]"},

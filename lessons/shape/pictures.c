@@ -25,7 +25,7 @@ const struct exhibit_picture handoff_picture = {
 };
 
 const struct exhibit_picture monitor_picture = {.labels = (const struct picture_label[]){{0}},
-                                                       .shown = "queue,balance"};
+                                                .shown = "queue,balance"};
 
 const struct exhibit_picture file_picture = {
     .labels =

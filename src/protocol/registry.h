@@ -17,4 +17,11 @@ const struct protocol *protocol_find(const char *name);
 /* NULL if the program has the lessons. Otherwise a static sentence that says why not, and what to do. */
 const char *lessons_missing(void);
 
+/* What to tell somebody who needs a protocol or service that was not found: why the lessons are missing, if they are.
+ */
+static inline const char *lessons_missing_or(const char *advice)
+{
+    return lessons_missing() != NULL ? lessons_missing() : advice;
+}
+
 #endif

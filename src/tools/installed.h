@@ -14,7 +14,7 @@ enum installed_kind {
 };
 
 /* What to do where the database is installed alone. */
-#define INSTALLED_ADVICE "Install the package lockstep, or run `make` in a checkout"
+#define INSTALLED_ADVICE "Install the package lockstep, or run `make` in a checkout, and start again"
 
 /* The path from the installed program's folder to bin/. Each program defines it. */
 extern const char installed_bin_from_program[];

@@ -37,8 +37,7 @@ static const struct lessons *open_module(void)
     if (lessons == NULL)
         (void)snprintf(missing, sizeof missing, "PBFT and the lessons cannot be loaded: %s", dlerror());
     else if (strcmp(lessons->source_hash, cli_source_hash()) != 0)
-        (void)snprintf(missing, sizeof missing,
-                       "%s belongs to another version. " INSTALLED_ADVICE ", and start this program again", path);
+        (void)snprintf(missing, sizeof missing, "%s belongs to another version. " INSTALLED_ADVICE, path);
     return missing[0] == '\0' ? lessons : NULL;
 }
 

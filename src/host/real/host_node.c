@@ -532,7 +532,8 @@ static int check_spec(struct real_host *host, uint64_t identity, char *why, size
 {
     const struct protocol *protocol = protocol_find(host->options.protocol);
     if (protocol == NULL) {
-        snprintf(why, why_size, "there is no protocol '%s'; `lockstep protocols` lists them", host->options.protocol);
+        snprintf(why, why_size, "there is no protocol '%s'; %s", host->options.protocol,
+                 lessons_missing_or("`lockstep protocols` lists them"));
         return ERROR_INVALID;
     }
     fill_spec(host, protocol, identity);

@@ -26,6 +26,8 @@
 #include "node/gateway/gateway.h"
 #include "node/identity/identity_internal.h"
 #include "node/identity/node_founders.h"
+#include "protocol/registry.h"
+#include "service/registry.h"
 #include "storage/aside.h"
 
 static int refuse(struct opening *opening, int error, const char *text)
@@ -185,9 +187,12 @@ static int read_note(struct opening *opening)
         const struct directory_group *group = &node->directory.groups[i];
         if (!node_is_to_host(node, group) || node_host_group(node, group) != NULL)
             continue;
+        const char *advice = "start the build that created it, or drop the group first";
+        bool is_known = protocol_find(group->protocol) != NULL && service_find(group->service) != NULL;
         snprintf(opening->why, opening->why_size,
-                 "group %s cannot be restored: this build has no protocol %s with service %s, or memory is short; start "
-                 "the build that created it, or drop the group first", group->name, group->protocol, group->service);
+                 "group %s cannot be restored: this build has no protocol %s with service %s%s; %s", group->name,
+                 group->protocol, group->service, is_known ? ", or memory is short" : "",
+                 is_known ? advice : lessons_missing_or(advice));
         return ERROR_INVALID;
     }
     return 0;

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/array.h"
+#include "protocol/registry.h"
 #include "tools/backup/backup_file.h"
 #include "tools/backup/backup_time.h"
 
@@ -100,8 +101,8 @@ static uint64_t scan(struct backup_reader *reader)
             note_saved(reader, &place, begin);
     }
     if (step == ARCHIVE_NEWER)
-        moving_fail("%s has a format, level or protocol that this build does not know; use the one that wrote it",
-                    reader->name);
+        moving_fail("%s has a format, level or protocol that this build does not know; %s", reader->name,
+                    lessons_missing_or("use the one that wrote it"));
     reader->foreign = step == ARCHIVE_FOREIGN || (reader->lacks_magic && reader->chapter_count == 0);
     reader->damaged = step == ARCHIVE_DAMAGED || reader->foreign;
     return place.size;

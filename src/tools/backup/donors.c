@@ -177,7 +177,8 @@ static bool believe_offer(struct donors *donors, struct tally *tally, const char
     offer->lacks_markers = lacks_markers(tally, offer->witnesses);
     bool enough = count_of(tally->from) >= needed;
     if (enough && !origin_decode(bytes_of(&tally->answers[next_of(tally->from, 0)]), &offer->origin))
-        moving_fail("this build does not know the level, protocol or service of group %s; use the cluster's", name);
+        moving_fail("this build does not know the level, protocol or service of group %s; %s", name,
+                    lessons_missing_or("use the cluster's"));
     if (!enough && donors->hopeful)
         snprintf(donors->why, sizeof donors->why, "%u nodes offer group %s alike, and %u must; name all with --address",
                  count_of(tally->from), name, needed);

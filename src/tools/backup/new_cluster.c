@@ -82,7 +82,9 @@ void new_cluster_begin(const struct new_cluster_wish *wish)
 {
     const struct protocol *protocol = wish->protocol != NULL ? protocol_find(wish->protocol) : NULL;
     if (wish->protocol != NULL && (protocol == NULL || protocol->undelivered == NULL))
-        moving_fail("--protocol %s: expected raft, paxos or pbft", wish->protocol);
+        moving_fail("--protocol %s: %s", wish->protocol,
+                    protocol == NULL && strcmp(wish->protocol, "pbft") == 0 ? lessons_missing()
+                                                                            : "expected raft, paxos or pbft");
     survey_set_command_limit(wish->former_command_bytes_max);
     if (up_data_is_unfinished(wish->data))
         moving_fail("%s " UP_UNFINISHED_TEXT, wish->data);
@@ -177,7 +179,8 @@ static void seat_group(struct new_cluster *cluster, struct directory_group *grou
     spec_defaults(&spec.tuning);
     while (spec.protocol == NULL || spec.service == NULL || spec_check(&spec, why, sizeof why) != OK)
         if (spec.k-- == 0)
-            moving_fail("group %s cannot run on %" PRIu32 " nodes: %s", group->name, cluster->voters, why);
+            moving_fail("group %s cannot run on %" PRIu32 " nodes: %s", group->name, cluster->voters,
+                        spec.protocol == NULL || spec.service == NULL ? lessons_missing_or(why) : why);
     group->k = spec.k;
 }
 

@@ -166,6 +166,8 @@ static void describe(struct survivor *survivor, const struct wish *wish, struct 
                                     .name = "default",
                                     .protocol = protocol_find(identity->protocol),
                                     .service = &kv_groups_service};
+    if (origin->protocol == NULL && identity->protocol[0] != '\0' && lessons_missing() != NULL)
+        moving_fail("%s was written by %s; %s", survivor->path, identity->protocol, lessons_missing());
     if (origin->protocol == NULL)
         moving_fail("%s does not say which protocol wrote it; start its node once with this build", survivor->path);
     origin->founder_count = list_founders(identity, &wish->former, origin->founders);

@@ -8,6 +8,7 @@
 #include "admin/addresses.h"
 #include "admin/cluster.h"
 #include "base/time.h"
+#include "protocol/registry.h"
 
 enum { LOOK_MS = 1500, COMMAND_MS = 4000, SLOW_MS = 6000, PAUSE_MS = 30 };
 
@@ -71,6 +72,12 @@ static enum asked look(struct census *census, const char *address, struct member
     snprintf(out->address, sizeof out->address, "%s", address);
     if (!good)
         snprintf(census->why, sizeof census->why, "%.300s answers something else than a list of members", address);
+    /* Without the protocol nobody knows how many nodes must agree before they are believed. */
+    if (good && protocol_find(out->groups[0].protocol) == NULL && lessons_missing() != NULL) {
+        snprintf(census->why, sizeof census->why, "the cluster runs %s; %.300s", out->groups[0].protocol,
+                 lessons_missing());
+        return ASKED_REFUSED;
+    }
     return good ? ASKED_DONE : ASKED_REFUSED;
 }
 

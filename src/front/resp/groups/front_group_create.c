@@ -146,6 +146,14 @@ static const char *read_members(const struct front *front, struct wish *wish)
 
 /* ---- checking ---- */
 
+/* Ends an error that lists what there is. */
+static const char *end_list(struct front *front)
+{
+    if (lessons_missing() != NULL)
+        front_print(&front->text, ". %s", lessons_missing());
+    return front_error_text(front);
+}
+
 static const char *unknown_protocol(struct front *front, const char *name)
 {
     buffer_clear(&front->text);
@@ -153,7 +161,7 @@ static const char *unknown_protocol(struct front *front, const char *name)
     for (const struct protocol *const *at = protocol_registry(); *at != NULL; at++)
         if ((*at)->maturity == MATURITY_PRODUCTION || front->options.lab)
             front_print(&front->text, " %s", (*at)->name);
-    return front_error_text(front);
+    return end_list(front);
 }
 
 static const char *unknown_service(struct front *front, const char *name)
@@ -163,7 +171,7 @@ static const char *unknown_service(struct front *front, const char *name)
     for (const struct service *const *at = service_registry(); *at != NULL; at++)
         if (*at != &kv_groups_service)
             front_print(&front->text, " %s", (*at)->name);
-    return front_error_text(front);
+    return end_list(front);
 }
 
 /* May this protocol be used here at all? First what no option changes. */

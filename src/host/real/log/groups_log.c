@@ -221,10 +221,9 @@ static void tell_lacked(struct groups_log *log, struct report *log_report, const
             continue;
         bool has_protocol = protocol_find(group->protocol) != NULL;
         report(log_report, REPORT_WARNING,
-               "group %s has node %" PRIu32 " as a member, but this program lacks its %s %s. Drop the group with "
-               "GROUP.DROP, and create it with MEMBERS that are servers",
-               group->name, node_id(node), has_protocol ? "service" : "protocol",
-               has_protocol ? group->service : group->protocol);
+               "group %s has node %" PRIu32 " as a member, but this program lacks its %s %s. %s", group->name,
+               node_id(node), has_protocol ? "service" : "protocol", has_protocol ? group->service : group->protocol,
+               lessons_missing_or("Drop the group with GROUP.DROP, and create it with MEMBERS that are servers"));
     }
     log->lacked = lacked;
 }
