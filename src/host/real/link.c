@@ -66,6 +66,7 @@ void link_close(struct link *link)
         peer->patient = NULL;
     if (peer != NULL && peer->link == link)
         peer_unlinked(peer);
+    pulse_remove(&link->transport->pulse, &link->line);
     uv_poll_stop(&link->poll);
     uv_close((uv_handle_t *)&link->poll, on_closed);
     tls_stream_close(link->tls);
@@ -313,6 +314,9 @@ static void greeted(struct link *link, const struct greeting *greeting, size_t s
     }
     strangers_remove(link);
     link->up = true;
+    link->line = (struct pulse_line){.fd = link->fd, .tls = link->tls};
+    if (greeting->card.level >= LEVEL_STEPS)
+        pulse_add(&transport->pulse, &link->line);
     if (link->greeting_sent == link->greeting_size)
         link_want_write(link, false);
     char address[NODE_GREETING_SIZE_MAX];

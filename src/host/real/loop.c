@@ -16,7 +16,9 @@
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
 #include "host/real/promotion/promotion.h"
+#include "host/real/pulse.h"
 #include "node/capabilities.h"
+#include "node/node_busy.h"
 #include "node/node_leadership.h"
 #include "node/node_members.h"
 #include "node/node_scrub.h"
@@ -41,6 +43,9 @@ void host_fail(struct real_host *host, const char *why)
 static void step(struct real_host *host)
 {
     for (int i = 0; i < STEPS_PER_ROUND_MAX; i++) {
+        int64_t busy_since_ns = pulse_take_busy(transport_pulse(host->transport));
+        if (busy_since_ns != 0)
+            node_was_busy(host->node, busy_since_ns);
         int64_t now_ns = clock_monotone_ns();
         int64_t wall_ns = clock_wall_ns();
         node_turn(host->node, now_ns, wall_ns);
@@ -130,6 +135,7 @@ static void on_check(uv_check_t *check)
     struct real_host *host = check->data;
     if (host->failed)
         return;
+    pulse_pass(transport_pulse(host->transport));
     if (host->heard_of_promotion)
         superseded_begin(host);
     host_fronts_receive(host);
@@ -196,8 +202,10 @@ static void keep_vigil(struct real_host *host)
 
 static void on_prepare(uv_prepare_t *prepare)
 {
-    set_timer(prepare->data);
-    keep_vigil(prepare->data);
+    struct real_host *host = prepare->data;
+    set_timer(host);
+    keep_vigil(host);
+    pulse_poll(transport_pulse(host->transport));
 }
 
 static void on_limit(uv_timer_t *limit)
@@ -275,8 +283,14 @@ int real_host_handle_signals(struct real_host *host)
 
 int real_host_run(struct real_host *host)
 {
+    struct pulse *pulse = transport_pulse(host->transport);
+    uint8_t message[HEADER_SIZE];
+    node_busy_message(host->node, message);
+    if (node_can(host->node)->join_cluster && !pulse_start(pulse, message, host->spec.tuning.election_timeout_ns))
+        report(&host->report, REPORT_WARNING, "cannot start a thread, so a long command may cause an election");
     while (!host->stopped)
         uv_run(&host->loop, UV_RUN_DEFAULT);
+    pulse_stop(pulse);
     return host->failed && !node_is_removed(host->node) ? 1 : 0;
 }
 

@@ -90,7 +90,7 @@ void peer_read(struct peer *peer)
         size_t room = TRANSPORT_BUFFER_SIZE - peer->filled;
         if (room <= TLS_RECORD_SIZE)
             return; /* after the turn there is room again */
-        ssize_t count = wire_receive(peer->link->fd, peer->link->tls, peer->buffer + peer->filled, room);
+        ssize_t count = pulse_receive(&peer->transport->pulse, &peer->link->line, peer->buffer + peer->filled, room);
         if (count < 0 && (errno == EAGAIN || errno == EINTR))
             return;
         if (count <= 0) {
@@ -128,7 +128,7 @@ static void peer_flush(struct peer *peer)
         struct span output = node_output(node, peer->node);
         if (output.size == 0)
             return;
-        ssize_t sent = wire_send(peer->link->fd, peer->link->tls, output.data, output.size);
+        ssize_t sent = pulse_send(&peer->transport->pulse, &peer->link->line, output.data, output.size);
         if (sent < 0 && errno != EAGAIN && errno != EINTR) {
             link_broken(peer->link, strerror(errno));
             return;
@@ -383,6 +383,7 @@ int transport_create(struct transport **out, const struct transport_options *opt
         .named = options->named,
         .peer_capacity = capacity,
     };
+    pulse_init(&transport->pulse);
     int status = OK;
     for (uint32_t i = 0; i < options->peer_count && status == OK; i++) {
         peers[i] = peer_new(transport, &options->peers[i]);
@@ -429,5 +430,11 @@ void transport_free(struct transport *transport)
     for (uint32_t i = 0; i < transport->peer_count; i++)
         peer_free(transport->peers[i]);
     free(transport->peers);
+    pulse_destroy(&transport->pulse);
     free(transport);
+}
+
+struct pulse *transport_pulse(struct transport *transport)
+{
+    return &transport->pulse;
 }

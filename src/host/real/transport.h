@@ -80,6 +80,8 @@ void transport_flush(struct transport *transport);
 /* Why there is no connection with that node, or what another process did in its name within the last half minute; of
  * node 0, what strangers did. "": nothing. Valid until something else happens. */
 const char *transport_trouble(const struct transport *transport, uint32_t node);
+/* It is for the owner of the loop to start it. */
+struct pulse *transport_pulse(struct transport *transport);
 const struct transport_counters *transport_counters(const struct transport *transport);
 /* These settings hold from now on (link_tls.c); borrowed. Without any, connections are plain. */
 void transport_secure(struct transport *transport, const struct tls_settings *settings);

@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 
+#include "host/real/pulse.h"
 #include "host/real/socket.h"
 #include "host/real/transport.h"
 #include "node/node_links.h"
@@ -20,6 +21,7 @@ struct link {
     bool connecting, up, closed;
     bool chosen, shaking;   /* it is known whether it has TLS; the handshake is not done */
     struct tls_stream *tls; /* NULL: it is plain */
+    struct pulse_line line; /* once it is up */
     uint64_t fingerprint;   /* of the own certificate that it showed; 0: none */
     int64_t deadline_ns; /* for connection and greeting */
     int64_t sent_ns, look_ns; /* signs.h: when something was sent, when to look whether it was answered; 0: nothing
@@ -77,6 +79,7 @@ struct transport {
     bool settled;                        /* nothing changes until one of these does */
     struct acceptor *listeners[2];
     uv_timer_t timer;
+    struct pulse pulse;
     const struct tls_settings *tls;
     bool tls_changed; /* and the connections that are there have not been judged by it */
     bool (*signs)(int fd, struct signs *out);

@@ -158,6 +158,11 @@ bool assembly_is_complete(const struct assembly *assembly)
     return assembly->have == assembly->block->size;
 }
 
+size_t assembly_size(const struct assembly *assembly)
+{
+    return assembly != NULL ? assembly->block->size : 0;
+}
+
 struct span assembly_message(struct assembly *assembly)
 {
     struct block *block = assembly->block;
@@ -190,6 +195,7 @@ void node_note_bulk(struct node *node)
         bulk->since_ns = node->now_ns;
     bulk->last_ns = node->now_ns;
     bulk->came = false;
+    node->busy.has_bulk = true;
 }
 
 static bool is_bulk_of(const struct assembly *assembly, uint32_t group)

@@ -19,6 +19,9 @@ bool assembly_add(struct node *node, struct assembly *assembly, const struct hea
 
 bool assembly_is_complete(const struct assembly *assembly);
 
+/* Of the whole message; 0 for NULL. */
+size_t assembly_size(const struct assembly *assembly);
+
 /* Returns the complete message, which is valid until this is called for another assembly. */
 struct span assembly_message(struct assembly *assembly);
 

@@ -356,8 +356,10 @@ static void interpret_store(struct member *member, const struct effect_store *st
     invariant(position == store->position, "a STORE gets the position that the member counted");
     if (log->segment_bytes > log_bytes && !group_can(member->spec)->checkpoint_alone)
         member->node->log_proven_bytes += log->segment_bytes - log_bytes;
-    if (store->tail.size >= BULK_BYTES)
+    if (store->tail.size >= BULK_BYTES) {
         member->bulk_position = position;
+        member_note_bulk_record(member, position, store->tail.size);
+    }
 }
 
 /* Where members may lie, a large message is a request, which is as good in the next view. */

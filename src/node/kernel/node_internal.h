@@ -62,6 +62,12 @@ bool node_parts_make(struct node *node);
 /* The newest roster of that group which this node has heard of; NULL if the members have never changed. */
 const struct roster *node_known_roster(const struct node *node, uint32_t group);
 
+/* node_busy.c */
+/* At the beginning of a turn: tells the members whose silence, or whose leader's, is explained by long work. */
+void node_busy_turn(struct node *node);
+/* A very large record was appended to the log. */
+void member_note_bulk_record(struct member *member, uint64_t position, size_t size);
+
 /* node_rest.c */
 enum { NODE_REST = 10 }; /* of HEADER_NODE */
 void node_awake_add(struct member *member);

@@ -16,6 +16,7 @@
 #include "node/kernel/node_assembly.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_peer.h"
+#include "node/node_busy.h"
 #include "protocol/detect/detector.h"
 
 enum {
@@ -250,6 +251,12 @@ static bool has_room(const struct node *node, const struct peer *peer, size_t si
     if (size > NODE_FRAME_SIZE_MAX && peer->large_bytes > 0 && peer_is_node(peer) &&
         peer->large_bytes + size > node->answer_bytes_max)
         return false;
+    /* One message may be larger than the bound. A heartbeat must neither keep it out nor be kept out by it. */
+    const struct large *first = peer->large_first;
+    if (size > NODE_FRAME_SIZE_MAX && first == NULL)
+        return waiting <= node->options->peer_output_bytes_max;
+    if (size <= NODE_FRAME_SIZE_MAX && first != NULL)
+        waiting -= first->blob->size - first->sent;
     return waiting == 0 || waiting + size <= node->options->peer_output_bytes_max;
 }
 
@@ -574,6 +581,13 @@ static void fragment(struct node *node, struct peer *peer, const struct header *
         assembled(node, peer);
 }
 
+/* The message bears no proof, and a gateway has no use for it. */
+static void hear_busy(struct node *node, struct peer *peer)
+{
+    if (peer_is_node(peer) && node_can(node)->join_cluster)
+        peer->is_busy = node->busy.has_news = true;
+}
+
 int64_t node_receive(struct node *node, uint32_t id, const uint8_t *bytes, size_t size)
 {
     struct peer *peer = node_peer_of(node, id);
@@ -599,6 +613,8 @@ int64_t node_receive(struct node *node, uint32_t id, const uint8_t *bytes, size_
         else if (header.version < HEADER_VERSION_OLDEST || header.version > HEADER_VERSION) node_reject(node, REJECT_VERSION);
         else if (header.sender != id) node_reject(node, REJECT_SENDER);
         else if (header.kind == HEADER_FRAGMENT) fragment(node, peer, &header, message + HEADER_SIZE);
+        else if (header.kind == HEADER_NODE && header.type == NODE_BUSY)
+            hear_busy(node, peer);
         else if (header.kind == HEADER_MESSAGE || header.kind == HEADER_NODE || header.kind == HEADER_CLIENT)
             queue_input(node, peer, message, NULL);
         else

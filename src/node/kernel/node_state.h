@@ -384,6 +384,7 @@ struct peer {
     bool keyed;   /* the door of proofs knows its key */
     bool connected;
     bool heard;                             /* since it was connected */
+    bool is_busy;                           /* it has said so since the last turn */
     struct large *large_first, *large_last; /* these and `out` lie beside the id, as each turn looks at them */
     struct buffer out;
     size_t out_sent, large_bytes;
@@ -399,6 +400,7 @@ struct peer {
     uint16_t cluster_port;
     int64_t connected_ns;
     int64_t last_heard_ns; /* or connected */
+    int64_t unread_until_ns; /* from then until this time the node was too busy to hear it (node_busy.c) */
     int64_t lost_ns;       /* when its connection was lost, or this node began without one */
     uint64_t next_stream;
     struct assembly *assembling; /* a fragmented message coming in */
@@ -428,6 +430,17 @@ struct input {
 struct bulk {
     bool came;                 /* since the last turn */
     int64_t since_ns, last_ns; /* the first one after a pause, and the latest */
+};
+
+/* Long work that explains a silence (node_busy.c). */
+struct node_busy {
+    bool has_news;        /* this node or a peer was busy since the last turn */
+    bool has_bulk;        /* a very large message may be arriving, or such a record may be unwritten */
+    int64_t look_ns;      /* when that is looked at again */
+    int64_t own_since_ns; /* 0: this node was not busy */
+    uint32_t record_group;
+    uint64_t record_position; /* of the latest such record */
+    int64_t record_since_ns, record_until_ns;
 };
 
 /* Something was late, by so much, when it came at that time. */
@@ -518,6 +531,7 @@ struct node {
     struct input *inputs;
     uint32_t input_count, input_capacity;
     struct bulk bulk;
+    struct node_busy busy;
     struct ahead *aheads[NODE_AHEAD_MAX]; /* NULL until it is needed */
     struct buffer pool[POOL_BUFFERS];
     uint32_t pool_count;

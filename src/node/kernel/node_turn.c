@@ -585,6 +585,7 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
         return;
     parts_on_node(node, TURN_HOSTING);
     node_kept_turn(node);
+    node_busy_turn(node);
     node_measure_excess(node);
     node_measure_backlog(node);
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {

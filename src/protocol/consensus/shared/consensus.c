@@ -66,6 +66,7 @@ static void on_rested(struct consensus *self, const struct event *event)
 {
     if (self->role == CONSENSUS_LEADER) {
         peers_expect(&self->peers, event->now_ns + event->late_ns, self->spec->tuning.election_timeout_ns);
+        own_disk_excuse(&self->disk, event->now_ns);
         lease_rested(&self->lease, &self->peers, event->now_ns);
     } else if (self->leader == event->peer.node) {
         self->heard_ns = event->now_ns;

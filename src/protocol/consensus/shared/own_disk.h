@@ -107,6 +107,12 @@ static inline uint64_t own_disk_after(const struct own_disk *disk, uint64_t posi
     return position > disk->stored ? position : 0;
 }
 
+/* The time that a write has taken so far says nothing about the disk. */
+static inline void own_disk_excuse(struct own_disk *disk, int64_t now_ns)
+{
+    disk->unstored_since_ns = now_ns;
+}
+
 /* No write was finished for longer than the timeout. */
 static inline bool own_disk_stalled(const struct own_disk *disk, int64_t now_ns, int64_t timeout_ns)
 {
