@@ -64,21 +64,37 @@ static uint64_t bytes_behind(const struct member *member, const struct member *o
 {
     uint64_t own = member->service->bytes_used(member->service_self);
     uint64_t others = other->service->bytes_used(other->service_self);
-    return other->spec->group < member->spec->group && others > own && is_listed(member) ? others - own : 0;
+    return others > own && is_listed(member) ? others - own : 0;
+}
+
+/* No listed shard before this place among the members has its ancestors' state. Every young shard asks for it several
+ * times in a turn, and a node may have thousands of shards, so they are looked at only once in a turn. */
+static uint32_t first_young_place(const struct node *node)
+{
+    struct young_shards *young = &rosters_of(node)->young;
+    if (young->turn == node->counters.turns && young->version == node->directory.version &&
+        young->member_count == node->member_count)
+        return young->place;
+    uint32_t place = 0;
+    while (place < node->member_count &&
+           !(member_has_ancestors_state(node->members[place]) && is_listed(node->members[place])))
+        place++;
+    *young = (struct young_shards){node->counters.turns, node->directory.version, node->member_count, place};
+    return place;
 }
 
 /* The log of a young shard begins with the data of its ancestors, which a node may be unable to hold once for each of
- * several such shards. So if another copy would leave it short of memory, it fills them one after the other. A shard
- * that lacks room may be waiting for its ancestors, which have lower numbers, so those do not wait for it. */
+ * several such shards. So if another copy would leave it short of memory, it fills them in the order of their
+ * numbers. A shard that lacks room may be waiting for its ancestors, which have lower ones and so never wait for it. */
 static bool awaits_other_shard(const struct member *member)
 {
     const struct node *node = member->node;
     if (!member_has_ancestors_state(member) || node->options->memory_bytes == 0)
         return false;
-    for (uint32_t i = 0; i < node->member_count && node->members[i] != member; i++) {
+    for (uint32_t i = first_young_place(node);
+         i < node->member_count && node->members[i]->spec->group < member->spec->group; i++) {
         const struct member *other = node->members[i];
-        if (member_has_ancestors_state(other) && is_listed(other) && other->state_index > 0 &&
-            !(member->spec->group < other->spec->group && lacks_room(other)))
+        if (member_has_ancestors_state(other) && other->state_index > 0 && is_listed(other))
             return node_data_bytes(node) + bytes_behind(member, other) > node->options->memory_bytes / 2;
     }
     return false;

@@ -159,6 +159,12 @@ struct peer_rosters {
     int64_t compares_ns;  /* until then it is expected to send its digests */
 };
 
+/* What first_young_place (learner.c) has found, and when. */
+struct young_shards {
+    uint64_t turn, version;
+    uint32_t member_count, place;
+};
+
 struct rosters {
     struct known_entry *known; /* ascending by group */
     uint32_t dropped_seen;     /* how many groups had been dropped when their rosters were last forgotten */
@@ -172,6 +178,7 @@ struct rosters {
     uint64_t cold_turn;                   /* of the last such read */
     struct read_asker *askers;            /* a ring; NULL until the first question */
     uint64_t asker_count;
+    struct young_shards young;
     bool removed; /* this node has no seat any more, and has stopped */
 };
 
