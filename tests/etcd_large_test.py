@@ -7,6 +7,7 @@ Under PBFT the client talks to a gateway, which has no copy and must ask the gro
 """
 import argparse
 import base64
+import concurrent.futures
 import http.client
 import itertools
 import json
@@ -124,6 +125,29 @@ def delete_between_reads(client, kvs):
     return reply
 
 
+def check_long_lists(client):
+    """Each takes several steps."""
+    keys = [b"l/%04d" % number + bytes(1000) for number in range(2500)]
+    client("LeaseGrant", id=LEASE, ttl=3600)
+    for at in range(0, len(keys), 100):
+        client("Txn", success=[{"put": {"key": key, "lease": LEASE}} for key in keys[at:at + 100]])
+    assert client("LeaseTimeToLive", id=LEASE, keys=1)["keys"] == keys
+    ids = list(range(LEASE, LEASE + 8500))
+    with concurrent.futures.ThreadPoolExecutor(32) as pool:
+        list(pool.map(lambda number: client("LeaseGrant", id=number, ttl=3600), ids[1:]))
+    assert [lease["id"] for lease in client("LeaseLeases")["leases"]] == ids
+
+
+def check_watch_passes_deletion(client):
+    """The lease's keys take many ticks to reach the history. A put and a compaction come right behind its end."""
+    other = watch(client, key=b"other")
+    client("LeaseRevoke", id=LEASE)
+    for _ in range(2):
+        revision = client("Put", key=b"other")["header"]["revision"]
+        client("Compact", revision=revision)
+        assert [event["kv"]["mod_revision"] for event in other.hear()["events"]] == [revision]
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--protocol", default="raft")
@@ -138,6 +162,8 @@ def main():
             leased = fill(client, LEASE)
             assert client("LeaseTimeToLive", id=LEASE, keys=1)["keys"] == [kv["key"] for kv in leased]
             check_deletion(client, port, leased, lambda: client("LeaseRevoke", id=LEASE))
+            check_long_lists(client)
+            check_watch_passes_deletion(client)
         cluster.check_alive("at the end")
 
 

@@ -14,8 +14,8 @@
  * by half, and waits for that. So only the present keys can keep a put out.
  *
  * From LEVEL_STEPS on, large work goes in steps. A large deletion takes effect at once, but its events can be read only
- * when ticks have written them to the history. A caller that sets `in_steps` gets no large answer: it is told where to
- * read the rest, piece by piece. */
+ * when ticks have written them to the history. Watches of other keys go on meanwhile. A caller that sets `in_steps`
+ * gets no large answer: it is told where to read the rest, piece by piece. */
 #ifndef LOCKSTEP_SERVICE_NAMES_NAMES_H
 #define LOCKSTEP_SERVICE_NAMES_NAMES_H
 
@@ -146,6 +146,9 @@ struct names_watch {
     uint32_t bytes;
     bool prev_kv, no_put, no_delete;
     bool in_steps; /* the piece may end inside a revision that is much larger than that */
+    /* The watch began before `from` was compacted. A pending deletion has kept the history from its revision on, so
+     * the watch may still read that. */
+    bool goes_on;
     uint64_t skip; /* from such a piece; the next one goes on there, and ends with that revision at the latest */
 };
 enum { NAMES_PASSED_BYTES = 16 };

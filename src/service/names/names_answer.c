@@ -126,6 +126,11 @@ bool names_take_lease_count(struct span *rest, uint32_t *out)
     return *out <= wire.rest.size && taken(&wire, rest);
 }
 
+bool names_take_next(struct span *rest, struct span *out)
+{
+    return argument_next(rest, out) && out->size > 0;
+}
+
 bool names_take_status(struct span *rest, struct names_status *out)
 {
     struct wire wire = {.rest = *rest};

@@ -14,6 +14,7 @@
  *     kv      =  i64 create_revision, i64 mod_revision, i64 version, i64 lease, bytes key, bytes value
  *     lease   =  i64 id, i64 ttl, i64 granted_ttl, u32 number of keys, bytes that hold a `bytes` for each key
  *     leases  =  u32 count, then that many lease
+ *     next    =  bytes, behind a lease or leases whose list is not complete
  *     status  =  u64 keys, u64 leases, u64 bytes
  *     events  =  i64 next, u32 count, [i64 skip, if the count's highest bit is set], then that many event
  *     event   =  u8 1 if a previous kv follows or 0, kv, [kv]
@@ -69,6 +70,9 @@ bool names_take_key(struct span *keys, struct span *out);
 /* The beginning of the answer to NAMES_OP_LEASES. So many leases follow, by ascending id and without keys. */
 bool names_take_lease_count(struct span *rest, uint32_t *out);
 
+/* Behind a piece of a lease's keys, or of the leases. False: the list is complete. */
+bool names_take_next(struct span *rest, struct span *out);
+
 struct names_status {
     uint64_t keys, leases;
     uint64_t bytes; /* of keys, history and leases, as the bound of memory counts them */
@@ -79,7 +83,7 @@ bool names_take_status(struct span *rest, struct names_status *out);
 /* The beginning of the answer to NAMES_OP_EVENTS. `count` events follow, in the order in which they happened. */
 struct names_events {
     /* The `from` of the next piece. The watcher has caught up if this is above the answer's revision. It stands still
-     * at a large deletion until the history has all its events. */
+     * at a large deletion of keys in the range until the history has their events. */
     int64_t next;
     uint64_t skip; /* not 0: the piece has ended inside the revision `next`, and has the first of its events */
     uint32_t count;

@@ -1,14 +1,26 @@
 /* Reading the events of a range from a revision on. */
 #include "service/names/names_state.h"
 
-static void add_event(struct names_call *call, const struct names_watch *watch, const struct names_change *change)
+/* The compacted revision, as far as this watch is concerned. Nothing is freed while a deletion is pending. A revision
+ * without a change was set by a restore or an import, which ends every watch. */
+static int64_t compacted_for(struct names *names, const struct names_watch *watch)
+{
+    int64_t compacted = names->state.numbers.compacted;
+    int64_t pending = watch->goes_on && watch->from <= compacted ? names_first_pending(names, 0) : INT64_MAX;
+    if (pending > compacted || (names_first_pending(names, compacted) != compacted &&
+                                names_history_rank(names, compacted) == names_history_rank(names, compacted + 1)))
+        return compacted;
+    return pending - 1;
+}
+
+static void add_event(struct names_call *call, bool with_previous, const struct names_change *change)
 {
     struct names *names = call->names;
     int64_t revision = change->moment.revision;
     struct names_kv kv = {.key = change->key, .mod_revision = revision}, previous;
     if (change->kind != CHANGE_DELETED)
         (void)names_get_before(names, change->key, revision, change->moment.number + 1, &kv);
-    bool has_previous = watch->prev_kv && change->kind != CHANGE_CREATED && revision > names->state.numbers.compacted &&
+    bool has_previous = with_previous && change->kind != CHANGE_CREATED &&
                         names_get_before(names, change->key, revision, 0, &previous);
     uint8_t *to = names_reply(call, 1);
     if (to != NULL)
@@ -40,7 +52,8 @@ static bool read_watch(struct names_call *call, struct names_watch *watch)
     *watch = (struct names_watch){.prev_kv = (flags & 1) != 0,
                                   .no_put = (flags & 2) != 0,
                                   .no_delete = (flags & 4) != 0,
-                                  .in_steps = (flags & 8) != 0 && call->names->takes_steps};
+                                  .in_steps = (flags & 8) != 0 && call->names->takes_steps,
+                                  .goes_on = (flags & 16) != 0};
     watch->from = wire_i64(&call->argument);
     watch->bytes = wire_u32(&call->argument);
     watch->key = wire_bytes(&call->argument);
@@ -57,12 +70,22 @@ struct piece {
     uint32_t count;
 };
 
+/* The first revision whose events for this watch are not all in HISTORY yet. */
+static int64_t first_missing(struct names *names, const struct names_watch *watch)
+{
+    if (watch->no_delete || !names_has_pending(names))
+        return INT64_MAX;
+    return names_first_pending_among(names, names_ranks(names, watch->key, watch->end), watch->from);
+}
+
 static struct piece add_events(struct names_call *call, const struct names_watch *watch, uint64_t rank, size_t at)
 {
     struct names *names = call->names;
-    int64_t present = names->state.numbers.revision, pending = names_first_pending(names, watch->from), last = 0;
+    int64_t present = names->state.numbers.revision, pending = first_missing(names, watch), last = 0;
+    int64_t compacted = compacted_for(names, watch);
     struct piece piece = {.next = watch->from > present ? watch->from : pending <= present ? pending : present + 1};
-    size_t passed_bytes = 0;
+    size_t passed_bytes = 0, whole_size = 0; /* of the answer before the last revision */
+    uint32_t whole_count = 0;
     bool splits = rule_is_off(names->store.spec, SAFEGUARD_NAMES_WHOLE);
     struct items_cursor cursor = items_from(names_row(names, ROW_HISTORY), rank);
     for (struct item item; !call->unbuilt && items_next(&cursor, &item);) {
@@ -76,13 +99,22 @@ static struct piece add_events(struct names_call *call, const struct names_watch
             break;
         }
         if (revision == last && watch->in_steps && size >= watch->bytes + names->step_bytes / 2) {
+            /* A pending deletion still inserts changes, so no piece could go on from a place among them. */
+            if (names_first_pending(names, last) == last) {
+                call->reply->size = whole_size;
+                return (struct piece){.next = last, .count = whole_count};
+            }
             piece.next = last;
             piece.skip = cursor.rank - 1 - names_history_rank(names, last);
             break;
         }
+        if (revision != last) {
+            whole_size = call->reply->size;
+            whole_count = piece.count;
+        }
         last = revision;
         if (is_wanted(watch, &change)) {
-            add_event(call, watch, &change);
+            add_event(call, watch->prev_kv && revision > compacted, &change);
             piece.count++;
             continue;
         }
@@ -100,7 +132,7 @@ enum names_error names_events(struct names_call *call)
     struct names_watch watch;
     if (!read_watch(call, &watch))
         return NAMES_MALFORMED;
-    if (numbers->compacted > 0 && watch.from < numbers->compacted &&
+    if (numbers->compacted > 0 && watch.from < compacted_for(names, &watch) &&
         !rule_is_off(names->store.spec, SAFEGUARD_NAMES_COMPACTED))
         return NAMES_COMPACTED;
     uint64_t rank = names_history_rank(names, watch.from) + watch.skip;

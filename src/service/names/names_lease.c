@@ -16,6 +16,7 @@ enum {
     EXPIRED_AT_ONCE = 128,
     LEASE_BYTES = 128, /* more than its two items count for */
     LEASE_HEAD_SIZE = 32,
+    LISTED_KEY_COST = 64, /* beside its bytes */
 };
 
 struct lease {
@@ -215,26 +216,63 @@ void names_leases_expire(struct names *names)
 
 /* ---- commands ---- */
 
-static void answer(struct names_call *call, const struct lease *lease, int64_t ttl, bool with_keys)
+/* Returns where the lease begins in the answer. */
+static size_t answer(struct names_call *call, const struct lease *lease, int64_t ttl)
 {
     size_t at = call->reply->size;
-    uint32_t count = 0;
     uint8_t *to = names_reply(call, LEASE_HEAD_SIZE);
-    struct items_cursor cursor = with_keys ? names_lease_keys(call->names, lease->id)
-                                           : (struct items_cursor){.rank = 0};
+    if (to != NULL)
+        wire_put_i64(wire_put_i64(wire_put_i64(wire_put_i64(to, lease->id), ttl), lease->ttl), 0);
+    return at;
+}
+
+static void add_bytes(struct names_call *call, struct span bytes)
+{
+    uint8_t *to = names_reply(call, 4 + bytes.size);
+    if (to != NULL)
+        wire_put_bytes(to, bytes);
+}
+
+/* A piece of a list: where it begins, and how much work it may be. */
+struct listing {
+    struct span from;
+    uint64_t most;
+};
+
+static struct listing read_listing(struct names_call *call, int64_t manner)
+{
+    if (manner != WIRE_LIST_IN_STEPS || !call->names->takes_steps)
+        return (struct listing){.most = UINT64_MAX};
+    return (struct listing){.from = call->argument.rest.size > 0 ? wire_bytes(&call->argument) : (struct span){0},
+                            .most = call->names->step_bytes};
+}
+
+/* Adds the keys of the lease that was answered at that place. */
+static void add_keys(struct names_call *call, size_t at, int64_t id, struct listing listing)
+{
+    struct items *attached = names_row(call->names, ROW_ATTACHED);
+    struct item_key first = names_number_key(id);
     struct names_runs dead = {.next = 0};
-    for (struct span key; with_keys && to != NULL && names_lease_next_key(&cursor, lease->id, &key);) {
+    struct span key;
+    uint64_t rank, cost = 0;
+    uint32_t count = 0;
+    bool has_more;
+    first.tail = listing.from;
+    (void)items_search(attached, &first, &rank, NULL);
+    struct items_cursor cursor = items_from(attached, rank);
+    while ((has_more = names_lease_next_key(&cursor, id, &key)) && cost < listing.most && !call->unbuilt) {
+        cost += LISTED_KEY_COST + key.size;
         if (names_runs_have(call->names, &dead, key))
             continue;
-        if ((to = names_reply(call, 4 + key.size)) != NULL)
-            wire_put_bytes(to, key);
+        add_bytes(call, key);
         count++;
     }
     if (call->unbuilt)
         return;
-    to = wire_put_i64(wire_put_i64(wire_put_i64(call->reply->data + at, lease->id), ttl), lease->ttl);
-    store_u32(to, count);
-    store_u32(to + 4, (uint32_t)(call->reply->size - at - LEASE_HEAD_SIZE));
+    store_u32(call->reply->data + at + LEASE_HEAD_SIZE - 8, count);
+    store_u32(call->reply->data + at + LEASE_HEAD_SIZE - 4, (uint32_t)(call->reply->size - at - LEASE_HEAD_SIZE));
+    if (has_more)
+        add_bytes(call, key);
 }
 
 /* Whole seconds, and a moment after a renewal one less than were granted. */
@@ -273,7 +311,7 @@ enum names_error names_lease_grant(struct names_call *call)
     lease.id = lease.id != 0 ? lease.id : fresh_id(call);
     lease.ttl = lease.ttl > NAMES_TTL_MIN ? lease.ttl : NAMES_TTL_MIN;
     begin_at(names, lease, names->state.numbers.clock_ms);
-    answer(call, &lease, lease.ttl, false);
+    (void)answer(call, &lease, lease.ttl);
     return NAMES_OK;
 }
 
@@ -324,33 +362,45 @@ enum names_error names_lease_renew(struct names_call *call)
         return NAMES_MALFORMED;
     if (found)
         begin_at(call->names, lease, call->names->state.numbers.clock_ms);
-    answer(call, &lease, lease.ttl, false);
+    (void)answer(call, &lease, lease.ttl);
     return NAMES_OK;
 }
 
 enum names_error names_lease_time(struct names_call *call)
 {
     struct lease lease;
-    bool found = find(call->names, wire_i64(&call->argument), &lease), with_keys = wire_i64(&call->argument) != 0;
+    bool found = find(call->names, wire_i64(&call->argument), &lease);
+    int64_t manner = wire_i64(&call->argument);
+    const struct listing listing = read_listing(call, manner);
     if (!wire_is_used_up(&call->argument))
         return NAMES_MALFORMED;
-    answer(call, &lease, found ? seconds_left(call, &lease) : -1, found && with_keys);
+    size_t at = answer(call, &lease, found ? seconds_left(call, &lease) : -1);
+    if (found && manner != 0)
+        add_keys(call, at, lease.id, listing);
     return NAMES_OK;
 }
 
-/* The row has the negative ids last. */
+/* The row has the negative ids last. So the list begins in its middle, and goes round. */
 enum names_error names_lease_list(struct names_call *call)
 {
     const struct items *leases = names_row(call->names, ROW_LEASES);
-    const struct item_key lowest = names_number_key(INT64_MIN);
-    uint64_t count = items_count(leases), first;
-    (void)items_search(leases, &lowest, &first, NULL);
+    const struct listing listing = read_listing(call, call->argument.rest.size > 0 ? wire_i64(&call->argument) : 0);
+    int64_t from = listing.from.size == 8 ? (int64_t)item_key_number(listing.from, 0, 8) : INT64_MIN;
+    const struct item_key lowest = names_number_key(INT64_MIN), sought = names_number_key(from);
+    uint64_t all = items_count(leases), negative, first;
+    (void)items_search(leases, &lowest, &negative, NULL);
+    (void)items_search(leases, &sought, &first, NULL);
+    uint64_t left = (from < 0 ? all : 0) + negative - first;
+    uint64_t count = left < listing.most / LEASE_BYTES ? left : listing.most / LEASE_BYTES;
+    count += count == 0 && left > 0;
     uint8_t *to = names_reply(call, 4);
     if (to != NULL)
         store_u32(to, (uint32_t)count);
     for (uint64_t i = 0; i < count && !call->unbuilt; i++) {
-        const struct lease lease = lease_of(items_at(leases, (first + i) % count));
-        answer(call, &lease, seconds_left(call, &lease), false);
+        const struct lease lease = lease_of(items_at(leases, (first + i) % all));
+        (void)answer(call, &lease, seconds_left(call, &lease));
     }
+    if (count < left)
+        add_bytes(call, items_at(leases, (first + count) % all).key);
     return NAMES_OK;
 }

@@ -162,6 +162,19 @@ uint64_t names_count_dead(const struct names *names, struct ranks ranks, struct 
     return count;
 }
 
+int64_t names_first_pending_among(const struct names *names, struct ranks ranks, int64_t from)
+{
+    struct names_moment death;
+    if (names_dead_lease(names, &death) != 0)
+        return death.revision >= from && names_count_dead(names, ranks, names_present(names)) > 0 ? death.revision
+                                                                                                  : INT64_MAX;
+    int64_t first = INT64_MAX;
+    struct run run;
+    for (bool found = first_run(names, ranks, &run); found; found = next_run(names, ranks, &run))
+        first = run.death.revision >= from && run.death.revision < first ? run.death.revision : first;
+    return first;
+}
+
 bool names_runs_have(const struct names *names, struct names_runs *runs, struct span key)
 {
     const struct items *keys = &names->state.rows[ROW_KEYS];

@@ -193,9 +193,23 @@ bool names_compose_lease_time(struct buffer *out, int64_t id, bool keys)
     return compose_numbers(out, NAMES_OP_LEASE_TIME, (int64_t[]){id, keys}, 2);
 }
 
-bool names_compose_leases(struct buffer *out)
+bool names_compose_lease_keys_from(struct buffer *out, int64_t id, struct span next)
 {
-    return compose_numbers(out, NAMES_OP_LEASES, NULL, 0);
+    struct names_writer writer = begin(out, NAMES_OP_LEASE_TIME);
+    add_i64(&writer, id);
+    add_i64(&writer, WIRE_LIST_IN_STEPS);
+    if (next.size > 0)
+        add_bytes(&writer, next);
+    return names_end(&writer);
+}
+
+bool names_compose_leases_from(struct buffer *out, struct span next)
+{
+    struct names_writer writer = begin(out, NAMES_OP_LEASES);
+    add_i64(&writer, WIRE_LIST_IN_STEPS);
+    if (next.size > 0)
+        add_bytes(&writer, next);
+    return names_end(&writer);
 }
 
 bool names_compose_status(struct buffer *out)
@@ -206,7 +220,8 @@ bool names_compose_status(struct buffer *out)
 bool names_compose_events(struct buffer *out, const struct names_watch *watch)
 {
     struct names_writer writer = begin(out, NAMES_OP_EVENTS);
-    add_u8(&writer, (uint32_t)(watch->prev_kv | watch->no_put << 1 | watch->no_delete << 2 | watch->in_steps << 3));
+    add_u8(&writer, (uint32_t)(watch->prev_kv | watch->no_put << 1 | watch->no_delete << 2 | watch->in_steps << 3 |
+                               watch->goes_on << 4));
     add_i64(&writer, watch->from);
     add_u32(&writer, watch->bytes);
     add_bytes(&writer, watch->key);

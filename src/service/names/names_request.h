@@ -42,7 +42,11 @@ bool names_compose_lease_revoke(struct buffer *out, int64_t id);
 bool names_compose_lease_revoke_as_of(struct buffer *out, int64_t id, int64_t revision);
 bool names_compose_lease_renew(struct buffer *out, int64_t id);
 bool names_compose_lease_time(struct buffer *out, int64_t id, bool keys);
-bool names_compose_leases(struct buffer *out);
+/* A lease with its keys, and all leases, in pieces. `next` is empty at first, and then what names_take_next finds
+ * behind the last piece. Each piece shows its own moment, so only what is there all the time is sure to be listed.
+ * Nothing is listed twice. */
+bool names_compose_lease_keys_from(struct buffer *out, int64_t id, struct span next);
+bool names_compose_leases_from(struct buffer *out, struct span next);
 bool names_compose_status(struct buffer *out);
 bool names_compose_events(struct buffer *out, const struct names_watch *watch);
 /* The range's own `revision` is ignored. The answer is NAMES_COMPACTED once that moment cannot be read any more. */

@@ -239,6 +239,8 @@ void names_pending_step(struct names *names);
 bool names_has_pending(const struct names *names);
 /* The first revision from that one on whose events are not all in HISTORY yet; INT64_MAX: none. */
 int64_t names_first_pending(const struct names *names, int64_t from);
+/* The same for the events of these keys. */
+int64_t names_first_pending_among(const struct names *names, struct ranks ranks, int64_t from);
 /* 0: there is none. `death` may be NULL. */
 int64_t names_dead_lease(const struct names *names, struct names_moment *death);
 /* The first of these keys that lie in one run and were dead at that moment. None: an empty range at their end. */

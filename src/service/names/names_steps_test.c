@@ -137,6 +137,105 @@ static void a_pending_deletion_adds_no_search_for_each_key_of_a_lease(void **sta
     assert_in_range(work[1], 0, work[0] + KEYS);
 }
 
+/* Returns the revision of the watch's only event, or 0 if it has to wait. */
+static int64_t only_event(const struct names_watch *watch)
+{
+    struct names_events events;
+    struct names_event event;
+    assert_true(names_compose_events(&rig.command, watch));
+    struct names_answer answer = deliver(true);
+    assert_true(names_take_events(&answer.rest, &events));
+    if (events.next == watch->from)
+        return events.count;
+    assert_int_equal(events.next, answer.revision + 1);
+    assert_true(events.count == 1 && names_take_event(&answer.rest, &event) && event.has_previous == watch->prev_kv);
+    return event.kv.mod_revision;
+}
+
+static void check_other_watches_go_on(void)
+{
+    struct names_watch other = {behind, .from = names->state.numbers.revision, .bytes = 1000, .in_steps = true};
+    struct names_watch concerned = other;
+    concerned.key = span_string("k19999");
+    assert_true(names_compose_put(&rig.command, &(struct names_put){.key = behind, .value = first}));
+    int64_t revision = deliver(false).revision;
+    assert_int_equal(only_event(&other), revision);
+    assert_int_equal(only_event(&concerned), 0);
+
+    assert_true(names_compose_compact(&rig.command, revision));
+    (void)deliver(false);
+    assert_true(names_compose_events(&rig.command, &other));
+    assert_int_equal(rig_deliver(&rig, true).error, NAMES_COMPACTED);
+    other.goes_on = other.prev_kv = true;
+    assert_int_equal(only_event(&other), revision);
+    other.from -= 2;
+    assert_true(names_has_pending(names) && names_compose_events(&rig.command, &other));
+    assert_int_equal(rig_deliver(&rig, true).error, NAMES_COMPACTED);
+}
+
+static void watches_of_other_keys_pass_a_pending_range(void **state)
+{
+    (void)state;
+    assert_true(names_compose_put(&rig.command, &(struct names_put){.key = behind, .value = first}));
+    (void)deliver(false);
+    assert_true(names_compose_delete(&rig.command, &(struct names_delete){first, behind, false, true}));
+    (void)deliver(false);
+    check_other_watches_go_on();
+}
+
+static void watches_of_other_keys_pass_a_dead_lease(void **state)
+{
+    (void)state;
+    assert_true(names_compose_put(&rig.command, &(struct names_put){.key = behind, .value = first}));
+    (void)deliver(false);
+    assert_true(names_compose_lease_revoke(&rig.command, LEASE));
+    (void)deliver(false);
+    check_other_watches_go_on();
+}
+
+static void the_keys_of_a_lease_are_listed_in_steps(void **state)
+{
+    (void)state;
+    struct span next = {0};
+    struct names_lease lease;
+    int count = 0;
+    for (bool more = true; more;) {
+        assert_true(names_compose_lease_keys_from(&rig.command, LEASE, next));
+        struct names_answer answer = deliver(true);
+        assert_true(names_take_lease(&answer.rest, &lease));
+        for (struct span key; names_take_key(&lease.keys, &key); count++) {
+            char wanted[16];
+            snprintf(wanted, sizeof wanted, "k%05d", count);
+            assert_true(span_equal(key, span_string(wanted)));
+        }
+        more = names_take_next(&answer.rest, &next);
+    }
+    assert_int_equal(count, KEYS);
+}
+
+static void leases_are_listed_in_steps(void **state)
+{
+    (void)state;
+    enum { HIGHEST = 2000 };
+    struct span next = {0};
+    int64_t id = -HIGHEST;
+    for (; id <= HIGHEST; id++) {
+        if (id != 0 && id != LEASE && names_compose_lease_grant(&rig.command, id, 60))
+            (void)deliver(false);
+    }
+    id = -HIGHEST;
+    for (bool more = true; more;) {
+        uint32_t count;
+        assert_true(names_compose_leases_from(&rig.command, next));
+        struct names_answer answer = deliver(true);
+        assert_true(names_take_lease_count(&answer.rest, &count));
+        for (struct names_lease lease; count-- > 0; id += id == -1 ? 2 : 1)
+            assert_true(names_take_lease(&answer.rest, &lease) && lease.id == id);
+        more = names_take_next(&answer.rest, &next);
+    }
+    assert_int_equal(id, HIGHEST + 1);
+}
+
 static void large_leases_expire_one_after_the_other(void **state)
 {
     (void)state;
@@ -203,6 +302,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_range_is_deleted_at_once_and_in_steps, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_lease_is_revoked_at_once_and_in_steps, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_pending_deletion_adds_no_search_for_each_key_of_a_lease, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(watches_of_other_keys_pass_a_pending_range, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(watches_of_other_keys_pass_a_dead_lease, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_keys_of_a_lease_are_listed_in_steps, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(leases_are_listed_in_steps, set_up, tear_down),
         cmocka_unit_test_setup_teardown(large_leases_expire_one_after_the_other, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_command_that_has_waited_in_vain_changes_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(nothing_goes_in_steps_at_an_older_level, set_up, tear_down),

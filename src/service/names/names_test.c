@@ -137,7 +137,7 @@ static void leases_have_limits_and_are_listed_in_order(void **state)
     assert_int_equal(grant_lease(-3, -5).ttl, NAMES_TTL_MIN);
     assert_true(names_compose_lease_grant(&rig.command, 8, NAMES_TTL_MAX + 1));
     assert_int_equal(rig_deliver(&rig, false).error, NAMES_TTL_TOO_LARGE);
-    assert_true(names_compose_leases(&rig.command));
+    assert_true(names_compose_leases_from(&rig.command, (struct span){0}));
     struct span rest = rig_deliver(&rig, true).rest;
     assert_true(names_take_lease_count(&rest, &count) && count == 2);
     assert_true(names_take_lease(&rest, &first) && names_take_lease(&rest, &second) && rest.size == 0);

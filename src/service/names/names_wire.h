@@ -88,4 +88,7 @@ static inline void wire_put_range(uint8_t *to, const struct names_range *range)
 enum { WIRE_POSTPONED = 2 };              /* in the place of a result's `more` */
 #define WIRE_HAS_SKIP (UINT32_C(1) << 31) /* in the count of events */
 
+/* In the argument of a command that lists leases or their keys: the answer may be a piece of the list. */
+enum { WIRE_LIST_IN_STEPS = 2 };
+
 #endif

@@ -12,6 +12,9 @@
  * revision in pieces only to find the watchers that it concerns, and these fall behind. One at a time then *gathers*
  * its events, piece by piece, and gets them when all are there.
  *
+ * The events of a large deletion are written to the history in steps. The feed does not wait for them: all watchers
+ * fall behind, and those of other keys catch up at once.
+ *
  * A node that has a copy of the group reads that. One without a copy, such as a gateway, polls the group. */
 #ifndef LOCKSTEP_ETCD_WATCH_WATCH_H
 #define LOCKSTEP_ETCD_WATCH_WATCH_H
@@ -27,6 +30,8 @@ struct watcher {
     int64_t next;
     bool prev_kv, no_put, no_delete, fragments, wants_progress;
     bool had_events;    /* since the last progress notification was due */
+    bool was_current;   /* so it began before any compaction that it meets */
+    int64_t retry_ns;   /* its last piece brought it no further, and it reads none before then */
     struct link behind; /* in its stream's list; in none if it is current */
 
     /* While the feed hands out a piece: */

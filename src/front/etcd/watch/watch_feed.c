@@ -19,6 +19,11 @@ static struct watch_stream *stream_at(struct link *link)
     return LINK_OWNER(link, struct watch_stream, link);
 }
 
+static struct watcher *first_behind(const struct watch_stream *stream)
+{
+    return LINK_OWNER(stream->behind.next, struct watcher, behind);
+}
+
 static bool is_current(const struct watcher *watcher)
 {
     return watcher->behind.next == NULL;
@@ -86,6 +91,8 @@ void watch_feed_serve(struct watch_feed *feed, struct watch_stream *stream)
         return;
     if (list_is_empty(&stream->behind))
         stream->refused_bytes = 0;
+    else if (first_behind(stream)->retry_ns > feed->front->access.now_ns)
+        etcd_call_wake_at(stream->call, first_behind(stream)->retry_ns);
     else if (!can_take(feed, stream, stream->refused_bytes))
         etcd_call_wake_at(stream->call, feed->front->access.now_ns + REST_NS_MAX);
     else if (stream->queued.next == NULL)
@@ -104,6 +111,7 @@ static void fall_behind(struct watch_feed *feed, struct watcher *watcher)
 static void leave_feed(struct watch_feed *feed, struct watcher *watcher)
 {
     watcher->next = watcher->next > feed->next ? watcher->next : feed->next;
+    watcher->was_current = true;
     fall_behind(feed, watcher);
 }
 
@@ -270,9 +278,8 @@ static int64_t feed_from(const struct watch_feed *feed)
     return feed->watcher_count > 0 && !feed->skips ? feed->next : INT64_MAX;
 }
 
-/* Takes the answer to a read from that revision. Returns true if the feed has caught up, or must wait for the events of
- * a large deletion. Below LEVEL_STEPS, one revision can be too large for an answer with all keys and their old values.
- */
+/* Takes the answer to a read from that revision. Returns true if the feed has caught up. Below LEVEL_STEPS, one
+ * revision can be too large for an answer with all keys and their old values. */
 static bool take_piece(struct watch_feed *feed, struct span bytes, int64_t from)
 {
     struct names_answer answer;
@@ -288,9 +295,10 @@ static bool take_piece(struct watch_feed *feed, struct span bytes, int64_t from)
         end_streams(feed, "this node could not read the next events, probably for want of memory; watch again");
         return true;
     }
+    bool is_pending = piece.next == from && piece.skip == 0 && from <= answer.revision;
     if (feed->watcher_count == 0)
         move_feed(feed, answer.revision + 1);
-    else if (answer.error == NAMES_COMPACTED || (from == INT64_MAX && answer.revision >= feed->next))
+    else if (answer.error == NAMES_COMPACTED || is_pending || (from == INT64_MAX && answer.revision >= feed->next))
         skip_to(feed, answer.revision + 1);
     else if (from != INT64_MAX && (feed->skip > 0 || (piece.skip > 0 && piece.next == from)))
         pass_by(feed, answer.rest, &piece);
@@ -298,7 +306,7 @@ static bool take_piece(struct watch_feed *feed, struct span bytes, int64_t from)
         hand_out(feed, whole_revisions(answer.rest, &piece), piece.next);
     if (feed->next > answer.revision && feed->owes_progress)
         answer_progress(feed);
-    return feed->next > answer.revision || (feed->next == from && feed->skip == 0);
+    return feed->next > answer.revision;
 }
 
 /* False: the heap is full. */
@@ -317,6 +325,7 @@ static bool compose_for_all(struct watch_feed *feed)
                                                .bytes = PIECE_BYTES,
                                                .prev_kv = feed->skip == 0,
                                                .in_steps = true,
+                                               .goes_on = true,
                                                .skip = feed_from(feed) == feed->next ? feed->skip : 0});
 }
 
@@ -374,7 +383,7 @@ static void advance(struct watch_feed *feed, struct watcher *watcher, int64_t ne
 {
     /* The feed has heard from the group of more than this copy has yet, or the events of a deletion are not there. */
     if (next <= watcher->next && watcher->next < feed_reach(feed))
-        feed->catch_up_ns = feed->front->access.now_ns + REST_NS_MAX;
+        watcher->retry_ns = feed->front->access.now_ns + REST_NS_MAX;
     watcher->next = next > watcher->next ? next : watcher->next;
     link_remove(&watcher->behind);
     if (watcher->next < feed_reach(feed))
@@ -454,7 +463,7 @@ static void catch_up(struct watch_feed *feed, bool has_copy)
             watch_feed_serve(feed, stream);
             continue;
         }
-        struct watcher *watcher = LINK_OWNER(stream->behind.next, struct watcher, behind);
+        struct watcher *watcher = first_behind(stream);
         bool composed = compose(feed, &(struct names_watch){.key = watcher->node.key,
                                                             .end = watcher->node.end,
                                                             .from = watcher->next,
@@ -463,6 +472,7 @@ static void catch_up(struct watch_feed *feed, bool has_copy)
                                                             .no_put = watcher->no_put,
                                                             .no_delete = watcher->no_delete,
                                                             .in_steps = true,
+                                                            .goes_on = watcher->was_current,
                                                             .skip = goes_on ? feed->gathered_skip : 0});
         if (has_copy)
             take_own_piece(feed, watcher, read_here(feed, composed));
