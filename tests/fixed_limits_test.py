@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 # test: long --only small
 # test: extra alone timeout=3000 --only large
-"""The fixed limits of docs/operating/limits.md: each works when it is reached, and one more gets an error.
+"""The fixed limits of docs/operating/limits.md, and those of the features that it links to: each works when it is
+reached, and one more gets an error.
 
 The large cases need about 12 GiB of memory and 20,000 file descriptors. Not tried here: 524,288 connections and 65,536
 blocked clients, which need more descriptors; and 2,000 shards, which tests/address_space_test.py has.
@@ -15,13 +16,16 @@ import socket
 import subprocess
 import tempfile
 
-from support.cluster import Cluster
-from support.ports import free_ports
+from support.cluster import Cluster, Gateway
+from support.etcd import Client as EtcdClient, NamesCluster, Refused
+from support.mqtt import Bare, MqttCluster
+from support.ports import PEERS_ABOVE, free_ports
 from support.program import PROGRAM
 from support.resp import Client, ask
 from support.waiting import make_nodes_patient, until
 
 MIB = 1 << 20
+YEAR_MS = 365 * 24 * 3600 * 1000
 
 
 def accepted(reply):
@@ -30,6 +34,13 @@ def accepted(reply):
 
 def refused(reply, *words):
     assert str(reply).startswith("-") and all(word in reply for word in words), str(reply)[:300]
+
+
+def check_edge(client, most, command, *words):
+    """`command` makes a command of a number."""
+    reply = client(command(most))
+    assert not str(reply).startswith("-"), reply[:300]
+    refused(client(command(most + 1)), *words)
 
 
 def raw_reply(port, data):
@@ -106,6 +117,105 @@ def arguments(folder):
         assert ask(port, "LLEN", "list") == MIB - 2
 
 
+def static_gateways(folder):
+    numbers = range(4, 20)
+    cluster = Cluster(folder, "raft")
+    cluster.ports = [*cluster.ports, *range(first := free_ports(len(numbers)), first + len(numbers))]
+    gateways = [Gateway(cluster, number) for number in numbers]
+    for node in cluster.nodes:
+        node.more = ["--gateways", ",".join(map(str, numbers))]
+    for gateway in gateways:
+        gateway.more = ["--vote", "3"]
+    cluster.processes = cluster.nodes + gateways
+    with cluster:
+        assert [ask(gateway.port, "INCR", "n") for gateway in gateways] == list(range(1, 17))
+    more = subprocess.run([PROGRAM, *node.command(), "--gateways", node.more[1] + ",20"], check=False,
+                          capture_output=True, text=True, timeout=60)
+    assert more.returncode != 0 and "at most 16" in more.stderr, more
+
+
+def joining_nodes(folder):
+    """They are admitted, but never started. The case `members` has 24 that run."""
+    with Cluster(folder, "raft") as cluster:
+        client, port = Client(cluster.nodes[0].port), free_ports(22)
+        for number in range(4, 25):
+            until("it is admitted", lambda n=number: client(f"MEMBER.ADMIT {n} 127.0.0.1:{port + n - 4}") == "OK")
+        refused(client(f"MEMBER.ADMIT 25 127.0.0.1:{port + 21}"), "24")
+        restart_all(cluster)
+
+
+def pending_calls(folder):
+    """The called group has no quorum until all calls are made."""
+    with Cluster(folder, "raft") as cluster:
+        client = Client(cluster.nodes[0].port, 120)
+        accepted(client("GROUP.CREATE front PROTOCOL raft SERVICE desk"))
+        accepted(client("GROUP.CREATE called PROTOCOL raft K 0 MEMBERS 1,3 PREFIX c:"))
+        accepted(client("SET c:n 0"))
+        info = client("GROUP.INFO called")
+        call = f"GROUP.ASK front CALL {info[info.index('number') + 1]} c:n"
+        cluster.nodes[2].kill()
+        until("the desk has a leader", lambda: isinstance(client("GROUP.ASK front RING"), int))
+        assert client(*[call] * 1024) == list(range(1, 1025))
+        refused(client(call), "1024")
+        cluster.nodes[2].start()
+        until("each call is executed once", lambda: client("GET c:n") == "1024", 120)
+        assert client(call) == 1025
+
+
+def features(folder):
+    with Cluster(folder, "raft") as cluster:
+        client = Client(cluster.nodes[0].port)
+        check_edge(client, 1024, lambda n: f"LOCK.ACQUIRE {'n' * n} TTL 1000", "1024")
+        check_edge(client, 4096, lambda n: f"LOCK.ACQUIRE value{n} TTL 1000 VALUE {'v' * n}", "4096")
+        check_edge(client, YEAR_MS, lambda n: f"LOCK.ACQUIRE ttl{n} TTL {n}")
+        check_edge(client, 10 ** 9, lambda n: f"LOCK.ACQUIRE permits{n} TTL 1000 PERMITS {n}")
+        check_edge(client, 65536, lambda n: f"LOCK.BARRIER parties{n} {n} WAIT 1")
+        check_edge(client, 256, lambda n: f"ONCE {'t' * n} INCR once", "256")
+        guard = f"GUARD guard {client('LOCK.ACQUIRE guard TTL 600000')} "
+        check_edge(client, 4, lambda n: "ONCE token " + guard * (n - 1) + "INCR once")
+        for option, most in ("DELAY", YEAR_MS), ("ATTEMPTS", 65535), ("HOPS", 255), ("SERIAL", 2 ** 63 - 1):
+            check_edge(client, most, lambda n, option=option: f"QUEUE.PUT queue body {option} {n}")
+        check_edge(client, 1024, lambda n: f"QUEUE.PUT queue body CAUSE {'c' * n}")
+        check_edge(client, 255, lambda n: ["FUNCTION", "LOAD", f"#!lua name={'l' * n}\n"
+                                           f"redis.register_function('{'f' * n}', function() return 1 end)"])
+        check_edge(client, 256, lambda n: f"ROUTE.SET {'r' * n} FROM QUEUE {'q' * n} TO STREAM {'s' * n}", "256")
+        assert client(*[f"ROUTE.SET r{n} FROM QUEUE q{n} TO STREAM s{n}" for n in range(63)]) == ["OK"] * 63
+        refused(client("ROUTE.SET more FROM QUEUE more TO STREAM out"), "64")
+        assert client("QUEUE.PUT q62 body") == 1
+        until("the last route works", lambda: client("XLEN s62") == 1)
+        check_edge(client, 32, lambda n: f"GROUP.CREATE topic{n} SERVICE topic ORDER fifo PREFIX {'t' * n}", "32")
+        check_edge(client, 255 << 10, lambda n: ["PUBLISH", "t" * 32, "m" * (n - 32)])
+        check_edge(client, 256, lambda n: f"ACL SETUSER {'u' * n}", "256")
+        for n in range(17):
+            accepted(client(f"GROUP.CREATE g{n} PROTOCOL raft PREFIX g{n}:"))
+        assert client.multi(*[f"INCR g{n}:k" for n in range(16)]) == [1] * 16
+        refused(client.multi(*[f"INCR g{n}:k" for n in range(17)]), "16")
+        client.call("HELLO 3")
+        accepted(client("CLIENT TRACKING ON BCAST " + " ".join(f"PREFIX {n:04}" for n in range(1024))))
+        refused(client("CLIENT TRACKING ON BCAST PREFIX more"), "1024")
+        restart_all(cluster)
+
+
+def other_ports(folder):
+    """src/front/mqtt/mqtt_test.py and tests/etcd_limits_test.py have more."""
+    def check_etcd_edge(most, operations):
+        client("Txn", success=operations(most))
+        try:
+            raise AssertionError(f"it was not refused: {client('Txn', success=operations(most + 1))}")
+        except Refused as refusal:
+            assert refusal.args[0] == "INVALID_ARGUMENT", refusal
+
+    read = {"range": {"key": b"k"}}
+    with tempfile.TemporaryDirectory(dir=folder) as own, NamesCluster(own) as cluster:
+        with EtcdClient(cluster.etcd_ports[0]) as client:
+            check_etcd_edge(128, lambda n: [read] * n)
+            nested = {"txn": {"success": [read] * 63}}  # 64 operations, with itself
+            check_etcd_edge(4096, lambda n: [nested] * 63 + [{"txn": {"success": [read] * (n - 63 * 64 - 2)}}])
+    with MqttCluster(folder) as cluster, contextlib.closing(Bare(cluster.mqtt_ports[0])) as device:
+        assert device.connect("device").reason == 0
+        assert device.subscribe("/".join("a" * 200), "/".join("a" * 201)) == [2, 0x8f]
+
+
 def one_argument(folder, size, *options):
     with Cluster(folder, "raft", "--request-timeout", "120s", *options) as cluster:
         port = cluster.nodes[0].port
@@ -120,7 +230,21 @@ def default_argument(folder):
 
 
 def largest_argument(folder):
-    one_argument(folder, 512 * MIB, "--max-value-size", "512mb", "--election-timeout", "10s")
+    one_argument(folder, 512 * MIB, "--max-value-size", "512mb")
+
+
+def long_commands(folder):
+    """Each holds a node for longer than the election timeout."""
+    with Cluster(folder, "raft") as cluster:
+        client, names = Client(cluster.nodes[0].port, 300), [f"{n}" for n in range(MIB - 1)]
+        for at in range(0, len(names), 4096):
+            pairs = [word for name in names[at:at + 4096] for word in (name, name)]
+            assert client(["MSET", *pairs], ["ZADD", "set", *pairs]) == ["OK", len(pairs) // 2]
+        term = cluster.nodes[0].status()["groups"][0]["term"]
+        assert client(["DEL", *names]) == len(names)
+        assert client("ZREMRANGEBYRANK set 1 -1") == len(names) - 1
+        cluster.wait_ready("afterwards")
+        assert [node.status()["groups"][0]["term"] for node in cluster.nodes] == [term] * 3
 
 
 def largest_reply(folder):
@@ -182,6 +306,16 @@ def members(folder):
         assert json.loads(ask(port, "LOCKSTEP", "STATUS"))["groups"][0]["members"] == 16
         accepted(ask(port, "SET", "a", "1"))
         assert ask(port + 15, "GET", "a") == "1"
+        first = free_ports(9)
+        commands = [[PROGRAM, "server", "--join", f"127.0.0.1:{port}", "--listen", f"127.0.0.1:{first + place}",
+                     "--peer-listen", f"127.0.0.1:{first + place + PEERS_ABOVE}", "--log-size", "16mb",
+                     "--data", os.path.join(folder, f"more-{place}")] for place in range(9)]
+        with contextlib.ExitStack() as stack:
+            for place, command in enumerate(commands[:8]):
+                stack.callback(stack.enter_context(subprocess.Popen(command, stderr=subprocess.DEVNULL)).terminate)
+                until("it has joined", lambda place=place: ask(first + place, "GET", "a") == "1", 120)
+            more = subprocess.run(commands[8], check=False, capture_output=True, text=True, timeout=300)
+            assert more.returncode != 0 and "24" in more.stderr, more
 
 
 def copies(folder):
@@ -207,9 +341,10 @@ def nodes(folder):
         assert more.returncode != 0 and "160" in more.stderr, more
 
 
-SMALL = [names_and_words, requests_in_progress, arguments]
-LARGE = [default_argument, largest_argument, largest_reply, connections, desk_clients, groups, members, copies,
-         nodes]
+SMALL = [names_and_words, requests_in_progress, arguments, static_gateways, joining_nodes, pending_calls, features,
+         other_ports]
+LARGE = [default_argument, largest_argument, long_commands, largest_reply, connections, desk_clients, groups, members,
+         copies, nodes]
 
 
 def main():
