@@ -1,6 +1,5 @@
 # The server of HTTP, and its dashboard (web/dashboard/), belong to the program, not to the library.
 
-pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 set(dashboard ${PROJECT_SOURCE_DIR}/web/dashboard/dashboard)
 set(dashboard_code ${PROJECT_BINARY_DIR}/dashboard_files.c)
 add_custom_command(OUTPUT ${dashboard_code}
@@ -10,4 +9,4 @@ add_custom_command(OUTPUT ${dashboard_code}
   DEPENDS ${dashboard}.html ${dashboard}.css ${dashboard}.js ${PROJECT_SOURCE_DIR}/cmake/embed.cmake
   VERBATIM)
 target_sources(lockstep_tools PRIVATE ${dashboard_code})
-target_link_libraries(lockstep_tools PRIVATE PkgConfig::MICROHTTPD)
+target_link_libraries(lockstep_tools PRIVATE lockstep_http)

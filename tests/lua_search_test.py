@@ -41,8 +41,6 @@ def main():
     if not all(originals) or not all(path.endswith(".a") for path in originals[0:1] + originals[2:4]):
         print("this build compiles Lua from source, so there are no libraries to copy")
         sys.exit(77)
-    cache = Path(os.environ["LOCKSTEP_BUILD"], "CMakeCache.txt").read_text()
-    http_parser = re.search(r"^HTTP_PARSER:\w+=(.*)$", cache, re.M)[1]  # the one other library that CMake looks for
     with tempfile.TemporaryDirectory() as work:
         build = f"{work}/build"
         for name, places in LAYOUTS.items():
@@ -54,7 +52,7 @@ def main():
                     os.makedirs(os.path.dirname(copy), exist_ok=True)
                     shutil.copy(original, copy)
             only_there = [f"-DCMAKE_FIND_ROOT_PATH={work}/{name}", "-DCMAKE_FIND_ROOT_PATH_MODE_LIBRARY=ONLY",
-                          "-DCMAKE_FIND_ROOT_PATH_MODE_INCLUDE=ONLY", f"-DHTTP_PARSER={http_parser}"]
+                          "-DCMAKE_FIND_ROOT_PATH_MODE_INCLUDE=ONLY"]
             assert (said := configure(build, *only_there)) == "", said
             assert cached(build) == copies, cached(build)
 

@@ -259,6 +259,35 @@ def who_may_see_what(folder):
         assert second.returncode == 1 and "choose another --http-port" in second.stderr, second
 
 
+def the_http_port_has_limits(folder):
+    def dial(source="127.0.0.1"):
+        return socket.create_connection(("127.0.0.1", node.http), timeout=60, source_address=(source, 0))
+
+    def ask(request, source="127.0.0.1"):
+        with dial(source) as connection, contextlib.suppress(ConnectionError):
+            connection.sendall(request)
+            return connection.makefile("rb").read()
+        return b""
+
+    with Node(folder).running() as node, contextlib.ExitStack() as stack:
+        node.wait_ready()
+        probe = b"GET /livez HTTP/1.1\r\n\r\n"
+        for request, status in {b"GET /livez HTTP/1.0\n\n": 200, b"*1\r\n$4\r\nPING\r\n": 400,
+                                b"GET /diagram?&&seconds=%36%301&%00=% HTTP/1.1\r\n\r\n": 400,
+                                b"GET /livez HTTP/1.1\r\nCookie: " + b"a" * 30000 + b"\r\n\r\n": 200,
+                                b"GET /livez HTTP/1.1\r\nCookie: " + b"a" * 40000: 431,
+                                b"PUT / HTTP/1.1\r\nContent-Length: 99999\r\n\r\n" + b"a" * 99999: 405}.items():
+            assert ask(request).startswith(b"HTTP/1.1 %d " % status), request[:50]
+        assert ask(b"GET /%6civez?a=b&verb%6Fse HTTP/1.1\r\n\r\n").endswith(b"\r\n\r\n[+]loop ok\nok\n")
+        assert ask(b"HEAD /livez HTTP/1.1\r\n\r\n").endswith(b"Content-Length: 3\r\n\r\n")
+        idle = [stack.enter_context(dial("127.0.0.2")) for _ in range(32)]
+        assert ask(probe, "127.0.0.2") == b"" and ask(probe).endswith(b"ok\n")
+        idle += [stack.enter_context(dial(f"127.0.0.{3 + i % 2}")) for i in range(32)]
+        until("all places are taken", lambda: idle.append(stack.enter_context(dial("127.0.0.5"))) or ask(probe) == b"")
+        assert all(connection.recv(1) == b"" for connection in idle)
+        assert ask(probe, "127.0.0.2").endswith(b"ok\n")
+
+
 def the_probe_logs_in_with_a_changed_password(folder):
     for options, within in ((), ()), (("--requirepass", "old"), ()), ((), ("env", "LOCKSTEP_REQUIREPASS=old")):
         with Node(folder).running(*options, within=within) as node:
@@ -317,6 +346,6 @@ def run(story):
 if __name__ == "__main__":
     stories = [a_cluster_falls_apart, the_network_goes_gray, a_directory_fills, the_loop_hangs, who_may_see_what,
                encrypted_and_taken_over, a_write_is_in_doubt, a_lone_node_is_superseded,
-               doctor_waits_for_the_first_node, the_probe_logs_in_with_a_changed_password]
+               doctor_waits_for_the_first_node, the_probe_logs_in_with_a_changed_password, the_http_port_has_limits]
     with concurrent.futures.ProcessPoolExecutor(3) as pool:  # they mostly wait
         list(pool.map(run, stories))

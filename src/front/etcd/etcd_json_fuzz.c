@@ -2,8 +2,8 @@
  * taken is valid protobuf; and writing it as JSON and reading that again changes nothing. */
 #include "base/heap_system.h"
 #include "base/panic.h"
-#include "front/etcd/json/http_request.h"
 #include "front/etcd/json/json.h"
+#include "proto/http/http_request.h"
 #include "proto/rpc.pb-c.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -49,7 +49,7 @@ static void try_json(struct heap *heap, const char *head, struct span bytes, con
 static void try_http(struct heap *heap, const char *head, struct span bytes)
 {
     struct http_request request;
-    http_request_init(&request, heap);
+    http_request_init(&request, heap, 16 << 10);
     (void)http_request_read(&request, span_string(head));
     while (bytes.size > 0 && request.failure == 0) {
         struct span piece = span_of(bytes.data, 1 + bytes.data[0] % bytes.size);

@@ -4,14 +4,12 @@
 
 #include <stdio.h>
 
-#include <microhttpd.h>
-
 #include "admin/cluster.h"
 #include "tools/watch/watch.h"
 
 struct page {
     struct watch *watch;
-    struct MHD_Connection *connection;
+    const struct http_call *call;
     FILE *out;
     const char *type; /* plain text, unless the page says otherwise */
     struct look look; /* at the own node, just now */

@@ -25,7 +25,7 @@ static const char HTML[] = "text/html; charset=utf-8";
  * tunnel that ends at that address. */
 static bool comes_from_this_machine(const struct page *page)
 {
-    int fd = MHD_get_connection_info(page->connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+    int fd = page->call->fd;
     struct socket_address from = {.size = sizeof from.storage}, to = {.size = sizeof to.storage};
     if (getpeername(fd, (struct sockaddr *)&from.storage, &from.size) != 0 ||
         getsockname(fd, (struct sockaddr *)&to.storage, &to.size) != 0)
@@ -38,7 +38,7 @@ static bool comes_from_this_machine(const struct page *page)
 /* Any web site can let its own name stand for this machine, and read the answers through its visitor's browser. */
 static bool uses_foreign_name(const struct page *page)
 {
-    const char *host = MHD_lookup_connection_value(page->connection, MHD_HEADER_KIND, "Host");
+    const char *host = page->call->host;
     if (host == NULL || host[0] == '[')
         return false;
     size_t size = strcspn(host, ":");
@@ -64,9 +64,10 @@ static const char *objection(const struct page *page)
 static unsigned refuse_for(struct page *page, int error, const char *why)
 {
     if (error != ERROR_PERMISSION)
-        return page_refuse(page, error == ERROR_NOT_FOUND ? MHD_HTTP_NOT_FOUND : MHD_HTTP_SERVICE_UNAVAILABLE, why);
+        return page_refuse(page, error == ERROR_NOT_FOUND ? HTTP_STATUS_NOT_FOUND : HTTP_STATUS_SERVICE_UNAVAILABLE,
+                           why);
     fputs("log in as a user of the server; with requirepass that is `default`\n", page->out);
-    return page_refuse(page, MHD_HTTP_UNAUTHORIZED, why);
+    return page_refuse(page, HTTP_STATUS_UNAUTHORIZED, why);
 }
 
 struct cluster_login page_login(struct page *page, const char *user, const char *password)
@@ -114,14 +115,14 @@ typedef unsigned survey_writer(struct page *page, const struct cluster_login *lo
 static unsigned with_survey(struct page *page, survey_writer *write)
 {
     if (page_unseen(page) != NULL)
-        return page_refuse(page, MHD_HTTP_SERVICE_UNAVAILABLE, page_unseen(page));
+        return page_refuse(page, HTTP_STATUS_SERVICE_UNAVAILABLE, page_unseen(page));
     if (objection(page) != NULL)
-        return page_refuse(page, MHD_HTTP_FORBIDDEN, objection(page));
+        return page_refuse(page, HTTP_STATUS_FORBIDDEN, objection(page));
     if (!page_wait_for_turn(&page->watch->surveys))
-        return page_refuse(page, MHD_HTTP_TOO_MANY_REQUESTS, "too many dashboards ask this node at once: use another");
-    char why[CLUSTER_WHY_SIZE], *password = NULL;
-    char *user = MHD_basic_auth_get_username_password(page->connection, &password);
-    struct cluster_login login = page_login(page, user, password);
+        return page_refuse(page, HTTP_STATUS_TOO_MANY_REQUESTS,
+                           "too many dashboards ask this node at once: use another");
+    char why[CLUSTER_WHY_SIZE];
+    struct cluster_login login = page_login(page, page->call->user, page->call->password);
     json_t *nodes = NULL;
     enum cluster_outcome outcome = demand_password(page, login, why);
     if (outcome == CLUSTER_OK)
@@ -131,10 +132,6 @@ static unsigned with_survey(struct page *page, survey_writer *write)
                           ? write(page, &login, nodes)
                           : refuse_for(page, outcome == CLUSTER_DENIED ? ERROR_PERMISSION : ERROR_IO, why);
     json_decref(nodes);
-    if (password != NULL)
-        explicit_bzero(password, strlen(password));
-    MHD_free(user);
-    MHD_free(password);
     return status;
 }
 
@@ -144,7 +141,7 @@ static unsigned write_file(struct page *page, const char *type, const unsigned c
 {
     page->type = type;
     fwrite(bytes, 1, size, page->out);
-    return MHD_HTTP_OK;
+    return HTTP_STATUS_OK;
 }
 
 unsigned page_style(struct page *page)
@@ -176,7 +173,7 @@ static unsigned write_overview(struct page *page, const struct cluster_login *lo
     page->type = "application/json";
     json_dumpf(overview, page->out, JSON_COMPACT);
     json_decref(overview);
-    return MHD_HTTP_OK;
+    return HTTP_STATUS_OK;
 }
 
 unsigned page_overview(struct page *page)
@@ -186,16 +183,17 @@ unsigned page_overview(struct page *page)
 
 static unsigned write_diagram(struct page *page, const struct cluster_login *login, const json_t *nodes)
 {
-    const char *group = MHD_lookup_connection_value(page->connection, MHD_GET_ARGUMENT_KIND, "group");
-    const char *span = MHD_lookup_connection_value(page->connection, MHD_GET_ARGUMENT_KIND, "seconds");
+    const char *group = http_parameter(page->call, "group");
+    const char *span = http_parameter(page->call, "seconds");
     char why[CLUSTER_WHY_SIZE];
     uint64_t seconds = DIAGRAM_SECONDS;
     if (span != NULL && (!front_number(span_string(span), &seconds) || seconds == 0 || seconds > JOURNAL_SECONDS_MAX)) {
         snprintf(why, sizeof why, "seconds takes a number from 1 to %d", JOURNAL_SECONDS_MAX);
-        return page_refuse(page, MHD_HTTP_BAD_REQUEST, why);
+        return page_refuse(page, HTTP_STATUS_BAD_REQUEST, why);
     }
     if (!page_wait_for_turn(&page->watch->diagrams))
-        return page_refuse(page, MHD_HTTP_TOO_MANY_REQUESTS, "a node draws one diagram at a time: reload in a moment");
+        return page_refuse(page, HTTP_STATUS_TOO_MANY_REQUESTS,
+                           "a node draws one diagram at a time: reload in a moment");
     page->held = &page->watch->diagrams;
     (void)setpriority(PRIO_PROCESS, 0, DIAGRAM_NICENESS); /* under Linux, of this thread alone */
     int error = recent_diagram_write(page->out, login, nodes, group != NULL ? group : "default", (uint32_t)seconds,
@@ -203,7 +201,7 @@ static unsigned write_diagram(struct page *page, const struct cluster_login *log
     if (error != OK)
         return refuse_for(page, error, why);
     page->type = HTML;
-    return MHD_HTTP_OK;
+    return HTTP_STATUS_OK;
 }
 
 unsigned page_diagram(struct page *page)

@@ -14,8 +14,7 @@ struct check {
 /* In the form that Kubernetes and etcd have: each check is listed with ?verbose, or when one fails. */
 static unsigned write_checks(struct page *page, const struct check *checks, size_t count)
 {
-    bool good = true, verbose = MHD_lookup_connection_value_n(page->connection, MHD_GET_ARGUMENT_KIND, "verbose",
-                                                              strlen("verbose"), NULL, NULL) == MHD_YES;
+    bool good = true, verbose = http_parameter(page->call, "verbose") != NULL;
     for (size_t i = 0; i < count; i++)
         good = good && checks[i].failure == NULL;
     for (size_t i = 0; i < count && (verbose || !good); i++) {
@@ -25,7 +24,7 @@ static unsigned write_checks(struct page *page, const struct check *checks, size
             fprintf(page->out, "[-]%s failed: %s\n", checks[i].name, checks[i].failure);
     }
     fputs(good ? "ok\n" : "failed\n", page->out);
-    return good ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE;
+    return good ? HTTP_STATUS_OK : HTTP_STATUS_SERVICE_UNAVAILABLE;
 }
 
 static json_t *own_findings(const struct page *page)
@@ -111,9 +110,9 @@ static struct cluster_login own_login(struct page *page)
 unsigned page_can_stop(struct page *page)
 {
     if (page_unseen(page) != NULL)
-        return page_refuse(page, MHD_HTTP_SERVICE_UNAVAILABLE, page_unseen(page));
+        return page_refuse(page, HTTP_STATUS_SERVICE_UNAVAILABLE, page_unseen(page));
     if (!page_wait_for_turn(&page->watch->surveys))
-        return page_refuse(page, MHD_HTTP_SERVICE_UNAVAILABLE, "too many requests ask this node at once: try again");
+        return page_refuse(page, HTTP_STATUS_SERVICE_UNAVAILABLE, "too many requests ask this node at once: try again");
     char why[CLUSTER_WHY_SIZE];
     json_t *reasons;
     uint32_t node = figure_id(page->look.figures, "node");
@@ -124,9 +123,9 @@ unsigned page_can_stop(struct page *page)
         fputs("the node cannot log in: put a user and password into its LOCKSTEP_CLI_USER and REDISCLI_AUTH\n",
               page->out);
     if (outcome != CLUSTER_OK)
-        return page_refuse(page, MHD_HTTP_SERVICE_UNAVAILABLE, why);
+        return page_refuse(page, HTTP_STATUS_SERVICE_UNAVAILABLE, why);
     can_stop_print(page->out, node, reasons);
-    unsigned status = json_array_size(reasons) == 0 ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE;
+    unsigned status = json_array_size(reasons) == 0 ? HTTP_STATUS_OK : HTTP_STATUS_SERVICE_UNAVAILABLE;
     json_decref(reasons);
     return status;
 }
@@ -134,10 +133,10 @@ unsigned page_can_stop(struct page *page)
 unsigned page_metrics(struct page *page)
 {
     if (page_unseen(page) != NULL)
-        return page_refuse(page, MHD_HTTP_SERVICE_UNAVAILABLE, page_unseen(page));
+        return page_refuse(page, HTTP_STATUS_SERVICE_UNAVAILABLE, page_unseen(page));
     json_t *findings = own_findings(page);
     page->type = "text/plain; version=0.0.4; charset=utf-8";
     metrics_write(page->out, page->look.figures, findings);
     json_decref(findings);
-    return MHD_HTTP_OK;
+    return HTTP_STATUS_OK;
 }

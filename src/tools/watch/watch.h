@@ -2,22 +2,18 @@
 #ifndef LOCKSTEP_CLI_WATCH_WATCH_H
 #define LOCKSTEP_CLI_WATCH_WATCH_H
 
-#include <pthread.h>
 #include <semaphore.h>
 
+#include "tools/watch/http_server.h"
 #include "tools/watch/lookout.h"
 #include "tools/watch/node_journal.h"
-#include "host/real/socket.h"
 
 struct watch {
     const struct host_options *options;
     struct node_journal journal;
     struct lookout *lookout; /* NULL: there is no --http-port */
     struct socket_address address;
-    struct MHD_Daemon *daemon;
-    int listener;            /* -1: none, and no acceptor either */
-    int stop;                /* an eventfd that ends the acceptor */
-    pthread_t acceptor;      /* hands the listener's connections to the daemon */
+    struct http_server *server; /* NULL: it does not have the port yet */
     sem_t surveys, diagrams; /* that may begin: the ones take descriptors, the others memory until they are sent */
 };
 

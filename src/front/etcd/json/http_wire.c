@@ -10,10 +10,11 @@
 #include "front/etcd/etcd_cluster.h"
 #include "front/etcd/etcd_front.h"
 #include "front/etcd/etcd_memory.h"
-#include "front/etcd/json/http_request.h"
 #include "front/etcd/json/http_routes.h"
 #include "front/etcd/json/json.h"
+#include "proto/http/http_request.h"
 
+enum { HEAD_BYTES_MAX = 16 << 10 };
 enum { BACKLOG_BYTES_MAX = 64 << 10, CONVERTED_BYTES = 256 << 10 /* no more is converted while so much is unsent */ };
 
 struct gateway {
@@ -38,9 +39,9 @@ struct gateway {
 
 /* ---- responses ---- */
 
-static enum http_status status_of(enum grpc_code code)
+static enum llhttp_status status_of(enum grpc_code code)
 {
-    static const enum http_status statuses[] = {[GRPC_OK] = HTTP_STATUS_OK,
+    static const enum llhttp_status statuses[] = {[GRPC_OK] = HTTP_STATUS_OK,
                                                 [GRPC_CANCELLED] = HTTP_STATUS_REQUEST_TIMEOUT,
                                                 [GRPC_UNKNOWN] = HTTP_STATUS_INTERNAL_SERVER_ERROR,
                                                 [GRPC_INVALID_ARGUMENT] = HTTP_STATUS_BAD_REQUEST,
@@ -69,17 +70,17 @@ static void put(struct gateway *gateway, struct span bytes)
 }
 
 /* `framing` is a header with the end of its line, or empty. */
-static void put_head(struct gateway *gateway, enum http_status status, const char *framing)
+static void put_head(struct gateway *gateway, enum llhttp_status status, const char *framing)
 {
     char head[256];
     snprintf(head, sizeof head, "HTTP/1.1 %d %s\r\nContent-Type: application/json\r\n%s%s%s\r\n", (int)status,
-             http_status_str(status), framing, gateway->request.keeps_alive ? "" : "Connection: close\r\n",
+             http_status_text(status), framing, gateway->request.keeps_alive ? "" : "Connection: close\r\n",
              status == HTTP_STATUS_METHOD_NOT_ALLOWED ? "Allow: POST\r\n" : "");
     put(gateway, span_string(head));
     gateway->has_head = true;
 }
 
-static void respond(struct gateway *gateway, enum http_status status, struct span body)
+static void respond(struct gateway *gateway, enum llhttp_status status, struct span body)
 {
     char framing[48];
     snprintf(framing, sizeof framing, "Content-Length: %zu\r\n", body.size);
@@ -90,7 +91,7 @@ static void respond(struct gateway *gateway, enum http_status status, struct spa
 }
 
 /* An empty piece ends the stream. HTTP/1.0 has no chunks, so there the end of the connection does. */
-static void respond_in_pieces(struct gateway *gateway, enum http_status status, struct span piece)
+static void respond_in_pieces(struct gateway *gateway, enum llhttp_status status, struct span piece)
 {
     bool chunked = gateway->request.parser.http_minor > 0;
     char size[24];
@@ -108,7 +109,8 @@ static bool is_health(const struct etcd_method *method)
     return method == &etcd_health_method || method == &etcd_health_without_alarm_method;
 }
 
-static void respond_with_error(struct gateway *gateway, enum http_status status, enum grpc_code code, const char *text)
+static void respond_with_error(struct gateway *gateway, enum llhttp_status status, enum grpc_code code,
+                               const char *text)
 {
     const struct etcd_method *method = gateway->call != NULL ? gateway->call->method : NULL;
     bool streams = method != NULL && method->streams_out;
@@ -121,7 +123,7 @@ static void respond_with_error(struct gateway *gateway, enum http_status status,
     } else if (streams) {
         snprintf(piece, sizeof piece,
                  "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,\"http_status\":\"%s\",\"message\":", (int)code,
-                 (int)status, http_status_str(status));
+                 (int)status, http_status_text(status));
         json_write_plain(&writer, piece);
     } else {
         json_write_plain(&writer, "{\"error\":");
@@ -360,10 +362,27 @@ static void note_memory(struct gateway *gateway, size_t received)
     size_t before = connection->unfinished;
     connection->unfinished = request->whole || request->failure != 0 ? 0 : request->body.capacity;
     if (connection->unfinished > before && !etcd_memory_admits_more(connection)) {
-        http_request_lacks_memory(request);
+        request->failure = HTTP_STATUS_SERVICE_UNAVAILABLE;
         connection->unfinished = 0;
     }
     etcd_memory_note_requests(connection, received);
+}
+
+static const char *reason_of(enum llhttp_status failure)
+{
+    switch (failure) {
+    case HTTP_STATUS_SERVICE_UNAVAILABLE:
+        return "the node has no memory for this request now";
+    case HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE:
+        return "the headers may have at most 16 KiB";
+    case HTTP_STATUS_PAYLOAD_TOO_LARGE:
+        return "the body of a request may have at most 3 MiB";
+    case HTTP_STATUS_HTTP_VERSION_NOT_SUPPORTED:
+        return "this port takes HTTP/1.1 and gRPC";
+    default:
+        return "this is not valid HTTP/1.1; the port takes etcd's gRPC and JSON, without TLS unless it is "
+               "--etcd-tls-port";
+    }
 }
 
 /* Reads from the front of the bytes, and begins to serve the request if that makes it whole. */
@@ -379,7 +398,7 @@ static void read_request(struct gateway *gateway, struct span *bytes)
         respond_with_error(gateway, request->failure,
                            request->failure == HTTP_STATUS_SERVICE_UNAVAILABLE ? GRPC_UNAVAILABLE
                                                                                : GRPC_INVALID_ARGUMENT,
-                           request->why);
+                           reason_of(request->failure));
     } else if (request->whole) {
         serve(gateway);
     } else if (request->awaits_continue) {
@@ -420,7 +439,7 @@ static bool open_gateway(struct etcd_connection *connection)
         return false;
     *gateway =
         (struct gateway){.connection = connection, .backlog.heap = heap, .waiting.heap = heap, .text.heap = heap};
-    http_request_init(&gateway->request, heap);
+    http_request_init(&gateway->request, heap, HEAD_BYTES_MAX);
     return true;
 }
 
