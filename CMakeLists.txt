@@ -177,7 +177,7 @@ lockstep_module(host_embedded DIR lib/embedded DEPENDS front TESTS_NEED registry
 lockstep_module(host_stations DIR lib/stations DEPENDS group check)
 lockstep_module(library DIR lib/node lib/host lib/cpg lib/checkpoints lib/saga DEPENDS host_real host_embedded group
   TESTS_NEED registry)
-set(sagas_client addresses reach resp_client saga_link saga_store) # the rest of src/admin needs jansson
+set(sagas_client addresses cluster_link failover reach resp_client saga_link saga_store) # the rest of src/admin needs jansson
 list(TRANSFORM sagas_client REPLACE ".+" "src/admin/\\0.c")
 target_sources(lockstep_library PRIVATE ${sagas_client})
 include(cmake/library.cmake)

@@ -100,13 +100,10 @@ static int connect_and_register(struct lockstep_sagas *sagas)
                                   .key = options->key,
                                   .sni = options->sni,
                                   .user = options->user};
-    sagas->link = (struct saga_link){.addresses = options->addresses,
-                                     .reach = &sagas->reach,
-                                     .password = options->password,
-                                     .patience_ms = options->patience_ms};
     if (sodium_init() < 0)
         return saga_link_fail(&sagas->link, ERROR_IO, "libsodium cannot be initialised");
-    int status = saga_link_check(&sagas->link);
+    int status = saga_link_init(&sagas->link, options->addresses, &sagas->reach, options->password,
+                                options->patience_ms);
     return status == OK ? saga_store_register(sagas->store) : status;
 }
 

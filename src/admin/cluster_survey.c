@@ -11,6 +11,24 @@
 #include "admin/addresses.h"
 #include "admin/cluster.h"
 
+enum cluster_outcome cluster_status(struct cluster_link *link, json_t **out)
+{
+    struct resp_value answer;
+    *out = NULL;
+    enum cluster_outcome outcome = cluster_ask(link, (const char *const[]){"LOCKSTEP", "STATUS", NULL}, &answer);
+    if (outcome != CLUSTER_OK)
+        return outcome;
+    /* Incarnations take all 64 bits, which jansson's integers cannot hold. */
+    json_t *status = answer.text != NULL ? json_loadb(answer.text, answer.size, JSON_DECODE_INT_AS_REAL, NULL) : NULL;
+    resp_value_free(&answer);
+    if (json_is_number(json_object_get(status, "node"))) {
+        *out = status;
+        return CLUSTER_OK;
+    }
+    json_decref(status);
+    return cluster_fail(link, CLUSTER_UNKNOWN, "the answer of %s is not the status of a node", link->address);
+}
+
 struct visit {
     struct cluster_link link;
     cluster_reader *read;

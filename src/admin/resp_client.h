@@ -20,8 +20,8 @@ struct resp_value {
     size_t count;
 };
 
-/* Connects to "host:port" as `reach` says, without logging in; cluster.h does that. `timeout_ms` bounds connecting, and
- * later each send and each wait for an answer. 0, or a negative error with a sentence in `why`. */
+/* Connects to "host:port" as `reach` says, without logging in; cluster_link.h does that. `timeout_ms` bounds
+ * connecting, and later each send and each wait for an answer. 0, or a negative error with a sentence in `why`. */
 int resp_client_connect(struct resp_client **out, struct reach *reach, const char *address, int timeout_ms, char *why,
                         size_t why_size);
 void resp_client_close(struct resp_client *client);

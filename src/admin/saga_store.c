@@ -49,7 +49,7 @@ enum { WORDS_MAX = 16, KEY_SIZE = LOCKSTEP_SAGA_NAME_BYTES_MAX + 32, BEFORE_ARGU
 /* Its arguments; the first words are left for the command, the script and the key. */
 struct call {
     int count;
-    const char *words[WORDS_MAX];
+    const char *words[WORDS_MAX + 1]; /* and a NULL */
     size_t sizes[WORDS_MAX];
     char digits[WORDS_MAX][24];
 };
@@ -82,7 +82,8 @@ static int send_as(struct saga_store store, const char *command, const char *scr
         whole.words[i] = first[i];
         whole.sizes[i] = strlen(first[i]);
     }
-    return saga_link_ask(store.link, whole.count, whole.words, whole.sizes, out);
+    whole.words[whole.count] = NULL;
+    return saga_link_ask(store.link, whole.words, whole.sizes, out);
 }
 
 static int run_reading(struct saga_store store, const char *script, struct call *call, struct resp_value *out)
@@ -220,14 +221,14 @@ static int record_read(struct saga_store store, struct saga_record *record)
 int saga_store_register(struct saga_store store)
 {
     struct resp_value reply;
-    int status = saga_link_ask(store.link, 3, (const char *const[]){"SADD", "saga:names", store.name}, NULL, &reply);
+    int status = saga_link_ask(store.link, (const char *const[]){"SADD", "saga:names", store.name, NULL}, NULL, &reply);
     resp_value_free(&reply);
     return status;
 }
 
 int saga_store_names(struct saga_link *link, struct resp_value *out)
 {
-    return saga_link_ask(link, 2, (const char *const[]){"SMEMBERS", "saga:names"}, NULL, out);
+    return saga_link_ask(link, (const char *const[]){"SMEMBERS", "saga:names", NULL}, NULL, out);
 }
 
 int saga_store_start(struct saga_store store, const char *id, struct span input, uint32_t version, uint64_t keep_ms)
@@ -280,7 +281,7 @@ int saga_store_await(struct saga_store store, int64_t wait_ms)
     struct resp_value reply;
     snprintf(key, sizeof key, "saga:{%s}:bell", store.name);
     snprintf(seconds, sizeof seconds, "%" PRId64 ".%03" PRId64, wait_ms / 1000, wait_ms % 1000);
-    int status = saga_link_ask(store.link, 3, (const char *const[]){"BLPOP", key, seconds}, NULL, &reply);
+    int status = saga_link_ask(store.link, (const char *const[]){"BLPOP", key, seconds, NULL}, NULL, &reply);
     resp_value_free(&reply);
     if (status != ERROR_BUSY)
         return status;

@@ -299,8 +299,8 @@ static int saga(int argc, char **argv)
     struct wish wish = {.overdue_ns = 60 * NS_PER_S, .limit = 100};
     int count = subcommand_read(&cli_saga, &wish, argc, argv);
     struct cluster_login login = cluster_login_of_process(PATIENCE_MS);
-    struct saga_link link = {addresses_of_process(), login.reach, login.password, .patience_ms = PATIENCE_MS};
-    int status = saga_link_check(&link);
+    struct saga_link link = {0};
+    int status = saga_link_init(&link, addresses_of_process(), login.reach, login.password, PATIENCE_MS);
     if (status == OK)
         status = carry_out(&wish, &link, argv + 1, count);
     if (status == ERROR_NOT_FOUND && count >= 3 && check_opened((struct saga_store){&link, argv[2]}) != OK)

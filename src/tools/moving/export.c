@@ -217,7 +217,7 @@ static int run(int argc, char **argv)
     rdb_write_unsigned(&exporting.writer, exporting.checksum, 8);
     drain(&exporting);
     close_draft(&exporting);
-    cluster_close(&exporting.remote.link);
+    cluster_close(&exporting.remote.nodes.link);
     moving_say("done: %s; keys: %" PRIu64, exporting.path, exporting.keys);
     return CLI_OK;
 }

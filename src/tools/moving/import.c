@@ -80,7 +80,7 @@ static int run(int argc, char **argv)
     if (import.unsupported.count > 0)
         moving_say("keys and libraries that were left out, as listed above: %" PRId64, import.unsupported.count);
     moving_say("done: the cluster is ready; keys that have not expired: %" PRId64, count_keys(&wish.remote));
-    cluster_close(&wish.remote.link);
+    cluster_close(&wish.remote.nodes.link);
     return CLI_OK;
 }
 

@@ -10,33 +10,31 @@
 
 enum { TIMEOUT_MS = 30000, PAUSE_MS = 100 };
 
-static bool connect_next(struct remote *remote)
+static enum cluster_outcome connect_next(struct remote *remote)
 {
-    char address[CLUSTER_ADDRESS_SIZE];
-    while (remote->untried == NULL || !addresses_next(&remote->untried, address, sizeof address))
-        remote->untried = addresses_of_process();
-    cluster_link_init(&remote->link, cluster_login_of_process(TIMEOUT_MS), address);
-    enum cluster_outcome outcome = cluster_open(&remote->link);
+    struct cluster_link *link = &remote->nodes.link;
+    enum cluster_outcome outcome = failover_open(&remote->nodes);
+    failover_move_on(&remote->nodes); /* for the next connection */
     if (outcome == CLUSTER_DENIED || outcome == CLUSTER_BAD_TLS)
-        moving_fail("%s", remote->link.why);
+        moving_fail("%s", link->why);
     if (outcome == CLUSTER_OK) {
         struct resp_value answer;
-        outcome = cluster_ask(&remote->link, (const char *const[]){"HELLO", "2", "SETNAME", TOOL_CONNECTION_NAME, NULL},
+        outcome = cluster_ask(link, (const char *const[]){"HELLO", "2", "SETNAME", TOOL_CONNECTION_NAME, NULL},
                               &answer);
         resp_value_free(&answer);
-        if (remote->link.client != NULL) /* if it was refused, the next request gets the same error, and reports it */
+        if (link->client != NULL) /* if it was refused, the next request gets the same error, and reports it */
             outcome = CLUSTER_OK;
     }
     if (outcome != CLUSTER_OK)
-        memcpy(remote->why, remote->link.why, sizeof remote->why);
-    return outcome == CLUSTER_OK;
+        memcpy(remote->why, link->why, sizeof remote->why);
+    return outcome;
 }
 
 /* NULL, or what went wrong and may pass. */
 static const char *converse(struct remote *remote, struct resp_value *answers)
 {
     const struct requests *requests = &remote->requests;
-    struct cluster_link *link = &remote->link;
+    struct cluster_link *link = &remote->nodes.link;
     moving_require_memory(resp_client_append_bytes(link->client, requests->bytes.data, requests->bytes.size) == OK);
     int status = resp_client_flush(link->client);
     while (status == OK && answers->count < requests->count) {
@@ -52,16 +50,16 @@ static const char *converse(struct remote *remote, struct resp_value *answers)
 
 static bool exchange(struct remote *remote, struct resp_value *answers)
 {
-    if (remote->link.client == NULL && !connect_next(remote))
+    if (remote->nodes.link.client == NULL && connect_next(remote) != CLUSTER_OK)
         return false;
     *answers = (struct resp_value){.type = '*', .items = calloc(remote->requests.count, sizeof *answers)};
     moving_require_memory(answers->items != NULL);
     const char *trouble = converse(remote, answers);
     if (trouble == NULL)
         return true;
-    snprintf(remote->why, sizeof remote->why, "%.100s: %.400s", remote->link.address, trouble);
+    snprintf(remote->why, sizeof remote->why, "%.100s: %.400s", remote->nodes.link.address, trouble);
     resp_value_free(answers);
-    cluster_close(&remote->link);
+    cluster_close(&remote->nodes.link);
     return false;
 }
 
@@ -124,13 +122,14 @@ const struct resp_value *answer_at(const struct resp_value *answer, size_t place
 
 void remote_open(struct remote *remote)
 {
-    while (!connect_next(remote))
-        if (remote->untried == NULL || remote->untried[0] == '\0')
+    failover_init(&remote->nodes, cluster_login_of_process(TIMEOUT_MS), addresses_of_process());
+    for (enum cluster_outcome outcome; (outcome = connect_next(remote)) != CLUSTER_OK && outcome != CLUSTER_BUSY;)
+        if (remote->nodes.turn == 0)
             moving_fail("%s; is a node running there? -p PORT or -a HOST:PORT names another", remote->why);
     requests_add(&remote->requests, "LOCKSTEP STATUS");
     moving_leaves("-p and -a must name nodes of lockstep");
     struct resp_value answers = exchange_patiently(remote);
-    if (cluster_error_is(&remote->link, "NOPERM"))
+    if (cluster_error_is(&remote->nodes.link, "NOPERM"))
         moving_leaves(NULL);
     remote_refuse_errors(&remote->requests, answers.items, answers.count);
     requests_clear(&remote->requests);
@@ -141,7 +140,7 @@ void remote_open(struct remote *remote)
 uint32_t remote_level(struct remote *remote)
 {
     json_t *status;
-    if (cluster_status(&remote->link, &status) != CLUSTER_OK)
+    if (cluster_status(&remote->nodes.link, &status) != CLUSTER_OK)
         return 0;
     uint32_t level = (uint32_t)json_number_value(json_object_get(status, "level"));
     json_decref(status);

@@ -3,6 +3,7 @@
 #define LOCKSTEP_CLI_MOVING_REMOTE_H
 
 #include "admin/cluster.h"
+#include "admin/failover.h"
 #include "base/time.h"
 #include "tools/moving/requests.h"
 #include "tools/option.h"
@@ -12,8 +13,7 @@ struct remote {
     int64_t patience_ns;
 
     struct requests requests; /* for the next exchange */
-    struct cluster_link link;
-    const char *untried; /* of the addresses */
+    struct failover nodes;
     char why[CLUSTER_WHY_SIZE];
 };
 

@@ -43,7 +43,7 @@ static int name(int argc, char **argv)
             wish.ttl_ns = verbs[i].run == name_register ? 0 : 60 * NS_PER_S;
         name_client_init(&client);
         int status = verbs[i].run(&client, &wish, argv + 2, count - 1);
-        cluster_close(&client.link);
+        cluster_close(&client.nodes.link);
         return status;
     }
     subcommand_refuse(&cli_name, "expected register, find, set, delegate, remove or list");

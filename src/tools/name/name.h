@@ -11,6 +11,7 @@
 #define LOCKSTEP_CLI_NAME_NAME_H
 
 #include "admin/cluster.h"
+#include "admin/failover.h"
 #include "host/real/socket.h"
 
 enum { NAME_TAGS_MAX = 32, NAME_TEXT_SIZE = 256, NAME_KEY_SIZE = 384, NAME_ZONES_SIZE = 4096 };
@@ -33,9 +34,7 @@ struct name_wish {
 
 /* Asks one node, and goes on to the next when that one fails. */
 struct name_client {
-    struct cluster_link link;
-    char addresses[CLUSTER_NODES_MAX][CLUSTER_ADDRESS_SIZE];
-    uint32_t count, place;
+    struct failover nodes;
     bool patient; /* it waits for the cluster without a limit, even if no node is there */
 };
 

@@ -15,21 +15,8 @@
 enum { LABEL_SIZE_MAX = 63, NAME_SIZE_MAX = 253 };
 /* The first timeout is short, so that the user soon hears of a cluster that does not answer. */
 enum { FIRST_TIMEOUT_MS = 2000, TIMEOUT_MS = 4000, SILENCE_S = 1, PATIENCE_S = 10, PAUSE_US = 100000 };
-enum { REDIRECTS_MAX = 4 };
 
 /* ---- the cluster ---- */
-
-/* Returns its place, or the present one if the list is full. */
-static uint32_t add_address(struct name_client *client, const char *address)
-{
-    for (uint32_t i = 0; i < client->count; i++)
-        if (strcmp(client->addresses[i], address) == 0)
-            return i;
-    if (client->count == CLUSTER_NODES_MAX)
-        return client->place;
-    snprintf(client->addresses[client->count], CLUSTER_ADDRESS_SIZE, "%s", address);
-    return client->count++;
-}
 
 /* The size of the key of the nearest zone that has that key; 0: none has it. */
 static size_t zone_size(const char *zones, const char *key)
@@ -45,10 +32,7 @@ static size_t zone_size(const char *zones, const char *key)
 
 void name_client_init(struct name_client *client)
 {
-    char address[CLUSTER_ADDRESS_SIZE];
-    for (const char *list = addresses_of_process(); addresses_next(&list, address, sizeof address);)
-        (void)add_address(client, address);
-    cluster_link_init(&client->link, cluster_login_of_process(FIRST_TIMEOUT_MS), client->addresses[0]);
+    failover_init(&client->nodes, cluster_login_of_process(FIRST_TIMEOUT_MS), addresses_of_process());
 }
 
 /* Adds each setting to the node's status under its own name, if this user may know it. */
@@ -101,51 +85,23 @@ void name_client_discover(struct name_client *client, const char *name)
 {
     json_t *nodes = NULL;
     char why[CLUSTER_WHY_SIZE];
-    (void)cluster_survey(client->link.login, client->link.address, read_node, &nodes, why);
+    (void)cluster_survey(client->nodes.link.login, client->nodes.link.address, read_node, &nodes, why);
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const char *address = json_string_value(json_object_get(json_array_get(nodes, i), "address"));
-        if (address != NULL && address[0] != '\0' && json_object_get(json_array_get(nodes, i), "foreign") == NULL)
-            (void)add_address(client, address);
+        if (address != NULL && json_object_get(json_array_get(nodes, i), "foreign") == NULL)
+            failover_add(&client->nodes, address);
     }
     if (name != NULL)
         warn_if_unserved(client, nodes, name);
     json_decref(nodes);
 }
 
-static enum cluster_outcome ask_present(struct name_client *client, const char *const *words, const size_t *sizes,
-                                        struct resp_value *out)
-{
-    if (strcmp(client->link.address, client->addresses[client->place]) != 0) {
-        cluster_close(&client->link);
-        cluster_link_init(&client->link, client->link.login, client->addresses[client->place]);
-    }
-    return cluster_ask_sized(&client->link, words, sizes, out);
-}
-
-/* A node without a copy of the names replies "MOVED SLOT HOST:PORT", where an IPv6 host has no brackets. */
-static bool follow_redirect(struct name_client *client)
-{
-    char error[CLUSTER_WHY_SIZE], address[CLUSTER_ADDRESS_SIZE];
-    strcpy(error, client->link.error);
-    char *host = strrchr(error, ' '), *colon = strrchr(error, ':');
-    if (!cluster_error_is(&client->link, "MOVED ") || colon == NULL || colon < host)
-        return false;
-    *colon = '\0';
-    struct resp_value parts[] = {{.text = host + 1}, {.integer = strtol(colon + 1, NULL, 10)}};
-    cluster_slots_address(client->link.address, &(struct resp_value){.items = parts, .count = 2}, address,
-                          sizeof address);
-    client->place = add_address(client, address);
-    return true;
-}
-
 static enum cluster_outcome try_sized(struct name_client *client, const char *const *words, const size_t *sizes,
                                       struct resp_value *out)
 {
-    enum cluster_outcome outcome = ask_present(client, words, sizes, out);
-    for (int i = 0; i < REDIRECTS_MAX && outcome == CLUSTER_REFUSED && follow_redirect(client); i++)
-        outcome = ask_present(client, words, sizes, out);
+    enum cluster_outcome outcome = failover_ask(&client->nodes, words, sizes, out);
     if (outcome != CLUSTER_OK)
-        client->place = (client->place + 1) % client->count;
+        failover_move_on(&client->nodes);
     return outcome;
 }
 
@@ -156,9 +112,9 @@ enum cluster_outcome name_try(struct name_client *client, const char *const *wor
 
 void name_complain(const struct name_client *client, enum cluster_outcome outcome, const char *next)
 {
-    bool down = outcome == CLUSTER_TIMEOUT || cluster_error_is(&client->link, "CLUSTERDOWN") ||
-                cluster_error_is(&client->link, "INDETERMINATE");
-    fprintf(stderr, "lockstep name: %s%s%s%s\n", client->link.why,
+    bool down = outcome == CLUSTER_TIMEOUT || cluster_error_is(&client->nodes.link, "CLUSTERDOWN") ||
+                cluster_error_is(&client->nodes.link, "INDETERMINATE");
+    fprintf(stderr, "lockstep name: %s%s%s%s\n", client->nodes.link.why,
             down ? "; the cluster may have no quorum, so start the nodes that `lockstep status` shows as down" : "",
             next != NULL ? "; " : "", next != NULL ? next : "");
 }
@@ -173,11 +129,11 @@ static enum cluster_outcome insist(struct name_client *client, const char *const
         enum cluster_outcome outcome = try_sized(client, words, sizes, out);
         int64_t waited_ns = clock_monotone_ns() - began_ns;
         unreachable = outcome == CLUSTER_UNREACHABLE ? unreachable + 1 : 0;
-        bool is_enough = unreachable == client->count || waited_ns >= PATIENCE_S * NS_PER_S;
+        bool is_enough = unreachable == client->nodes.count || waited_ns >= PATIENCE_S * NS_PER_S;
         if (!cluster_may_pass(outcome) || (is_enough && !client->patient))
             return outcome;
         if (outcome == CLUSTER_TIMEOUT)
-            client->link.login.timeout_ms = TIMEOUT_MS;
+            client->nodes.link.login.timeout_ms = TIMEOUT_MS;
         if ((said >> outcome & 1) == 0 && waited_ns >= SILENCE_S * NS_PER_S) {
             name_complain(client, outcome,
                           client->patient ? "trying again until that works" : "trying again for some seconds");
@@ -206,7 +162,7 @@ bool name_connect(struct name_client *client)
     struct resp_value answer = {0};
     enum cluster_outcome outcome = insist(client, (const char *const[]){"PING", NULL}, NULL, &answer);
     resp_value_free(&answer);
-    if (outcome == CLUSTER_OK || (client->link.client != NULL && cluster_error_is(&client->link, "NOPERM")))
+    if (outcome == CLUSTER_OK || (client->nodes.link.client != NULL && cluster_error_is(&client->nodes.link, "NOPERM")))
         return true;
     name_complain(client, outcome, NULL);
     return false;

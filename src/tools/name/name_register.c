@@ -43,7 +43,7 @@ static bool own_address(const struct name_client *client, char out[INET6_ADDRSTR
     struct sockaddr_in6 v6 = {0};
     struct sockaddr_in v4;
     socklen_t size = sizeof v6;
-    if (getsockname(resp_client_descriptor(client->link.client), (struct sockaddr *)&v6, &size) != 0)
+    if (getsockname(resp_client_descriptor(client->nodes.link.client), (struct sockaddr *)&v6, &size) != 0)
         return false;
     memcpy(&v4, &v6, sizeof v4);
     const void *bytes = v6.sin6_family == AF_INET ? (const void *)&v4.sin_addr : &v6.sin6_addr;
@@ -96,7 +96,7 @@ static void note_outcome(struct registration *self, enum cluster_outcome outcome
     if (!told && !self->away)
         name_complain(self->client, outcome, "trying again");
     if (told && self->away) {
-        fprintf(stderr, "lockstep name: %s answers\n", self->client->link.address);
+        fprintf(stderr, "lockstep name: %s answers\n", self->client->nodes.link.address);
         name_client_discover(self->client, NULL);
     }
     self->away = !told;
@@ -126,7 +126,7 @@ static bool look_at_owner(struct registration *self)
         note_outcome(self, outcome);
         return false;
     }
-    self->blind = outcome == CLUSTER_DENIED && cluster_error_is(&self->client->link, "NOPERM");
+    self->blind = outcome == CLUSTER_DENIED && cluster_error_is(&self->client->nodes.link, "NOPERM");
     bool yields = outcome == CLUSTER_OK && answer.count >= 2 && answer.items[0].text != NULL &&
                   answer.items[1].text != NULL && strcmp(answer.items[0].text, self->key) == 0 &&
                   strcmp(answer.items[1].text, self->value) != 0;
@@ -173,7 +173,7 @@ static int64_t keep(struct registration *self)
     char why[CLUSTER_WHY_SIZE];
     int64_t began_ns = clock_monotone_ns();
     bool sick = self->check != NULL &&
-                !name_check_passes(self->check, self->client->link.login.timeout_ms, why, sizeof why);
+                !name_check_passes(self->check, self->client->nodes.link.login.timeout_ms, why, sizeof why);
     if (sick && !self->sick)
         fprintf(stderr, "lockstep name: %s is not registered while its check fails: %s\n", self->name, why);
     self->sick = sick;
@@ -187,7 +187,7 @@ static int64_t keep(struct registration *self)
  * answers, the lease ends it. */
 static void withdraw(struct registration *self)
 {
-    uint32_t tries = self->client->count + (self->client->link.client != NULL);
+    uint32_t tries = self->client->nodes.count + (self->client->nodes.link.client != NULL);
     for (uint32_t i = 0; i < tries && !leave(self); i++)
         continue;
 }
@@ -294,9 +294,10 @@ int name_register(struct name_client *client, const struct name_wish *wish, char
     client->patient = true;
     if (describe(&self, wish, words[0])) {
         name_client_discover(client, self.name);
-        cluster_close(&client->link);
-        client->link.login.timeout_ms = self.period_ns < WAIT_MS_MAX * NS_PER_MS ? (int)(self.period_ns / NS_PER_MS)
-                                                                                 : WAIT_MS_MAX;
+        cluster_close(&client->nodes.link);
+        client->nodes.link.login.timeout_ms = self.period_ns < WAIT_MS_MAX * NS_PER_MS
+                                                  ? (int)(self.period_ns / NS_PER_MS)
+                                                  : WAIT_MS_MAX;
         sigset_t signals = awaited_signals(count > 1), before;
         sigprocmask(SIG_BLOCK, &signals, &before);
         status = count == 1 || start(&self, words + 1, &before) ? run(&self, &signals) : NOT_STARTED;

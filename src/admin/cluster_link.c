@@ -1,5 +1,5 @@
-/* Talks to one node of a cluster (cluster.h). */
-#include "admin/cluster.h"
+/* Talks to one node of a cluster (cluster_link.h). */
+#include "admin/cluster_link.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -47,9 +47,7 @@ static void make_printable(char *text)
             *text = '?';
 }
 
-__attribute__((format(printf, 3, 4))) static enum cluster_outcome fail(struct cluster_link *link,
-                                                                       enum cluster_outcome outcome, const char *format,
-                                                                       ...)
+enum cluster_outcome cluster_fail(struct cluster_link *link, enum cluster_outcome outcome, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -92,12 +90,12 @@ enum cluster_outcome cluster_judge(struct cluster_link *link, const struct resp_
     enum cluster_outcome outcome = outcome_of_error(link);
     const char *advice = "";
     if (outcome == CLUSTER_BAD_TLS)
-        return fail(link, outcome, "%s takes TLS only; connect with --tls", link->address);
+        return cluster_fail(link, outcome, "%s takes TLS only; connect with --tls", link->address);
     if (outcome == CLUSTER_UNKNOWN)
         advice = "; it is not lockstep, or needs an upgrade";
     else if (link->login.from_environment && cluster_error_is(link, "NOAUTH"))
         advice = " Put the password into REDISCLI_AUTH, and a user into LOCKSTEP_CLI_USER or --user.";
-    return fail(link, outcome, "%.100s answers: %.320s%s", link->address, link->error, advice);
+    return cluster_fail(link, outcome, "%.100s answers: %.320s%s", link->address, link->error, advice);
 }
 
 /* ---- asking ---- */
@@ -155,12 +153,13 @@ static enum cluster_outcome log_in(struct cluster_link *link)
     if (!login->from_environment || !cluster_error_is(link, "WRONGPASS"))
         return outcome;
     if (named)
-        return fail(link, outcome, "%s has no enabled user %s with the password in REDISCLI_AUTH", link->address,
-                    login->user);
-    return fail(link, outcome,
-                "%s has another password than REDISCLI_AUTH or LOCKSTEP_REQUIREPASS says, or its user default is off; "
-                "LOCKSTEP_CLI_USER names another user",
-                link->address);
+        return cluster_fail(link, outcome, "%s has no enabled user %s with the password in REDISCLI_AUTH",
+                            link->address, login->user);
+    return cluster_fail(
+        link, outcome,
+        "%s has another password than REDISCLI_AUTH or LOCKSTEP_REQUIREPASS says, or its user default is off; "
+        "LOCKSTEP_CLI_USER names another user",
+        link->address);
 }
 
 enum cluster_outcome cluster_open(struct cluster_link *link)
@@ -193,24 +192,6 @@ enum cluster_outcome cluster_ask_sized(struct cluster_link *link, const char *co
     *out = (struct resp_value){.type = '_'};
     enum cluster_outcome outcome = cluster_open(link);
     return outcome == CLUSTER_OK ? exchange(link, words, sizes, out) : outcome;
-}
-
-enum cluster_outcome cluster_status(struct cluster_link *link, json_t **out)
-{
-    struct resp_value answer;
-    *out = NULL;
-    enum cluster_outcome outcome = cluster_ask(link, (const char *const[]){"LOCKSTEP", "STATUS", NULL}, &answer);
-    if (outcome != CLUSTER_OK)
-        return outcome;
-    /* Incarnations take all 64 bits, which jansson's integers cannot hold. */
-    json_t *status = answer.text != NULL ? json_loadb(answer.text, answer.size, JSON_DECODE_INT_AS_REAL, NULL) : NULL;
-    resp_value_free(&answer);
-    if (json_is_number(json_object_get(status, "node"))) {
-        *out = status;
-        return CLUSTER_OK;
-    }
-    json_decref(status);
-    return fail(link, CLUSTER_UNKNOWN, "the answer of %s is not the status of a node", link->address);
 }
 
 void cluster_slots_address(const char *asked, const struct resp_value *node, char *out, size_t size)
