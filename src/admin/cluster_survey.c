@@ -10,6 +10,7 @@
 
 #include "admin/addresses.h"
 #include "admin/cluster.h"
+#include "admin/figures.h"
 
 enum cluster_outcome cluster_status(struct cluster_link *link, json_t **out)
 {
@@ -48,29 +49,15 @@ struct visits {
 #define EACH_VISIT(item, visits)                                                                                       \
     for (const struct visit *item = (visits)->list; item < (visits)->list + (visits)->done; item++)
 
-static double id_of(const json_t *node)
+static uint32_t id_of(const json_t *node)
 {
-    return json_number_value(json_object_get(node, "node"));
-}
-
-static const char *text_of(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-    return text != NULL ? text : "";
-}
-
-static json_t *find_id(const json_t *nodes, double id)
-{
-    for (size_t i = 0; i < json_array_size(nodes); i++)
-        if (id_of(json_array_get(nodes, i)) == id)
-            return json_array_get(nodes, i);
-    return NULL;
+    return figure_id(node, "node");
 }
 
 /* Gateways, older releases and nodes with an empty directory name no cluster, and may belong to any. */
 static bool belongs_to(const json_t *node, const char *cluster)
 {
-    const char *own = text_of(node, "cluster_id");
+    const char *own = figure_text(node, "cluster_id");
     return own[0] == '\0' || cluster[0] == '\0' || strcmp(own, cluster) == 0;
 }
 
@@ -84,7 +71,7 @@ static const struct visit *visit_at(const struct visits *visits, const char *add
     return NULL;
 }
 
-static const json_t *answer_of(const struct visits *visits, double id, const char *cluster)
+static const json_t *answer_of(const struct visits *visits, uint32_t id, const char *cluster)
 {
     EACH_VISIT (visit, visits)
         if (visit->node != NULL && id_of(visit->node) == id && belongs_to(visit->node, cluster))
@@ -103,12 +90,9 @@ static void plan_visit(struct visits *visits, const char *address)
 
 static void plan_peers(struct visits *visits, const json_t *node)
 {
-    const json_t *peers = json_object_get(node, "peers");
-    for (size_t i = 0; i < json_array_size(peers); i++) {
-        const json_t *peer = json_array_get(peers, i);
-        if (answer_of(visits, id_of(peer), text_of(node, "cluster_id")) == NULL)
-            plan_visit(visits, text_of(peer, "client_address"));
-    }
+    FOR_EACH (peer, figure_at(node, "peers"))
+        if (answer_of(visits, id_of(peer), figure_text(node, "cluster_id")) == NULL)
+            plan_visit(visits, figure_text(peer, "client_address"));
 }
 
 static void *make_visit(void *context)
@@ -145,10 +129,10 @@ static const char *main_cluster(const struct visits *visits)
     const char *best = "";
     size_t best_weight = 0;
     EACH_VISIT (visit, visits) {
-        const char *cluster = text_of(visit->node, "cluster_id");
+        const char *cluster = figure_text(visit->node, "cluster_id");
         size_t weight = json_array_size(json_object_get(visit->node, "peers"));
         EACH_VISIT (other, visits)
-            if (strcmp(text_of(other->node, "cluster_id"), cluster) == 0 &&
+            if (strcmp(figure_text(other->node, "cluster_id"), cluster) == 0 &&
                 answer_of(visits, id_of(other->node), cluster) == other->node)
                 weight += CLUSTER_NODES_MAX;
         if (cluster[0] != '\0' && weight > best_weight) {
@@ -168,44 +152,41 @@ static void insert_in_order(json_t *nodes, json_t *node)
 }
 
 /* The client address of a node, from any node that knows it; "": none does. */
-static const char *address_of(const json_t *nodes, double id)
+static const char *address_of(const json_t *nodes, uint32_t id)
 {
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        const char *address = text_of(find_id(json_object_get(json_array_get(nodes, i), "peers"), id),
-                                      "client_address");
+    FOR_EACH (node, nodes) {
+        const char *address = figure_text(figure_find(figure_at(node, "peers"), "node", id), "client_address");
         if (address[0] != '\0')
             return address;
     }
     return "";
 }
 
-static json_t *silent_node(double id, const char *address, bool gateway, const char *why)
+static json_t *silent_node(uint32_t id, const char *address, bool gateway, const char *why)
 {
-    return json_pack("{s:f, s:s, s:b, s:s}", "node", id, "address", address, "gateway", gateway, "silent", why);
+    return json_pack("{s:f, s:s, s:b, s:s}", "node", (double)id, "address", address, "gateway", gateway, "silent", why);
 }
 
-static json_t *foreign_node(double id, json_t *foreign)
+static json_t *foreign_node(uint32_t id, json_t *foreign)
 {
     char why[CLUSTER_WHY_SIZE];
-    snprintf(why, sizeof why, "node %.0f of another cluster answers at %s", id_of(foreign),
-             text_of(foreign, "address"));
-    json_t *node = silent_node(id, text_of(foreign, "address"), false, why);
+    snprintf(why, sizeof why, "node %u of another cluster answers at %s", id_of(foreign),
+             figure_text(foreign, "address"));
+    json_t *node = silent_node(id, figure_text(foreign, "address"), false, why);
     json_object_set(node, "foreign", foreign);
     return node;
 }
 
 /* An embedded node may have no port for clients. The others then know it, but not its address. */
-static bool is_connected(const json_t *nodes, double id)
+static bool is_connected(const json_t *nodes, uint32_t id)
 {
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        const json_t *peer = find_id(json_object_get(json_array_get(nodes, i), "peers"), id);
-        if (json_is_true(json_object_get(peer, "connected")))
+    FOR_EACH (node, nodes)
+        if (figure_holds(figure_find(figure_at(node, "peers"), "node", id), "connected"))
             return true;
-    }
     return false;
 }
 
-static json_t *portless_node(double id)
+static json_t *portless_node(uint32_t id)
 {
     json_t *node = silent_node(id, "", false, "it has no port for clients");
     json_object_set_new(node, "portless", json_true());
@@ -225,10 +206,10 @@ static json_t *missing_node(const struct visits *visits, const json_t *nodes, co
     if (visit != NULL && visit->node != NULL && !belongs_to(visit->node, cluster))
         return foreign_node(id_of(peer), visit->node);
     if (visit != NULL && visit->node != NULL)
-        snprintf(why, sizeof why, "node %.0f answers at its address", id_of(visit->node));
+        snprintf(why, sizeof why, "node %u answers at its address", id_of(visit->node));
     else if (visit != NULL)
         memcpy(why, visit->link.why, sizeof why);
-    return silent_node(id_of(peer), address, json_is_true(json_object_get(peer, "gateway")), why);
+    return silent_node(id_of(peer), address, figure_holds(peer, "gateway"), why);
 }
 
 /* A node that has been cut off or removed may have an old list of peers, so the list comes from the member that has
@@ -255,9 +236,9 @@ static const json_t *best_informed(const struct visits *visits, const char *clus
 
 static bool lists_foreign(const json_t *nodes, const json_t *foreign)
 {
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        const json_t *listed = json_object_get(json_array_get(nodes, i), "foreign");
-        if (listed != NULL && id_of(listed) == id_of(foreign) && belongs_to(listed, text_of(foreign, "cluster_id")))
+    FOR_EACH (node, nodes) {
+        const json_t *listed = figure_at(node, "foreign");
+        if (listed != NULL && id_of(listed) == id_of(foreign) && belongs_to(listed, figure_text(foreign, "cluster_id")))
             return true;
     }
     return false;
@@ -271,9 +252,9 @@ static json_t *assemble(const struct visits *visits)
         if (visit->node != NULL && answer_of(visits, id_of(visit->node), cluster) == visit->node)
             insert_in_order(nodes, json_incref(visit->node));
     const json_t *peers = json_object_get(best_informed(visits, cluster), "peers");
-    for (size_t i = 0; i < json_array_size(peers) && json_array_size(nodes) < CLUSTER_NODES_MAX; i++)
-        if (find_id(nodes, id_of(json_array_get(peers, i))) == NULL)
-            insert_in_order(nodes, missing_node(visits, nodes, json_array_get(peers, i), cluster));
+    FOR_EACH (peer, peers)
+        if (json_array_size(nodes) < CLUSTER_NODES_MAX && figure_find(nodes, "node", id_of(peer)) == NULL)
+            insert_in_order(nodes, missing_node(visits, nodes, peer, cluster));
     EACH_VISIT (visit, visits)
         if (visit->node != NULL && !belongs_to(visit->node, cluster) && !lists_foreign(nodes, visit->node) &&
             json_array_size(nodes) < CLUSTER_NODES_MAX)

@@ -4,42 +4,35 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin/figures.h"
 #include "base/escape.h"
-
-static int64_t integer_of(const json_t *object, const char *name)
-{
-    double value = json_number_value(json_object_get(object, name));
-    return value > -0x1p63 && value < 0x1p63 ? (int64_t)value : 0;
-}
 
 static uint64_t number_of(const json_t *object, const char *name)
 {
-    int64_t value = integer_of(object, name);
+    int64_t value = figure_integer(object, name);
     return value > 0 ? (uint64_t)value : 0;
 }
 
 static void text_of(const json_t *object, const char *name, char *out, size_t size)
 {
-    const char *text = json_string_value(json_object_get(object, name));
-    (void)escape_text(out, size, span_string(text != NULL ? text : ""), "");
+    (void)escape_text(out, size, span_string(figure_text(object, name)), "");
 }
 
 static void group_read(const json_t *object, struct group_view *out)
 {
     const json_t *voter = json_object_get(object, "voter");
     *out = (struct group_view){
-        .group = (uint32_t)number_of(object, "group"),
+        .group = figure_id(object, "group"),
         .instance = number_of(object, "instance"),
         .term = number_of(object, "term"),
-        .leader = (uint32_t)number_of(object, "leader"),
+        .leader = figure_id(object, "leader"),
         .commit = number_of(object, "commit"),
         .applied = number_of(object, "applied"),
         .lag = number_of(object, "lag"),
-        .source = (uint32_t)number_of(object, "source"),
+        .source = figure_id(object, "source"),
         .lag_ms = json_object_get(object, "lag_ms") != NULL ? (int64_t)number_of(object, "lag_ms") : -1,
         .voter = voter == NULL || json_is_true(voter),
-        .ordered = json_is_true(json_object_get(object, "ordered")) &&
-                   !json_is_false(json_object_get(object, "member")),
+        .ordered = figure_holds(object, "ordered") && !json_is_false(json_object_get(object, "member")),
     };
     text_of(object, "name", out->name, sizeof out->name);
     text_of(object, "role", out->role, sizeof out->role);
@@ -48,10 +41,10 @@ static void group_read(const json_t *object, struct group_view *out)
 static void peer_read(const json_t *object, struct peer_view *out)
 {
     *out = (struct peer_view){
-        .node = (uint32_t)number_of(object, "node"),
-        .connected = json_is_true(json_object_get(object, "connected")),
-        .suspicion = (uint32_t)number_of(object, "suspicion"),
-        .cut_off = json_is_true(json_object_get(object, "cut_off")),
+        .node = figure_id(object, "node"),
+        .connected = figure_holds(object, "connected"),
+        .suspicion = figure_id(object, "suspicion"),
+        .cut_off = figure_holds(object, "cut_off"),
         .wrong_answers = number_of(object, "wrong_answers"),
     };
     text_of(object, "client_address", out->address, sizeof out->address);
@@ -78,10 +71,10 @@ static void build_read(const json_t *root, struct node_view *out)
                                                                 : json_array_get(json_object_get(root, "groups"), 0);
     text_of(root, "version", out->release, sizeof out->release);
     text_of(root, "build_commit", out->commit, sizeof out->commit);
-    if (!json_is_true(json_object_get(root, "gateway")))
-        out->level = json_object_get(told, "level") != NULL ? (uint32_t)number_of(told, "level") : 1;
-    out->level_newest = (uint32_t)number_of(root, "level_newest");
-    out->level_held_by = (uint32_t)number_of(root, "level_held_by");
+    if (!figure_holds(root, "gateway"))
+        out->level = json_object_get(told, "level") != NULL ? figure_id(told, "level") : 1;
+    out->level_newest = figure_id(root, "level_newest");
+    out->level_held_by = figure_id(root, "level_held_by");
 }
 
 void node_view_read(struct node_view *out, const json_t *root)
@@ -91,30 +84,29 @@ void node_view_read(struct node_view *out, const json_t *root)
     text_of(root, "silent", out->why, sizeof out->why);
     out->reachable = out->why[0] == '\0';
     out->foreign = json_object_get(root, "foreign") != NULL;
-    out->portless = json_is_true(json_object_get(root, "portless"));
-    out->node = (uint32_t)number_of(root, "node");
+    out->portless = figure_holds(root, "portless");
+    out->node = figure_id(root, "node");
     out->pid = (int64_t)number_of(root, "pid");
     build_read(root, out);
     text_of(root, "waits", out->waits, sizeof out->waits);
     text_of(root, "trouble", out->trouble, sizeof out->trouble);
-    if (!json_is_true(json_object_get(root, "gateway"))) /* one of level 6 may report the time since 1970 */
-        out->clock_error_ms = integer_of(root, "clock_error_ms");
+    if (!figure_holds(root, "gateway")) /* one of level 6 may report the time since 1970 */
+        out->clock_error_ms = figure_integer(root, "clock_error_ms");
     const json_t *sync = json_object_get(root, "last_fsync_us");
     out->last_fsync_us = json_is_number(sync) ? (int64_t)json_number_value(sync) : -1;
-    const json_t *groups = json_object_get(root, "groups");
-    for (size_t i = 0; i < json_array_size(groups) && out->group_count < NODE_VIEW_GROUPS_MAX; i++)
-        group_read(json_array_get(groups, i), &out->groups[out->group_count++]);
+    FOR_EACH (item, figure_at(root, "groups"))
+        if (out->group_count < NODE_VIEW_GROUPS_MAX)
+            group_read(item, &out->groups[out->group_count++]);
     /* A gateway names itself as the leader for as long as it reaches enough members. */
-    out->lacks_quorum = json_is_true(json_object_get(root, "gateway")) && out->group_count > 0 &&
-                        out->groups[0].leader == 0;
-    out->replica = json_is_true(json_object_get(root, "replica"));
+    out->lacks_quorum = figure_holds(root, "gateway") && out->group_count > 0 && out->groups[0].leader == 0;
+    out->replica = figure_holds(root, "replica");
     text_of(root, "site", out->site, sizeof out->site);
-    const json_t *peers = json_object_get(root, "peers");
-    for (size_t i = 0; i < json_array_size(peers) && out->peer_count < NODE_VIEW_PEERS_MAX; i++)
-        peer_read(json_array_get(peers, i), &out->peers[out->peer_count++]);
-    const json_t *lasting = json_object_get(root, "transactions");
-    for (size_t i = 0; i < json_array_size(lasting) && out->transaction_count < NODE_VIEW_TRANSACTIONS_MAX; i++)
-        transaction_read(json_array_get(lasting, i), &out->transactions[out->transaction_count++]);
+    FOR_EACH (item, figure_at(root, "peers"))
+        if (out->peer_count < NODE_VIEW_PEERS_MAX)
+            peer_read(item, &out->peers[out->peer_count++]);
+    FOR_EACH (item, figure_at(root, "transactions"))
+        if (out->transaction_count < NODE_VIEW_TRANSACTIONS_MAX)
+            transaction_read(item, &out->transactions[out->transaction_count++]);
 }
 
 bool node_view_ask(struct node_view *out, const char *address, int timeout_ms)

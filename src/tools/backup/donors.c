@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "admin/figures.h"
 #include "admin/node_view.h"
 #include "base/key_slot.h"
 #include "tools/backup/donors_ask.h"
@@ -206,8 +207,7 @@ static uint64_t find_others(struct donors *donors, uint32_t place)
         cluster_status(&donor->link, &status) != CLUSTER_OK)
         return 0;
     node_view_read(&view, status);
-    const char *id = json_string_value(json_object_get(status, "cluster_id"));
-    uint64_t cluster = id != NULL ? strtoull(id, NULL, 16) : 0;
+    uint64_t cluster = strtoull(figure_text(status, "cluster_id"), NULL, 16);
     json_decref(status);
     for (uint32_t i = 0; i < view.peer_count; i++)
         donors_add(donors, view.peers[i].address, strlen(view.peers[i].address));

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <jansson.h>
 #include <sodium.h>
 
+#include "admin/figures.h"
 #include "contract/protocol.h"
 #include "protocol/registry.h"
 
@@ -51,21 +51,10 @@ const char *node_set_print(const struct node_set *set, char out[NODE_SET_TEXT_SI
 
 /* ---- JSON ---- */
 
-static uint64_t number_of(const json_t *object, const char *name)
-{
-    return (uint64_t)json_integer_value(json_object_get(object, name));
-}
-
-static const char *text_of(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-    return text != NULL ? text : "";
-}
-
 /* Names and addresses go to terminals. */
 static void copy_word(const json_t *object, const char *name, char *out, size_t size)
 {
-    snprintf(out, size, "%s", text_of(object, name));
+    snprintf(out, size, "%s", figure_text(object, name));
     for (; *out != '\0'; out++)
         if (*out <= ' ' || *out > '~')
             *out = '?';
@@ -73,8 +62,8 @@ static void copy_word(const json_t *object, const char *name, char *out, size_t 
 
 static void seat_read(const json_t *object, struct seat *out)
 {
-    const char *key = text_of(object, "key");
-    out->node = (uint32_t)number_of(object, "node");
+    const char *key = figure_text(object, "key");
+    out->node = figure_id(object, "node");
     copy_word(object, "peer_address", out->address, sizeof out->address);
     if (sodium_hex2bin(out->key, sizeof out->key, key, strlen(key), NULL, NULL, NULL) != 0)
         memset(out->key, 0, sizeof out->key);
@@ -84,8 +73,8 @@ static void node_read(const json_t *object, struct listed_node *out)
 {
     seat_read(object, &out->seat);
     copy_word(object, "client_address", out->client_address, sizeof out->client_address);
-    out->connected = json_is_true(json_object_get(object, "connected"));
-    out->follower = json_is_true(json_object_get(object, "follower"));
+    out->connected = figure_holds(object, "connected");
+    out->follower = figure_holds(object, "follower");
     const json_t *replica = json_object_get(object, "replica");
     out->replica = (struct replica){replica != NULL ? out->seat.node : 0, .promoted = json_is_false(replica)};
     copy_word(object, "site", out->replica.site, sizeof out->replica.site);
@@ -95,31 +84,30 @@ static void node_read(const json_t *object, struct listed_node *out)
 /* Those with that flag; NULL: all. */
 static struct node_set seats_of(const json_t *group, const char *flag)
 {
-    const json_t *seats = json_object_get(group, "seats");
     struct node_set set = {0};
-    for (size_t i = 0; i < json_array_size(seats); i++)
-        if (flag == NULL || json_is_true(json_object_get(json_array_get(seats, i), flag)))
-            node_set_add(&set, (uint32_t)number_of(json_array_get(seats, i), "node"));
+    FOR_EACH (seat, figure_at(group, "seats"))
+        if (flag == NULL || figure_holds(seat, flag))
+            node_set_add(&set, figure_id(seat, "node"));
     return set;
 }
 
 static void group_read(const json_t *object, struct listed_group *out)
 {
-    *out = (struct listed_group){.number = (uint32_t)number_of(object, "group"),
-                                 .instance = (uint32_t)number_of(object, "instance"),
-                                 .k = (uint32_t)number_of(object, "k"),
-                                 .planned_k = (uint32_t)number_of(object, "planned_k"),
-                                 .asked_k = (uint32_t)number_of(object, "asked_k"),
-                                 .version = number_of(object, "version"),
+    *out = (struct listed_group){.number = figure_id(object, "group"),
+                                 .instance = figure_id(object, "instance"),
+                                 .k = figure_id(object, "k"),
+                                 .planned_k = figure_id(object, "planned_k"),
+                                 .asked_k = figure_id(object, "asked_k"),
+                                 .version = (uint64_t)figure_integer(object, "version"),
                                  .seated = seats_of(object, NULL),
                                  .members = seats_of(object, "member"),
                                  .planned = seats_of(object, "planned"),
                                  .filled = seats_of(object, "filled"),
                                  .leaving = seats_of(object, "leaves"),
-                                 .shard = json_is_true(json_object_get(object, "shard")),
-                                 .leader = (uint32_t)number_of(object, "leader"),
-                                 .stays_for = (uint32_t)number_of(object, "stays_for"),
-                                 .voter = json_is_true(json_object_get(object, "voter"))};
+                                 .shard = figure_holds(object, "shard"),
+                                 .leader = figure_id(object, "leader"),
+                                 .stays_for = figure_id(object, "stays_for"),
+                                 .voter = figure_holds(object, "voter")};
     if (out->asked_k < out->k) /* an older release does not tell it */
         out->asked_k = out->k;
     copy_word(object, "name", out->name, sizeof out->name);
@@ -129,24 +117,22 @@ static void group_read(const json_t *object, struct listed_group *out)
 static struct node_set changing_nodes(const json_t *intents)
 {
     struct node_set set = {0};
-    for (size_t i = 0; i < json_array_size(intents); i++) {
-        const json_t *nodes = json_object_get(json_array_get(intents, i), "nodes");
-        for (size_t j = 0; j < json_array_size(nodes); j++)
-            node_set_add(&set, (uint32_t)json_integer_value(json_array_get(nodes, j)));
-    }
+    FOR_EACH (intent, intents)
+        FOR_EACH (node, figure_at(intent, "nodes"))
+            node_set_add(&set, (uint32_t)json_integer_value(node));
     return set;
 }
 
 bool member_view_read(struct member_view *out, const char *json, size_t size)
 {
     json_t *root = json_loadb(json, size, 0, NULL);
-    *out = (struct member_view){.node = (uint32_t)number_of(root, "node"),
-                                .next = (uint32_t)number_of(root, "next"),
-                                .cluster = strtoull(text_of(root, "cluster"), NULL, 16),
-                                .tag = strtoull(text_of(root, "tag"), NULL, 16),
-                                .directory = number_of(root, "directory"),
-                                .signatures = json_is_true(json_object_get(root, "signatures"))};
-    snprintf(out->name, sizeof out->name, "%s", text_of(root, "name"));
+    *out = (struct member_view){.node = figure_id(root, "node"),
+                                .next = figure_id(root, "next"),
+                                .cluster = strtoull(figure_text(root, "cluster"), NULL, 16),
+                                .tag = strtoull(figure_text(root, "tag"), NULL, 16),
+                                .directory = (uint64_t)figure_integer(root, "directory"),
+                                .signatures = figure_holds(root, "signatures")};
+    snprintf(out->name, sizeof out->name, "%s", figure_text(root, "name"));
     out->changing = changing_nodes(json_object_get(root, "intents"));
     const json_t *list = json_object_get(root, "nodes");
     for (size_t i = 0; i < json_array_size(list) && i < ROSTER_NODES_MAX; i++)

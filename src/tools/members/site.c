@@ -150,11 +150,12 @@ static bool check_memory(struct pursuit *pursuit)
     long long bytes = 0;
     bool fits = status != NULL;
     for (size_t i = 0; i < json_array_size(shards); i++)
-        bytes += shard_number(json_array_get(shards, i), "bytes");
+        bytes += figure_integer(json_array_get(shards, i), "bytes");
     for (size_t i = 0; fits && i < json_array_size(nodes); i++) {
         const json_t *figures = json_array_get(nodes, i);
-        const struct listed_node *node = member_view_node(cluster_of(pursuit), (uint32_t)shard_number(figures, "node"));
-        long long capacity = shard_number(figures, "capacity");
+        const struct listed_node *node = member_view_node(cluster_of(pursuit),
+                                                          (uint32_t)figure_integer(figures, "node"));
+        long long capacity = figure_integer(figures, "capacity");
         if (node != NULL && !listed_node_is_replica(node) && !copies_everything(node) && capacity > 0 &&
             capacity < bytes)
             fits = pursuit_fail(pursuit,

@@ -40,9 +40,9 @@ static void print_list(const json_t *shards)
     for (size_t i = 0; i < json_array_size(shards); i++) {
         const json_t *shard = json_array_get(shards, i), *moving = json_object_get(shard, "moving");
         printf("%-10s %5lld-%-6lld %7lld %11lld %9.1f %9lld  ", text_of(shard, "name"),
-               shard_number(shard, "first_slot"), shard_number(shard, "last_slot"), shard_number(shard, "leader"),
-               shard_number(shard, "keys"), (double)shard_number(shard, "bytes") / (1 << 20),
-               shard_number(shard, "ops"));
+               figure_integer(shard, "first_slot"), figure_integer(shard, "last_slot"), figure_integer(shard, "leader"),
+               figure_integer(shard, "keys"), (double)figure_integer(shard, "bytes") / (1 << 20),
+               figure_integer(shard, "ops"));
         int width = print_nodes(json_object_get(shard, "members"));
         printf("%*s %s%s", width < 15 ? 15 - width : 0, "", text_of(shard, "state"),
                json_array_size(moving) > 0 ? " to " : "");
@@ -66,23 +66,22 @@ static void print_steps(const json_t *steps)
 static void print_status(const json_t *status)
 {
     const json_t *nodes = json_object_get(status, "nodes");
-    printf("automatic balancing is %s; steps pending: %lld\n", shard_number(status, "automatic") != 0 ? "on" : "off",
-           shard_number(status, "pending"));
+    printf("automatic balancing is %s; steps pending: %lld\n", figure_integer(status, "automatic") != 0 ? "on" : "off",
+           figure_integer(status, "pending"));
     printf("copies %lld, moves %lld, split-bytes %lld, split-ops %lld, dead-after-ms %lld\n",
-           shard_number(status, "copies"), shard_number(status, "moves"), shard_number(status, "split-bytes"),
-           shard_number(status, "split-ops"), shard_number(status, "dead-after-ms"));
+           figure_integer(status, "copies"), figure_integer(status, "moves"), figure_integer(status, "split-bytes"),
+           figure_integer(status, "split-ops"), figure_integer(status, "dead-after-ms"));
     print_lines("now: ", json_object_get(status, "running"));
     print_lines("next: ", json_object_get(status, "next"));
     print_lines("waiting: ", json_object_get(status, "obstacles"));
     print_lines("given up: ", json_object_get(status, "failures"));
     puts("\nNODE  SHARDS   LEADS       MIB        OF  ZONE          STATE");
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        const json_t *node = json_array_get(nodes, i);
-        printf("%4lld %7lld %7lld %9lld %9lld  %-13s %s%s%s\n", shard_number(node, "node"),
-               shard_number(node, "shards"), shard_number(node, "leads"), shard_number(node, "bytes") >> 20,
-               shard_number(node, "capacity") >> 20, text_of(node, "zone"), text_of(node, "state"),
-               shard_number(node, "replica") != 0 ? ", replica" : "",
-               shard_number(node, "draining") != 0 ? ", draining" : "");
+    FOR_EACH (node, nodes) {
+        printf("%4lld %7lld %7lld %9lld %9lld  %-13s %s%s%s\n", figure_integer(node, "node"),
+               figure_integer(node, "shards"), figure_integer(node, "leads"), figure_integer(node, "bytes") >> 20,
+               figure_integer(node, "capacity") >> 20, text_of(node, "zone"), text_of(node, "state"),
+               figure_integer(node, "replica") != 0 ? ", replica" : "",
+               figure_integer(node, "draining") != 0 ? ", draining" : "");
     }
 }
 

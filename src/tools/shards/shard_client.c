@@ -8,7 +8,7 @@
 
 #include "admin/addresses.h"
 #include "admin/cluster.h"
-#include "tools/watch/figures.h"
+#include "admin/figures.h"
 #include "host/real/clock.h"
 
 enum { ANSWER_MS = 5000, PATIENCE_S = 10, LOOK_US = 100000, CALM_LOOKS = 4, TELL_MS = 1000 };
@@ -153,19 +153,13 @@ static void print_obstacles(const struct shard_client *client, const json_t *sta
     }
 }
 
-long long shard_number(const json_t *object, const char *name)
-{
-    return json_integer_value(json_object_get(object, name));
-}
-
 /* Only a few steps are pending at a time, so the numbers of shards on the nodes tell better how much remains. */
 static void print_spread(FILE *out, const json_t *nodes)
 {
     long long least = LLONG_MAX, most = 0, to_drain = 0;
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        const json_t *node = json_array_get(nodes, i);
-        long long shards = shard_number(node, "shards");
-        if (shard_number(node, "draining") != 0 || shard_number(node, "replica") != 0) {
+    FOR_EACH (node, nodes) {
+        long long shards = figure_integer(node, "shards");
+        if (figure_integer(node, "draining") != 0 || figure_integer(node, "replica") != 0) {
             to_drain += shards;
             continue;
         }
@@ -182,7 +176,7 @@ static void print_progress(FILE *out, const json_t *status, int64_t passed_ns)
 {
     const json_t *running = json_object_get(status, "running");
     const json_t *first = json_array_get(json_array_size(running) > 0 ? running : json_object_get(status, "next"), 0);
-    fprintf(out, "%4lld s  steps pending: %lld", (long long)(passed_ns / NS_PER_S), shard_number(status, "pending"));
+    fprintf(out, "%4lld s  steps pending: %lld", (long long)(passed_ns / NS_PER_S), figure_integer(status, "pending"));
     print_spread(out, json_object_get(status, "nodes"));
     fprintf(out, "%s%s\n", json_is_string(first) ? "; " : "", json_is_string(first) ? json_string_value(first) : "");
     fflush(out);
@@ -196,7 +190,7 @@ bool shard_await(struct shard_client *client)
     for (int calm = 0; (status = shard_ask(client, (const char *const[]){"SHARD.STATUS", NULL})) != NULL;
          usleep(LOOK_US)) {
         int64_t now_ns = clock_monotone_ns();
-        calm = shard_number(status, "pending") == 0 ? calm + 1 : 0;
+        calm = figure_integer(status, "pending") == 0 ? calm + 1 : 0;
         if (calm == 0 && now_ns >= tell_ns) {
             print_progress(client->quiet ? stderr : stdout, status, now_ns - begun_ns);
             tell_ns = now_ns + TELL_MS * NS_PER_MS;
@@ -221,11 +215,7 @@ bool shard_await(struct shard_client *client)
 bool shard_is_drained(const struct shard_client *client, uint32_t node)
 {
     json_t *status = shard_ask(client, (const char *const[]){"SHARD.STATUS", NULL});
-    const json_t *nodes = json_object_get(status, "nodes");
-    long long left = 0;
-    for (size_t i = 0; i < json_array_size(nodes); i++)
-        if (shard_number(json_array_get(nodes, i), "node") == node)
-            left = shard_number(json_array_get(nodes, i), "shards");
+    long long left = figure_integer(figure_find(figure_at(status, "nodes"), "node", node), "shards");
     if (left > 0)
         fprintf(stderr,
                 "lockstep %s: node %u still has shards: %lld. They move as soon as another node can take them, unless "

@@ -2,9 +2,7 @@
 #ifndef LOCKSTEP_CLI_SHARDS_SHARD_CLIENT_H
 #define LOCKSTEP_CLI_SHARDS_SHARD_CLIENT_H
 
-#include <jansson.h>
-#include <stdbool.h>
-#include <stdint.h>
+#include "admin/figures.h"
 
 struct shard_client {
     const char *command;   /* the subcommand's name, for messages */
@@ -25,8 +23,6 @@ json_t *shard_ask(const struct shard_client *client, const char *const *words);
 bool shard_tell(const struct shard_client *client, const char *const *words);
 /* The same for one that must not be repeated if it may have taken effect. */
 bool shard_tell_once(const struct shard_client *client, const char *const *words);
-/* A number in a reply; 0 if it has none of that name. */
-long long shard_number(const json_t *object, const char *name);
 /* Prints progress until nothing is pending. False if a request was given up, or the time is over. */
 bool shard_await(struct shard_client *client);
 /* False if that node still has a copy of some shard. */

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "tools/watch/figures.h"
+#include "admin/figures.h"
 
 /* A table with a row for each node. */
 void clock_rows_print(FILE *out, const json_t *nodes);

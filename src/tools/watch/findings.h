@@ -7,7 +7,7 @@
 #ifndef LOCKSTEP_CLI_WATCH_FINDINGS_H
 #define LOCKSTEP_CLI_WATCH_FINDINGS_H
 
-#include "tools/watch/figures.h"
+#include "admin/figures.h"
 
 /* Name, kind and severity, in the order in which the findings should be mended. Programs rely on names and kinds. */
 #define FINDINGS(X)                                                                                                    \

@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "tools/watch/can_stop.c"
-#include "tools/watch/figures.c"
+#include "admin/figures.c"
 #include "tools/watch/findings.c"
 #include "tools/watch/findings_disks.c"
 #include "tools/watch/findings_exposure.c"

@@ -5,7 +5,7 @@
 #define LOCKSTEP_CLI_WATCH_LOOKOUT_H
 
 #include "admin/reach.h"
-#include "tools/watch/figures.h"
+#include "admin/figures.h"
 #include "front/resp/rights/front_password.h"
 #include "host/real/host.h"
 

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "tools/watch/figures.h"
+#include "admin/figures.h"
 
 void metrics_write(FILE *out, const json_t *figures, const json_t *findings);
 

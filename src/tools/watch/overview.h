@@ -2,7 +2,7 @@
 #ifndef LOCKSTEP_CLI_WATCH_OVERVIEW_H
 #define LOCKSTEP_CLI_WATCH_OVERVIEW_H
 
-#include "tools/watch/figures.h"
+#include "admin/figures.h"
 
 /* From a survey: {cluster, findings, members, groups, links, doubts, slow}. All but the first are arrays of flat
  * objects, in which what is not known is missing. */

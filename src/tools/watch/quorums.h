@@ -3,7 +3,7 @@
 #ifndef LOCKSTEP_CLI_WATCH_QUORUMS_H
 #define LOCKSTEP_CLI_WATCH_QUORUMS_H
 
-#include "tools/watch/figures.h"
+#include "admin/figures.h"
 
 /* A node's figures of one group; NULL if the node does not host the group, or is a gateway. */
 const json_t *group_at(const json_t *node, const json_t *group);

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "tools/watch/figures.h"
+#include "admin/figures.h"
 
 /* A new array with a row for each shard, in the order of slots. It is empty if the cluster has no shards. */
 json_t *shard_rows_of(const json_t *nodes);

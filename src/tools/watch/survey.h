@@ -3,7 +3,7 @@
 #define LOCKSTEP_CLI_WATCH_SURVEY_H
 
 #include "admin/cluster.h"
-#include "tools/watch/figures.h"
+#include "admin/figures.h"
 
 enum { SURVEY_TIMEOUT_MS = 1500 };
 

@@ -3,7 +3,7 @@
 #ifndef LOCKSTEP_CLI_WATCH_TALLY_H
 #define LOCKSTEP_CLI_WATCH_TALLY_H
 
-#include "tools/watch/figures.h"
+#include "admin/figures.h"
 
 void tally_add(json_t *tally, const char *sentence, const json_t *group);
 

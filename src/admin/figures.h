@@ -1,7 +1,8 @@
 /* The figures of one node, from which metrics, probes, findings, the dashboard and `top` are all made: the object of
- * LOCKSTEP STATUS, with the fields of INFO under "info". An older node lacks some. */
-#ifndef LOCKSTEP_CLI_WATCH_FIGURES_H
-#define LOCKSTEP_CLI_WATCH_FIGURES_H
+ * LOCKSTEP STATUS, with the fields of INFO under "info". An older node lacks some. Tools read the other
+ * answers that nodes give in JSON with the same functions. */
+#ifndef LOCKSTEP_ADMIN_FIGURES_H
+#define LOCKSTEP_ADMIN_FIGURES_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -18,6 +19,8 @@ json_t *figure_at(const json_t *object, const char *path);
 /* A number, or a truth as 0 or 1. Else NaN, which is neither below nor above any threshold. */
 double figure(const json_t *object, const char *path);
 bool figure_holds(const json_t *object, const char *path);
+/* A whole number, which is exact unless it was read as a real; 0: none. */
+long long figure_integer(const json_t *object, const char *path);
 /* Of a node or a group; 0: none. */
 uint32_t figure_id(const json_t *object, const char *path);
 /* "": none. */

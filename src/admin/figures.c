@@ -1,5 +1,5 @@
 /* The figures of one node (figures.h). */
-#include "tools/watch/figures.h"
+#include "admin/figures.h"
 
 #include <math.h>
 #include <stdarg.h>
@@ -65,6 +65,13 @@ double figure(const json_t *object, const char *path)
 bool figure_holds(const json_t *object, const char *path)
 {
     return figure(object, path) > 0;
+}
+
+long long figure_integer(const json_t *object, const char *path)
+{
+    const json_t *value = figure_at(object, path);
+    double real = json_real_value(value);
+    return json_is_real(value) && fabs(real) < 0x1p63 ? (long long)real : json_integer_value(value);
 }
 
 uint32_t figure_id(const json_t *object, const char *path)
