@@ -4,7 +4,7 @@
  * in any order (RFC 7766). */
 #include "front/dns/dns_front.h"
 
-#include "base/number.h"
+#include "access/option_number.h"
 #include "base/time.h"
 #include "service/names/names.h"
 
@@ -253,13 +253,6 @@ static bool read_zones(const char *list, struct dns_zones *out)
     }
 }
 
-/* Negative: it is no number up to `most`. */
-static int64_t number_of(const char *text, int64_t most)
-{
-    int64_t number;
-    return number_parse_i64(span_string(text), &number) && number <= most ? number : -1;
-}
-
 static const char *check(const char *const *values)
 {
     struct dns_zones zones;
@@ -268,11 +261,11 @@ static const char *check(const char *const *values)
                "bytes, in labels of 1 to 63 letters, digits, - and _";
     if (values[DNS_OPTION_USER] != NULL && values[DNS_OPTION_USER][0] == '\0')
         return "--dns-user takes the name of a user; leave it out for none";
-    if (number_of(values[DNS_OPTION_MAX_AGE], MAX_AGE_S_MAX) < 1)
+    if (option_number(values[DNS_OPTION_MAX_AGE], MAX_AGE_S_MAX) < 1)
         return "--dns-max-age takes a number of seconds from 1 to 2592000";
-    if (number_of(values[DNS_OPTION_NEGATIVE_TTL], DNS_TTL_MAX) < 0)
+    if (option_number(values[DNS_OPTION_NEGATIVE_TTL], DNS_TTL_MAX) < 0)
         return "--dns-negative-ttl takes a number of seconds from 0 to 86400";
-    if (number_of(values[DNS_OPTION_RATE], RATE_MAX) < 0)
+    if (option_number(values[DNS_OPTION_RATE], RATE_MAX) < 0)
         return "--dns-rate takes a number of queries a second from 1 to 10000000, or 0 for no limit";
     return NULL;
 }
@@ -285,13 +278,13 @@ static void *create(const struct front_setup *setup)
         return NULL;
     access_open(&front->access, &setup->access);
     (void)read_zones(setup->values[DNS_OPTION_DOMAIN], &front->zones);
-    front->zones.negative_ttl = (uint32_t)number_of(setup->values[DNS_OPTION_NEGATIVE_TTL], DNS_TTL_MAX);
+    front->zones.negative_ttl = (uint32_t)option_number(setup->values[DNS_OPTION_NEGATIVE_TTL], DNS_TTL_MAX);
     front->user = setup->values[DNS_OPTION_USER];
-    int64_t rate = number_of(setup->values[DNS_OPTION_RATE], RATE_MAX);
+    int64_t rate = option_number(setup->values[DNS_OPTION_RATE], RATE_MAX);
     front->query_ns = rate > 0 ? NS_PER_S / rate : 0;
     front->cache = (struct dns_cache){.heap = heap, .secret = {setup->secret[0], setup->secret[1]}};
     dns_copy_init(&front->copy, &front->access, setup->shared_protocol,
-                  number_of(setup->values[DNS_OPTION_MAX_AGE], MAX_AGE_S_MAX) * NS_PER_S);
+                  option_number(setup->values[DNS_OPTION_MAX_AGE], MAX_AGE_S_MAX) * NS_PER_S);
     dns_resolver_init(&front->resolver, heap, setup->secret, dns_lookup_resolved);
     buffer_init(&front->datagrams, heap);
     return front;

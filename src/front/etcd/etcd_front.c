@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "base/number.h"
+#include "access/option_number.h"
 #include "base/time.h"
 #include "front/etcd/auth/login.h"
 #include "front/etcd/etcd_memory.h"
@@ -346,39 +346,31 @@ static int64_t next_ns(const void *state)
 
 /* ---- the front ---- */
 
-/* 0: the text is no such interval. */
-static int64_t interval_ns(const char *text, int64_t most, int64_t unit_ns)
-{
-    int64_t count;
-    return number_parse_i64(span_string(text), &count) && count > 0 && count <= most ? count * unit_ns : 0;
-}
-
+/* These are negative if the text is no such number. */
 static int64_t progress_ns(const char *text)
 {
-    return interval_ns(text, PROGRESS_MS_MAX, NS_PER_MS);
+    return option_number(text, PROGRESS_MS_MAX) * NS_PER_MS;
 }
 
 static int64_t token_life_ns(const char *text)
 {
-    return interval_ns(text, TOKEN_TTL_S_MAX, NS_PER_S);
+    return option_number(text, TOKEN_TTL_S_MAX) * NS_PER_S;
 }
 
-/* Below 0: the text is no such number. */
 static int64_t revisions_kept(const char *text)
 {
-    int64_t count;
-    return number_parse_i64(span_string(text), &count) && count <= INT64_MAX / 2 ? count : -1;
+    return option_number(text, INT64_MAX / 2);
 }
 
 static const char *check(const char *const *values)
 {
     if (values[ETCD_OPTION_PROTOCOL] != NULL && !service_group_takes_protocol(values[ETCD_OPTION_PROTOCOL]))
         return "--etcd-protocol takes raft, paxos or pbft; leave it out for the protocol of the cluster";
-    if (progress_ns(values[ETCD_OPTION_PROGRESS]) == 0)
+    if (progress_ns(values[ETCD_OPTION_PROGRESS]) <= 0)
         return "--etcd-progress-ms takes a number of milliseconds from 1 to 86400000";
     if (revisions_kept(values[ETCD_OPTION_HISTORY]) < 0)
         return "--etcd-history takes a number of revisions, or 0 to keep all until a client compacts them";
-    if (token_life_ns(values[ETCD_OPTION_TOKEN_TTL]) == 0)
+    if (token_life_ns(values[ETCD_OPTION_TOKEN_TTL]) <= 0)
         return "--etcd-token-ttl takes a number of seconds from 1 to 31536000";
     return NULL;
 }

@@ -2,7 +2,7 @@
 #include "front/mqtt/mqtt_front.h"
 
 #include "access/service_group.h"
-#include "base/number.h"
+#include "access/option_number.h"
 
 enum { OPTION_PROTOCOL, OPTION_QUEUE, OPTION_KEEP_ALIVE };
 enum { KEPT_BYTES = 1 << 16, QUEUE_MAX_MAX = 1000000000 };
@@ -67,20 +67,13 @@ static int64_t next_ns(const void *state)
 
 /* ---- the front ---- */
 
-/* Below 0: the text is no number from 0 to `most`. */
-static int64_t number_of(const char *text, int64_t most)
-{
-    int64_t number;
-    return number_parse_i64(span_string(text), &number) && number <= most ? number : -1;
-}
-
 static const char *check(const char *const *values)
 {
     if (values[OPTION_PROTOCOL] != NULL && !service_group_takes_protocol(values[OPTION_PROTOCOL]))
         return "--mqtt-protocol takes raft, paxos or pbft; leave it out for the protocol of the cluster";
-    if (number_of(values[OPTION_QUEUE], QUEUE_MAX_MAX) < 1)
+    if (option_number(values[OPTION_QUEUE], QUEUE_MAX_MAX) < 1)
         return "--mqtt-queue-max takes a number of messages from 1 to 1000000000";
-    if (number_of(values[OPTION_KEEP_ALIVE], UINT16_MAX) < 0)
+    if (option_number(values[OPTION_KEEP_ALIVE], UINT16_MAX) < 0)
         return "--mqtt-keep-alive-max takes a number of seconds up to 65535, or 0 to let clients choose";
     return NULL;
 }
@@ -91,13 +84,14 @@ static void *create(const struct front_setup *setup)
     struct mqtt_front *front = heap_alloc(heap, sizeof *front);
     if (front == NULL)
         return NULL;
-    *front = (struct mqtt_front){.secret = {setup->secret[0], setup->secret[1]},
-                                 .queue_max = (uint32_t)number_of(setup->values[OPTION_QUEUE], QUEUE_MAX_MAX),
-                                 .keep_alive_s_max = (uint16_t)number_of(setup->values[OPTION_KEEP_ALIVE], UINT16_MAX),
-                                 .sweep_ns = INT64_MAX,
-                                 .inbound.heap = heap,
-                                 .outbound.heap = heap,
-                                 .parcels.heap = heap};
+    *front =
+        (struct mqtt_front){.secret = {setup->secret[0], setup->secret[1]},
+                            .queue_max = (uint32_t)option_number(setup->values[OPTION_QUEUE], QUEUE_MAX_MAX),
+                            .keep_alive_s_max = (uint16_t)option_number(setup->values[OPTION_KEEP_ALIVE], UINT16_MAX),
+                            .sweep_ns = INT64_MAX,
+                            .inbound.heap = heap,
+                            .outbound.heap = heap,
+                            .parcels.heap = heap};
     struct link *lists[] = {&front->ready, &front->backlogged, &front->full,    &front->held,
                             &front->large, &front->unread, &front->watched, &front->resumed, &front->restarted};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)

@@ -12,66 +12,68 @@
 enum { MIB = 1 << 20 };
 
 enum parameter {
+    /* These are numbers, whose field and range are in the table. The first needs nothing else. */
+    PARAMETER_NUMBER,
     PARAMETER_MAXCLIENTS,
     PARAMETER_TIMEOUT,
     PARAMETER_VALUE_MAX,
     PARAMETER_QUERY_MAX,
-    PARAMETER_OUTPUT_MAX,
+    PARAMETER_LOG_LEN,
+    PARAMETER_MAXMEMORY,
+    /* These have forms of their own. */
     PARAMETER_OUTPUT_LIMITS,
-    PARAMETER_TRACKED_MAX,
-    PARAMETER_PIPELINE_MAX,
     PARAMETER_SAVE,
     PARAMETER_LOG_THRESHOLD,
-    PARAMETER_LOG_LEN,
-    PARAMETER_LATENCY,
     PARAMETER_PASSWORD,
-    PARAMETER_MAXMEMORY,
     PARAMETER_SCOPE,
     PARAMETER_OUTAGE,
     PARAMETER_CONSISTENCY,
     PARAMETER_CHANNELS,
     PARAMETER_CLIENTS_MEMORY,
-    PARAMETER_RATE_MAX,
-    PARAMETER_ADDRESS_MAX,
-    PARAMETER_ACL_LOG_LEN,
     PARAMETER_LOG_LEVEL,
     PARAMETER_LOG_FORMAT,
 };
 
+/* A field of 32 or 64 bits, and its range. */
+#define AT(field, low, high) offsetof(struct front, field), sizeof(((struct front *)0)->field), low, .most = high
+
 static const struct own_parameter {
     const char *name;
     enum parameter kind;
+    size_t offset, size;
+    uint64_t least, most;
+    int64_t unit_ns; /* of a time, which may also be given with another unit; 0: it is no time */
 } own_parameters[] = {
-    {"maxclients", PARAMETER_MAXCLIENTS},
-    {"timeout", PARAMETER_TIMEOUT},
-    {"proto-max-bulk-len", PARAMETER_VALUE_MAX},
-    {"client-query-buffer-limit", PARAMETER_QUERY_MAX},
-    {"client-output-buffer-max", PARAMETER_OUTPUT_MAX},
-    {"client-output-buffer-limit", PARAMETER_OUTPUT_LIMITS},
-    {"tracking-table-max-keys", PARAMETER_TRACKED_MAX},
-    {"client-pipeline-max", PARAMETER_PIPELINE_MAX},
-    {"save", PARAMETER_SAVE},
-    {"slowlog-log-slower-than", PARAMETER_LOG_THRESHOLD},
-    {"slowlog-max-len", PARAMETER_LOG_LEN},
-    {"commandlog-execution-slower-than", PARAMETER_LOG_THRESHOLD},
-    {"commandlog-slow-execution-max-len", PARAMETER_LOG_LEN},
-    {"commandlog-request-larger-than", PARAMETER_LOG_THRESHOLD},
-    {"commandlog-large-request-max-len", PARAMETER_LOG_LEN},
-    {"commandlog-reply-larger-than", PARAMETER_LOG_THRESHOLD},
-    {"commandlog-large-reply-max-len", PARAMETER_LOG_LEN},
-    {"latency-monitor-threshold", PARAMETER_LATENCY},
-    {"maxmemory", PARAMETER_MAXMEMORY},
-    {"database-scope", PARAMETER_SCOPE},
-    {"outage", PARAMETER_OUTAGE},
-    {"consistency", PARAMETER_CONSISTENCY},
-    {"requirepass", PARAMETER_PASSWORD},
-    {"acl-pubsub-default", PARAMETER_CHANNELS},
-    {"maxmemory-clients", PARAMETER_CLIENTS_MEMORY},
-    {"client-rate-max", PARAMETER_RATE_MAX},
-    {"maxclients-per-address", PARAMETER_ADDRESS_MAX},
-    {"acllog-max-len", PARAMETER_ACL_LOG_LEN},
-    {"loglevel", PARAMETER_LOG_LEVEL},
-    {"log-format", PARAMETER_LOG_FORMAT},
+    {"maxclients", PARAMETER_MAXCLIENTS, AT(options.clients_max, 1, FRONT_CLIENTS_MAX)},
+    {"timeout", PARAMETER_TIMEOUT, AT(client_timeout_ns, 0, INT32_MAX), NS_PER_S},
+    {"proto-max-bulk-len", PARAMETER_VALUE_MAX, AT(limits.value_bytes_max, MIB, FRONT_VALUE_BYTES_MAX)},
+    {"client-query-buffer-limit", PARAMETER_QUERY_MAX, AT(limits.query_bytes_max, MIB, FRONT_VALUE_BYTES_MAX + MIB)},
+    {"client-output-buffer-max", PARAMETER_NUMBER, AT(options.output_bytes_max, 1024, INT64_MAX)},
+    {"client-output-buffer-limit", .kind = PARAMETER_OUTPUT_LIMITS},
+    {"tracking-table-max-keys", PARAMETER_NUMBER, AT(listening.keys_max, 0, INT64_MAX)},
+    {"client-pipeline-max", PARAMETER_NUMBER, AT(options.pipeline_max, 1, 1 << 20)},
+    {"save", .kind = PARAMETER_SAVE},
+    {"slowlog-log-slower-than", .kind = PARAMETER_LOG_THRESHOLD},
+    {"slowlog-max-len", PARAMETER_LOG_LEN, AT(command_logs[LOG_OF_SLOW].count_max, 0, 1 << 20)},
+    {"commandlog-execution-slower-than", .kind = PARAMETER_LOG_THRESHOLD},
+    {"commandlog-slow-execution-max-len", PARAMETER_LOG_LEN, AT(command_logs[LOG_OF_SLOW].count_max, 0, 1 << 20)},
+    {"commandlog-request-larger-than", .kind = PARAMETER_LOG_THRESHOLD},
+    {"commandlog-large-request-max-len", PARAMETER_LOG_LEN, AT(command_logs[LOG_OF_REQUESTS].count_max, 0, 1 << 20)},
+    {"commandlog-reply-larger-than", .kind = PARAMETER_LOG_THRESHOLD},
+    {"commandlog-large-reply-max-len", PARAMETER_LOG_LEN, AT(command_logs[LOG_OF_REPLIES].count_max, 0, 1 << 20)},
+    {"latency-monitor-threshold", PARAMETER_NUMBER, AT(latency.threshold_ms, 0, INT32_MAX), NS_PER_MS},
+    {"maxmemory", PARAMETER_MAXMEMORY, AT(options.memory_bytes_max, 0, FRONT_MAXMEMORY_MAX)},
+    {"database-scope", .kind = PARAMETER_SCOPE},
+    {"outage", .kind = PARAMETER_OUTAGE},
+    {"consistency", .kind = PARAMETER_CONSISTENCY},
+    {"requirepass", .kind = PARAMETER_PASSWORD},
+    {"acl-pubsub-default", .kind = PARAMETER_CHANNELS},
+    {"maxmemory-clients", .kind = PARAMETER_CLIENTS_MEMORY},
+    {"client-rate-max", PARAMETER_NUMBER, AT(rights.client_rate_max, 0, INT32_MAX)},
+    {"maxclients-per-address", PARAMETER_NUMBER, AT(rights.address_clients_max, 0, INT32_MAX)},
+    {"acllog-max-len", PARAMETER_NUMBER, AT(rights.log_count_max, 0, 1 << 16)},
+    {"loglevel", .kind = PARAMETER_LOG_LEVEL},
+    {"log-format", .kind = PARAMETER_LOG_FORMAT},
 };
 enum { OWN_COUNT = sizeof own_parameters / sizeof own_parameters[0] };
 _Static_assert(OWN_COUNT <= 32, "front.settings_changed has a bit for each");
@@ -114,16 +116,21 @@ static bool log_threshold_set(struct front *front, enum command_log_kind kind, s
     return true;
 }
 
+static void number_print(const struct front *front, const struct own_parameter *parameter, struct buffer *out)
+{
+    const void *field = (const char *)front + parameter->offset;
+    uint64_t number = parameter->size == sizeof(uint32_t) ? *(const uint32_t *)field : *(const uint64_t *)field;
+    front_print(out, "%llu", (unsigned long long)(number / (parameter->kind == PARAMETER_TIMEOUT ? NS_PER_S : 1)));
+}
+
 static void own_print(struct front *front, uint32_t place, struct buffer *out)
 {
-    const struct front_options *options = &front->options;
-    uint64_t number = 0;
     switch (own_parameters[place].kind) {
     case PARAMETER_SCOPE:
         front_print(out, "%s", front_covers_all_groups(front) ? "all-groups" : "default-group");
         return;
     case PARAMETER_OUTAGE:
-        front_print(out, "%s", options->outage_waits ? "wait" : "fail");
+        front_print(out, "%s", front->options.outage_waits ? "wait" : "fail");
         return;
     case PARAMETER_CONSISTENCY:
         consistency_config_print(front, out);
@@ -147,53 +154,15 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
     case PARAMETER_LOG_FORMAT:
         log_format_print(front, out);
         return;
-    case PARAMETER_RATE_MAX:
-        number = front->rights.client_rate_max;
-        break;
-    case PARAMETER_ADDRESS_MAX:
-        number = front->rights.address_clients_max;
-        break;
-    case PARAMETER_ACL_LOG_LEN:
-        number = front->rights.log_count_max;
-        break;
-    case PARAMETER_MAXCLIENTS:
-        number = options->clients_max;
-        break;
-    case PARAMETER_TIMEOUT:
-        number = (uint64_t)(front->client_timeout_ns / NS_PER_S);
-        break;
-    case PARAMETER_VALUE_MAX:
-        number = front->limits.value_bytes_max;
-        break;
-    case PARAMETER_QUERY_MAX:
-        number = front->limits.query_bytes_max;
-        break;
-    case PARAMETER_OUTPUT_MAX:
-        number = options->output_bytes_max;
-        break;
     case PARAMETER_OUTPUT_LIMITS:
         listen_limits_print(front, out);
         return;
-    case PARAMETER_TRACKED_MAX:
-        number = front->listening.keys_max;
-        break;
-    case PARAMETER_PIPELINE_MAX:
-        number = options->pipeline_max;
-        break;
     case PARAMETER_LOG_THRESHOLD:
         front_print(out, "%lld", (long long)log_threshold(front, log_of(place)));
         return;
-    case PARAMETER_LOG_LEN:
-        number = front->command_logs[log_of(place)].count_max;
-        break;
-    case PARAMETER_LATENCY:
-        number = front->latency.threshold_ms;
-        break;
-    case PARAMETER_MAXMEMORY:
-        number = options->memory_bytes_max;
-        break;
+    default:
+        number_print(front, &own_parameters[place], out);
     }
-    front_print(out, "%llu", (unsigned long long)number);
 }
 
 struct unit {
@@ -305,18 +274,44 @@ static bool are_save_points(struct span text)
     return count % 2 == 0;
 }
 
+static bool number_set(struct front *front, uint32_t place, struct span value, bool commit, char *why)
+{
+    const struct own_parameter *parameter = &own_parameters[place];
+    enum parameter kind = parameter->kind;
+    uint64_t number = 0;
+    bool parsed = parameter->unit_ns != 0 ? config_time_read(value, parameter->unit_ns, &number)
+                                          : config_bytes_read(value, &number);
+    if (kind == PARAMETER_MAXMEMORY && (!parsed || (number != 0 && route_is_gateway(&front->access)))) {
+        snprintf(why, WHY_SIZE_MAX, "%s",
+                 parsed ? "a gateway holds no data; set it at the nodes" : "argument must be a memory value");
+        return false;
+    }
+    if (!in_range(value, parsed, number, parameter->least, parameter->most, why) ||
+        (kind == PARAMETER_MAXCLIENTS && !has_clients(front, (uint32_t)number, commit, why)) ||
+        (kind == PARAMETER_VALUE_MAX && !fits_command(front, number, MIB, why)) ||
+        (kind == PARAMETER_QUERY_MAX && !fits_command(front, number, 0, why)) ||
+        (kind == PARAMETER_MAXMEMORY && !is_within_agreed(front, number, why)))
+        return false;
+    if (!commit)
+        return true;
+    void *field = (char *)front + parameter->offset;
+    if (parameter->size == sizeof(uint32_t))
+        *(uint32_t *)field = (uint32_t)number;
+    else
+        *(uint64_t *)field = number * (kind == PARAMETER_TIMEOUT ? NS_PER_S : 1);
+    if (kind == PARAMETER_LOG_LEN)
+        front_commandlog_trim(front, log_of(place), (uint32_t)number);
+    if (kind == PARAMETER_MAXMEMORY) {
+        cluster_settings_own_maxmemory(front);
+        front_look_at_memory(front);
+    }
+    return true;
+}
+
 static bool own_set(struct front *front, uint32_t place, struct span value, bool commit, char *why)
 {
-    uint64_t number = 0;
-    bool parsed = config_bytes_read(value, &number);
-    bool ok = false;
+    bool ok;
     switch (own_parameters[place].kind) {
-    case PARAMETER_MAXCLIENTS:
-        ok = in_range(value, parsed, number, 1, FRONT_CLIENTS_MAX, why) &&
-             has_clients(front, (uint32_t)number, commit, why);
-        if (ok && commit)
-            front->options.clients_max = (uint32_t)number;
-        return ok;
     case PARAMETER_CHANNELS:
         snprintf(why, WHY_SIZE_MAX, "argument(s) must be one of the following: allchannels, resetchannels");
         ok = front_same(value, "allchannels") || front_same(value, "resetchannels");
@@ -327,43 +322,6 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         return log_level_set(front, value, commit, why);
     case PARAMETER_LOG_FORMAT:
         return log_format_set(front, value, commit, why);
-    case PARAMETER_RATE_MAX:
-        ok = in_range(value, parsed, number, 0, INT32_MAX, why);
-        if (ok && commit)
-            front->rights.client_rate_max = number;
-        return ok;
-    case PARAMETER_ADDRESS_MAX:
-        ok = in_range(value, parsed, number, 0, INT32_MAX, why);
-        if (ok && commit)
-            front->rights.address_clients_max = number;
-        return ok;
-    case PARAMETER_ACL_LOG_LEN:
-        ok = in_range(value, parsed, number, 0, 1 << 16, why);
-        if (ok && commit)
-            front->rights.log_count_max = number;
-        return ok;
-    case PARAMETER_TIMEOUT:
-        parsed = config_time_read(value, NS_PER_S, &number);
-        ok = in_range(value, parsed, number, 0, INT32_MAX, why);
-        if (ok && commit)
-            front->client_timeout_ns = (int64_t)number * NS_PER_S;
-        return ok;
-    case PARAMETER_VALUE_MAX:
-        ok = in_range(value, parsed, number, MIB, FRONT_VALUE_BYTES_MAX, why) && fits_command(front, number, MIB, why);
-        if (ok && commit)
-            front->limits.value_bytes_max = number;
-        return ok;
-    case PARAMETER_QUERY_MAX:
-        ok = in_range(value, parsed, number, MIB, FRONT_VALUE_BYTES_MAX + MIB, why) &&
-             fits_command(front, number, 0, why);
-        if (ok && commit)
-            front->limits.query_bytes_max = number;
-        return ok;
-    case PARAMETER_OUTPUT_MAX:
-        ok = in_range(value, parsed, number, 1024, INT64_MAX, why);
-        if (ok && commit)
-            front->options.output_bytes_max = number;
-        return ok;
     case PARAMETER_CLIENTS_MEMORY: {
         const char *wrong = limits_memory_set(front, value, commit);
         snprintf(why, WHY_SIZE_MAX, "%s", wrong != NULL ? wrong : "");
@@ -374,31 +332,8 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         snprintf(why, WHY_SIZE_MAX, "%s", wrong != NULL ? wrong : "");
         return wrong == NULL;
     }
-    case PARAMETER_TRACKED_MAX:
-        ok = in_range(value, parsed, number, 0, INT64_MAX, why);
-        if (ok && commit)
-            front->listening.keys_max = number;
-        return ok;
-    case PARAMETER_PIPELINE_MAX:
-        ok = in_range(value, parsed, number, 1, 1 << 20, why);
-        if (ok && commit)
-            front->options.pipeline_max = (uint32_t)number;
-        return ok;
     case PARAMETER_LOG_THRESHOLD:
         return log_threshold_set(front, log_of(place), value, commit, why);
-    case PARAMETER_LOG_LEN:
-        ok = in_range(value, parsed, number, 0, 1 << 20, why);
-        if (ok && commit) {
-            front->command_logs[log_of(place)].count_max = (uint32_t)number;
-            front_commandlog_trim(front, log_of(place), (uint32_t)number);
-        }
-        return ok;
-    case PARAMETER_LATENCY:
-        parsed = config_time_read(value, NS_PER_MS, &number);
-        ok = in_range(value, parsed, number, 0, INT32_MAX, why);
-        if (ok && commit)
-            front->latency.threshold_ms = (uint32_t)number;
-        return ok;
     case PARAMETER_SCOPE:
         snprintf(why, WHY_SIZE_MAX, "argument(s) must be one of the following: all-groups, default-group");
         ok = front_same(value, "all-groups") || front_same(value, "default-group");
@@ -427,22 +362,9 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
     case PARAMETER_PASSWORD:
         snprintf(why, WHY_SIZE_MAX, "a password has at most %d bytes, none of them zero", PASSWORD_SIZE_MAX);
         return front_password_set(front, value, commit);
-    case PARAMETER_MAXMEMORY:
-        snprintf(why, WHY_SIZE_MAX, "argument must be a memory value");
-        if (parsed && number != 0 && route_is_gateway(&front->access)) {
-            snprintf(why, WHY_SIZE_MAX, "a gateway holds no data; set it at the nodes");
-            return false;
-        }
-        ok = parsed && in_range(value, parsed, number, 0, FRONT_MAXMEMORY_MAX, why) &&
-             is_within_agreed(front, number, why);
-        if (ok && commit) {
-            front->options.memory_bytes_max = number;
-            cluster_settings_own_maxmemory(front);
-            front_look_at_memory(front);
-        }
-        return ok;
+    default:
+        return number_set(front, place, value, commit, why);
     }
-    return false;
 }
 
 const struct config_family config_own = {own_name, own_print, own_set};
