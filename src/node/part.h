@@ -78,6 +78,11 @@ enum member_need {
     MEMBER_NEEDS,
 };
 
+/* What a part says of its work in the turns to come. Any other value is a time, until which it is idle. */
+#define PART_IDLE INT64_MAX   /* it has none before its deadline, unless node_wake_parts is called */
+#define PART_BUSY 0           /* it has some, which may give other parts work too */
+#define PART_STEADY INT64_MIN /* it may have some in any turn, and calls node_wake_parts if that concerns others */
+
 /* How a member is about to lose the beginning of its stream (node_stream.h) from the disk. */
 enum stream_loss {
     STREAM_CUT,      /* by the checkpoint that it has written */
@@ -112,6 +117,12 @@ struct node_part {
     int64_t (*member_poll_ns)(const struct member *member);
     bool (*wants_turn)(const struct node *node);
     bool (*busy[MEMBER_NEEDS])(const struct member *member);
+    /* While a part is idle, turns leave out its phases and keep its deadlines (kernel/node_idle.c). The kernel wakes
+     * all parts for any moment that is no phase of a turn or a batch, and for receive, peer_hint, execute,
+     * disk_complete and a message that is not admitted. Whoever else gives an idle part work, or moves its deadline,
+     * must call node_wake_parts. NULL stands for PART_STEADY. */
+    int64_t (*idle_until_ns)(const struct node *node);
+    int64_t (*member_idle_until_ns)(const struct member *member);
 
     /* ---- Messages between nodes (HEADER_NODE). ---- */
 

@@ -33,7 +33,7 @@ static void no_two_parts_execute_the_same_command(void **state)
     }
 }
 
-/* Otherwise it would act only when something else happens to cause a turn. */
+/* Otherwise it would act only when something else happens to cause a turn, and it would count as idle. */
 static void a_part_that_takes_turns_has_deadlines(void **state)
 {
     (void)state;
@@ -44,6 +44,9 @@ static void a_part_that_takes_turns_has_deadlines(void **state)
         for (int moment = MEMBER_UNSTARTED; moment <= MEMBER_TURN_ENDS; moment++)
             assert_true(part->on_member[moment] == NULL || part->member_next_ns != NULL ||
                         part->member_poll_ns != NULL);
+        assert_true(part->wants_turn == NULL || part->next_ns != NULL);
+        for (int need = NEEDS_TURN_NOW; need <= NEEDS_EVERY_TURN; need++)
+            assert_true(part->busy[need] == NULL || part->member_next_ns != NULL || part->member_poll_ns != NULL);
     }
 }
 

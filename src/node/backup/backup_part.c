@@ -22,6 +22,15 @@ static int64_t next_ns(const struct node *node)
     return copy_ns < backups_of(node)->markers_next_ns ? copy_ns : backups_of(node)->markers_next_ns;
 }
 
+static int64_t idle_until_ns(const struct node *node)
+{
+    const struct backups *backups = backups_of(node);
+    bool has_markers = node->directory.count > 0 || marking_of(node->members[0])->last.phase == MARKER_OPEN ||
+                       backups->markers_next_ns != INT64_MAX;
+    bool has_point = node_replica(node, node->options->id) != NULL || backups->standby.place == POINT_BEING_COPIED;
+    return has_markers || has_point || backups->lending.reader != NULL ? PART_STEADY : PART_IDLE;
+}
+
 static void closing(struct node *node)
 {
     node_lending_end(node);
@@ -88,6 +97,7 @@ const struct node_part backup_part = {
                   [MEMBER_SAVE_BEGUN] = member_standby_save_begun,
                   [MEMBER_DIVIDED] = divided},
     .next_ns = next_ns,
+    .idle_until_ns = idle_until_ns,
     .busy = {[NEEDS_WAKING] = member_marker_is_due},
     .op_first = OP_MARKER,
     .op_last = OP_MARKER,

@@ -62,6 +62,7 @@ static int lend(struct node *node, uint32_t group, uint64_t index)
         if (error != OK)
             return error;
         node_lending_end(node);
+        node_wake_parts(node);
     }
     next.until_ns = node->now_ns + STREAM_HOLD_S * NS_PER_S;
     backups_of(node)->lending = next;

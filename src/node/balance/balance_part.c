@@ -90,6 +90,11 @@ static int64_t next_ns(const struct node *node)
     return balance_of(node)->active ? balance_of(node)->next_ns : INT64_MAX;
 }
 
+static int64_t idle_until_ns(const struct node *node)
+{
+    return balance_of(node)->next_ns;
+}
+
 static const char *check(struct node *node)
 {
     const struct balance *balance = balance_of(node);
@@ -107,6 +112,7 @@ const struct node_part balance_part = {
     .member_state_size = sizeof(struct counted),
     .on_node = {[TURN_RECEIVED] = turn},
     .next_ns = next_ns,
+    .idle_until_ns = idle_until_ns,
     .messages = MESSAGE_BIT(BALANCE_MESSAGES_END) - MESSAGE_BIT(BALANCE_REPORT),
     .receive = receive,
 };

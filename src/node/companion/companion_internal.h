@@ -80,6 +80,8 @@ void node_detector_receive(struct node *node, struct peer *from, const struct he
 /* Behind the turn's messages, before its timers. */
 void node_detector_turn(struct node *node);
 int64_t node_detector_next_ns(const struct node *node);
+/* True if its next turn is to make it, or to give it other nodes to watch. */
+bool node_detector_is_outdated(const struct node *node);
 const char *node_detector_check(struct node *node);
 /* What another companion embeds: the node's word on the peers that it watches, heartbeats for the others. */
 extern const struct detector node_lent_detector;

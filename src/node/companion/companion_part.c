@@ -19,6 +19,25 @@ static bool wants_turn(const struct node *node)
     return node_topics_next_ns(node) <= node->now_ns;
 }
 
+static bool topics_are_to_begin(const struct node *node)
+{
+    return companions_of(node)->casting == NULL && kv_topic_count(node_topics(node)) > 0;
+}
+
+static int64_t idle_until_ns(const struct node *node)
+{
+    if (node_detector_is_outdated(node) || topics_are_to_begin(node))
+        return PART_BUSY;
+    return companions_of(node)->casting != NULL ? PART_STEADY : PART_IDLE;
+}
+
+static void after_bundle(struct member *member, const struct effect_deliver *deliver)
+{
+    (void)deliver;
+    if (member == member->node->members[0] && topics_are_to_begin(member->node))
+        node_wake_parts(member->node);
+}
+
 static void receive(struct node *node, struct peer *from, const struct header *header, struct span body)
 {
     if (header->type == NODE_DETECTOR)
@@ -45,6 +64,8 @@ const struct node_part companion_part = {
     .on_peer = {[PEER_ON_GREETING] = node_detector_greeted},
     .next_ns = next_ns,
     .wants_turn = wants_turn,
+    .idle_until_ns = idle_until_ns,
+    .after_bundle = after_bundle,
     .messages = MESSAGE_BIT(NODE_DETECTOR) | MESSAGE_BIT(NODE_DETECT) | MESSAGE_BIT(NODE_CAST) |
                 MESSAGE_BIT(NODE_RELAY_ASK) | MESSAGE_BIT(NODE_RELAY_TELL),
     .receive = receive,

@@ -201,6 +201,13 @@ void node_detector_turn(struct node *node)
     }
 }
 
+bool node_detector_is_outdated(const struct node *node)
+{
+    const struct detector *detector = node->options->detector;
+    const struct detecting *self = companions_of(node)->detecting;
+    return detector != NULL && detector->step != NULL && (self == NULL || self->changes_seen != node_roster_changes(node));
+}
+
 int64_t node_detector_next_ns(const struct node *node)
 {
     return companions_of(node)->detecting != NULL ? companion_next_ns(&companions_of(node)->detecting->companion)

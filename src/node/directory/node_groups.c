@@ -570,6 +570,7 @@ static void follow(struct node *node, const struct directory *directory)
         return;
     if (hosting_of(node)->groups_again_ns > node->now_ns)
         return;
+    node_wake_parts(node);
     bool waits = newer && drops_too_early(node, directory);
     newer &= !waits;
     if (newer || bound != node->first_from || !node_known_is_noted(node)) {
@@ -592,6 +593,7 @@ static void follow_heard(struct node *node)
     bool news = node_learn_turn(node);
     if (!news && (!hosting_of(node)->groups_undone || hosting_of(node)->groups_again_ns > node->now_ns))
         return;
+    node_wake_parts(node);
     hosting_of(node)->groups_undone = !do_as_noted(node);
     hosting_of(node)->groups_again_ns = hosting_of(node)->groups_undone ? node->now_ns + RETRY_S * NS_PER_S : 0;
 }
@@ -671,6 +673,32 @@ static bool node_groups_wants_turn(const struct node *node)
     return is_news(node, directory) && hosting_of(node)->groups_again_ns <= node->now_ns;
 }
 
+/* The first group's state may also be behind the note, while it executes its log again. */
+static bool differs_from_note(const struct node *node)
+{
+    const struct member *first = node->members[0];
+    const struct directory *directory = kv_groups_directory(first->service, first->service_self);
+    return directory != NULL && directory->version != node->directory.version;
+}
+
+static int64_t idle_until_ns(const struct node *node)
+{
+    const struct hosting *hosting = hosting_of(node);
+    if (node->suspended_count > 0 || node->undecided_count > 0 || hosting->leaving_count > 0 || hosting->groups_undone ||
+        (node_has_directory(node) && differs_from_note(node)))
+        return PART_BUSY;
+    bool awaits_bound = node_has_directory(node) && node->first_from == FIRST_FROM_UNKNOWN;
+    return awaits_bound || node_learns_directory(node) ? PART_STEADY : PART_IDLE;
+}
+
+static void after_bundle(struct member *member, const struct effect_deliver *deliver)
+{
+    struct node *node = member->node;
+    (void)deliver;
+    if (member == node->members[0] && node_has_directory(node) && differs_from_note(node))
+        node_wake_parts(node);
+}
+
 static int64_t node_groups_next_ns(const struct node *node)
 {
     int64_t next = node->arriving                    ? INT64_MAX
@@ -721,5 +749,7 @@ const struct node_part directory_part = {
     .on_node = {[NODE_CLOSING] = closing, [TURN_HOSTING] = node_groups_turn},
     .next_ns = node_groups_next_ns,
     .wants_turn = node_groups_wants_turn,
+    .idle_until_ns = idle_until_ns,
+    .after_bundle = after_bundle,
     .disk_complete = node_leaving_complete,
 };

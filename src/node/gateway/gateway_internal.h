@@ -51,6 +51,7 @@ struct clients {
     uint32_t kept_count;
     size_t kept_bytes;
     int64_t again_at_ns; /* hand them in again; INT64_MAX: there are none */
+    bool has_served;     /* a gateway, since the node's start */
 };
 
 /* What a client's node hears of the directory (node_learn.c). */
@@ -64,6 +65,14 @@ struct learning {
 static inline struct clients *clients_of(const struct member *member)
 {
     return member->parts[PART_gateway];
+}
+
+/* From its first answer on, the member's turns do not leave this part out. */
+static inline void member_serves_gateways(struct member *member)
+{
+    if (!clients_of(member)->has_served)
+        node_wake_parts(member->node);
+    clients_of(member)->has_served = true;
 }
 
 static inline struct learning *learning_of(const struct node *node)

@@ -27,6 +27,11 @@ static int64_t member_deadline_ns(const struct member *member)
     return clients_of(member)->again_at_ns;
 }
 
+static int64_t member_idle_until_ns(const struct member *member)
+{
+    return clients_of(member)->has_served ? PART_STEADY : PART_IDLE;
+}
+
 static bool before_deliver(struct member *member, const struct effect_deliver *deliver, struct span bundle)
 {
     (void)bundle;
@@ -59,5 +64,6 @@ const struct node_part gateway_part = {
                   [MEMBER_TURN_ENDS] = member_answer_clients,
                   [MEMBER_VIEW_CHANGED] = view_changed},
     .member_next_ns = member_deadline_ns,
+    .member_idle_until_ns = member_idle_until_ns,
     .before_deliver = before_deliver,
 };

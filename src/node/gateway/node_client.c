@@ -59,6 +59,7 @@ static struct told *told_of(struct member *member, const struct peer *client, bo
     }
     if (!array_reserve(member->node->heap, &clients->told, &clients->told_capacity, clients->told_count + 1))
         return NULL;
+    member_serves_gateways(member);
     struct told *told = &clients->told[clients->told_count++];
     *told = (struct told){.client = client->id, .session = client->incarnation, .looks = looks};
     told->log_end = wal_next_position(member->node->wal, member->spec->group);

@@ -50,6 +50,7 @@ void member_client_keep(struct member *member, const struct bundle *bundle, stru
     struct given_back *kept = &clients->kept[clients->kept_count];
     buffer_init(&kept->bundle, member->node->heap);
     if (!buffer_append(&kept->bundle, bytes.data, bytes.size)) return;
+    member_serves_gateways(member);
     clients->kept_count++;
     clients->kept_bytes += bytes.size;
     if (clients->again_at_ns == INT64_MAX)

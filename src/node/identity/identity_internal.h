@@ -95,6 +95,8 @@ void node_lives_announce(struct node *node);
 void identity_send(struct node *node, struct peer *to, enum identity_message type, const void *body);
 void identity_receive(struct node *node, struct peer *from, const struct header *header, struct span body);
 void node_lives_turn(struct node *node);
+/* True if that has nothing left to write. */
+bool node_lives_are_recorded(const struct node *node);
 void node_ports_greeted(struct node *node, struct peer *peer);
 void node_ports_tell(struct node *node);
 void node_cluster_ports_told(struct peer *from, const struct node_cluster_ports *ports);

@@ -8,6 +8,11 @@ static void tell_ports_if_due(struct node *node)
         node_ports_tell(node);
 }
 
+static int64_t idle_until_ns(const struct node *node)
+{
+    return identity_of(node)->ports_due || !node_lives_are_recorded(node) ? PART_STEADY : PART_IDLE;
+}
+
 static void connected(struct node *node, struct peer *peer)
 {
     starts_of(node, peer)->told_known = false;
@@ -76,6 +81,7 @@ const struct node_part identity_part = {
     .on_peer =
         {[PEER_ON_CONNECTION] = connected, [PEER_ON_GREETING] = node_lives_greeted, [PEER_ON_SEAT] = node_lives_recall},
     .next_ns = node_arrive_next_ns,
+    .idle_until_ns = idle_until_ns,
     .messages = MESSAGE_BIT(NODE_CARD) | MESSAGE_BIT(NODE_LIFE) | MESSAGE_BIT(NODE_KNOWN) | MESSAGE_BIT(NODE_BIRTH) |
                 MESSAGE_BIT(NODE_PORTS) | MESSAGE_BIT(NODE_CLUSTER_PORTS) | MESSAGE_BIT(NODE_FRONT_PORTS),
     .messages_of_gateways = MESSAGE_BIT(NODE_PORTS),

@@ -537,14 +537,20 @@ static bool all_noted_loss(const struct node *node)
     return true;
 }
 
+bool node_lives_are_recorded(const struct node *node)
+{
+    const struct identity *identity = &node->identity;
+    return !node_can(node)->join_cluster ||
+           (!node->lives_due && !identity->forgot && identity->initialised && identity->boot == node->options->boot &&
+            !wal_is_torn(node->wal));
+}
+
 void node_lives_turn(struct node *node)
 {
-    if (!node_can(node)->join_cluster || node->failed || identity_of(node)->lives_again_ns > node->now_ns)
+    if (node_lives_are_recorded(node) || node->failed || identity_of(node)->lives_again_ns > node->now_ns)
         return;
     if (node->lives_due)
         note_lives(node);
-    if (!node->identity.forgot && node->identity.initialised && node->identity.boot == boot_to_note(node))
-        return;
     struct identity identity = node->identity;
     /* Members that are yet to be restored go by these two as well. */
     bool hosts_all = node->undecided_count == 0 && node->suspended_count == 0;

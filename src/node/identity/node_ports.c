@@ -9,6 +9,7 @@ void node_set_ports(struct node *node, struct node_ports ports)
     identity_of(node)->ports_due |= ports.tls != identity_of(node)->ports.tls ||
                                     ports.plain_closed != identity_of(node)->ports.plain_closed;
     identity_of(node)->ports = ports;
+    node_wake_parts(node);
 }
 
 void node_set_cluster_ports(struct node *node, struct node_cluster_ports ports)

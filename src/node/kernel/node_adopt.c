@@ -284,6 +284,7 @@ static void begin_fetch(struct member *member)
     struct adopting *state = &member->adopting;
     drop_files(state);
     buffer_init(&state->staged, member->node->heap);
+    node_wake_parts(member->node);
     state->phase = ADOPT_FETCH;
     state->head = (struct checkpoint_head){0};
     state->have = state->asked = 0;

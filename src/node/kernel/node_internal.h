@@ -3,6 +3,7 @@
  *     node_state.h       the structures that all these work on
  *     node_parts.h       the calls to the parts; node_parts.c keeps their state
  *     node_turn.c        the order of one turn; stepping
+ *     node_idle.c        the parts that a turn leaves out
  *     node_effects.c     interpreting effects
  *     node_member.c      making a member, and ending one
  *     node_role.h        the roles that it can have
@@ -67,6 +68,15 @@ const struct roster *node_known_roster(const struct node *node, uint32_t group);
 void node_busy_turn(struct node *node);
 /* A very large record was appended to the log. */
 void member_note_bulk_record(struct member *member, uint64_t position, size_t size);
+
+/* node_idle.c */
+/* From now on turns call every part, until they have found again which are idle. */
+void node_wake_parts(struct node *node);
+/* At the beginning of a turn; and before a member's phases, if the node has idle parts and the member has none yet. */
+void node_find_idle_parts(struct node *node);
+void member_find_idle_parts(struct member *member);
+/* Asks the parts that are left out again. NULL if they say what the kernel has kept, or else what is wrong. */
+const char *node_idle_check(const struct node *node);
 
 /* node_rest.c */
 enum { NODE_REST = 10 }; /* of HEADER_NODE */

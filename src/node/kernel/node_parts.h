@@ -23,6 +23,26 @@ static const struct node_part *const node_parts[PART_COUNT] = {NODE_PARTS(PART_A
         }                                                                                                              \
     } while (0)
 
+#define ALL_PARTS ((UINT32_C(1) << PART_COUNT) - 1)
+_Static_assert(PART_COUNT < 32, "a set of parts is one word");
+
+/* The same without the idle parts (node_idle.c). The statement may wake them, and those behind it then take part. */
+#define FOR_WORKING_PARTS_WITH(idle, function, statement) \
+    do { \
+        if ((idle).set == 0) { \
+            FOR_PARTS_WITH(function, statement); \
+            break; \
+        } \
+        for (uint32_t parts_left = ALL_PARTS; (parts_left & ~(idle).set) != 0;) { \
+            int part_place = __builtin_ctz(parts_left & ~(idle).set); \
+            const struct node_part *part = node_parts[part_place]; \
+            parts_left &= ~UINT32_C(1) << part_place; \
+            if (part->function != NULL) { \
+                statement; \
+            } \
+        } \
+    } while (0)
+
 /* Calls that function of each part. */
 #define PARTS_CALL(function, ...) FOR_PARTS_WITH(function, part->function(__VA_ARGS__))
 
@@ -31,16 +51,25 @@ static const struct node_part *const node_parts[PART_COUNT] = {NODE_PARTS(PART_A
 
 PARTS_INLINE void parts_on_node(struct node *node, enum node_moment moment)
 {
-    PARTS_CALL(on_node[moment], node);
+    if (moment < TURN_BEGINS)
+        node_wake_parts(node);
+    FOR_WORKING_PARTS_WITH(node->idle, on_node[moment], part->on_node[moment](node));
 }
 
 PARTS_INLINE void parts_on_member(struct member *member, enum member_moment moment)
 {
+    if (moment >= MEMBER_UNSTARTED && moment <= MEMBER_TURN_ENDS) {
+        FOR_WORKING_PARTS_WITH(member->idle, on_member[moment], part->on_member[moment](member));
+        return;
+    }
+    if (moment != MEMBER_BATCH_CLOSED && moment != MEMBER_PREFACE)
+        node_wake_parts(member->node);
     PARTS_CALL(on_member[moment], member);
 }
 
 PARTS_INLINE void parts_on_peer(struct node *node, struct peer *peer, enum peer_moment moment)
 {
+    node_wake_parts(node);
     PARTS_CALL(on_peer[moment], node, peer);
 }
 
@@ -53,34 +82,37 @@ static inline int64_t earlier_ns(int64_t a, int64_t b)
 
 static inline int64_t parts_next_ns(const struct node *node)
 {
-    int64_t next = INT64_MAX;
-    FOR_PARTS_WITH(next_ns, next = earlier_ns(next, part->next_ns(node)));
+    int64_t next = node->idle.set != 0 ? node->idle.next_ns : INT64_MAX;
+    FOR_WORKING_PARTS_WITH(node->idle, next_ns, next = earlier_ns(next, part->next_ns(node)));
     return next;
 }
 
 static inline int64_t parts_member_next_ns(const struct member *member)
 {
-    int64_t next = INT64_MAX;
-    FOR_PARTS_WITH(member_next_ns, next = earlier_ns(next, part->member_next_ns(member)));
+    int64_t next = member->idle.set != 0 ? member->idle.next_ns : INT64_MAX;
+    FOR_WORKING_PARTS_WITH(member->idle, member_next_ns, next = earlier_ns(next, part->member_next_ns(member)));
     return next;
 }
 
 static inline int64_t parts_member_poll_ns(const struct member *member)
 {
-    int64_t next = INT64_MAX;
-    FOR_PARTS_WITH(member_poll_ns, next = earlier_ns(next, part->member_poll_ns(member)));
+    int64_t next = member->idle.set != 0 ? member->idle.poll_ns : INT64_MAX;
+    FOR_WORKING_PARTS_WITH(member->idle, member_poll_ns, next = earlier_ns(next, part->member_poll_ns(member)));
     return next;
 }
 
 static inline bool parts_want_turn(const struct node *node)
 {
-    FOR_PARTS_WITH(wants_turn, if (part->wants_turn(node)) return true);
+    FOR_WORKING_PARTS_WITH(node->idle, wants_turn, if (part->wants_turn(node)) return true);
     return false;
 }
 
 PARTS_INLINE bool parts_busy(const struct member *member, enum member_need need)
 {
-    FOR_PARTS_WITH(busy[need], if (part->busy[need](member)) return true);
+    if (need <= NEEDS_EVERY_TURN)
+        FOR_WORKING_PARTS_WITH(member->idle, busy[need], if (part->busy[need](member)) return true);
+    else
+        FOR_PARTS_WITH(busy[need], if (part->busy[need](member)) return true);
     return false;
 }
 
@@ -96,8 +128,11 @@ static inline const struct node_part *parts_receiver(uint16_t type)
 static inline bool parts_admit(struct member *member, struct peer *from, const struct header *header,
                                const uint8_t *bytes)
 {
-    FOR_PARTS_WITH(admits, if (!part->admits(member, from, header, bytes)) return false);
-    return true;
+    bool admitted = true;
+    FOR_PARTS_WITH(admits, admitted = admitted && part->admits(member, from, header, bytes));
+    if (!admitted)
+        node_wake_parts(member->node);
+    return admitted;
 }
 
 /* ---- ordered commands; each returns true if a part has done it ---- */
@@ -105,8 +140,12 @@ static inline bool parts_admit(struct member *member, struct peer *from, const s
 static inline bool parts_execute(struct member *member, const struct delivery *delivery)
 {
     uint16_t op = delivery->command.op;
-    FOR_PARTS_WITH(execute, if (op >= part->op_first && op <= part->op_last) return part->execute(member, delivery));
-    return false;
+    const struct node_part *owner = NULL;
+    FOR_PARTS_WITH(execute, if (op >= part->op_first && op <= part->op_last) owner = part);
+    if (owner == NULL)
+        return false;
+    node_wake_parts(member->node);
+    return owner->execute(member, delivery);
 }
 
 static inline bool parts_take_delivery(struct member *member, const struct effect_deliver *deliver, struct span bundle)

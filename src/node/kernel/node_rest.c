@@ -167,6 +167,7 @@ static void begin(struct member *member)
 {
     struct node *node = member->node;
     member->rest.state = REST_RESTS;
+    member->idle.set = 0; /* node_wake_parts would not find it */
     member->rest.bytes = member->service->bytes_used(member->service_self);
     member->rest.heard = nodes_heard(node);
     node->resting_bytes += member->rest.bytes;

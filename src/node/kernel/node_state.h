@@ -207,6 +207,12 @@ struct queued_peer {
     enum peer_state state;
 };
 
+/* The parts that turns leave out, for the node or for one member (node_idle.c). */
+struct idle_parts {
+    uint32_t set;             /* a bit for each; 0: they have not been asked since they were woken */
+    int64_t next_ns, poll_ns; /* their earliest deadlines */
+};
+
 /* Of an idle group (node_rest.c). WAKES: it has not heard yet what became of its peers meanwhile. */
 struct rest {
     enum { REST_AWAKE, REST_RESTS, REST_WAKES } state;
@@ -260,6 +266,7 @@ struct member {
     uint32_t record_head_size[RECORD_TYPES_MAX];
 
     struct rest rest;
+    struct idle_parts idle;
     bool started, touched, stepping;
     bool resume_due;        /* node_defer.c */
     uint64_t resume_number; /* of its last OP_RESUME */
@@ -509,6 +516,9 @@ struct node {
     uint8_t memory;        /* enum node_memory, as node_memory has last found it */
     bool memory_is_scarce; /* checkpoints should hurry, since old versions of the data take memory */
     int64_t patrol_ns;
+    struct idle_parts idle;
+    int64_t idle_until_ns;      /* then the parts are woken, for the node and for all members */
+    uint64_t idle_from_turn;    /* they are not asked before this one */
     struct member *given;       /* the block of the options' members */
     struct directory directory; /* as noted */
     uint64_t first_from;        /* members of groups created later start as first ones (node_groups.c) */

@@ -298,6 +298,7 @@ void node_step_message(struct node *node, struct peer *from, const uint8_t *byte
         from->last_heard_ns = node->now_ns;
     }
     if (receiver != NULL && (peer_is_node(from) || (receiver->messages_of_gateways & MESSAGE_BIT(header.type)) != 0)) {
+        node_wake_parts(node);
         receiver->receive(node, from, &header, body);
         if (!node->arriving)
             step_lives(node);
@@ -493,6 +494,8 @@ static void turn_of_members(struct node *node)
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         if (member_stays_calm(member))
             continue;
+        if (member->idle.set == 0 && node->idle.set != 0)
+            member_find_idle_parts(member);
         tick_if_due(member);
         parts_on_member(member, MEMBER_PROPOSES);
         member_requests_expire(member);
@@ -575,6 +578,7 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
     node_late_refresh(node);
     if (node->bulk.came)
         node_note_bulk(node);
+    node_find_idle_parts(node);
     parts_on_node(node, TURN_BEGINS);
     note_write_latency(node);
     node_leave_room(node);
@@ -707,6 +711,7 @@ void node_disk_complete(struct node *node, uint64_t token, int status)
         node_kept_complete(node, status);
         return;
     }
+    node_wake_parts(node);
     for (struct member *member = node->awake; member != NULL; member = member->rest.next)
         member_checkpoint_complete(member, disk_token_value(token), status);
     PARTS_CALL(disk_complete, node, disk_token_value(token), status);

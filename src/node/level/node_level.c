@@ -92,6 +92,7 @@ struct node_levels node_levels(const struct node *node)
 
 void node_level_ask(struct node *node)
 {
+    node_wake_parts(node);
     proposal_of(node->members[0])->level_asked = true;
     proposal_of(node->members[0])->level_again_ns = node->now_ns;
 }
@@ -153,6 +154,11 @@ static int64_t member_level_next_ns(const struct member *member)
     return may_propose(member) ? proposal_of(member)->level_again_ns : INT64_MAX;
 }
 
+static int64_t member_idle_until_ns(const struct member *member)
+{
+    return member->node->identity.level < member_level(member) ? PART_BUSY : PART_IDLE;
+}
+
 /* A group may rest while the cluster's level is held, since it cannot go ahead of the first. */
 static bool is_behind_first(const struct member *member)
 {
@@ -209,6 +215,7 @@ const struct node_part level_part = {
     .member_state_size = sizeof(struct level_proposal),
     .on_member = {[MEMBER_PROPOSES] = member_level_turn},
     .member_poll_ns = member_level_next_ns,
+    .member_idle_until_ns = member_idle_until_ns,
     .busy = {[NEEDS_WAKING] = is_behind_first},
     .op_first = OP_LEVEL,
     .op_last = OP_LEVEL,

@@ -41,6 +41,7 @@ static void stop_too_small(struct node *node)
 
 void node_note_too_small(struct node *node)
 {
+    node_wake_parts(node);
     if (suspending_helps(node))
         grants_of(node)->lacks_memory = true;
     else

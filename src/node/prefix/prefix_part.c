@@ -97,6 +97,11 @@ static int64_t member_deadline_ns(const struct member *member)
     return prefixes_of(member)->next_ns > member->node->now_ns ? prefixes_of(member)->next_ns : member->node->now_ns;
 }
 
+static int64_t member_idle_until_ns(const struct member *member)
+{
+    return member->spec->is_shard && member->orderer == member->spec->self ? PART_STEADY : PART_IDLE;
+}
+
 static bool directory_has_changed(const struct node *node)
 {
     const struct prefixes *prefixes = node->parts[PART_prefix];
@@ -122,6 +127,11 @@ static int64_t next_ns(const struct node *node)
     return !node->arriving && directory_has_changed(node) ? node->now_ns : INT64_MAX;
 }
 
+static int64_t idle_until_ns(const struct node *node)
+{
+    return directory_has_changed(node) ? PART_BUSY : PART_IDLE;
+}
+
 static const char *member_check(struct member *member)
 {
     bool is_shard = member->spec->is_shard && member->role->holds_copy;
@@ -139,4 +149,6 @@ const struct node_part prefix_part = {
     .on_member = {[MEMBER_PROPOSES] = proposes},
     .next_ns = next_ns,
     .member_next_ns = member_deadline_ns,
+    .idle_until_ns = idle_until_ns,
+    .member_idle_until_ns = member_idle_until_ns,
 };

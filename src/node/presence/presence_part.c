@@ -2,11 +2,17 @@
 #include "node/node_members.h"
 #include "node/presence/presence.h"
 
+static bool links_are_outdated(const struct node *node)
+{
+    const struct presence *self = presence_of(node);
+    return self->rosters_seen != node_roster_changes(node) ||
+           (self->active && (self->groups_seen != node_group_changes(node) || self->arriving != node->arriving));
+}
+
 static void turn(struct node *node)
 {
     struct presence *self = presence_of(node);
-    if (self->rosters_seen != node_roster_changes(node) ||
-        (self->active && (self->groups_seen != node_group_changes(node) || self->arriving != node->arriving))) {
+    if (links_are_outdated(node)) {
         self->rosters_seen = node_roster_changes(node);
         self->groups_seen = node_group_changes(node);
         presence_choose_links(node);
@@ -24,6 +30,11 @@ static int64_t next_ns(const struct node *node)
         return INT64_MAX;
     int64_t due_ns = self->sweep_ns < self->gossip_ns ? self->sweep_ns : self->gossip_ns;
     return due_ns > node->now_ns ? due_ns : node->now_ns;
+}
+
+static int64_t idle_until_ns(const struct node *node)
+{
+    return links_are_outdated(node) ? PART_BUSY : PART_IDLE;
 }
 
 /* Gossip is one node's word. A cluster whose nodes may lie has no followers, so no correct node sends any there. */
@@ -53,6 +64,7 @@ const struct node_part presence_part = {
     .peer_state_size = sizeof(struct peer_presence),
     .on_node = {[TURN_ARRIVING] = turn, [TURN_ENDS] = turn},
     .next_ns = next_ns,
+    .idle_until_ns = idle_until_ns,
     .messages = MESSAGE_BIT(PRESENCE_PROFILE + 1) - MESSAGE_BIT(PRESENCE_IDLE),
     .receive = receive,
     .peer_hint = presence_hint,

@@ -23,6 +23,7 @@ static bool is_for(const struct large_reply *reply, const struct member *member,
 
 void large_reply_keep(struct member *member, const struct bundle *bundle, uint64_t number, struct span bytes)
 {
+    node_wake_parts(member->node);
     struct node *node = member->node;
     struct remotes *remotes = remotes_of(node);
     if (bytes.size > LARGE_REPLIES_BYTES_MAX || member->role->is_silent || service_left_unbuilt(bytes))

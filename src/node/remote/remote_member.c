@@ -102,6 +102,7 @@ struct remote *remote_make(struct node *node, uint32_t group)
         return NULL;
     }
     number_from(&member->lanes[0], remotes->next_number);
+    node_wake_parts(node);
     remote->used_ns = node->now_ns;
     /* Listeners that are there already must hear what a new group has done since its birth. */
     remote->resumes = remotes->wants_followed != 0 && group_is_heard_from_birth(&node->directory, listed);

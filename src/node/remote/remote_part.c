@@ -53,6 +53,13 @@ static bool wants_turn(const struct node *node)
     return node->notices_wanted != remotes->wants_followed && directory_is_sharded(&node->directory);
 }
 
+static int64_t idle_until_ns(const struct node *node)
+{
+    const struct remotes *remotes = remotes_of(node);
+    bool is_used = remotes->count > 0 || remotes->guest_count > 0 || remotes->reply_count > 0 || remotes->servers_lack_memory;
+    return is_used || directory_is_sharded(&node->directory) || remotes->wants_followed != UINT8_MAX ? PART_STEADY : PART_IDLE;
+}
+
 static void receive(struct node *node, struct peer *from, const struct header *header, struct span body)
 {
     union {
@@ -136,6 +143,11 @@ static int64_t member_deadline_ns(const struct member *member)
     return next > member->node->now_ns ? next : member->node->now_ns;
 }
 
+static int64_t member_idle_until_ns(const struct member *member)
+{
+    return member->has_guests ? PART_STEADY : PART_IDLE;
+}
+
 static const char *member_check(struct member *member)
 {
     if (member->stand_in != NULL &&
@@ -163,6 +175,8 @@ const struct node_part remote_part = {
     .next_ns = next_ns,
     .member_next_ns = member_deadline_ns,
     .wants_turn = wants_turn,
+    .idle_until_ns = idle_until_ns,
+    .member_idle_until_ns = member_idle_until_ns,
     .messages = MESSAGE_BIT(REMOTE_REFUSE + 1) - MESSAGE_BIT(REMOTE_ASK),
     .receive = receive,
     .peer_hint = peer_hint,

@@ -99,6 +99,7 @@ int64_t scrub_pause_ns(const struct node *node, uint64_t bytes, uint64_t rate_by
 
 void node_scrub_ask_files(struct node *node, uint64_t rate_bytes)
 {
+    node_wake_parts(node);
     scrub_of(node)->reading.due_ns = node->now_ns;
     scrub_of(node)->reading.rate_bytes = rate_bytes;
     scrub_of(node)->reading.is_asked = true;
@@ -154,6 +155,11 @@ static int64_t next_ns(const struct node *node)
     return earlier_ns(next, scrub->repair_count > 0 ? scrub->repair_ns : INT64_MAX);
 }
 
+static int64_t idle_until_ns(const struct node *node)
+{
+    return scrub_of(node)->drives ? PART_BUSY : PART_IDLE;
+}
+
 static void member_made(struct member *member)
 {
     member_scrub_of(member)->due_ns = first_due_ns(member->node);
@@ -200,6 +206,11 @@ static int64_t member_deadline_ns(const struct member *member)
     return earlier_ns(scrub_propose_next_ns(member), scrub_verdict_next_ns(member));
 }
 
+static int64_t member_idle_until_ns(const struct member *member)
+{
+    return member_scrub_of(member)->is_outvoted ? PART_BUSY : PART_IDLE;
+}
+
 static const char *member_check(struct member *member)
 {
     const struct member_scrub *state = member_scrub_of(member);
@@ -229,6 +240,8 @@ const struct node_part scrub_part = {
                   [MEMBER_DIVIDED] = member_replaced},
     .next_ns = next_ns,
     .member_next_ns = member_deadline_ns,
+    .idle_until_ns = idle_until_ns,
+    .member_idle_until_ns = member_idle_until_ns,
     .messages = MESSAGE_BIT(SCRUB_MESSAGES_END) - MESSAGE_BIT(SCRUB_DIGEST),
     .receive = scrub_receive,
     .op_first = OP_SCRUB,

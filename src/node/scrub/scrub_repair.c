@@ -122,6 +122,7 @@ static bool is_same(const struct scrub_file *a, const struct scrub_file *b)
 
 void scrub_repair_begin(struct node *node, const struct scrub_file *file, int error)
 {
+    node_wake_parts(node);
     struct scrub *scrub = scrub_of(node);
     char name[DISK_NAME_SIZE_MAX];
     for (uint32_t i = 0; i < scrub->repair_count; i++)

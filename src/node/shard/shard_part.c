@@ -100,6 +100,12 @@ static int64_t next_ns(const struct node *node)
     return unseen ? node->now_ns : INT64_MAX;
 }
 
+static int64_t idle_until_ns(const struct node *node)
+{
+    const struct shards *shards = node->parts[PART_shard];
+    return shards->changes_seen != node_group_changes(node) ? PART_BUSY : PART_IDLE;
+}
+
 /* ---- a member ---- */
 
 static void made(struct member *member)
@@ -178,6 +184,8 @@ static void after_bundle(struct member *member, const struct effect_deliver *del
     const struct kv_shard *shard = splitting_of(member)->shard;
     if (shard == NULL || (shard->split.heir == 0 && !shard->has_range && splitting_of(member)->heir == 0))
         return;
+    if (shard->due.count > 0 || member_splits(member))
+        node_wake_parts(member->node);
     if (shard->due.count > 0)
         member_divide(member, deliver);
     else if (shard->born != 0 && deliver->index == shard->born + 1)
@@ -194,6 +202,13 @@ static int64_t member_deadline_ns(const struct member *member)
     if (state->counts)
         next_ns = earlier_ns(next_ns, state->count_ns);
     return next_ns > member->node->now_ns ? next_ns : member->node->now_ns;
+}
+
+static int64_t member_idle_until_ns(const struct member *member)
+{
+    const struct splitting *state = splitting_of(member);
+    bool has_work = member_is_twin(member) || member_splits(member) || state->is_early || state->checkpoint_refused;
+    return has_work ? PART_BUSY : PART_IDLE;
 }
 
 static uint64_t duplicate_bytes(const struct member *member)
@@ -235,6 +250,8 @@ const struct node_part shard_part = {
                   [MEMBER_LOADED] = look_again},
     .next_ns = next_ns,
     .member_next_ns = member_deadline_ns,
+    .idle_until_ns = idle_until_ns,
+    .member_idle_until_ns = member_idle_until_ns,
     .busy = {[NEEDS_EVERY_TURN] = member_is_twin},
     .after_bundle = after_bundle,
     .restore_begin = restore_begin,

@@ -112,6 +112,7 @@ int64_t member_mirror_turn(struct member *remote)
 
 void member_ties_move(struct member *to, struct member *from)
 {
+    node_wake_parts(to->node);
     struct ledger ties = speech_of(to)->ties;
     speech_of(to)->ties = speech_of(from)->ties;
     speech_of(from)->ties = ties;

@@ -131,12 +131,19 @@ static bool ask(struct member *member, uint64_t connection, struct span command)
     return true;
 }
 
+static struct row *open_tie(struct member *member, uint64_t connection)
+{
+    if (!member_hears(member) && speech_of(member)->ties.count == 0)
+        node_wake_parts(member->node);
+    return ledger_open(&speech_of(member)->ties, 0, 0, connection);
+}
+
 bool node_request_tied(struct node *node, uint32_t group, uint64_t connection, struct span command, uint64_t cookie)
 {
     struct member *member = node_asker_of(node, group);
     if (speech_of(member)->ties.kept_bytes + command.size > SPEECH_KEPT_MAX || !ask(member, connection, command))
         return false;
-    struct row *tie = ledger_open(&speech_of(member)->ties, 0, 0, connection);
+    struct row *tie = open_tie(member, connection);
     tie->flags |= TIE_ASKED;
     tie->value = cookie;
     ledger_keep(&speech_of(member)->ties, tie, command);
@@ -149,7 +156,7 @@ bool node_request_listening(struct node *node, uint32_t group, uint64_t connecti
     struct member *member = node_asker_of(node, group);
     if (!member_say_anyway(member, &(struct word){.op = OP_FROM, .number = connection, .bytes = command}, cookie))
         return false;
-    (void)ledger_open(&speech_of(member)->ties, 0, 0, connection);
+    (void)open_tie(member, connection);
     return true;
 }
 

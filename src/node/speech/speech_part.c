@@ -25,12 +25,20 @@ static bool is_active(const struct member *member)
     return !member_speech_is_idle(member);
 }
 
+static int64_t member_idle_until_ns(const struct member *member)
+{
+    return member_hears(member) || speech_of(member)->ties.count > 0 ? PART_STEADY : PART_IDLE;
+}
+
 /* Plain commands of a service that has not asked for a voice pay only these comparisons. */
 static bool around_command(struct member *member, const struct delivery *delivery, uint64_t incarnation)
 {
-    if (!member_hears(member) && delivery->command.op >= OP_SERVICE_FIRST)
+    bool heard = member_hears(member);
+    if (!heard && delivery->command.op >= OP_SERVICE_FIRST)
         return false;
     member_speech_execute(member, delivery, incarnation);
+    if (!heard && member_hears(member))
+        node_wake_parts(member->node);
     return true;
 }
 
@@ -104,6 +112,7 @@ const struct node_part speech_part = {
                   [MEMBER_ADOPTED] = adopted,
                   [MEMBER_DIVIDED] = divided},
     .member_poll_ns = member_speech_next_ns,
+    .member_idle_until_ns = member_idle_until_ns,
     .busy = {[NEEDS_NO_REST] = is_active},
     .messages = MESSAGE_BIT(NODE_WORD),
     .receive = node_word_receive,

@@ -118,6 +118,7 @@ static void know(struct node *node, uint32_t group, const struct roster *roster,
     bool to_be_noted = node_can(node)->keep_data && must_be_noted(node, group, roster);
     if (may_have_followers(node, group))
         know_followers(node, known, followers);
+    node_wake_parts(node);
     known->roster = *roster;
     known->claim_count = 0;
     rosters_of(node)->known_changes++;
@@ -345,6 +346,7 @@ void node_known_note_later(struct node *node, int64_t at_ns)
 
 void node_known_noted(struct node *node)
 {
+    node_wake_parts(node);
     rosters_of(node)->known_note_ns = INT64_MAX;
     for (uint32_t i = 0; rosters_of(node)->known_count > 0 && i < node->member_count; i++) {
         if (node->members[i]->rest.state != REST_RESTS) { /* it may have waited for it */

@@ -195,6 +195,7 @@ static void tell_by(struct node *node, struct known_entry *entry, int64_t due_ns
     if (!entry->untold || due_ns < entry->due_ns)
         entry->due_ns = due_ns;
     entry->untold = true;
+    node_wake_parts(node);
     if (due_ns < rosters->known_next_ns)
         rosters->known_next_ns = due_ns;
 }

@@ -33,6 +33,11 @@ static bool wants_turn(const struct node *node)
     return rosters_of(node)->known_next_ns == 0;
 }
 
+static int64_t idle_until_ns(const struct node *node)
+{
+    return rosters_of(node)->known_next_ns;
+}
+
 /* ---- a member ---- */
 
 static void starts(struct member *member)
@@ -74,6 +79,13 @@ static int64_t member_deadline_ns(const struct member *member)
     if (cold_ns != 0 && cold_ns < turn_ns)
         turn_ns = not_past(member->node, cold_ns);
     return release_ns != 0 && release_ns < turn_ns ? release_ns : turn_ns;
+}
+
+static int64_t member_idle_until_ns(const struct member *member)
+{
+    const struct succession *state = succession_of(member);
+    bool has_work = state->awaited || state->trail.release_ns != 0 || member->instance.stopped || member_learns(member);
+    return has_work ? PART_BUSY : PART_IDLE;
 }
 
 static bool is_due_now(const struct member *member)
@@ -194,6 +206,8 @@ const struct node_part succession_part = {
     .next_ns = next_ns,
     .member_next_ns = member_deadline_ns,
     .wants_turn = wants_turn,
+    .idle_until_ns = idle_until_ns,
+    .member_idle_until_ns = member_idle_until_ns,
     .busy = {[NEEDS_TURN_NOW] = is_due_now, [NEEDS_EVERY_TURN] = is_awaited},
     .messages = MESSAGES | MESSAGES_OF_FOLLOWERS,
     .messages_of_gateways = MESSAGES,

@@ -161,6 +161,7 @@ void member_trail_release(struct member *member)
     member->log_is_held = held > 0;
     member->log_awaits_split = held > 0 && oldest != NULL && split_advances(member, oldest);
     int64_t review_ns = member->log_awaits_split ? SPLIT_REVIEW_MS * NS_PER_MS : NS_PER_S;
+    node_wake_parts(member->node);
     trail->release_ns = held > 0 ? member->node->now_ns + review_ns : 0;
     wal_release(member->node->wal, member->spec->group, keep_from);
     trail->log_bytes = wal_counters(member->node->wal)->segment_bytes;
