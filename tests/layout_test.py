@@ -7,11 +7,12 @@ usage: layout_test.py [--self-test]
 """
 
 import functools
-import graphlib
 import os
 import re
 import sys
 import tempfile
+
+from support.node_parts import part_uses
 
 SOURCE = os.environ.get("LOCKSTEP_SOURCE") or os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 
@@ -65,19 +66,7 @@ ALONE = {"lib/check": ["lib/check", "base"], "proto": ["proto", "base"], "placem
          "trace": ["trace", "service", *CORE],
          "lessons": ["lessons", "lib/protocol", "service", "trace/picture.h", "tools/lessons.h", *CORE]}
 
-# The parts of a node that use other parts, and which. The kernel uses none, and no part uses one that uses it.
-PART_USES = {
-    "succession": ["speech"],
-    "directory": ["succession", "gateway", "memory"],
-    "backup": ["directory", "succession", "speech"],
-    "identity": ["directory", "succession", "gateway"],
-    "level": ["identity"],
-    "gateway": ["memory"],
-    "remote": ["succession", "speech", "memory"],
-    "shard": ["succession"],
-    "presence": ["succession"],
-    "scrub": ["directory", "identity", "backup"],
-}
+PART_USES = part_uses(SOURCE)
 PART_STATE = re.compile(r"\bPART_([a-z]\w*)\b|&([a-z]\w*)_part\b")
 
 TEST_NAME = re.compile(r"^testing/|[/_]test(ing)?[._][^/]*$")
@@ -151,7 +140,7 @@ def node_complaint(root: str, path: str, target: str) -> str | None:
     if is_private(root, target):
         return f"{target} is private to the part {its}"
     if mine is not None and its not in PART_USES.get(mine, []):
-        return f"the part {mine} must not use {its}; see PART_USES"
+        return f"the part {mine} must not use {its}; see the table of parts in ARCHITECTURE.md"
     return None
 
 def names_a_service(path: str, target: str) -> bool:
@@ -270,7 +259,6 @@ def self_test():
         {"misc/m.c": ""},
         {"main.c": ""},
     ]
-    graphlib.TopologicalSorter(PART_USES).prepare()  # raises an error if parts use each other in a circle
     for index, tree in enumerate([good] + bad):
         with tempfile.TemporaryDirectory() as root:
             for path, text in {**header, **tree}.items():

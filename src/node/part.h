@@ -3,7 +3,7 @@
  * The kernel (kernel/) hosts the members of groups: it steps them, interprets their effects, executes their commands
  * and writes their checkpoints. Every other feature of a node is a *part*: a folder with private state, one struct
  * node_part, and one line in part_list.h. The kernel calls a part only through that struct (kernel/node_parts.h). A
- * part may call the kernel, and the public header of a part that tests/layout_test.py places below it.
+ * part may call the kernel, and the parts that the table in ARCHITECTURE.md lists for it.
  *
  * Parts are called in the order of the list. Any function may be NULL. Like the kernel, a part does no I/O of its own
  * and reads no clock, so the simulator runs it unchanged. */
@@ -200,6 +200,8 @@ struct node_part {
     /* The answer to a request that is tied to a connection; and the cookie under which its front waits for that. */
     void (*tie_answered)(struct member *member, uint64_t connection, const struct answer *answer);
     uint64_t (*tie_cookie)(const struct member *member, uint64_t connection);
+    /* Makes the remote member that requests for that group need. False: this node cannot send any to the group. */
+    bool (*reach)(struct node *node, uint32_t group);
 };
 
 #define PART_DECLARE(name) extern const struct node_part name##_part;

@@ -207,3 +207,24 @@ bool roster_decode(struct span *rest, struct roster *out)
     uint32_t members = roster_list(out, SEAT_MEMBER, NULL);
     return members > 0 && members <= ROSTER_MEMBERS_MAX && roster_list(out, SEAT_PLANNED, NULL) <= ROSTER_MEMBERS_MAX;
 }
+
+uint32_t followers_replica_place(const struct followers *followers, uint32_t node)
+{
+    uint32_t low = 0, high = followers->replica_count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (followers->replicas[middle].node < node)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+int roster_planned_place(const struct roster *roster, uint32_t node)
+{
+    uint32_t planned[ROSTER_MEMBERS_MAX], count = roster_list(roster, SEAT_PLANNED, planned);
+    while (count > 0 && planned[count - 1] != node)
+        count--;
+    return (int)count - 1;
+}

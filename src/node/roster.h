@@ -82,6 +82,10 @@ enum { FOLLOWERS_BYTES_MAX = 16 + ROSTER_NODES_MAX * (4 + ROSTER_ADDRESS_SIZE + 
 
 /* The place of a node in the list, or -1. A list that is NULL is empty. */
 int followers_place(const struct followers *followers, uint32_t node);
+/* Its place among the replicas, or where it would stand. */
+uint32_t followers_replica_place(const struct followers *followers, uint32_t node);
+/* Its place among the planned members; -1: it is not planned. */
+int roster_planned_place(const struct roster *roster, uint32_t node);
 
 /* Version 0. False: they are too many. */
 bool roster_found(struct roster *out, const uint32_t *members, uint32_t count, uint32_t k);

@@ -205,7 +205,8 @@ bool node_detector_is_outdated(const struct node *node)
 {
     const struct detector *detector = node->options->detector;
     const struct detecting *self = companions_of(node)->detecting;
-    return detector != NULL && detector->step != NULL && (self == NULL || self->changes_seen != node_roster_changes(node));
+    return detector != NULL && detector->step != NULL &&
+           (self == NULL || self->changes_seen != node_roster_changes(node));
 }
 
 int64_t node_detector_next_ns(const struct node *node)

@@ -58,7 +58,6 @@ _Static_assert(NOTE_HEAD_SIZE + DIRECTORY_BYTES_MAX + ROSTER_BYTES_MAX + FOLLOWE
                "all but the chains of rosters fits");
 
 struct hosting {
-    uint64_t hosting_changes; /* members that were made or dropped */
     bool groups_undone;       /* the note could not be written, or not all of it be done */
     int64_t groups_again_ns;
     int64_t lazy_ns;         /* when changes are noted that concern other nodes alone; 0: there are none */
@@ -203,7 +202,7 @@ static void insert(struct node *node, struct member *member)
     for (; place > 1 && node->members[place - 1]->spec->group > member->spec->group; place--)
         node->members[place] = node->members[place - 1];
     node->members[place] = member;
-    hosting_of(node)->hosting_changes++;
+    node->hosting_changes++;
     node_awake_add(member);
 }
 
@@ -378,7 +377,7 @@ static void drop_member(struct node *node, uint32_t place)
     for (uint32_t i = place; i + 1 < node->member_count; i++) node->members[i] = node->members[i + 1];
     node->member_count--;
     node_keep_hosted(node); /* so that the inventory tells what remains of it in the log from a current copy */
-    hosting_of(node)->hosting_changes++;
+    node->hosting_changes++;
     node_awake_remove(member);
     member_requests_drop(member);
     member_tell_dropped(member);
@@ -429,7 +428,7 @@ static void drop_suspended(struct node *node, uint32_t place)
 {
     uint32_t group = node->suspended[place].group;
     node->suspended[place] = node->suspended[--node->suspended_count];
-    hosting_of(node)->hosting_changes++;
+    node->hosting_changes++;
     node_has_left_group(node, group);
     node_keep_hosted(node);
     if (!is_leaving(node, group))
@@ -684,8 +683,8 @@ static bool differs_from_note(const struct node *node)
 static int64_t idle_until_ns(const struct node *node)
 {
     const struct hosting *hosting = hosting_of(node);
-    if (node->suspended_count > 0 || node->undecided_count > 0 || hosting->leaving_count > 0 || hosting->groups_undone ||
-        (node_has_directory(node) && differs_from_note(node)))
+    if (node->suspended_count > 0 || node->undecided_count > 0 || hosting->leaving_count > 0 ||
+        hosting->groups_undone || (node_has_directory(node) && differs_from_note(node)))
         return PART_BUSY;
     bool awaits_bound = node_has_directory(node) && node->first_from == FIRST_FROM_UNKNOWN;
     return awaits_bound || node_learns_directory(node) ? PART_STEADY : PART_IDLE;
@@ -715,11 +714,6 @@ static int64_t node_groups_next_ns(const struct node *node)
 }
 
 /* ---- looking in ---- */
-
-uint64_t node_group_changes(const struct node *node)
-{
-    return node->directory.version + hosting_of(node)->hosting_changes;
-}
 
 /* ---- the part ---- */
 

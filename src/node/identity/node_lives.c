@@ -540,9 +540,8 @@ static bool all_noted_loss(const struct node *node)
 bool node_lives_are_recorded(const struct node *node)
 {
     const struct identity *identity = &node->identity;
-    return !node_can(node)->join_cluster ||
-           (!node->lives_due && !identity->forgot && identity->initialised && identity->boot == node->options->boot &&
-            !wal_is_torn(node->wal));
+    return !node_can(node)->join_cluster || (!node->lives_due && !identity->forgot && identity->initialised &&
+                                             identity->boot == node->options->boot && !wal_is_torn(node->wal));
 }
 
 void node_lives_turn(struct node *node)

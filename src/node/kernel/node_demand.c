@@ -73,3 +73,11 @@ void node_send_waiting(struct node *node, struct peer *peer)
     }
     peer_drop_waiting(peer);
 }
+
+uint64_t node_peer_latest_start(const struct node *node, uint32_t id)
+{
+    const struct peer *peer = node_peer_of(node, id);
+    if (peer == NULL)
+        return 0;
+    return !peer->connected && peer->told_start > peer->incarnation ? peer->told_start : peer->incarnation;
+}

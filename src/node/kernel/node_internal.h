@@ -7,6 +7,7 @@
  *     node_effects.c     interpreting effects
  *     node_member.c      making a member, and ending one
  *     node_role.h        the roles that it can have
+ *     node_seats.c       which nodes follow, copy or have been filled
  *     node_lane.h        this node's own requests: bundles, handing them in, answers
  *     node_defer.c       their order, when the service has deferred one
  *     node_deliver.c     commands to services, answers from them
@@ -50,6 +51,8 @@ void member_queue_state(struct member *member, const struct event_state *event, 
 struct member *node_member_of(const struct node *node, uint32_t group);
 /* The member that takes this node's requests for a group: the replica here, or a remote member. May be NULL. */
 struct member *node_asker_of(const struct node *node, uint32_t group);
+/* The same, but a remote member is made if it takes one. */
+struct member *node_reach_asker(struct node *node, uint32_t group);
 /* The place that a remote member of that group has in node.remotes, or would have. */
 uint32_t node_remote_place(const struct node *node, uint32_t group);
 struct member *node_remote_of(const struct node *node, uint32_t group);

@@ -7,6 +7,7 @@
 #include "node/kernel/node_internal.h"
 #include "node/kernel/node_loan.h"
 #include "node/kernel/node_parts.h"
+#include "node/node_shards.h"
 
 enum { CORE_SPARE_BYTES = 64 << 10, SMALL_REGION_BYTES = 2 << 20, DATA_BYTES_MIN = 256 << 10 };
 
@@ -285,4 +286,26 @@ void member_tell_dropped(struct member *member)
     member_withdraw_suspicions(member);
     parts_on_member(member, MEMBER_DROPPED);
     member_notices_dropped(member);
+}
+
+uint64_t node_data_bytes(const struct node *node)
+{
+    uint64_t bytes = node->resting_bytes;
+    for (const struct member *member = node->awake; member != NULL; member = member->rest.next)
+        bytes += member->rest.state == REST_RESTS ? 0 : member->service->bytes_used(member->service_self);
+    return bytes;
+}
+
+uint64_t node_group_changes(const struct node *node)
+{
+    return node->directory.version + node->hosting_changes;
+}
+
+const struct kv_shard *node_shard(const struct node *node, uint32_t group)
+{
+    const struct member *member = node_member_of(node, group);
+    if (member == NULL || !member->has_stream || member->adopting.phase == ADOPT_LOAD)
+        return NULL;
+    const struct kv *kv = kv_groups_keyspace(member->service, member->service_self);
+    return kv != NULL ? kv_shard_of(kv) : NULL;
 }

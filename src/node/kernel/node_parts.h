@@ -27,20 +27,20 @@ static const struct node_part *const node_parts[PART_COUNT] = {NODE_PARTS(PART_A
 _Static_assert(PART_COUNT < 32, "a set of parts is one word");
 
 /* The same without the idle parts (node_idle.c). The statement may wake them, and those behind it then take part. */
-#define FOR_WORKING_PARTS_WITH(idle, function, statement) \
-    do { \
-        if ((idle).set == 0) { \
-            FOR_PARTS_WITH(function, statement); \
-            break; \
-        } \
-        for (uint32_t parts_left = ALL_PARTS; (parts_left & ~(idle).set) != 0;) { \
-            int part_place = __builtin_ctz(parts_left & ~(idle).set); \
-            const struct node_part *part = node_parts[part_place]; \
-            parts_left &= ~UINT32_C(1) << part_place; \
-            if (part->function != NULL) { \
-                statement; \
-            } \
-        } \
+#define FOR_WORKING_PARTS_WITH(idle, function, statement)                                                              \
+    do {                                                                                                               \
+        if ((idle).set == 0) {                                                                                         \
+            FOR_PARTS_WITH(function, statement);                                                                       \
+            break;                                                                                                     \
+        }                                                                                                              \
+        for (uint32_t parts_left = ALL_PARTS; (parts_left & ~(idle).set) != 0;) {                                      \
+            int part_place = __builtin_ctz(parts_left & ~(idle).set);                                                  \
+            const struct node_part *part = node_parts[part_place];                                                     \
+            parts_left &= ~UINT32_C(1) << part_place;                                                                  \
+            if (part->function != NULL) {                                                                              \
+                statement;                                                                                             \
+            }                                                                                                          \
+        }                                                                                                              \
     } while (0)
 
 /* Calls that function of each part. */

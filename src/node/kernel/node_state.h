@@ -237,6 +237,7 @@ struct instance {
     struct group_spec spec; /* the member's, from the first roster on; the service's always */
     uint32_t members[ROSTER_MEMBERS_MAX];
     const struct roster *roster; /* as the replicated state has it; version 0: the members have never changed */
+    const uint64_t *filled;      /* the same: for each planned member, the start in which it was filled, or 0 */
     struct followers *followers; /* the same; NULL if the group has never had any */
     bool stopped;                /* the state is at the end of the instance, */
     bool closed;                 /* and what the core still delivers is dropped */
@@ -422,6 +423,7 @@ struct peer {
     int64_t stranger_ns;   /* since when it is one */
     bool on_demand;        /* it is connected only while it is needed (node_demand.c) */
     bool up;               /* by what other nodes tell, if it is connected on demand */
+    uint64_t told_start;   /* its incarnation, as others have told it since the last connection */
     int64_t needed_ns;     /* when it was needed last; 0: never */
     int64_t feeds_ns;      /* when one of the two last asked the other for the first group's commands; 0: never */
     struct buffer waiting; /* messages that wait for its connection */
@@ -521,6 +523,8 @@ struct node {
     uint64_t idle_from_turn;    /* they are not asked before this one */
     struct member *given;       /* the block of the options' members */
     struct directory directory; /* as noted */
+    uint64_t hosting_changes;   /* how often members of it were made or dropped */
+    const struct followers *followers; /* of the first group, the newest that this node knows */
     uint64_t first_from;        /* members of groups created later start as first ones (node_groups.c) */
     uint32_t *undecided;        /* groups that have something on the disk, the note that listed them being lost */
     uint32_t undecided_count, undecided_capacity;

@@ -62,6 +62,12 @@ struct member *node_asker_of(const struct node *node, uint32_t group)
     return node_remote_of(node, group);
 }
 
+struct member *node_reach_asker(struct node *node, uint32_t group)
+{
+    FOR_PARTS_WITH(reach, if (!part->reach(node, group)) return NULL);
+    return node_asker_of(node, group);
+}
+
 static void step_peers(struct member *member);
 
 static inline void step_begin(struct member *member, struct event *event)

@@ -284,10 +284,9 @@ static bool has_precedence(const struct member *member, const struct member *riv
 static bool is_joining(const struct member *member)
 {
     const struct group_spec *spec = member->spec;
-    struct roster roster;
-    return spec->group != 0 && member->role->is_fed && spec_member_place(spec, spec->self) < 0 &&
-           node_roster(member->node, spec->group, &roster) &&
-           (roster_has(&roster, spec->self, SEAT_PLANNED) || roster_has(&roster, spec->self, SEAT_MEMBER));
+    const struct roster *roster = node_known_roster(member->node, spec->group);
+    return spec->group != 0 && member->role->is_fed && spec_member_place(spec, spec->self) < 0 && roster != NULL &&
+           (roster_has(roster, spec->self, SEAT_PLANNED) || roster_has(roster, spec->self, SEAT_MEMBER));
 }
 
 /* Is it a member that only has to catch up before it votes, like a twin that is behind a finished split? A twin without

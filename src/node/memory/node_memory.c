@@ -106,14 +106,6 @@ void member_upkeep_turn(struct member *member)
     upkeep->evicting = member->has_reports = false;
 }
 
-uint64_t node_data_bytes(const struct node *node)
-{
-    uint64_t bytes = node->resting_bytes;
-    for (const struct member *member = node->awake; member != NULL; member = member->rest.next)
-        bytes += member->rest.state == REST_RESTS ? 0 : data_of(member);
-    return bytes;
-}
-
 struct node_load node_load(const struct node *node)
 {
     struct node_load load = {0};

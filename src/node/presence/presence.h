@@ -21,7 +21,6 @@ struct presence {
 
 struct peer_presence {
     int64_t as_of_ns;  /* the time of the latest evidence; 0: there is none */
-    uint64_t start;    /* its incarnation, as others have told it since the last connection */
     bool running;      /* what that evidence says */
     bool shares_group; /* with this node */
 };

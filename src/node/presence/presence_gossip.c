@@ -43,18 +43,6 @@ static const struct message_type profile_type = MESSAGE_TYPE("PROFILE", presence
 
 /* ---- profiles ---- */
 
-static uint64_t latest_start(const struct node *node, const struct peer *peer)
-{
-    uint64_t told = peer->connected ? 0 : peer_presence_of(node, peer)->start;
-    return told > peer->incarnation ? told : peer->incarnation;
-}
-
-uint64_t node_peer_latest_start(const struct node *node, uint32_t id)
-{
-    const struct peer *peer = node_peer_of(node, id);
-    return peer != NULL ? latest_start(node, peer) : 0;
-}
-
 /* `addresses` gets the plain address, a zero, and the address for TLS. */
 static struct presence_profile profile_of(const struct node *node, const struct peer *peer,
                                           uint8_t addresses[ADDRESSES_SIZE])
@@ -63,7 +51,7 @@ static struct presence_profile profile_of(const struct node *node, const struct 
     memcpy(addresses, peer->client_address, plain);
     memcpy(addresses + plain, peer->tls_address, tls);
     return (struct presence_profile){.node = peer->id,
-                                     .start = latest_start(node, peer),
+                                     .start = node_peer_latest_start(node, peer->id),
                                      .level = (uint8_t)peer->card.level,
                                      .holds_level = peer->card.holds_level,
                                      .command_mib = peer->card.command_mib,
@@ -98,7 +86,7 @@ static void take_profile(struct node *node, const struct presence_profile *profi
     if (peer == NULL || !peer_is_node(peer) || peer->connected)
         return;
     struct span addresses = profile->addresses;
-    peer_presence_of(node, peer)->start = profile->start;
+    peer->told_start = profile->start;
     peer->card.level = profile->level;
     peer->card.holds_level = profile->holds_level != 0;
     peer->card.command_mib = profile->command_mib;
@@ -147,7 +135,7 @@ void presence_hint(struct node *node, uint32_t id, enum peer_state state)
 {
     struct peer *peer = node_peer_of(node, id);
     if (peer != NULL && state == PEER_CONNECTED)
-        peer_presence_of(node, peer)->start = 0;
+        peer->told_start = 0;
     if (peer != NULL && (state == PEER_CONNECTED || (state == PEER_LOST && peer_is_wanted(node, peer))))
         (void)note(node, peer, state == PEER_CONNECTED, node->now_ns);
 }

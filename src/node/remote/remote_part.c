@@ -56,8 +56,10 @@ static bool wants_turn(const struct node *node)
 static int64_t idle_until_ns(const struct node *node)
 {
     const struct remotes *remotes = remotes_of(node);
-    bool is_used = remotes->count > 0 || remotes->guest_count > 0 || remotes->reply_count > 0 || remotes->servers_lack_memory;
-    return is_used || directory_is_sharded(&node->directory) || remotes->wants_followed != UINT8_MAX ? PART_STEADY : PART_IDLE;
+    bool is_used = node->remote_count > 0 || remotes->guest_count > 0 || remotes->reply_count > 0 ||
+                   remotes->servers_lack_memory;
+    return is_used || directory_is_sharded(&node->directory) || remotes->wants_followed != UINT8_MAX ? PART_STEADY
+                                                                                                     : PART_IDLE;
 }
 
 static void receive(struct node *node, struct peer *from, const struct header *header, struct span body)
@@ -182,4 +184,5 @@ const struct node_part remote_part = {
     .peer_hint = peer_hint,
     .after_bundle = after_bundle,
     .blocks_ahead = blocks_ahead,
+    .reach = node_reach_group,
 };

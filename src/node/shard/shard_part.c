@@ -38,12 +38,6 @@ bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, u
     return false;
 }
 
-const struct kv_shard *node_shard(const struct node *node, uint32_t group)
-{
-    const struct member *member = node_member_of(node, group);
-    return member != NULL && member->adopting.phase != ADOPT_LOAD ? splitting_of(member)->shard : NULL;
-}
-
 void node_follow_heir(struct node *node, uint32_t heir)
 {
     struct shards *shards = node->parts[PART_shard];

@@ -8,7 +8,6 @@
  * word to one that is, or in a sharded cluster says it through a remote member.
  * Where either masks lies nothing is passed on: each node that belongs to both says in one what
  * its own copy of the other holds, so there must be 2k+1 such nodes. */
-#include "node/node_shards.h"
 #include "node/speech/speech_internal.h"
 #include "node/speech/speech_rules.h"
 #include "protocol/registry.h"
@@ -57,7 +56,7 @@ static bool doubts(const struct member *member, const struct group_spec *other)
 static void carry(struct member *member, const struct group_spec *to, const struct word *word)
 {
     struct node *node = member->node;
-    struct member *here = node_reach_group(node, to->group) ? node_asker_of(node, to->group) : NULL;
+    struct member *here = node_reach_asker(node, to->group);
     if (here != NULL && !member_has_said(here, word))
         (void)member_say(here, word, NODE_COOKIE_OWN);
     if (here != NULL || doubts(member, to))

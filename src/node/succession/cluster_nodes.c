@@ -45,13 +45,6 @@ bool node_cluster_node(const struct node *node, uint32_t id, struct cluster_node
     return true;
 }
 
-bool node_follows(const struct node *node, uint32_t id)
-{
-    const struct roster *cluster = node_known_roster(node, node->options->groups[0].group);
-    return followers_place(&rosters_of(node)->followers, id) >= 0 ||
-           (cluster != NULL && roster_has(cluster, id, SEAT_FOLLOWS) && !roster_has(cluster, id, SEAT_MEMBER));
-}
-
 /* Only the balancer lowers k without being asked, and it keeps no more than PLACEMENT_VOTERS_MAX voters. */
 uint32_t node_asked_k(const struct node *node)
 {

@@ -21,12 +21,6 @@ static bool is_ready(const struct member *member, uint32_t id)
     return plan_ready(&succession_of(member)->plan, id) == start;
 }
 
-bool node_is_filled(const struct node *node, uint32_t group, uint32_t id)
-{
-    const struct member *member = node_member_of(node, group);
-    return member != NULL && plan_ready(&succession_of(member)->plan, id) != 0;
-}
-
 /* Who is to order first, once all new members are ready, and a quorum; else 0. Old ones that are up get a moment. */
 static uint32_t first_of_successor(const struct member *member)
 {

@@ -19,17 +19,9 @@ static const char outdated[] = "-TRYAGAIN the members of the group, or its plan,
 static const char malformed[] = "-ERR a malformed plan\r\n";
 static const char enrolled[] = "-ERR a gateway has been enrolled under that number meanwhile; take another\r\n";
 
-static int planned_place(const struct plan *plan, uint32_t node)
-{
-    uint32_t planned[ROSTER_MEMBERS_MAX], count = roster_list(&plan->roster, SEAT_PLANNED, planned);
-    while (count > 0 && planned[count - 1] != node)
-        count--;
-    return (int)count - 1;
-}
-
 uint64_t plan_ready(const struct plan *plan, uint32_t node)
 {
-    int place = planned_place(plan, node);
+    int place = roster_planned_place(&plan->roster, node);
     return place < 0 ? 0 : plan->ready[place];
 }
 
@@ -165,7 +157,7 @@ static void execute_ready(struct member *member, const struct word *word, uint64
 {
     struct plan *plan = &succession_of(member)->plan;
     uint32_t origin = member_word_delivery(member)->origin;
-    int place = planned_place(plan, origin);
+    int place = roster_planned_place(&plan->roster, origin);
     if (place < 0 || word->number != plan->index)
         return;
     plan->ready[place] = incarnation;
@@ -230,7 +222,7 @@ static void execute_stop(struct member *member, const struct word *word)
     uint32_t count = roster_list(&plan->roster, SEAT_PLANNED, NULL), ready = 0;
     for (uint32_t i = 0; i < count; i++)
         ready += plan->ready[i] != 0 || node_lacks(member->node, SUCCESSION_NOT_FILLED);
-    if (word->number != plan->index || planned_place(plan, word->who) < 0 ||
+    if (word->number != plan->index || roster_planned_place(&plan->roster, word->who) < 0 ||
         ready < quorum_among(member->protocol, count) || parts_forbid_stop(member) || !member_believes(member, word))
         return;
     succession_of(member)->stopping = word->who;

@@ -12,49 +12,9 @@ enum { LIST_HEAD_SIZE = 8, REPLICA_HEAD_SIZE = 7 };
 
 /* ---- the list ---- */
 
-/* Or where it would stand. */
-static uint32_t place_of(const struct followers *followers, uint32_t node)
-{
-    uint32_t low = 0, high = followers->replica_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (followers->replicas[middle].node < node)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
-}
-
-const struct replica *node_replica(const struct node *node, uint32_t id)
-{
-    const struct followers *followers = &rosters_of(node)->followers;
-    uint32_t place = place_of(followers, id);
-    return place < followers->replica_count && followers->replicas[place].node == id ? &followers->replicas[place]
-                                                                                     : NULL;
-}
-
-bool node_is_replica(const struct node *node, uint32_t id)
-{
-    const struct replica *replica = node_replica(node, id);
-    return replica != NULL && !replica->promoted &&
-           !roster_has(node_known_roster(node, node->options->groups[0].group), id, SEAT_MEMBER);
-}
-
-bool node_only_copies(const struct node *node)
-{
-    uint32_t self = node->options->id;
-    if (followers_place(&rosters_of(node)->followers, self) >= 0)
-        return node_is_replica(node, self);
-    for (uint32_t i = 0; i < node->member_count; i++)
-        if (!member_learns(node->members[i]))
-            return false;
-    return true;
-}
-
 bool replicas_put(struct followers *followers, const struct replica *replica)
 {
-    uint32_t place = place_of(followers, replica->node);
+    uint32_t place = followers_replica_place(followers, replica->node);
     struct replica *at = followers->replicas + place;
     if (place == followers->replica_count || at->node != replica->node) {
         if (followers->replica_count == ROSTER_NODES_MAX)

@@ -35,6 +35,7 @@ void member_succession_init(struct member *member)
     struct heap *heap = member->node->heap;
     member_vote_or_learn(member);
     member->instance.roster = &state->plan.roster;
+    member->instance.filled = state->plan.ready;
     kv_groups_set_seats(member->service, member->service_self, (struct kv_groups_seats){&state->plan.roster, has_seat});
     state->early.heap = state->replay.heap = heap;
 }

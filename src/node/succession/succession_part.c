@@ -9,6 +9,7 @@
 
 static void node_made(struct node *node)
 {
+    node->followers = &rosters_of(node)->followers;
     rosters_of(node)->known_note_ns = INT64_MAX;
 }
 

@@ -1,0 +1,154 @@
+#!/usr/bin/python3
+# test: quick computes
+# test: quick computes --self-test
+"""Checks by the objects' symbols who calls whom in the node.
+
+layout_test.py reads includes, so it cannot see a call through one of the public headers in src/node/. Here the kernel
+and the files beside it may use no part, a part may use exactly the parts that ARCHITECTURE.md lists for it, and that
+list may have no circle. With --circle, this prints the largest circle among the objects of the RESP front instead.
+
+usage: symbols_layout_test.py [--self-test | --circle]
+"""
+
+import collections
+import graphlib
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import typing
+
+from support.node_parts import part_uses
+
+SOURCE = os.environ.get("LOCKSTEP_SOURCE") or os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+BUILD = os.environ.get("LOCKSTEP_BUILD", "build")
+KERNEL = "kernel"
+
+# The struct by which the kernel calls a part. layout_test.py sees to it that no part names that of another.
+PART_TABLE = re.compile(r"[a-z]+_part")
+
+
+class Use(typing.NamedTuple):
+    """One file uses a symbol that another defines. The paths are relative to their module's folder."""
+
+    user: str
+    symbol: str
+    owner: str
+
+
+def objects_of(module: str, folder: str) -> dict[str, str]:
+    """The object of each source of a module. It goes by the sources, since a build keeps objects of deleted ones."""
+    root = pathlib.Path(SOURCE, folder)
+    sources = [str(path.relative_to(root)) for path in root.rglob("*.c") if not path.stem.endswith(("_test", "_fuzz"))]
+    return {path: os.path.join(BUILD, f"CMakeFiles/lockstep_{module}.dir", folder, path + ".o") for path in sources}
+
+
+def uses_among(objects: dict[str, str]) -> list[Use]:
+    source_of = {name: path for path, name in objects.items()}
+    if missing := [name for name in source_of if not os.path.exists(name)]:
+        sys.exit(f"symbols_layout_test: {missing[0]} has not been built")
+    listing = subprocess.run(["nm", "-APg", *source_of], stdout=subprocess.PIPE, text=True, check=True).stdout
+    owners, wanted = {}, []
+    for name, symbol, kind in re.findall(r"^(.+): (\S+) (\w)", listing, re.MULTILINE):
+        if kind in "Uvw":
+            wanted.append((source_of[name], symbol))
+        else:
+            owners[symbol] = source_of[name]
+    return sorted(Use(user, symbol, owners[symbol]) for user, symbol in wanted if symbol in owners)
+
+
+def folder_of(path: str) -> str:
+    """A file that lies in no part's folder counts as the kernel's, or else parts could call each other through it."""
+    return path.split("/")[0] if "/" in path else KERNEL
+
+
+def node_complaints(objects: dict[str, str], allowed: dict[str, set[str]]) -> typing.Iterator[str]:
+    for part in sorted(({folder_of(path) for path in objects} - {KERNEL}) ^ set(allowed)):
+        yield f"{part} must be both a folder of src/node/ and a row of the table of parts"
+    try:
+        graphlib.TopologicalSorter(allowed).prepare()
+    except graphlib.CycleError as error:
+        yield f"the table of parts has a circle: {', '.join(error.args[1])}"
+    unused = {(part, other) for part, others in allowed.items() for other in others}
+    for use in uses_among(objects):
+        mine, its = folder_of(use.user), folder_of(use.owner)
+        if its in (mine, KERNEL) or PART_TABLE.fullmatch(use.symbol):
+            continue
+        unused.discard((mine, its))
+        if mine == KERNEL:
+            yield f"src/node/{use.user}: the kernel must not use {use.symbol}, which belongs to the part {its}"
+        elif its not in allowed.get(mine, ()):
+            yield f"src/node/{use.user}: uses {use.symbol}, but the table of parts does not let {mine} call {its}"
+    for part, other in sorted(unused):
+        yield f"the table of parts lets {part} call {other}, which it does not"
+
+
+def largest_circle(uses: list[Use]) -> list[str]:
+    """The largest set of files each of which uses all the others, directly or not."""
+    owners = collections.defaultdict(set)
+    for use in uses:
+        owners[use.user].add(use.owner)
+    reached = {}
+    for start in list(owners):
+        seen, left = {start}, [start]
+        while left:
+            found = owners[left.pop()] - seen
+            seen |= found
+            left += found
+        reached[start] = seen
+    circles = (sorted(other for other in seen if start in reached.get(other, ())) for start, seen in reached.items())
+    return max(circles, key=len, default=[])
+
+
+def print_front_circle() -> None:
+    objects = objects_of("front", "src/front/resp")
+    circle = largest_circle([use for use in uses_among(objects) if not use.symbol.endswith("_front_part")])
+    print(*circle, sep="\n")
+    print(f"{len(circle)} of the RESP front's {len(objects)} objects, leaving out the calls through its list of parts")
+
+
+def compiled(folder: str, sources: dict[str, str]) -> dict[str, str]:
+    objects = {path: os.path.join(folder, f"{number}.o") for number, path in enumerate(sources)}
+    for path, text in sources.items():
+        command = [os.environ.get("CC", "gcc"), "-c", "-x", "c", "-o", objects[path], "-"]
+        subprocess.run(command, input="void k(void), a(void), b(void);\n" + text, text=True, check=True)
+    return objects
+
+
+def self_test() -> None:
+    """Every rule must be broken by some tree, and a good tree must pass."""
+    good = {"kernel/k.c": "extern int a_part; void k(void) { a_part++; }",
+            "a/a.c": "int a_part; void a(void) { k(); b(); }",
+            "b/b.c": "void b(void) { k(); }"}
+    table = {"a": {"b"}, "b": set()}
+    back = "void c(void) { a(); }"
+    cases = [({}, table, None),
+             ({"kernel/c.c": back}, table, "the kernel must not use a"),
+             ({"c.c": back}, table, "the kernel must not use a"),
+             ({"b/c.c": back}, table, "does not let b call a"),
+             ({"b/c.c": back}, {"a": {"b"}, "b": {"a"}}, "has a circle"),
+             ({"c/c.c": ""}, table, "c must be both"),
+             ({"c/c.c": ""}, {**table, "c": {"a"}}, "which it does not")]
+    with tempfile.TemporaryDirectory() as first, tempfile.TemporaryDirectory() as second:
+        objects = compiled(first, good)
+        for more, allowed, words in cases:
+            found = list(node_complaints({**objects, **compiled(second, more)}, allowed))
+            assert [words in line for line in found] == [True] if words else not found, (more, allowed, found)
+        assert largest_circle(uses_among({**objects, **compiled(second, {"c.c": back})})) == sorted(good)
+    print(f"symbols_layout_test: self-test: {len(cases) - 1} bad trees were noticed")
+
+
+def main() -> None:
+    if "--self-test" in sys.argv[1:]:
+        self_test()
+    elif "--circle" in sys.argv[1:]:
+        print_front_circle()
+    elif found := list(node_complaints(objects_of("node", "src/node"), part_uses(SOURCE))):
+        print(*found, sep="\n")
+        sys.exit(f"symbols_layout_test: {len(found)} broken rules")
+
+
+if __name__ == "__main__":
+    main()
