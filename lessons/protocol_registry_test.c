@@ -36,7 +36,7 @@ static void the_library_has_exactly_the_protocols_that_its_node_can_run(void **s
     for (const struct protocol *const *at = protocol_registry(); *at != NULL; at++) {
         bool kept = *next == *at;
         if (kept ? (*at)->masks > MASKS_TIMING : (*at)->maturity != MATURITY_LAB && (*at)->masks <= MASKS_TIMING)
-            fail_msg("%s: NOT_IN_LIBRARY in protocol_list.h is for lessons, and for masking lying members", (*at)->name);
+            fail_msg("%s: NOT_IN_LIBRARY in lesson_list.h is for lessons, and for masking lying members", (*at)->name);
         next += kept;
     }
     assert_null(*next);
