@@ -1,4 +1,5 @@
 /* Clients that mix programs and tasks (shard_clients.h). */
+#include "front/resp/tx/tx_state.h"
 #include "lab/world/sites/shard_clients.h"
 
 #include "front/resp/tx/coordinator.h"
@@ -63,7 +64,7 @@ static void hear_program(struct program *program, struct line *line)
 static void draw_batch(struct line *line, struct program *program)
 {
     if (line->connection != NULL && draw(16) == 0)
-        line->connection->front->batches.queued_left = 4;
+        tx_of(line->connection->front)->batches.queued_left = 4;
     program_draw_batch(program);
 }
 

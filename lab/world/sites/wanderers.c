@@ -1,4 +1,5 @@
 /* Clients that wander from node to node with their tokens (wanderers.h). */
+#include "front/resp/consistency/consistency_state.h"
 #include "lab/world/sites/wanderers.h"
 
 #include "base/panic.h"
@@ -106,13 +107,13 @@ static void say_write(struct line *line, uint32_t key)
 
 static void say_get(struct line *line, uint32_t key, struct consistency level)
 {
-    uint64_t before = line->site->front->local_reads.answered;
+    uint64_t before = local_reads_of(line->site->front)->answered;
     expect_acts(line, key, 1, 0, level);
     line_say(line, "GET %s\n", wanderers_key(key));
     struct node *node = line->site->process->node;
     wanderers_seen.reads[level.kind]++;
     wanderers_seen.at_replicas += node_replica(node, node_id(node)) != NULL;
-    wanderers_seen.local[level.kind] += line->site->front->local_reads.answered > before;
+    wanderers_seen.local[level.kind] += local_reads_of(line->site->front)->answered > before;
 }
 
 static void say_read(struct line *line, uint32_t key, struct consistency level)

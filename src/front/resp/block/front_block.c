@@ -3,6 +3,7 @@
  * Where that is not possible they go as any other, and the service answers at once. */
 #include "base/number.h"
 #include "base/time.h"
+#include "front/resp/block/block_state.h"
 #include "front/resp/block/span_wait.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
@@ -118,7 +119,7 @@ enum front_outcome front_client_unblock(struct front_call *call)
     if (!number_parse_i64(call_argument(call, 2), &id))
         return front_group_error(call, "ERR value is not an integer or out of range");
     struct connection *waiter = client_of(call->front, (uint64_t)id);
-    if (waiter != NULL && waiter->span_wait != NULL) {
+    if (waiter != NULL && block_client_of(waiter)->span_wait != NULL) {
         if (!span_wait_unblock(waiter, error))
             return front_postpone(call->connection, call->front->now_ns + NS_PER_MS);
         connection_answer_new(call->connection, span_string(":1\r\n"));

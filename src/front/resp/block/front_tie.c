@@ -2,6 +2,7 @@
  *
  * What follows such a request waits for its answer, unless both subscribe. GROUP.ASK also waits for those before it,
  * so the answer that makes a connection listen is in its output before the first push. */
+#include "front/resp/block/block_state.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/groups/front_lesson.h"
 #include "service/registry.h"
@@ -13,13 +14,6 @@ static struct connection *find(const struct front *front, uint64_t tie)
     return connection != NULL && connection->tie == tie ? connection : NULL;
 }
 
-void front_untie(struct connection *connection)
-{
-    if (connection->tie != 0)
-        node_untie(connection->front->node, connection->tie);
-    connection->tie = 0;
-}
-
 void front_tied(void *context, uint64_t tie, enum tie_news news, struct span bytes)
 {
     struct connection *connection = find(context, tie);
@@ -28,7 +22,7 @@ void front_tied(void *context, uint64_t tie, enum tie_news news, struct span byt
     switch (news) {
     case TIE_NEWS_HELD:
         connection->held = true;
-        connection->held_ns = front_clock_ns(connection->front, connection->front->now_ns);
+        block_client_of(connection)->held_ns = front_clock_ns(connection->front, connection->front->now_ns);
         if (connection->blocks)
             reserve_release(connection, connection_slot(connection, connection->tail - 1));
         listener_release(connection);

@@ -4,6 +4,7 @@
 
 #include "base/number.h"
 #include "base/time.h"
+#include "front/resp/block/block_state.h"
 #include "front/resp/block/span_words.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/tx/tx.h"
@@ -58,7 +59,7 @@ static void look_again_later(struct span_wait *wait)
 static bool begin(struct connection *connection, struct span command)
 {
     struct front *front = connection->front;
-    struct span_wait *wait = connection->span_wait = heap_alloc_zero(front->heap, sizeof *wait);
+    struct span_wait *wait = block_client_of(connection)->span_wait = heap_alloc_zero(front->heap, sizeof *wait);
     if (wait == NULL)
         return false;
     *wait = (struct span_wait){.connection = connection, .sequence = connection->head, .checked = connection->held};
@@ -67,10 +68,10 @@ static bool begin(struct connection *connection, struct span command)
         return false;
     }
     if (!connection->held) {
-        connection->held_ns = front_clock_ns(front, front->now_ns);
+        block_client_of(connection)->held_ns = front_clock_ns(front, front->now_ns);
         listen_show_spanning(connection, command, true);
     }
-    wait->deadline_ns = wait->words.timeout_ns == INT64_MAX ? INT64_MAX : connection->held_ns + wait->words.timeout_ns;
+    wait->deadline_ns = wait->words.timeout_ns == INT64_MAX ? INT64_MAX : block_client_of(connection)->held_ns + wait->words.timeout_ns;
     connection_slot(connection, wait->sequence)->awaits = true; /* so that defer_hears gets its answers */
     wait->tries_once = !connection->blocks;
     go_to(wait, wait->words.malformed || wait->tries_once ? TO_TAKE : TO_LOOK);
@@ -105,7 +106,7 @@ bool span_wait_adopt(struct connection *connection, struct span refusal)
     if (command_waits_by_option(command_by_op(connection_slot(connection, connection->head)->op))) {
         if (connection->held) {
             connection->patience = (struct patience){0};
-            span_words_shorten_lock(&connection->blocking, connection->front->now_ns - connection->held_ns);
+            span_words_shorten_lock(&connection->blocking, connection->front->now_ns - block_client_of(connection)->held_ns);
             connection->held = false;
         }
         return false;
@@ -120,13 +121,13 @@ bool span_wait_adopt(struct connection *connection, struct span refusal)
 
 void span_wait_free(struct connection *connection)
 {
-    struct span_wait *wait = connection->span_wait;
+    struct span_wait *wait = block_client_of(connection)->span_wait;
     if (wait == NULL)
         return;
     unpark(connection, PARK_SPAN_WAIT);
     span_words_free(&wait->words);
     heap_free(connection->front->heap, wait);
-    connection->span_wait = NULL;
+    block_client_of(connection)->span_wait = NULL;
 }
 
 static void stop_watching(struct span_wait *wait)
@@ -159,12 +160,12 @@ static void time_out(struct span_wait *wait)
 
 bool span_wait_unblock(struct connection *connection, bool error)
 {
-    if (connection->span_wait->step == TAKING)
+    if (block_client_of(connection)->span_wait->step == TAKING)
         return false;
     if (error)
-        finish(connection->span_wait, ANSWER_VALUE, KV_ANSWER_UNBLOCKED);
+        finish(block_client_of(connection)->span_wait, ANSWER_VALUE, KV_ANSWER_UNBLOCKED);
     else
-        time_out(connection->span_wait);
+        time_out(block_client_of(connection)->span_wait);
     return true;
 }
 
@@ -174,7 +175,7 @@ bool span_wait_unblock(struct connection *connection, bool error)
 static struct span_wait *wait_of(const struct ask *ask)
 {
     struct connection *connection = connection_of_cookie(ask->context, ask->waiter);
-    struct span_wait *wait = connection != NULL ? connection->span_wait : NULL;
+    struct span_wait *wait = connection != NULL ? block_client_of(connection)->span_wait : NULL;
     bool counts = wait != NULL && connection_cookie(connection, wait->sequence) == ask->waiter &&
                   ask->note >> 32 == wait->round;
     return counts ? wait : NULL;
@@ -308,7 +309,7 @@ static void take(struct span_wait *wait)
 
 bool span_wait_hears(struct connection *connection, const struct answer *answer)
 {
-    struct span_wait *wait = connection->span_wait;
+    struct span_wait *wait = block_client_of(connection)->span_wait;
     struct slot *slot = connection_slot(connection, wait->sequence);
     bool would_wait = wait->tries_once ? is_null(answer) && wait->words.timeout_ns > 0
                                        : is_null(answer) || is_passing(answer);
@@ -407,7 +408,7 @@ static bool may_go_on(struct span_wait *wait)
 
 static void resume(struct connection *connection)
 {
-    struct span_wait *wait = connection->span_wait;
+    struct span_wait *wait = block_client_of(connection)->span_wait;
     park(connection, &waiting, PARK_FOR_EVER);
     if (!may_go_on(wait))
         return;

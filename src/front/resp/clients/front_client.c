@@ -1,5 +1,6 @@
 /* CLIENT and its subcommands. The line of CLIENT LIST has the fields of Valkey 8. */
 #include "base/time.h"
+#include "front/resp/clients/clients_state.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/clients/front_client_filter.h"
 #include "front/resp/core/front_text.h"
@@ -60,7 +61,7 @@ void front_client_setinfo(struct front_call *call, struct buffer *reply)
         unknown(call, "ERR Unrecognized option", what, reply);
         return;
     }
-    char **field = is_name ? &call->connection->library_name : &call->connection->library_version;
+    char **field = is_name ? &client_wishes_of(call->connection)->library_name : &client_wishes_of(call->connection)->library_version;
     if (front_client_set_text(call->connection, field, call_argument(call, 3)))
         (void)reply_simple(reply, "OK");
     else
@@ -99,11 +100,11 @@ void front_client_describe(const struct connection *connection, struct buffer *o
                 last == NULL ? "NULL" : last->name);
     front_print_escaped(out, connection_user(connection), " ");
     front_print(out, " redir=%lld resp=%d lib-name=%s lib-ver=%s", (long long)listener_redirect(connection),
-                connection->resp3 ? 3 : 2, text_or_empty(connection->library_name),
-                text_or_empty(connection->library_version));
+                connection->resp3 ? 3 : 2, text_or_empty(client_wishes_of(connection)->library_name),
+                text_or_empty(client_wishes_of(connection)->library_version));
     front_print(out, " tot-net-in=%llu tot-net-out=%llu tot-cmds=%llu capa=%s",
                 (unsigned long long)connection->bytes_in, (unsigned long long)connection->bytes_out,
-                (unsigned long long)connection->commands, connection->takes_redirects ? "r" : "");
+                (unsigned long long)connection->commands, client_wishes_of(connection)->takes_redirects ? "r" : "");
 }
 
 void front_client_info(struct front_call *call, struct buffer *reply)
@@ -200,7 +201,7 @@ static void switch_set(const struct front_call *call, bool *on, struct buffer *r
 
 void front_client_no_evict(struct front_call *call, struct buffer *reply)
 {
-    switch_set(call, &call->connection->no_evict, reply);
+    switch_set(call, &client_wishes_of(call->connection)->no_evict, reply);
 }
 
 void front_client_no_touch(struct front_call *call, struct buffer *reply)
@@ -212,7 +213,7 @@ void front_client_no_touch(struct front_call *call, struct buffer *reply)
 void front_client_capa(struct front_call *call, struct buffer *reply)
 {
     for (uint32_t place = 2; place < call->words.count; place++)
-        call->connection->takes_redirects |= front_same(call_argument(call, place), "redirect");
+        client_wishes_of(call->connection)->takes_redirects |= front_same(call_argument(call, place), "redirect");
     (void)reply_simple(reply, "OK");
 }
 

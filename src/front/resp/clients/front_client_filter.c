@@ -3,6 +3,7 @@
 
 #include "base/number.h"
 #include "base/time.h"
+#include "front/resp/clients/clients_state.h"
 #include "front/resp/core/front_text.h"
 
 static const char *const names[FILTER_KINDS] = {"ID",       "TYPE",    "ADDR", "LADDR", "IP",   "USER",   "NAME",
@@ -141,7 +142,7 @@ void client_print_flags(const struct connection *connection, struct buffer *out)
     bool blocked = connection->held || connection->wait != NULL || connection->stall == STALL_TIME;
     listener_print_flags(connection, out);
     front_print(out, "%s%s%s%s%s%s", front_multi_open(connection) ? "x" : "", blocked ? "b" : "",
-                connection->ending ? "A" : "", connection->readonly ? "r" : "", connection->no_evict ? "e" : "",
+                connection->ending ? "A" : "", connection->readonly ? "r" : "", client_wishes_of(connection)->no_evict ? "e" : "",
                 connection->no_touch ? "T" : "");
     if (out->size == begin)
         front_print(out, "N");
@@ -191,15 +192,15 @@ static bool matches(const struct connection *connection, enum client_filter_kind
     case FILTER_NAME:
         return text_is(connection->name, value);
     case FILTER_LIB_NAME:
-        return text_is(connection->library_name, value);
+        return text_is(client_wishes_of(connection)->library_name, value);
     case FILTER_LIB_VER:
-        return text_is(connection->library_version, value);
+        return text_is(client_wishes_of(connection)->library_version, value);
     case FILTER_DB:
         return connection->caller.db == number;
     case FILTER_FLAGS:
         return has_flags(connection, value);
     case FILTER_CAPA:
-        return value.size == 0 || connection->takes_redirects;
+        return value.size == 0 || client_wishes_of(connection)->takes_redirects;
     case FILTER_MAXAGE:
         return (now_ns - connection->created_ns) / NS_PER_S >= number;
     case FILTER_IDLE:

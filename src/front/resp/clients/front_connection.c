@@ -1,6 +1,7 @@
 /* Commands about the connection itself: PING ECHO HELLO SELECT RESET QUIT READONLY READWRITE. Texts and shapes are
  * those of Redis 7.0. */
 #include "base/number.h"
+#include "front/resp/clients/clients_state.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/core/front_internal.h"
@@ -104,19 +105,6 @@ void front_hello(struct front_call *call, struct buffer *reply)
     hello_answer(call, reply);
 }
 
-const char *front_database_read(struct span text, uint8_t *db)
-{
-    int64_t number;
-    if (!number_parse_i64(text, &number))
-        return "ERR value is not an integer or out of range";
-    if (number < INT32_MIN || number > INT32_MAX)
-        return "ERR value is out of range, value must between -2147483648 and 2147483647";
-    if (number < 0 || number >= KV_DATABASES)
-        return "ERR DB index is out of range";
-    *db = (uint8_t)number;
-    return NULL;
-}
-
 /* Many clients do not look at this answer and go on: in another database than they believe, where a FLUSHDB would
  * empty what is others'. So a refused SELECT leaves the connection without a database, and front_execute refuses what
  * it asks for. */
@@ -142,7 +130,7 @@ void front_reset(struct front_call *call, struct buffer *reply)
     connection->resp3 = false;
     consistency_reset(connection);
     connection->caller.db = 0;
-    connection->no_touch = connection->no_evict = false;
+    connection->no_touch = client_wishes_of(connection)->no_evict = false;
     connection->lacks &= LACKS_SEAT | LACKS_HINT;
     front_login_begin(connection);
     connection->silent = false;

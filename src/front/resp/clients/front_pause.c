@@ -4,15 +4,10 @@
  * group's. */
 #include "base/number.h"
 #include "base/time.h"
+#include "front/resp/clients/clients_state.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
-
-void front_pause_turn(struct front *front)
-{
-    if (front->writes_paused_ns <= front->now_ns)
-        front->writes_paused_ns = 0;
-}
 
 static bool declares_no_writes(struct front *front, uint16_t op, struct span script)
 {
@@ -48,8 +43,8 @@ int64_t front_paused_until_ns(const struct front_call *call)
     struct front *front = call->front;
     if (front->writes_paused_ns == 0 || call->spec->op == OP_CLIENT_UNPAUSE)
         return 0;
-    if (front->all_paused_ns > front->now_ns)
-        return front->all_paused_ns;
+    if (clients_of(front)->all_paused_ns > front->now_ns)
+        return clients_of(front)->all_paused_ns;
     bool writes = front_multi_open(call->connection)
                       ? front_is_exec(call) && transaction_may_write(call->connection)
                       : may_write(front, call->spec, call_argument(call, call->words.count > 1));
@@ -74,8 +69,8 @@ void front_client_pause(struct front_call *call, struct buffer *reply)
         int64_t until_ns = ms < (INT64_MAX - now_ns) / NS_PER_MS ? now_ns + ms * NS_PER_MS : INT64_MAX;
         if (until_ns > front->writes_paused_ns)
             front->writes_paused_ns = until_ns;
-        if (all && until_ns > front->all_paused_ns)
-            front->all_paused_ns = until_ns;
+        if (all && until_ns > clients_of(front)->all_paused_ns)
+            clients_of(front)->all_paused_ns = until_ns;
         (void)reply_simple(reply, "OK");
     }
 }
@@ -83,7 +78,7 @@ void front_client_pause(struct front_call *call, struct buffer *reply)
 void front_client_unpause(struct front_call *call, struct buffer *reply)
 {
     struct front *front = call->front;
-    front->all_paused_ns = front->writes_paused_ns = 0;
+    clients_of(front)->all_paused_ns = front->writes_paused_ns = 0;
     park_wake_all(front, PARK_TIME);
     (void)reply_simple(reply, "OK");
 }

@@ -72,8 +72,6 @@ bool cluster_print_share(const struct connection *connection, struct buffer *out
 
 /* ---- pipelines ---- */
 
-/* The connection has nothing unanswered, and a command has been routed. */
-void cluster_note_routing(struct connection *connection);
 /* May the call go to its shard while other shards have yet to answer the connection? Then the connection scatters. */
 bool cluster_scatter(const struct front_call *call, uint32_t group, bool read);
 

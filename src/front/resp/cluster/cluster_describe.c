@@ -2,7 +2,9 @@
 #include <stdio.h>
 
 #include "base/time.h"
+#include "front/resp/clients/clients_state.h"
 #include "front/resp/cluster/cluster.h"
+#include "front/resp/cluster/cluster_state.h"
 #include "front/resp/cluster/slot_map.h"
 #include "front/resp/core/front_text.h"
 #include "node/node_members.h"
@@ -118,14 +120,14 @@ static uint32_t shard_nodes(const struct front_call *call, const struct slot_map
 static bool looks_like_phpredis(const struct connection *connection)
 {
     return connection->commands <= (front_has_password(connection->front) ? 1 : 0) && connection->last_upper &&
-           !connection->resp3 && connection->library_name == NULL && connection->name == NULL;
+           !connection->resp3 && client_wishes_of(connection)->library_name == NULL && connection->name == NULL;
 }
 
 static bool has_sent_a_client_away(const struct front *front)
 {
     for (uint32_t place = 0; place < front->place_count; place++) {
         const struct connection *connection = front->places[place].connection;
-        if (connection != NULL && connection->hinted_ns != 0 && connection->library_name == NULL)
+        if (connection != NULL && cluster_client_of(connection)->hinted_ns != 0 && client_wishes_of(connection)->library_name == NULL)
             return true;
     }
     return false;

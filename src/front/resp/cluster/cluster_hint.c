@@ -8,7 +8,9 @@
  * In a sharded cluster a client with an outdated map would go on sending commands the long way. So after a shard has
  * got another leader, the connections in cluster mode that are older than the change are redirected for a moment. */
 #include "base/time.h"
+#include "front/resp/clients/clients_state.h"
 #include "front/resp/cluster/cluster.h"
+#include "front/resp/cluster/cluster_state.h"
 #include "front/resp/cluster/slot_map.h"
 #include "front/resp/cluster/front_referral.h"
 #include "node/node_balance.h"
@@ -20,7 +22,7 @@ static const int64_t REDIRECTING_NS = 2 * NS_PER_S;
 /* In mode `both` this is the only kind of cluster client that a node can recognise by its connection. */
 static bool is_ioredis(const struct connection *connection)
 {
-    return connection->library_name != NULL && strncmp(connection->library_name, "ioredis", strlen("ioredis")) == 0;
+    return client_wishes_of(connection)->library_name != NULL && strncmp(client_wishes_of(connection)->library_name, "ioredis", strlen("ioredis")) == 0;
 }
 
 void cluster_note_map_read(const struct connection *connection)
@@ -93,8 +95,8 @@ static struct change last_change(const struct front *front)
 static bool may_be_redirected(const struct front_call *call)
 {
     struct connection *connection = call->connection;
-    uint64_t before = connection->bytes_at_last_key;
-    connection->bytes_at_last_key = connection->bytes_in;
+    uint64_t before = cluster_client_of(connection)->bytes_at_last_key;
+    cluster_client_of(connection)->bytes_at_last_key = connection->bytes_in;
     bool alone = connection_unanswered(connection) == 0 && connection->parser.rest.size == 0 &&
                  connection->bytes_in - before == call->words.size;
     return alone && before != 0 && !front_multi_open(connection) && front_watch_count(connection) == 0 &&
@@ -110,17 +112,17 @@ static bool follows_leaders(struct connection *connection)
     if (changed_ns == 0 || changed_ns < connection->created_ns || connection->readonly ||
         cluster_mode_of(connection) != CLIENT_MODE_CLUSTER)
         return false;
-    if (connection->hinted_ns >= changed_ns && front->now_ns - connection->hinted_ns < REDIRECTING_NS)
+    if (cluster_client_of(connection)->hinted_ns >= changed_ns && front->now_ns - cluster_client_of(connection)->hinted_ns < REDIRECTING_NS)
         return true;
     struct slot_map map;
     slot_map_of(connection, &map);
     if (!map.has_quorum)
         return false;
-    if (connection->hinted_ns >= changed_ns) {
+    if (cluster_client_of(connection)->hinted_ns >= changed_ns) {
         connection->lacks &= (uint8_t)~LACKS_HINT;
         return false;
     }
-    connection->hinted_ns = front->now_ns;
+    cluster_client_of(connection)->hinted_ns = front->now_ns;
     return true;
 }
 
@@ -150,7 +152,7 @@ const char *cluster_hint(const struct front_call *call)
     struct change change = last_change(call->front);
     /* With all nodes back, the map may still be outdated. That shows where a right map would never send the command. */
     bool is_misrouted = connection->readonly ? spec->kind == COMMAND_UPDATE : is_ioredis(connection);
-    if (change.at_ns <= connection->hinted_ns || !(change.missing || is_misrouted))
+    if (change.at_ns <= cluster_client_of(connection)->hinted_ns || !(change.missing || is_misrouted))
         return NULL;
     struct slot_map map;
     slot_map_of(connection, &map);
@@ -164,7 +166,7 @@ const char *cluster_hint(const struct front_call *call)
     if (is_cut_off || takes_node_for_replica(connection) || cluster_shows_no_keys(connection)) {
         /* A client may come back from a node that has not noticed the partition yet. This node could only fail its
          * commands, so it keeps sending it away: 1 is earlier than any change. */
-        connection->hinted_ns = is_cut_off && !connection->readonly ? 1 : change.at_ns;
+        cluster_client_of(connection)->hinted_ns = is_cut_off && !connection->readonly ? 1 : change.at_ns;
         return slot_map_moved(call->front, slot, owner);
     }
     connection->lacks &= (uint8_t)~LACKS_HINT; /* the failure that it met is over */

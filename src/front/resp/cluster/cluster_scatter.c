@@ -10,11 +10,6 @@
 #include "front/resp/tx/tx.h"
 #include "node/shard/shard_leaders.h"
 
-void cluster_note_routing(struct connection *connection)
-{
-    connection->slot_changes = node_slot_changes(connection->front->node);
-}
-
 /* The keys of a group with a prefix share their slots with those of shards. */
 static bool is_shard(const struct directory *directory, uint32_t number)
 {

@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "front/resp/cluster/cluster.h"
-#include "front/resp/core/front_errand.h"
+#include "front/resp/config/config_state.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/settings/cluster_settings.h"
 
@@ -107,22 +107,6 @@ void front_config_get(struct front_call *call, struct buffer *reply)
     }
 }
 
-static enum front_outcome settings_fetched(struct front_call *call)
-{
-    (void)front_settings_read(buffer_span(&call->connection->errand->parts[0].answer), &call->front->heard);
-    return front_execute_plain(call, front_config_get);
-}
-
-enum front_outcome front_config_fetch(struct front_call *call)
-{
-    uint32_t group = 0;
-    for (struct parameter at = {0}; parameter_next(call->front, &at);)
-        if (at.family == &config_shared && name_asked(call, &at).size > 0)
-            return errand_begin(call->connection, &group, 1) ? errand_look(call, OP_SETTINGS, settings_fetched)
-                                                             : FRONT_STALL;
-    return front_execute_plain(call, front_config_get);
-}
-
 /* ---- SET ---- */
 
 static bool named_before(const struct front_call *call, uint32_t place, const char *name)
@@ -172,14 +156,14 @@ static bool is_idle(const struct parameter *parameter)
 /* Remembers the change for CONFIG REWRITE. The log is told once of each parameter that has no effect. */
 static void note_change(struct front *front, const struct parameter *parameter)
 {
-    uint32_t own_before = front->settings_changed;
-    uint64_t idle_before = front->idle_changed;
+    uint32_t own_before = config_of(front)->settings_changed;
+    uint64_t idle_before = config_of(front)->idle_changed;
     if (parameter->family == &config_own)
-        front->settings_changed |= 1U << parameter->place;
+        config_of(front)->settings_changed |= 1U << parameter->place;
     if (parameter->family == &config_idle)
-        front->idle_changed |= UINT64_C(1) << parameter->place;
+        config_of(front)->idle_changed |= UINT64_C(1) << parameter->place;
     const struct front_host *host = &front->options.host;
-    bool first = own_before != front->settings_changed || idle_before != front->idle_changed;
+    bool first = own_before != config_of(front)->settings_changed || idle_before != config_of(front)->idle_changed;
     if (first && is_idle(parameter) && host->ignored != NULL)
         host->ignored(host->context, parameter->name);
 }
@@ -256,14 +240,14 @@ bool front_config_encode(const struct front_call *call, struct buffer *out)
 static bool belongs_in_file(const struct front *front, const struct parameter *parameter)
 {
     if (parameter->family == &config_shared)
-        return (front->wished_places >> parameter->place & 1) != 0;
+        return (config_of(front)->wished_places >> parameter->place & 1) != 0;
     if (route_is_gateway(&front->access) && strcmp(parameter->name, "maxmemory") == 0)
         return false; /* it is always 0, and no option of a gateway */
     if (parameter->family == &config_idle)
-        return (front->idle_changed >> parameter->place & 1) != 0;
+        return (config_of(front)->idle_changed >> parameter->place & 1) != 0;
     if (parameter->family == &config_tls)
-        return (front->tls_changed >> parameter->place & 1) != 0;
-    return parameter->family == &config_own && (front->settings_changed >> parameter->place & 1) != 0;
+        return (config_of(front)->tls_changed >> parameter->place & 1) != 0;
+    return parameter->family == &config_own && (config_of(front)->settings_changed >> parameter->place & 1) != 0;
 }
 
 void front_config_rewrite(struct front_call *call, struct buffer *reply)
@@ -311,18 +295,6 @@ bool front_setting_is_idle(const char *name)
     return is_idle(&parameter);
 }
 
-struct front *front_create_checker(struct heap *heap, const struct front_options *options)
-{
-    struct front *front = heap_alloc_zero(heap, sizeof *front);
-    if (front == NULL)
-        return NULL;
-    front->heap = heap;
-    front->options = *options;
-    front->access.command_bytes_max = UINT64_MAX;
-    buffer_init(&front->rights.named, heap);
-    return front;
-}
-
 static const char NOT_OF_GATEWAY[] = "it is a setting of the cluster's nodes, not of a gateway";
 
 static bool refuse_setting(const struct front_setting *setting, const char *reason, char *why, size_t why_size)
@@ -349,9 +321,9 @@ bool front_check_setting(struct front *front, const struct front_setting *settin
 static bool wish(struct front *front, uint32_t place, struct span value, char *why)
 {
     snprintf(why, WHY_SIZE_MAX, "%s", NOT_OF_GATEWAY);
-    if (route_is_gateway(&front->access) || !front_settings_choose(&front->wished, place, value, why))
+    if (route_is_gateway(&front->access) || !front_settings_choose(&config_of(front)->wished, place, value, why))
         return false;
-    front->wished_places |= UINT64_C(1) << place;
+    config_of(front)->wished_places |= UINT64_C(1) << place;
     return true;
 }
 
@@ -392,4 +364,12 @@ void front_config_help(struct front_call *call, struct buffer *reply)
     };
     (void)call;
     front_reply_lines(reply, lines, sizeof lines / sizeof lines[0]);
+}
+
+bool front_config_asks_shared(const struct front_call *call)
+{
+    for (struct parameter at = {0}; parameter_next(call->front, &at);)
+        if (at.family == &config_shared && name_asked(call, &at).size > 0)
+            return true;
+    return false;
 }

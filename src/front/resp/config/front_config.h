@@ -39,4 +39,7 @@ bool front_settings_read(struct span answer, struct shared_settings *out);
 /* Appends a value as CONFIG GET shows it. */
 void front_settings_print(uint32_t setting, int64_t value, struct buffer *out);
 
+/* Does that CONFIG GET name a replicated setting? */
+bool front_config_asks_shared(const struct front_call *call);
+
 #endif

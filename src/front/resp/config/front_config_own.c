@@ -3,6 +3,7 @@
 
 #include "base/number.h"
 #include "base/time.h"
+#include "front/resp/config/config_state.h"
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_text.h"
@@ -136,10 +137,10 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
         consistency_config_print(front, out);
         return;
     case PARAMETER_SAVE:
-        front_print(out, "%s", front->save);
+        front_print(out, "%s", config_of(front)->save);
         return;
     case PARAMETER_PASSWORD:
-        front_print(out, "%.*s", (int)front->password_size, (const char *)front->password);
+        front_print(out, "%.*s", (int)front->rights.password_size, (const char *)front->rights.password);
         return;
     case PARAMETER_CLIENTS_MEMORY:
         front_print(out, "%llu%s", (unsigned long long)front->rights.memory.limit,
@@ -163,48 +164,6 @@ static void own_print(struct front *front, uint32_t place, struct buffer *out)
     default:
         number_print(front, &own_parameters[place], out);
     }
-}
-
-struct unit {
-    const char *name;
-    uint64_t factor;
-};
-
-/* Digits, and one of those units. The last has no name. */
-static bool amount_read(struct span text, const struct unit *units, uint64_t *out)
-{
-    size_t digits = 0;
-    while (digits < text.size && text.data[digits] >= '0' && text.data[digits] <= '9')
-        digits++;
-    uint64_t number;
-    if (!front_number(span_of(text.data, digits), &number))
-        return false;
-    for (const struct unit *unit = units; unit->name != NULL; unit++) {
-        if (front_same(span_from(text, digits), unit->name) && number <= UINT64_MAX / unit->factor) {
-            *out = number * unit->factor;
-            return true;
-        }
-    }
-    return false;
-}
-
-bool config_bytes_read(struct span text, uint64_t *out)
-{
-    static const struct unit units[] = {{"", 1},           {"b", 1},           {"k", 1000},
-                                        {"kb", 1024},      {"m", 1000000},     {"mb", MIB},
-                                        {"g", 1000000000}, {"gb", 1024 * MIB}, {0}};
-    return amount_read(text, units, out);
-}
-
-bool config_time_read(struct span text, int64_t unit_ns, uint64_t *out)
-{
-    static const struct unit units[] = {{"us", NS_PER_US},    {"ms", NS_PER_MS},      {"s", NS_PER_S},
-                                        {"m", 60 * NS_PER_S}, {"h", 3600 * NS_PER_S}, {0}};
-    uint64_t ns;
-    if (!amount_read(text, units, &ns))
-        return config_bytes_read(text, out);
-    *out = ns / (uint64_t)unit_ns;
-    return ns % (uint64_t)unit_ns == 0;
 }
 
 /* `parsed`: what `text` was read as lies in `value`. A negative number is one, and outside. */
@@ -338,7 +297,7 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
         snprintf(why, WHY_SIZE_MAX, "argument(s) must be one of the following: all-groups, default-group");
         ok = front_same(value, "all-groups") || front_same(value, "default-group");
         if (ok && commit)
-            front->scope = front_same(value, "all-groups") ? SCOPE_ALL_GROUPS : SCOPE_DEFAULT_GROUP;
+            config_of(front)->scope = front_same(value, "all-groups") ? SCOPE_ALL_GROUPS : SCOPE_DEFAULT_GROUP;
         return ok;
     case PARAMETER_OUTAGE:
         snprintf(why, WHY_SIZE_MAX, "argument(s) must be one of the following: fail, wait");
@@ -349,14 +308,14 @@ static bool own_set(struct front *front, uint32_t place, struct span value, bool
     case PARAMETER_CONSISTENCY:
         return consistency_config_set(front, value, commit, why);
     case PARAMETER_SAVE:
-        if (value.size >= sizeof front->save || !are_save_points(value)) {
+        if (value.size >= sizeof config_of(front)->save || !are_save_points(value)) {
             snprintf(why, WHY_SIZE_MAX, "Invalid save parameters");
             return false;
         }
         if (commit) {
             if (value.size > 0)
-                memcpy(front->save, value.data, value.size);
-            front->save[value.size] = '\0';
+                memcpy(config_of(front)->save, value.data, value.size);
+            config_of(front)->save[value.size] = '\0';
         }
         return true;
     case PARAMETER_PASSWORD:

@@ -5,6 +5,7 @@
  * reason. */
 #include <stdio.h>
 
+#include "front/resp/config/config_state.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_text.h"
 
@@ -64,7 +65,7 @@ static const char *idle_name(const struct front *front, uint32_t place)
 
 static void idle_print(struct front *front, uint32_t place, struct buffer *out)
 {
-    front_print(out, "%s", front->idle[place][0] != '\0' ? front->idle[place] : idle[place].value);
+    front_print(out, "%s", config_of(front)->idle[place][0] != '\0' ? config_of(front)->idle[place] : idle[place].value);
 }
 
 static bool is_truth(struct span text)
@@ -94,9 +95,9 @@ static bool idle_set(struct front *front, uint32_t place, struct span value, boo
         return error == NULL;
     uint64_t number;
     if (config_bytes_read(value, &number))
-        snprintf(front->idle[place], FRONT_IDLE_SIZE, "%llu", (unsigned long long)number);
+        snprintf(config_of(front)->idle[place], FRONT_IDLE_SIZE, "%llu", (unsigned long long)number);
     else
-        snprintf(front->idle[place], FRONT_IDLE_SIZE, "%.*s", (int)value.size, (const char *)value.data);
+        snprintf(config_of(front)->idle[place], FRONT_IDLE_SIZE, "%.*s", (int)value.size, (const char *)value.data);
     return true;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/number.h"
 #include "base/time.h"
+#include "front/resp/config/config_state.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/settings/cluster_settings.h"
@@ -134,12 +135,12 @@ struct shared_settings front_settings_now(struct front *front)
     struct buffer answer;
     buffer_init(&answer, front->heap);
     if (access_read_here(&front->access, 0, OP_SETTINGS, NULL, &answer))
-        (void)front_settings_read(buffer_span(&answer), &front->heard);
+        (void)front_settings_read(buffer_span(&answer), &config_of(front)->heard);
     buffer_free(&answer);
     struct shared_settings now;
     for (uint32_t i = 0; i < KV_SETTING_COUNT; i++) {
         now.chosen[i] = true;
-        now.values[i] = front->heard.chosen[i] ? front->heard.values[i] : kv_setting_specs[i].usual;
+        now.values[i] = config_of(front)->heard.chosen[i] ? config_of(front)->heard.values[i] : kv_setting_specs[i].usual;
     }
     return now;
 }
@@ -187,7 +188,7 @@ static bool shared_set(struct front *front, uint32_t place, struct span value, b
     struct shared_settings tried;
     if (commit)
         cluster_settings_were_set(front);
-    return front_settings_choose(commit ? &front->heard : &tried, place, value, why);
+    return front_settings_choose(commit ? &config_of(front)->heard : &tried, place, value, why);
 }
 
 const struct config_family config_shared = {shared_name, shared_print, shared_set};

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "front/resp/config/config_state.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_text.h"
 #include "node/node_ports.h"
@@ -12,7 +13,7 @@
 void front_set_ports(struct front *front, uint32_t plain, uint32_t tls)
 {
     front->options.tcp_port = plain;
-    node_address_with_port(front->options.client_address, tls, front->tls_address, sizeof front->tls_address);
+    node_address_with_port(front->options.client_address, tls, config_of(front)->tls_address, sizeof config_of(front)->tls_address);
 }
 
 void connection_set_tls(struct connection *connection)
@@ -22,7 +23,7 @@ void connection_set_tls(struct connection *connection)
 
 struct span front_own_address(const struct connection *connection)
 {
-    const char *address = connection->tls ? connection->front->tls_address : connection->front->options.client_address;
+    const char *address = connection->tls ? config_of(connection->front)->tls_address : connection->front->options.client_address;
     return span_string(address != NULL ? address : "");
 }
 
@@ -48,7 +49,7 @@ static void setting_print(struct front *front, uint32_t place, struct buffer *ou
 static bool setting_set(struct front *front, uint32_t place, struct span value, bool commit, char *why)
 {
     if (commit)
-        front->tls_changed |= 1U << place;
+        config_of(front)->tls_changed |= 1U << place;
     snprintf(why, WHY_SIZE_MAX, "argument must be a text of less than %d bytes", VALUE_SIZE_MAX - 1);
     return value.size < VALUE_SIZE_MAX - 1 && (value.size == 0 || memchr(value.data, 0, value.size) == NULL);
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "front/resp/consistency/consistency.h"
+#include "front/resp/consistency/consistency_state.h"
 #include "front/resp/consistency/read_session.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_text.h"
@@ -9,7 +10,7 @@
 
 static struct consistency level_of_node(const struct front *front)
 {
-    struct consistency level = front->local_reads.level;
+    struct consistency level = local_reads_of(front)->level;
     return level.kind != CONSISTENCY_DEFAULT ? level : (struct consistency){CONSISTENCY_LINEARIZABLE, 0};
 }
 
@@ -125,7 +126,7 @@ bool consistency_config_set(struct front *front, struct span value, bool commit,
     if (!consistency_parse(value, &level))
         return false;
     if (commit)
-        front->local_reads.level = level;
+        local_reads_of(front)->level = level;
     return true;
 }
 
@@ -136,5 +137,5 @@ void consistency_config_print(const struct front *front, struct buffer *out)
 
 void consistency_print_info(const struct front *front, struct buffer *out)
 {
-    front_print(out, "local_reads:%llu\r\n", (unsigned long long)front->local_reads.answered);
+    front_print(out, "local_reads:%llu\r\n", (unsigned long long)local_reads_of(front)->answered);
 }

@@ -1,6 +1,7 @@
 /* Whether a read is answered from this node's own copy (consistency.h). */
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/consistency/consistency.h"
+#include "front/resp/consistency/consistency_state.h"
 #include "front/resp/consistency/read_session.h"
 #include "front/resp/listen/listen_split.h"
 #include "node/node_shards.h"
@@ -36,7 +37,7 @@ static bool execute(struct connection *connection, uint32_t group, uint64_t inde
         return false;
     if (read_session_tracks(connection, group))
         read_session_raise(connection, group, index);
-    connection->front->local_reads.answered++;
+    local_reads_of(connection->front)->answered++;
     return true;
 }
 

@@ -4,6 +4,7 @@
 #include "base/crc32c.h"
 #include "base/time.h"
 #include "front/resp/consistency/consistency.h"
+#include "front/resp/consistency/consistency_state.h"
 #include "front/resp/consistency/read_session.h"
 #include "front/resp/core/front_nodes_test.h"
 #include "front/resp/handover/handover.h"
@@ -261,7 +262,7 @@ static void a_copy_is_renewed_while_it_has_bounded_readers(void **state)
     uint64_t before = reads_at_third();
     pass(10000);
     assert_int_equal(reads_at_third() - before, 20);
-    assert_int_equal(fronts[3]->local_reads.count, 0);
+    assert_int_equal(local_reads_of(fronts[3])->count, 0);
     by_round(client, "GET k", "$3 old");
 }
 
@@ -320,10 +321,10 @@ static void a_pipeline_keeps_its_order_and_comes_back_to_the_copy(void **state)
     (void)state;
     struct connection *client = connect_to(3);
     ask(client, "CLIENT CONSISTENCY session;GET k;SET k new;GET k", "+OK $3 old +OK $3 new");
-    uint64_t before = fronts[3]->local_reads.answered;
+    uint64_t before = local_reads_of(fronts[3])->answered;
     ask(client, "CLIENT CONSISTENCY linearizable;GET k;CLIENT CONSISTENCY session;GET k;GET k",
         "+OK $3 new +OK $3 new $3 new");
-    assert_int_equal(fronts[3]->local_reads.answered - before, 2);
+    assert_int_equal(local_reads_of(fronts[3])->answered - before, 2);
 }
 
 /* Each piece has a block of its own, so that the sanitizers see a look beyond its end. */

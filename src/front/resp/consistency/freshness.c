@@ -4,6 +4,7 @@
 #include "base/array.h"
 #include "base/time.h"
 #include "front/resp/consistency/consistency_rules.h"
+#include "front/resp/consistency/consistency_state.h"
 #include "front/resp/core/front_rules.h"
 #include "node/node_copy.h"
 
@@ -46,7 +47,7 @@ static uint32_t place_of(const struct local_reads *reads, uint32_t group)
 /* Made if there is none; NULL when the heap is full. */
 static struct fresh_copy *copy_of(struct front *front, uint32_t group)
 {
-    struct local_reads *reads = &front->local_reads;
+    struct local_reads *reads = local_reads_of(front);
     uint32_t place = place_of(reads, group);
     if (place < reads->count && reads->copies[place].group == group)
         return &reads->copies[place];
@@ -58,18 +59,20 @@ static struct fresh_copy *copy_of(struct front *front, uint32_t group)
     return copy;
 }
 
-static void note_due(struct local_reads *reads, const struct fresh_copy *copy)
+static void note_due(struct front *front, const struct fresh_copy *copy)
 {
-    if (!copy->asks && copy->renew_ns < reads->due_ns)
-        reads->due_ns = copy->renew_ns;
+    if (copy->asks || copy->renew_ns >= local_reads_of(front)->due_ns)
+        return;
+    local_reads_of(front)->due_ns = copy->renew_ns;
+    front_wake(front, FRONT_PART_consistency);
 }
 
 static void hear(const struct ask *ask, const struct answer *answer)
 {
     struct front *front = ask->context;
-    struct fresh_copy *copy = &front->local_reads.copies[place_of(&front->local_reads, ask->group)];
+    struct fresh_copy *copy = &local_reads_of(front)->copies[place_of(local_reads_of(front), ask->group)];
     copy->asks = false;
-    note_due(&front->local_reads, copy);
+    note_due(front, copy);
     if (answer->source != SOURCE_INDEXED)
         return;
     copy->confirmed_ns = front_rule_is_off(front, CONSISTENCY_AGE_FROM_ANSWER) ? freshness_clock_ns(front)
@@ -104,7 +107,7 @@ bool freshness_allows(struct front *front, uint32_t group, uint64_t index, uint3
     }
     if (!copy->asks && copy->renew_ns <= now_ns)
         renew(front, copy, now_ns);
-    note_due(&front->local_reads, copy);
+    note_due(front, copy);
     return index >= copy->index &&
            (now_ns - copy->confirmed_ns <= bound_ns || front_rule_is_off(front, CONSISTENCY_AGE_UNCHECKED));
 }
@@ -123,13 +126,13 @@ bool freshness_index_since(struct front *front, uint32_t group, int64_t since_ns
     }
     if (!copy->asks)
         renew(front, copy, freshness_clock_ns(front));
-    note_due(&front->local_reads, copy);
+    note_due(front, copy);
     return false;
 }
 
 void freshness_turn(struct front *front)
 {
-    struct local_reads *reads = &front->local_reads;
+    struct local_reads *reads = local_reads_of(front);
     uint32_t kept = 0;
     reads->due_ns = INT64_MAX;
     for (uint32_t i = 0; i < reads->count; i++) {
@@ -140,7 +143,7 @@ void freshness_turn(struct front *front)
                 continue;
             renew(front, &copy, front->now_ns);
         }
-        note_due(reads, &copy);
+        note_due(front, &copy);
         reads->copies[kept++] = copy;
     }
     reads->count = kept;

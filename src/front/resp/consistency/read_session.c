@@ -2,6 +2,7 @@
 #include "front/resp/consistency/read_session.h"
 
 #include "front/resp/consistency/consistency_rules.h"
+#include "front/resp/consistency/consistency_state.h"
 #include "front/resp/core/front_rules.h"
 #include "node/node_shards.h"
 
@@ -165,7 +166,7 @@ void read_session_hear(struct connection *connection, const struct answer *answe
     struct read_floor *floor = connection->broken ? NULL : floor_of(connection, answer->group);
     if (floor == NULL)
         return;
-    if (answer->source == SOURCE_UNINDEXED || connection->front->local_reads.at_gateway)
+    if (answer->source == SOURCE_UNINDEXED || local_reads_of(connection->front)->at_gateway)
         floor->index = NODE_INDEX_UNKNOWN;
     else if (floor->index == NODE_INDEX_UNKNOWN || floor->claimed || answer->index > floor->index)
         floor->index = answer->index;

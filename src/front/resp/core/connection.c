@@ -5,7 +5,6 @@
 
 #include "base/heap_move.h"
 #include "base/panic.h"
-#include "front/resp/consistency/read_session.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/resp_writer.h"
 #include "service/kv/kv_room.h"
@@ -21,6 +20,13 @@ enum {
     COOKIE_SEQUENCE_BITS = 24, /* slots are far fewer: see front_create */
     COOKIE_PLACE_BITS = 20,
 };
+
+void connection_tell_parts(struct connection *connection, enum connection_moment moment)
+{
+    const struct front_parts *parts = &connection->front->parts;
+    for (uint32_t left = parts->at_moment[moment]; left != 0; left &= left - 1)
+        parts->list[__builtin_ctz(left)]->on_connection[moment](connection);
+}
 
 /* ---- lists ---- */
 
@@ -226,6 +232,14 @@ struct connection *front_asker(struct front *front, uint64_t cookie, uint32_t *s
 
 /* ---- output ---- */
 
+const char *limits_output_name(const struct connection *connection)
+{
+    if (connection->output_bytes_max == connection->front->listening.limits[LIMIT_NORMAL].hard_bytes)
+        return "client-output-buffer-limit";
+    return connection->output_bytes_max == connection->caller.user->limits[USER_OUTPUT] ? "the user's maxoutput"
+                                                                                        : "client-output-buffer-max";
+}
+
 static void output_changed(struct connection *connection)
 {
     connection_list_add(connection, LIST_READY);
@@ -389,7 +403,7 @@ static void flush_early(struct connection *connection)
             heap_free(connection->front->heap, early.bytes);
         }
         if (connection->listener != NULL)
-            listener_answered(connection);
+            connection_tell_parts(connection, CONNECTION_ANSWERED);
     }
 }
 
@@ -441,7 +455,7 @@ void connection_answer(struct connection *connection, uint32_t sequence, struct 
     if (!mine.silent)
         write_output(connection, &mine, value, mine.resp3);
     if (connection->listener != NULL)
-        listener_answered(connection);
+        connection_tell_parts(connection, CONNECTION_ANSWERED);
     if (connection->head != connection->tail)
         flush_early(connection);
     if (connection->head == connection->tail)
@@ -489,11 +503,10 @@ void connection_break(struct connection *connection)
     connection_drop_early(connection);
     resp_parser_free(&connection->parser);
     reserve_leave(connection);
-    front_wait_free(connection);
     connection_list_remove(connection, LIST_RUNNABLE);
     connection_list_remove(connection, LIST_ROOM);
     park_abandon(connection);
-    rights_bind(connection, &connection->front->rights.nobody);
+    connection_tell_parts(connection, CONNECTION_BROKEN);
     if (!connection->gone)
         connection_list_add(connection, LIST_READY);
 }
@@ -530,9 +543,13 @@ void connection_shrink(struct connection *connection)
 
 size_t connection_memory(const struct connection *connection)
 {
-    return sizeof *connection + connection->output.capacity + connection->parser.rest.capacity +
-           connection->parser.capacity * sizeof(struct resp_piece) + connection->slot_capacity * sizeof(struct slot) +
-           read_session_memory(connection->session);
+    const struct front_parts *parts = &connection->front->parts;
+    size_t bytes = parts->connection_size + connection->output.capacity + connection->parser.rest.capacity +
+                   connection->parser.capacity * sizeof(struct resp_piece) + connection->slot_capacity * sizeof(struct slot);
+    for (int number = 0; number < FRONT_PART_COUNT; number++)
+        if (parts->list[number]->connection_bytes != NULL)
+            bytes += parts->list[number]->connection_bytes(connection);
+    return bytes;
 }
 
 /* ---- for the host ---- */
@@ -545,7 +562,7 @@ void *connection_host_data(const struct connection *connection)
 void connection_embed(struct connection *connection)
 {
     connection->embedded = connection->resp3 = true;
-    front_login_begin(connection);
+    connection_tell_parts(connection, CONNECTION_EMBEDDED);
 }
 
 void connection_share(struct connection *connection)
@@ -610,4 +627,11 @@ void connection_output_sent(struct connection *connection, size_t size)
 bool connection_closing(const struct connection *connection)
 {
     return connection->broken || (connection->ending && connection_unanswered(connection) == 0);
+}
+
+void front_untie(struct connection *connection)
+{
+    if (connection->tie != 0)
+        node_untie(connection->front->node, connection->tie);
+    connection->tie = 0;
 }

@@ -14,7 +14,6 @@
 #include "access/caller.h"
 #include "base/buffer.h"
 #include "front/resp/core/front.h"
-#include "front/resp/memory/front_growth.h"
 #include "front/resp/core/front_reserve.h"
 #include "front/resp/core/park.h"
 #include "front/resp/core/resp_parser.h"
@@ -150,18 +149,6 @@ enum lack {
     LACKS_HINT = 1 << 4,    /* its slot map may be outdated (cluster/cluster_hint.c) */
 };
 
-/* Commands are named by their ordinal on the connection, since one that stalls is looked at several times. */
-struct login {
-    char *name;                         /* NULL: "default" */
-    bool on_trial;                      /* the users were not confirmed when it gave the password of this hash */
-    bool carried;                       /* from an earlier process */
-    char *hash;                         /* see connection_password_hash; NULL: it has given no password */
-    uint64_t waiting_command, question; /* that command waits for the answer to that question, until then */
-    int64_t until_ns;
-    uint64_t paid_command;
-    int64_t paid_ns;
-};
-
 struct connection {
     struct front *front;
     void *host_data;
@@ -188,9 +175,7 @@ struct connection {
     bool barrier;   /* the next command waits until all slots are answered */
     bool resp3, last_upper;
     uint32_t heavy_words; /* of long commands, since nothing of it was with the node */
-    struct growth growth;
-    bool no_touch, no_evict;
-    bool takes_redirects; /* it has said CLIENT CAPA redirect */
+    bool no_touch;
     bool readonly;
     uint8_t consistency; /* enum consistency_kind: that of its reads now */
     uint8_t lacks;       /* enum lack: hardly anything is done for it until it has that */
@@ -207,17 +192,12 @@ struct connection {
     bool may_get_pushes; /* it has said GROUP.ASK */
     bool shared;         /* connection_share */
     bool tls;
-    bool at_cluster_port;
     bool asks_again;      /* its input begins with a request that was withdrawn */
-    bool lags : 1;        /* its unsent output has been above the soft limit since lags_ns */
-    bool wants_input : 1; /* it waits in LIST_MEMORY for a request that is arriving */
     bool unread : 1;      /* the reserve has no space for more of its input while it is stalled */
     bool embedded : 1;    /* connection_embed */
     bool of_route : 1;    /* it has no socket, and the host does not know it (routes/routes.h) */
 
-    bool counts_as_waiting : 1; /* share.held is part of reserve.waiting */
     bool has_failed_trials : 1; /* they are in their slots (front_trial.h) */
-    bool asked_sentinel : 1;    /* it has sent SENTINEL */
 
     bool head_awaited; /* the request before the deferred ones has had its turn */
     uint16_t lists;    /* a bit for each that it is in */
@@ -228,7 +208,6 @@ struct connection {
     bool gathers;             /* which has not begun, so that more may join */
     uint8_t leads;            /* so many more times it begins a stretch with its first command */
     bool scatters;            /* its requests are at several shards, and more may join (cluster/cluster_scatter.c) */
-    uint8_t exec_room;        /* that its last transaction was deferred for; 0: none */
     uint32_t slot_changes;    /* node_slot_changes, when its oldest request was routed */
     uint32_t stretch_group;   /* of all commands of the stretch, or GROUP_SEVERAL */
     struct connection *rider; /* the next connection whose stretch is in the same batch (tx/batch.c) */
@@ -236,28 +215,21 @@ struct connection {
     struct transaction *transaction;
     struct coordinator *coordinator; /* tx/coordinator.h */
     struct wait *wait;
-    struct span_wait *span_wait; /* block/span_wait.h */
     struct listener *listener;   /* listen/listening.h */
     struct input_order *order;   /* NULL until it is needed */
     struct errand *errand;
     struct audit_entry *audited; /* its changes whose outcome is not known yet (log/audit.h) */
     uint64_t tie;                /* its number for services (front_tie.c); 0: none knows it */
     struct buffer blocking;  /* its command that may wait, for SLOWLOG: the node does not keep it until the answer */
-    int64_t held_ns;         /* since when it waits */
-    struct arrival *arrival; /* NULL unless it comes from another process, and has not gone on yet */
     struct read_session *session; /* consistency/read_session.h; NULL until it is needed */
     uint64_t last_write_index;
-    char *asked_group; /* by GROUP.INFO; NULL before the first */
 
-    char *peer, *local, *name, *library_name, *library_version;
-    int64_t created_ns, active_ns, lags_ns;
+    char *peer, *local, *name;
+    int64_t created_ns, active_ns;
     int64_t until_ns; /* of a SAVE or DEBUG SLEEP that has begun; else 0 */
     uint64_t bytes_in, bytes_out, commands;
-    uint64_t bytes_at_last_key; /* with LACKS_HINT: bytes_in at its last command that had a key, */
-    int64_t hinted_ns;          /* and the change among the nodes for which it last got a hint */
     struct connection_link links[LIST_SUBSCRIBING];
     struct parked parked[PARKED_PLACES];
-    struct login login;
 };
 
 /* Bytes that wait to be sent, and will when all is answered, as far as that can be guessed from the answers before. */
@@ -331,5 +303,7 @@ size_t connection_memory(const struct connection *connection);
 
 /* Its input waits, and may hold a subscription for which publishers must wait too (listen/listen_order.c). */
 void connection_note_stalled(struct connection *connection);
+
+const char *limits_output_name(const struct connection *connection);
 
 #endif

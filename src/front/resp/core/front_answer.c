@@ -4,6 +4,7 @@
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/consistency/read_session.h"
 #include "front/resp/core/front_errand.h"
+#include "front/resp/core/front_parts.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_trial.h"
@@ -49,27 +50,9 @@ static struct span value_of(struct connection *connection, const struct slot *sl
     struct span value = answer->kind == ANSWER_VALUE ? answer->bytes : buffer_span(&front->value);
     if (value.size > 0 && value.data[0] == '-')
         value = front_explain_error(connection, slot->op, value);
-    switch ((enum slot_meaning)slot->meaning) {
-    case MEANING_PLAIN:
-    case MEANING_WRITE:
+    if (slot->meaning == MEANING_PLAIN || slot->meaning == MEANING_WRITE)
         return value;
-    case MEANING_WITHDRAWN:
-        handover_withdrawn(connection, answer);
-        return value;
-    case MEANING_SUBSCRIBED_AGAIN:
-        if (front_fate_of(value) != FATE_DONE)
-            connection_end(connection);
-        return value;
-    case MEANING_EXEC:
-        /* What is collected by now may be a later transaction. Nothing follows one that needs its answer. */
-        return is_last(connection, slot) ? front_exec_answer(connection, value) : value;
-    case MEANING_WATCH:
-        return front_watch_answer(connection, value);
-    case MEANING_GROUP_LIST:
-    case MEANING_GROUP_INFO:
-    case MEANING_GROUP_CLIENTS:
-        return front_group_answer(connection, value, (enum slot_meaning)slot->meaning);
-    }
+    FOR_FRONT_PARTS_WITH(hear, value = part->hear(connection, slot, answer, value));
     return value;
 }
 
@@ -89,28 +72,6 @@ void front_ordered(void *context, uint64_t cookie)
     connection->caller.updates++;
     if (connection->stall != STALL_NONE)
         front_unstall(connection);
-}
-
-void front_count_transaction(struct front *front, struct command exec, struct span answer)
-{
-    uint64_t count;
-    size_t head_size;
-    if (!resp_aggregate(answer, &count, &head_size))
-        return; /* null: nothing was executed */
-    (void)command_unwrap(&exec, &exec);
-    if (exec.op != OP_EXEC)
-        return;
-    struct span results = span_from(answer, head_size);
-    struct span rest = exec.arguments, argument;
-    (void)argument_next(&rest, &argument); /* what is watched */
-    for (struct command inner; count > 0 && argument_next(&rest, &argument) && command_next(&argument, &inner);
-         count--) {
-        struct span result = span_of(results.data, resp_value_size(results));
-        results = span_of(results.data + result.size, results.size - result.size);
-        front_count_nested(front, inner.op, front_fate_of(result));
-        if (front_fate_of(result) != FATE_DONE)
-            front_count_error(front, result);
-    }
 }
 
 static bool command_of(struct connection *connection, const struct slot *slot, struct command *out)

@@ -8,15 +8,12 @@
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/core/front_errand.h"
+#include "front/resp/core/front_parts.h"
+#include "front/resp/memory/front_growth.h"
 #include "front/resp/memory/front_memory.h"
-#include "front/resp/memory/front_node_memory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_trial.h"
 #include "front/resp/core/front_wrapper.h"
-#include "front/resp/members/membership.h"
-#include "front/resp/routes/routes.h"
-#include "front/resp/sentinel/sentinel.h"
-#include "front/resp/shards/all_shards.h"
 #include "front/resp/topics/topics.h"
 #include "front/resp/tx/tx.h"
 #include "service/kv/kv_futile.h"
@@ -149,33 +146,6 @@ static enum front_outcome submit(struct front_call *call)
 
 /* ---- the front's own ---- */
 
-/* These act at once while a transaction collects. */
-static bool acts_in_transaction(uint16_t op)
-{
-    return op == OP_EXEC || op == OP_DISCARD || op == OP_MULTI || op == OP_WATCH || op == OP_QUIT || op == OP_RESET;
-}
-
-static bool needs_memory(const struct front_call *call)
-{
-    const struct transaction *transaction = call->connection->transaction;
-    return front_grows(call) || (call->spec->op == OP_EXEC && transaction != NULL && transaction->grows);
-}
-
-/* What a connection without a database may still say. */
-static bool needs_no_database(uint16_t op)
-{
-    return op == OP_SELECT || op == OP_RESET || op == OP_QUIT || op == OP_AUTH;
-}
-
-static enum front_outcome refuse_without_database(struct front_call *call)
-{
-    if (call->spec->op == OP_DISCARD)
-        front_multi_reset(call->connection); /* its transaction is over for the client, whatever the answer is */
-    (void)reply_error(&call->front->value, "ERR no database is selected, since the last SELECT of this connection was "
-                                           "refused. SELECT 0 to 15 or RESET lets it go on");
-    return front_refuse_value(call);
-}
-
 /* A web page can make a browser on this machine send any text to this port: a request's head, then commands as its
  * body. These words are no commands, and one of them stands in every such head. */
 static bool is_http(struct span word)
@@ -192,9 +162,6 @@ static enum front_outcome close_http(struct front_call *call)
     return FRONT_DONE;
 }
 
-/* Sends a command that the connection may give on its way. */
-static front_control front_dispatch;
-
 static enum front_outcome execute_any(struct front_call *call)
 {
     struct front *front = call->front;
@@ -206,40 +173,11 @@ static enum front_outcome execute_any(struct front_call *call)
     if (call->spec == NULL) {
         if (front_same(call_argument(call, 0), "select"))
             connection->lacks |= LACKS_DATABASE;
-        cluster_explain_unknown(call, &front->value);
+        RETURN_IF_A_PART_TAKES(unknown, call);
         return front_refuse_value(call);
     }
     connection->last_op = call->spec->op;
-    bool stranger = front_login_missing(connection);
-    if (sentinel_takes(call))
-        return sentinel_subscription(call);
-    if (rights_waits(call))
-        return FRONT_STALL;
-    if (stranger && (call->spec->flags & CMD_NO_AUTH) == 0) {
-        front_login_demand(front, "NOAUTH Authentication required.", &front->value);
-        return front_refuse_value(call);
-    }
-    buffer_clear(&front->other);
-    if ((connection->lacks & LACKS_FREEDOM) != 0 && !rights_allow(call, &front->other))
-        return front_refuse_with(call, buffer_span(&front->other));
-    if ((connection->lacks & LACKS_DATABASE) != 0 && !needs_no_database(call->spec->op))
-        return refuse_without_database(call);
-    const char *elsewhere = (connection->lacks & LACKS_SEAT) != 0 ? front_send_away(call) : NULL;
-    if (elsewhere == NULL && (connection->lacks & LACKS_HINT) != 0)
-        elsewhere = cluster_hint(call);
-    if (elsewhere != NULL)
-        return front_refuse(call, elsewhere);
-    if (!listen_allows(call, &front->value))
-        return front_refuse_value(call);
-    front_choose_memory(call);
-    if ((front->memory_flags & KV_FLAG_FULL) != 0 && needs_memory(call) && !routes_drain(connection)) {
-        (void)reply_error(&front->value, FRONT_ERROR_MAXMEMORY);
-        return front_refuse_value(call);
-    }
-    int64_t paused_ns = front_paused_until_ns(call);
-    if (paused_ns != 0)
-        return front_postpone(connection, paused_ns);
-    audit_describe(call);
+    RETURN_IF_A_PART_TAKES(admit, call);
     return front_dispatch(call);
 }
 
@@ -262,60 +200,18 @@ static enum front_outcome refuse_unsupported(struct front_call *call)
     return front_refuse_value(call);
 }
 
-static enum front_outcome collect(struct front_call *call)
-{
-    struct connection *connection = call->connection;
-    if (call->spec->op == OP_SELECT) {
-        /* Judged now: the commands behind it in the transaction are meant for that database. */
-        const char *error = front_database_read(call_argument(call, 1), &connection->transaction->db);
-        if (error != NULL)
-            return front_refuse(call, error);
-        connection->lacks &= (uint8_t)~LACKS_DATABASE;
-    }
-    bool travels = call->spec->kind != COMMAND_FRONT || call->spec->op == OP_ACL_SETUSER ||
-                   call->spec->op == OP_ACL_DELUSER;
-    if ((call->spec->flags & CMD_NO_MULTI) != 0 || (!travels && call->front->plain_of(call->spec->op) == NULL))
-        return front_refuse(call, "ERR Command not allowed inside a transaction");
-    if (topic_of_call(call, &(struct topic){0}))
-        return front_refuse(call, TOPIC_IN_TRANSACTION);
-    call->collected = true;
-    front_multi_queue(call);
-    return FRONT_DONE;
-}
-
-static enum front_outcome front_dispatch(struct front_call *call)
+enum front_outcome front_dispatch(struct front_call *call)
 {
     struct front *front = call->front;
     uint32_t group;
     if (front_new_level_unknown(call, &group))
         return front_new_level_ask(call, group, front_dispatch);
-    if (call->connection->coordinator != NULL && tx_takes(call))
-        return shard_script_may_be_missing(call) ? shard_script_spread(call, front_dispatch) : tx_command(call);
-    if (call->spec->op == OP_ONCE && front_is_exec(call))
-        return front_exec(call);
-    bool collects = front_multi_open(call->connection) && !acts_in_transaction(call->spec->op);
+    RETURN_IF_A_PART_TAKES(take, call);
     if (front_level_unknown(call, &group))
         return front_level_ask(call, group, front_dispatch);
-    if (!collects && cluster_hides_keys(call))
-        return front_execute_plain(call, cluster_reply_no_keys);
-    if (!collects && cluster_counts_own_channels(call))
-        return cluster_own_channels(call);
-    if (front_goes_everywhere(call) && (!collects || !front_everywhere_may_queue(call)))
-        return front_everywhere(call);
-    if (shard_script_may_be_missing(call))
-        return shard_script_spread(call, front_dispatch);
-    if (collects)
-        return collect(call);
-    if (call->spec->op == OP_CONFIG_GET && route_is_gateway(&front->access))
-        return front_config_fetch(call);
-    if (front_takes_node_memory(call))
-        return front_node_memory(call);
+    RETURN_IF_A_PART_TAKES(route, call);
     if (call->spec->kind != COMMAND_FRONT)
         return call->connection->gathers ? stretch_join(call) : submit(call);
-    if (shard_figures_are_wanted(call))
-        return shard_figures(call);
-    if (listen_would_overtake(call) || audit_would_overtake(call))
-        return front_stall(call->connection, STALL_BARRIER);
     front_control *control = front->control_of(call->spec->op);
     if (control != NULL)
         return control(call);

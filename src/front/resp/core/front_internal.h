@@ -1,55 +1,28 @@
-/* What the files of the front share.
+/* What the front's core offers to its parts (part.h), and the functions of the commands that the front executes.
  *
  *     front.c              making one, accepting, turns
  *     front_kind.c         the same as a host sees every front
+ *     front_parts.c        the states and the turns of the parts
  *     front_receive.c      from bytes to commands
  *     connection.c         lists, slots, answers in order, output
- *     connection_free.c    what each feature holds of a connection that has ended
+ *     connection_accept.c  a connection comes, goes, and is freed
+ *     transaction.c        what it has collected since MULTI or WATCH
  *     park.c               requests that wait for a time, or to be submitted again
+ *     front_reserve.c      the memory that clients may take
  *     front_preview.c      what other threads can do for a command
  *     front_resolve.c      a parsed command: its line of the table, its arity
  *     front_absent.c       the reason, if lockstep leaves it out
  *     front_table.c        its function, if the front executes it
  *     front_execute.c      its way: checks, and then to that function or to the node
- *     front_submit.c       what those functions use: encoding, order, refusals
+ *     front_route.c        which group owns its keys
+ *     front_key_groups.c   which groups have keys at all
+ *     front_level.c        what a group must have agreed on before it gets the command
+ *     front_errand.c       how groups are asked before that
+ *     front_submit.c       what a command's function uses: encoding, order, refusals
  *     front_wrapper.c      commands that wrap another: ONCE GUARD
- *     front_answer.c       an answer of the node: to its slot
  *     front_trial.c        writes that are tried as reads
- *     front_connection.c   PING ECHO HELLO SELECT RESET QUIT READONLY READWRITE
- *     front_login.c        AUTH; the password
- *     front_client*.c      CLIENT
- *     front_info.c         INFO
- *     front_stats.c        what is counted for it
- *     front_commandlog.c   SLOWLOG COMMANDLOG
- *     front_status.c       ROLE TIME LOCKSTEP LOLWUT MODULE
- *     front_member.c       who else is there, for INFO ROLE WAIT
- *     front_command.c      COMMAND
- *     front_config*.c      CONFIG
- *     settings/            the cluster's settings, and what the node's options may do to them
- *     front_multi.c        MULTI EXEC DISCARD
- *     front_watch.c        WATCH UNWATCH
- *     tx/                  transactions that stay open or span groups
- *     front_reserve.c      the memory that clients may take
- *     front_wait.c         WAIT WAITAOF
- *     front_pause.c        CLIENT PAUSE; commands that wait for a time
- *     front_save.c         SAVE BGSAVE BGREWRITEAOF
- *     front_latency.c      LATENCY
- *     front_debug.c        DEBUG
- *     front_acl.c          ACL, with rights/
- *     log/                 what the host's log is told of clients, and its settings
- *     front_block.c        commands that wait for a key; CLIENT UNBLOCK
- *     block/               the same for keys of several shards
- *     front_route.c        which group owns a command's keys
- *     front_referral.c     what the machines of clients have asked any node
- *     front_everywhere.c   commands for all groups
- *     front_level.c        what a group must have agreed on before it gets a command
- *     front_errand.c       how these two ask groups
- *     front_upkeep.c       what groups are told unasked
- *     front_group.c        GROUP.…
- *     cluster/             what clients of Redis Cluster are told
- *     consistency/         which reads this node answers from its own copy
- *     sentinel/            SENTINEL and its events
- *     routes/              the routes that this node runs
+ *     front_answer.c       an answer of the node: to its slot
+ *     front_count.c        what is counted of commands and errors
  *
  * A command of the front is either *plain*: it writes one RESP3 value and may change its connection, wherever it is
  * executed, also inside a transaction; or it *controls* the stream: it may stop it, take slots or talk to the node. */
@@ -60,12 +33,10 @@
 #include "base/bytes.h"
 #include "contract/reply.h"
 #include "front/resp/core/connection.h"
-#include "front/resp/consistency/freshness.h"
 #include "front/resp/core/front.h"
 #include "front/resp/core/front_preview.h"
-#include "front/resp/info/front_probe.h"
-#include "front/resp/members/member_intent.h"
 #include "front/resp/config/front_tls.h"
+#include "front/resp/core/part.h"
 #include "front/resp/handover/handover_state.h"
 #include "front/resp/info/front_figures.h"
 #include "front/resp/listen/listening.h"
@@ -86,10 +57,7 @@ enum {
     FRONT_ARGUMENTS_MAX = 1 << 20,
     FRONT_PLACES_MAX = 1 << 20, /* connections, those that wait only for their last answers included */
     FRONT_OPS_MAX = OP_END,
-    PASSWORD_SIZE_MAX = 512,
     FRONT_GROUPS_MAX = DIRECTORY_GROUPS_MAX + 1,
-    FRONT_IDLE_MAX = 64,
-    FRONT_IDLE_SIZE = 24,
 };
 
 /* A place in the table of connections. */
@@ -115,12 +83,7 @@ struct error_figure {
     uint64_t count; /* 0: a free place, and so are those behind it */
 };
 
-/* The counters as they were at some time, for rates. */
-struct rate_mark {
-    int64_t at_ns;
-    uint64_t commands, bytes_in, bytes_out;
-};
-enum { ERROR_WORDS_MAX = 32, RATE_MARKS = 17 };
+enum { ERROR_WORDS_MAX = 32 };
 
 enum latency_event { LATENCY_COMMAND, LATENCY_FAST_COMMAND, LATENCY_SYNC, LATENCY_EVENT_COUNT };
 enum { LATENCY_SAMPLES = 160, LATENCY_BUCKETS = 32 };
@@ -162,41 +125,6 @@ enum group_mark {
     MARK_UNBOUND = 1 << 5,   /* and has had an answer or an error */
 };
 
-/* Transactions that have something to hand in (tx/coordinator.h). */
-struct coordinators {
-    struct coordinator *first, *last;
-    uint64_t count; /* of all that were begun */
-};
-
-/* Pipelines over several shards that run as transactions (tx/batch.c). */
-struct batches {
-    const struct connection *latest; /* has the batch that began last; NULL: that has ended */
-    int64_t awaited_until_ns;        /* the next may have to wait for it until then, */
-    int64_t cautious_until_ns;       /* and does before this time, since there was a conflict */
-    uint32_t strikes;                /* rise while most batches conflict all the same */
-    uint32_t queued_left;            /* so many more batches queue with those of other nodes */
-};
-
-/* routes/routes.h */
-struct running_routes {
-    struct route_runner *runners;
-    uint64_t version;          /* of the rules that they follow */
-    uint64_t own;              /* a bit for the rank of each of those that runs here */
-    struct broker_link *link;  /* NULL until a route needs the MQTT broker */
-    uint64_t link_connections; /* that were ever made */
-    bool link_has_news;
-};
-
-/* What became of a command. */
-enum front_outcome {
-    FRONT_DONE,  /* it has its answer or its slot */
-    FRONT_STALL, /* it must be tried again: connection->stall says why */
-};
-
-struct front_call;
-typedef void front_plain(struct front_call *call, struct buffer *reply);
-typedef enum front_outcome front_control(struct front_call *call);
-
 struct front {
     struct heap *heap;
     struct node *node;
@@ -204,10 +132,12 @@ struct front {
     struct front_options options;
     front_plain *(*plain_of)(uint16_t op); /* those of front_table.c */
     front_control *(*control_of)(uint16_t op);
+    front_control *dispatch; /* front_dispatch, for a part that lets a command go on after an errand */
     struct request_limits limits;
-    uint8_t password[PASSWORD_SIZE_MAX]; /* zeros behind it */
-    size_t password_size;                /* 0: none is asked for */
     int64_t now_ns, wall_ns, started_ns;
+    int64_t last_turn_ns; /* during a turn: now_ns of the one before, */
+    bool requested; /* and whether clients have submitted anything since */
+    struct front_parts parts;
     struct resp_scratch parse;
     struct buffer value; /* a RESP3 value in the making */
     struct buffer text;  /* the text of one in the making */
@@ -215,9 +145,6 @@ struct front {
 
     struct connection_place *places;
     uint32_t place_count, place_capacity, free_place; /* free_place: UINT32_MAX is none */
-    uint32_t sweep_place;
-    front_journal *journal;
-    void *journal_context;
     struct connection_queue queues[LIST_COUNT];
     struct park_queues parked;
 
@@ -226,55 +153,47 @@ struct front {
     bool memory_varies;        /* `memory_flags` depend on the command's keys (front_memory.h) */
     bool checks_memory;        /* either of those */
     int64_t client_timeout_ns; /* CONFIG timeout; 0: none */
-    struct growth_claims claims;
     struct front_counters counters;
     struct command_figures commands[FRONT_OPS_MAX]; /* by op */
     uint64_t takes_long[FRONT_OPS_MAX / 64 + 1];    /* bits, by op */
     struct error_figure error_words[ERROR_WORDS_MAX];
     uint64_t errors;                    /* all of them */
-    struct rate_mark marks[RATE_MARKS]; /* a ring; mark_place is the youngest */
-    uint32_t mark_place;
-    uint64_t memory_at_start, memory_peak;
-    struct service_figures figures_before; /* CONFIG RESETSTAT */
+    bool error_was_uncertain; /* the last one was INDETERMINATE */
     struct command_log command_logs[COMMAND_LOG_KINDS];
     struct latency latency;
-    struct probes probes;
-    struct member_intent intent;
-    int64_t writes_paused_ns, all_paused_ns; /* until then; the first is never the earlier, and 0 without a pause */
+    int64_t writes_paused_ns; /* until then; 0 without a pause */
     struct reserve reserve;
     struct listening listening;
     struct rights rights;
-    struct audit audit;
-    struct loaded_script {
-        uint32_t crc; /* of its SHA-1 */
-        int64_t until_ns;
-    } loaded_scripts[16];  /* at a gateway: those that all shards had a moment ago (shards/shard_scripts.c) */
     bool script_unclaimed; /* a script has done something that is to be put down to the client of the next reply */
     struct handover handover;
-    int64_t leaving_look_ns;   /* when to see again whether a node that leaves still has clients */
-    bool superseded;           /* front_superseded.h */
-    struct sentinel *sentinel; /* sentinel/sentinel.h; NULL until a client of the cluster has used Sentinel */
-    int64_t sentinel_ns;       /* when it looks at the cluster next */
-    struct coordinators coordinators;
-    struct batches batches;
-    struct running_routes routes;
-    struct local_reads local_reads;
-    struct outside *outside; /* tx/outside.c; NULL: there are no participants */
-    enum { SCOPE_BY_BIRTH, SCOPE_ALL_GROUPS, SCOPE_DEFAULT_GROUP } scope; /* CONFIG database-scope */
-    char save[128];            /* CONFIG save, as it was set */
-    uint32_t settings_changed; /* by CONFIG SET: bits by the place of the parameter */
-    uint32_t tls_changed;      /* the same, of the settings of TLS */
-    uint64_t idle_changed;     /* the same, of config_idle */
-    char tls_address[288];     /* for clients; "": none */
-    char idle[FRONT_IDLE_MAX][FRONT_IDLE_SIZE]; /* values of config_idle; empty: not set */
-    struct shared_settings heard, wished;       /* from `default`; by this node's options */
-    uint64_t wished_places;                     /* bits: the names that those used */
-    struct cluster_settings *cluster_settings;  /* settings/cluster_settings.h; may be NULL */
-    int64_t upkeep_ns;                          /* none before */
-    bool upkeep_done;                           /* all is told, or under way, */
-    uint64_t upkeep_changes;                    /* as of these node_group_changes */
     struct access access;
 };
+
+/* The state of a part. Only the part itself calls these, in a function that gives the state its type. */
+static inline void *front_state(const struct front *front, enum front_part_number part)
+{
+    return (char *)(uintptr_t)front + front->parts.front_offsets[part];
+}
+
+static inline void *connection_state(const struct connection *connection, enum front_part_number part)
+{
+    return (char *)(uintptr_t)connection + connection->front->parts.connection_offsets[part];
+}
+
+/* The part has work: turns visit it until it is idle again. */
+static inline void front_wake(struct front *front, enum front_part_number part)
+{
+    front->parts.awake |= 1U << part;
+}
+
+static inline int64_t front_earlier_ns(int64_t one_ns, int64_t other_ns)
+{
+    return one_ns < other_ns ? one_ns : other_ns;
+}
+
+/* Calls the parts that have a function for that moment. */
+void connection_tell_parts(struct connection *connection, enum connection_moment moment);
 
 /* One command on its way: its words, and who sent it. */
 struct front_call {
@@ -309,6 +228,8 @@ front_plain *front_plain_of(uint16_t op);
 front_control *front_control_of(uint16_t op);
 
 /* front_execute.c, front_submit.c */
+/* Sends a command that the connection may give on its way. */
+front_control front_dispatch;
 enum front_outcome front_execute(struct front *front, struct connection *connection, const struct preview *preview);
 enum { COMMAND_OP_AT = 4, COMMAND_FLAGS_AT = 6, COMMAND_COUNT_AT = 8 }; /* in its header (contract/command.h) */
 /* Appends a command with the words from `first` on. False when the heap is full; then nothing is appended. */
@@ -317,7 +238,6 @@ bool front_encode(struct buffer *out, uint16_t op, uint16_t flags, const struct 
 bool front_encode_call(struct buffer *out, const struct front_call *call);
 /* Takes off such a command what its client has not said. */
 void front_script_strip(struct command *command);
-struct service_tally front_script_tally(struct front *front);
 bool front_runs_script(const struct command_spec *spec);
 
 enum front_outcome front_execute_plain(struct front_call *call, front_plain *plain);
@@ -326,6 +246,10 @@ enum front_outcome front_refuse(struct front_call *call, const char *error);
 enum front_outcome front_refuse_with(struct front_call *call, struct span error);
 /* The same where the error is in front->value. */
 enum front_outcome front_refuse_value(struct front_call *call);
+/* Answers with an error's text, and leaves an open transaction as it is. */
+enum front_outcome front_group_error(struct front_call *call, const char *error);
+/* The connection has nothing unanswered, and a command has been routed. */
+void cluster_note_routing(struct connection *connection);
 
 /* That the next command is meant for. */
 static inline uint8_t front_database(const struct connection *connection)
@@ -365,7 +289,7 @@ enum front_outcome front_postpone(struct connection *connection, int64_t until_n
 /* The same, and park_wake_all(PARK_USERS) ends the wait. */
 void front_await_users(struct connection *connection, int64_t until_ns);
 
-/* front_stats.c */
+/* front_count.c */
 /* May work for long by itself, so that its end is worth a look at the clock. */
 bool front_takes_long(const struct front *front, uint16_t op);
 /* The clock, or the time of the turn where the host has none. */
@@ -377,6 +301,13 @@ void front_count_nested(struct front *front, uint16_t op, enum front_fate fate);
 enum front_fate front_fate_of(struct span value);
 /* An error is answered, "-WORD text". */
 void front_count_error(struct front *front, struct span error);
+/* Does that error, which begins with its "-", leave open whether the command was executed? */
+bool front_error_is_uncertain(struct span error);
+void front_latency_note(struct front *front, enum latency_event event, int64_t took_ns);
+/* Counts the commands of an EXEC, alone or under ONCE, by the elements of its answer. */
+void front_count_transaction(struct front *front, struct command exec, struct span answer);
+
+/* front_stats.c */
 void front_print_commands(const struct front *front, struct buffer *out);
 void front_print_errors(const struct front *front, struct buffer *out);
 void front_rates_turn(struct front *front);
@@ -388,8 +319,6 @@ struct front_rates front_rates_now(const struct front *front);
 /* Of all groups here, since the last CONFIG RESETSTAT; false when no service tells any. */
 bool front_service_figures(const struct front *front, struct service_figures *out);
 void front_database_add(struct database_figures *sum, const struct database_figures *part);
-/* The data of all groups here. */
-uint64_t front_data_bytes(const struct front *front);
 /* Sets `full` and `memory_flags`. */
 void front_look_at_memory(struct front *front);
 /* Notes how much is used, for the peak. */
@@ -445,11 +374,12 @@ const char *front_name_of_group(const struct front *front, uint32_t number);
 void front_print_keyspace(const struct service_figures *figures, struct buffer *out);
 void front_reply_digest(struct buffer *reply, const uint8_t digest[KV_DIGEST_SIZE]);
 
-/* front_everywhere.c */
+/* front_key_groups.c, front_everywhere.c */
 /* By a prefix; this is false of shards. */
 bool front_group_has_keys(const struct directory_group *group);
 /* The groups with keys that are hosted here, shards included and `default` first; returns how many. */
 uint32_t front_key_groups(const struct front *front, uint32_t groups[FRONT_GROUPS_MAX]);
+bool front_has_prefix_groups(const struct front *front);
 /* Does any group but `default` own keys? */
 bool front_keys_are_spread(const struct front *front);
 bool front_covers_all_groups(const struct front *front);
@@ -497,8 +427,6 @@ front_control front_group_enrol, front_group_expel, front_group_clients, front_g
 struct span front_group_answer(struct connection *connection, struct span value, enum slot_meaning meaning);
 
 /* front_answer.c */
-/* Counts the commands of an EXEC, alone or under ONCE, by the elements of its answer. */
-void front_count_transaction(struct front *front, struct command exec, struct span answer);
 void front_answer(void *context, uint64_t cookie, const struct answer *answer);
 /* Answers a request of a connection as the node would, for a request that the node does not have under that cookie. */
 static inline void front_answer_for_node(struct front *front, uint64_t cookie, const struct answer *answer)
@@ -577,6 +505,13 @@ static inline bool front_multi_open(const struct connection *connection)
 {
     return connection->transaction != NULL && connection->transaction->open;
 }
+/* Is the command to be collected? Some act at once, although a transaction is open. */
+static inline bool front_multi_collects(const struct front_call *call)
+{
+    uint16_t op = call->spec->op;
+    return front_multi_open(call->connection) && op != OP_EXEC && op != OP_DISCARD && op != OP_MULTI && op != OP_WATCH &&
+           op != OP_QUIT && op != OP_RESET;
+}
 /* The service's answers to WATCH and EXEC, turned into what the client gets, in front->value (which `value` may not
  * lie in). */
 struct span front_watch_answer(struct connection *connection, struct span value);
@@ -594,7 +529,6 @@ void front_wait_free(struct connection *connection);
 front_plain front_client_pause, front_client_unpause;
 /* 0: no pause holds this command. */
 int64_t front_paused_until_ns(const struct front_call *call);
-void front_pause_turn(struct front *front);
 
 /* front_backup.c */
 front_plain front_backup;
@@ -611,7 +545,6 @@ struct front_saving front_saving(const struct front *front);
 /* front_latency.c */
 front_plain front_latency_latest, front_latency_history, front_latency_graph, front_latency_doctor, front_latency_reset,
     front_latency_histogram;
-void front_latency_count(struct front *front, uint16_t op, int64_t took_ns);
 /* Appends a comma and the member `latency` of a JSON object: histograms of the time that clients waited. */
 void front_latency_print(const struct front *front, struct buffer *out);
 void front_latency_turn(struct front *front);
@@ -671,8 +604,6 @@ const struct command_spec *front_command_named(struct span name);
 void front_print_client_address(const struct front_call *call, struct span address, struct buffer *out);
 /* The names of the commands of an ACL category. */
 void front_reply_category(struct buffer *reply, struct span category);
-/* CONFIG GET at a gateway, which has no copy of the replicated settings. */
-front_control front_config_fetch;
 /* Is it a faultless CONFIG SET that names replicated settings? One that gives them all their defaults? */
 bool front_config_is_shared(const struct front_call *call);
 bool front_config_is_usual(const struct front_call *call);

@@ -127,14 +127,6 @@ struct span front_explain_setting(struct span value)
     return is_unknown ? span_string("-" NEEDS_REDIS_8 "\r\n") : value;
 }
 
-struct span front_explain_unknown(struct span value)
-{
-    if (!span_equal(value, span_string("-" KV_ERROR_UNKNOWN "\r\n")))
-        return value;
-    return span_string("-TRYAGAIN this needs level 6, which a group takes when all its members are upgraded and "
-                       "connected; nothing was executed\r\n");
-}
-
 /* In a transaction, one command may have keys of several groups. */
 static bool has_key_below_level(const struct front_call *call, uint32_t *group)
 {

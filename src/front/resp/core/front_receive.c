@@ -2,7 +2,6 @@
 #include "contract/reply_read.h"
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/core/front_internal.h"
-#include "front/resp/tx/tx.h"
 
 enum { SCRATCH_KEPT_MAX = 1 << 20 }; /* bytes of a shared buffer that are kept for the next use */
 
@@ -30,7 +29,7 @@ static void skip_too_large(struct front *front, struct connection *connection, s
     resp_parser_advance(parser, input,
                         resp_value_size(kept > 0 ? span_of(parser->rest.data + parser->rest_at, kept) : *input));
     front_multi_failed(connection);
-    tx_refused(connection);
+    connection_tell_parts(connection, CONNECTION_REFUSED);
     answer_error(front, connection);
 }
 

@@ -148,12 +148,12 @@ static uint64_t output_held(const struct connection *connection)
 
 static bool waits_with_input(const struct connection *connection)
 {
-    return connection->stall == STALL_MEMORY && connection->wants_input;
+    return connection->stall == STALL_MEMORY && connection->share.wants_input;
 }
 
 static uint64_t waiting_bytes(const struct connection *connection)
 {
-    return connection->counts_as_waiting ? connection->share.held : 0;
+    return connection->share.counts_as_waiting ? connection->share.held : 0;
 }
 
 void reserve_recount(struct connection *connection)
@@ -163,7 +163,7 @@ void reserve_recount(struct connection *connection)
     reserve->held += held - connection->share.held;
     reserve->waiting -= waiting_bytes(connection);
     connection->share.held = held;
-    connection->counts_as_waiting = connection_is_in(connection, LIST_MEMORY) && waits_with_input(connection);
+    connection->share.counts_as_waiting = connection_is_in(connection, LIST_MEMORY) && waits_with_input(connection);
     reserve->waiting += waiting_bytes(connection);
     reserve->ahead_max = reserve->held > reserve->limit / 4 * 3 ? 0 : FRONT_AHEAD_MAX;
 }
@@ -305,7 +305,7 @@ static bool has_space_for(const struct connection *connection)
 {
     const struct reserve *reserve = &connection->front->reserve;
     return connection->share.wanted <= free_bytes(reserve) ||
-           (connection->wants_input && may_overdraw(reserve, connection));
+           (connection->share.wants_input && may_overdraw(reserve, connection));
 }
 
 /* Those who wait already go first. */
@@ -317,7 +317,7 @@ static enum reserve_verdict ask(struct connection *connection, uint64_t bytes, b
     if (connection_is_in(connection, LIST_MEMORY))
         return RESERVE_WAIT; /* for something else, after which it asks again */
     connection->share.wanted = (uint32_t)smaller(bytes, UINT32_MAX);
-    connection->wants_input = for_input;
+    connection->share.wants_input = for_input;
     if (served)
         reserve->served = NULL;
     if ((nobody_waits || served) && has_space_for(connection))

@@ -54,6 +54,8 @@ struct reserve_share {
     uint64_t owed;    /* of its output: the answers that may hold what their commands have removed from the data */
     uint32_t claimed; /* this and the next are at most UINT32_MAX, even if more is meant */
     uint32_t wanted;  /* while it is in the queue */
+    bool wants_input; /* it waits in LIST_MEMORY for a request that is arriving */
+    bool counts_as_waiting; /* `held` is part of reserve.waiting */
 };
 
 /* What is set aside for one request. */

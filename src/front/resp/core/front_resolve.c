@@ -1,8 +1,10 @@
 /* From words to a line of the command table. */
+#include "base/number.h"
 #include "front/resp/core/front_absent.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
+#include "service/directory/directory_borders.h"
 #include "service/registry.h"
 
 static struct span cut(struct span text, size_t size_max)
@@ -148,4 +150,57 @@ const struct command_spec *front_resolve(struct front *front, const struct resp_
         return spec;
     front_count_command(front, spec->op, FATE_REJECTED, 0);
     return NULL;
+}
+
+const char *front_database_read(struct span text, uint8_t *db)
+{
+    int64_t number;
+    if (!number_parse_i64(text, &number))
+        return "ERR value is not an integer or out of range";
+    if (number < INT32_MIN || number > INT32_MAX)
+        return "ERR value is out of range, value must between -2147483648 and 2147483647";
+    if (number < 0 || number >= KV_DATABASES)
+        return "ERR DB index is out of range";
+    *db = (uint8_t)number;
+    return NULL;
+}
+
+const struct command_spec *front_command_named(struct span name)
+{
+    const uint8_t *bar = name.size == 0 ? NULL : memchr(name.data, '|', name.size);
+    if (bar == NULL)
+        return command_find(name);
+    size_t size = (size_t)(bar - name.data);
+    const struct command_spec *parent = command_find(span_of(name.data, size));
+    return parent == NULL ? NULL : command_find_sub(parent, span_of(bar + 1, name.size - size - 1));
+}
+
+uint32_t front_words_shown(const struct front_call *call)
+{
+    switch (call->spec->op) {
+    case OP_AUTH:
+    case OP_HELLO:
+    case OP_MIGRATE:
+        return 1;
+    case OP_CONFIG_SET:
+    case OP_ACL_SETUSER:
+    case OP_ACL_DRYRUN:
+        return 2;
+    default: /* all other ops: uint16_t, no enum */
+        return call->words.count;
+    }
+}
+
+bool front_runs_script(const struct command_spec *spec)
+{
+    return spec != NULL && spec->group == GROUP_SCRIPTING && command_has_keys(spec);
+}
+
+void front_script_strip(struct command *command)
+{
+    int count = ((command->flags & KV_FLAG_BORDERS) != 0) + ((command->flags & KV_FLAG_RIGHTS) != 0);
+    if (!front_runs_script(command_by_op(command->op))) /* others have another use for such a flag */
+        return;
+    for (; count > 0 && command->argc > 0; count--, command->argc--)
+        (void)directory_borders_take(&command->arguments);
 }

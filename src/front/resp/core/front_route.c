@@ -15,17 +15,6 @@
 #include "node/node_suspended.h"
 #include "protocol/registry.h"
 
-const char *front_error_text(struct front *front)
-{
-    return buffer_append(&front->text, "", 1) ? (const char *)front->text.data : "OOM no memory left for the answer";
-}
-
-const char *front_name_of_group(const struct front *front, uint32_t number)
-{
-    const struct directory_group *group = directory_find_number(node_directory(front->node), number);
-    return group != NULL ? group->name : "default";
-}
-
 static const char *crossing(struct front *front, const struct key_owner *owner)
 {
     buffer_clear(&front->text);

@@ -1,11 +1,10 @@
 /* What the function of a command uses in order to hand it to the node, to answer it or to refuse it. */
 #include "base/panic.h"
-#include "front/resp/cluster/cluster.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_trial.h"
 #include "front/resp/core/front_wrapper.h"
-#include "front/resp/tx/tx.h"
 #include "node/node_admission.h"
+#include "node/shard/shard_leaders.h"
 #include "service/kv/kv_room.h"
 
 /* ---- encoding ---- */
@@ -53,6 +52,11 @@ void front_set_room(uint8_t *command, unsigned room)
 }
 
 /* ---- order ---- */
+
+void cluster_note_routing(struct connection *connection)
+{
+    connection->slot_changes = node_slot_changes(connection->front->node);
+}
 
 bool front_may_submit(struct connection *connection, uint32_t group, bool read)
 {
@@ -122,7 +126,7 @@ enum front_outcome front_refuse_value(struct front_call *call)
     struct front *front = call->front;
     call->rejected = true;
     front_multi_failed(call->connection);
-    tx_refused(call->connection);
+    connection_tell_parts(call->connection, CONNECTION_REFUSED);
     if (front_is_exec(call) && front->value.size > 5) {
         size_t prefix = memcmp(front->value.data, "-ERR ", 5) == 0 ? 5 : 1;
         front_multi_reset(call->connection);
@@ -150,4 +154,21 @@ enum front_outcome front_refuse(struct front_call *call, const char *error)
     buffer_clear(&call->front->other);
     (void)reply_error(&call->front->other, error);
     return front_refuse_with(call, buffer_span(&call->front->other));
+}
+
+enum front_outcome front_group_error(struct front_call *call, const char *error)
+{
+    struct front *front = call->front;
+    buffer_clear(&front->value);
+    (void)reply_error(&front->value, error);
+    connection_answer_new(call->connection, buffer_span(&front->value));
+    return FRONT_DONE;
+}
+
+struct span front_explain_unknown(struct span value)
+{
+    if (!span_equal(value, span_string("-" KV_ERROR_UNKNOWN "\r\n")))
+        return value;
+    return span_string("-TRYAGAIN this needs level 6, which a group takes when all its members are upgraded and "
+                       "connected; nothing was executed\r\n");
 }

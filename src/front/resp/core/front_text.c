@@ -7,6 +7,7 @@
 #include "base/escape.h"
 #include "base/number.h"
 #include "contract/reply.h"
+#include "front/resp/core/front_internal.h"
 
 void front_print(struct buffer *out, const char *format, ...)
 {
@@ -162,4 +163,9 @@ bool front_number(struct span text, uint64_t *out)
         return false;
     *out = (uint64_t)value;
     return true;
+}
+
+const char *front_error_text(struct front *front)
+{
+    return buffer_append(&front->text, "", 1) ? (const char *)front->text.data : "OOM no memory left for the answer";
 }

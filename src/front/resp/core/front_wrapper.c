@@ -110,7 +110,7 @@ bool front_wrapper_check(struct front *front, const struct command_spec *spec, c
 /* ---- encoding ---- */
 
 /* Begins the command with its first `count` words; `more` arguments are to follow. */
-static size_t begin(struct buffer *out, const struct front_call *call, uint32_t count, uint32_t more)
+size_t front_wrapper_begin_words(struct buffer *out, const struct front_call *call, uint32_t count, uint32_t more)
 {
     uint16_t op = call->spec->op;
     size_t before = out->size;
@@ -126,7 +126,7 @@ static size_t begin(struct buffer *out, const struct front_call *call, uint32_t 
 
 size_t front_wrapper_begin(struct buffer *out, const struct front_call *call)
 {
-    return begin(out, call, own_words(call->spec), 1);
+    return front_wrapper_begin_words(out, call, own_words(call->spec), 1);
 }
 
 void front_wrapper_end(struct buffer *out, size_t at)
@@ -136,21 +136,6 @@ void front_wrapper_end(struct buffer *out, size_t at)
         last += ARGUMENT_HEADER_SIZE + load_u32(last);
     store_u32(last, (uint32_t)(out->data + out->size - last - ARGUMENT_HEADER_SIZE));
     command_end(out, at);
-}
-
-bool front_wrapper_encode(struct buffer *out, const struct front_call *call)
-{
-    struct front_call inner = *call;
-    bool wraps = front_unwrap(&inner.spec, &inner.words);
-    size_t at = wraps ? front_wrapper_begin(out, call) : begin(out, call, call->words.count, 0);
-    if (at == SIZE_MAX)
-        return false;
-    if ((wraps && !front_encode_call(out, &inner)) || out->size - at > call->front->access.command_bytes_max) {
-        out->size = at;
-        return false;
-    }
-    (wraps ? front_wrapper_end : command_end)(out, at);
-    return true;
 }
 
 /* ---- showing ---- */

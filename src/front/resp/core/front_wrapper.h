@@ -33,8 +33,6 @@ static inline bool front_wrapper_encodes(uint16_t op)
 {
     return command_wraps(op) || op == OP_ONCE_ACK;
 }
-/* For front_encode_call. */
-bool front_wrapper_encode(struct buffer *out, const struct front_call *call);
 /* The same in two steps, between which the caller appends the wrapped command. The first returns what the second
  * needs, or SIZE_MAX when the heap is full. */
 size_t front_wrapper_begin(struct buffer *out, const struct front_call *call);
@@ -44,5 +42,9 @@ enum { FRONT_WRAPPER_SIZE_MAX = 1024 };
 
 /* Gives such a command the arguments that its client said, which lie in `room`; any other stays as it is. */
 void front_wrapper_flatten(struct command *command, struct buffer *room);
+
+/* Begins the call's command with its first `count` words, and announces `more` arguments behind them. SIZE_MAX: there is
+ * no room. */
+size_t front_wrapper_begin_words(struct buffer *out, const struct front_call *call, uint32_t count, uint32_t more);
 
 #endif

@@ -16,44 +16,6 @@
 #include "front/resp/shards/sharded.h"
 #include "front/resp/tx/tx.h"
 
-bool front_group_has_keys(const struct directory_group *group)
-{
-    return group->prefix_size > 0 && strcmp(group->service, kv_service.name) == 0;
-}
-
-uint32_t front_key_groups(const struct front *front, uint32_t groups[FRONT_GROUPS_MAX])
-{
-    const struct directory *directory = node_directory(front->node);
-    uint32_t count = 0;
-    groups[count++] = 0;
-    for (uint32_t i = 0; i < directory->count; i++)
-        if ((front_group_has_keys(&directory->groups[i]) || directory->groups[i].shard.standing == SHARD_LISTED) &&
-            node_hosts(front->node, directory->groups[i].number))
-            groups[count++] = directory->groups[i].number;
-    return count;
-}
-
-static bool has_prefix_groups(const struct front *front)
-{
-    const struct directory *directory = node_directory(front->node);
-    for (uint32_t i = 0; i < directory->count; i++)
-        if (front_group_has_keys(&directory->groups[i]))
-            return true;
-    return false;
-}
-
-bool front_keys_are_spread(const struct front *front)
-{
-    return front_has_shards(front) || has_prefix_groups(front);
-}
-
-/* The first release promises that FLUSHALL leaves the other groups alone, and no upgrade may take that back. */
-bool front_covers_all_groups(const struct front *front)
-{
-    return front->scope == SCOPE_BY_BIRTH ? node_birth_level(front->node) >= LEVEL_TYPES
-                                          : front->scope == SCOPE_ALL_GROUPS;
-}
-
 /* With ALLGROUPS behind its other options, which come in pairs, SCAN covers all groups whatever the scope is. */
 static bool scans_all_groups(const struct front_call *call)
 {
@@ -67,12 +29,6 @@ static struct resp_command words_for_groups(const struct front_call *call)
     struct resp_command words = call->words;
     words.count -= scans_all_groups(call);
     return words;
-}
-
-/* The scope `default-group` leaves them out, but never the shards. */
-bool front_covers_prefix_groups(const struct front *front, uint16_t op)
-{
-    return !tx_is_over_database(op) || op >= OP_TYPES_FIRST || front_covers_all_groups(front);
 }
 
 static bool covers_prefix_groups(const struct front_call *call)
@@ -99,7 +55,7 @@ bool front_everywhere_may_queue(const struct front_call *call)
     if (!front_keys_are_spread(call->front) || suits_transaction(call))
         return true;
     /* While the first split is under way, `default` has all keys or refuses the transaction. */
-    return !shards_hide_groups(call->front) && !has_prefix_groups(call->front);
+    return !shards_hide_groups(call->front) && !front_has_prefix_groups(call->front);
 }
 
 bool front_goes_everywhere(const struct front_call *call)
@@ -347,7 +303,7 @@ static enum front_outcome join(struct front_call *call)
 enum front_outcome front_everywhere(struct front_call *call)
 {
     struct front *front = call->front;
-    if ((call->spec->op == OP_SWAPDB && has_prefix_groups(front) && !suits_transaction(call)) ||
+    if ((call->spec->op == OP_SWAPDB && front_has_prefix_groups(front) && !suits_transaction(call)) ||
         front_multi_open(call->connection))
         return front_refuse(call,
                             "CROSSGROUP this concerns several groups, and cannot be atomic over them, as SWAPDB and "

@@ -8,6 +8,7 @@
 #include "contract/reply_read.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/groups/groups_state.h"
 #include "front/resp/members/membership.h"
 #include "front/resp/tx/tx.h"
 #include "service/broker/broker.h"
@@ -15,15 +16,6 @@
 
 static const char no_directory[] =
     "ERR this node has no directory of groups: its group default was not made by lockstep server";
-
-enum front_outcome front_group_error(struct front_call *call, const char *error)
-{
-    struct front *front = call->front;
-    buffer_clear(&front->value);
-    (void)reply_error(&front->value, error);
-    connection_answer_new(call->connection, buffer_span(&front->value));
-    return FRONT_DONE;
-}
 
 bool front_group_name(struct span text, char out[DIRECTORY_TEXT_SIZE_MAX + 1])
 {
@@ -278,11 +270,11 @@ enum front_outcome front_group_list(struct front_call *call)
 enum front_outcome front_group_info(struct front_call *call)
 {
     struct connection *connection = call->connection;
-    if (connection->asked_group == NULL)
-        connection->asked_group = heap_alloc(call->front->heap, DIRECTORY_TEXT_SIZE_MAX + 1);
-    if (connection->asked_group == NULL)
+    if (groups_client_of(connection)->asked_group == NULL)
+        groups_client_of(connection)->asked_group = heap_alloc(call->front->heap, DIRECTORY_TEXT_SIZE_MAX + 1);
+    if (groups_client_of(connection)->asked_group == NULL)
         return front_group_error(call, "OOM no memory left to hold the request");
-    if (!front_group_name(call_argument(call, 1), connection->asked_group))
+    if (!front_group_name(call_argument(call, 1), groups_client_of(connection)->asked_group))
         return front_group_error(call, "ERR there is no group of that name; GROUP.LIST names those that there are");
     return ask(call, MEANING_GROUP_INFO);
 }

@@ -6,8 +6,6 @@
 #include "front/resp/core/front_internal.h"
 #include "service/directory/directory.h"
 
-/* Answers an error, whose text begins with its code word. */
-enum front_outcome front_group_error(struct front_call *call, const char *error);
 /* True when the node's group `default` has a directory of groups. */
 bool front_group_has_directory(const struct front_call *call);
 /* Hands an update of the directory in, which `encode` appends to the bundle (false: no memory). The connection waits

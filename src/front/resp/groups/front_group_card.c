@@ -1,6 +1,7 @@
 /* What clients get of the directory of groups: names, cards, enrolled clients. */
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/groups/groups_state.h"
 #include "front/resp/members/membership.h"
 #include "front/resp/topics/topics.h"
 #include "protocol/registry.h"
@@ -185,7 +186,7 @@ struct span front_group_answer(struct connection *connection, struct span value,
     struct buffer *reply = &front->value;
     buffer_clear(reply);
     if (meaning == MEANING_GROUP_INFO)
-        put_info(front, &directory, connection->asked_group, reply);
+        put_info(front, &directory, groups_client_of(connection)->asked_group, reply);
     else if (meaning == MEANING_GROUP_CLIENTS)
         put_clients(&directory, reply);
     else

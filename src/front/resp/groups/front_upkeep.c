@@ -5,6 +5,7 @@
  * And before a handover: that the leases of its clients are not to end with it, however long it stays away. */
 #include "base/time.h"
 #include "front/resp/config/front_config.h"
+#include "front/resp/groups/groups_state.h"
 #include "node/node_copy.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
@@ -127,10 +128,10 @@ static void told(const struct ask *ask, const struct answer *answer)
     struct known_group *known = known_group_of(&front->access, ask->group);
     known->marks &= (uint16_t)~MARK_TELLING;
     if (answer->kind != ANSWER_VALUE)
-        front->upkeep_ns = front->now_ns + AGAIN_NS;
+        groups_of(front)->upkeep_ns = front->now_ns + AGAIN_NS;
     else
         known->marks |= MARK_INHERITED;
-    front->upkeep_done &= !is_to_inherit(known);
+    groups_of(front)->upkeep_done &= !is_to_inherit(known);
 }
 
 static bool encode(struct front *front, const struct known_group *known, struct buffer *out)
@@ -157,8 +158,8 @@ static void tell(struct front *front, struct known_group *known)
 void front_upkeep_turn(struct front *front)
 {
     uint64_t changes = node_group_changes(front->node);
-    bool done = front->upkeep_done && front->upkeep_changes == changes && !front->handover.leaves;
-    if (done || front->now_ns < front->upkeep_ns)
+    bool done = groups_of(front)->upkeep_done && groups_of(front)->upkeep_changes == changes && !front->handover.leaves;
+    if (done || front->now_ns < groups_of(front)->upkeep_ns)
         return;
     uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups), untold = 0;
     for (uint32_t i = 0; i < count; i++) {
@@ -168,6 +169,6 @@ void front_upkeep_turn(struct front *front)
         tell(front, known);
         untold += (known->marks & MARK_TELLING) == 0 && is_to_inherit(known);
     }
-    front->upkeep_done = untold == 0 || route_is_gateway(&front->access); /* which has nothing to tell */
-    front->upkeep_changes = changes;
+    groups_of(front)->upkeep_done = untold == 0 || route_is_gateway(&front->access); /* which has nothing to tell */
+    groups_of(front)->upkeep_changes = changes;
 }

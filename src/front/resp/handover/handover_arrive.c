@@ -6,8 +6,10 @@
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/handover/handover.h"
+#include "front/resp/handover/handover_client.h"
 #include "front/resp/handover/handover_format.h"
 #include "front/resp/sentinel/sentinel.h"
+#include "front/resp/sentinel/sentinel_state.h"
 #include "node/remote/remote_marks.h"
 
 static const int64_t PATIENCE_NS = 5 * NS_PER_S;
@@ -37,7 +39,7 @@ void handover_arrive_begin(struct front *front)
         const struct connection *connection = front->places[place].connection;
         if (connection != NULL && listener_tracking(connection).redirect_id != 0)
             find_redirect(connection);
-        if (connection != NULL && listener_is_local(connection) && front->sentinel == NULL)
+        if (connection != NULL && listener_is_local(connection) && sentinel_of(front)->sentinel == NULL)
             (void)sentinel_look(front);
     }
     bool gapless = true;
@@ -49,6 +51,7 @@ void handover_arrive_begin(struct front *front)
     if (!gapless)
         listen_noticed(front, &(struct notices){.missed = true}, 0, 0);
     handover->arrives = true;
+    front_wake(front, FRONT_PART_handover);
     handover->patience_ns = front->now_ns + PATIENCE_NS;
 }
 
@@ -107,17 +110,18 @@ static void subscribe_again(struct connection *connection, unsigned kind)
 
 void handover_subscribe_again(struct connection *connection)
 {
-    connection->arrival = heap_alloc_zero(connection->front->heap, sizeof *connection->arrival);
+    handover_client_of(connection)->arrival = heap_alloc_zero(connection->front->heap, sizeof *handover_client_of(connection)->arrival);
     connection->front->handover.arrives = true;
+    front_wake(connection->front, FRONT_PART_handover);
     front_stall(connection, STALL_HANDOVER);
-    if (connection->arrival == NULL || !listener_join(connection, AUDIENCE_SUBSCRIBERS, span_string("")))
+    if (handover_client_of(connection)->arrival == NULL || !listener_join(connection, AUDIENCE_SUBSCRIBERS, span_string("")))
         connection_end(connection);
 }
 
 /* False: it is to be called again. */
 static bool arrive(struct connection *connection)
 {
-    struct arrival *arrival = connection->arrival;
+    struct arrival *arrival = handover_client_of(connection)->arrival;
     while (!connection->ending && connection_unanswered(connection) == 0 && arrival->topic_kind < TOPIC_KINDS) {
         if (listener_count(connection, arrival->topic_kind) > 0 && !listener_is_local(connection)) {
             if (!node_request_room(connection->front->node, 0, false))
@@ -129,7 +133,7 @@ static bool arrive(struct connection *connection)
     if (connection_unanswered(connection) > 0)
         return false;
     heap_free(connection->front->heap, arrival);
-    connection->arrival = NULL;
+    handover_client_of(connection)->arrival = NULL;
     connection->asks_again = false;
     connection->active_ns = connection->front->now_ns;
     connection_list_add(connection, LIST_RUNNABLE);
@@ -147,7 +151,7 @@ void handover_arrive_turn(struct front *front)
     handover->arrives = false;
     for (uint32_t place = 0; place < front->place_count; place++) {
         struct connection *connection = front->places[place].connection;
-        if (connection != NULL && connection->arrival != NULL && !connection->broken)
+        if (connection != NULL && handover_client_of(connection)->arrival != NULL && !connection->broken)
             handover->arrives |= !arrive(connection);
     }
 }

@@ -1,13 +1,16 @@
 /* A front comes to rest (handover.h). */
+#include "front/resp/block/block_state.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/handover/handover.h"
 #include "front/resp/topics/topics.h"
 #include "front/resp/tx/tx.h"
+#include "front/resp/tx/tx_state.h"
 
 void handover_leave(struct front *front)
 {
     front->handover.leaves = true;
+    front_wake(front, FRONT_PART_handover);
     park_wake_all(front, PARK_SPAN_WAIT);
 }
 
@@ -39,7 +42,7 @@ static bool bring_to_rest(struct connection *connection)
     } else if (connection->coordinator != NULL && connection_unanswered(connection) == 0) {
         tx_abandon(connection); /* its next command would take effect by itself */
         connection_end(connection);
-    } else if (connection->held && connection->blocks && connection->tie != 0 && connection->span_wait == NULL) {
+    } else if (connection->held && connection->blocks && connection->tie != 0 && block_client_of(connection)->span_wait == NULL) {
         handover_withdraw(connection); /* a wait over shards withdraws itself */
     }
     return connection_unanswered(connection) == 0 && connection->errand == NULL;
@@ -55,7 +58,7 @@ void handover_leave_turn(struct front *front)
         if (connection != NULL && !connection->broken)
             rests &= bring_to_rest(connection);
     }
-    rests = rests && !handover_has_partial_change(front) && front->coordinators.first == NULL &&
+    rests = rests && !handover_has_partial_change(front) && tx_of(front)->coordinators.first == NULL &&
             front_unbind_in_shards(front) && !front_binds_leases(front);
     front->handover.rests = rests;
     if (rests) /* nobody keeps the caches fresh until the next node runs */

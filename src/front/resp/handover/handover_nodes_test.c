@@ -1,4 +1,5 @@
 /* A node hands over while its clients hold locks or wait in a shard, at three whole nodes. */
+#include "front/resp/block/block_state.h"
 #include "front/resp/handover/handover.h"
 #include "front/resp/listen/listen_nodes_test.h"
 
@@ -247,7 +248,7 @@ static void one_that_has_no_position_yet_is_refused(void **state)
     ask(writer, "XADD a 1-1 f v;XADD b 1-1 f v", "[+:$]* $3 1-1 $3 1-1");
     bench->lose = is_of_shard;
     ask(client, "XREAD BLOCK 0 STREAMS a b $ $", "");
-    assert_non_null(client->span_wait);
+    assert_non_null(block_client_of(client)->span_wait);
     pack_third();
     bench->lose = NULL;
     client = unpack_third();

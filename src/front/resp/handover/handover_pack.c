@@ -2,8 +2,10 @@
  * connection. */
 #include "base/array.h"
 #include "base/crc32c.h"
+#include "front/resp/clients/clients_state.h"
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/handover/handover.h"
+#include "front/resp/handover/handover_client.h"
 #include "front/resp/handover/handover_format.h"
 #include "node/remote/remote_marks.h"
 #include "service/directory/directory_shards.h"
@@ -59,7 +61,7 @@ static void packing_front(struct packing *packing, struct front *front)
     struct handover *handover = &front->handover;
     front->access.last_caller_id = packing_number(packing, front->access.last_caller_id, INT64_MAX);
     front->writes_paused_ns = packing_time(packing, front->writes_paused_ns);
-    front->all_paused_ns = packing_time(packing, front->all_paused_ns);
+    clients_of(front)->all_paused_ns = packing_time(packing, clients_of(front)->all_paused_ns);
     handover->directory_version = packing_number(packing, node_directory(front->node)->version, UINT64_MAX);
     uint32_t count = (uint32_t)packing_number(packing, handover->mark_count, 2 * FRONT_GROUPS_MAX);
     packing->failed |= !array_reserve(front->heap, &handover->marks, &handover->mark_capacity, count);
@@ -143,11 +145,11 @@ bool handover_pack(struct front *front, const struct handover_host *host, struct
 static void unpack_one(struct connection *connection, struct span bytes)
 {
     struct packing record = {.in = bytes};
-    connection->arrival = heap_alloc_zero(connection->front->heap, sizeof *connection->arrival);
+    handover_client_of(connection)->arrival = heap_alloc_zero(connection->front->heap, sizeof *handover_client_of(connection)->arrival);
     front_stall(connection, STALL_HANDOVER);
-    if (connection->arrival != NULL)
+    if (handover_client_of(connection)->arrival != NULL)
         packing_connection(&record, connection);
-    if (connection->arrival == NULL || record.failed || record.in.size > 0)
+    if (handover_client_of(connection)->arrival == NULL || record.failed || record.in.size > 0)
         connection_break(connection);
     cluster_review(connection);
     connection_list_add(connection, LIST_READY);

@@ -1,5 +1,6 @@
 /* Coming to rest, the format, and going on. tests/handover_test.py has what needs real nodes. */
 #include "base/time.h"
+#include "front/resp/clients/clients_state.h"
 #include "front/resp/handover/handover_testing.h"
 #include "front/resp/core/test_client.h"
 
@@ -89,7 +90,7 @@ static void a_capability_is_kept(void **state)
     testing_pack(&world, &packed);
     restart();
     client_ask(&world, client, "INCR a\r\n", ":1\r\n");
-    assert_true(client->takes_redirects);
+    assert_true(client_wishes_of(client)->takes_redirects);
 }
 
 static void damage_is_refused(void **state)

@@ -1,4 +1,5 @@
 /* The fields of one connection (handover_format.h). */
+#include "front/resp/clients/clients_state.h"
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/consistency/read_session.h"
 #include "front/resp/memory/front_node_memory.h"
@@ -27,7 +28,7 @@ static void packing_name(struct packing *packing, struct connection *connection,
 
 static void packing_modes(struct packing *packing, struct connection *connection)
 {
-    bool *const flags[] = {&connection->resp3,    &connection->no_touch, &connection->no_evict,
+    bool *const flags[] = {&connection->resp3,    &connection->no_touch, &client_wishes_of(connection)->no_evict,
                            &connection->readonly, &connection->silent,   &connection->ending, &connection->asks_again};
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++)
         *flags[i] = packing_flag(packing, *flags[i]);
@@ -164,7 +165,7 @@ static void packing_session(struct packing *packing, struct connection *connecti
         return;
     }
     if (!reads(packing) && chosen.kind == CONSISTENCY_DEFAULT && connection->consistency != CONSISTENCY_SESSION &&
-        !connection->takes_redirects)
+        !client_wishes_of(connection)->takes_redirects)
         return;
     struct buffer token = {.heap = connection->front->heap};
     chosen.kind = (enum consistency_kind)packing_number(packing, chosen.kind, CONSISTENCY_EVENTUAL);
@@ -186,8 +187,8 @@ void packing_connection(struct packing *packing, struct connection *connection)
     connection->caller.id = packing_number(packing, connection->caller.id, INT64_MAX);
     connection->created_ns = packing_time(packing, connection->created_ns);
     packing_name(packing, connection, &connection->name);
-    packing_name(packing, connection, &connection->library_name);
-    packing_name(packing, connection, &connection->library_version);
+    packing_name(packing, connection, &client_wishes_of(connection)->library_name);
+    packing_name(packing, connection, &client_wishes_of(connection)->library_version);
     packing_modes(packing, connection);
     packing_buffer(packing, &connection->parser.rest, connection->parser.rest_at);
     packing_buffer(packing, &connection->output, connection->output_sent);
@@ -201,7 +202,7 @@ void packing_connection(struct packing *packing, struct connection *connection)
         connection->share.owed = connection->output.size;
     packing_login(packing, connection);
     packing_session(packing, connection);
-    if (reads(packing) ? packing->in.size > 0 : connection->takes_redirects) /* optional too */
-        connection->takes_redirects = packing_flag(packing, true);
+    if (reads(packing) ? packing->in.size > 0 : client_wishes_of(connection)->takes_redirects) /* optional too */
+        client_wishes_of(connection)->takes_redirects = packing_flag(packing, true);
     consistency_review(connection);
 }

@@ -188,16 +188,6 @@ void front_command_count(struct front_call *call, struct buffer *reply)
     (void)reply_integer(reply, (int64_t)command_count());
 }
 
-const struct command_spec *front_command_named(struct span name)
-{
-    const uint8_t *bar = name.size == 0 ? NULL : memchr(name.data, '|', name.size);
-    if (bar == NULL)
-        return command_find(name);
-    size_t size = (size_t)(bar - name.data);
-    const struct command_spec *parent = command_find(span_of(name.data, size));
-    return parent == NULL ? NULL : command_find_sub(parent, span_of(bar + 1, name.size - size - 1));
-}
-
 void front_command_info(struct front_call *call, struct buffer *reply)
 {
     if (call->words.count == 2) {

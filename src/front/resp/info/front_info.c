@@ -10,10 +10,12 @@
 #include "front/resp/config/front_config.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/info/info_state.h"
 #include "front/resp/sentinel/sentinel.h"
 #include "front/resp/tx/tx.h"
 #include "node/node_loading.h"
 #include "node/node_maxmemory.h"
+#include "node/node_members.h"
 
 typedef void info_section(struct front *front, struct buffer *out);
 
@@ -111,16 +113,16 @@ static double ratio(uint64_t part, uint64_t whole)
 static void section_memory(struct front *front, struct buffer *out)
 {
     front_memory_look(front);
-    uint64_t data = front_data_bytes(front), overhead = heap_used(front->heap), used = data + overhead;
-    uint64_t loaded = used > front->memory_at_start ? used - front->memory_at_start : 0;
+    uint64_t data = node_data_bytes(front->node), overhead = heap_used(front->heap), used = data + overhead;
+    uint64_t loaded = used > info_of(front)->memory_at_start ? used - info_of(front)->memory_at_start : 0;
     front_print(out, "# Memory\r\n");
     print_bytes(out, "used_memory", used);
-    print_bytes(out, "used_memory_peak", front->memory_peak);
+    print_bytes(out, "used_memory_peak", info_of(front)->memory_peak);
     front_print(out,
                 "used_memory_peak_perc:%.2f%%\r\nused_memory_overhead:%llu\r\nused_memory_startup:%llu\r\n"
                 "used_memory_dataset:%llu\r\nused_memory_dataset_perc:%.2f%%\r\n",
-                100 * ratio(used, front->memory_peak), (unsigned long long)overhead,
-                (unsigned long long)front->memory_at_start, (unsigned long long)data,
+                100 * ratio(used, info_of(front)->memory_peak), (unsigned long long)overhead,
+                (unsigned long long)info_of(front)->memory_at_start, (unsigned long long)data,
                 loaded < data ? 100.0 : 100 * ratio(data, loaded));
     struct front_process process = process_of(front);
     if (process.resident_bytes > 0) {
@@ -266,17 +268,6 @@ static void section_errorstats(struct front *front, struct buffer *out)
 static void section_cluster(struct front *front, struct buffer *out)
 {
     front_print(out, "# Cluster\r\ncluster_enabled:%d\r\n", front->options.client_mode != CLIENT_MODE_STANDALONE);
-}
-
-void front_print_keyspace(const struct service_figures *figures, struct buffer *out)
-{
-    front_print(out, "# Keyspace\r\n");
-    for (uint32_t db = 0; db < KV_DATABASES; db++) {
-        const struct database_figures *database = &figures->databases[db];
-        if (database->keys > 0)
-            front_print(out, "db%u:keys=%llu,expires=%llu,avg_ttl=%lld\r\n", db, (unsigned long long)database->keys,
-                        (unsigned long long)database->expiring, (long long)database->left_ms);
-    }
 }
 
 static void section_keyspace(struct front *front, struct buffer *out)

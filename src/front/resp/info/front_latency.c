@@ -1,4 +1,4 @@
-/* LATENCY: a histogram of each command's times (front_stats.c says what they hold), and the events that took at least
+/* LATENCY: a histogram of each command's times (core/front_count.c says what they hold), and the events that took at least
  * latency-monitor-threshold, the worst of each second. */
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
@@ -14,44 +14,11 @@ static const struct {
 
 /* ---- noting ---- */
 
-static void note(struct front *front, enum latency_event event, int64_t took_ns)
-{
-    if (front->latency.threshold_ms == 0 || took_ns / NS_PER_MS < front->latency.threshold_ms)
-        return;
-    struct latency_series *series = &front->latency.series[event];
-    struct latency_sample sample = {(uint32_t)(front->wall_ns / NS_PER_S), (uint32_t)(took_ns / NS_PER_MS)};
-    if (sample.ms > series->ms_max)
-        series->ms_max = sample.ms;
-    if (series->count > 0 && series->samples[series->count - 1].at_s == sample.at_s) {
-        if (series->samples[series->count - 1].ms >= sample.ms)
-            return;
-        series->count--;
-    } else if (series->count == LATENCY_SAMPLES) {
-        memmove(series->samples, series->samples + 1, --series->count * sizeof sample);
-    }
-    series->samples[series->count++] = sample;
-}
-
-void front_latency_count(struct front *front, uint16_t op, int64_t took_ns)
-{
-    uint64_t **histogram = &front->commands[op].histogram;
-    if (*histogram == NULL)
-        *histogram = heap_alloc_zero(front->heap, LATENCY_BUCKETS * sizeof **histogram);
-    int bucket = took_ns <= NS_PER_US ? 0 : 64 - __builtin_clzll((uint64_t)((took_ns - 1) / NS_PER_US));
-    if (*histogram != NULL)
-        (*histogram)[bucket < LATENCY_BUCKETS ? bucket : LATENCY_BUCKETS - 1]++;
-    if (front->latency.threshold_ms == 0)
-        return;
-    uint32_t flags = command_of_service(op)->flags;
-    if ((flags & CMD_BLOCKING) == 0)
-        note(front, (flags & CMD_FAST) != 0 ? LATENCY_FAST_COMMAND : LATENCY_COMMAND, took_ns);
-}
-
 void front_latency_turn(struct front *front)
 {
     int64_t sync_ns = node_counters(front->node)->last_sync_ns;
     if (sync_ns != front->latency.sync_ns)
-        note(front, LATENCY_SYNC, sync_ns);
+        front_latency_note(front, LATENCY_SYNC, sync_ns);
     front->latency.sync_ns = sync_ns;
 }
 

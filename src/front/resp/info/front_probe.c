@@ -3,6 +3,7 @@
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/info/info_state.h"
 #include "front/resp/shards/shard_status.h"
 
 enum { ERROR_SIZE = 120 };
@@ -53,7 +54,7 @@ static bool is_worth_reading(const struct front *front, uint32_t group)
 /* False if memory is lacking. */
 static bool begin_read(struct front *front, uint32_t group, struct span command)
 {
-    struct probes *probes = &front->probes;
+    struct probes *probes = &info_of(front)->probes;
     if (!array_reserve(front->heap, &probes->list, &probes->capacity, probes->count + 1))
         return false;
     struct probe *probe = &probes->list[probes->count++];
@@ -68,7 +69,7 @@ static bool begin_read(struct front *front, uint32_t group, struct span command)
 
 static bool start(struct front *front)
 {
-    struct probes *probes = &front->probes;
+    struct probes *probes = &info_of(front)->probes;
     for (uint32_t i = probes->count; i > 0; i--)
         if (probes->list[i - 1].error_size > 0)
             probes->list[i - 1] = probes->list[--probes->count];
@@ -82,7 +83,7 @@ static bool start(struct front *front)
 
 static void print_result(const struct front *front, struct buffer *out)
 {
-    const struct probes *probes = &front->probes;
+    const struct probes *probes = &info_of(front)->probes;
     front_print(out, "[");
     for (uint32_t i = 0; i < probes->count; i++) {
         const struct probe *probe = &probes->list[i];

@@ -6,6 +6,8 @@
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/info/info_state.h"
+#include "front/resp/members/members_state.h"
 #include "front/resp/members/membership.h"
 #include "front/resp/routes/routes.h"
 #include "front/resp/sentinel/sentinel.h"
@@ -407,7 +409,7 @@ static void status_json(const struct front_call *call, struct buffer *out)
     front_print(out, ",\"uptime_ms\":%lld,", (long long)((front->now_ns - front->started_ns) / NS_PER_MS));
     front_print(out, "\"clock_error_ms\":%lld,", clock_error_ms(front, node_id(front->node)));
     front_print(out, "\"leaves\":%s,", front_leaves(front) ? "true" : "false");
-    if (front->superseded)
+    if (members_of(front)->superseded)
         front_print(out, "\"superseded\":true,");
     char waits[512];
     name_text(out, "waits", node_waits(front->node, waits, sizeof waits) ? waits : "");
@@ -451,8 +453,8 @@ void front_lockstep_status(struct front_call *call, struct buffer *reply)
 
 void front_set_journal(struct front *front, front_journal *journal, void *context)
 {
-    front->journal = journal;
-    front->journal_context = context;
+    info_of(front)->journal = journal;
+    info_of(front)->journal_context = context;
 }
 
 void front_lockstep_journal(struct front_call *call, struct buffer *reply)
@@ -461,10 +463,10 @@ void front_lockstep_journal(struct front_call *call, struct buffer *reply)
     if (!front_number(call_argument(call, 2), &group) || !front_number(call_argument(call, 3), &seconds) ||
         group > INT32_MAX || seconds > INT32_MAX)
         (void)reply_error(reply, "ERR LOCKSTEP JOURNAL takes the number of a group and a number of seconds");
-    else if (call->front->journal == NULL)
+    else if (info_of(call->front)->journal == NULL)
         (void)reply_error(reply, "ERR this node keeps no journal; those of `lockstep server` do");
     else
-        call->front->journal(call->front->journal_context, (uint32_t)group, (uint32_t)seconds, reply);
+        info_of(call->front)->journal(info_of(call->front)->journal_context, (uint32_t)group, (uint32_t)seconds, reply);
 }
 
 void front_lockstep_help(struct front_call *call, struct buffer *reply)

@@ -2,6 +2,7 @@
 #include "base/time.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/listen/listen_state.h"
 
 static const char *const classes[LIMIT_CLASSES] = {"normal", "slave", "pubsub"};
 
@@ -56,10 +57,11 @@ void listen_limits_check_normal(struct connection *connection)
 {
     const struct front *front = connection->front;
     const struct push_limit *limit = &front->listening.limits[LIMIT_NORMAL];
-    bool lagged = connection->lags;
-    connection->lags = connection_backlog(connection) >= limit->soft_bytes && !listener_only_hears(connection);
-    if (!lagged)
-        connection->lags_ns = front->now_ns;
-    if (connection->lags && (uint64_t)((front->now_ns - connection->lags_ns) / NS_PER_S) > limit->soft_s)
+    struct listen_client *client = listen_client_of(connection);
+    if (connection_backlog(connection) < limit->soft_bytes || listener_only_hears(connection))
+        client->lags_ns = 0;
+    else if (client->lags_ns == 0)
+        client->lags_ns = front->now_ns;
+    else if ((uint64_t)((front->now_ns - client->lags_ns) / NS_PER_S) > limit->soft_s)
         connection_break_slow(connection);
 }

@@ -15,6 +15,7 @@
  * Positions count the bytes that a connection has received. Input is searched only when somebody publishes, and each
  * byte once. The search does not parse, so a value that reads "subscribe" can make a publisher wait needlessly. */
 #include "base/time.h"
+#include "front/resp/config/config_state.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_rules.h"
 #include "front/resp/core/front_text.h"
@@ -140,7 +141,7 @@ bool listen_order_notifies(struct front *front, bool writes)
         order->setting_due_ns = front->now_ns + SETTING_AGE_NS_MAX;
         (void)front_settings_now(front);
     }
-    int64_t events = front->heard.chosen[KV_EVENTS] ? front->heard.values[KV_EVENTS] : 0;
+    int64_t events = config_of(front)->heard.chosen[KV_EVENTS] ? config_of(front)->heard.values[KV_EVENTS] : 0;
     order->keyspace = (events & (NOTIFY_KEYSPACE | NOTIFY_KEYEVENT)) != 0;
     return order->keyspace && (writes || (events & NOTIFY_MISS) != 0);
 }

@@ -2,6 +2,7 @@
  * follow as these are delivered: so just those get a message whom its PUBLISH has counted. */
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/handover/handover_client.h"
 #include "front/resp/sentinel/sentinel.h"
 #include "front/resp/topics/topics.h"
 #include "node/node_members.h"
@@ -26,7 +27,7 @@ void listen_subscribed(struct connection *asker, const struct command *notice)
         (void)listener_join(asker, notice->flags, name);
     else
         listener_leave(asker, notice->flags, name);
-    if (confirmation.size > 0 && asker->arrival == NULL)
+    if (confirmation.size > 0 && handover_client_of(asker)->arrival == NULL)
         listener_push(asker, confirmation);
 }
 

@@ -3,8 +3,6 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 
-enum { PUSH_KEPT_MAX = 1 << 20, COLLECT_BYTES = 256 << 10 };
-
 void listening_init(struct front *front)
 {
     struct listening *listening = &front->listening;
@@ -23,11 +21,11 @@ void listening_free(struct front *front)
 {
     audience_clear(&front->listening.keys);
     while (front->listening.pool.garbage != NULL)
-        items_collect(&front->listening.pool, COLLECT_BYTES);
+        items_collect(&front->listening.pool, LISTENING_COLLECT_BYTES);
     buffer_free(&front->listening.push);
 }
 
-static void want_notices(struct front *front)
+void listening_want_notices(struct front *front)
 {
     const struct audience *audiences = front->listening.audiences;
     bool has_monitors = audiences[AUDIENCE_MONITORS].name_count + audiences[AUDIENCE_NEXT_MONITORS].name_count > 0;
@@ -40,22 +38,6 @@ static void want_notices(struct front *front)
         audience_clear(&front->listening.keys);
     front->door.notices_wanted = wanted;
     node_set_door(front->node, &front->door);
-}
-
-void listening_turn(struct front *front)
-{
-    struct listening *listening = &front->listening;
-    if (listening->pool.garbage != NULL)
-        items_collect(&listening->pool, COLLECT_BYTES);
-    if (listening->flow_until_ns != 0)
-        listen_flow_turn(front);
-    listen_order_turn(front);
-    if (front->door.notices_wanted == 0)
-        return;
-    want_notices(front);
-    listen_keys_trim(front);
-    if (listening->push.capacity > PUSH_KEPT_MAX)
-        buffer_free(&listening->push);
 }
 
 struct buffer *listening_push_begin(struct front *front)
@@ -106,7 +88,7 @@ bool listener_join(struct connection *connection, unsigned kind, struct span nam
         items_insert(&listener->names, rank, &key, (struct span){0});
         listener->counts[kind]++;
     }
-    want_notices(connection->front);
+    listening_want_notices(connection->front);
     return true;
 }
 

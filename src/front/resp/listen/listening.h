@@ -96,7 +96,9 @@ struct listening {
 
 void listening_init(struct front *front);
 void listening_free(struct front *front);
-void listening_turn(struct front *front);
+/* Tells the node which notices the present listeners need. */
+void listening_want_notices(struct front *front);
+enum { LISTENING_COLLECT_BYTES = 256 << 10 }; /* of garbage, freed at once */
 /* Empty, for the next push. */
 struct buffer *listening_push_begin(struct front *front);
 

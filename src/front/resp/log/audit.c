@@ -2,6 +2,7 @@
 #include "front/resp/log/audit.h"
 
 #include "front/resp/core/front_errand.h"
+#include "front/resp/log/log_state.h"
 #include "front/resp/memory/front_node_memory.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/log/audit_words.h"
@@ -181,7 +182,7 @@ static void end_present(const struct front_call *call, bool failed, bool submitt
         await_reply(connection, entry);
     } else if (failed) {
         finish(connection, &connection->audited,
-               entry->asked && call->front->audit.uncertain ? OUTCOME_UNKNOWN : OUTCOME_NONE);
+               entry->asked && call->front->error_was_uncertain ? OUTCOME_UNKNOWN : OUTCOME_NONE);
     } else {
         finish(connection, &connection->audited, connection->broken ? OUTCOME_UNKNOWN : OUTCOME_DONE);
     }
@@ -218,19 +219,13 @@ void audit_executed_locally(const struct front_call *call, bool failed)
     finish(call->connection, &call->connection->audited, OUTCOME_DONE);
 }
 
-bool audit_is_uncertain(struct span error)
-{
-    static const char word[] = "-INDETERMINATE";
-    return error.size >= strlen(word) && memcmp(error.data, word, strlen(word)) == 0;
-}
-
 static enum outcome outcome_of(const struct answer *answer)
 {
     if (answer->kind != ANSWER_VALUE)
         return answer->kind == ANSWER_INDETERMINATE ? OUTCOME_UNKNOWN : OUTCOME_NONE;
     if (front_fate_of(answer->bytes) == FATE_DONE)
         return OUTCOME_DONE;
-    return audit_is_uncertain(answer->bytes) ? OUTCOME_UNKNOWN : OUTCOME_NONE;
+    return front_error_is_uncertain(answer->bytes) ? OUTCOME_UNKNOWN : OUTCOME_NONE;
 }
 
 /* Moves the entries that wait for that slot to a list of their own, with the oldest first. */
@@ -282,16 +277,18 @@ void audit_scripted(struct front *front, uint16_t op)
 {
     for (unsigned place = 0; place < FLUSH_COUNT; place++) {
         if (flushes[place] == op) {
-            front->audit.scripted |= 1U << place;
+            audit_of(front)->scripted |= 1U << place;
             front->script_unclaimed = true;
         }
     }
+    if (audit_of(front)->scripted != 0)
+        front_wake(front, FRONT_PART_log);
 }
 
 void audit_claim(struct front *front, const struct connection *connection, const struct answer *answer)
 {
-    unsigned scripted = front->audit.scripted;
-    front->audit.scripted = 0;
+    unsigned scripted = audit_of(front)->scripted;
+    audit_of(front)->scripted = 0;
     if (scripted == 0 || (answer != NULL && await_is_deferred(answer->bytes)))
         return; /* a deferred script was rolled back, and runs again */
     char user[AUDIT_USER_SIZE], command[AUDIT_COMMAND_SIZE];

@@ -39,7 +39,6 @@ struct audit_record {
 /* The state in a front. */
 struct audit {
     unsigned scripted; /* a bit for each kind of flush that a script has run, until its client is known */
-    bool uncertain;    /* the last error that a client got was INDETERMINATE */
 };
 
 /* Are commands with this op recorded? */
@@ -58,8 +57,6 @@ struct audit_attempt {
 struct audit_attempt audit_attempt_begin(const struct connection *connection);
 void audit_attempt_end(const struct front_call *call, struct audit_attempt attempt, bool done);
 
-/* Does that error, which begins with its "-", leave open whether the command was executed? */
-bool audit_is_uncertain(struct span error);
 /* The node has answered the request in that slot for good. */
 void audit_answered(struct connection *connection, uint32_t sequence, const struct answer *answer);
 /* The front has executed one of its own commands in a transaction. */

@@ -1,6 +1,7 @@
 /* MEMBER.INTEND (member_intent.h). */
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/members/members_state.h"
 #include "front/resp/members/membership.h"
 #include "node/node_balance.h"
 
@@ -110,7 +111,7 @@ enum front_outcome front_member_intend(struct front_call *call)
     struct buffer changes = {.heap = call->front->heap};
     enum front_outcome outcome = FRONT_DONE;
     bool stores = stores_notes(call);
-    call->front->intent = stores ? (struct member_intent){0} : intent;
+    members_of(call->front)->intent = stores ? (struct member_intent){0} : intent;
     if (stores && !list_changes(call->front->node, &intent, &changes))
         outcome = front_group_error(call, "OOM no memory left to hold the request");
     else if (changes.size > 0)
@@ -149,8 +150,8 @@ void front_print_intents(const struct front *front, struct buffer *out)
     struct member_intent intent;
     struct goal_entry goal;
     uint32_t count = 0;
-    if (front->intent.verb != NULL)
-        print_listed(&front->intent, count++, out);
+    if (members_of(front)->intent.verb != NULL)
+        print_listed(&members_of(front)->intent, count++, out);
     for (uint64_t place = 0; node_goal_at(front->node, place, &goal); place++)
         if (decode_note(front->node, goal, &intent))
             print_listed(&intent, count++, out);

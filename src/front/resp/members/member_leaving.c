@@ -4,6 +4,7 @@
 #include "front/resp/info/front_superseded.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/listen/listening.h"
+#include "front/resp/members/members_state.h"
 #include "front/resp/members/membership.h"
 
 static const int64_t LOOK_NS = 100 * NS_PER_MS;
@@ -27,11 +28,11 @@ uint32_t front_staying_count(const struct front *front, uint32_t group)
 void front_leaving_turn(struct front *front)
 {
     const struct leaving *leaving = &front->access.leaving;
-    bool due = leaving->count > 0 && front->now_ns >= front->leaving_look_ns;
+    bool due = leaving->count > 0 && front->now_ns >= members_of(front)->leaving_look_ns;
     if (!due && !route_rosters_changed(&front->access))
         return;
     route_follow_rosters(&front->access);
-    front->leaving_look_ns = front->now_ns + LOOK_NS;
+    members_of(front)->leaving_look_ns = front->now_ns + LOOK_NS;
     /* The first front has the clients that a node stays for. */
     for (uint32_t i = 0; i < leaving->count && front->options.number == 0; i++)
         if (front_staying_count(front, leaving->groups[i].group) == 0)
@@ -47,7 +48,7 @@ static bool concerns_this_node(const struct command_spec *spec)
 
 void front_supersede(struct front *front)
 {
-    front->superseded = true;
+    members_of(front)->superseded = true;
     for (uint32_t place = 0; place < front->place_count; place++) {
         struct connection *connection = front->places[place].connection;
         if (connection == NULL || connection->gone)
@@ -74,7 +75,7 @@ static const char *refuse_superseded(const struct front_call *call)
 const char *front_send_away(const struct front_call *call)
 {
     struct front *front = call->front;
-    if (front->superseded)
+    if (members_of(front)->superseded)
         return refuse_superseded(call);
     if (!front_leaves(front)) /* it was taken back */
         call->connection->lacks &= (uint8_t)~LACKS_SEAT;

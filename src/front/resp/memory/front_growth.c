@@ -8,7 +8,9 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
+#include "front/resp/memory/memory_state.h"
 #include "node/node_maxmemory.h"
+#include "node/node_members.h"
 
 enum {
     STRING_BYTES_MAX = 512 << 20,
@@ -73,7 +75,7 @@ static bool has_room(const struct front *front, uint64_t bytes)
 {
     uint64_t limit = front->options.memory_bytes_max;
     return bytes <= limit / ROOM_PARTS ||
-           front_data_bytes(front) + bytes <= limit + node_maxmemory(front->node).uncounted;
+           node_data_bytes(front->node) + bytes <= limit + node_maxmemory(front->node).uncounted;
 }
 
 /* ---- claims ---- */
@@ -81,19 +83,19 @@ static bool has_room(const struct front *front, uint64_t bytes)
 bool growth_claim(struct connection *connection, uint32_t group, uint64_t bytes)
 {
     struct front *front = connection->front;
-    struct growth_claims *claims = &front->claims;
+    struct growth_claims *claims = claims_of(front);
     if (bytes < CLAIM_BYTES_MIN || front->options.memory_bytes_max == 0)
         return true;
     /* A connection that has just waited for memory is exempt, as in front_is_admitted. */
     if (!has_room(front, claims->bytes) && front->reserve.served != connection) {
-        connection->growth.awaits_claims = connection_unanswered(connection) == 0;
+        growth_of(connection)->awaits_claims = connection_unanswered(connection) == 0;
         connection->stall_group = group;
-        front_stall(connection, connection->growth.awaits_claims ? STALL_ADMISSION : STALL_BARRIER);
+        front_stall(connection, growth_of(connection)->awaits_claims ? STALL_ADMISSION : STALL_BARRIER);
         return false;
     }
     const struct growth_claim claim = {connection_cookie(connection, connection->tail), bytes,
                                        front->now_ns + node_request_timeout_ns(front->node)};
-    connection->growth.awaits_claims = false;
+    growth_of(connection)->awaits_claims = false;
     if (array_append(front->heap, &claims->list, &claims->count, &claims->capacity, claim))
         claims->bytes += bytes;
     return true;
@@ -102,8 +104,8 @@ bool growth_claim(struct connection *connection, uint32_t group, uint64_t bytes)
 bool growth_lets_go_on(const struct connection *connection)
 {
     const struct front *front = connection->front;
-    return !connection->growth.awaits_claims || front->options.memory_bytes_max == 0 ||
-           has_room(front, front->claims.bytes);
+    return !growth_of(connection)->awaits_claims || front->options.memory_bytes_max == 0 ||
+           has_room(front, claims_of(front)->bytes);
 }
 
 static bool is_open(struct front *front, const struct growth_claim *claim)
@@ -117,7 +119,7 @@ static bool is_open(struct front *front, const struct growth_claim *claim)
 
 void growth_turn(struct front *front)
 {
-    struct growth_claims *claims = &front->claims;
+    struct growth_claims *claims = claims_of(front);
     for (uint32_t i = claims->count; i-- > 0;) {
         if (is_open(front, &claims->list[i]))
             continue;
@@ -135,7 +137,7 @@ void growth_turn(struct front *front)
 static bool claim_string(struct connection *connection, uint32_t group, uint32_t key_crc, uint32_t reach, uint64_t size)
 {
     struct front *front = connection->front;
-    struct padded_string *padded = &front->claims.padded[key_crc % GROWTH_PADDED_MAX];
+    struct padded_string *padded = &claims_of(front)->padded[key_crc % GROWTH_PADDED_MAX];
     if (padded->key_crc == key_crc && reach / 2 < padded->bytes && front->now_ns < padded->until_ns)
         return growth_claim(connection, group, size);
     if (!growth_claim(connection, group, size + reach))
@@ -149,7 +151,7 @@ static bool claim_string(struct connection *connection, uint32_t group, uint32_t
 static bool admit(const struct front_call *call, uint32_t group, uint64_t size)
 {
     struct connection *connection = call->connection;
-    struct growth *growth = &connection->growth;
+    struct growth *growth = growth_of(connection);
     if (connection->pending == 0 && !connection->gathers)
         *growth = (struct growth){0};
     if ((call->spec->flags & CMD_DENYOOM) == 0)
@@ -168,7 +170,7 @@ static bool admit(const struct front_call *call, uint32_t group, uint64_t size)
     if (reach > 0)
         *growth = (struct growth){.bytes = growth->bytes + reach, .key_crc = key_crc, .key_bytes = reach & INT32_MAX};
     else if (copies(call->spec->op))
-        growth->bytes += front_data_bytes(call->front) + growth->bytes;
+        growth->bytes += node_data_bytes(call->front->node) + growth->bytes;
     return true;
 }
 

@@ -3,6 +3,7 @@
 
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/settings/cluster_settings.h"
+#include "node/node_members.h"
 #include "node/node_shards.h"
 
 static uint16_t flags_of(enum node_memory memory)
@@ -14,7 +15,7 @@ void front_look_at_memory(struct front *front)
 {
     enum node_memory memory = node_memory(front->node, front->options.memory_bytes_max);
     if (memory == MEMORY_EVICTS && !cluster_settings_allow_eviction(front))
-        memory = node_memory(front->node, front_data_bytes(front) / 8 * 9 + 1024);
+        memory = node_memory(front->node, node_data_bytes(front->node) / 8 * 9 + 1024);
     front->full = memory == MEMORY_FULL;
     front->memory_flags = flags_of(memory);
     front->memory_varies = node_memory_varies(front->node);

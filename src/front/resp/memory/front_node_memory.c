@@ -3,6 +3,7 @@
 
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_text.h"
+#include "node/node_members.h"
 
 static uint64_t count_keys(const struct front *front)
 {
@@ -24,7 +25,7 @@ static void reply_figure(struct buffer *reply, const char *name, uint64_t value)
 void front_memory_stats(struct front_call *call, struct buffer *reply)
 {
     const struct front *front = call->front;
-    uint64_t data = front_data_bytes(front), overhead = heap_used(front->heap), keys = count_keys(front);
+    uint64_t data = node_data_bytes(front->node), overhead = heap_used(front->heap), keys = count_keys(front);
     (void)reply_map(reply, 5);
     reply_figure(reply, "total.allocated", data + overhead);
     reply_figure(reply, "overhead.total", overhead);
@@ -38,7 +39,7 @@ void front_memory_doctor(struct front_call *call, struct buffer *reply)
     struct front *front = call->front;
     buffer_clear(&front->text);
     front_print(&front->text, "The groups at this node hold %llu bytes. At maxmemory they follow the policy ",
-                (unsigned long long)front_data_bytes(front));
+                (unsigned long long)node_data_bytes(front->node));
     config_shared.print(front, KV_POLICY, &front->text);
     front_print(&front->text, ". INFO memory tells what this node takes, MEMORY USAGE what a key does.\n");
     (void)reply_verbatim(reply, buffer_span(&front->text));

@@ -8,82 +8,14 @@
  *
  * A transaction with keys of several groups is executed by tx/. */
 #include "base/panic.h"
+#include "front/resp/memory/front_growth.h"
 #include "front/resp/memory/front_node_memory.h"
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/core/resp_writer.h"
+#include "front/resp/multi/multi_state.h"
 #include "front/resp/shards/sharded.h"
 #include "front/resp/tx/tx.h"
 #include "service/kv/kv_room.h"
-
-enum { BUFFER_KEPT_MAX = 4096 };
-
-struct transaction *front_transaction_of(struct connection *connection)
-{
-    struct transaction *transaction = connection->transaction;
-    if (transaction != NULL)
-        return transaction;
-    struct heap *heap = connection->front->heap;
-    transaction = heap_alloc_zero(heap, sizeof *transaction);
-    if (transaction == NULL)
-        return NULL;
-    buffer_init(&transaction->queued, heap);
-    buffer_init(&transaction->watched, heap);
-    buffer_init(&transaction->owners, heap);
-    buffer_init(&transaction->watching, heap);
-    transaction->group = GROUP_ANY;
-    connection->transaction = transaction;
-    return transaction;
-}
-
-void front_multi_free(struct connection *connection)
-{
-    struct transaction *transaction = connection->transaction;
-    if (transaction == NULL)
-        return;
-    buffer_free(&transaction->queued);
-    buffer_free(&transaction->watched);
-    buffer_free(&transaction->owners);
-    buffer_free(&transaction->watching);
-    heap_free(connection->front->heap, transaction);
-    connection->transaction = NULL;
-}
-
-static void clear(struct buffer *buffer)
-{
-    buffer_clear(buffer);
-    if (buffer->capacity > BUFFER_KEPT_MAX)
-        buffer_free(buffer);
-}
-
-void front_multi_reset(struct connection *connection)
-{
-    struct transaction *transaction = connection->transaction;
-    if (transaction == NULL)
-        return;
-    transaction->open = transaction->failed = transaction->grows = transaction->subscribes = false;
-    transaction->publishes = false;
-    transaction->count = transaction->local_count = transaction->part_count = 0;
-    transaction->group = GROUP_ANY;
-    clear(&transaction->queued);
-    clear(&transaction->watched);
-    clear(&transaction->owners);
-    transaction->carried_at_version = 0;
-    clear(&transaction->watching);
-}
-
-void front_multi_shrink(struct connection *connection)
-{
-    const struct transaction *transaction = connection->transaction;
-    if (transaction != NULL && !transaction->open && transaction->count == 0 && transaction->watched.size == 0 &&
-        transaction->watching.size == 0)
-        front_multi_free(connection);
-}
-
-void front_multi_failed(struct connection *connection)
-{
-    if (front_multi_open(connection))
-        connection->transaction->failed = true;
-}
 
 static enum front_outcome answer(struct front_call *call, const char *text)
 {
@@ -124,11 +56,6 @@ enum front_outcome front_discard(struct front_call *call)
         return answer(call, "ERR DISCARD without MULTI");
     front_multi_reset(call->connection);
     return answer(call, "OK");
-}
-
-void front_multi_add_group(struct transaction *transaction, uint32_t group)
-{
-    transaction->group = transaction->group == GROUP_ANY || transaction->group == group ? group : GROUP_SEVERAL;
 }
 
 static const char *join(struct front_call *call, struct transaction *transaction)
@@ -325,8 +252,8 @@ static enum front_outcome exec_submit(struct front_call *call)
         return FRONT_STALL;
     /* A transaction that was undone for lack of room has changed the versions of its own watched keys, so its second
      * try answers null. When the client sends it again, it must get that room at once. */
-    if (transaction->watched.size > 0 && connection->answer_size < kv_room_bytes(connection->exec_room))
-        connection->answer_size = kv_room_bytes(connection->exec_room);
+    if (transaction->watched.size > 0 && connection->answer_size < kv_room_bytes(multi_client_of(connection)->exec_room))
+        connection->answer_size = kv_room_bytes(multi_client_of(connection)->exec_room);
     struct answer_promise promise;
     enum reserve_verdict verdict = reserve_admit(connection, exec_size(transaction), &promise);
     if (verdict == RESERVE_WAIT ||
@@ -348,7 +275,7 @@ static enum front_outcome exec_submit(struct front_call *call)
         node_request_abandon(front->node, group, false);
         return no_memory(call);
     }
-    connection->exec_room = 0;
+    multi_client_of(connection)->exec_room = 0;
     front_set_room(bundle->data + command_at, promise.room);
     reserve_promise(connection, connection_slot(connection, sequence), promise);
     connection_slot(connection, sequence)->only_reads = only_reads(transaction);

@@ -229,15 +229,6 @@ struct span front_watch_answer(struct connection *connection, struct span value)
     return buffer_span(&front->value);
 }
 
-uint32_t front_watch_count(const struct connection *connection)
-{
-    const struct transaction *transaction = connection->transaction;
-    uint32_t count = 0;
-    for (size_t at = 0; transaction != NULL && at < transaction->watched.size; count++)
-        at += KV_WATCHED_HEAD_SIZE + load_u32(transaction->watched.data + at + 8);
-    return count;
-}
-
 void front_unwatch(struct front_call *call, struct buffer *reply)
 {
     if (call->connection->transaction != NULL) {

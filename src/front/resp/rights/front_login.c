@@ -6,6 +6,7 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/rights/front_password.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/rights/rights_state.h"
 
 bool front_password_set(struct front *front, struct span password, bool commit)
 {
@@ -13,10 +14,10 @@ bool front_password_set(struct front *front, struct span password, bool commit)
         return false;
     if (!commit)
         return true;
-    memset(front->password, 0, sizeof front->password);
+    memset(front->rights.password, 0, sizeof front->rights.password);
     if (password.size > 0)
-        memcpy(front->password, password.data, password.size);
-    front->password_size = password.size;
+        memcpy(front->rights.password, password.data, password.size);
+    front->rights.password_size = password.size;
     front->rights.users.has_password = password.size > 0;
     user_hash(password, front->rights.users.password_hash);
     return true;
@@ -36,9 +37,9 @@ const struct users *front_users(const struct front *front)
 
 void front_password_get(const struct front *front, char out[FRONT_PASSWORD_TEXT_SIZE])
 {
-    _Static_assert(sizeof front->password < FRONT_PASSWORD_TEXT_SIZE, "the longest password fits");
-    memcpy(out, front->password, front->password_size);
-    out[front->password_size] = '\0';
+    _Static_assert(sizeof front->rights.password < FRONT_PASSWORD_TEXT_SIZE, "the longest password fits");
+    memcpy(out, front->rights.password, front->rights.password_size);
+    out[front->rights.password_size] = '\0';
 }
 
 bool front_has_password(const struct front *front)
@@ -48,14 +49,9 @@ bool front_has_password(const struct front *front)
 
 /* ---- a connection's user ---- */
 
-struct span connection_user(const struct connection *connection)
-{
-    return span_string(connection->login.name != NULL ? connection->login.name : USER_DEFAULT);
-}
-
 struct span connection_password_hash(const struct connection *connection)
 {
-    return span_of(connection->login.hash != NULL ? (const uint8_t *)connection->login.hash : no_hash, USER_HASH_SIZE);
+    return span_of(login_of(connection)->hash != NULL ? (const uint8_t *)login_of(connection)->hash : no_hash, USER_HASH_SIZE);
 }
 
 /* False when the heap is full. */
@@ -68,14 +64,14 @@ static bool name_take(struct connection *connection, struct span name)
             return false;
         memcpy(copy, name.data, name.size);
     }
-    heap_free(heap, connection->login.name);
-    connection->login.name = copy;
+    heap_free(heap, login_of(connection)->name);
+    login_of(connection)->name = copy;
     return true;
 }
 
 static bool welcome(struct connection *connection, struct known_user *user, const uint8_t hash[USER_HASH_SIZE])
 {
-    struct login *login = &connection->login;
+    struct login *login = login_of(connection);
     if (hash != no_hash && login->hash == NULL &&
         (login->hash = heap_alloc_zero(connection->front->heap, USER_HASH_SIZE)) == NULL)
         return false;
@@ -124,7 +120,7 @@ void front_login_demand(struct front *front, const char *error, struct buffer *r
 
 bool front_login_review(struct connection *connection)
 {
-    struct login *login = &connection->login;
+    struct login *login = login_of(connection);
     const uint8_t *hash = connection_password_hash(connection).data;
     if (login->on_trial && !users_admit(&connection->front->rights.users, connection->caller.user, hash)) {
         log_out(connection);
@@ -139,7 +135,7 @@ bool connection_log_in(struct connection *connection, struct span user, struct s
     struct known_user *known = users_find(&connection->front->rights.users, user);
     if (known == NULL || hash.size != USER_HASH_SIZE || !welcome(connection, known, hash.data))
         return false;
-    connection->login.on_trial = connection->login.carried = true;
+    login_of(connection)->on_trial = login_of(connection)->carried = true;
     return rights_review(connection);
 }
 
@@ -193,20 +189,4 @@ void front_auth(struct front_call *call, struct buffer *reply)
                                  "Are you sure your configuration is correct?");
     else if (front_login(call->connection, user, call_argument(call, count - 1), reply))
         (void)reply_simple(reply, "OK");
-}
-
-uint32_t front_words_shown(const struct front_call *call)
-{
-    switch (call->spec->op) {
-    case OP_AUTH:
-    case OP_HELLO:
-    case OP_MIGRATE:
-        return 1;
-    case OP_CONFIG_SET:
-    case OP_ACL_SETUSER:
-    case OP_ACL_DRYRUN:
-        return 2;
-    default: /* all other ops: uint16_t, no enum */
-        return call->words.count;
-    }
 }

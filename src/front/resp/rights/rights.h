@@ -35,7 +35,11 @@ struct clients_memory {
     int64_t look_ns;
 };
 
+enum { PASSWORD_SIZE_MAX = 512 };
+
 struct rights {
+    uint8_t password[PASSWORD_SIZE_MAX]; /* zeros behind it */
+    size_t password_size;                /* 0: none is asked for */
     struct users users;
     struct known_user owner;  /* the program that embeds the node */
     struct known_user nobody; /* of connections that are not logged in, or whose user is not known */
@@ -114,7 +118,6 @@ void limits_refuse_place(struct front *front, const struct known_user *user, str
 void limits_check_address(struct connection *connection);
 /* Closes one that sends on and on, and does not read. */
 void limits_check_input(struct connection *connection);
-const char *limits_output_name(const struct connection *connection);
 void limits_print_stats(const struct front *front, struct buffer *out);
 
 /* ---- rights_memory.c ---- */
@@ -164,5 +167,8 @@ void rights_log_outside(void *context, const struct outside_denial *denial);
 void rights_log_claim(const struct connection *connection);
 void rights_log_trim(struct front *front, uint64_t count_max);
 void rights_print_stats(const struct front *front, struct buffer *out);
+
+/* Do that user's scripts carry its rights? */
+bool rights_are_carried(const struct front *front, const struct known_user *user);
 
 #endif

@@ -6,6 +6,7 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
+#include "front/resp/members/members_state.h"
 #include "front/resp/members/membership.h"
 #include "node/node_loading.h"
 #include "service/directory/directory_borders.h"
@@ -79,7 +80,7 @@ static bool reads_users(const struct front_call *call)
 /* A superseded node will never have its users confirmed, and refuses most commands whoever sends them. */
 static const char *superseded_refusal(const struct front_call *call)
 {
-    return call->front->superseded ? front_send_away(call) : NULL;
+    return members_of(call->front)->superseded ? front_send_away(call) : NULL;
 }
 
 bool rights_waits(struct front_call *call)
@@ -98,38 +99,6 @@ bool rights_waits(struct front_call *call)
 }
 
 /* ---- scripts ---- */
-
-/* A gateway cannot see what a script does, so the members need the name of its user to log a flush. `default` is left
- * out, because it also exists at the levels whose scripts carry no user. */
-static bool is_carried(const struct front *front, const struct known_user *user)
-{
-    return user->restricted || (route_is_gateway(&front->access) && !span_equal(user->name, span_string("default")));
-}
-
-/* A route has all rights, but whoever may load functions can replace its converter. So that may call nothing. */
-static const struct known_user *user_of_script(const struct front_call *call)
-{
-    return call->connection->of_route ? &call->front->rights.nobody : call->connection->caller.user;
-}
-
-size_t rights_carried_size(const struct front_call *call)
-{
-    const struct known_user *user = user_of_script(call);
-    return front_runs_script(call->spec) && is_carried(call->front, user)
-               ? ARGUMENT_HEADER_SIZE + user->name.size + 1 + user->selectors.size
-               : 0;
-}
-
-void rights_carry(const struct front_call *call, struct buffer *out)
-{
-    const struct known_user *user = user_of_script(call);
-    uint8_t size[ARGUMENT_HEADER_SIZE];
-    store_u32(size, (uint32_t)(rights_carried_size(call) - sizeof size));
-    (void)buffer_append(out, size, sizeof size);
-    (void)buffer_append(out, user->name.data, user->name.size);
-    (void)buffer_append(out, "\n", 1);
-    (void)buffer_append(out, user->selectors.data, user->selectors.size);
-}
 
 /* ---- judging ---- */
 

@@ -7,6 +7,7 @@
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/rights/front_users.h"
+#include "front/resp/rights/rights_state.h"
 #include "front/resp/settings/cluster_settings.h"
 
 static const int64_t POLL_NS = NS_PER_S, AGAIN_NS = 50 * NS_PER_MS;
@@ -179,7 +180,7 @@ bool rights_await(struct connection *connection, int64_t patience_ns)
 {
     struct front *front = connection->front;
     struct users_asking *asking = &front->rights.asking;
-    struct login *login = &connection->login;
+    struct login *login = login_of(connection);
     if (login->waiting_command != connection->commands + 1) {
         login->waiting_command = connection->commands + 1;
         login->question = asking->wanted = asking->begun + 1;

@@ -3,6 +3,7 @@
 #include "front/resp/consistency/consistency.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
+#include "front/resp/rights/rights_state.h"
 
 /* Who has not logged in takes hardly any memory. */
 enum { STRANGER_OUTPUT_MAX = 1 << 20 };
@@ -56,14 +57,6 @@ void limits_apply_all(struct front *front)
             limits_apply(front->places[place].connection);
 }
 
-const char *limits_output_name(const struct connection *connection)
-{
-    if (connection->output_bytes_max == connection->front->listening.limits[LIMIT_NORMAL].hard_bytes)
-        return "client-output-buffer-limit";
-    return connection->output_bytes_max == connection->caller.user->limits[USER_OUTPUT] ? "the user's maxoutput"
-                                                                                        : "client-output-buffer-max";
-}
-
 void limits_check_input(struct connection *connection)
 {
     if (connection->stall == STALL_OUTPUT && !connection->embedded &&
@@ -107,7 +100,7 @@ static bool is_free(uint16_t op)
 bool limits_allow(struct front_call *call, struct buffer *reply)
 {
     struct front *front = call->front;
-    struct login *login = &call->connection->login;
+    struct login *login = login_of(call->connection);
     struct known_user *user = call->connection->caller.user;
     if (is_lower(user->limits[USER_REQUEST], call->words.size)) /* a line, which the parser does not limit */
         return refuse(front, USER_REQUEST, user, reply);

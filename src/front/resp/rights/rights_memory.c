@@ -3,6 +3,7 @@
  * Nothing is counted as buffers grow. They are added up when the front's heap has grown by what was left at the last
  * time, and now and then, since what else was on the heap may have made room. */
 #include "base/time.h"
+#include "front/resp/clients/clients_state.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_text.h"
 
@@ -36,7 +37,7 @@ static uint64_t bytes_of(const struct connection *connection)
 /* Its output may hold the only copy of what its commands have removed. */
 static bool may_close(const struct connection *connection)
 {
-    return bytes_of(connection) > UNTOUCHED_BYTES && !connection->no_evict && !connection->embedded &&
+    return bytes_of(connection) > UNTOUCHED_BYTES && !client_wishes_of(connection)->no_evict && !connection->embedded &&
            connection->share.owed == 0;
 }
 

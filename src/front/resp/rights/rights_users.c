@@ -1,5 +1,6 @@
 /* A front's copy of the users (rights.h). It is replaced whole; connections find their user in the new one by name. */
 #include "front/resp/core/front_internal.h"
+#include "front/resp/rights/rights_state.h"
 
 enum { LOG_COUNT_USUAL = 128 };
 
@@ -81,7 +82,7 @@ bool rights_review(struct connection *connection)
         limits_apply(connection);
         return true;
     }
-    if (connection->caller.user->succeeded && !connection->login.on_trial) {
+    if (connection->caller.user->succeeded && !login_of(connection)->on_trial) {
         connection_break(connection);
         return false;
     }

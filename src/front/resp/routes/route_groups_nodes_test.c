@@ -1,6 +1,7 @@
 /* Routes whose ends are in a group with a prefix, at three whole nodes. */
 #include "front/resp/groups/groups_nodes_test.h"
 #include "front/resp/routes/route_runner.h"
+#include "front/resp/routes/routes_state.h"
 
 static void a_route_runs_although_the_leader_of_default_is_no_member_of_its_group(void **state)
 {
@@ -19,7 +20,7 @@ static void a_route_runs_although_the_leader_of_default_is_no_member_of_its_grou
     ask(client, "XLEN s", ":2");
     assert_int_equal(node_group_leader(node_at(1), 0), leader);
     for (uint32_t id = 1; id <= NODES; id++) /* the ranks follow the names */
-        assert_int_equal(fronts[id]->routes.own, id == member ? 3 : id == leader ? 4 : 0);
+        assert_int_equal(routes_of(fronts[id])->own, id == member ? 3 : id == leader ? 4 : 0);
 }
 
 static bool status_has(uint32_t id, const char *text)
@@ -58,7 +59,7 @@ static void a_route_runs_although_no_leader_is_a_member_of_all_its_groups(void *
     pass(1000);
     ask(client, "XLEN b:s", ":1");
     for (uint32_t id = 1; id <= NODES; id++)
-        assert_int_equal(fronts[id]->routes.own, id == common);
+        assert_int_equal(routes_of(fronts[id])->own, id == common);
     assert_true(status_has(leader, "[]"));
 }
 
@@ -84,7 +85,7 @@ static void a_full_disk_makes_no_dead_letter_of_a_routes_message(void **state)
     ask(client, "GROUP.CREATE a PROTOCOL raft K 0 MEMBERS 2 PREFIX a:", "+OK");
     pass(2000);
     ask(client, "ROUTE.SET r FROM QUEUE a:q TO STREAM a:s", "+OK");
-    struct route_runner *runner = fronts[2]->routes.runners;
+    struct route_runner *runner = routes_of(fronts[2])->runners;
     assert_non_null(runner);
     runner->rests_until_ns = INT64_MAX;
     ask(client, "QUEUE.PUT a:q one", ":1");

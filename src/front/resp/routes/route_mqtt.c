@@ -16,6 +16,7 @@
 #include "base/number.h"
 #include "front/resp/routes/route_broker.h"
 #include "front/resp/routes/route_runner.h"
+#include "front/resp/routes/routes_state.h"
 
 enum {
     WINDOW = 256,
@@ -57,14 +58,14 @@ static void note_arrival(struct route_runner *runner, const struct broker_event 
 static void on_event(void *context, const struct broker_event *event)
 {
     struct front *front = context;
-    struct route_runner *runner = front->routes.runners;
+    struct route_runner *runner = routes_of(front)->runners;
     while (runner != NULL && runner->subscriber.connection != event->connection &&
            runner->publisher.connection != event->connection)
         runner = runner->next;
     if (runner == NULL)
         return;
     bool publishes = runner->publisher.connection == event->connection;
-    front->routes.link_has_news = true;
+    routes_of(front)->link_has_news = true;
     if (event->kind == BROKER_CLOSED || (event->kind == BROKER_CONNECTED && event->reason >= BROKER_FAILURE))
         *(publishes ? &runner->publisher.connection : &runner->subscriber.connection) = 0;
     else if (publishes)
@@ -81,14 +82,14 @@ static void on_loss(void *context, const char *why)
 {
     struct front *front = context;
     (void)why;
-    front->routes.link_has_news = true;
-    for (struct route_runner *runner = front->routes.runners; runner != NULL; runner = runner->next)
+    routes_of(front)->link_has_news = true;
+    for (struct route_runner *runner = routes_of(front)->runners; runner != NULL; runner = runner->next)
         runner->subscriber.connection = runner->publisher.connection = 0;
 }
 
 void route_mqtt_add(const struct front *front, const struct broker_step *step)
 {
-    front->options.broker->add(front->routes.link, step);
+    front->options.broker->add(routes_of(front)->link, step);
 }
 
 /* The client's identifier is no UTF-8, so no real client can take its session. */
@@ -98,18 +99,18 @@ uint64_t route_mqtt_connect(struct route_runner *runner, struct span filter)
     const struct route_broker *broker = front->options.broker;
     if (broker == NULL)
         return 0;
-    if (front->routes.link == NULL)
-        front->routes.link = broker->create(
+    if (routes_of(front)->link == NULL)
+        routes_of(front)->link = broker->create(
             &(struct access_setup){
                 .heap = front->heap, .node = front->node, .door = broker->door, .now_ns = front->now_ns},
             broker->protocol, &(struct broker_listener){.context = front, .event = on_event, .lost = on_loss});
     struct buffer client = {.heap = front->heap};
-    bool connects = front->routes.link != NULL && buffer_append(&client, "route ", strlen("route ")) &&
+    bool connects = routes_of(front)->link != NULL && buffer_append(&client, "route ", strlen("route ")) &&
                     buffer_append(&client, runner->route.name.data, runner->route.name.size) &&
                     buffer_append(&client, "\xff", 1) && buffer_append(&client, filter.data, filter.size);
     if (connects)
         route_mqtt_add(front, &(struct broker_step){.kind = BROKER_CONNECT,
-                                                    .connection = ++front->routes.link_connections,
+                                                    .connection = ++routes_of(front)->link_connections,
                                                     .connect = {.client = buffer_span(&client),
                                                                 .owner = span_string(USER_DEFAULT),
                                                                 .closes_on_failure = true,
@@ -117,7 +118,7 @@ uint64_t route_mqtt_connect(struct route_runner *runner, struct span filter)
                                                                 .expiry_s = SESSION_EXPIRY_S,
                                                                 .queue_max = BROKER_LONG_QUEUE}});
     buffer_free(&client);
-    return connects ? front->routes.link_connections : 0;
+    return connects ? routes_of(front)->link_connections : 0;
 }
 
 void route_mqtt_disconnect(const struct front *front, uint64_t *connection, bool ends_session)
@@ -131,18 +132,18 @@ void route_mqtt_disconnect(const struct front *front, uint64_t *connection, bool
 
 void route_mqtt_turn(struct front *front)
 {
-    front->routes.link_has_news = false;
-    front->access.handed_in |= front->options.broker->turn(front->routes.link, front->now_ns);
+    routes_of(front)->link_has_news = false;
+    front->access.handed_in |= front->options.broker->turn(routes_of(front)->link, front->now_ns);
 }
 
 int64_t route_mqtt_next_ns(const struct front *front)
 {
-    return front->routes.link_has_news ? front->now_ns : front->options.broker->next_ns(front->routes.link);
+    return routes_of(front)->link_has_news ? front->now_ns : front->options.broker->next_ns(routes_of(front)->link);
 }
 
 void route_mqtt_free(struct front *front)
 {
-    front->options.broker->destroy(front->routes.link);
+    front->options.broker->destroy(routes_of(front)->link);
 }
 
 /* ---- as a source ---- */

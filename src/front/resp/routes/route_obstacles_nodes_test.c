@@ -224,7 +224,7 @@ static void expect_backlog_moved(struct connection *client, const char *source)
     snprintf(line, sizeof line, "QUEUE.PUT %s", source);
     int count = fill(client, line);
     assert_true(count > 50);
-    struct route_runner *runner = leader_front()->routes.runners;
+    struct route_runner *runner = routes_of(leader_front())->runners;
     assert_non_null(runner);
     runner->rests_until_ns = 0;
     pass(4000);
@@ -240,7 +240,7 @@ static void set_resting_route(struct connection *client, const char *source, con
     snprintf(line, sizeof line, "SET %s text;ROUTE.SET r FROM QUEUE %s TO STREAM s%s", source, source, more);
     ask(client, line, "+OK +OK");
     pass(500);
-    leader_front()->routes.runners->rests_until_ns = INT64_MAX;
+    routes_of(leader_front())->runners->rests_until_ns = INT64_MAX;
     snprintf(line, sizeof line, "DEL %s", source);
     ask(client, line, ":1");
 }
@@ -283,7 +283,7 @@ static void a_function_that_enlarges_messages_passes_maxmemory_only_a_little(voi
     set_resting_route(client, "q", " CONVERT f");
     set_maxmemory(1000000);
     (void)fill(client, "QUEUE.PUT q");
-    leader_front()->routes.runners->rests_until_ns = 0;
+    routes_of(leader_front())->runners->rests_until_ns = 0;
     pass(3000);
     assert_in_range(front_data_bytes(leader_front()), 1100000, 1400000);
     assert_true(reports("write to s: OOM"));

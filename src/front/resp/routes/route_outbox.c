@@ -21,6 +21,7 @@
 #include "base/hash.h"
 #include "front/resp/routes/route_broker.h"
 #include "front/resp/routes/route_runner.h"
+#include "front/resp/routes/routes_state.h"
 
 enum {
     LARGE_BYTES = 64 << 10, /* a broker that refuses less is full, and would refuse the next entry too */
@@ -33,7 +34,7 @@ static const char REFUSED[] = "the MQTT broker has refused it 10 times; it may l
 
 size_t route_outbox_bytes_max(const struct route_runner *runner)
 {
-    size_t most = runner->front->options.broker->step_bytes_max(runner->front->routes.link);
+    size_t most = runner->front->options.broker->step_bytes_max(routes_of(runner->front)->link);
     return most > runner->route.target.name.size ? most - runner->route.target.name.size : 0;
 }
 
@@ -105,7 +106,7 @@ struct outbox_entry {
 
 static bool is_oversized(const struct route_runner *runner, const struct outbox_entry *entry)
 {
-    return entry->body.size > runner->front->options.broker->step_bytes_max(runner->front->routes.link);
+    return entry->body.size > runner->front->options.broker->step_bytes_max(routes_of(runner->front)->link);
 }
 
 static bool was_read(const struct outbox_entry *entry)

@@ -7,6 +7,7 @@
 #include "base/time.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/routes/route_runner.h"
+#include "front/resp/routes/routes_state.h"
 #include "node/node_balance.h"
 #include "node/node_topics.h"
 
@@ -43,7 +44,7 @@ void routes_print_status(const struct front *front, struct buffer *out)
         return;
     front_print(out, ",\"troubled_routes\":[");
     size_t begin = out->size;
-    for (const struct route_runner *runner = front->routes.runners; runner != NULL; runner = runner->next) {
+    for (const struct route_runner *runner = routes_of(front)->runners; runner != NULL; runner = runner->next) {
         const struct route_progress *progress = &runner->progress;
         if (lasts(runner))
             print_trouble(out, begin, runner->route.name, runner->trouble.text,

@@ -1,6 +1,7 @@
 /* Which routes run at this node (routes.h). */
 #include "base/time.h"
 #include "front/resp/routes/route_runner.h"
+#include "front/resp/routes/routes_state.h"
 #include "node/node_maxmemory.h"
 #include "node/node_members.h"
 #include "node/node_topics.h"
@@ -64,7 +65,7 @@ static bool is_due(const struct front *front, int64_t *time_ns)
 static void hear_confirmation(const struct ask *ask, const struct answer *answer)
 {
     struct front *front = ask->context;
-    for (struct route_runner *runner = front->routes.runners; runner != NULL; runner = runner->next) {
+    for (struct route_runner *runner = routes_of(front)->runners; runner != NULL; runner = runner->next) {
         if (runner->rule != RULE_ASKED || runner->asked_ns != (int64_t)ask->note)
             continue;
         runner->rule = answer->kind == ANSWER_VALUE ? RULE_CONFIRMED : RULE_UNCONFIRMED;
@@ -198,21 +199,21 @@ static uint64_t own_routes(const struct front *front, const struct kv *rules)
 /* Routes that have not changed go on undisturbed. If the heap is full, the next turn tries again. */
 static void follow_rules(struct front *front, const struct kv *rules, uint64_t version, uint64_t own)
 {
-    struct route_runner *former = front->routes.runners;
+    struct route_runner *former = routes_of(front)->runners;
     struct route route;
-    front->routes.runners = NULL;
-    front->routes.version = version;
-    front->routes.own = own;
+    routes_of(front)->runners = NULL;
+    routes_of(front)->version = version;
+    routes_of(front)->own = own;
     for (uint64_t rank = 0; own != 0 && kv_route_at(rules, rank, &route); rank++) {
         if ((own >> rank & 1) == 0)
             continue;
         struct route_runner *runner = take_runner(&former, &route);
         if (runner == NULL && (runner = runner_create(front, &route)) == NULL) {
-            front->routes.version = UINT64_MAX;
+            routes_of(front)->version = UINT64_MAX;
             continue;
         }
-        runner->next = front->routes.runners;
-        front->routes.runners = runner;
+        runner->next = routes_of(front)->runners;
+        routes_of(front)->runners = runner;
     }
     end_runners(former, rules);
 }
@@ -221,9 +222,9 @@ void routes_turn(struct front *front)
 {
     const struct kv *rules = node_topics(front->node);
     uint64_t version = kv_routes_version(rules), own = version != 0 ? own_routes(front, rules) : 0;
-    if (version != front->routes.version || own != front->routes.own)
+    if (version != routes_of(front)->version || own != routes_of(front)->own)
         follow_rules(front, rules, version, own);
-    for (struct route_runner *runner = front->routes.runners; runner != NULL; runner = runner->next) {
+    for (struct route_runner *runner = routes_of(front)->runners; runner != NULL; runner = runner->next) {
         if (runner->rule == RULE_UNCONFIRMED && is_due(front, &runner->rests_until_ns))
             ask_confirmation(runner);
         if (runner->rule != RULE_CONFIRMED)
@@ -232,55 +233,15 @@ void routes_turn(struct front *front)
         pump_turn(runner);
         source_turn(runner);
     }
-    if (front->routes.link != NULL)
+    if (routes_of(front)->link != NULL)
         route_mqtt_turn(front);
-}
-
-static bool is_far_over(uint64_t bytes, uint64_t limit)
-{
-    return limit != 0 && bytes > limit && bytes - limit > limit / 8;
-}
-
-static bool keys_are_far_over(const struct node *node)
-{
-    const struct node_maxmemory limit = node_maxmemory(node);
-    uint64_t bytes = node_data_bytes(node);
-    return bytes > limit.uncounted && is_far_over(bytes - limit.uncounted, limit.held);
-}
-
-/* A move that adds no more than it removes is always allowed. One whose function has made more of the messages is
- * allowed until the keys are an eighth over the limit, and then waits for the readers of its target. The feeder only
- * adds, so it waits like any producer, and the broker keeps its messages meanwhile. */
-bool routes_drain(const struct connection *connection)
-{
-    const struct front *front = connection->front;
-    for (const struct route_runner *runner = front->routes.runners; connection->of_route && runner != NULL;
-         runner = runner->next) {
-        if (connection == runner->pump.connection)
-            return !runner->grows || !keys_are_far_over(front->node);
-        if (connection == runner->publisher.line.connection)
-            return true;
-    }
-    return false;
-}
-
-/* Producers may fill the source again, and many targets may each pass their bound. So a node allows that only in groups
- * of which it has a copy, and only while its own data is less than an eighth over its share. */
-uint16_t routes_flags(const struct front_call *call)
-{
-    const struct node *node = call->front->node;
-    bool moves = (call->spec->op == OP_QUEUE_PUT || call->spec->op == OP_ROUTE_APPEND) &&
-                 node_levels(node).agreed >= LEVEL_ROUTE_RESULTS && routes_drain(call->connection) &&
-                 node_hosts(node, front_group_of_key(call->front, call_argument(call, 1))) &&
-                 !is_far_over(node_data_bytes(node), node_shares(node, 0).own_bytes);
-    return moves ? KV_FLAG_MOVES : 0;
 }
 
 /* The listener is left out: its messages may wait for the feeder, and otherwise come in a turn. */
 int64_t routes_next_ns(const struct front *front)
 {
-    int64_t next_ns = front->routes.link != NULL ? route_mqtt_next_ns(front) : INT64_MAX;
-    for (const struct route_runner *runner = front->routes.runners; runner != NULL; runner = runner->next) {
+    int64_t next_ns = routes_of(front)->link != NULL ? route_mqtt_next_ns(front) : INT64_MAX;
+    for (const struct route_runner *runner = routes_of(front)->runners; runner != NULL; runner = runner->next) {
         if (route_line_has_news(&runner->pump) || route_line_has_news(&runner->feeder) ||
             route_line_has_news(&runner->publisher.line) || route_line_has_ended(&runner->listener))
             return front->now_ns;
@@ -293,11 +254,11 @@ int64_t routes_next_ns(const struct front *front)
 
 void routes_free(struct front *front)
 {
-    for (struct route_runner *runner = front->routes.runners; runner != NULL; runner = runner->next) {
+    for (struct route_runner *runner = routes_of(front)->runners; runner != NULL; runner = runner->next) {
         runner->pump.connection = runner->listener.connection = NULL;
         runner->feeder.connection = runner->publisher.line.connection = NULL;
     }
-    end_runners(front->routes.runners, NULL);
-    if (front->routes.link != NULL)
+    end_runners(routes_of(front)->runners, NULL);
+    if (routes_of(front)->link != NULL)
         route_mqtt_free(front);
 }

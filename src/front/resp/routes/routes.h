@@ -11,6 +11,7 @@
  *     route_ends.c    what differs between the kinds of source and target
  *     route_mqtt.c    the link to the MQTT broker, and MQTT as a source
  *     route_outbox.c  MQTT as a target
+ *     route_drain.c   what routes may still write when the data is over maxmemory
  *     route_trouble.c what a node's status says of routes that stand still
  *
  * BK-1: a message leaves its queue only with the transaction that puts it, or because its function has returned nil.

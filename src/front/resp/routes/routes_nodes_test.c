@@ -92,7 +92,7 @@ static void a_message_is_not_repeated_after_the_one_before_it_was_turned_away(vo
     struct connection *client = found();
     ask(client, "ROUTE.SET in FROM MQTT t TO STREAM s;ROUTE.SET out FROM QUEUE q TO MQTT t", "+OK +OK");
     pass(2000);
-    struct route_runner *in = leader_front()->routes.runners;
+    struct route_runner *in = routes_of(leader_front())->runners;
     while (in->route.source.kind != ROUTE_MQTT)
         in = in->next;
     in->listens_again_ns = bench->now_ns + NS_PER_S;

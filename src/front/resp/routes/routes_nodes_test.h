@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_FRONT_ROUTES_NODES_TEST_H
 #define LOCKSTEP_FRONT_ROUTES_NODES_TEST_H
 
+#include "front/resp/routes/routes_state.h"
 #include "front/resp/routes/route_broker.h"
 #include "front/resp/routes/route_runner.h"
 #include "testing/front_nodes_testing.h"
@@ -61,7 +62,7 @@ static inline struct front *leader_front(void)
 static inline struct broker_status broker_now(void)
 {
     struct broker_status status;
-    assert_true(broker_link_status(leader_front()->routes.link, &status));
+    assert_true(broker_link_status(routes_of(leader_front())->link, &status));
     return status;
 }
 

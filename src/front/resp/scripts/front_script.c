@@ -1,53 +1,8 @@
-/* Commands that run a script: they take the groups' borders and their user's rights along, and what they call is
- * counted. */
+/* Encodes a client's command for the service. One that runs a script takes the groups' borders and its user's rights
+ * along, also inside a command that wraps it. */
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/routes/routes.h"
 #include "service/directory/directory_borders.h"
-
-bool front_runs_script(const struct command_spec *spec)
-{
-    return spec != NULL && spec->group == GROUP_SCRIPTING && command_has_keys(spec);
-}
-
-static void count_command(void *front, uint16_t op, bool executed, bool failed)
-{
-    front_count_nested(front, op, !executed ? FATE_REJECTED : failed ? FATE_FAILED : FATE_DONE);
-    if (executed && !failed)
-        audit_scripted(front, op);
-}
-
-static void count_error(void *front, struct span beginning)
-{
-    front_count_error(front, beginning);
-}
-
-static void note_denial(void *front, struct span user, unsigned kind, struct span object)
-{
-    rights_log(front, NULL, user, (enum denial_kind)kind, object);
-}
-
-static int64_t clock_for(void *front, uint16_t op)
-{
-    return front_takes_long(front, op) ? front_clock_ns(front, 0) : 0;
-}
-
-static int64_t slow_ns(void *context)
-{
-    const struct front *front = context;
-    return front->command_logs[LOG_OF_SLOW].threshold;
-}
-
-static void note_slow(void *front, struct span bytes, int64_t took_ns)
-{
-    struct command command;
-    if (command_open(bytes, &command))
-        front_commandlog_scripted(front, &command, took_ns);
-}
-
-struct service_tally front_script_tally(struct front *front)
-{
-    return (struct service_tally){front, count_command, count_error, note_denial, clock_for, slow_ns, note_slow};
-}
 
 /* A script that declares keys runs in the group of one of them, and `default` knows its own borders. */
 static struct span borders_of(const struct front_call *call, uint8_t out[BORDERS_SIZE_MAX])
@@ -92,21 +47,27 @@ static bool script_encode(struct buffer *out, const struct front_call *call)
     return true;
 }
 
+static bool wrapper_encode(struct buffer *out, const struct front_call *call)
+{
+    struct front_call inner = *call;
+    bool wraps = front_unwrap(&inner.spec, &inner.words);
+    size_t at = wraps ? front_wrapper_begin(out, call) : front_wrapper_begin_words(out, call, call->words.count, 0);
+    if (at == SIZE_MAX)
+        return false;
+    if ((wraps && !front_encode_call(out, &inner)) || out->size - at > call->front->access.command_bytes_max) {
+        out->size = at;
+        return false;
+    }
+    (wraps ? front_wrapper_end : command_end)(out, at);
+    return true;
+}
+
 bool front_encode_call(struct buffer *out, const struct front_call *call)
 {
     if (front_runs_script(call->spec))
         return script_encode(out, call);
     if (front_wrapper_encodes(call->spec->op))
-        return front_wrapper_encode(out, call);
+        return wrapper_encode(out, call);
     uint16_t flags = front_flags(call->connection) | (call->connection->of_route ? routes_flags(call) : 0);
     return front_encode(out, call->spec->op, flags, &call->words, 1);
-}
-
-void front_script_strip(struct command *command)
-{
-    int count = ((command->flags & KV_FLAG_BORDERS) != 0) + ((command->flags & KV_FLAG_RIGHTS) != 0);
-    if (!front_runs_script(command_by_op(command->op))) /* others have another use for such a flag */
-        return;
-    for (; count > 0 && command->argc > 0; count--, command->argc--)
-        (void)directory_borders_take(&command->arguments);
 }

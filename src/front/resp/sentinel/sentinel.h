@@ -11,6 +11,7 @@
 #define LOCKSTEP_FRONT_SENTINEL_H
 
 #include "front/resp/core/front_internal.h"
+#include "front/resp/sentinel/sentinel_state.h"
 
 enum { SENTINEL_HOST_SIZE = 256, SENTINEL_PORT_SIZE = 8, SENTINEL_ID_SIZE = 41 };
 
@@ -52,7 +53,7 @@ struct sentinel {
 /* ---- for the rest of the front ---- */
 
 front_control sentinel_command;
-/* Once front->sentinel_ns has come. */
+/* Once sentinel_of(front)->sentinel_ns has come. */
 void sentinel_turn(struct front *front);
 void sentinel_free(struct front *front);
 /* Appends the section `sentinel` of INFO. Programs such as Ray ask for that section alone to tell a sentinel from a

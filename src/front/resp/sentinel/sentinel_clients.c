@@ -11,6 +11,7 @@
 #include "front/resp/cluster/front_referral.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/sentinel/sentinel.h"
+#include "front/resp/sentinel/sentinel_state.h"
 #include "node/node_members.h"
 
 /* A client needs at most this long from its question to the check of its new connection. */
@@ -51,7 +52,7 @@ uint32_t sentinel_close_clients(struct front *front)
 
 static const struct sentinel_node *master_of(const struct connection *connection)
 {
-    return sentinel_master(connection, &connection->front->sentinel->view);
+    return sentinel_master(connection, &sentinel_of(connection->front)->sentinel->view);
 }
 
 bool sentinel_expects_replica(const struct front_call *call)
@@ -66,10 +67,10 @@ bool sentinel_expects_replica(const struct front_call *call)
                         !node_was_referred_to_replicas(front->node, front_machine_of(connection), since_ns)))
         return false;
     /* Only the first look publishes nothing. An event could break this connection, whose words are still needed. */
-    if (front->sentinel == NULL && sentinel_look(front) == NULL)
+    if (sentinel_of(front)->sentinel == NULL && sentinel_look(front) == NULL)
         return false;
     const struct sentinel_node *master = master_of(connection);
-    return only_reads || (front->sentinel->view.serves && master != NULL && master->number != node_id(front->node));
+    return only_reads || (sentinel_of(front)->sentinel->view.serves && master != NULL && master->number != node_id(front->node));
 }
 
 /* A read replica that has reached no voter since its start knows none. */
@@ -96,7 +97,7 @@ void sentinel_reply_replica_role(const struct connection *connection, struct buf
     (void)reply_bulk(reply, span_string("slave"));
     (void)reply_bulk(reply, master.host);
     (void)reply_integer(reply, port);
-    (void)reply_bulk(reply, span_string(connection->front->sentinel->view.serves ? "connected" : "connect"));
+    (void)reply_bulk(reply, span_string(sentinel_of(connection->front)->sentinel->view.serves ? "connected" : "connect"));
     (void)reply_integer(reply, (int64_t)offset_of(connection->front));
 }
 
@@ -109,6 +110,6 @@ void sentinel_print_replica_info(const struct connection *connection, struct buf
                 "master_sync_in_progress:0\r\nslave_repl_offset:%llu\r\nslave_priority:100\r\nslave_read_only:0\r\n"
                 "connected_slaves:0\r\nmaster_repl_offset:%llu\r\n",
                 (int)master.host.size, (const char *)master.host.data, (int)master.port.size,
-                (const char *)master.port.data, connection->front->sentinel->view.serves ? "up" : "down", offset,
+                (const char *)master.port.data, sentinel_of(connection->front)->sentinel->view.serves ? "up" : "down", offset,
                 offset);
 }

@@ -9,6 +9,7 @@
 #include "front/resp/cluster/front_referral.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/sentinel/sentinel.h"
+#include "front/resp/sentinel/sentinel_state.h"
 
 static const int64_t AGAIN_NS = 20 * NS_PER_MS;
 
@@ -68,7 +69,7 @@ static void put_common(const struct front_call *call, const struct entry *entry,
     put_number(reply, "last-ok-ping-reply", silent_ms);
     put_number(reply, "last-ping-reply", silent_ms);
     if (entry->down)
-        put_number(reply, "s-down-time", entry->node->up ? ms_since(front, front->sentinel->unserved_ns) : silent_ms);
+        put_number(reply, "s-down-time", entry->node->up ? ms_since(front, sentinel_of(front)->sentinel->unserved_ns) : silent_ms);
     put_number(reply, "down-after-milliseconds", (uint64_t)(sentinel_down_after_ns(front) / NS_PER_MS));
 }
 
@@ -76,7 +77,7 @@ static void put_role(const struct front *front, const struct entry *entry, struc
 {
     put_number(reply, "info-refresh", ms_since(front, entry->node->heard_ns));
     put_text(reply, "role-reported", entry->role);
-    put_number(reply, "role-reported-time", ms_since(front, front->sentinel->switched_ns));
+    put_number(reply, "role-reported-time", ms_since(front, sentinel_of(front)->sentinel->switched_ns));
 }
 
 /* ---- the master, its replicas and the other sentinels ---- */
@@ -85,7 +86,7 @@ static void put_role(const struct front *front, const struct entry *entry, struc
  * if it knows one. NULL: it knows no node that this client can reach. */
 static const struct sentinel_node *shown_master(const struct connection *connection)
 {
-    const struct sentinel_view *view = &connection->front->sentinel->view;
+    const struct sentinel_view *view = &sentinel_of(connection->front)->sentinel->view;
     const struct sentinel_node *master = sentinel_master(connection, view);
     uint32_t self = node_id(connection->front->node);
     for (uint32_t i = 0; i < view->count && !view->serves && (master == NULL || master->number == self); i++)
@@ -103,7 +104,7 @@ static bool is_listed(const struct connection *connection, const struct sentinel
 
 static uint32_t count_listed(const struct connection *connection, bool as_replica)
 {
-    const struct sentinel_view *view = &connection->front->sentinel->view;
+    const struct sentinel_view *view = &sentinel_of(connection->front)->sentinel->view;
     uint32_t count = 0;
     for (uint32_t i = 0; i < view->count; i++)
         count += is_listed(connection, &view->nodes[i], as_replica);
@@ -118,7 +119,7 @@ static bool is_gateway(const struct front *front)
 /* This includes members whose address this node has not learned yet, since clients demand a least number. */
 static uint32_t other_sentinels(const struct front *front)
 {
-    const struct sentinel_view *view = &front->sentinel->view;
+    const struct sentinel_view *view = &sentinel_of(front)->sentinel->view;
     const struct sentinel_node *own = sentinel_find(view, node_id(front->node));
     return view->member_count - (own != NULL && !own->only_reads);
 }
@@ -126,7 +127,7 @@ static uint32_t other_sentinels(const struct front *front)
 static void put_master(const struct front_call *call, struct span name, struct buffer *reply)
 {
     const struct front *front = call->front;
-    const struct sentinel_view *view = &front->sentinel->view;
+    const struct sentinel_view *view = &sentinel_of(front)->sentinel->view;
     const struct entry entry = {shown_master(call->connection), name, "master", !view->serves, 9};
     put_common(call, &entry, reply);
     put_role(front, &entry, reply);
@@ -147,7 +148,7 @@ static void put_replica(const struct front_call *call, const struct sentinel_nod
     buffer_clear(&front->text);
     front_print(&front->text, bracketed ? "[%.*s]:%.*s" : "%.*s:%.*s", (int)address.host.size,
                 (const char *)address.host.data, (int)address.port.size, (const char *)address.port.data);
-    const struct entry entry = {node, buffer_span(&front->text), "slave", !node->up || !front->sentinel->view.serves,
+    const struct entry entry = {node, buffer_span(&front->text), "slave", !node->up || !sentinel_of(front)->sentinel->view.serves,
                                 10};
     put_common(call, &entry, reply);
     put_role(front, &entry, reply);
@@ -199,7 +200,7 @@ static void reply_masters(const struct front_call *call, struct buffer *reply)
 /* node-redis stays with the first sentinel that answers this, even if the answer is that the master is down. */
 static void reply_master(const struct front_call *call, struct buffer *reply)
 {
-    if (call->front->sentinel->partitioned || shown_master(call->connection) == NULL)
+    if (sentinel_of(call->front)->sentinel->partitioned || shown_master(call->connection) == NULL)
         (void)reply_error(reply, "CLUSTERDOWN this node reaches no leader, so it knows no master; ask another node");
     else
         put_master(call, call_argument(call, 2), reply);
@@ -216,7 +217,7 @@ static void reply_address(struct front_call *call, struct buffer *reply)
 static enum front_outcome answer_address(struct front_call *call)
 {
     struct connection *connection = call->connection;
-    if (call->front->sentinel->view.serves && shown_master(connection) != NULL &&
+    if (sentinel_of(call->front)->sentinel->view.serves && shown_master(connection) != NULL &&
         is_masters_name(call->front, call_argument(call, 2)))
         return front_execute_plain(call, reply_address);
     bool ok;
@@ -230,7 +231,7 @@ static enum front_outcome answer_address(struct front_call *call)
 
 static void reply_list(const struct front_call *call, bool of_replicas, struct buffer *reply)
 {
-    const struct sentinel_view *view = &call->front->sentinel->view;
+    const struct sentinel_view *view = &sentinel_of(call->front)->sentinel->view;
     bool known = shown_master(call->connection) != NULL;
     (void)reply_array(reply, known ? count_listed(call->connection, of_replicas) : 0);
     for (uint32_t i = 0; known && i < view->count; i++)
@@ -240,7 +241,7 @@ static void reply_list(const struct front_call *call, bool of_replicas, struct b
 
 static void reply_quorum(const struct front *front, struct buffer *reply)
 {
-    const struct sentinel_view *view = &front->sentinel->view;
+    const struct sentinel_view *view = &sentinel_of(front)->sentinel->view;
     uint32_t usable = 0;
     for (uint32_t i = 0; i < view->count; i++)
         usable += view->nodes[i].up && !view->nodes[i].only_reads;
@@ -291,7 +292,7 @@ enum front_outcome sentinel_command(struct front_call *call)
     uint16_t op = call->spec->op;
     if (front->options.sentinel_login && (call->connection->lacks & LACKS_LOGIN) != 0)
         return front_refuse(call, "NOAUTH Authentication required.");
-    call->connection->asked_sentinel = true;
+    sentinel_client_of(call->connection)->asked_sentinel = true;
     const struct sentinel *sentinel = sentinel_look(front);
     if (sentinel == NULL)
         return front_group_error(call, "OOM no memory left to hold the request");
@@ -312,15 +313,15 @@ enum front_outcome sentinel_command(struct front_call *call)
 static void print_info(const struct connection *connection, struct buffer *out)
 {
     const struct front *front = connection->front;
-    const struct sentinel_node *master = front->sentinel != NULL ? shown_master(connection) : NULL;
+    const struct sentinel_node *master = sentinel_of(front)->sentinel != NULL ? shown_master(connection) : NULL;
     uint32_t count = master != NULL ? name_count(front) : 0;
     front_print(out, "# Sentinel\r\nsentinel_masters:%u\r\nsentinel_closed_connections:%llu\r\n", count,
-                front->sentinel != NULL ? (unsigned long long)front->sentinel->closed : 0);
+                sentinel_of(front)->sentinel != NULL ? (unsigned long long)sentinel_of(front)->sentinel->closed : 0);
     for (uint32_t place = 0; place < count; place++) {
         struct span name = sentinel_name(front, place);
         struct sentinel_address address = sentinel_address(connection, master);
         front_print(out, "master%u:name=%.*s,status=%s,address=%.*s:%.*s,slaves=%u,sentinels=%u\r\n", place,
-                    (int)name.size, (const char *)name.data, front->sentinel->view.serves ? "ok" : "sdown",
+                    (int)name.size, (const char *)name.data, sentinel_of(front)->sentinel->view.serves ? "ok" : "sdown",
                     (int)address.host.size, (const char *)address.host.data, (int)address.port.size,
                     (const char *)address.port.data, count_listed(connection, true), other_sentinels(front) + 1);
     }
@@ -328,7 +329,7 @@ static void print_info(const struct connection *connection, struct buffer *out)
 
 void sentinel_print_info(const struct front_call *call, struct buffer *out)
 {
-    if (call->connection == NULL || (call->words.count == 2 && !call->connection->asked_sentinel))
+    if (call->connection == NULL || (call->words.count == 2 && !sentinel_client_of(call->connection)->asked_sentinel))
         return;
     if (call->preview != NULL)
         (void)sentinel_look(call->front);

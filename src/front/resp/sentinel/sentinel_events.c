@@ -6,6 +6,7 @@
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/sentinel/sentinel.h"
+#include "front/resp/sentinel/sentinel_state.h"
 #include "service/kv/kv_glob.h"
 
 /* ---- subscriptions ---- */
@@ -207,7 +208,7 @@ static void push_event(struct connection *connection, const struct span *pattern
 
 static void publish(struct front *front, const char *channel, const char *role, const struct sentinel_node *node)
 {
-    const struct event_facts event = {channel, role, node, &front->sentinel->before, &front->sentinel->view};
+    const struct event_facts event = {channel, role, node, &sentinel_of(front)->sentinel->before, &sentinel_of(front)->sentinel->view};
     struct audience_entry entry;
     struct audience_walk walk = audience_under(&front->listening.audiences[TOPIC_CHANNEL], span_string(channel));
     while (audience_next(&walk, &entry))
@@ -227,9 +228,9 @@ static void publish(struct front *front, const char *channel, const char *role, 
 /* As in Redis, all replicas are announced again after a switch. */
 static void publish_node(struct front *front, const struct sentinel_node *node, bool switched)
 {
-    const struct sentinel_node *was = sentinel_find(&front->sentinel->before, node->number);
+    const struct sentinel_node *was = sentinel_find(&sentinel_of(front)->sentinel->before, node->number);
     bool was_up = was == NULL || was->up;
-    if (sentinel_is_replica(node, &front->sentinel->view.master)) {
+    if (sentinel_is_replica(node, &sentinel_of(front)->sentinel->view.master)) {
         if (was == NULL || switched)
             publish(front, "+slave", "slave", node);
         if (node->up != (was_up || switched))
@@ -245,7 +246,7 @@ static void publish_node(struct front *front, const struct sentinel_node *node, 
 
 void sentinel_publish_changes(struct front *front)
 {
-    const struct sentinel_view *before = &front->sentinel->before, *now = &front->sentinel->view;
+    const struct sentinel_view *before = &sentinel_of(front)->sentinel->before, *now = &sentinel_of(front)->sentinel->view;
     bool switched = before->master.number != 0 && before->master.number != now->master.number;
     if (switched)
         publish(front, "+switch-master", NULL, NULL);

@@ -7,8 +7,10 @@
 
 #include "base/array.h"
 #include "base/time.h"
+#include "front/resp/config/config_state.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/sentinel/sentinel.h"
+#include "front/resp/sentinel/sentinel_state.h"
 #include "node/node_members.h"
 #include "node/node_referrals.h"
 #include "node/node_topics.h"
@@ -112,7 +114,7 @@ static void set_addresses(struct sentinel_node *node, struct span plain, struct 
 
 static bool has_all_keys(const struct front *front, uint32_t number)
 {
-    const struct sentinel *sentinel = front->sentinel;
+    const struct sentinel *sentinel = sentinel_of(front)->sentinel;
     const struct sentinel_node *known = sentinel->rosters_known ? sentinel_find(&sentinel->before, number) : NULL;
     if (known != NULL)
         return known->has_all_keys;
@@ -125,7 +127,7 @@ static bool has_all_keys(const struct front *front, uint32_t number)
 
 static void add_node(struct front *front, struct sentinel_node *node)
 {
-    struct sentinel_view *view = &front->sentinel->view;
+    struct sentinel_view *view = &sentinel_of(front)->sentinel->view;
     struct member_progress progress;
     for (uint32_t i = 0; node_member_progress(front->node, 0, i, &progress); i++)
         if (progress.node == node->number)
@@ -143,7 +145,7 @@ struct reach {
 
 static struct reach list_nodes(struct front *front, const struct node_group_status *status)
 {
-    struct sentinel_view *view = &front->sentinel->view;
+    struct sentinel_view *view = &sentinel_of(front)->sentinel->view;
     bool gateway = status->spec->served_by != NULL;
     bool member = !gateway && route_is_member(&front->access, 0, node_id(front->node));
     struct reach reach = {member, member, member};
@@ -152,7 +154,7 @@ static struct reach list_nodes(struct front *front, const struct node_group_stat
                                  .heard_ns = front->now_ns,
                                  .stored_index = status->member.last_index};
     const char *own = front->options.client_address;
-    set_addresses(&node, span_string(own != NULL ? own : ""), span_string(front->tls_address));
+    set_addresses(&node, span_string(own != NULL ? own : ""), span_string(config_of(front)->tls_address));
     view->count = 0;
     view->member_count = gateway || member;
     if (gateway || member || node_is_replica(front->node, node.number))
@@ -182,7 +184,7 @@ static struct reach list_nodes(struct front *front, const struct node_group_stat
 /* NULL: this node's clients would not be served now. */
 static const struct sentinel_node *choose_master(const struct front *front, const struct node_group_status *status)
 {
-    const struct sentinel_view *view = &front->sentinel->view;
+    const struct sentinel_view *view = &sentinel_of(front)->sentinel->view;
     struct view_now now = {.orderer = status->member.orderer, .works = status->member.orderer != 0};
     /* A PBFT member that is alone in a view change is in a view whose primary orders nothing. Its status knows. */
     if (!spec_proven(status->spec))
@@ -201,7 +203,7 @@ static const struct sentinel_node *choose_master(const struct front *front, cons
 /* A node cannot tell whether it is partitioned or the others are dead. It acts on the first, which does no harm. */
 static void follow_partition(struct front *front, struct reach reach)
 {
-    struct sentinel *sentinel = front->sentinel;
+    struct sentinel *sentinel = sentinel_of(front)->sentinel;
     if (sentinel->view.serves) {
         sentinel->unserved_ns = sentinel->close_ns = 0;
         sentinel->partitioned = false;
@@ -216,9 +218,9 @@ static void follow_partition(struct front *front, struct reach reach)
 
 struct sentinel *sentinel_look(struct front *front)
 {
-    if (front->sentinel == NULL && (front->sentinel = heap_alloc_zero(front->heap, sizeof *front->sentinel)) == NULL)
+    if (sentinel_of(front)->sentinel == NULL && (sentinel_of(front)->sentinel = heap_alloc_zero(front->heap, sizeof *sentinel_of(front)->sentinel)) == NULL)
         return NULL;
-    struct sentinel *sentinel = front->sentinel;
+    struct sentinel *sentinel = sentinel_of(front)->sentinel;
     struct sentinel_view *view = &sentinel->view, spare = sentinel->before;
     sentinel->before = *view;
     view->nodes = spare.nodes;
@@ -248,8 +250,8 @@ struct sentinel *sentinel_look(struct front *front)
 
 void sentinel_turn(struct front *front)
 {
-    front->sentinel_ns = front->now_ns + LOOK_NS;
-    struct sentinel *sentinel = front->sentinel != NULL || node_has_referred(front->node) ? sentinel_look(front) : NULL;
+    sentinel_of(front)->sentinel_ns = front->now_ns + LOOK_NS;
+    struct sentinel *sentinel = sentinel_of(front)->sentinel != NULL || node_has_referred(front->node) ? sentinel_look(front) : NULL;
     if (sentinel == NULL || !sentinel->partitioned || front->now_ns < sentinel->close_ns)
         return;
     /* A node that has just started may have clients from its former process, which wait for it to connect. */
@@ -261,9 +263,9 @@ void sentinel_turn(struct front *front)
 
 void sentinel_free(struct front *front)
 {
-    if (front->sentinel == NULL)
+    if (sentinel_of(front)->sentinel == NULL)
         return;
-    heap_free(front->heap, front->sentinel->view.nodes);
-    heap_free(front->heap, front->sentinel->before.nodes);
-    heap_free(front->heap, front->sentinel);
+    heap_free(front->heap, sentinel_of(front)->sentinel->view.nodes);
+    heap_free(front->heap, sentinel_of(front)->sentinel->before.nodes);
+    heap_free(front->heap, sentinel_of(front)->sentinel);
 }

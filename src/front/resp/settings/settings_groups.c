@@ -7,6 +7,7 @@
 
 #include "base/time.h"
 #include "front/resp/settings/settings_internal.h"
+#include "front/resp/settings/settings_state.h"
 #include "front/resp/shards/all_shards.h"
 #include "node/node_members.h"
 
@@ -46,7 +47,7 @@ static void expect(struct cluster_settings *settings, const struct shared_settin
 
 static void former_answered(const struct ask *ask, const struct answer *answer)
 {
-    struct cluster_settings *settings = ((struct front *)ask->context)->cluster_settings;
+    struct cluster_settings *settings = settings_of(ask->context)->cluster_settings;
     if (answer->kind == ANSWER_VALUE && !settings->known.chosen[0])
         (void)front_settings_read(answer->bytes, &settings->known);
 }
@@ -54,7 +55,7 @@ static void former_answered(const struct ask *ask, const struct answer *answer)
 static void tell_answered(const struct ask *ask, const struct answer *answer)
 {
     struct front *front = ask->context;
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     struct span value = answer->kind == ANSWER_VALUE ? answer->bytes : (struct span){0};
     if (value.size > 0 && value.data[0] == '*')
         value = all_shards_covered(value).answer;
@@ -71,7 +72,7 @@ static void tell_answered(const struct ask *ask, const struct answer *answer)
 /* False: none is due, or `default` cannot take it yet. */
 static bool choose_due(struct front *front, struct shared_settings *out)
 {
-    const struct own_option *options = front->cluster_settings->options;
+    const struct own_option *options = settings_of(front)->cluster_settings->options;
     bool any = false;
     for (uint32_t i = 0; i < KV_SETTING_COUNT; i++) {
         uint32_t level = i < KV_SETTING_REDIS_8_FIRST ? LEVEL_TYPES : LEVEL_REDIS_8;
@@ -113,7 +114,7 @@ static void tell_hosted(struct front *front, const struct shared_settings *value
 
 void settings_groups_tell(struct front *front)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     if (settings->tells || front->now_ns < settings->tell_ns || !choose_due(front, &settings->told))
         return;
     ask_former(front);
@@ -130,7 +131,7 @@ void settings_groups_tell(struct front *front)
 
 void settings_groups_look(struct front *front)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     struct shared_settings now;
     if (!settings->confirmed || settings->tells || !read_here(front, 0, &now))
         return;
@@ -151,15 +152,15 @@ void settings_groups_look(struct front *front)
 
 void cluster_settings_expect(struct front *front, const struct shared_settings *values)
 {
-    if (front->cluster_settings == NULL)
+    if (settings_of(front)->cluster_settings == NULL)
         return;
     settings_groups_look(front);
-    expect(front->cluster_settings, values, false);
+    expect(settings_of(front)->cluster_settings, values, false);
 }
 
 void cluster_settings_were_set(struct front *front)
 {
-    if (front->cluster_settings != NULL)
+    if (settings_of(front)->cluster_settings != NULL)
         settings_groups_look(front);
 }
 
@@ -168,7 +169,7 @@ void cluster_settings_were_set(struct front *front)
 /* Chooses the settings of `default` that the group lacks. False: there are none, or this node does not lead it. */
 static bool choose_lacking(struct front *front, uint32_t group, struct shared_settings *out)
 {
-    const struct shared_settings *known = &front->cluster_settings->known;
+    const struct shared_settings *known = &settings_of(front)->cluster_settings->known;
     struct node_group_status status;
     if (!node_group_status(front->node, group, &status) || status.member.orderer != node_id(front->node) ||
         !read_here(front, group, out))
@@ -205,7 +206,7 @@ static bool compare_groups(struct front *front, bool mends)
 
 void settings_groups_sweep(struct front *front)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     if (front->now_ns < settings->sweep_ns || settings->wants_read || settings->tells)
         return;
     if (settings->sweep == SWEEP_WAITS) {

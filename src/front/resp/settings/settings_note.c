@@ -11,10 +11,12 @@
 
 #include "base/crc32c.h"
 #include "base/number.h"
+#include "front/resp/config/config_state.h"
 #include "front/resp/core/front_rules.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/settings/settings_internal.h"
 #include "front/resp/settings/settings_rules.h"
+#include "front/resp/settings/settings_state.h"
 
 enum { HEAD_SIZE = 9, LINE_NUMBERS_MAX = 2 + RECORD_VALUE_COUNT };
 
@@ -44,7 +46,7 @@ bool cluster_settings_note_is_whole(struct span note)
 
 void settings_note_keep(struct front *front)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     const struct settings_record *record = &settings->record;
     char text[SETTINGS_NOTE_SIZE_MAX], head[HEAD_SIZE + 1];
     _Static_assert(OWN_OPTION_COUNT * 80 + 256 < SETTINGS_NOTE_SIZE_MAX, "the longest note fits");
@@ -122,7 +124,7 @@ static struct own_option option_now(const struct front *front, const struct sett
         return (struct own_option){.given = users->size > 0,
                                    .value = users->size > 0 ? crc32c(0, users->data, users->size) : 0};
     default:
-        return (struct own_option){.given = front->wished.chosen[place], .value = front->wished.values[place]};
+        return (struct own_option){.given = config_of(front)->wished.chosen[place], .value = config_of(front)->wished.values[place]};
     }
 }
 
@@ -147,7 +149,7 @@ static enum option_state state_without_note(uint32_t place, enum settings_past p
 
 void settings_note_arrival(struct front *front)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     enum node_arrival arrival = settings->arrives ? settings->host.arrival(settings->host.context) : ARRIVAL_PENDING;
     if (arrival == ARRIVAL_PENDING)
         return;
@@ -168,7 +170,8 @@ bool cluster_settings_begin(struct front *front, const struct settings_setup *se
     struct cluster_settings *settings = heap_alloc_zero(front->heap, sizeof *settings);
     if (settings == NULL)
         return false;
-    front->cluster_settings = settings;
+    settings_of(front)->cluster_settings = settings;
+    front_wake(front, FRONT_PART_settings);
     settings->host = setup->host;
     settings->usual_etcd_history = setup->usual_etcd_history;
     bool has_note = cluster_settings_note_is_whole(setup->note), is_gateway = route_is_gateway(&front->access);

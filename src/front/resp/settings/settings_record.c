@@ -6,6 +6,7 @@
 
 #include "base/time.h"
 #include "front/resp/settings/settings_internal.h"
+#include "front/resp/settings/settings_state.h"
 #include "node/node_maxmemory.h"
 #include "node/node_members.h"
 
@@ -64,21 +65,21 @@ int64_t settings_record_value(const struct cluster_settings *settings, uint32_t 
 
 static bool exceeds(const struct front *front, uint64_t limit)
 {
-    return limit != 0 && front_data_bytes(front) > limit + limit / 8 + node_maxmemory(front->node).uncounted;
+    return limit != 0 && node_data_bytes(front->node) > limit + limit / 8 + node_maxmemory(front->node).uncounted;
 }
 
 /* A node that has had no limit must not lose its keys to that of a smaller node when the level rises. */
 static bool lifts_limit(const struct front *front, const struct settings_record *record)
 {
-    const struct own_option *option = &front->cluster_settings->options[OWN_MAXMEMORY];
+    const struct own_option *option = &settings_of(front)->cluster_settings->options[OWN_MAXMEMORY];
     return option->state == OWN_OFFERED && !option->given &&
-           exceeds(front, (uint64_t)maxmemory_in(front->cluster_settings, record));
+           exceeds(front, (uint64_t)maxmemory_in(settings_of(front)->cluster_settings, record));
 }
 
 /* The record with the changes that this node has yet to store. */
 static struct settings_record record_wanted(const struct front *front)
 {
-    const struct cluster_settings *settings = front->cluster_settings;
+    const struct cluster_settings *settings = settings_of(front)->cluster_settings;
     struct settings_record wanted = settings->record;
     if (node_only_copies(front->node))
         return wanted;
@@ -117,7 +118,7 @@ static bool may_bind_others(const struct cluster_settings *settings, uint32_t pl
 
 void settings_record_apply(struct front *front)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     struct settings_record record = {
         .values = {own_value(settings, OWN_MAXMEMORY), own_value(settings, OWN_ETCD_HISTORY), RECORD_ABSENT}};
     if (settings->has_record)
@@ -136,19 +137,19 @@ void settings_record_apply(struct front *front)
 
 bool cluster_settings_allow_eviction(const struct front *front)
 {
-    const struct cluster_settings *settings = front->cluster_settings;
+    const struct cluster_settings *settings = settings_of(front)->cluster_settings;
     return settings == NULL || settings->has_own_maxmemory ||
            (settings->confirmed && may_bind_others(settings, OWN_MAXMEMORY));
 }
 
 const int64_t *cluster_settings_etcd_history(const struct front *front)
 {
-    return front->cluster_settings != NULL ? &front->cluster_settings->etcd_history : NULL;
+    return settings_of(front)->cluster_settings != NULL ? &settings_of(front)->cluster_settings->etcd_history : NULL;
 }
 
 void cluster_settings_own_maxmemory(struct front *front)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     if (settings == NULL || route_is_gateway(&front->access))
         return;
     settings->has_own_maxmemory = settings->has_news = true;
@@ -159,7 +160,7 @@ void cluster_settings_own_maxmemory(struct front *front)
 
 static void log_changes(struct front *front, const struct settings_record *before, const struct settings_record *after)
 {
-    const struct cluster_settings *settings = front->cluster_settings;
+    const struct cluster_settings *settings = settings_of(front)->cluster_settings;
     bool by_options = before->values[RECORD_MAXMEMORY] != after->values[RECORD_MAXMEMORY];
     char options[96], command[96];
     const char *last = after->version > before->version + 1 ? "several changes, the last from " : "";
@@ -173,7 +174,7 @@ static void log_changes(struct front *front, const struct settings_record *befor
 
 static void await_offers(struct front *front)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     settings->offers_end_ns = front->now_ns + OFFERS_NS;
     if (settings->compares_from > OWN_MAXMEMORY)
         settings->compares_from = OWN_MAXMEMORY;
@@ -183,7 +184,7 @@ static void await_offers(struct front *front)
  * one was recovered from. */
 static bool record_heard(struct front *front, struct span answer)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     if (answer.size == 0 || answer.data[0] != '$')
         return false;
     struct settings_record heard = record_load(resp_content(answer));
@@ -201,7 +202,7 @@ static bool record_heard(struct front *front, struct span answer)
 static void read_answered(const struct ask *ask, const struct answer *answer)
 {
     struct front *front = ask->context;
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     settings->reads = false;
     if (answer->kind != ANSWER_VALUE)
         return;
@@ -216,7 +217,7 @@ static void read_answered(const struct ask *ask, const struct answer *answer)
 
 void settings_record_read(struct front *front)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     bool polls = route_is_gateway(&front->access) && settings->read_ns <= front->now_ns;
     if (settings->reads || (settings->confirmed && !settings->wants_read && !polls))
         return;
@@ -233,7 +234,7 @@ void settings_record_read(struct front *front)
 static void replace_answered(const struct ask *ask, const struct answer *answer)
 {
     struct front *front = ask->context;
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     int64_t version = settings->record.version;
     settings->replaces = false;
     if (answer->kind == ANSWER_VALUE && record_heard(front, answer->bytes))
@@ -242,7 +243,7 @@ static void replace_answered(const struct ask *ask, const struct answer *answer)
 
 static void replace(struct front *front, struct settings_record wanted)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     uint8_t before[RECORD_SIZE], after[RECORD_SIZE];
     wanted.version++;
     wanted.node = node_id(front->node);
@@ -259,7 +260,7 @@ static void settle(struct front *front, struct own_option *option, int64_t store
 {
     if (option->state == OWN_OFFERED && option->given)
         option->state = option->value == stored ? OWN_SETTLED : OWN_IGNORED;
-    else if (option->state == OWN_OFFERED && front->now_ns < front->cluster_settings->offers_end_ns)
+    else if (option->state == OWN_OFFERED && front->now_ns < settings_of(front)->cluster_settings->offers_end_ns)
         return;
     else if (option->state == OWN_DUE ? !node_only_copies(front->node) : !option->given)
         option->state = OWN_SETTLED;
@@ -283,7 +284,7 @@ static bool is_ignored(const struct own_option *option)
 /* A node that has no value to offer stores an empty record, which tells the nodes that joined that it is there. */
 static bool claims_record(const struct front *front)
 {
-    const struct cluster_settings *settings = front->cluster_settings;
+    const struct cluster_settings *settings = settings_of(front)->cluster_settings;
     return settings->record.version == 0 && settings->options[OWN_MAXMEMORY].state == OWN_OFFERED &&
            !is_ignored(&settings->options[OWN_ETCD_HISTORY]) && !node_only_copies(front->node);
 }
@@ -292,7 +293,7 @@ static bool claims_record(const struct front *front)
  * the voters count, although they have joined. Each decides that a little earlier, so before any of them offers. */
 static void offer_if_unclaimed(struct front *front)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     if (front->now_ns < settings->offers_end_ns - SKEW_NS)
         settings->is_unclaimed = settings->record.version == 0;
     if (!settings->is_unclaimed || front->now_ns < settings->offers_end_ns)
@@ -309,7 +310,7 @@ static void offer_if_unclaimed(struct front *front)
 
 void settings_record_look(struct front *front)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     buffer_clear(&front->value);
     if (access_read_here(&front->access, 0, OP_SETTINGS_RECORD, NULL, &front->value))
         (void)record_heard(front, buffer_span(&front->value));

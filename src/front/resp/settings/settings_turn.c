@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/settings/settings_internal.h"
+#include "front/resp/settings/settings_state.h"
 #include "node/node_members.h"
 
 /* A node that is awake anyway looks more often than one that would have to wake up for it. */
@@ -31,7 +32,7 @@ struct setting_text setting_text(struct front *front, uint32_t place, int64_t va
 
 void settings_log(struct front *front, bool warns, const char *format, ...)
 {
-    const struct settings_host *host = &front->cluster_settings->host;
+    const struct settings_host *host = &settings_of(front)->cluster_settings->host;
     char sentence[512];
     va_list arguments;
     va_start(arguments, format);
@@ -62,18 +63,18 @@ static bool cluster_value(const struct cluster_settings *settings, uint32_t plac
 
 static bool has_users_of_its_own(const struct front *front)
 {
-    return front->cluster_settings->options[OWN_USERS].state == OWN_IGNORED && front->rights.users.confirmed &&
+    return settings_of(front)->cluster_settings->options[OWN_USERS].state == OWN_IGNORED && front->rights.users.confirmed &&
            front->rights.users.version == 0 && !front->rights.overwrites;
 }
 
 static void log_difference(struct front *front, uint32_t place)
 {
-    const struct own_option *option = &front->cluster_settings->options[place];
+    const struct own_option *option = &settings_of(front)->cluster_settings->options[place];
     uint32_t id = node_id(front->node);
     const char *name = own_option_name(place);
     struct setting_text own = setting_text(front, place, option->value);
     int64_t value;
-    if (!cluster_value(front->cluster_settings, place, &value)) {
+    if (!cluster_value(settings_of(front)->cluster_settings, place, &value)) {
         if (option->state == OWN_IGNORED && place >= KV_SETTING_COUNT)
             settings_log(front, false,
                          "node %u has not founded its cluster, so its %s %s removes no data. It takes the cluster's "
@@ -89,7 +90,7 @@ static void log_difference(struct front *front, uint32_t place)
 
 static void compare_options(struct front *front)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     if (settings->tells || settings->replaces)
         return;
     uint32_t end = front->now_ns < settings->offers_end_ns ? OWN_MAXMEMORY : OWN_USERS;
@@ -112,7 +113,7 @@ static void compare_options(struct front *front)
 
 void cluster_settings_print_status(struct front *front, struct buffer *out)
 {
-    const struct cluster_settings *settings = front->cluster_settings;
+    const struct cluster_settings *settings = settings_of(front)->cluster_settings;
     const char *opening = ",\"ignored_options\":[";
     uint32_t count = 0;
     if (settings == NULL || !settings->confirmed)
@@ -139,7 +140,7 @@ void cluster_settings_print_status(struct front *front, struct buffer *out)
 /* Below the level of the record, a replica keeps the values that it has for itself. */
 static void ignore_options_of_replica(struct front *front)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     if (!node_is_replica(front->node, node_id(front->node)))
         return;
     for (uint32_t place = 0; place < OWN_OPTION_COUNT; place++) {
@@ -151,16 +152,16 @@ static void ignore_options_of_replica(struct front *front)
 
 bool cluster_settings_allow_users(struct front *front)
 {
-    if (front->cluster_settings == NULL || route_is_gateway(&front->access))
+    if (settings_of(front)->cluster_settings == NULL || route_is_gateway(&front->access))
         return true;
     settings_note_arrival(front);
     ignore_options_of_replica(front);
-    return own_is_pending(&front->cluster_settings->options[OWN_USERS]);
+    return own_is_pending(&settings_of(front)->cluster_settings->options[OWN_USERS]);
 }
 
 static void look(struct front *front)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     if (settings->confirmed && !settings->arrives && !route_is_gateway(&front->access)) {
         ignore_options_of_replica(front);
         settings_record_look(front);
@@ -176,7 +177,7 @@ static void look(struct front *front)
 
 void cluster_settings_turn(struct front *front)
 {
-    struct cluster_settings *settings = front->cluster_settings;
+    struct cluster_settings *settings = settings_of(front)->cluster_settings;
     if (settings == NULL)
         return;
     settings_note_arrival(front);
@@ -193,7 +194,7 @@ void cluster_settings_turn(struct front *front)
 
 int64_t cluster_settings_next_ns(const struct front *front)
 {
-    const struct cluster_settings *settings = front->cluster_settings;
+    const struct cluster_settings *settings = settings_of(front)->cluster_settings;
     if (settings == NULL)
         return INT64_MAX;
     if (settings->has_news)

@@ -30,36 +30,9 @@ static bool may_own_slots(const struct front *front, uint32_t number)
     return number == 0 || (group != NULL && directory_is_shard(group));
 }
 
-bool all_shards_wrap(struct span inner, bool read, struct buffer *out)
-{
-    struct command command = {0};
-    (void)command_open(inner, &command);
-    buffer_clear(out);
-    size_t at = command_begin(out, read ? OP_SHARD_READ : OP_SHARD_UPDATE, command.flags, 1);
-    if (at == SIZE_MAX || !command_argument(out, inner))
-        return false;
-    command_end(out, at);
-    return true;
-}
-
 static bool wrap(const struct errand *errand, struct errand_part *part)
 {
     return all_shards_wrap(buffer_span(&errand->command), errand->read, &part->command);
-}
-
-static uint32_t take_number(struct span *values)
-{
-    uint64_t number;
-    return front_number(resp_content(resp_next(values)), &number) ? (uint32_t)number : 0;
-}
-
-struct covered all_shards_covered(struct span answer)
-{
-    struct covered covered = {.answer = resp_elements(answer)};
-    covered.first_slot = take_number(&covered.answer);
-    covered.end_slot = take_number(&covered.answer);
-    covered.heir = take_number(&covered.answer);
-    return covered;
 }
 
 /* Leaves the answer of the inner command in the part. False: the group has not said which slots it has. */

@@ -10,6 +10,7 @@
 #include "base/time.h"
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/shards/all_shards.h"
+#include "front/resp/shards/shards_state.h"
 
 static bool has_here(struct front *front, uint32_t group, uint16_t op, const struct span *words, uint32_t count,
                      const char *yes)
@@ -37,12 +38,12 @@ static uint32_t crc_of(const struct front_call *call)
 static struct loaded_script *memory_of(const struct front_call *call)
 {
     struct front *front = call->front;
-    return &front->loaded_scripts[crc_of(call) % (sizeof front->loaded_scripts / sizeof *front->loaded_scripts)];
+    return &shards_of(front)->loaded_scripts[crc_of(call) % (sizeof shards_of(front)->loaded_scripts / sizeof *shards_of(front)->loaded_scripts)];
 }
 
 void shard_scripts_forget(struct front *front)
 {
-    memset(front->loaded_scripts, 0, sizeof front->loaded_scripts);
+    memset(shards_of(front)->loaded_scripts, 0, sizeof shards_of(front)->loaded_scripts);
 }
 
 bool shard_script_may_be_missing(const struct front_call *call)

@@ -13,6 +13,7 @@
  * its own error, and only those wait whose keys are locked. */
 #include "base/time.h"
 #include "front/resp/tx/coordinator.h"
+#include "front/resp/tx/tx_state.h"
 #include "service/kv/kv_room.h"
 
 enum {
@@ -109,7 +110,7 @@ static void begin(struct connection *first)
     }
     if (!runs)
         return;
-    struct batches *batches = &front->batches;
+    struct batches *batches = &tx_of(front)->batches;
     struct patience *patience = &first->coordinator->patience;
     int64_t until_ns = patience->since_ns + RIDERS_WAIT_MS * NS_PER_MS + travel_ns(first->coordinator);
     if (first->rider != NULL && until_ns < patience->until_ns)
@@ -137,7 +138,7 @@ static int64_t next_batch_ns(const struct batches *batches)
 
 static void resume(struct connection *connection)
 {
-    if (next_batch_ns(&connection->front->batches) > connection->front->now_ns) {
+    if (next_batch_ns(&tx_of(connection->front)->batches) > connection->front->now_ns) {
         batch_await(connection);
         return;
     }
@@ -148,12 +149,12 @@ static void resume(struct connection *connection)
 void batch_await(struct connection *connection)
 {
     static const struct parking ready = {.reason = PARK_BATCH, .resume = resume};
-    park(connection, &ready, next_batch_ns(&connection->front->batches));
+    park(connection, &ready, next_batch_ns(&tx_of(connection->front)->batches));
 }
 
 void batch_note_conflict(const struct connection *first)
 {
-    struct batches *batches = &first->front->batches;
+    struct batches *batches = &tx_of(first->front)->batches;
     batches->cautious_until_ns = first->front->now_ns + CAUTION_MS * NS_PER_MS;
     if (batches->latest != first || first->coordinator->queues || first->coordinator->in_order)
         return;
@@ -203,8 +204,8 @@ void batch_hear(struct connection *first, const struct answer *answer)
     bool committed = answer->kind == ANSWER_VALUE && answer->bytes.size > 0 && answer->bytes.data[0] == '*';
     struct span values = committed ? resp_elements(answer->bytes) : (struct span){0};
     uint32_t home = first->caller.group;
-    if (first->front->batches.latest == first) {
-        first->front->batches.latest = NULL;
+    if (tx_of(first->front)->batches.latest == first) {
+        tx_of(first->front)->batches.latest = NULL;
         park_wake_all(first->front, PARK_BATCH);
     }
     first->pending++;

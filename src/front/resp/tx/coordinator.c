@@ -3,16 +3,18 @@
 #include "front/resp/tx/coordinator.h"
 
 #include "front/resp/multi/front_watch.h"
+#include "front/resp/tx/tx_state.h"
 
 void coordinator_list(struct coordinator *coordinator)
 {
-    struct coordinators *all = &coordinator->front->coordinators;
+    struct coordinators *all = &tx_of(coordinator->front)->coordinators;
     if (coordinator->listed)
         return;
     coordinator->listed = true;
     coordinator->next = NULL;
     *(all->first != NULL ? &all->last->next : &all->first) = coordinator;
     all->last = coordinator;
+    front_wake(coordinator->front, FRONT_PART_tx);
 }
 
 struct coordinator *coordinator_create(struct connection *connection)
@@ -126,10 +128,10 @@ static void go_on(struct coordinator *coordinator, bool in_company)
 
 void tx_turn(struct front *front, bool requested)
 {
-    struct coordinator *at = front->coordinators.first;
+    struct coordinator *at = tx_of(front)->coordinators.first;
     for (const struct coordinator *other = at; other != NULL && !requested; other = other->next)
         requested = has_move(other);
-    front->coordinators.first = NULL;
+    tx_of(front)->coordinators.first = NULL;
     for (struct coordinator *next; at != NULL; at = next) {
         next = at->next;
         at->listed = false;
@@ -141,7 +143,7 @@ void tx_turn(struct front *front, bool requested)
 int64_t tx_next_ns(const struct front *front)
 {
     int64_t next_ns = INT64_MAX;
-    for (const struct coordinator *at = front->coordinators.first; at != NULL; at = at->next) {
+    for (const struct coordinator *at = tx_of(front)->coordinators.first; at != NULL; at = at->next) {
         for (uint32_t i = 0; i < at->party_count; i++)
             if (at->parties[i].untold && at->retell_ns < next_ns && has_room(at, i))
                 next_ns = at->retell_ns;
@@ -153,7 +155,7 @@ int64_t tx_next_ns(const struct front *front)
 
 void tx_free_all(struct front *front)
 {
-    for (struct coordinator *at = front->coordinators.first, *next; at != NULL; at = next) {
+    for (struct coordinator *at = tx_of(front)->coordinators.first, *next; at != NULL; at = next) {
         next = at->next;
         destroy(at);
     }
@@ -165,7 +167,7 @@ void coordinator_run(struct coordinator *coordinator, enum job job, uint32_t seq
     struct connection *connection = coordinator->connection;
     if (coordinator->id.node == 0)
         coordinator->id = (struct tx_id){node_id(front->node), node_incarnation(front->node),
-                                         access_door_bits(&front->access) | ++front->coordinators.count};
+                                         access_door_bits(&front->access) | ++tx_of(front)->coordinators.count};
     connection_slot(connection, sequence)->assured = true; /* it is put together from the answers of several steps */
     coordinator->job = job;
     coordinator->sequence = sequence;

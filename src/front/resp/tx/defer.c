@@ -9,9 +9,11 @@
  *
  * A shard's refusal is a deferral too. So in a sharded cluster each deferred request is routed anew, and those that go
  * together are those of one group. */
+#include "front/resp/block/block_state.h"
 #include "front/resp/block/span_wait.h"
 #include "front/resp/memory/front_memory.h"
 #include "front/resp/core/front_rules.h"
+#include "front/resp/multi/multi_state.h"
 #include "front/resp/shards/sharded.h"
 #include "front/resp/shards/shards_rules.h"
 #include "front/resp/core/front_text.h"
@@ -120,7 +122,7 @@ static void release_pushes(struct connection *connection)
 
 bool defer_hears(struct connection *connection, uint32_t sequence, const struct answer *answer)
 {
-    if (connection->span_wait != NULL)
+    if (block_client_of(connection)->span_wait != NULL)
         return span_wait_hears(connection, answer);
     if (connection->stretch > 0 && !connection->gathers) {
         batch_hear(connection, answer);
@@ -174,7 +176,7 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
         slot->room_needed = (uint8_t)kv_room_holding(needed);
         connection->answer_size = needed;
         if (slot->meaning == MEANING_EXEC)
-            connection->exec_room = slot->room_needed;
+            multi_client_of(connection)->exec_room = slot->room_needed;
         connection->patience = (struct patience){0};
     }
     if (!keep_command(connection, sequence)) {

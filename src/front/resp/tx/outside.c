@@ -16,6 +16,7 @@
 #include "base/time.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/tx/tx.h"
+#include "front/resp/tx/tx_state.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
 
@@ -54,7 +55,7 @@ struct outside {
 
 static uint32_t count_of(const struct front *front)
 {
-    return front->outside != NULL ? front->options.outside->count : 0;
+    return tx_of(front)->outside != NULL ? front->options.outside->count : 0;
 }
 
 static const struct outsider_name *name_at(const struct front *front, uint32_t place)
@@ -66,7 +67,7 @@ static const struct outsider_name *name_at(const struct front *front, uint32_t p
 static uint32_t place_of(const struct front *front, uint32_t number)
 {
     uint32_t place = 0;
-    while (place < count_of(front) && front->outside->list[place].number != number)
+    while (place < count_of(front) && tx_of(front)->outside->list[place].number != number)
         place++;
     return place;
 }
@@ -76,11 +77,11 @@ bool outside_init(struct front *front)
     const struct outside_door *door = front->options.outside;
     if (door == NULL || door->count == 0)
         return true;
-    front->outside = heap_alloc_zero(front->heap, sizeof *front->outside);
+    tx_of(front)->outside = heap_alloc_zero(front->heap, sizeof *tx_of(front)->outside);
     for (uint32_t place = 0; place < count_of(front); place++)
-        front->outside->list[place] = (struct outsider){
+        tx_of(front)->outside->list[place] = (struct outsider){
             .number = tx_outsider_number(span_string(door->names[place].text)), .sweep_ns = front->now_ns};
-    return front->outside != NULL;
+    return tx_of(front)->outside != NULL;
 }
 
 static void drop_mail(struct outsider *outsider, uint32_t at)
@@ -95,13 +96,13 @@ static void drop_mail(struct outsider *outsider, uint32_t at)
 void outside_free(struct front *front)
 {
     for (uint32_t place = 0; place < count_of(front); place++) {
-        struct outsider *outsider = &front->outside->list[place];
+        struct outsider *outsider = &tx_of(front)->outside->list[place];
         while (outsider->mail_count > 0)
             drop_mail(outsider, 0);
         heap_free(front->heap, outsider->mails);
         heap_free(front->heap, outsider->homes);
     }
-    heap_free(front->heap, front->outside);
+    heap_free(front->heap, tx_of(front)->outside);
 }
 
 /* ---- names ---- */
@@ -117,8 +118,8 @@ static bool knows_cluster(struct front *front)
 {
     uint64_t cluster = node_cluster_number(front->node);
     if (cluster != 0)
-        front->outside->cluster = cluster;
-    return front->outside->cluster != 0;
+        tx_of(front)->outside->cluster = cluster;
+    return tx_of(front)->outside->cluster != 0;
 }
 
 const char *outside_refusal(struct front *front, struct span name)
@@ -138,7 +139,7 @@ const char *outside_refusal(struct front *front, struct span name)
 void outside_reply_id(const struct front *front, uint32_t number, uint32_t home, struct tx_id id, struct buffer *reply)
 {
     char text[LOCKSTEP_PARTICIPANT_ID_SIZE];
-    outside_id_print(text, outside_name_of(front, number), front->outside->cluster, &(struct outside_found){home, id});
+    outside_id_print(text, outside_name_of(front, number), tx_of(front)->outside->cluster, &(struct outside_found){home, id});
     (void)reply_bulk(reply, span_string(text));
 }
 
@@ -147,7 +148,7 @@ void outside_reply_id(const struct front *front, uint32_t number, uint32_t home,
 /* False: it has been said lately, or too much else has. */
 static bool complain(struct front *front, uint32_t place, const char *sentence)
 {
-    struct said *said = front->outside->list[place].said, *unused = NULL;
+    struct said *said = tx_of(front)->outside->list[place].said, *unused = NULL;
     uint32_t checksum = crc32c(0, sentence, strlen(sentence));
     for (uint32_t i = 0; i < SENTENCES_MAX; i++) {
         if (said[i].until_ns <= front->now_ns)
@@ -164,7 +165,7 @@ static bool complain(struct front *front, uint32_t place, const char *sentence)
 
 static void tell_result(struct front *front, uint32_t place, const struct outside_result *result)
 {
-    struct outsider *outsider = &front->outside->list[place];
+    struct outsider *outsider = &tx_of(front)->outside->list[place];
     char sentence[sizeof result->call.why + 32];
     if (result->answer == LOCKSTEP_PARTICIPANT_UNREACHABLE) {
         snprintf(sentence, sizeof sentence, "cannot be reached%s%s", result->call.why[0] != '\0' ? ": " : "",
@@ -213,7 +214,7 @@ void front_outside_call(struct front *front, const struct connector_call *call, 
                               span_string("-ERR this cluster has no connectors but those of transactions; nothing was "
                                           "executed\r\n"));
     else if (place < count_of(front) && name_at(front, place)->served && letters.size >= TX_LETTER_SIZE)
-        take_mail(front, &front->outside->list[place], call, letters);
+        take_mail(front, &tx_of(front)->outside->list[place], call, letters);
 }
 
 /* False behind the last. */
@@ -272,7 +273,7 @@ static void ask_home(struct front *front, struct outsider *outsider, const struc
 
 static void hear_list(struct front *front, uint32_t place, const struct outside_result *result)
 {
-    struct outsider *outsider = &front->outside->list[place];
+    struct outsider *outsider = &tx_of(front)->outside->list[place];
     bool reached = result->answer != LOCKSTEP_PARTICIPANT_UNREACHABLE;
     bool whole = reached && result->found_count < OUTSIDE_FOUND_MAX;
     if (reached)
@@ -311,7 +312,7 @@ const char *outside_drop_refusal(struct front *front, uint32_t home, bool must_k
 {
     char id[LOCKSTEP_PARTICIPANT_ID_SIZE];
     for (uint32_t place = 0; place < count_of(front); place++) {
-        const struct outsider *outsider = &front->outside->list[place];
+        const struct outsider *outsider = &tx_of(front)->outside->list[place];
         const struct outside_found *found = prepared_for(outsider, home);
         const char *name = name_at(front, place)->text;
         /* New work may appear at any time, but that of a lost home stays. So it counts while the next list is late. */
@@ -321,7 +322,7 @@ const char *outside_drop_refusal(struct front *front, uint32_t home, bool must_k
             continue;
         buffer_clear(&front->text);
         if (knows) {
-            outside_id_print(id, name, front->outside->cluster, found);
+            outside_id_print(id, name, tx_of(front)->outside->cluster, found);
             front_print(&front->text,
                         "ERR participant %s has prepared %s, and only that group knows its outcome; bring the group "
                         "back, or commit or roll back that work by hand",
@@ -342,7 +343,7 @@ const char *outside_drop_refusal(struct front *front, uint32_t home, bool must_k
 
 void front_outside_done(struct front *front, uint32_t place, const struct outside_result *result)
 {
-    struct outsider *outsider = &front->outside->list[place];
+    struct outsider *outsider = &tx_of(front)->outside->list[place];
     bool reached = result->answer != LOCKSTEP_PARTICIPANT_UNREACHABLE;
     tell_result(front, place, result);
     if (outsider->state == LISTS)
@@ -357,7 +358,7 @@ void front_outside_done(struct front *front, uint32_t place, const struct outsid
 /* Lists and letters take turns when both are due. */
 static void begin_task(struct front *front, uint32_t place)
 {
-    struct outsider *outsider = &front->outside->list[place];
+    struct outsider *outsider = &tx_of(front)->outside->list[place];
     struct tx_letter letter = {.word = TX_ASK};
     outsider->swept = outsider->mail_count == 0 || (outsider->sweep_ns <= front->now_ns && !outsider->swept);
     if (outsider->swept)
@@ -367,7 +368,7 @@ static void begin_task(struct front *front, uint32_t place)
     if (!knows_cluster(front))
         return;
     struct outside_task task = {.word = letter.word};
-    outside_id_print(task.id, name_at(front, place)->text, front->outside->cluster,
+    outside_id_print(task.id, name_at(front, place)->text, tx_of(front)->outside->cluster,
                      outsider->swept ? NULL : &(struct outside_found){outsider->mails->call.group, letter.id});
     outsider->state = outsider->swept ? LISTS : READS_MAIL;
     outsider->began_ns = front->now_ns;
@@ -376,18 +377,18 @@ static void begin_task(struct front *front, uint32_t place)
 
 static int64_t due_ns(const struct front *front, uint32_t place)
 {
-    const struct outsider *outsider = &front->outside->list[place];
+    const struct outsider *outsider = &tx_of(front)->outside->list[place];
     if (!name_at(front, place)->served)
         return INT64_MAX;
     if (outsider->state != IDLE)
         return outsider->began_ns + HANGS_NS;
-    return outsider->mail_count > 0 && front->outside->cluster != 0 ? front->now_ns : outsider->sweep_ns;
+    return outsider->mail_count > 0 && tx_of(front)->outside->cluster != 0 ? front->now_ns : outsider->sweep_ns;
 }
 
 void outside_turn(struct front *front)
 {
     for (uint32_t place = 0; place < count_of(front); place++) {
-        struct outsider *outsider = &front->outside->list[place];
+        struct outsider *outsider = &tx_of(front)->outside->list[place];
         if (due_ns(front, place) > front->now_ns)
             continue;
         if (outsider->state == IDLE) {

@@ -12,6 +12,7 @@
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/core/front_rules.h"
 #include "front/resp/core/front_wrapper.h"
+#include "front/resp/memory/front_growth.h"
 #include "front/resp/shards/sharded.h"
 #include "front/resp/shards/shards_rules.h"
 #include "front/resp/tx/tx.h"

@@ -1,6 +1,7 @@
 /* Transactions at the fronts of three whole nodes: clients and quorums that go at the wrong moment. */
 #include "base/test_seed.h"
 #include "front/resp/core/front_nodes_test.h"
+#include "front/resp/tx/tx_state.h"
 
 static struct connection *holder, *other; /* at nodes 1 and 2 */
 
@@ -158,7 +159,7 @@ static void connections_may_end_at_any_moment(void **state)
     ask(other,
         "TX.LIST;EVAL \"return {redis.call('GET','up') > '0', redis.call('GET','up') + redis.call('GET','down')}\" 0",
         "?0 ?2 :1 :0");
-    assert_null(fronts[1]->coordinators.first);
+    assert_null(tx_of(fronts[1])->coordinators.first);
 }
 
 int main(void)

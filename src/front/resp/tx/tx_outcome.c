@@ -1,6 +1,7 @@
 /* The outcome of a transaction, and telling it to its groups (coordinator.h). */
 #include "base/time.h"
 #include "front/resp/tx/coordinator.h"
+#include "front/resp/tx/tx_state.h"
 #include "node/node_shards.h"
 
 enum { RETELL_MS = 250 };
@@ -46,7 +47,7 @@ static bool step_may_wait(struct coordinator *coordinator, const struct party *p
 static void hear_of_letter(const struct ask *ask, const struct answer *answer)
 {
     struct front *front = ask->context;
-    struct coordinator *at = front->coordinators.first;
+    struct coordinator *at = tx_of(front)->coordinators.first;
     while (at != NULL && at->id.number != ask->note)
         at = at->next;
     if (at == NULL)

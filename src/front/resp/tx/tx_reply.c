@@ -1,4 +1,5 @@
 /* The end of a job: what its client is answered (coordinator.h). */
+#include "front/resp/block/block_state.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/sharded.h"
 #include "front/resp/tx/coordinator.h"
@@ -16,7 +17,7 @@ static void end_job(struct coordinator *coordinator, struct buffer *value)
         .taken_ns = coordinator->patience.since_ns < front->now_ns ? coordinator->patience.since_ns : front->now_ns,
         .now_ns = front->now_ns};
     /* A batch has the commands of several connections, and a blocking command was shown when it came. */
-    if (coordinator->connection->stretch == 0 && coordinator->connection->span_wait == NULL)
+    if (coordinator->connection->stretch == 0 && block_client_of(coordinator->connection)->span_wait == NULL)
         listen_show_spanning(coordinator->connection, buffer_span(&coordinator->whole),
                              coordinator->outcome == TX_COMMIT);
     coordinator->connection->caller.group = coordinator->parties[coordinator->home].group;

@@ -1,0 +1,17 @@
+/* What the part `block` keeps (core/part.h). */
+#ifndef LOCKSTEP_FRONT_RESP_BLOCK_BLOCK_STATE_H
+#define LOCKSTEP_FRONT_RESP_BLOCK_BLOCK_STATE_H
+
+#include "front/resp/core/front_internal.h"
+
+struct block_client {
+    struct span_wait *span_wait; /* block/span_wait.h */
+    int64_t held_ns;         /* since when it waits */
+};
+
+static inline struct block_client *block_client_of(const struct connection *connection)
+{
+    return connection_state(connection, FRONT_PART_block);
+}
+
+#endif

@@ -1,0 +1,16 @@
+/* CONFIG database-scope: whether commands over a whole database also concern the groups with a prefix. */
+#include "front/resp/config/config_state.h"
+#include "service/kv/tx/tx_words.h"
+
+/* The first release promises that FLUSHALL leaves the other groups alone, and no upgrade may take that back. */
+bool front_covers_all_groups(const struct front *front)
+{
+    return config_of(front)->scope == SCOPE_BY_BIRTH ? node_birth_level(front->node) >= LEVEL_TYPES
+                                          : config_of(front)->scope == SCOPE_ALL_GROUPS;
+}
+
+/* The scope `default-group` leaves them out, but never the shards. */
+bool front_covers_prefix_groups(const struct front *front, uint16_t op)
+{
+    return !tx_is_over_database(op) || op >= OP_TYPES_FIRST || front_covers_all_groups(front);
+}

@@ -1,0 +1,79 @@
+/* The states of the parts, and the turns of those that are awake (front_parts.h). */
+#include "front/resp/core/front_parts.h"
+
+/* Places the states behind a struct of `size` bytes, and returns the size of the whole. A state's size is a multiple of
+ * its alignment, so those with the largest power of two in their size go first, and no padding is needed. */
+static uint32_t place_states(size_t size, bool of_connection, uint32_t offsets[FRONT_PART_COUNT])
+{
+    for (size_t alignment = sizeof(uint64_t); alignment > 0; alignment /= 2) {
+        for (int number = 0; number < FRONT_PART_COUNT; number++) {
+            size_t own = of_connection ? front_parts[number]->connection_size : front_parts[number]->front_size;
+            if (offsets[number] == 0 && own % alignment == 0) {
+                offsets[number] = (uint32_t)size;
+                size += own;
+            }
+        }
+    }
+    return (uint32_t)size;
+}
+
+struct front *front_parts_allocate(struct heap *heap)
+{
+    struct front_parts parts = {.list = front_parts, .awake = (1U << FRONT_PART_COUNT) - 1};
+    uint32_t front_size = place_states(sizeof(struct front), false, parts.front_offsets);
+    parts.connection_size = place_states(sizeof(struct connection), true, parts.connection_offsets);
+    for (int number = 0; number < FRONT_PART_COUNT; number++) {
+        const struct front_part *part = front_parts[number];
+        uint32_t bit = 1U << number;
+        for (int phase = 0; phase < FRONT_PHASES; phase++)
+            parts.in_phase[phase] |= part->turn[phase] != NULL ? bit : 0;
+        for (int moment = 0; moment < CONNECTION_MOMENTS; moment++)
+            parts.at_moment[moment] |= part->on_connection[moment] != NULL ? bit : 0;
+        parts.with_deadline |= part->next_ns != NULL ? bit : 0;
+        parts.with_sleep |= part->is_idle != NULL ? bit : 0;
+    }
+    struct front *front = heap_alloc_zero(heap, front_size);
+    if (front != NULL) {
+        front->heap = heap;
+        front->parts = parts;
+    }
+    return front;
+}
+
+static void let_idle_parts_sleep(struct front *front)
+{
+    for (uint32_t left = front->parts.awake & front->parts.with_sleep; left != 0; left &= left - 1)
+        if (front_parts[__builtin_ctz(left)]->is_idle(front))
+            front->parts.awake &= ~(1U << __builtin_ctz(left));
+}
+
+void front_parts_turn(struct front *front, enum front_phase phase)
+{
+    /* A part may wake a later one, which is then visited in the same phase. */
+    for (uint32_t later = front->parts.in_phase[phase], due; (due = later & front->parts.awake) != 0;) {
+        int number = __builtin_ctz(due);
+        later &= ~1U << number;
+        front_parts[number]->turn[phase](front);
+    }
+    if (phase == PHASE_ENDS)
+        let_idle_parts_sleep(front);
+}
+
+int64_t front_parts_next_ns(const struct front *front)
+{
+    int64_t next_ns = INT64_MAX;
+    for (uint32_t left = front->parts.awake & front->parts.with_deadline; left != 0; left &= left - 1)
+        next_ns = front_earlier_ns(next_ns, front_parts[__builtin_ctz(left)]->next_ns(front));
+    return next_ns;
+}
+
+const char *front_parts_overslept(const struct front *front)
+{
+    for (int number = 0; number < FRONT_PART_COUNT; number++) {
+        const struct front_part *part = front_parts[number];
+        if ((front->parts.awake >> number & 1) == 0 &&
+            (!part->is_idle(front) || (part->next_ns != NULL && part->next_ns(front) != INT64_MAX)))
+            return part->name;
+    }
+    return NULL;
+}

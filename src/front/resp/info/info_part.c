@@ -1,0 +1,30 @@
+/* Where the front calls the part `info` (core/part.h). */
+#include "front/resp/info/info_state.h"
+
+static bool init(struct front *front)
+{
+    front_stats_init(front);
+    front_commandlog_init(front);
+    return true;
+}
+
+static void free_state(struct front *front)
+{
+    front_commandlog_free(front);
+    front_histograms_free(front);
+    heap_free(front->heap, info_of(front)->probes.list);
+}
+
+static void turn(struct front *front)
+{
+    front_rates_turn(front);
+    front_latency_turn(front);
+}
+
+const struct front_part info_front_part = {
+    .name = "info",
+    .front_size = sizeof(struct info_state),
+    .init = init,
+    .free = free_state,
+    .turn[PHASE_LOOKS] = turn,
+};

@@ -1,0 +1,58 @@
+/* Where the front calls the part `listen` (core/part.h). */
+#include "front/resp/listen/listen_state.h"
+
+enum { PUSH_KEPT_MAX = 1 << 20 };
+
+static void turn(struct front *front)
+{
+    struct listening *listening = &front->listening;
+    if (listening->pool.garbage != NULL)
+        items_collect(&listening->pool, LISTENING_COLLECT_BYTES);
+    if (listening->flow_until_ns != 0)
+        listen_flow_turn(front);
+    listen_order_turn(front);
+    if (front->door.notices_wanted == 0)
+        return;
+    listening_want_notices(front);
+    listen_keys_trim(front);
+    if (listening->push.capacity > PUSH_KEPT_MAX)
+        buffer_free(&listening->push);
+}
+
+static bool init(struct front *front)
+{
+    listening_init(front);
+    front->door.noticed = listen_noticed;
+    return true;
+}
+
+static int64_t next_ns(const struct front *front)
+{
+    const struct listening *listening = &front->listening;
+    if (listen_keys_over(front))
+        return front->now_ns;
+    return front_earlier_ns(listening->flow_until_ns > 0 ? listening->flow_until_ns : INT64_MAX, listening->order.round_end_ns != 0 ? listening->order.round_end_ns : INT64_MAX);
+}
+
+static enum front_outcome admit(struct front_call *call)
+{
+    return listen_allows(call, &call->front->value) ? FRONT_PASSED : front_refuse_value(call);
+}
+
+static enum front_outcome route(struct front_call *call)
+{
+    return listen_would_overtake(call) ? front_stall(call->connection, STALL_BARRIER) : FRONT_PASSED;
+}
+
+const struct front_part listen_front_part = {
+    .name = "listen",
+    .connection_size = sizeof(struct listen_client),
+    .init = init,
+    .free = listening_free,
+    .turn[PHASE_ENDS] = turn,
+    .next_ns = next_ns,
+    .on_connection[CONNECTION_ANSWERED] = listener_answered,
+    .on_connection[CONNECTION_FREED] = listener_free,
+    .admit = admit,
+    .route = route,
+};

@@ -1,0 +1,53 @@
+/* Where the front calls the part `memory` (core/part.h). */
+#include "front/resp/core/front_wrapper.h"
+#include "front/resp/memory/front_memory.h"
+#include "front/resp/memory/front_node_memory.h"
+#include "front/resp/memory/memory_state.h"
+#include "front/resp/routes/routes.h"
+
+static void free_state(struct front *front)
+{
+    heap_free(front->heap, claims_of(front)->list);
+}
+
+static void turn(struct front *front)
+{
+    front_look_at_memory(front);
+    growth_turn(front);
+}
+
+static bool holds_update(const struct connection *connection)
+{
+    return !growth_lets_go_on(connection);
+}
+
+static bool needs_memory(const struct front_call *call)
+{
+    const struct transaction *transaction = call->connection->transaction;
+    return front_grows(call) || (call->spec->op == OP_EXEC && transaction != NULL && transaction->grows);
+}
+
+static enum front_outcome admit(struct front_call *call)
+{
+    front_choose_memory(call);
+    if ((call->front->memory_flags & KV_FLAG_FULL) == 0 || !needs_memory(call) || routes_drain(call->connection))
+        return FRONT_PASSED;
+    (void)reply_error(&call->front->value, FRONT_ERROR_MAXMEMORY);
+    return front_refuse_value(call);
+}
+
+static enum front_outcome route(struct front_call *call)
+{
+    return front_takes_node_memory(call) ? front_node_memory(call) : FRONT_PASSED;
+}
+
+const struct front_part memory_front_part = {
+    .name = "memory",
+    .front_size = sizeof(struct growth_claims),
+    .connection_size = sizeof(struct growth),
+    .free = free_state,
+    .turn[PHASE_LOOKS] = turn,
+    .holds_update = holds_update,
+    .admit = admit,
+    .route = route,
+};

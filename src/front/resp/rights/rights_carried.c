@@ -1,0 +1,40 @@
+/* Whose a connection is, and the rights that its scripts carry to the service (rights.h). */
+#include "front/resp/core/front_internal.h"
+#include "front/resp/rights/rights_state.h"
+
+struct span connection_user(const struct connection *connection)
+{
+    return span_string(login_of(connection)->name != NULL ? login_of(connection)->name : USER_DEFAULT);
+}
+
+/* A gateway cannot see what a script does, so the members need the name of its user to log a flush. `default` is left
+ * out, because it also exists at the levels whose scripts carry no user. */
+bool rights_are_carried(const struct front *front, const struct known_user *user)
+{
+    return user->restricted || (route_is_gateway(&front->access) && !span_equal(user->name, span_string("default")));
+}
+
+/* A route has all rights, but whoever may load functions can replace its converter. So that may call nothing. */
+static const struct known_user *user_of_script(const struct front_call *call)
+{
+    return call->connection->of_route ? &call->front->rights.nobody : call->connection->caller.user;
+}
+
+size_t rights_carried_size(const struct front_call *call)
+{
+    const struct known_user *user = user_of_script(call);
+    return front_runs_script(call->spec) && rights_are_carried(call->front, user)
+               ? ARGUMENT_HEADER_SIZE + user->name.size + 1 + user->selectors.size
+               : 0;
+}
+
+void rights_carry(const struct front_call *call, struct buffer *out)
+{
+    const struct known_user *user = user_of_script(call);
+    uint8_t size[ARGUMENT_HEADER_SIZE];
+    store_u32(size, (uint32_t)(rights_carried_size(call) - sizeof size));
+    (void)buffer_append(out, size, sizeof size);
+    (void)buffer_append(out, user->name.data, user->name.size);
+    (void)buffer_append(out, "\n", 1);
+    (void)buffer_append(out, user->selectors.data, user->selectors.size);
+}

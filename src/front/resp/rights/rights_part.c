@@ -1,0 +1,45 @@
+/* Where the front calls the part `rights` (core/part.h). */
+#include "front/resp/rights/rights_state.h"
+
+static void log_out(struct connection *connection)
+{
+    rights_bind(connection, &connection->front->rights.nobody);
+}
+
+static void free_login(struct connection *connection)
+{
+    heap_free(connection->front->heap, login_of(connection)->name);
+    heap_free(connection->front->heap, login_of(connection)->hash);
+    *login_of(connection) = (struct login){0};
+}
+
+static enum front_outcome admit(struct front_call *call)
+{
+    struct front *front = call->front;
+    bool stranger = front_login_missing(call->connection);
+    if (rights_waits(call))
+        return FRONT_STALL;
+    if (stranger && (call->spec->flags & CMD_NO_AUTH) == 0) {
+        front_login_demand(front, "NOAUTH Authentication required.", &front->value);
+        return front_refuse_value(call);
+    }
+    buffer_clear(&front->other);
+    if ((call->connection->lacks & LACKS_FREEDOM) != 0 && !rights_allow(call, &front->other))
+        return front_refuse_with(call, buffer_span(&front->other));
+    return FRONT_PASSED;
+}
+
+const struct front_part rights_front_part = {
+    .name = "rights",
+    .connection_size = sizeof(struct login),
+    .init = rights_init,
+    .free = rights_free,
+    .turn[PHASE_ASKS] = rights_turn,
+    .next_ns = rights_next_ns,
+    .on_connection[CONNECTION_MADE] = front_login_begin,
+    .on_connection[CONNECTION_ACCEPTED] = limits_check_address,
+    .on_connection[CONNECTION_EMBEDDED] = front_login_begin,
+    .on_connection[CONNECTION_BROKEN] = log_out,
+    .on_connection[CONNECTION_FREED] = free_login,
+    .admit = admit,
+};

@@ -1,0 +1,48 @@
+/* The part `scripts` (core/part.h): what the scripts of this front's clients call is counted and logged. */
+#include "front/resp/core/front_internal.h"
+
+static void count_command(void *front, uint16_t op, bool executed, bool failed)
+{
+    front_count_nested(front, op, !executed ? FATE_REJECTED : failed ? FATE_FAILED : FATE_DONE);
+    if (executed && !failed)
+        audit_scripted(front, op);
+}
+
+static void count_error(void *front, struct span beginning)
+{
+    front_count_error(front, beginning);
+}
+
+static void note_denial(void *front, struct span user, unsigned kind, struct span object)
+{
+    rights_log(front, NULL, user, (enum denial_kind)kind, object);
+}
+
+static int64_t clock_for(void *front, uint16_t op)
+{
+    return front_takes_long(front, op) ? front_clock_ns(front, 0) : 0;
+}
+
+static int64_t slow_ns(void *context)
+{
+    const struct front *front = context;
+    return front->command_logs[LOG_OF_SLOW].threshold;
+}
+
+static void note_slow(void *front, struct span bytes, int64_t took_ns)
+{
+    struct command command;
+    if (command_open(bytes, &command))
+        front_commandlog_scripted(front, &command, took_ns);
+}
+
+static bool init(struct front *front)
+{
+    front->door.tally = (struct service_tally){front, count_command, count_error, note_denial, clock_for, slow_ns, note_slow};
+    return true;
+}
+
+const struct front_part scripts_front_part = {
+    .name = "scripts",
+    .init = init,
+};

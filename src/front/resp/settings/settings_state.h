@@ -1,0 +1,16 @@
+/* What the part `settings` keeps (core/part.h). */
+#ifndef LOCKSTEP_FRONT_RESP_SETTINGS_SETTINGS_STATE_H
+#define LOCKSTEP_FRONT_RESP_SETTINGS_SETTINGS_STATE_H
+
+#include "front/resp/core/front_internal.h"
+
+struct settings_state {
+    struct cluster_settings *cluster_settings;  /* settings/cluster_settings.h; may be NULL */
+};
+
+static inline struct settings_state *settings_of(const struct front *front)
+{
+    return front_state(front, FRONT_PART_settings);
+}
+
+#endif
