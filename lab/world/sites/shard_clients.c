@@ -1,7 +1,7 @@
 /* Clients that mix programs and tasks (shard_clients.h). */
-#include "front/resp/tx/tx_state.h"
 #include "lab/world/sites/shard_clients.h"
 
+#include "front/resp/tx/tx_state.h"
 #include "front/resp/tx/coordinator.h"
 
 /* ---- what has happened ---- */

@@ -1,7 +1,7 @@
 /* Clients that wander from node to node with their tokens (wanderers.h). */
-#include "front/resp/consistency/consistency_state.h"
 #include "lab/world/sites/wanderers.h"
 
+#include "front/resp/consistency/consistency_state.h"
 #include "base/panic.h"
 #include "front/resp/core/front_text.h"
 #include "lab/world/sites/programs.h"

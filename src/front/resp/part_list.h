@@ -25,6 +25,7 @@
     PART(topics)      /* GROUP.WATCH, and publishing to topics */ \
     PART(scripts)     /* counts what scripts call */ \
     PART(routes)      /* the routes that this node runs */ \
+    PART(sync)        /* SYNC, for `redis-cli --rdb` */ \
     PART(memory)      /* maxmemory */ \
     PART(clients)     /* CLIENT; pauses; idle and slow connections */ \
     PART(log)         /* records who has changed what */ \

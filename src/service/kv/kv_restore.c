@@ -61,6 +61,8 @@ static bool next_item(struct kv *kv)
         entry = kv_store_block_with_row(kv, restore->db, entry, restore->row);
     restore->entry = NULL;
     restore->row.root = NULL;
+    if (restore->hand_over != NULL)
+        return restore->hand_over(restore->context, restore->db, entry, restore->deadline_ms) && next_entry(kv);
     if (kv_store_enter(kv, restore->db, entry, restore->deadline_ms))
         return next_entry(kv);
     entry_free(&kv->pool, entry);
@@ -287,7 +289,7 @@ static bool take_header(struct kv *kv)
     return load_u32(head + 4) == CHECKPOINT_FORMAT_STRINGS && open_database(kv, load_u64(head + 24));
 }
 
-static void restore_close(struct kv *kv)
+void kv_restore_close(struct kv *kv)
 {
     struct kv_restore *restore = &kv->restore;
     if (restore->running) {
@@ -304,7 +306,7 @@ void kv_restore_begin(void *self)
 {
     struct kv *kv = self;
     kv_checkpoint_end(kv);
-    restore_close(kv);
+    kv_restore_close(kv);
     kv->waiting = (struct kv_waiting){.due_ns = SERVICE_NO_TICK};
     kv->restore = (struct kv_restore){.running = true, .row.pool = &kv->pool, .item.heap = kv->heap};
     for (uint32_t db = 0; db < KV_ALL_DATABASES; db++) {
@@ -344,7 +346,7 @@ bool kv_restore_end(void *self)
 {
     struct kv *kv = self;
     bool whole = kv->restore.running && !kv->restore.failed && kv->restore.take == NULL && has_announced_counts(kv);
-    restore_close(kv);
+    kv_restore_close(kv);
     kv->removals = (struct kv_removals){.any = kv->index};
     kv_shard_load(kv);
     kv_settings_load(kv);

@@ -88,6 +88,9 @@ struct kv_restore {
     int64_t deadline_ms;               /* its deadline */
     struct items row;                  /* its items */
     struct buffer item;
+    /* If set, it gets each whole entry in the place of the store, and frees it. False: the reading fails. */
+    bool (*hand_over)(void *context, uint32_t db, struct entry *entry, int64_t deadline_ms);
+    void *context;
 };
 
 /* What was changed since kv_undo_begin (kv_undo.c). */
@@ -420,6 +423,8 @@ void kv_checkpoint_set_use(struct kv *kv, const struct spot *spot, uint32_t use)
 void kv_restore_begin(void *self);
 bool kv_restore_next(void *self, struct span bytes);
 bool kv_restore_end(void *self);
+/* Frees what the reading holds, and loads nothing. */
+void kv_restore_close(struct kv *kv);
 
 /* Layout of a checkpoint. Format 1, written below LEVEL_TYPES: a header, then the strings of database 0. Format 2: a
  * header that counts databases, then these. Entries stand in the order of their hashes.

@@ -21,13 +21,17 @@ static bool closes_clients(const struct front *front)
 
 static void sweep(struct front *front)
 {
-    if (front->now_ns < clients_of(front)->sweep_ns && !closes_clients(front))
-        return;
+    struct clients_state *clients = clients_of(front);
+    if (clients->sweep_left == 0) {
+        if (front->now_ns < clients->sweep_ns && !closes_clients(front))
+            return;
+        clients->sweep_left = front->place_count;
+        clients->sweep_ns = front->now_ns + TIMEOUT_LOOK_NS;
+    }
     for (uint32_t i = 0; i < SWEEP_PLACES && i < front->place_count; i++) {
-        clients_of(front)->sweep_place = (clients_of(front)->sweep_place + 1) % front->place_count;
-        if (clients_of(front)->sweep_place == 0)
-            clients_of(front)->sweep_ns = front->now_ns + TIMEOUT_LOOK_NS;
-        struct connection *connection = front->places[clients_of(front)->sweep_place].connection;
+        clients->sweep_place = (clients->sweep_place + 1) % front->place_count;
+        clients->sweep_left -= clients->sweep_left > 0;
+        struct connection *connection = front->places[clients->sweep_place].connection;
         if (connection == NULL || connection->broken || handover_client_of(connection)->arrival != NULL)
             continue;
         int64_t idle_ns = front->now_ns - connection->active_ns;

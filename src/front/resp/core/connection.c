@@ -371,6 +371,16 @@ void connection_push(struct connection *connection, struct span value)
         output_changed(connection);
 }
 
+void connection_send_bytes(struct connection *connection, struct span bytes)
+{
+    bool appended = buffer_append(&connection->output, bytes.data, bytes.size);
+    reserve_recount(connection);
+    if (appended)
+        output_changed(connection);
+    else
+        connection_break_slow(connection);
+}
+
 /* ---- answers ---- */
 
 /* Everything that was asked is answered: what waited for that may go on. */

@@ -282,6 +282,9 @@ void connection_acknowledge(struct connection *connection);
 /* A RESP3 value that answers no request. Where it finds no room the connection breaks. */
 void connection_push(struct connection *connection, struct span value);
 
+/* Bytes that are no RESP value, sent as they are. Where they find no room the connection breaks. */
+void connection_send_bytes(struct connection *connection, struct span bytes);
+
 /* Closes it at once; what is not sent is dropped. */
 void connection_break(struct connection *connection);
 /* The same, counted as one that did not take its output. */

@@ -30,6 +30,7 @@ enum park_reason {
     PARK_DEFERRED,  /* requests are to be submitted again (tx/defer.c) */
     PARK_BATCH,     /* a pipeline over several shards waits for the next batch (tx/batch.c) */
     PARK_ERRAND,    /* a change of several groups goes on although its client has left (front_errand.h) */
+    PARK_SNAPSHOT,  /* SYNC makes and sends its file (sync/sync_part.c) */
     PARK_REASONS,
 };
 

@@ -168,7 +168,4 @@ void rights_log_claim(const struct connection *connection);
 void rights_log_trim(struct front *front, uint64_t count_max);
 void rights_print_stats(const struct front *front, struct buffer *out);
 
-/* Do that user's scripts carry its rights? */
-bool rights_are_carried(const struct front *front, const struct known_user *user);
-
 #endif

@@ -9,7 +9,7 @@ struct span connection_user(const struct connection *connection)
 
 /* A gateway cannot see what a script does, so the members need the name of its user to log a flush. `default` is left
  * out, because it also exists at the levels whose scripts carry no user. */
-bool rights_are_carried(const struct front *front, const struct known_user *user)
+static bool is_carried(const struct front *front, const struct known_user *user)
 {
     return user->restricted || (route_is_gateway(&front->access) && !span_equal(user->name, span_string("default")));
 }
@@ -23,7 +23,7 @@ static const struct known_user *user_of_script(const struct front_call *call)
 size_t rights_carried_size(const struct front_call *call)
 {
     const struct known_user *user = user_of_script(call);
-    return front_runs_script(call->spec) && rights_are_carried(call->front, user)
+    return front_runs_script(call->spec) && is_carried(call->front, user)
                ? ARGUMENT_HEADER_SIZE + user->name.size + 1 + user->selectors.size
                : 0;
 }

@@ -2,9 +2,9 @@
 #ifndef LOCKSTEP_FRONT_ROUTES_NODES_TEST_H
 #define LOCKSTEP_FRONT_ROUTES_NODES_TEST_H
 
-#include "front/resp/routes/routes_state.h"
 #include "front/resp/routes/route_broker.h"
 #include "front/resp/routes/route_runner.h"
+#include "front/resp/routes/routes_state.h"
 #include "testing/front_nodes_testing.h"
 
 static bool loses_acknowledgements;     /* as a node does that fails before it has sent them */
