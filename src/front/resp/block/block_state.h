@@ -6,7 +6,7 @@
 
 struct block_client {
     struct span_wait *span_wait; /* block/span_wait.h */
-    int64_t held_ns;         /* since when it waits */
+    int64_t held_ns;             /* since when it waits */
 };
 
 static inline struct block_client *block_client_of(const struct connection *connection)

@@ -71,7 +71,9 @@ static bool begin(struct connection *connection, struct span command)
         block_client_of(connection)->held_ns = front_clock_ns(front, front->now_ns);
         listen_show_spanning(connection, command, true);
     }
-    wait->deadline_ns = wait->words.timeout_ns == INT64_MAX ? INT64_MAX : block_client_of(connection)->held_ns + wait->words.timeout_ns;
+    wait->deadline_ns = wait->words.timeout_ns == INT64_MAX
+                            ? INT64_MAX
+                            : block_client_of(connection)->held_ns + wait->words.timeout_ns;
     connection_slot(connection, wait->sequence)->awaits = true; /* so that defer_hears gets its answers */
     wait->tries_once = !connection->blocks;
     go_to(wait, wait->words.malformed || wait->tries_once ? TO_TAKE : TO_LOOK);
@@ -106,7 +108,8 @@ bool span_wait_adopt(struct connection *connection, struct span refusal)
     if (command_waits_by_option(command_by_op(connection_slot(connection, connection->head)->op))) {
         if (connection->held) {
             connection->patience = (struct patience){0};
-            span_words_shorten_lock(&connection->blocking, connection->front->now_ns - block_client_of(connection)->held_ns);
+            span_words_shorten_lock(&connection->blocking,
+                                    connection->front->now_ns - block_client_of(connection)->held_ns);
             connection->held = false;
         }
         return false;

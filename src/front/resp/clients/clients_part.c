@@ -4,7 +4,7 @@
 #include "front/resp/clients/clients_state.h"
 #include "front/resp/handover/handover_client.h"
 
-enum { SWEEP_PLACES = 16 }; /* connections looked at in a turn */
+enum { SWEEP_PLACES = 16 };                             /* connections looked at in a turn */
 static const int64_t IDLE_NS = 2 * NS_PER_S;            /* then memory is given back */
 static const int64_t TIMEOUT_LOOK_NS = 100 * NS_PER_MS; /* how often the sweep looks for idle clients */
 static const int64_t HELD_UP_NS = 500 * NS_PER_MS;      /* between two such looks, then the process did not run */

@@ -61,7 +61,8 @@ void front_client_setinfo(struct front_call *call, struct buffer *reply)
         unknown(call, "ERR Unrecognized option", what, reply);
         return;
     }
-    char **field = is_name ? &client_wishes_of(call->connection)->library_name : &client_wishes_of(call->connection)->library_version;
+    char **field = is_name ? &client_wishes_of(call->connection)->library_name
+                           : &client_wishes_of(call->connection)->library_version;
     if (front_client_set_text(call->connection, field, call_argument(call, 3)))
         (void)reply_simple(reply, "OK");
     else

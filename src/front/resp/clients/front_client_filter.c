@@ -142,8 +142,8 @@ void client_print_flags(const struct connection *connection, struct buffer *out)
     bool blocked = connection->held || connection->wait != NULL || connection->stall == STALL_TIME;
     listener_print_flags(connection, out);
     front_print(out, "%s%s%s%s%s%s", front_multi_open(connection) ? "x" : "", blocked ? "b" : "",
-                connection->ending ? "A" : "", connection->readonly ? "r" : "", client_wishes_of(connection)->no_evict ? "e" : "",
-                connection->no_touch ? "T" : "");
+                connection->ending ? "A" : "", connection->readonly ? "r" : "",
+                client_wishes_of(connection)->no_evict ? "e" : "", connection->no_touch ? "T" : "");
     if (out->size == begin)
         front_print(out, "N");
 }

@@ -21,7 +21,8 @@ void cluster_accept(struct connection *connection)
 
 enum client_mode cluster_mode_of(const struct connection *connection)
 {
-    enum client_mode mode = cluster_client_of(connection)->at_cluster_port ? CLIENT_MODE_CLUSTER : connection->front->options.client_mode;
+    enum client_mode mode = cluster_client_of(connection)->at_cluster_port ? CLIENT_MODE_CLUSTER
+                                                                           : connection->front->options.client_mode;
     bool stands_alone = connection->of_route || (mode == CLIENT_MODE_BOTH && connection->caller.db != 0);
     return stands_alone ? CLIENT_MODE_STANDALONE : mode;
 }

@@ -127,7 +127,8 @@ static bool has_sent_a_client_away(const struct front *front)
 {
     for (uint32_t place = 0; place < front->place_count; place++) {
         const struct connection *connection = front->places[place].connection;
-        if (connection != NULL && cluster_client_of(connection)->hinted_ns != 0 && client_wishes_of(connection)->library_name == NULL)
+        if (connection != NULL && cluster_client_of(connection)->hinted_ns != 0 &&
+            client_wishes_of(connection)->library_name == NULL)
             return true;
     }
     return false;

@@ -22,7 +22,8 @@ static const int64_t REDIRECTING_NS = 2 * NS_PER_S;
 /* In mode `both` this is the only kind of cluster client that a node can recognise by its connection. */
 static bool is_ioredis(const struct connection *connection)
 {
-    return client_wishes_of(connection)->library_name != NULL && strncmp(client_wishes_of(connection)->library_name, "ioredis", strlen("ioredis")) == 0;
+    return client_wishes_of(connection)->library_name != NULL &&
+           strncmp(client_wishes_of(connection)->library_name, "ioredis", strlen("ioredis")) == 0;
 }
 
 void cluster_note_map_read(const struct connection *connection)
@@ -112,7 +113,8 @@ static bool follows_leaders(struct connection *connection)
     if (changed_ns == 0 || changed_ns < connection->created_ns || connection->readonly ||
         cluster_mode_of(connection) != CLIENT_MODE_CLUSTER)
         return false;
-    if (cluster_client_of(connection)->hinted_ns >= changed_ns && front->now_ns - cluster_client_of(connection)->hinted_ns < REDIRECTING_NS)
+    if (cluster_client_of(connection)->hinted_ns >= changed_ns &&
+        front->now_ns - cluster_client_of(connection)->hinted_ns < REDIRECTING_NS)
         return true;
     struct slot_map map;
     slot_map_of(connection, &map);

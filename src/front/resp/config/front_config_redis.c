@@ -65,7 +65,8 @@ static const char *idle_name(const struct front *front, uint32_t place)
 
 static void idle_print(struct front *front, uint32_t place, struct buffer *out)
 {
-    front_print(out, "%s", config_of(front)->idle[place][0] != '\0' ? config_of(front)->idle[place] : idle[place].value);
+    front_print(out, "%s",
+                config_of(front)->idle[place][0] != '\0' ? config_of(front)->idle[place] : idle[place].value);
 }
 
 static bool is_truth(struct span text)

@@ -140,7 +140,8 @@ struct shared_settings front_settings_now(struct front *front)
     struct shared_settings now;
     for (uint32_t i = 0; i < KV_SETTING_COUNT; i++) {
         now.chosen[i] = true;
-        now.values[i] = config_of(front)->heard.chosen[i] ? config_of(front)->heard.values[i] : kv_setting_specs[i].usual;
+        now.values[i] = config_of(front)->heard.chosen[i] ? config_of(front)->heard.values[i]
+                                                          : kv_setting_specs[i].usual;
     }
     return now;
 }

@@ -13,7 +13,8 @@
 void front_set_ports(struct front *front, uint32_t plain, uint32_t tls)
 {
     front->options.tcp_port = plain;
-    node_address_with_port(front->options.client_address, tls, config_of(front)->tls_address, sizeof config_of(front)->tls_address);
+    node_address_with_port(front->options.client_address, tls, config_of(front)->tls_address,
+                           sizeof config_of(front)->tls_address);
 }
 
 void connection_set_tls(struct connection *connection)
@@ -23,7 +24,8 @@ void connection_set_tls(struct connection *connection)
 
 struct span front_own_address(const struct connection *connection)
 {
-    const char *address = connection->tls ? config_of(connection->front)->tls_address : connection->front->options.client_address;
+    const char *address = connection->tls ? config_of(connection->front)->tls_address
+                                          : connection->front->options.client_address;
     return span_string(address != NULL ? address : "");
 }
 

@@ -555,7 +555,8 @@ size_t connection_memory(const struct connection *connection)
 {
     const struct front_parts *parts = &connection->front->parts;
     size_t bytes = parts->connection_size + connection->output.capacity + connection->parser.rest.capacity +
-                   connection->parser.capacity * sizeof(struct resp_piece) + connection->slot_capacity * sizeof(struct slot);
+                   connection->parser.capacity * sizeof(struct resp_piece) +
+                   connection->slot_capacity * sizeof(struct slot);
     for (int number = 0; number < FRONT_PART_COUNT; number++)
         if (parts->list[number]->connection_bytes != NULL)
             bytes += parts->list[number]->connection_bytes(connection);

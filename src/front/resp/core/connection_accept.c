@@ -60,8 +60,8 @@ static struct connection *connection_create(struct front *front)
 
 struct connection *front_accept(struct front *front, const char *peer, const char *local, void *host_data)
 {
-    struct connection *connection =
-        front->counters.clients < front->options.clients_max ? connection_create(front) : NULL;
+    struct connection *connection = front->counters.clients < front->options.clients_max ? connection_create(front)
+                                                                                         : NULL;
     if (connection == NULL) {
         front->counters.refused_connections++;
         return NULL;

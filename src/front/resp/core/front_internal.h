@@ -136,7 +136,7 @@ struct front {
     struct request_limits limits;
     int64_t now_ns, wall_ns, started_ns;
     int64_t last_turn_ns; /* during a turn: now_ns of the one before, */
-    bool requested; /* and whether clients have submitted anything since */
+    bool requested;       /* and whether clients have submitted anything since */
     struct front_parts parts;
     struct resp_scratch parse;
     struct buffer value; /* a RESP3 value in the making */
@@ -158,7 +158,7 @@ struct front {
     uint64_t takes_long[FRONT_OPS_MAX / 64 + 1];    /* bits, by op */
     struct error_figure error_words[ERROR_WORDS_MAX];
     uint64_t errors;                    /* all of them */
-    bool error_was_uncertain; /* the last one was INDETERMINATE */
+    bool error_was_uncertain;           /* the last one was INDETERMINATE */
     struct command_log command_logs[COMMAND_LOG_KINDS];
     struct latency latency;
     int64_t writes_paused_ns; /* until then; 0 without a pause */
@@ -509,8 +509,8 @@ static inline bool front_multi_open(const struct connection *connection)
 static inline bool front_multi_collects(const struct front_call *call)
 {
     uint16_t op = call->spec->op;
-    return front_multi_open(call->connection) && op != OP_EXEC && op != OP_DISCARD && op != OP_MULTI && op != OP_WATCH &&
-           op != OP_QUIT && op != OP_RESET;
+    return front_multi_open(call->connection) && op != OP_EXEC && op != OP_DISCARD && op != OP_MULTI &&
+           op != OP_WATCH && op != OP_QUIT && op != OP_RESET;
 }
 /* The service's answers to WATCH and EXEC, turned into what the client gets, in front->value (which `value` may not
  * lie in). */

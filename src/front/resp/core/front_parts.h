@@ -14,19 +14,21 @@ static const struct front_part *const front_parts[FRONT_PART_COUNT] = {FRONT_PAR
 
 /* Runs the statement for each `part` that has that function. The list is constant and the loop is unrolled, so with
  * link-time optimisation only direct calls of the functions that exist remain. */
-#define FOR_FRONT_PARTS_WITH(function, statement) \
-    do { \
-        _Pragma("GCC unroll 32") for (int part_place = 0; part_place < FRONT_PART_COUNT; part_place++) { \
-            const struct front_part *part = front_parts[part_place]; \
-            if (part->function != NULL) { \
-                statement; \
-            } \
-        } \
+#define FOR_FRONT_PARTS_WITH(function, statement)                                                                      \
+    do {                                                                                                               \
+        _Pragma("GCC unroll 32") for (int part_place = 0; part_place < FRONT_PART_COUNT; part_place++)                 \
+        {                                                                                                              \
+            const struct front_part *part = front_parts[part_place];                                                   \
+            if (part->function != NULL) {                                                                              \
+                statement;                                                                                             \
+            }                                                                                                          \
+        }                                                                                                              \
     } while (0)
 
 /* Offers the command to each part, and returns from the caller as soon as one takes it. */
-#define RETURN_IF_A_PART_TAKES(function, call) \
-    FOR_FRONT_PARTS_WITH(function, enum front_outcome taken = part->function(call); if (taken != FRONT_PASSED) return taken)
+#define RETURN_IF_A_PART_TAKES(function, call)                                                                         \
+    FOR_FRONT_PARTS_WITH(function, enum front_outcome taken = part->function(call);                                    \
+                         if (taken != FRONT_PASSED) return taken)
 
 /* Allocates a front that is all zeros but for its heap and `parts`. NULL: there is no memory. */
 struct front *front_parts_allocate(struct heap *heap);

@@ -43,8 +43,8 @@ enum { FRONT_WRAPPER_SIZE_MAX = 1024 };
 /* Gives such a command the arguments that its client said, which lie in `room`; any other stays as it is. */
 void front_wrapper_flatten(struct command *command, struct buffer *room);
 
-/* Begins the call's command with its first `count` words, and announces `more` arguments behind them. SIZE_MAX: there is
- * no room. */
+/* Begins the call's command with its first `count` words, and announces `more` arguments behind them. SIZE_MAX: there
+ * is no room. */
 size_t front_wrapper_begin_words(struct buffer *out, const struct front_call *call, uint32_t count, uint32_t more);
 
 #endif

@@ -15,8 +15,8 @@
 
 /* What became of a command. */
 enum front_outcome {
-    FRONT_DONE,  /* it has its answer or its slot */
-    FRONT_STALL, /* it must be tried again: connection->stall says why */
+    FRONT_DONE,   /* it has its answer or its slot */
+    FRONT_STALL,  /* it must be tried again: connection->stall says why */
     FRONT_PASSED, /* only from a part's function: the part has left the command to the others */
 };
 

@@ -18,7 +18,8 @@ static enum front_outcome route(struct front_call *call)
     return front_everywhere(call);
 }
 
-static struct span hear(struct connection *connection, const struct slot *slot, const struct answer *answer, struct span value)
+static struct span hear(struct connection *connection, const struct slot *slot, const struct answer *answer,
+                        struct span value)
 {
     (void)answer;
     enum slot_meaning meaning = (enum slot_meaning)slot->meaning;

@@ -5,9 +5,9 @@
 #include "front/resp/core/front_internal.h"
 
 struct groups_state {
-    int64_t upkeep_ns;                          /* none before */
-    bool upkeep_done;                           /* all is told, or under way, */
-    uint64_t upkeep_changes;                    /* as of these node_group_changes */
+    int64_t upkeep_ns;       /* none before */
+    bool upkeep_done;        /* all is told, or under way, */
+    uint64_t upkeep_changes; /* as of these node_group_changes */
 };
 
 static inline struct groups_state *groups_of(const struct front *front)

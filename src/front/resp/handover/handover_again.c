@@ -53,7 +53,8 @@ static void put_timeout(const struct connection *connection, struct span text, i
     char digits[NUMBER_DOUBLE_SIZE_MAX];
     double timeout;
     if (number_parse_double(text, &timeout) && timeout > 0 && timeout < endless) {
-        double left = timeout - (double)(connection->front->now_ns - block_client_of(connection)->held_ns) / (double)unit_ns;
+        double left = timeout -
+                      (double)(connection->front->now_ns - block_client_of(connection)->held_ns) / (double)unit_ns;
         if (unit_ns == NS_PER_MS)
             text = span_of(digits, number_print_i64(digits, left > least ? (int64_t)left : 1));
         else
@@ -229,7 +230,8 @@ void handover_withdraw(struct connection *connection)
     if (slot->meaning == MEANING_WITHDRAWN)
         return;
     slot->meaning = MEANING_WITHDRAWN;
-    bool lacks_ids = slot->op == OP_XREAD && block_client_of(connection)->span_wait == NULL && group_tells_ids(connection);
+    bool lacks_ids = slot->op == OP_XREAD && block_client_of(connection)->span_wait == NULL &&
+                     group_tells_ids(connection);
     if (!lacks_ids || !ask_newest_ids(connection))
         front_untie(connection);
     connection->front->access.handed_in = true;

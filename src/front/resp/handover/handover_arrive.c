@@ -110,11 +110,13 @@ static void subscribe_again(struct connection *connection, unsigned kind)
 
 void handover_subscribe_again(struct connection *connection)
 {
-    handover_client_of(connection)->arrival = heap_alloc_zero(connection->front->heap, sizeof *handover_client_of(connection)->arrival);
+    handover_client_of(connection)->arrival = heap_alloc_zero(connection->front->heap,
+                                                              sizeof *handover_client_of(connection)->arrival);
     connection->front->handover.arrives = true;
     front_wake(connection->front, FRONT_PART_handover);
     front_stall(connection, STALL_HANDOVER);
-    if (handover_client_of(connection)->arrival == NULL || !listener_join(connection, AUDIENCE_SUBSCRIBERS, span_string("")))
+    if (handover_client_of(connection)->arrival == NULL ||
+        !listener_join(connection, AUDIENCE_SUBSCRIBERS, span_string("")))
         connection_end(connection);
 }
 

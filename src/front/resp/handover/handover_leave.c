@@ -42,7 +42,8 @@ static bool bring_to_rest(struct connection *connection)
     } else if (connection->coordinator != NULL && connection_unanswered(connection) == 0) {
         tx_abandon(connection); /* its next command would take effect by itself */
         connection_end(connection);
-    } else if (connection->held && connection->blocks && connection->tie != 0 && block_client_of(connection)->span_wait == NULL) {
+    } else if (connection->held && connection->blocks && connection->tie != 0 &&
+               block_client_of(connection)->span_wait == NULL) {
         handover_withdraw(connection); /* a wait over shards withdraws itself */
     }
     return connection_unanswered(connection) == 0 && connection->errand == NULL;

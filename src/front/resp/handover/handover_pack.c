@@ -145,7 +145,8 @@ bool handover_pack(struct front *front, const struct handover_host *host, struct
 static void unpack_one(struct connection *connection, struct span bytes)
 {
     struct packing record = {.in = bytes};
-    handover_client_of(connection)->arrival = heap_alloc_zero(connection->front->heap, sizeof *handover_client_of(connection)->arrival);
+    handover_client_of(connection)->arrival = heap_alloc_zero(connection->front->heap,
+                                                              sizeof *handover_client_of(connection)->arrival);
     front_stall(connection, STALL_HANDOVER);
     if (handover_client_of(connection)->arrival != NULL)
         packing_connection(&record, connection);

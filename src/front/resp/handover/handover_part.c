@@ -34,7 +34,8 @@ static void free_arrival(struct connection *connection)
     handover_client_of(connection)->arrival = NULL;
 }
 
-static struct span hear(struct connection *connection, const struct slot *slot, const struct answer *answer, struct span value)
+static struct span hear(struct connection *connection, const struct slot *slot, const struct answer *answer,
+                        struct span value)
 {
     if (slot->meaning == MEANING_WITHDRAWN)
         handover_withdrawn(connection, answer);

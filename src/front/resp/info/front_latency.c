@@ -1,5 +1,5 @@
-/* LATENCY: a histogram of each command's times (core/front_count.c says what they hold), and the events that took at least
- * latency-monitor-threshold, the worst of each second. */
+/* LATENCY: a histogram of each command's times (core/front_count.c says what they hold), and the events that took at
+ * least latency-monitor-threshold, the worst of each second. */
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"

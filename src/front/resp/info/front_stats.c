@@ -63,7 +63,8 @@ struct front_rates front_rates_now(const struct front *front)
     struct rate_mark now = mark_now(front), since = info_of(front)->marks[info_of(front)->mark_place];
     /* The youngest that is old enough, else the oldest that there is. */
     for (uint32_t i = 1; i < RATE_MARKS && now.at_ns - since.at_ns < RATE_SPAN_MS * NS_PER_MS; i++) {
-        const struct rate_mark *mark = &info_of(front)->marks[(info_of(front)->mark_place + RATE_MARKS - i) % RATE_MARKS];
+        const struct rate_mark *mark =
+            &info_of(front)->marks[(info_of(front)->mark_place + RATE_MARKS - i) % RATE_MARKS];
         if (mark->at_ns == 0)
             break;
         since = *mark;

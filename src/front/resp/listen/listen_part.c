@@ -31,7 +31,8 @@ static int64_t next_ns(const struct front *front)
     const struct listening *listening = &front->listening;
     if (listen_keys_over(front))
         return front->now_ns;
-    return front_earlier_ns(listening->flow_until_ns > 0 ? listening->flow_until_ns : INT64_MAX, listening->order.round_end_ns != 0 ? listening->order.round_end_ns : INT64_MAX);
+    return front_earlier_ns(listening->flow_until_ns > 0 ? listening->flow_until_ns : INT64_MAX,
+                            listening->order.round_end_ns != 0 ? listening->order.round_end_ns : INT64_MAX);
 }
 
 static enum front_outcome admit(struct front_call *call)

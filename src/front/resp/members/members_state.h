@@ -7,8 +7,8 @@
 
 struct members_state {
     struct member_intent intent;
-    int64_t leaving_look_ns;   /* when to see again whether a node that leaves still has clients */
-    bool superseded;           /* front_superseded.h */
+    int64_t leaving_look_ns; /* when to see again whether a node that leaves still has clients */
+    bool superseded;         /* front_superseded.h */
 };
 
 static inline struct members_state *members_of(const struct front *front)

@@ -252,7 +252,8 @@ static enum front_outcome exec_submit(struct front_call *call)
         return FRONT_STALL;
     /* A transaction that was undone for lack of room has changed the versions of its own watched keys, so its second
      * try answers null. When the client sends it again, it must get that room at once. */
-    if (transaction->watched.size > 0 && connection->answer_size < kv_room_bytes(multi_client_of(connection)->exec_room))
+    if (transaction->watched.size > 0 &&
+        connection->answer_size < kv_room_bytes(multi_client_of(connection)->exec_room))
         connection->answer_size = kv_room_bytes(multi_client_of(connection)->exec_room);
     struct answer_promise promise;
     enum reserve_verdict verdict = reserve_admit(connection, exec_size(transaction), &promise);

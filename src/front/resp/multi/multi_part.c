@@ -34,7 +34,8 @@ static enum front_outcome route(struct front_call *call)
     return front_multi_collects(call) ? collect(call) : FRONT_PASSED;
 }
 
-static struct span hear(struct connection *connection, const struct slot *slot, const struct answer *answer, struct span value)
+static struct span hear(struct connection *connection, const struct slot *slot, const struct answer *answer,
+                        struct span value)
 {
     (void)answer;
     if (slot->meaning == MEANING_WATCH)

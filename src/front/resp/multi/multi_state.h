@@ -5,7 +5,7 @@
 #include "front/resp/core/front_internal.h"
 
 struct multi_client {
-    uint8_t exec_room;        /* that its last transaction was deferred for; 0: none */
+    uint8_t exec_room; /* that its last transaction was deferred for; 0: none */
 };
 
 static inline struct multi_client *multi_client_of(const struct connection *connection)

@@ -51,7 +51,8 @@ bool front_has_password(const struct front *front)
 
 struct span connection_password_hash(const struct connection *connection)
 {
-    return span_of(login_of(connection)->hash != NULL ? (const uint8_t *)login_of(connection)->hash : no_hash, USER_HASH_SIZE);
+    return span_of(login_of(connection)->hash != NULL ? (const uint8_t *)login_of(connection)->hash : no_hash,
+                   USER_HASH_SIZE);
 }
 
 /* False when the heap is full. */

@@ -21,6 +21,4 @@ static inline struct login *login_of(const struct connection *connection)
     return connection_state(connection, FRONT_PART_rights);
 }
 
-
-
 #endif

@@ -38,7 +38,8 @@ static void note_slow(void *front, struct span bytes, int64_t took_ns)
 
 static bool init(struct front *front)
 {
-    front->door.tally = (struct service_tally){front, count_command, count_error, note_denial, clock_for, slow_ns, note_slow};
+    front->door.tally = (struct service_tally){front,     count_command, count_error, note_denial,
+                                               clock_for, slow_ns,       note_slow};
     return true;
 }
 

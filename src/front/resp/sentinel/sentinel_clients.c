@@ -70,7 +70,8 @@ bool sentinel_expects_replica(const struct front_call *call)
     if (sentinel_of(front)->sentinel == NULL && sentinel_look(front) == NULL)
         return false;
     const struct sentinel_node *master = master_of(connection);
-    return only_reads || (sentinel_of(front)->sentinel->view.serves && master != NULL && master->number != node_id(front->node));
+    return only_reads ||
+           (sentinel_of(front)->sentinel->view.serves && master != NULL && master->number != node_id(front->node));
 }
 
 /* A read replica that has reached no voter since its start knows none. */
@@ -97,7 +98,8 @@ void sentinel_reply_replica_role(const struct connection *connection, struct buf
     (void)reply_bulk(reply, span_string("slave"));
     (void)reply_bulk(reply, master.host);
     (void)reply_integer(reply, port);
-    (void)reply_bulk(reply, span_string(sentinel_of(connection->front)->sentinel->view.serves ? "connected" : "connect"));
+    (void)reply_bulk(reply,
+                     span_string(sentinel_of(connection->front)->sentinel->view.serves ? "connected" : "connect"));
     (void)reply_integer(reply, (int64_t)offset_of(connection->front));
 }
 
@@ -110,6 +112,6 @@ void sentinel_print_replica_info(const struct connection *connection, struct buf
                 "master_sync_in_progress:0\r\nslave_repl_offset:%llu\r\nslave_priority:100\r\nslave_read_only:0\r\n"
                 "connected_slaves:0\r\nmaster_repl_offset:%llu\r\n",
                 (int)master.host.size, (const char *)master.host.data, (int)master.port.size,
-                (const char *)master.port.data, sentinel_of(connection->front)->sentinel->view.serves ? "up" : "down", offset,
-                offset);
+                (const char *)master.port.data, sentinel_of(connection->front)->sentinel->view.serves ? "up" : "down",
+                offset, offset);
 }

@@ -69,7 +69,8 @@ static void put_common(const struct front_call *call, const struct entry *entry,
     put_number(reply, "last-ok-ping-reply", silent_ms);
     put_number(reply, "last-ping-reply", silent_ms);
     if (entry->down)
-        put_number(reply, "s-down-time", entry->node->up ? ms_since(front, sentinel_of(front)->sentinel->unserved_ns) : silent_ms);
+        put_number(reply, "s-down-time",
+                   entry->node->up ? ms_since(front, sentinel_of(front)->sentinel->unserved_ns) : silent_ms);
     put_number(reply, "down-after-milliseconds", (uint64_t)(sentinel_down_after_ns(front) / NS_PER_MS));
 }
 
@@ -148,8 +149,8 @@ static void put_replica(const struct front_call *call, const struct sentinel_nod
     buffer_clear(&front->text);
     front_print(&front->text, bracketed ? "[%.*s]:%.*s" : "%.*s:%.*s", (int)address.host.size,
                 (const char *)address.host.data, (int)address.port.size, (const char *)address.port.data);
-    const struct entry entry = {node, buffer_span(&front->text), "slave", !node->up || !sentinel_of(front)->sentinel->view.serves,
-                                10};
+    const struct entry entry = {node, buffer_span(&front->text), "slave",
+                                !node->up || !sentinel_of(front)->sentinel->view.serves, 10};
     put_common(call, &entry, reply);
     put_role(front, &entry, reply);
     put_number(reply, "master-link-down-time", entry.down ? ms_since(front, node->heard_ns) : 0);

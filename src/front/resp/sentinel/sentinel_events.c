@@ -208,7 +208,8 @@ static void push_event(struct connection *connection, const struct span *pattern
 
 static void publish(struct front *front, const char *channel, const char *role, const struct sentinel_node *node)
 {
-    const struct event_facts event = {channel, role, node, &sentinel_of(front)->sentinel->before, &sentinel_of(front)->sentinel->view};
+    const struct event_facts event = {channel, role, node, &sentinel_of(front)->sentinel->before,
+                                      &sentinel_of(front)->sentinel->view};
     struct audience_entry entry;
     struct audience_walk walk = audience_under(&front->listening.audiences[TOPIC_CHANNEL], span_string(channel));
     while (audience_next(&walk, &entry))
@@ -246,7 +247,8 @@ static void publish_node(struct front *front, const struct sentinel_node *node, 
 
 void sentinel_publish_changes(struct front *front)
 {
-    const struct sentinel_view *before = &sentinel_of(front)->sentinel->before, *now = &sentinel_of(front)->sentinel->view;
+    const struct sentinel_view *before = &sentinel_of(front)->sentinel->before,
+                               *now = &sentinel_of(front)->sentinel->view;
     bool switched = before->master.number != 0 && before->master.number != now->master.number;
     if (switched)
         publish(front, "+switch-master", NULL, NULL);

@@ -218,7 +218,8 @@ static void follow_partition(struct front *front, struct reach reach)
 
 struct sentinel *sentinel_look(struct front *front)
 {
-    if (sentinel_of(front)->sentinel == NULL && (sentinel_of(front)->sentinel = heap_alloc_zero(front->heap, sizeof *sentinel_of(front)->sentinel)) == NULL)
+    if (sentinel_of(front)->sentinel == NULL &&
+        (sentinel_of(front)->sentinel = heap_alloc_zero(front->heap, sizeof *sentinel_of(front)->sentinel)) == NULL)
         return NULL;
     struct sentinel *sentinel = sentinel_of(front)->sentinel;
     struct sentinel_view *view = &sentinel->view, spare = sentinel->before;
@@ -251,7 +252,9 @@ struct sentinel *sentinel_look(struct front *front)
 void sentinel_turn(struct front *front)
 {
     sentinel_of(front)->sentinel_ns = front->now_ns + LOOK_NS;
-    struct sentinel *sentinel = sentinel_of(front)->sentinel != NULL || node_has_referred(front->node) ? sentinel_look(front) : NULL;
+    struct sentinel *sentinel = sentinel_of(front)->sentinel != NULL || node_has_referred(front->node)
+                                    ? sentinel_look(front)
+                                    : NULL;
     if (sentinel == NULL || !sentinel->partitioned || front->now_ns < sentinel->close_ns)
         return;
     /* A node that has just started may have clients from its former process, which wait for it to connect. */

@@ -124,7 +124,8 @@ static struct own_option option_now(const struct front *front, const struct sett
         return (struct own_option){.given = users->size > 0,
                                    .value = users->size > 0 ? crc32c(0, users->data, users->size) : 0};
     default:
-        return (struct own_option){.given = config_of(front)->wished.chosen[place], .value = config_of(front)->wished.values[place]};
+        return (struct own_option){.given = config_of(front)->wished.chosen[place],
+                                   .value = config_of(front)->wished.values[place]};
     }
 }
 

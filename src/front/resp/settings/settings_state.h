@@ -5,7 +5,7 @@
 #include "front/resp/core/front_internal.h"
 
 struct settings_state {
-    struct cluster_settings *cluster_settings;  /* settings/cluster_settings.h; may be NULL */
+    struct cluster_settings *cluster_settings; /* settings/cluster_settings.h; may be NULL */
 };
 
 static inline struct settings_state *settings_of(const struct front *front)

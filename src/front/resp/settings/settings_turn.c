@@ -63,8 +63,8 @@ static bool cluster_value(const struct cluster_settings *settings, uint32_t plac
 
 static bool has_users_of_its_own(const struct front *front)
 {
-    return settings_of(front)->cluster_settings->options[OWN_USERS].state == OWN_IGNORED && front->rights.users.confirmed &&
-           front->rights.users.version == 0 && !front->rights.overwrites;
+    return settings_of(front)->cluster_settings->options[OWN_USERS].state == OWN_IGNORED &&
+           front->rights.users.confirmed && front->rights.users.version == 0 && !front->rights.overwrites;
 }
 
 static void log_difference(struct front *front, uint32_t place)

@@ -38,7 +38,8 @@ static uint32_t crc_of(const struct front_call *call)
 static struct loaded_script *memory_of(const struct front_call *call)
 {
     struct front *front = call->front;
-    return &shards_of(front)->loaded_scripts[crc_of(call) % (sizeof shards_of(front)->loaded_scripts / sizeof *shards_of(front)->loaded_scripts)];
+    return &shards_of(front)->loaded_scripts[crc_of(call) % (sizeof shards_of(front)->loaded_scripts /
+                                                             sizeof *shards_of(front)->loaded_scripts)];
 }
 
 void shard_scripts_forget(struct front *front)

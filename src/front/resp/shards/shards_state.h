@@ -8,7 +8,7 @@ struct shards_state {
     struct loaded_script {
         uint32_t crc; /* of its SHA-1 */
         int64_t until_ns;
-    } loaded_scripts[16];  /* at a gateway: those that all shards had a moment ago (shards/shard_scripts.c) */
+    } loaded_scripts[16]; /* at a gateway: those that all shards had a moment ago (shards/shard_scripts.c) */
 };
 
 static inline struct shards_state *shards_of(const struct front *front)

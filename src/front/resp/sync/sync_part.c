@@ -2,7 +2,8 @@
  *
  * A linearizable read brings this node's copy up to date, and the node writes a checkpoint of it. That checkpoint is
  * read back twice, one piece in a turn. The first pass measures the file, and finds what it cannot hold while an error
- * can still be answered. The second pass sends it, as fast as the client reads. A front makes one snapshot at a time. */
+ * can still be answered. The second pass sends it, as fast as the client reads. A front makes one snapshot at a time.
+ */
 #include "base/error.h"
 #include "base/time.h"
 #include "front/resp/core/front_errand.h"
@@ -17,8 +18,8 @@ struct snapshot {
     struct connection *connection; /* NULL: none is being made */
     uint32_t sequence;             /* of SYNC's slot */
     enum { AWAITS_CHECKPOINT, MEASURES, SENDS } stage;
-    uint64_t index;  /* that the checkpoint must reach; from MEASURES on, the checkpoint's own */
-    uint64_t offset; /* of the next piece of the checkpoint */
+    uint64_t index;                    /* that the checkpoint must reach; from MEASURES on, the checkpoint's own */
+    uint64_t offset;                   /* of the next piece of the checkpoint */
     struct rdb_conversion *conversion; /* NULL between the passes, and when one has read everything */
     struct buffer file;                /* its next bytes */
     size_t sent;                       /* of those */
@@ -138,7 +139,8 @@ static const char *convert_piece(struct front *front, struct snapshot *snapshot)
 {
     struct buffer piece = {.heap = front->heap};
     enum rdb_conversion_result result = CONVERSION_GOES_ON;
-    int error = snapshot->index == 0 ? OK : node_backup_state(front->node, 0, snapshot->index, snapshot->offset, &piece);
+    int error = snapshot->index == 0 ? OK
+                                     : node_backup_state(front->node, 0, snapshot->index, snapshot->offset, &piece);
     bool is_last = snapshot->index == 0;
     if (error == OK && !is_last) {
         struct span bytes = span_from(buffer_span(&piece), STATE_PIECE_HEAD_SIZE);
@@ -200,7 +202,8 @@ static const char *send_piece(struct front *front, struct snapshot *snapshot)
     snapshot->moved_ns = front->now_ns;
     if (snapshot->sent < snapshot->file.size) {
         struct span rest = span_from(buffer_span(&snapshot->file), snapshot->sent);
-        uint64_t room = connection->output_bytes_max < BACKUP_PIECE_BYTES ? connection->output_bytes_max : BACKUP_PIECE_BYTES;
+        uint64_t room = connection->output_bytes_max < BACKUP_PIECE_BYTES ? connection->output_bytes_max
+                                                                          : BACKUP_PIECE_BYTES;
         rest.size = rest.size < room ? rest.size : (size_t)room;
         snapshot->sent += rest.size;
         connection_send_bytes(connection, rest);
@@ -243,7 +246,8 @@ static enum front_outcome begin_snapshot(struct front_call *call)
     if (failure != NULL)
         return front_refuse_with(call, buffer_span(&failure->answer));
     if (node_backup_offer(front->node, 0, &offer) != OK)
-        return front_refuse(call, "ERR this node has no copy that SYNC can save; ask another, or use `lockstep export`");
+        return front_refuse(call,
+                            "ERR this node has no copy that SYNC can save; ask another, or use `lockstep export`");
     if (snapshot_of(front)->connection != NULL)
         return front_refuse(call, "TRYAGAIN this node is sending a snapshot to another client");
     bool ok;
@@ -253,7 +257,11 @@ static enum front_outcome begin_snapshot(struct front_call *call)
         return FRONT_DONE;
     }
     connection->barrier = true;
-    *snapshot_of(front) = (struct snapshot){.connection = connection, .sequence = sequence, .index = offer.index, .file.heap = front->heap, .moved_ns = front->now_ns};
+    *snapshot_of(front) = (struct snapshot){.connection = connection,
+                                            .sequence = sequence,
+                                            .index = offer.index,
+                                            .file.heap = front->heap,
+                                            .moved_ns = front->now_ns};
     node_checkpoint_ask(front->node, 0);
     front->access.handed_in = true;
     park(connection, &making_snapshot, PARK_AT_ONCE);
@@ -266,8 +274,10 @@ static enum front_outcome route(struct front_call *call)
     if (call->spec->op != OP_SYNC)
         return FRONT_PASSED;
     if (sync_client_of(connection)->is_replica)
-        return front_refuse(call, "ERR no Redis can follow this server; SYNC sends only a snapshot, for `redis-cli --rdb`");
-    if (connection->listener != NULL || connection->may_get_pushes || connection->embedded || connection->coordinator != NULL)
+        return front_refuse(call,
+                            "ERR no Redis can follow this server; SYNC sends only a snapshot, for `redis-cli --rdb`");
+    if (connection->listener != NULL || connection->may_get_pushes || connection->embedded ||
+        connection->coordinator != NULL)
         return front_refuse(call, "ERR SYNC needs a socket of its own, which gets no pushes and has no transaction");
     if (route_is_gateway(&call->front->access))
         return front_refuse(call, "ERR a gateway holds no data; ask a node, or use `lockstep export`");

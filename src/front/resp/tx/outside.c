@@ -139,7 +139,8 @@ const char *outside_refusal(struct front *front, struct span name)
 void outside_reply_id(const struct front *front, uint32_t number, uint32_t home, struct tx_id id, struct buffer *reply)
 {
     char text[LOCKSTEP_PARTICIPANT_ID_SIZE];
-    outside_id_print(text, outside_name_of(front, number), tx_of(front)->outside->cluster, &(struct outside_found){home, id});
+    outside_id_print(text, outside_name_of(front, number), tx_of(front)->outside->cluster,
+                     &(struct outside_found){home, id});
     (void)reply_bulk(reply, span_string(text));
 }
 

@@ -95,7 +95,8 @@ struct rdb_conversion *rdb_conversion_create(struct heap *heap, const struct gro
 {
     enum { EMPTY_SERVICE_BYTES_MAX = 256 << 10 }; /* a service that fails half-way frees nothing */
     struct rdb_conversion *conversion = heap_alloc_zero(heap, sizeof *conversion);
-    struct kv *kv = conversion != NULL && heap_has_room(heap, EMPTY_SERVICE_BYTES_MAX) ? kv_service.create(heap, spec) : NULL;
+    struct kv *kv = conversion != NULL && heap_has_room(heap, EMPTY_SERVICE_BYTES_MAX) ? kv_service.create(heap, spec)
+                                                                                       : NULL;
     if (kv == NULL) {
         heap_free(heap, conversion);
         return NULL;
