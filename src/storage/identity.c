@@ -1,8 +1,4 @@
-/* The identity of a data directory: one small file, each of whose two blocks holds a copy.
- *
- * As stable storage on two disks does it, the copies are written one after the other, each durable and read
- * back before the other is touched, the worse one first: so at every moment one of them is good, and holds either the
- * new or the preceding identity. A new file gets its name when both copies are durable.
+/* The identity of a data directory: a file with two copies (two_copies.h).
  *
  *   copy: 0 u32 crc of bytes 4 to 4095    4 u16 version    6 u8 initialised    7 u8 zero    8 u64 magic "LKIDENTI"
  *        16 u64 number of the writing    24 u64 cluster    32 u64 incarnation    40 u32 node
@@ -23,16 +19,12 @@
 #include <string.h>
 
 #include "base/bytes.h"
-#include "base/crc32c.h"
 #include "base/error.h"
 #include "contract/level.h"
 #include "storage/disk_memory.h"
-
-#define COPY_MAGIC UINT64_C(0x49544e4544494b4c)
+#include "storage/two_copies.h"
 
 enum {
-    COPY_COUNT = 2,
-    COPY_SIZE = DISK_ALIGNMENT,
     AT_NAME = 64,
     AT_PROTOCOL = AT_NAME + IDENTITY_TEXT_MAX,
     AT_LIVES = AT_PROTOCOL + IDENTITY_TEXT_MAX,
@@ -47,14 +39,12 @@ enum {
 _Static_assert(AT_MORE_LIVES + (IDENTITY_LIVES_MAX - FIRST_LIVES) * (LIFE_SIZE + 8) <= COPY_SIZE, "all lives fit");
 _Static_assert(AT_BOOT == 960 && AT_STARTS == 1480 && AT_FOUNDERS == 1544, "as the format above says");
 
-static const char file_name[] = "identity";
-static const char file_name_new[] = "identity.new";
+static bool is_known(const uint8_t *copy)
+{
+    return load_u16(copy + 4) >= LEVEL_OLDEST && load_u16(copy + 4) <= LEVEL_NEWEST;
+}
 
-struct copy {
-    int status; /* OK, ERROR_CORRUPT, ERROR_VERSION, ... */
-    uint64_t number;
-    struct identity identity;
-};
+static const struct two_copies_format format = {"identity", "identity.new", UINT64_C(0x49544e4544494b4c), is_known};
 
 static size_t life_offset(size_t place)
 {
@@ -66,13 +56,11 @@ static size_t latest_offset(size_t place)
     return place < FIRST_LIVES ? AT_LATEST + place * 8 : life_offset(place) + LIFE_SIZE;
 }
 
-static void copy_encode(const struct identity *identity, uint64_t number, uint8_t *out)
+static void copy_encode(const struct identity *identity, uint8_t *out)
 {
     memset(out, 0, COPY_SIZE);
     store_u16(out + 4, (uint16_t)(identity->level > LEVEL_OLDEST ? identity->level : LEVEL_OLDEST));
     out[6] = identity->initialised;
-    store_u64(out + 8, COPY_MAGIC);
-    store_u64(out + 16, number);
     store_u64(out + 24, identity->cluster);
     store_u64(out + 32, identity->incarnation);
     store_u32(out + 40, identity->node);
@@ -95,20 +83,10 @@ static void copy_encode(const struct identity *identity, uint64_t number, uint8_
     store_u32(out + AT_FOUNDERS, identity->founders.count);
     for (uint32_t i = 0; i < identity->founders.count; i++)
         store_u32(out + AT_FOUNDERS + 4 + i * 4, identity->founders.ids[i]);
-    store_u32(out, crc32c(0, out + 4, COPY_SIZE - 4));
 }
 
-static void copy_decode(const uint8_t *in, struct copy *out)
+static void copy_decode(const uint8_t *in, struct identity *identity)
 {
-    out->status = ERROR_CORRUPT;
-    if (load_u64(in + 8) != COPY_MAGIC || load_u32(in) != crc32c(0, in + 4, COPY_SIZE - 4))
-        return;
-    out->status = ERROR_VERSION;
-    if (load_u16(in + 4) < LEVEL_OLDEST || load_u16(in + 4) > LEVEL_NEWEST)
-        return;
-    out->status = OK;
-    out->number = load_u64(in + 16);
-    struct identity *identity = &out->identity;
     *identity = (struct identity){.cluster = load_u64(in + 24),
                                   .tag = load_u64(in + 48),
                                   .incarnation = load_u64(in + 32),
@@ -136,110 +114,47 @@ static void copy_decode(const uint8_t *in, struct copy *out)
         identity->founders.ids[identity->founders.count++] = load_u32(in + AT_FOUNDERS + 4 + i * 4);
 }
 
-static void copy_read(struct disk *disk, uint32_t handle, unsigned which, uint8_t *block, struct copy *out)
+static int read_file(struct disk *disk, struct heap *heap, bool needs_both, struct identity *out)
 {
-    *out = (struct copy){.status = ERROR_CORRUPT};
-    /* Shorter files and sectors that cannot be read are damage of this copy only. */
-    if (disk->read(disk, handle, (uint64_t)which * COPY_SIZE, block, COPY_SIZE) == OK)
-        copy_decode(block, out);
-}
-
-/* Writes one copy and reads it back. */
-static int copy_write(struct disk *disk, uint32_t handle, unsigned which, const struct identity *identity,
-                      uint64_t number, uint8_t *block)
-{
-    copy_encode(identity, number, block);
-    struct disk_request request = {.op = DISK_WRITE_DURABLE,
-                                   .handle = handle,
-                                   .offset = (uint64_t)which * COPY_SIZE,
-                                   .data = block,
-                                   .size = COPY_SIZE};
-    int result = disk->now(disk, &request);
-    if (result != OK)
-        return result;
-    struct copy copy;
-    copy_read(disk, handle, which, block, &copy);
-    return copy.status == OK && copy.number == number ? OK : ERROR_IO;
-}
-
-static const struct copy *copy_best(const struct copy copies[COPY_COUNT])
-{
-    if (copies[0].status == OK && copies[1].status == OK)
-        return &copies[copies[1].number > copies[0].number];
-    return &copies[copies[1].status == OK];
-}
-
-static int copies_read(struct disk *disk, struct heap *heap, bool needs_both, struct identity *out)
-{
-    uint32_t handle;
-    int result = disk->open(disk, file_name, false, &handle);
-    if (result != OK)
-        return result;
     void *memory;
-    uint8_t *block = disk_memory(heap, COPY_SIZE, &memory);
-    if (block != NULL) {
-        struct copy copies[COPY_COUNT];
-        for (unsigned i = 0; i < COPY_COUNT; i++)
-            copy_read(disk, handle, i, block, &copies[i]);
-        const struct copy *best = copy_best(copies);
-        *out = best->identity;
-        result = needs_both && copies[0].status != copies[1].status ? ERROR_CORRUPT : best->status;
-        if (result != OK && (copies[0].status == ERROR_VERSION || copies[1].status == ERROR_VERSION))
-            result = ERROR_VERSION;
-    } else {
-        result = ERROR_NO_MEMORY;
-    }
-    disk->close(disk, handle);
+    uint8_t *blocks = disk_memory(heap, (size_t)COPY_COUNT * COPY_SIZE, &memory);
+    struct copy copies[COPY_COUNT];
+    int best = blocks != NULL ? two_copies_read(disk, &format, blocks, copies) : ERROR_NO_MEMORY;
+    bool is_good = best >= 0 && copies[best].status == OK;
+    if (is_good)
+        copy_decode(blocks + (size_t)best * COPY_SIZE, out);
+    else if (best >= 0)
+        *out = (struct identity){0};
     heap_free(heap, memory);
-    return result;
+    if (best < 0)
+        return best;
+    if (is_good && (!needs_both || copies[1 - best].status == OK))
+        return OK;
+    /* A sector that cannot be read counts as damage. */
+    return copies[0].status == ERROR_VERSION || copies[1].status == ERROR_VERSION ? ERROR_VERSION : ERROR_CORRUPT;
 }
 
 int identity_read(struct disk *disk, struct heap *heap, struct identity *out)
 {
-    return copies_read(disk, heap, false, out);
+    return read_file(disk, heap, false, out);
 }
 
 int identity_check(struct disk *disk, struct heap *heap)
 {
     struct identity identity;
-    return copies_read(disk, heap, true, &identity);
-}
-
-static int copies_write(struct disk *disk, uint32_t handle, const struct identity *identity, uint8_t *block)
-{
-    struct copy copies[COPY_COUNT];
-    for (unsigned i = 0; i < COPY_COUNT; i++)
-        copy_read(disk, handle, i, block, &copies[i]);
-    const struct copy *best = copy_best(copies);
-    uint64_t number = best->status == OK ? best->number + 1 : 1;
-    unsigned worse = best == &copies[0] ? 1 : 0;
-    int result = copy_write(disk, handle, worse, identity, number, block);
-    return result == OK ? copy_write(disk, handle, 1 - worse, identity, number, block) : result;
+    return read_file(disk, heap, true, &identity);
 }
 
 int identity_write(struct disk *disk, struct heap *heap, const struct identity *identity)
 {
     void *memory;
-    uint8_t *block = disk_memory(heap, COPY_SIZE, &memory);
-    if (block == NULL)
+    uint8_t *blocks = disk_memory(heap, (size_t)COPY_COUNT * COPY_SIZE, &memory);
+    if (blocks == NULL)
         return ERROR_NO_MEMORY;
-    uint32_t handle;
-    int result = disk->open(disk, file_name, false, &handle);
-    bool create = result == ERROR_NOT_FOUND;
-    if (create) {
-        struct disk_request request = {.op = DISK_REMOVE, .name = file_name_new};
-        result = disk->now(disk, &request);
-        if (result == OK)
-            result = disk->open(disk, file_name_new, true, &handle);
-    }
-    if (result == OK) {
-        result = copies_write(disk, handle, identity, block);
-        disk->close(disk, handle);
-    }
-    if (result == OK && create) {
-        struct disk_request request = {.op = DISK_RENAME, .name = file_name_new, .name_to = file_name};
-        result = disk->now(disk, &request);
-    }
+    copy_encode(identity, blocks);
+    int result = two_copies_write(disk, &format, blocks, false);
+    if (result == ERROR_NOT_FOUND)
+        result = two_copies_write(disk, &format, blocks, true);
     heap_free(heap, memory);
     return result;
 }

@@ -5,6 +5,7 @@
 #include "contract/rules.h"
 #include "storage/disk_memory.h"
 #include "storage/mirror/mirror.h"
+#include "storage/two_copies.h"
 
 enum { MIRROR_BLOCK = DISK_ALIGNMENT };
 /* All other tokens are places among the operations. */
@@ -16,17 +17,6 @@ struct mirror_note {
     uint64_t pair;
     uint64_t round; /* rises on both sides in turns, so that an old copy of a side is known by lagging behind */
     bool uneven;    /* as it was read: only one of the file's two copies says this */
-};
-
-/* A note on its way into both blocks of an open file. */
-struct mirror_writing {
-    struct disk *disk;
-    uint32_t handle;
-    uint8_t *blocks; /* room for two */
-    struct mirror_note note;
-    enum { WRITING_LOOK, WRITING_WRITE, WRITING_CHECK, WRITING_DONE } step;
-    unsigned copy, copies_done;
-    uint64_t number; /* the highest that was found, and then the one that is written */
 };
 
 struct mirror_side {
@@ -70,7 +60,8 @@ struct mirror_round {
     bool busy;      /* an operation of `writing` is under way */
     bool overtaken; /* another note was written meanwhile, so the round ends with that operation */
     unsigned side, sides_left;
-    struct mirror_writing writing;
+    struct mirror_note note;
+    struct two_copies_writing writing;
     uint8_t *blocks;
     void *blocks_block;
 };
@@ -143,9 +134,9 @@ int mirror_size_of(struct disk *disk, const char *name, uint64_t *size);
 int mirror_note_read(struct disk *disk, uint8_t *blocks, struct mirror_note *out);
 /* Without `create` the file must be there: a side that was emptied is not taken for one that has everything. */
 int mirror_note_write(struct disk *disk, uint8_t *blocks, const struct mirror_note *note, bool create);
-/* The same in steps: the operation that is due, and then what came of it. 0, or an error that ends the writing. */
-struct disk_request mirror_writing_request(const struct mirror_writing *writing);
-int mirror_writing_advance(struct mirror_writing *writing, int status);
+/* For the same in steps. */
+extern const struct two_copies_format mirror_note_format;
+void mirror_note_encode(const struct mirror_note *note, uint8_t *block);
 /* What a side writes next. */
 struct mirror_note mirror_note_next(const struct mirror *mirror, enum mirror_word word);
 /* Writes a side's note with the next round. */

@@ -48,8 +48,9 @@ static bool side_begin(struct mirror *mirror)
     round->sides_left--;
     round->side = side_behind(mirror);
     struct disk *disk = mirror->sides[round->side].disk;
-    round->writing = (struct mirror_writing){
-        .disk = disk, .blocks = round->blocks, .note = mirror_note_next(mirror, MIRROR_SAYS_PAIRED)};
+    round->note = mirror_note_next(mirror, MIRROR_SAYS_PAIRED);
+    mirror_note_encode(&round->note, round->blocks);
+    round->writing = (struct two_copies_writing){.disk = disk, .format = &mirror_note_format, .blocks = round->blocks};
     int result = disk->open(disk, MIRROR_NOTE_NAME, false, &round->writing.handle);
     if (result != OK)
         side_failed(mirror, round->side, result);
@@ -59,9 +60,9 @@ static bool side_begin(struct mirror *mirror)
 static bool operation_done(struct mirror *mirror, int status)
 {
     struct mirror_round *round = &mirror->round;
-    struct mirror_writing *writing = &round->writing;
+    struct two_copies_writing *writing = &round->writing;
     bool is_void = round->overtaken || !is_paired(mirror);
-    int result = is_void ? OK : mirror_writing_advance(writing, status);
+    int result = is_void ? OK : two_copies_writing_advance(writing, status);
     if (!is_void && result == OK && writing->step != WRITING_DONE)
         return true;
     writing->disk->close(writing->disk, writing->handle);
@@ -69,14 +70,14 @@ static bool operation_done(struct mirror *mirror, int status)
         side_failed(mirror, round->side, result);
     if (is_void || result != OK)
         return false;
-    mirror->sides[round->side].round = writing->note.round;
+    mirror->sides[round->side].round = round->note.round;
     return side_begin(mirror);
 }
 
 static bool operation_begin(struct mirror *mirror)
 {
     struct mirror_round *round = &mirror->round;
-    struct disk_request request = mirror_writing_request(&round->writing);
+    struct disk_request request = two_copies_writing_request(&round->writing);
     request.token = MIRROR_TOKEN_ROUND;
     int result = round->writing.disk->submit(round->writing.disk, &request);
     if (result != DISK_PENDING)
