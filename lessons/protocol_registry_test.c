@@ -56,7 +56,7 @@ static void tables_are_whole(void **state)
         assert_non_null(protocol->step);
         assert_non_null(protocol->check);
         assert_non_null(protocol->status);
-        assert_non_null(protocol->progress);
+        assert_true(protocol->progress != NULL || !protocol->rests);
         assert_non_null(protocol->ablations);
         uint32_t ablations = 0;
         while (protocol->ablations[ablations] != NULL)

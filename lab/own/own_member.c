@@ -8,8 +8,7 @@
 
 #include "base/panic.h"
 #include "lab/own/own_internal.h"
-#include "lessons/no_progress.h"
-#include "lessons/recover/lesson_requests.h"
+#include "lessons/lesson.h"
 
 static const struct field stored_fields[] = {MESSAGE_FIELDS(own_stored, OWN_STORED_FIELDS)};
 static const struct message_type record_types[] = {MESSAGE_TYPE("STABLE", own_stored, stored_fields)};
@@ -260,7 +259,6 @@ void own_member_fill(struct protocol *protocol)
     protocol->step = step;
     protocol->check = check;
     protocol->status = status;
-    protocol->progress = no_progress;
     protocol->print = print;
     protocol->canonical = canonical;
 }

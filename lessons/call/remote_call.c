@@ -4,7 +4,7 @@
 #include "base/panic.h"
 #include "contract/text.h"
 #include "lessons/call/remote_call_member.h"
-#include "lessons/no_progress.h"
+#include "lessons/lesson.h"
 
 enum { TICK = 1, BOOKS_SIZE = 8 * (2 + REMOTE_CALL_LEDGER), BULK_SIZE_MAX = 256 };
 
@@ -101,17 +101,6 @@ static void on_update(struct remote_member *self, const struct event_request *re
         self->highest_request = end - 1;
 }
 
-static void on_request(struct remote_member *self, const struct event *event)
-{
-    const struct event_request *request = &event->request;
-    if (request->kind == REQUEST_UPDATE)
-        on_update(self, request);
-    else if (request->kind == REQUEST_READ)
-        effect_deliver_reads(self->out, 0, event->wall_ns, request->first_number, request->count);
-    else if (request->kind == REQUEST_COUNT)
-        effect_reply(self->out, REPLY_COUNT, false, request->first_number, request->count, (struct span){0});
-}
-
 /* Who has lost records says nothing any more: FORGOTTEN would be a lie. */
 static void on_message(struct remote_member *self, const struct event_message *message)
 {
@@ -158,7 +147,8 @@ static void step(void *state, const struct event *event, struct effects *out)
         on_message(self, &event->message);
         break;
     case EVENT_REQUEST:
-        on_request(self, event);
+        if (lesson_screen_request(event, out))
+            on_update(self, &event->request);
         break;
     case EVENT_TIMEOUT:
         self->ticking = false;
@@ -322,7 +312,6 @@ const struct protocol remote_call_protocol = {
     .step = step,
     .check = check,
     .status = status,
-    .progress = no_progress,
     .print = print,
     .canonical = canonical,
 };

@@ -414,7 +414,6 @@ const struct protocol flush_multicast_protocol = {
     .step = step,
     .check = check,
     .status = status,
-    .progress = no_progress,
     .print = print,
     .canonical = canonical,
 };

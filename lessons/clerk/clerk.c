@@ -4,7 +4,7 @@
 #include "base/panic.h"
 #include "base/time.h"
 #include "contract/reply.h"
-#include "lessons/recover/lesson_requests.h"
+#include "lessons/lesson.h"
 
 enum { RETRY, TICK, WORK };
 enum { STATE_SIZE_MAX = 96 << 10, BULK_SIZE_MAX = 4 << 10 /* of all messages of one step */ };
@@ -297,5 +297,7 @@ void clerk_canonical(const void *state, struct canon *out)
         canon_u64(out, 2 * self->attempt + self->exposed);
     }
     canon_bytes(out, (const uint8_t *)self + self->lesson->kept_at, self->lesson->kept_size);
-    self->lesson->canonical(self, out);
+    canon_bytes(out, (const uint8_t *)self + self->lesson->plain_at, self->lesson->plain_size);
+    if (self->lesson->canonical != NULL)
+        self->lesson->canonical(self, out);
 }

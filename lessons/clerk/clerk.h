@@ -14,7 +14,6 @@
 #include "contract/protocol.h"
 #include "contract/text.h"
 #include "lessons/lesson_log.h"
-#include "lessons/no_progress.h"
 
 enum {
     CLERK_MEMBERS_MAX = 16,
@@ -72,6 +71,7 @@ struct clerk {
 struct clerk_lesson {
     size_t size;               /* of its state */
     size_t kept_at, kept_size; /* the block in it that is stored, which has no padding and no pointers */
+    size_t plain_at, plain_size; /* the same of a block that is not stored, but that it decides by; may be empty */
     uint32_t op_first, ops;    /* that it takes, a bit for each from the first on */
     const char *usage;         /* the error for any other command */
     /* Fills in the block of a new member. NULL: it is all zeros. */
@@ -83,7 +83,7 @@ struct clerk_lesson {
     bool (*advance)(struct clerk *self, bool tick);
     /* The time of a clerk_work() is over. May be NULL. */
     void (*worked)(struct clerk *self, uint32_t place);
-    /* Writes what it decides by, apart from the block. */
+    /* Writes what it decides by, apart from the two blocks. May be NULL. */
     void (*canonical)(const struct clerk *self, struct canon *out);
 };
 
@@ -128,7 +128,6 @@ void clerk_canonical(const void *state, struct canon *out);
     .members_max = CLERK_MEMBERS_MAX, .maturity = MATURITY_LAB,                                                        \
     .messages = {(message_types), sizeof(message_types) / sizeof(message_types)[0]},                                   \
     .records = {clerk_record_types, 1}, .heap_size = clerk_heap_size, .effects_max = clerk_effects_max,                \
-    .scratch_max = clerk_scratch_max, .step = clerk_step, .status = clerk_status, .progress = no_progress,             \
-    .canonical = clerk_canonical
+    .scratch_max = clerk_scratch_max, .step = clerk_step, .status = clerk_status, .canonical = clerk_canonical
 
 #endif

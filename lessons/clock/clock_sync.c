@@ -1,13 +1,11 @@
 /* What the three ways to synchronise share: settings, the corrected clock, and the tables (clock_sync.h). */
 #include "lessons/clock/clock_sync.h"
 
-#include "base/panic.h"
 #include "base/time.h"
 #include "contract/clock_ops.h"
 #include "contract/settings_values.h"
 #include "contract/text.h"
-#include "lessons/no_progress.h"
-#include "lessons/recover/lesson_requests.h"
+#include "lessons/lesson.h"
 
 enum { HOUR_MS = 3600000, DAY_MS = 24 * HOUR_MS };
 
@@ -201,20 +199,13 @@ static uint32_t effects_max(const struct group_spec *spec)
     return SYNC_MEMBERS_MAX + LESSON_COMMANDS_MAX;
 }
 
-static size_t scratch_max(const struct group_spec *spec)
-{
-    return (size_t)effects_max(spec) * EFFECT_SCRATCH_SIZE_MAX;
-}
-
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
-    struct sync_member *self = heap_alloc_zero(heap, sizeof *self);
+    struct sync_member *self = lesson_alloc(heap, sizeof *self);
     struct text unused = text_begin(NULL, 0);
-    int place = spec_member_place(spec, spec->self);
     (void)seed; /* nothing is drawn */
-    invariant(self != NULL, "heap_size() counts what create() needs");
     self->spec = spec;
-    self->place = place < 0 ? 0 : (uint32_t)place;
+    self->place = lesson_place(spec);
     (void)read_settings(spec, &self->settings, &unused);
     return self;
 }
@@ -233,8 +224,8 @@ static const struct timer_kind timers[] = {{"round", 0, false}, {0}};
 #define SYNC_PROTOCOL                                                                                                  \
     .question = "clock", .order = ORDER_NONE, .masks = MASKS_NOTHING, .members_for_k = MEMBERS_ANY,                    \
     .members_max = SYNC_MEMBERS_MAX, .maturity = MATURITY_LAB, .check_settings = check_settings,                       \
-    .heap_size = heap_bytes, .effects_max = effects_max, .scratch_max = scratch_max, .create = create, .step = step,   \
-    .check = check, .status = status, .progress = no_progress, .print = print, .canonical = canonical
+    .heap_size = heap_bytes, .effects_max = effects_max, .scratch_max = lesson_scratch_max, .create = create,          \
+    .step = step, .check = check, .status = status, .print = print, .canonical = canonical
 
 const struct protocol cristian_protocol = {
     SYNC_PROTOCOL,

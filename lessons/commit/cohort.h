@@ -29,7 +29,6 @@
 #include "lessons/commit/commit_log.h"
 #include "lessons/commit/commit_machine.h"
 #include "lessons/commit/commit_queue.h"
-#include "lessons/no_progress.h"
 
 enum { COHORT_MEMBERS_MAX = 64 }; /* sets of members are bits by place */
 
@@ -214,6 +213,6 @@ extern const struct timer_kind cohort_timers[];
     .traits = TRAITS_OF_LOG(NULL), .members_for_k = MEMBERS_ANY, .members_max = COHORT_MEMBERS_MAX,                    \
     .maturity = MATURITY_LAB, .heap_size = cohort_heap_size, .effects_max = cohort_effects_max,                        \
     .scratch_max = cohort_scratch_max, .step = cohort_step, .check = cohort_check, .status = cohort_status,            \
-    .progress = no_progress, .print = cohort_print, .canonical = cohort_canonical
+    .print = cohort_print, .canonical = cohort_canonical
 
 #endif

@@ -1,10 +1,9 @@
 /* One-phase commit (one_phase_commit.h). */
 #include "lessons/commit/one_phase_commit.h"
 
-#include "base/panic.h"
 #include "contract/command.h"
 #include "contract/text.h"
-#include "lessons/no_progress.h"
+#include "lessons/lesson.h"
 
 enum { HERE, ASK, DO, MESSAGES, EFFECTS_MAX = 4 };
 
@@ -194,16 +193,10 @@ static uint32_t effects_max(const struct group_spec *spec)
     return EFFECTS_MAX;
 }
 
-static size_t scratch_max(const struct group_spec *spec)
-{
-    return (size_t)effects_max(spec) * EFFECT_SCRATCH_SIZE_MAX;
-}
-
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
-    struct member *self = heap_alloc_zero(heap, sizeof *self);
+    struct member *self = lesson_alloc(heap, sizeof *self);
     (void)seed;
-    invariant(self != NULL, "heap_size() counts what create() needs");
     self->spec = spec;
     buffer_init(&self->queue, heap);
     return self;
@@ -254,12 +247,11 @@ const struct protocol one_phase_commit_protocol = {
     .ablations = (const char *const[]){NULL},
     .heap_size = heap_bytes,
     .effects_max = effects_max,
-    .scratch_max = scratch_max,
+    .scratch_max = lesson_scratch_max,
     .create = create,
     .step = step,
     .check = check,
     .status = status,
-    .progress = no_progress,
     .print = print,
     .canonical = canonical,
 };

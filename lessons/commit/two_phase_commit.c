@@ -1,9 +1,8 @@
 /* Two-phase commit: events and requests of a member, and the tables of the variants (two_phase_commit.h). */
 #include "lessons/commit/two_phase_commit.h"
 
-#include "base/panic.h"
 #include "lessons/commit/two_phase_commit_member.h"
-#include "lessons/no_progress.h"
+#include "lessons/lesson.h"
 
 enum {
     EFFECTS_MAX = COMMIT_HISTORY_MAX + 24, /* START delivers again what was committed since the checkpoint */
@@ -178,21 +177,9 @@ static uint32_t effects_max(const struct group_spec *spec)
     return EFFECTS_MAX + LARGEST_SEND_ROUNDS * spec->member_count;
 }
 
-static size_t scratch_max(const struct group_spec *spec)
-{
-    return (size_t)effects_max(spec) * EFFECT_SCRATCH_SIZE_MAX;
-}
-
-static void *allocate(struct heap *heap, size_t size)
-{
-    void *block = heap_alloc_zero(heap, size);
-    invariant(block != NULL, "heap_size() counts what create() needs");
-    return block;
-}
-
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed, enum transaction_state presumed)
 {
-    struct tpc_member *self = allocate(heap, sizeof *self);
+    struct tpc_member *self = lesson_alloc(heap, sizeof *self);
     uint32_t count = spec->member_count;
     self->heap = heap;
     self->spec = spec;
@@ -200,13 +187,13 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     random_seed(&self->random, seed);
     self->queue.heap = heap;
     self->busy = TPC_NOBODY;
-    self->parts = allocate(heap, count * sizeof *self->parts);
-    self->shadow.parts = allocate(heap, count * sizeof *self->shadow.parts);
-    self->coordinator.voted = allocate(heap, count * sizeof(bool));
-    self->coordinator.acked = allocate(heap, count * sizeof(bool));
-    self->part = allocate(heap, tpc_part_size(spec));
+    self->parts = lesson_alloc(heap, count * sizeof *self->parts);
+    self->shadow.parts = lesson_alloc(heap, count * sizeof *self->shadow.parts);
+    self->coordinator.voted = lesson_alloc(heap, count * sizeof(bool));
+    self->coordinator.acked = lesson_alloc(heap, count * sizeof(bool));
+    self->part = lesson_alloc(heap, tpc_part_size(spec));
     buffer_init(&self->asked_bundle, heap);
-    uint8_t *list = allocate(heap, (size_t)count * 4);
+    uint8_t *list = lesson_alloc(heap, (size_t)count * 4);
     for (uint32_t i = 0; i < count; i++)
         store_u32(list + (size_t)i * 4, spec->members[i]);
     self->participants = span_of(list, (size_t)count * 4);
@@ -259,8 +246,8 @@ static const char *const presumed_commit_rules[] = {
     .question = "commit", .order = ORDER_TOTAL, .atomic = true, .durable = true, .masks = MASKS_NOTHING,               \
     .traits = TRAITS_OF_LOG(NULL), .members_for_k = MEMBERS_ANY, .maturity = MATURITY_LAB,                             \
     .messages = {tpc_message_types, TPC_MESSAGES}, .records = {tpc_record_types, TPC_RECORDS},                         \
-    .heap_size = heap_bytes, .effects_max = effects_max, .scratch_max = scratch_max, .create = variant##_create,       \
-    .step = step, .check = tpc_check, .status = status, .progress = no_progress, .print = tpc_print,                   \
+    .heap_size = heap_bytes, .effects_max = effects_max, .scratch_max = lesson_scratch_max,                            \
+    .create = variant##_create, .step = step, .check = tpc_check, .status = status, .print = tpc_print,                \
     .canonical = tpc_canonical
 
 VARIANT(basic, TRANSACTION_INIT)

@@ -110,12 +110,6 @@ static void status(const void *state, struct member_status *out)
     *out = (struct member_status){.role = "keeper", .voter = true};
 }
 
-static bool progress(const void *state, uint32_t place, struct member_progress *out)
-{
-    (void)state, (void)place, (void)out;
-    return false;
-}
-
 /* joined=2, then by the node of each root: group1=tree, star, delegate or inviting */
 static void print(const void *state, struct text *out)
 {
@@ -166,7 +160,6 @@ const struct protocol fuse_protocol = {
     .step = step,
     .check = check,
     .status = status,
-    .progress = progress,
     .print = print,
     .canonical = canonical,
 };

@@ -8,7 +8,6 @@
 #include "lessons/cast/fifo_channel.h"
 #include "protocol/consensus/shared/own_disk.h"
 #include "protocol/detect/adaptive_heartbeat.h"
-#include "lessons/no_progress.h"
 
 enum { FOOTING_CHANNEL_SLOT = 2, FOOTING_MEMBERS_MAX = 32 };
 
@@ -88,7 +87,6 @@ void footing_canonical(const struct footing *self, struct canon *out);
 #define FOOTING_PROTOCOL                                                                                               \
     .question = "group", .members_max = FOOTING_MEMBERS_MAX, .members_for_k = MEMBERS_ANY, .maturity = MATURITY_LAB,   \
     .parts = {[DETECTOR_SLOT] = &adaptive_heartbeat_detector.part, [FOOTING_CHANNEL_SLOT] = &fifo_part},               \
-    .heap_size = footing_heap_size, .effects_max = footing_effects_max, .scratch_max = footing_scratch_max,            \
-    .progress = no_progress
+    .heap_size = footing_heap_size, .effects_max = footing_effects_max, .scratch_max = footing_scratch_max
 
 #endif

@@ -6,8 +6,8 @@
 #include "base/panic.h"
 #include "contract/settings.h"
 #include "contract/text.h"
+#include "lessons/lesson.h"
 #include "lessons/logging/message_logging_member.h"
-#include "lessons/no_progress.h"
 
 /* Small, so that short runs meet checkpoints, full channels, and determinants that need several packets. */
 enum {
@@ -122,17 +122,6 @@ static void on_message(struct relay_member *self, const struct event_message *me
     }
 }
 
-static void on_request(struct relay_member *self, const struct event *event)
-{
-    const struct event_request *request = &event->request;
-    if (request->kind == REQUEST_UPDATE)
-        relay_ask(self, request);
-    else if (request->kind == REQUEST_READ)
-        effect_deliver_reads(self->out, 0, event->wall_ns, request->first_number, request->count);
-    else if (request->kind == REQUEST_COUNT)
-        effect_reply(self->out, REPLY_COUNT, false, request->first_number, request->count, (struct span){0});
-}
-
 static void on_turn(struct relay_member *self, int64_t now_ns)
 {
     if (self->damaged)
@@ -169,7 +158,8 @@ static void step(void *state, const struct event *event, struct effects *out)
         on_message(self, &event->message);
         break;
     case EVENT_REQUEST:
-        on_request(self, event);
+        if (lesson_screen_request(event, out))
+            relay_ask(self, &event->request);
         break;
     case EVENT_TIMEOUT:
         self->ticking = false;
@@ -277,8 +267,8 @@ static const char *const settings[] = {"at", NULL};
     .question = "logging", .order = ORDER_NONE, .durable = true, .masks = MASKS_NOTHING, .members_for_k = MEMBERS_ANY, \
     .members_max = RELAY_MEMBERS_MAX, .maturity = MATURITY_LAB, .messages = {message_types, types},                    \
     .records = {record_types, 1}, .heap_size = heap_bytes, .effects_max = effects_max, .scratch_max = scratch_max,     \
-    .create = create, .step = step, .check = relay_check, .status = relay_status, .progress = no_progress,             \
-    .print = relay_print, .canonical = relay_canonical
+    .create = create, .step = step, .check = relay_check, .status = relay_status, .print = relay_print,                \
+    .canonical = relay_canonical
 #define WRITING_PROTOCOL LOGGING_PROTOCOL(LOGGER_ORDER), .settings = settings, .check_settings = check_settings
 
 const struct protocol pessimistic_logging_protocol = {

@@ -5,7 +5,7 @@
 #include "base/panic.h"
 #include "contract/lesson_ops.h"
 #include "contract/settings_values.h"
-#include "lessons/recover/lesson_requests.h"
+#include "lessons/lesson.h"
 
 enum { REPEAT_EVERY = 3, LONELY_MIN = 6, PHASES = 16 };
 

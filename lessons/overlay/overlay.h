@@ -16,7 +16,6 @@
 #include "base/random.h"
 #include "contract/protocol.h"
 #include "contract/text.h"
-#include "lessons/no_progress.h"
 
 enum {
     OVERLAY_KEYS_MAX = 64,    /* at one member, copies included */
@@ -164,7 +163,6 @@ extern const struct timer_kind overlay_timers[];
 #define OVERLAY_PROTOCOL(types)                                                                                        \
     .question = "overlay", .order = ORDER_NONE, .masks = MASKS_NOTHING, .members_for_k = MEMBERS_ANY,                  \
     .maturity = MATURITY_LAB, .messages = {types, sizeof types / sizeof types[0]}, .step = overlay_step,               \
-    .status = overlay_status, .progress = no_progress, .effects_max = overlay_effects_max,                             \
-    .scratch_max = overlay_scratch_max
+    .status = overlay_status, .effects_max = overlay_effects_max, .scratch_max = overlay_scratch_max
 
 #endif

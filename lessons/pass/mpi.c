@@ -3,7 +3,7 @@
 
 #include "base/panic.h"
 #include "contract/text.h"
-#include "lessons/no_progress.h"
+#include "lessons/lesson.h"
 
 /* `number` counts the messages from one member to another within a job, and `m` names one in pictures. */
 #define LETTER_FIELDS(FIELD, S)                                                                                        \
@@ -314,19 +314,14 @@ static void on_update(struct member *self, const struct event_request *request, 
 static void step(void *state, const struct event *event, struct effects *out)
 {
     struct member *self = state;
-    const struct event_request *request = &event->request;
     self->now_ns = event->now_ns;
     if (event->kind == EVENT_START) {
         self->incarnation = event->start.incarnation;
         effect_view(out, event->start.incarnation, self->spec->self);
     } else if (event->kind == EVENT_MESSAGE) {
         on_message(self, &event->message, out);
-    } else if (event->kind == EVENT_REQUEST && request->kind == REQUEST_UPDATE) {
-        on_update(self, request, out);
-    } else if (event->kind == EVENT_REQUEST && request->kind == REQUEST_READ) {
-        effect_deliver_reads(out, 0, event->wall_ns, request->first_number, request->count);
-    } else if (event->kind == EVENT_REQUEST && request->kind == REQUEST_COUNT) {
-        effect_reply(out, REPLY_COUNT, false, request->first_number, request->count, (struct span){0});
+    } else if (event->kind == EVENT_REQUEST && lesson_screen_request(event, out)) {
+        on_update(self, &event->request, out);
     } else if (event->kind == EVENT_TIMEOUT && event->timeout.name == TIMER_COMPUTE && self->state.computing) {
         self->state.computing = false;
         run(self, out);
@@ -441,21 +436,14 @@ static uint32_t effects_max(const struct group_spec *spec)
     return 8 * (MPI_CALLS_MAX + 1) + MPI_MEMBERS_MAX + 8;
 }
 
-static size_t scratch_max(const struct group_spec *spec)
-{
-    return (size_t)effects_max(spec) * EFFECT_SCRATCH_SIZE_MAX;
-}
-
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
     char unread[8];
     struct text why = text_begin(unread, sizeof unread);
-    struct member *self = heap_alloc_zero(heap, sizeof *self);
-    int place = spec_member_place(spec, spec->self);
+    struct member *self = lesson_alloc(heap, sizeof *self);
     (void)seed; /* nothing is drawn */
-    invariant(self != NULL, "heap_size() counts what create() needs");
     self->spec = spec;
-    self->place = place < 0 ? 0 : (uint32_t)place;
+    self->place = lesson_place(spec);
     invariant(mpi_program_read(&self->program, spec, self->place, &why), "the settings have been checked");
     return self;
 }
@@ -479,12 +467,11 @@ const struct protocol mpi_protocol = {
     .check_settings = check_settings,
     .heap_size = heap_bytes,
     .effects_max = effects_max,
-    .scratch_max = scratch_max,
+    .scratch_max = lesson_scratch_max,
     .create = create,
     .step = step,
     .check = check,
     .status = status,
-    .progress = no_progress,
     .print = print,
     .canonical = canonical,
 };

@@ -2,7 +2,6 @@
 #include "base/sha256.h"
 #include "lessons/pbft/pbft_internal.h"
 #include "protocol/consensus/shared/pbft_rules.h"
-#include "lessons/no_progress.h"
 
 #define FIELDS(S, LIST) static const struct field S##_fields[] = {MESSAGE_FIELDS(S, LIST)};
 FIELDS(pbft_vote, PBFT_VOTE_FIELDS)
@@ -541,7 +540,6 @@ const struct protocol pbft_protocol = {
     .needless = pbft_needless,
     .check = pbft_check,
     .status = status,
-    .progress = no_progress,
     .undelivered = pbft_undelivered,
     .print = pbft_print,
     .canonical = pbft_canonical,

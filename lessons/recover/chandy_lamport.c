@@ -1,9 +1,8 @@
 /* Chandy-Lamport snapshots: events, the services' messages, and the protocol's table. The header describes it. */
 #include "lessons/recover/chandy_lamport.h"
 
-#include "base/panic.h"
 #include "contract/command.h"
-#include "lessons/no_progress.h"
+#include "lessons/lesson.h"
 #include "lessons/recover/chandy_lamport_member.h"
 
 /* ---- tables ---- */
@@ -356,21 +355,14 @@ static size_t scratch_max(const struct group_spec *spec)
            (CL_FRAMES_A_TURN_MAX + 1) * (size_t)(FIFO_FRAME_BYTES_MAX + 8);
 }
 
-static void *allocate(struct heap *heap, size_t size)
-{
-    void *block = heap_alloc_zero(heap, size);
-    invariant(block != NULL, "heap_size() counts what create() needs");
-    return block;
-}
-
 static uint64_t *counters(struct heap *heap, const struct group_spec *spec)
 {
-    return allocate(heap, spec->member_count * sizeof(uint64_t));
+    return lesson_alloc(heap, spec->member_count * sizeof(uint64_t));
 }
 
 static void snapshot_init(struct cl_snapshot *snapshot, struct heap *heap, const struct group_spec *spec)
 {
-    snapshot->recording = allocate(heap, spec->member_count * sizeof(bool));
+    snapshot->recording = lesson_alloc(heap, spec->member_count * sizeof(bool));
     snapshot->sent = counters(heap, spec);
     snapshot->received = counters(heap, spec);
     snapshot->highest = counters(heap, spec);
@@ -383,7 +375,7 @@ static void snapshot_init(struct cl_snapshot *snapshot, struct heap *heap, const
 
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
-    struct cl_member *self = allocate(heap, sizeof *self);
+    struct cl_member *self = lesson_alloc(heap, sizeof *self);
     self->heap = heap;
     self->spec = spec;
     self->held = CL_NOBODY;
@@ -394,10 +386,10 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     self->highest = counters(heap, spec);
     self->checked = counters(heap, spec);
     self->lives = counters(heap, spec);
-    self->snapshots = allocate(heap, spec->member_count * sizeof *self->snapshots);
+    self->snapshots = lesson_alloc(heap, spec->member_count * sizeof *self->snapshots);
     for (uint32_t i = 0; i < spec->member_count; i++)
         snapshot_init(&self->snapshots[i], heap, spec);
-    self->gathering.reported = allocate(heap, spec->member_count * sizeof(bool));
+    self->gathering.reported = lesson_alloc(heap, spec->member_count * sizeof(bool));
     buffer_init(&self->gathering.question, heap);
     buffer_init(&self->gathering.parts, heap);
     self->fifo = fifo_create(
@@ -455,7 +447,6 @@ const struct protocol chandy_lamport_protocol = {
     .step = step,
     .check = cl_check,
     .status = status,
-    .progress = no_progress,
     .print = cl_print,
     .canonical = cl_canonical,
 };

@@ -2,9 +2,8 @@
 #include "base/panic.h"
 #include "contract/settings.h"
 #include "contract/text.h"
-#include "lessons/no_progress.h"
+#include "lessons/lesson.h"
 #include "lessons/recover/checkpoints_member.h"
-#include "lessons/recover/lesson_requests.h"
 
 /* The low half of `m` is the message's number in its channel. The rest only makes it unique, for pictures. */
 #define MESSAGE_OF_APPLICATION(FIELD, S) FIELD(S, U64, m) FIELD(S, U32, interval) FIELD(S, U32, epoch)
@@ -453,11 +452,10 @@ static size_t scratch_max(const struct group_spec *spec)
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
     struct cp_member *self = heap_alloc_zero(heap, sizeof *self);
-    int place = spec_member_place(spec, spec->self);
     (void)seed; /* nothing is drawn */
     invariant(self != NULL && spec->member_count <= CP_PLACES, "heap_size() and members_max cover what create() needs");
     self->spec = spec;
-    self->place = place < 0 ? 0 : (uint32_t)place;
+    self->place = lesson_place(spec);
     self->restricted = spec->protocol == &restricted_checkpoints_protocol;
     self->coordinated = spec->protocol != &independent_checkpoints_protocol;
     self->surveys = self->coordinated ? NULL : heap_alloc_zero(heap, spec->member_count * sizeof *self->surveys);
@@ -480,8 +478,7 @@ static bool check_settings(const struct group_spec *spec, struct text *why)
     .question = "recover", .order = ORDER_NONE, .masks = MASKS_NOTHING, .members_for_k = MEMBERS_ANY,                  \
     .members_max = CP_PLACES, .maturity = MATURITY_LAB, .messages = {types, sizeof types / sizeof *types},             \
     .records = {record_types, 1}, .heap_size = heap_bytes, .effects_max = effects_max, .scratch_max = scratch_max,     \
-    .create = create, .step = step, .check = check, .status = status, .progress = no_progress, .print = print,         \
-    .canonical = canonical
+    .create = create, .step = step, .check = check, .status = status, .print = print, .canonical = canonical
 #define ROUND_ABLATIONS "sends-not-held", "no-abort", "decision-not-stored", "rollbacks-not-compared"
 
 static const struct timer_kind round_timers[] = {

@@ -1,11 +1,9 @@
 /* The coffee shop (coffee_shop.h). */
 #include "lessons/recover/coffee_shop.h"
 
-#include "base/panic.h"
 #include "contract/text.h"
+#include "lessons/lesson.h"
 #include "lessons/lesson_log.h"
-#include "lessons/no_progress.h"
-#include "lessons/recover/lesson_requests.h"
 
 enum message { CHARGE, PAID, DECLINED, REFUND, REFUNDED, MAKE, MADE, SPILLED, BROKEN, MESSAGES };
 enum { BANK = 1, BARISTA = 2 }; /* places after the cashier */
@@ -325,19 +323,12 @@ static uint32_t effects_max(const struct group_spec *spec)
     return LESSON_COMMANDS_MAX + 8;
 }
 
-static size_t scratch_max(const struct group_spec *spec)
-{
-    return (size_t)effects_max(spec) * EFFECT_SCRATCH_SIZE_MAX;
-}
-
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
-    struct member *self = heap_alloc_zero(heap, sizeof *self);
-    int place = spec_member_place(spec, spec->self);
+    struct member *self = lesson_alloc(heap, sizeof *self);
     (void)seed; /* nothing is drawn */
-    invariant(self != NULL, "heap_size() counts what create() needs");
     self->spec = spec;
-    self->place = place < 0 ? 0 : (uint32_t)place;
+    self->place = lesson_place(spec);
     return self;
 }
 
@@ -355,12 +346,11 @@ const struct protocol coffee_shop_protocol = {
     .ablations = (const char *const[]){"no-keys", "no-journal", "no-compensation", NULL},
     .heap_size = heap_bytes,
     .effects_max = effects_max,
-    .scratch_max = scratch_max,
+    .scratch_max = lesson_scratch_max,
     .create = create,
     .step = step,
     .check = check,
     .status = status,
-    .progress = no_progress,
     .print = print,
     .canonical = canonical,
 };

@@ -2,6 +2,7 @@
 #include "lessons/replica/anti_entropy.h"
 
 #include "base/panic.h"
+#include "lessons/lesson.h"
 #include "lessons/replica/anti_entropy_member.h"
 
 enum {
@@ -139,16 +140,9 @@ static size_t scratch_max(const struct group_spec *spec)
            4 * ((size_t)spec->member_count * 8 + 8);
 }
 
-static void *allocate(struct heap *heap, size_t size)
-{
-    void *block = heap_alloc_zero(heap, size);
-    invariant(block != NULL, "heap_size() counts what create() needs");
-    return block;
-}
-
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
-    struct ae_member *self = allocate(heap, sizeof *self);
+    struct ae_member *self = lesson_alloc(heap, sizeof *self);
     uint32_t count = spec->member_count;
     self->heap = heap;
     self->spec = spec;
@@ -159,13 +153,13 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     self->log_capacity = log_capacity(spec);
     self->log = heap_alloc(heap, self->log_capacity * sizeof *self->log); /* written before it is read */
     invariant(self->log != NULL, "heap_size() counts what create() needs");
-    self->have = allocate(heap, count * sizeof *self->have);
-    self->delivered = allocate(heap, count * sizeof *self->delivered);
-    self->seen = allocate(heap, count * sizeof *self->seen);
-    self->known = allocate(heap, (size_t)count * count * sizeof *self->known);
-    self->part = allocate(heap, ae_part_size(spec));
-    self->numbers = allocate(heap, (size_t)count * 8);
-    self->others = allocate(heap, count * sizeof *self->others);
+    self->have = lesson_alloc(heap, count * sizeof *self->have);
+    self->delivered = lesson_alloc(heap, count * sizeof *self->delivered);
+    self->seen = lesson_alloc(heap, count * sizeof *self->seen);
+    self->known = lesson_alloc(heap, (size_t)count * count * sizeof *self->known);
+    self->part = lesson_alloc(heap, ae_part_size(spec));
+    self->numbers = lesson_alloc(heap, (size_t)count * 8);
+    self->others = lesson_alloc(heap, count * sizeof *self->others);
     for (uint32_t i = 0, at = 0; i < count; i++)
         if (i != self->place)
             self->others[at++] = spec->members[i];

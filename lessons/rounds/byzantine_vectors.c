@@ -1,8 +1,7 @@
 /* Byzantine agreement by vectors (byzantine_vectors.h). */
 #include "lessons/rounds/byzantine_vectors.h"
 
-#include "base/panic.h"
-#include "lessons/no_progress.h"
+#include "lessons/lesson.h"
 
 enum { LAST_ROUND = 2 };
 
@@ -175,12 +174,10 @@ static size_t scratch_max(const struct group_spec *spec)
 
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
-    struct member *self = heap_alloc_zero(heap, sizeof *self);
+    struct member *self = lesson_alloc(heap, sizeof *self);
     size_t reports = (size_t)spec->member_count * spec->member_count * sizeof(struct cell);
     (void)seed; /* nothing is drawn */
-    invariant(self != NULL, "heap_size() counts what create() needs");
-    self->reported = heap_alloc_zero(heap, reports);
-    invariant(self->reported != NULL, "heap_size() counts what create() needs");
+    self->reported = lesson_alloc(heap, reports);
     rounds_init(&self->rounds, heap, spec, &rules, self, LAST_ROUND, vector_size(spec));
     if (spec->member_count > ROUNDS_MEMBERS_MAX)
         self->rounds.too_many = "ERR byzantine-vectors takes at most 64 members";
@@ -243,26 +240,11 @@ static const char *const ablations[] = {
 };
 
 const struct protocol byzantine_vectors_protocol = {
+    ROUNDS_PROTOCOL(message_types),
     .name = "byzantine-vectors",
-    .question = "consensus",
     .summary = "All loyal members end with the same vector of all values, in two rounds, with one traitor among four.",
-    .order = ORDER_NONE,
-    .atomic = false,
-    .durable = false,
     .masks = MASKS_ARBITRARY,
     .members_for_k = MEMBERS_3K_PLUS_1,
-    .maturity = MATURITY_LAB,
-    .messages = {.types = message_types, .count = BV_MESSAGES},
-    .timers = rounds_timers,
     .ablations = ablations,
-    .heap_size = heap_bytes,
-    .effects_max = effects_max,
-    .scratch_max = scratch_max,
     .create = create,
-    .step = step,
-    .check = check,
-    .status = rounds_status,
-    .progress = no_progress,
-    .print = print,
-    .canonical = canonical,
 };

@@ -1,8 +1,7 @@
 /* Flooding consensus (flooding.h). */
 #include "lessons/rounds/flooding.h"
 
-#include "base/panic.h"
-#include "lessons/no_progress.h"
+#include "lessons/lesson.h"
 
 static const struct field proposal_fields[] = {MESSAGE_FIELDS(flooding_proposal, FLOODING_PROPOSAL_FIELDS)};
 static const struct field decided_fields[] = {MESSAGE_FIELDS(flooding_decided, FLOODING_DECIDED_FIELDS)};
@@ -221,8 +220,7 @@ static size_t scratch_max(const struct group_spec *spec)
 
 static void *create_variant(struct heap *heap, const struct group_spec *spec, bool early)
 {
-    struct member *self = heap_alloc_zero(heap, sizeof *self);
-    invariant(self != NULL, "heap_size() counts what create() needs");
+    struct member *self = lesson_alloc(heap, sizeof *self);
     self->early = early;
     rounds_init(&self->rounds, heap, spec, &rules, self, last_round(spec), set_size(spec));
     if (spec->member_count > ROUNDS_MEMBERS_MAX)
@@ -306,27 +304,22 @@ static const char *const early_ablations[] = {
     NULL,
 };
 
-#define FLOODING_COMMON                                                                                                \
-    .question = "consensus", .order = ORDER_NONE, .atomic = false, .durable = false, .masks = MASKS_CRASH,             \
-    .members_for_k = MEMBERS_K_PLUS_1, .maturity = MATURITY_LAB,                                                       \
-    .messages = {.types = message_types, .count = FLOODING_MESSAGES}, .heap_size = heap_bytes,                         \
-    .effects_max = effects_max, .scratch_max = scratch_max, .step = step, .check = check, .status = rounds_status,     \
-    .progress = no_progress, .print = print, .canonical = canonical
-
 const struct protocol flooding_protocol = {
+    ROUNDS_PROTOCOL(message_types),
     .name = "flooding",
     .summary = "Consensus in k+1 rounds in which all members exchange all they know. Crashes are permanent.",
-    .timers = rounds_timers,
     .ablations = ablations,
     .create = create,
-    FLOODING_COMMON,
+    .masks = MASKS_CRASH,
+    .members_for_k = MEMBERS_K_PLUS_1,
 };
 
 const struct protocol flooding_early_protocol = {
+    ROUNDS_PROTOCOL(message_types),
     .name = "flooding-early",
     .summary = "Flooding that decides in the first round without a crash. Only correct members must agree.",
-    .timers = rounds_timers,
     .ablations = early_ablations,
     .create = create_early,
-    FLOODING_COMMON,
+    .masks = MASKS_CRASH,
+    .members_for_k = MEMBERS_K_PLUS_1,
 };

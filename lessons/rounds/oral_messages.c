@@ -2,8 +2,7 @@
  * are in ascending order in messages, and a level of the tree is an array. */
 #include "lessons/rounds/oral_messages.h"
 
-#include "base/panic.h"
-#include "lessons/no_progress.h"
+#include "lessons/lesson.h"
 
 enum { LEVELS_MAX = ORAL_M_MAX + 1 };
 
@@ -252,21 +251,13 @@ static size_t scratch_max(const struct group_spec *spec)
            2 * (size_t)spec->member_count * (message_size_max(spec) + 8) + ROUNDS_ANSWER_BYTES_MAX;
 }
 
-static void *allocate(struct heap *heap, size_t size)
-{
-    void *block = heap_alloc_zero(heap, size);
-    invariant(block != NULL, "heap_size() counts what create() needs");
-    return block;
-}
-
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
-    struct member *self = allocate(heap, sizeof *self);
+    struct member *self = lesson_alloc(heap, sizeof *self);
     (void)seed; /* nothing is drawn */
-    self->scratch = allocate(heap, message_size_max(spec));
+    self->scratch = lesson_alloc(heap, message_size_max(spec));
     for (uint32_t length = 1; fits(spec) && length <= oral_messages_m(spec->member_count) + 1; length++)
-        self->levels[length - 1] =
-            allocate(heap, level_size(spec->member_count, length) * sizeof(struct cell));
+        self->levels[length - 1] = lesson_alloc(heap, level_size(spec->member_count, length) * sizeof(struct cell));
     rounds_init(&self->rounds, heap, spec, &rules, self, last_round(spec), message_size_max(spec));
     self->rounds.wait_for_all = ablated(spec, ORAL_WAIT_FOR_ALL);
     if (!fits(spec))
@@ -352,27 +343,12 @@ static const char *const ablations[] = {
 };
 
 const struct protocol oral_messages_protocol = {
+    ROUNDS_PROTOCOL(message_types),
     .name = "oral-messages",
-    .question = "consensus",
     .summary = "OM(m): all loyal members end with the same vector of all values, m traitors among 3m+1, m+1 rounds.",
-    .order = ORDER_NONE,
-    .atomic = false,
-    .durable = false,
     .masks = MASKS_ARBITRARY,
     .members_for_k = MEMBERS_3K_PLUS_1,
     .members_max = ORAL_MEMBERS_MAX,
-    .maturity = MATURITY_LAB,
-    .messages = {.types = message_types, .count = ORAL_MESSAGES},
-    .timers = rounds_timers,
     .ablations = ablations,
-    .heap_size = heap_bytes,
-    .effects_max = effects_max,
-    .scratch_max = scratch_max,
     .create = create,
-    .step = step,
-    .check = check,
-    .status = rounds_status,
-    .progress = no_progress,
-    .print = print,
-    .canonical = canonical,
 };

@@ -4,6 +4,7 @@
 #include "base/number.h"
 #include "base/panic.h"
 #include "contract/command.h"
+#include "lessons/lesson.h"
 
 const struct timer_kind rounds_timers[] = {{"round", ROUNDS_TIMER, false}, {0}};
 
@@ -183,8 +184,10 @@ static bool value_of(const struct command *command, uint64_t *out)
     return argument.size == 1 && argument.data[0] < ' ';
 }
 
-static const char *enqueue(struct rounds *rounds, uint64_t number, const struct command *command)
+static const char *enqueue(void *state, const struct command *command, uint64_t number, struct effects *out)
 {
+    struct rounds *rounds = state;
+    (void)out;
     uint64_t value;
     if (!value_of(command, &value))
         return "ERR a proposal is an integer that is not negative";
@@ -199,47 +202,11 @@ static const char *enqueue(struct rounds *rounds, uint64_t number, const struct 
  * refused as one run at the end. */
 static void on_update(struct rounds *rounds, const struct event_request *request, struct effects *out)
 {
-    uint64_t number = request->first_number, end = number + request->count;
-    struct bundle bundle = {0};
     const char *why_not = rounds->too_many;
     if (why_not == NULL && rounds->state == ROUNDS_OUT)
         why_not = "UNAVAILABLE this member crashed, and a crash is for ever under this protocol";
-    if (why_not == NULL && (!bundle_open(request->bytes, &bundle) || bundle.level > COMMAND_LEVEL))
-        why_not = "ERR malformed bundle";
-    struct span rest = bundle.commands;
-    struct command command;
-    for (; why_not == NULL && command_next(&rest, &command); number++) {
-        if (number <= rounds->highest_number)
-            continue;
-        why_not = enqueue(rounds, number, &command);
-        if (why_not != NULL)
-            break;
-    }
-    if (number <= rounds->highest_number)
-        number = rounds->highest_number + 1;
-    if (why_not != NULL && number < end)
-        effect_reply(out, REPLY_REFUSED, false, number, (uint32_t)(end - number), span_string(why_not));
-    if (end > rounds->highest_number + 1)
-        rounds->highest_number = end - 1;
+    lesson_on_update(rounds, enqueue, &rounds->highest_number, why_not, request, out);
     begin_when_due(rounds, out);
-}
-
-static void on_request(struct rounds *rounds, const struct event_request *request, int64_t wall_ns,
-                       struct effects *out)
-{
-    switch (request->kind) {
-    case REQUEST_UPDATE:
-        on_update(rounds, request, out);
-        break;
-    case REQUEST_READ: /* of what nobody changes */
-        effect_deliver_reads(out, 0, wall_ns, request->first_number, request->count);
-        break;
-    case REQUEST_COUNT: /* nothing is ever stored */
-        effect_reply(out, REPLY_COUNT, false, request->first_number, request->count, (struct span){0});
-        break;
-    case REQUEST_CALL:
-        break;
-    }
 }
 
 static void reply(struct rounds *rounds, struct span bytes, struct effects *out)
@@ -289,8 +256,8 @@ void rounds_step(struct rounds *rounds, const struct event *event, struct effect
     rounds->now_ns = event->now_ns;
     if (event->kind == EVENT_START)
         on_start(rounds, &event->start, out);
-    else if (event->kind == EVENT_REQUEST)
-        on_request(rounds, &event->request, event->wall_ns, out);
+    else if (event->kind == EVENT_REQUEST && lesson_screen_request(event, out))
+        on_update(rounds, &event->request, out);
     else if (event->kind == EVENT_TIMEOUT)
         on_timeout(rounds, &event->timeout, out);
 }
@@ -369,18 +336,11 @@ size_t rounds_heap_size(const struct group_spec *spec, size_t bytes_max)
            (size_t)spec->member_count * sizeof(uint32_t) + 1024;
 }
 
-static void *allocate(struct heap *heap, size_t size)
-{
-    void *block = heap_alloc_zero(heap, size);
-    invariant(block != NULL, "heap_size() counts what create() needs");
-    return block;
-}
-
 static struct rounds_letter *letters_create(struct heap *heap, uint32_t count, size_t bytes_max)
 {
-    struct rounds_letter *letters = allocate(heap, count * sizeof *letters);
+    struct rounds_letter *letters = lesson_alloc(heap, count * sizeof *letters);
     for (uint32_t i = 0; i < count; i++)
-        letters[i].bytes = allocate(heap, bytes_max);
+        letters[i].bytes = lesson_alloc(heap, bytes_max);
     return letters;
 }
 
@@ -400,7 +360,7 @@ void rounds_init(struct rounds *rounds, struct heap *heap, const struct group_sp
                               .bytes_max = bytes_max};
     rounds->heard = letters_create(heap, count, bytes_max);
     rounds->early = letters_create(heap, count, bytes_max);
-    rounds->others = allocate(heap, count * sizeof *rounds->others);
+    rounds->others = lesson_alloc(heap, count * sizeof *rounds->others);
     for (uint32_t i = 0; i < count; i++)
         if (i != rounds->place)
             rounds->others[others++] = spec->members[i];

@@ -124,6 +124,13 @@ void rounds_print(const struct rounds *rounds, struct text *out);
 /* As protocol.status. */
 void rounds_status(const void *self, struct member_status *out);
 
+/* The fields of `struct protocol` that all protocols in rounds have in common. The functions are the includer's. */
+#define ROUNDS_PROTOCOL(message_types)                                                                                 \
+    .question = "consensus", .maturity = MATURITY_LAB, .timers = rounds_timers, .status = rounds_status,               \
+    .messages = {(message_types), sizeof(message_types) / sizeof(message_types)[0]}, .heap_size = heap_bytes,          \
+    .effects_max = effects_max, .scratch_max = scratch_max, .step = step, .check = check, .print = print,              \
+    .canonical = canonical
+
 static inline uint32_t rounds_members(const struct rounds *rounds)
 {
     return rounds->spec->member_count;

@@ -2,7 +2,7 @@
 #include "lessons/rounds/signed_messages.h"
 
 #include "base/panic.h"
-#include "lessons/no_progress.h"
+#include "lessons/lesson.h"
 
 enum {
     VALUES_MAX = 2, /* of one commander: two show that it is a traitor */
@@ -203,11 +203,9 @@ static size_t scratch_max(const struct group_spec *spec)
 
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
-    struct member *self = heap_alloc_zero(heap, sizeof *self);
+    struct member *self = lesson_alloc(heap, sizeof *self);
     (void)seed; /* nothing is drawn */
-    invariant(self != NULL, "heap_size() counts what create() needs");
-    self->outbox = heap_alloc_zero(heap, message_size_max(spec));
-    invariant(self->outbox != NULL, "heap_size() counts what create() needs");
+    self->outbox = lesson_alloc(heap, message_size_max(spec));
     rounds_init(&self->rounds, heap, spec, &rules, self, last_round(spec), message_size_max(spec));
     if (!fits(spec))
         self->rounds.too_many = "ERR signed-messages takes at most 16 members: its chains have a byte for each";
@@ -270,27 +268,12 @@ static const char *const ablations[] = {
 };
 
 const struct protocol signed_messages_protocol = {
+    ROUNDS_PROTOCOL(message_types),
     .name = "signed-messages",
-    .question = "consensus",
     .summary = "SM(m): with signatures all loyal members end with the same vector, however many are traitors.",
-    .order = ORDER_NONE,
-    .atomic = false,
-    .durable = false,
     .masks = MASKS_ARBITRARY,
     .members_for_k = MEMBERS_K_PLUS_1,
     .members_max = SIGNED_MEMBERS_MAX,
-    .maturity = MATURITY_LAB,
-    .messages = {.types = message_types, .count = SIGNED_MESSAGES},
-    .timers = rounds_timers,
     .ablations = ablations,
-    .heap_size = heap_bytes,
-    .effects_max = effects_max,
-    .scratch_max = scratch_max,
     .create = create,
-    .step = step,
-    .check = check,
-    .status = rounds_status,
-    .progress = no_progress,
-    .print = print,
-    .canonical = canonical,
 };

@@ -2,10 +2,9 @@
 #include "lessons/rounds/two_generals.h"
 
 #include "base/number.h"
-#include "base/panic.h"
 #include "contract/command.h"
 #include "contract/text.h"
-#include "lessons/no_progress.h"
+#include "lessons/lesson.h"
 
 #define LETTER_FIELDS(FIELD, S)                                                                                        \
     FIELD(S, U64, plan) FIELD(S, U32, number) FIELD(S, U32, bound) FIELD(S, U32, copy) FIELD(S, U32, copies)
@@ -105,8 +104,10 @@ static bool number_of(struct span *rest, uint64_t most, uint32_t *out)
     return number >= 0 && (uint64_t)number <= most;
 }
 
-static const char *propose(struct member *self, const struct command *command, uint64_t number, struct effects *out)
+/* The first command of a bundle is a plan; the others find one that waits. */
+static const char *propose(void *state, const struct command *command, uint64_t number, struct effects *out)
 {
+    struct member *self = state;
     struct two_generals_plan plan = {.copies = 1};
     struct span rest = command->arguments;
     if (self->spec->member_count < 2)
@@ -127,47 +128,6 @@ static const char *propose(struct member *self, const struct command *command, u
         attack(&self->proposed, out); /* there is nothing to wait for */
     send_letter(&self->proposed, 1, neighbour(self, 1), out);
     return NULL;
-}
-
-/* The first command of a bundle is a plan; the others find one that waits. */
-static void on_update(struct member *self, const struct event_request *request, struct effects *out)
-{
-    uint64_t number = request->first_number, end = number + request->count;
-    struct bundle bundle = {0};
-    struct command command;
-    const char *why_not = NULL;
-    if (!bundle_open(request->bytes, &bundle) || bundle.level > COMMAND_LEVEL)
-        why_not = "ERR malformed bundle";
-    struct span rest = bundle.commands;
-    for (; why_not == NULL && command_next(&rest, &command); number++) {
-        if (number > self->highest_number)
-            why_not = propose(self, &command, number, out);
-        if (why_not != NULL)
-            break;
-    }
-    if (number <= self->highest_number)
-        number = self->highest_number + 1;
-    if (why_not != NULL && number < end)
-        effect_reply(out, REPLY_REFUSED, false, number, (uint32_t)(end - number), span_string(why_not));
-    if (end > self->highest_number + 1)
-        self->highest_number = end - 1;
-}
-
-static void on_request(struct member *self, const struct event_request *request, int64_t wall_ns, struct effects *out)
-{
-    switch (request->kind) {
-    case REQUEST_UPDATE:
-        on_update(self, request, out);
-        break;
-    case REQUEST_READ:
-        effect_deliver_reads(out, 0, wall_ns, request->first_number, request->count);
-        break;
-    case REQUEST_COUNT:
-        effect_reply(out, REPLY_COUNT, false, request->first_number, request->count, (struct span){0});
-        break;
-    case REQUEST_CALL:
-        break;
-    }
 }
 
 static void on_dawn(struct member *self, struct effects *out)
@@ -196,7 +156,8 @@ static void step(void *state, const struct event *event, struct effects *out)
         on_message(self, &event->message, out);
         break;
     case EVENT_REQUEST:
-        on_request(self, &event->request, event->wall_ns, out);
+        if (lesson_screen_request(event, out))
+            lesson_on_update(self, propose, &self->highest_number, NULL, &event->request, out);
         break;
     case EVENT_TIMEOUT:
         if (event->timeout.name == TWO_GENERALS_TIMER)
@@ -243,19 +204,12 @@ static uint32_t effects_max(const struct group_spec *spec)
     return TWO_GENERALS_COPIES_MAX + 8;
 }
 
-static size_t scratch_max(const struct group_spec *spec)
-{
-    return (size_t)effects_max(spec) * EFFECT_SCRATCH_SIZE_MAX;
-}
-
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
-    struct member *self = heap_alloc_zero(heap, sizeof *self);
-    int place = spec_member_place(spec, spec->self);
+    struct member *self = lesson_alloc(heap, sizeof *self);
     (void)seed; /* nothing is drawn */
-    invariant(self != NULL, "heap_size() counts what create() needs");
     self->spec = spec;
-    self->place = place < 0 ? 0 : (uint32_t)place;
+    self->place = lesson_place(spec);
     return self;
 }
 
@@ -339,12 +293,11 @@ const struct protocol two_generals_protocol = {
     .ablations = ablations,
     .heap_size = heap_bytes,
     .effects_max = effects_max,
-    .scratch_max = scratch_max,
+    .scratch_max = lesson_scratch_max,
     .create = create,
     .step = step,
     .check = check,
     .status = status,
-    .progress = no_progress,
     .print = print,
     .canonical = canonical,
 };

@@ -317,12 +317,6 @@ static void print(const void *state, struct text *out)
     shape_print_number(" next=", self->plain.next, out);
 }
 
-static void canonical(const struct clerk *clerk, struct canon *out)
-{
-    const struct file_server *self = (const struct file_server *)clerk;
-    canon_bytes(out, &self->plain, sizeof self->plain);
-}
-
 static bool read_settings(const struct group_spec *spec, struct file_settings *out, struct text *why)
 {
     *out = (struct file_settings){.state = STATEFUL, .workers = 4, .disk_ms = 5, .lease = 3};
@@ -351,14 +345,15 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
         .size = sizeof(struct file_server),
         .kept_at = offsetof(struct file_server, kept),
         .kept_size = sizeof((struct file_server *)NULL)->kept,
+        .plain_at = offsetof(struct file_server, plain),
+        .plain_size = sizeof((struct file_server *)NULL)->plain,
         .op_first = SHAPE_OP_LISTEN,
         .ops = SHAPE_OP(OPEN) | SHAPE_OP(READ) | SHAPE_OP(REPLACE),
         .usage = "ERR this lesson takes only OPEN [block], READ [ms], REPLACE module",
         .serve = serve,
         .hear = hear,
         .advance = advance,
-        .worked = worked,
-        .canonical = canonical};
+        .worked = worked};
     struct file_server *self = (struct file_server *)clerk_create(heap, spec, &lesson);
     (void)seed; /* nothing is drawn */
     return self != NULL && read_settings(spec, &self->settings, &(struct text){0}) ? self : NULL;

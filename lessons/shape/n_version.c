@@ -131,12 +131,6 @@ static void print(const void *state, struct text *out)
     }
 }
 
-static void canonical(const struct clerk *clerk, struct canon *out)
-{
-    const struct n_version *self = (const struct n_version *)clerk;
-    canon_bytes(out, &self->plain, sizeof self->plain);
-}
-
 static bool read_settings(const struct group_spec *spec, struct span *versions, struct text *why)
 {
     if (!settings_find(spec->settings, "versions", versions))
@@ -158,12 +152,13 @@ static bool check_settings(const struct group_spec *spec, struct text *why)
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
     static const struct clerk_lesson lesson = {.size = sizeof(struct n_version),
+                                               .plain_at = offsetof(struct n_version, plain),
+                                               .plain_size = sizeof((struct n_version *)NULL)->plain,
                                                .op_first = SHAPE_OP_LISTEN,
                                                .ops = SHAPE_OP(WEEKDAY),
                                                .usage = "ERR this lesson takes only WEEKDAY year",
                                                .serve = serve,
-                                               .hear = hear,
-                                               .canonical = canonical};
+                                               .hear = hear};
     struct n_version *self = (struct n_version *)clerk_create(heap, spec, &lesson);
     (void)seed; /* nothing is drawn */
     return self != NULL && read_settings(spec, &self->versions, &(struct text){0}) ? self : NULL;

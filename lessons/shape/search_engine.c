@@ -308,12 +308,6 @@ static void print(const void *state, struct text *out)
     shape_print_number(" seen=", self->plain.queries_seen, out);
 }
 
-static void canonical(const struct clerk *clerk, struct canon *out)
-{
-    const struct search_engine *self = (const struct search_engine *)clerk;
-    canon_bytes(out, &self->plain, sizeof self->plain);
-}
-
 static bool check_settings(const struct group_spec *spec, struct text *why)
 {
     return setting_among(spec->settings, "shape", shapes, &(int64_t){0}, why);
@@ -322,13 +316,14 @@ static bool check_settings(const struct group_spec *spec, struct text *why)
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
     static const struct clerk_lesson lesson = {.size = sizeof(struct search_engine),
+                                               .plain_at = offsetof(struct search_engine, plain),
+                                               .plain_size = sizeof((struct search_engine *)NULL)->plain,
                                                .op_first = SHAPE_OP_LISTEN,
                                                .ops = SHAPE_OP(SEARCH),
                                                .usage = "ERR this lesson takes only SEARCH letters",
                                                .serve = serve,
                                                .hear = hear,
-                                               .advance = advance,
-                                               .canonical = canonical};
+                                               .advance = advance};
     struct search_engine *self = (struct search_engine *)clerk_create(heap, spec, &lesson);
     (void)seed; /* nothing is drawn */
     return self != NULL && setting_among(spec->settings, "shape", shapes, &self->shape, &(struct text){0}) ? self

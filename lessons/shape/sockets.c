@@ -273,12 +273,6 @@ static void print(const void *state, struct text *out)
     shape_print_number(" processed=", processed, out);
 }
 
-static void canonical(const struct clerk *clerk, struct canon *out)
-{
-    const struct sockets *self = (const struct sockets *)clerk;
-    canon_bytes(out, &self->plain, sizeof self->plain);
-}
-
 static bool read_settings(const struct group_spec *spec, int64_t *segment, int64_t *work_ms, struct text *why)
 {
     *segment = SHAPE_WORD_SIZE;
@@ -296,14 +290,15 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
 {
     static const struct clerk_lesson lesson = {
         .size = sizeof(struct sockets),
+        .plain_at = offsetof(struct sockets, plain),
+        .plain_size = sizeof((struct sockets *)NULL)->plain,
         .op_first = SHAPE_OP_LISTEN,
         .ops = SHAPE_OP(LISTEN) | SHAPE_OP(CONNECT) | SHAPE_OP(SEND) | SHAPE_OP(RECEIVED) | SHAPE_OP(CLOSE),
         .usage = "ERR this lesson takes only LISTEN, CONNECT member, SEND text [point], RECEIVED, CLOSE",
         .serve = serve,
         .hear = hear,
         .advance = advance,
-        .worked = worked,
-        .canonical = canonical};
+        .worked = worked};
     struct sockets *self = (struct sockets *)clerk_create(heap, spec, &lesson);
     (void)seed; /* nothing is drawn */
     return self != NULL && read_settings(spec, &self->segment, &self->work_ms, &(struct text){0}) ? self : NULL;

@@ -301,12 +301,6 @@ static void print(const void *state, struct text *out)
     shape_print_number(" adopted=", adopted, out);
 }
 
-static void canonical(const struct clerk *clerk, struct canon *out)
-{
-    const struct tcp_handoff *self = (const struct tcp_handoff *)clerk;
-    canon_bytes(out, &self->plain, sizeof self->plain);
-}
-
 static bool read_settings(const struct group_spec *spec, int64_t *relays, struct text *why)
 {
     return setting_among(spec->settings, "replies", (const char *const[]){"direct", "relayed", NULL}, relays, why);
@@ -322,12 +316,13 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     static const struct clerk_lesson lesson = {.size = sizeof(struct tcp_handoff),
                                                .kept_at = offsetof(struct tcp_handoff, kept),
                                                .kept_size = sizeof((struct tcp_handoff *)NULL)->kept,
+                                               .plain_at = offsetof(struct tcp_handoff, plain),
+                                               .plain_size = sizeof((struct tcp_handoff *)NULL)->plain,
                                                .op_first = SHAPE_OP_LISTEN,
                                                .ops = SHAPE_OP(GET) | SHAPE_OP(CLOSE),
                                                .usage = "ERR this lesson takes only GET name, CLOSE",
                                                .serve = serve,
-                                               .hear = hear,
-                                               .canonical = canonical};
+                                               .hear = hear};
     struct tcp_handoff *self = (struct tcp_handoff *)clerk_create(heap, spec, &lesson);
     (void)seed; /* nothing is drawn */
     return self != NULL && read_settings(spec, &self->relays, &(struct text){0}) ? self : NULL;

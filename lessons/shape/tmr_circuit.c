@@ -180,12 +180,6 @@ static void print(const void *state, struct text *out)
         shape_print_number(self->kept.part == DEVICE ? "stuck=device" : "stuck=voter", self->kept.stage, out);
 }
 
-static void canonical(const struct clerk *clerk, struct canon *out)
-{
-    const struct tmr_circuit *self = (const struct tmr_circuit *)clerk;
-    canon_bytes(out, &self->plain, sizeof self->plain);
-}
-
 static bool read_settings(const struct group_spec *spec, int64_t *single, struct text *why)
 {
     *single = 0;
@@ -203,12 +197,13 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
         .size = sizeof(struct tmr_circuit),
         .kept_at = offsetof(struct tmr_circuit, kept),
         .kept_size = sizeof((struct tmr_circuit *)NULL)->kept,
+        .plain_at = offsetof(struct tmr_circuit, plain),
+        .plain_size = sizeof((struct tmr_circuit *)NULL)->plain,
         .op_first = SHAPE_OP_LISTEN,
         .ops = SHAPE_OP(INPUT) | SHAPE_OP(STICK),
         .usage = "ERR this lesson takes only INPUT number, STICK device|voter|none stage",
         .serve = serve,
-        .hear = hear,
-        .canonical = canonical};
+        .hear = hear};
     struct tmr_circuit *self = (struct tmr_circuit *)clerk_create(heap, spec, &lesson);
     (void)seed; /* nothing is drawn */
     return self != NULL && read_settings(spec, &self->single, &(struct text){0}) ? self : NULL;

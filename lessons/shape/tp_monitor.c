@@ -299,12 +299,6 @@ static void print(const void *state, struct text *out)
     shape_print_number(" written=", self->clerk.written, out);
 }
 
-static void canonical(const struct clerk *clerk, struct canon *out)
-{
-    const struct tp_monitor *self = (const struct tp_monitor *)clerk;
-    canon_bytes(out, &self->plain, sizeof self->plain);
-}
-
 static bool read_settings(const struct group_spec *spec, int64_t *reader_leaves, struct text *why)
 {
     *reader_leaves = 1;
@@ -322,14 +316,15 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
         .size = sizeof(struct tp_monitor),
         .kept_at = offsetof(struct tp_monitor, kept),
         .kept_size = sizeof((struct tp_monitor *)NULL)->kept,
+        .plain_at = offsetof(struct tp_monitor, plain),
+        .plain_size = sizeof((struct tp_monitor *)NULL)->plain,
         .op_first = SHAPE_OP_LISTEN,
         .ops = SHAPE_OP(TRANSFER) | SHAPE_OP(RESULT) | SHAPE_OP(BALANCE) | SHAPE_OP(FORCE),
         .usage = "ERR this lesson takes only TRANSFER from to [amount], RESULT number, BALANCE, FORCE commit|abort",
         .found = found,
         .serve = serve,
         .hear = hear,
-        .advance = advance,
-        .canonical = canonical};
+        .advance = advance};
     struct tp_monitor *self = (struct tp_monitor *)clerk_create(heap, spec, &lesson);
     (void)seed; /* nothing is drawn */
     return self != NULL && read_settings(spec, &self->reader_leaves, &(struct text){0}) ? self : NULL;

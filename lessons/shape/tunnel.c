@@ -214,12 +214,6 @@ static void print(const void *state, struct text *out)
     shape_print_number(place < B ? " passed=" : "passed=", self->kept.gone, out);
 }
 
-static void canonical(const struct clerk *clerk, struct canon *out)
-{
-    const struct tunnel *self = (const struct tunnel *)clerk;
-    canon_bytes(out, &self->plain, sizeof self->plain);
-}
-
 static bool read_settings(const struct group_spec *spec, int64_t *flag_first, struct text *why)
 {
     *flag_first = 0;
@@ -236,14 +230,15 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
     static const struct clerk_lesson lesson = {.size = sizeof(struct tunnel),
                                                .kept_at = offsetof(struct tunnel, kept),
                                                .kept_size = sizeof((struct tunnel *)NULL)->kept,
+                                               .plain_at = offsetof(struct tunnel, plain),
+                                               .plain_size = sizeof((struct tunnel *)NULL)->plain,
                                                .op_first = SHAPE_OP_LISTEN,
                                                .ops = SHAPE_OP(TRAIN) | SHAPE_OP(JAM),
                                                .usage = "ERR this lesson takes only TRAIN [milliseconds], JAM",
                                                .serve = serve,
                                                .hear = hear,
                                                .advance = advance,
-                                               .worked = worked,
-                                               .canonical = canonical};
+                                               .worked = worked};
     struct tunnel *self = (struct tunnel *)clerk_create(heap, spec, &lesson);
     (void)seed; /* nothing is drawn */
     return self != NULL && read_settings(spec, &self->flag_first, &(struct text){0}) ? self : NULL;

@@ -201,12 +201,6 @@ static void print(const void *state, struct text *out)
     shape_print_number(" waiters=", self->plain.waiter_count, out);
 }
 
-static void canonical(const struct clerk *clerk, struct canon *out)
-{
-    const struct tuple_space *self = (const struct tuple_space *)clerk;
-    canon_bytes(out, &self->plain, sizeof self->plain);
-}
-
 static bool read_settings(const struct group_spec *spec, int64_t *patience, struct text *why)
 {
     *patience = 5;
@@ -224,13 +218,14 @@ static void *create(struct heap *heap, const struct group_spec *spec, uint64_t s
         .size = sizeof(struct tuple_space),
         .kept_at = offsetof(struct tuple_space, kept),
         .kept_size = sizeof((struct tuple_space *)NULL)->kept,
+        .plain_at = offsetof(struct tuple_space, plain),
+        .plain_size = sizeof((struct tuple_space *)NULL)->plain,
         .op_first = SHAPE_OP_LISTEN,
         .ops = SHAPE_OP(OUT) | SHAPE_OP(RD) | SHAPE_OP(IN),
         .usage = "ERR this lesson takes only OUT name value, RD name value, IN name value",
         .serve = serve,
         .hear = hear,
-        .advance = advance,
-        .canonical = canonical};
+        .advance = advance};
     struct tuple_space *self = (struct tuple_space *)clerk_create(heap, spec, &lesson);
     (void)seed; /* nothing is drawn */
     return self != NULL && read_settings(spec, &self->patience, &(struct text){0}) ? self : NULL;

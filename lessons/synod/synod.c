@@ -2,11 +2,10 @@
 #include "lessons/synod/synod.h"
 
 #include "base/number.h"
-#include "base/panic.h"
 #include "contract/command.h"
 #include "contract/text.h"
+#include "lessons/lesson.h"
 #include "lessons/synod/synod_internal.h"
-#include "lessons/no_progress.h"
 
 enum { ASKED_DOUBLING = 3, ANSWER_SIZE = NUMBER_INTEGER_SIZE_MAX + 4 };
 
@@ -109,9 +108,12 @@ static bool value_of(const struct command *command, uint64_t *out)
 }
 
 /* NULL, or why it certainly is not, and will not be, proposed. */
-static const char *take(struct synod *self, const struct command *command, uint64_t number, struct effects *out)
+static const char *take(void *state, const struct command *command, uint64_t number, struct effects *out)
 {
+    struct synod *self = state;
     uint64_t value;
+    if (self->answers_left-- == 0)
+        return "BUSY more than 64 proposals at once";
     if (!value_of(command, &value))
         return "ERR a proposal is an integer that is not negative";
     if (self->decided)
@@ -136,44 +138,8 @@ static const char *cannot_propose(const struct synod *self)
  * refused as one run at the end. */
 static void on_update(struct synod *self, const struct event_request *request, struct effects *out)
 {
-    uint64_t number = request->first_number, end = number + request->count;
-    uint32_t answers_left = SYNOD_QUEUE_MAX;
-    struct bundle bundle = {0};
-    const char *why_not = cannot_propose(self);
-    if (why_not == NULL && (!bundle_open(request->bytes, &bundle) || bundle.level > COMMAND_LEVEL))
-        why_not = "ERR malformed bundle";
-    struct span rest = bundle.commands;
-    struct command command;
-    for (; why_not == NULL && command_next(&rest, &command); number++) {
-        if (number <= self->highest_number)
-            continue;
-        why_not = answers_left-- == 0 ? "BUSY more than 64 proposals at once" : take(self, &command, number, out);
-        if (why_not != NULL)
-            break;
-    }
-    if (number <= self->highest_number)
-        number = self->highest_number + 1;
-    if (why_not != NULL && number < end)
-        effect_reply(out, REPLY_REFUSED, false, number, (uint32_t)(end - number), span_string(why_not));
-    if (end > self->highest_number + 1)
-        self->highest_number = end - 1;
-}
-
-static void on_request(struct synod *self, const struct event_request *request, int64_t wall_ns, struct effects *out)
-{
-    switch (request->kind) {
-    case REQUEST_UPDATE:
-        on_update(self, request, out);
-        break;
-    case REQUEST_READ: /* of what nobody changes */
-        effect_deliver_reads(out, 0, wall_ns, request->first_number, request->count);
-        break;
-    case REQUEST_COUNT: /* nothing is ever delivered */
-        effect_reply(out, REPLY_COUNT, false, request->first_number, request->count, (struct span){0});
-        break;
-    case REQUEST_CALL:
-        break;
-    }
+    self->answers_left = SYNOD_QUEUE_MAX;
+    lesson_on_update(self, take, &self->highest_number, cannot_propose(self), request, out);
 }
 
 /* ---- messages ---- */
@@ -296,7 +262,8 @@ static void step(void *state, const struct event *event, struct effects *out)
         on_message(self, &event->message, out);
         break;
     case EVENT_REQUEST:
-        on_request(self, &event->request, event->wall_ns, out);
+        if (lesson_screen_request(event, out))
+            on_update(self, &event->request, out);
         break;
     case EVENT_TIMEOUT:
         on_timeout(self, &event->timeout, out);
@@ -333,11 +300,9 @@ static size_t scratch_max(const struct group_spec *spec)
 
 static void *create(struct heap *heap, const struct group_spec *spec, uint64_t seed)
 {
-    struct synod *self = heap_alloc_zero(heap, sizeof *self);
-    int place = spec_member_place(spec, spec->self);
-    invariant(self != NULL, "heap_size() counts what create() needs");
+    struct synod *self = lesson_alloc(heap, sizeof *self);
     self->spec = spec;
-    self->place = place < 0 ? 0 : (uint32_t)place;
+    self->place = lesson_place(spec);
     self->majority = spec->member_count / 2 + 1;
     self->too_large = spec->member_count > SYNOD_MEMBERS_MAX;
     random_seed(&self->random, seed);
@@ -386,7 +351,6 @@ const struct protocol synod_protocol = {
     .step = step,
     .check = synod_check,
     .status = synod_status,
-    .progress = no_progress,
     .print = synod_print,
     .canonical = synod_canonical,
 };

@@ -58,6 +58,7 @@ struct synod {
     struct synod_request queue[SYNOD_QUEUE_MAX];
     uint32_t queue_count;
     uint64_t highest_number;
+    uint32_t answers_left; /* for the update that is being taken */
 
     uint64_t malformed;      /* messages that no member sends */
     bool contradicted;       /* another value was said to be decided (PAX-4) */

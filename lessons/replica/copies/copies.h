@@ -16,7 +16,6 @@
 #include "base/buffer.h"
 #include "contract/protocol.h"
 #include "contract/text.h"
-#include "lessons/no_progress.h"
 
 enum {
     COPIES_MEMBERS_MAX = 8,
@@ -256,6 +255,6 @@ void copies_canonical(const void *state, struct canon *out);
     .messages = {(message_types), sizeof(message_types) / sizeof(message_types)[0]},                                   \
     .records = {copies_record_types, COPIES_RECORDS}, .heap_size = copies_heap_size,                                   \
     .effects_max = copies_effects_max, .scratch_max = copies_scratch_max, .step = copies_step, .check = copies_check,  \
-    .status = copies_status, .progress = no_progress, .print = copies_print, .canonical = copies_canonical
+    .status = copies_status, .print = copies_print, .canonical = copies_canonical
 
 #endif

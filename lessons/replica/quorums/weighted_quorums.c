@@ -1,7 +1,6 @@
 /* The quorum register's tables, and the dispatch of its events (weighted_quorums.h). */
 #include "lessons/replica/quorums/weighted_quorums.h"
 
-#include "lessons/no_progress.h"
 #include "lessons/replica/quorums/quorums_internal.h"
 
 static const struct field query_fields[] = {MESSAGE_FIELDS(quorums_query, QUORUMS_QUERY_FIELDS)};
@@ -153,7 +152,6 @@ const struct protocol weighted_quorums_protocol = {
     .step = step,
     .check = quorums_check,
     .status = quorums_status,
-    .progress = no_progress,
     .print = quorums_print,
     .canonical = quorums_canonical,
 };

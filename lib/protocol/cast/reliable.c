@@ -290,14 +290,6 @@ void reliable_status(const void *state, struct member_status *out)
                                   .voter = true};
 }
 
-bool reliable_progress(const void *state, uint32_t place, struct member_progress *out)
-{
-    (void)state;
-    (void)place;
-    (void)out;
-    return false;
-}
-
 void stream_print(const struct reliable *self, const struct stream *stream, const char *name, uint64_t value,
                   struct text *out)
 {

@@ -143,7 +143,6 @@ size_t reliable_scratch_max(const struct group_spec *spec);
 void reliable_step(void *self, const struct event *event, struct effects *out);
 const char *reliable_check(void *self);
 void reliable_status(const void *self, struct member_status *out);
-bool reliable_progress(const void *self, uint32_t place, struct member_progress *out);
 /* delivered=9 (commands), then of each stream, by its sender: done2=5 known2=7 first2=3, and what the feedback adds. */
 void reliable_print(const void *self, struct text *out);
 void stream_print(const struct reliable *self, const struct stream *stream, const char *name, uint64_t value,
@@ -154,6 +153,6 @@ void reliable_canonical(const void *self, struct canon *out);
 #define RELIABLE_PROTOCOL_WITH(steps)                                                                                  \
     .question = "cast", .order = ORDER_FIFO, .members_for_k = MEMBERS_ANY, .maturity = MATURITY_LAB,                   \
     .effects_max = reliable_effects_max, .scratch_max = reliable_scratch_max, .step = steps, .check = reliable_check,  \
-    .status = reliable_status, .progress = reliable_progress, .print = reliable_print, .canonical = reliable_canonical
+    .status = reliable_status, .print = reliable_print, .canonical = reliable_canonical
 
 #endif
