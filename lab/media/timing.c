@@ -1,14 +1,11 @@
 /* Shaping, queueing and buffering (timing.h). */
 #include "lab/media/timing.h"
 
+#include "base/compare.h"
+
 #include <math.h>
 
 enum { SMOOTHING = 64, DEVIATIONS = 4 };
-
-static int64_t later(int64_t one_ns, int64_t other_ns)
-{
-    return one_ns > other_ns ? one_ns : other_ns;
-}
 
 static int64_t draw_exponential_ns(double mean_ns, struct random *random)
 {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/sort.h"
 #include "base/time.h"
 #include "front/resp/consistency/consistency_rules.h"
 #include "front/resp/listen/listen_rules.h"
@@ -249,17 +250,11 @@ static void add_property(void *context, const struct campaign_result *result)
         snprintf(measure->properties + length, size - length, "%s%s", length > 0 ? ", " : "", property);
 }
 
-static int by_value(const void *a, const void *b)
-{
-    uint64_t one = *(const uint64_t *)a, other = *(const uint64_t *)b;
-    return (one > other) - (one < other);
-}
-
 static void sum_up(struct mutant_measure *measure, uint64_t *seeds)
 {
     if (measure->campaigns == 0)
         return;
-    qsort(seeds, measure->campaigns, sizeof *seeds, by_value);
+    sort_u64(seeds, measure->campaigns);
     measure->seeds_least = seeds[0];
     measure->seeds_median = seeds[(measure->campaigns - 1) / 2];
     measure->seeds_most = seeds[measure->campaigns - 1];

@@ -8,6 +8,7 @@
  *     PROGRESS  each living node then commits a transaction over both keys, and the members are equal */
 #include <string.h>
 
+#include "base/compare.h"
 #include "base/time.h"
 #include "lab/search/story.h"
 #include "node/node_members.h"
@@ -29,11 +30,6 @@ static bool status_at(const struct story *story, uint32_t id, uint32_t group, st
 {
     const struct node *node = world_node(story->world, id - 1);
     return node != NULL && node_group_status(node, group, out) && !out->adopting && node_service(node, group) != NULL;
-}
-
-static bool begins_with(struct span bytes, const char *text)
-{
-    return bytes.size >= strlen(text) && memcmp(bytes.data, text, strlen(text)) == 0;
 }
 
 static void note_commit(struct transaction_story *self)
@@ -89,11 +85,11 @@ static void rests(struct story *story, uint32_t id)
 static void judge_exec(struct transaction_story *self, const struct world_answer *answer)
 {
     self->answered = true;
-    self->refused = answer->kind == WORLD_ANSWER_ERROR && !begins_with(answer->bytes, "-INDETERMINATE");
+    self->refused = answer->kind == WORLD_ANSWER_ERROR && !span_begins_with(answer->bytes, "-INDETERMINATE");
     if (answer->kind != WORLD_ANSWER_VALUE)
         return;
     note_commit(self);
-    if (!begins_with(answer->bytes, "*2\r\n:1\r\n:1\r\n"))
+    if (!span_begins_with(answer->bytes, "*2\r\n:1\r\n:1\r\n"))
         world_violate(self->story.world, "ATOMIC", "EXEC does not answer that it has counted each key once");
 }
 
@@ -107,10 +103,10 @@ static void answered(struct story *story, uint32_t id, const struct world_answer
     if (story->part == STORY_BEFORE || answer->kind != WORLD_ANSWER_VALUE)
         return;
     bool may_be_old = self->committed_ns == 0 || self->committed_ns > answer->asked_ns;
-    if (answer->bytes.data[0] != '*' && !begins_with(answer->bytes, "$1\r\n1\r\n"))
+    if (answer->bytes.data[0] != '*' && !span_begins_with(answer->bytes, "$1\r\n1\r\n"))
         world_violate(story->world, "SERIAL", "one key is counted, and a later read of the other does not show that");
-    if (answer->bytes.data[0] == '*' && !begins_with(answer->bytes, "*2\r\n$1\r\n1\r\n$1\r\n1\r\n") &&
-        !(may_be_old && begins_with(answer->bytes, "*2\r\n$-1\r\n$-1\r\n")))
+    if (answer->bytes.data[0] == '*' && !span_begins_with(answer->bytes, "*2\r\n$1\r\n1\r\n$1\r\n1\r\n") &&
+        !(may_be_old && span_begins_with(answer->bytes, "*2\r\n$-1\r\n$-1\r\n")))
         world_violate(story->world, "ATOMIC", "a later transaction does not find each key counted once");
 }
 

@@ -1,17 +1,13 @@
 /* Drawing commands of all families, and knowing them again (world_families.h). */
 #include "lab/world/world_families.h"
 
+#include "base/compare.h"
 #include "base/panic.h"
 #include "contract/text.h"
 #include "lab/world/workload/workload.h"
 #include "lab/world/world_greed.h"
 
 enum { CHECKED_DATABASES = 2, DATABASE_UNKNOWN = 99, TEXT_SIZE = 2048, LONG_SIZE = 400, FOR_EVER_ONE_IN = 8 };
-
-static bool begins(struct span word, const char *text)
-{
-    return word.size >= strlen(text) && memcmp(word.data, text, strlen(text)) == 0;
-}
 
 /* The x of $x; else 0. */
 static char variable_of(struct span word)
@@ -169,7 +165,7 @@ static bool sweeps(const struct client *client, const struct words *words)
         return may_be_checked(database_of(words, 1)) || may_be_checked(database_of(words, 2));
     if (word_is(words->list[0], "FLUSHDB"))
         return may_be_checked(client->database);
-    return word_is(words->list[0], "FLUSHALL") || begins(words->list[words->count - 1], "allkeys-");
+    return word_is(words->list[0], "FLUSHALL") || span_begins_with(words->list[words->count - 1], "allkeys-");
 }
 
 bool families_note(struct world *world, struct client *client, const struct words *words, struct world_operation *out,
@@ -182,7 +178,7 @@ bool families_note(struct world *world, struct client *client, const struct word
         client->select_number = client->requests + 1;
     }
     uint32_t place = 0;
-    while (place < words->count && !begins(words->list[place], FAMILIES_CHECKED))
+    while (place < words->count && !span_begins_with(words->list[place], FAMILIES_CHECKED))
         place++;
     if (place == words->count || !may_be_checked(client->database))
         return false;

@@ -2,6 +2,7 @@
  * participant of each coordinator's newest transaction. */
 #include "contract/text.h"
 #include "lessons/commit/two_phase_commit_member.h"
+#include "protocol/print_number.h"
 
 static const char *coordinator_name(enum tpc_coordinator_state state)
 {
@@ -35,14 +36,6 @@ static const char *participant_name(enum transaction_state state)
     return "?";
 }
 
-static void number(struct text *out, const char *name, uint64_t value)
-{
-    text_add(out, " ");
-    text_add(out, name);
-    text_add(out, "=");
-    text_add_u64(out, value);
-}
-
 static void print_places(struct text *out, const char *name, const struct tpc_member *self, const bool *set)
 {
     text_add(out, " ");
@@ -65,7 +58,7 @@ static void print_coordinator(struct text *out, const struct tpc_member *self)
     text_add(out, "coordinator=");
     text_add(out, coordinator_name(c->state));
     if (c->sequence > 0)
-        number(out, "transaction", c->sequence);
+        print_number(out, "transaction", c->sequence);
     if (c->state == TPC_WAIT)
         print_places(out, "voted", self, c->voted);
     if (c->state == TPC_COMMITTED || c->state == TPC_ABORTED)
@@ -99,8 +92,8 @@ void tpc_print(const void *state, struct text *out)
         text_add(out, " blocked=yes");
     if (self->inert)
         text_add(out, " inert=yes");
-    number(out, "delivered", self->log.index);
-    number(out, "queued", self->queue.count);
-    number(out, "written", self->log.written);
-    number(out, "stored", self->log.stored);
+    print_number(out, "delivered", self->log.index);
+    print_number(out, "queued", self->queue.count);
+    print_number(out, "written", self->log.written);
+    print_number(out, "stored", self->log.stored);
 }

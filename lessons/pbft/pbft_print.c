@@ -1,14 +1,7 @@
 /* PBFT: a member's state for people. */
 #include "contract/text.h"
 #include "lessons/pbft/pbft_internal.h"
-
-static void number(struct text *out, const char *name, uint64_t value)
-{
-    text_add(out, " ");
-    text_add(out, name);
-    text_add(out, "=");
-    text_add_u64(out, value);
-}
+#include "protocol/print_number.h"
 
 void pbft_print(const void *member, struct text *out)
 {
@@ -22,16 +15,16 @@ void pbft_print(const void *member, struct text *out)
     }
     text_add(out, "role=");
     text_add(out, self->forgot ? "forgot" : !self->active ? "changing" : pbft_leads(self) ? "primary" : "backup");
-    number(out, "view", self->view);
-    number(out, "executed", self->executed);
-    number(out, "index", self->index);
-    number(out, "stable", self->stable.number);
-    number(out, "next", self->next);
-    number(out, "accepted", accepted);
-    number(out, "prepared", prepared);
-    number(out, "committed", committed);
-    number(out, "written", self->last_position);
-    number(out, "stored", self->stored_position);
+    print_number(out, "view", self->view);
+    print_number(out, "executed", self->executed);
+    print_number(out, "index", self->index);
+    print_number(out, "stable", self->stable.number);
+    print_number(out, "next", self->next);
+    print_number(out, "accepted", accepted);
+    print_number(out, "prepared", prepared);
+    print_number(out, "committed", committed);
+    print_number(out, "written", self->last_position);
+    print_number(out, "stored", self->stored_position);
     if (self->checkpoint_pending)
         text_add(out, " checkpoint=pending");
     if (self->adopt_pending)

@@ -2,14 +2,7 @@
  * takes part in, then what has gone through its channels. */
 #include "contract/text.h"
 #include "lessons/recover/chandy_lamport_member.h"
-
-static void number(struct text *out, const char *name, uint64_t value)
-{
-    text_add(out, " ");
-    text_add(out, name);
-    text_add(out, "=");
-    text_add_u64(out, value);
-}
+#include "protocol/print_number.h"
 
 static const char *snapshot_name(enum cl_state state)
 {
@@ -38,7 +31,7 @@ static void print_snapshot(struct text *out, const struct cl_member *self, uint3
     text_add_u64(out, snapshot->number);
     text_add(out, ")");
     if (snapshot->state == CL_RECORDING)
-        number(out, "open", snapshot->open);
+        print_number(out, "open", snapshot->open);
 }
 
 static void print_list(struct text *out, const char *name, const uint64_t *values, uint32_t count)
@@ -60,17 +53,17 @@ void cl_print(const void *state, struct text *out)
     for (uint32_t i = 0; i < self->spec->member_count; i++)
         print_snapshot(out, self, i);
     if (self->gathering.active)
-        number(out, "gathering", self->gathering.number);
+        print_number(out, "gathering", self->gathering.number);
     if (self->gathering.active)
-        number(out, "reports", self->gathering.reports);
-    number(out, "completed", self->gathering.completed);
+        print_number(out, "reports", self->gathering.reports);
+    print_number(out, "completed", self->gathering.completed);
     print_list(out, "sent", self->sent, self->spec->member_count);
     print_list(out, "received", self->received, self->spec->member_count);
-    number(out, "outstanding", self->outstanding);
+    print_number(out, "outstanding", self->outstanding);
     if (self->held != CL_NOBODY)
-        number(out, "held", self->spec->members[self->held]);
+        print_number(out, "held", self->spec->members[self->held]);
     if (self->dropped > 0)
-        number(out, "dropped", self->dropped);
+        print_number(out, "dropped", self->dropped);
     if (self->checkpointing)
         text_add(out, " checkpointing=yes");
 }

@@ -1,6 +1,7 @@
 /* Invariants of a member of an anti-entropy group, and how it looks to people and to the explorer. */
 #include "contract/text.h"
 #include "lessons/replica/anti_entropy_member.h"
+#include "protocol/print_number.h"
 
 const char *ae_check(void *state)
 {
@@ -25,14 +26,6 @@ const char *ae_check(void *state)
     return NULL;
 }
 
-static void number(struct text *out, const char *name, uint64_t value)
-{
-    text_add(out, " ");
-    text_add(out, name);
-    text_add(out, "=");
-    text_add_u64(out, value);
-}
-
 /* delivered=5 from1=3 from2=2 …: how many updates of each member are delivered here. */
 void ae_print(const void *state, struct text *out)
 {
@@ -52,11 +45,11 @@ void ae_print(const void *state, struct text *out)
     }
     text_add(out, " request=");
     text_add(out, phases[self->phase]);
-    number(out, "queued", self->queue_count);
-    number(out, "kept", self->log_count);
-    number(out, "own", self->own_kept);
-    number(out, "written", self->last_position);
-    number(out, "stored", self->stored);
+    print_number(out, "queued", self->queue_count);
+    print_number(out, "kept", self->log_count);
+    print_number(out, "own", self->own_kept);
+    print_number(out, "written", self->last_position);
+    print_number(out, "stored", self->stored);
     if (self->inert)
         text_add(out, " inert=yes");
 }

@@ -1,6 +1,7 @@
 /* A feed: its streams, datagrams and turns, and what the program asks of it (feed_internal.h).
  *
  * Patience is counted in ticks, so a station that was paused takes no sender for silent on waking. */
+#include "base/compare.h"
 #include "base/hash.h"
 #include "base/time.h"
 #include "contract/text.h"
@@ -106,11 +107,6 @@ void feeds_turn(struct lockstep_station *station)
         if (feed->tick_ns == INT64_MAX && (feed->streams != NULL || feed->sent_in_tick > 0))
             feed->tick_ns = station->now_ns + station_heartbeat_ns(station);
     }
-}
-
-static int64_t earlier(int64_t a_ns, int64_t b_ns)
-{
-    return a_ns < b_ns ? a_ns : b_ns;
 }
 
 /* A callback may have sent to a feed whose turn was over. */

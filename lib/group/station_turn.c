@@ -1,4 +1,5 @@
 /* One turn of a station: what is due in which order, and when the next is (station.h). */
+#include "base/compare.h"
 #include "lib/group/census.h"
 
 static void tell_stored(struct lockstep_station *station)
@@ -47,11 +48,6 @@ static void notice_cut_off(struct lockstep_station *station)
                        !census_connects(station, station->spec.self);
     if (station->cut_off != before)
         election_tell_all(station);
-}
-
-static int64_t earlier(int64_t a_ns, int64_t b_ns)
-{
-    return a_ns < b_ns ? a_ns : b_ns;
 }
 
 static bool has_work(struct lockstep_station *station)

@@ -1,6 +1,8 @@
 /* The limits on a process's memory. The formats of the files are those of proc(5) and cgroups(7). */
 #include "base/memory_limit.h"
 
+#include "base/compare.h"
+
 #include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -10,11 +12,6 @@
 #include <unistd.h>
 
 enum { LINE_SIZE = 4096 };
-
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 /* A file that is missing, or that says "max", sets no limit. */
 static uint64_t limit_in_file(const char *folder, const char *name)

@@ -9,12 +9,8 @@
 #include <stdio.h>
 
 #include "base/array.h"
+#include "base/compare.h"
 #include "base/error.h"
-
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 /* ---- telling ---- */
 
@@ -103,7 +99,7 @@ static int loss_add(struct wal_recovery *r, uint64_t end, uint64_t count)
  * follow what it holds, it begins anew with them. */
 static bool lost_push(struct wal_recovery *r, struct wal_group *group, uint64_t end, uint64_t count)
 {
-    count = min_u64(count, WAL_LOST_MAX);
+    count = smaller(count, WAL_LOST_MAX);
     if (group->next != end - count) {
         wal_index_release(r->wal, group, group->next);
         group->first = group->next = end - count;
@@ -330,7 +326,7 @@ static int life_seek(struct wal_recovery *r, struct wal_file *file)
     struct wal_file beginning = *file;
     struct wal_load load;
     struct wal_item mark;
-    beginning.size = min_u64(file->size, (uint64_t)2 * WAL_BLOCK_SIZE);
+    beginning.size = smaller(file->size, (uint64_t)2 * WAL_BLOCK_SIZE);
     int result = wal_load_file(r->wal, &beginning, &load);
     file->life = result == OK && wal_item_at(&load.view, WAL_BLOCK_SIZE, &mark) ? mark.header.incarnation : 0;
     file->life_sought = true;
@@ -467,7 +463,7 @@ static int end_unreadable(struct wal_recovery *r)
     if (r->cut || !r->unreadable || !r->ended)
         return OK;
     uint64_t left = r->files->list[r->end_place].size - r->end_offset;
-    uint64_t lost = 1 + min_u64(left / WAL_BLOCK_SIZE, 1024);
+    uint64_t lost = 1 + smaller(left / WAL_BLOCK_SIZE, 1024);
     r->expected += lost;
     r->end_lost = true;
     damage_note(r, false);
@@ -509,7 +505,7 @@ static size_t files_to_read(const struct wal_recovery *r)
     do
         count++;
     while (count < r->files->count && list[count - 1].remnants);
-    return r->ended ? min_u64(count, r->files->count) : r->files->count;
+    return r->ended ? smaller(count, r->files->count) : r->files->count;
 }
 
 static void progress_tell(const struct wal_recovery *r, size_t count)

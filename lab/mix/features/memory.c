@@ -14,9 +14,9 @@ static void configure(struct mix *mix)
 /* The other kinds of -OOM are about a front's memory for its clients. */
 static void heard(struct world *world, struct client *client, const struct expected *expected, struct span answer)
 {
-    bool is_full = workload_begins(answer, "-OOM command not allowed") ||
-                   workload_begins(answer, "-OOM the nodes have not granted");
-    if (is_full && expected->kind == EXPECTED_ANSWER && workload_begins(expected->request, "DEL greedy"))
+    bool is_full = span_begins_with(answer, "-OOM command not allowed") ||
+                   span_begins_with(answer, "-OOM the nodes have not granted");
+    if (is_full && expected->kind == EXPECTED_ANSWER && span_begins_with(expected->request, "DEL greedy"))
         world_fail(world, "MEMORY", "a full group has refused the request %.*s of client %u",
                    (int)expected->request.size, (const char *)expected->request.data, client->number);
 }

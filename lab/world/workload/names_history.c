@@ -1,4 +1,5 @@
 /* The history of a run of the name service (world_names.h). */
+#include "base/compare.h"
 #include "lab/world/world_names.h"
 
 #include "base/array.h"
@@ -113,11 +114,6 @@ void names_asked(struct world *world, const struct client *client, const struct 
     names->clients[client->number].call = names->history.call_count;
 }
 
-static bool begins(struct span text, const char *word)
-{
-    return text.size >= strlen(word) && memcmp(text.data, word, strlen(word)) == 0;
-}
-
 /* A client has made progress once its watch has seen a put that it made after the healing. */
 static void learn(struct world *world, struct client *client, const struct revisions_call *call)
 {
@@ -127,9 +123,9 @@ static void learn(struct world *world, struct client *client, const struct revis
     (void)number_parse_i64(
         blank != NULL ? span_of(call->answer.data, (size_t)(blank - call->answer.data)) : call->answer, &revision);
     own->revision = revision > own->revision ? revision : own->revision;
-    if (begins(call->request, "PUT ") && call->invoke_ns >= world->heal_at_ns)
+    if (span_begins_with(call->request, "PUT ") && call->invoke_ns >= world->heal_at_ns)
         own->healed_written = revision;
-    if (!begins(call->request, "WATCH "))
+    if (!span_begins_with(call->request, "WATCH "))
         return;
     client->wrote_after_heal |= own->healed_written != 0 && revision >= own->healed_written;
     own->healed_written = 0;
@@ -142,7 +138,7 @@ bool names_answered(struct world *world, struct client *client, struct span word
     if (number == 0 || world->processes[client->wire->place].turned) /* then the call stays open */
         return true;
     struct revisions_call *call = &world->names->history.calls[number - 1];
-    bool is_other_error = begins(words, "ETCD ") || begins(words, "MALFORMED");
+    bool is_other_error = span_begins_with(words, "ETCD ") || span_begins_with(words, "MALFORMED");
     call->complete_ns = world->now_ns;
     call->refused = words.size == 0 || is_other_error;
     if (call->refused) /* a script may ask what is wrong, and judges the error itself */

@@ -132,7 +132,7 @@ static bool ask(struct world *world, struct client *client, uint32_t node)
 
 static bool is_open(struct span answer)
 {
-    return answer.size == 0 || workload_begins(answer, "-INDETERMINATE");
+    return answer.size == 0 || span_begins_with(answer, "-INDETERMINATE");
 }
 
 static bool is_value(struct span answer)
@@ -267,7 +267,7 @@ static void heard(struct world *world, struct client *client, const struct expec
     } else if (outside && word_is(name, "GROUP.CREATE") && words.count > 1) {
         bool next = self->created < GROUPS - 1 && words.list[1].size == 1 &&
                     words.list[1].data[0] == (uint8_t)prefixes[self->created + 1][0];
-        self->created += next && (is_value(answer) || workload_begins(answer, "-ERR"));
+        self->created += next && (is_value(answer) || span_begins_with(answer, "-ERR"));
     } else if (!outside || !(ends || word_is(name, "EXEC"))) { /* those end nothing */
         world->history_torn = true;
     }

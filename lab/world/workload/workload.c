@@ -110,11 +110,6 @@ struct span workload_keep(struct world *world, struct span bytes)
     return span_of(copy, bytes.size);
 }
 
-bool workload_begins(struct span bytes, const char *text)
-{
-    return bytes.size >= strlen(text) && memcmp(bytes.data, text, strlen(text)) == 0;
-}
-
 bool workload_number(struct span line, char mark, int64_t *out)
 {
     return line.size > 3 && line.data[0] == (uint8_t)mark &&

@@ -5,6 +5,7 @@
 #ifndef LOCKSTEP_HOST_WORLD_WORKLOAD_WORKLOAD_H
 #define LOCKSTEP_HOST_WORLD_WORKLOAD_WORKLOAD_H
 
+#include "base/compare.h"
 #include "base/panic.h"
 #include "lab/world/world_state.h"
 
@@ -90,7 +91,6 @@ static inline void workload_need_room(bool has_room)
 
 /* A copy on the world's heap, which stays until the run ends. */
 struct span workload_keep(struct world *world, struct span bytes);
-bool workload_begins(struct span bytes, const char *text);
 /* Reads a line of RESP that has this mark and a number. */
 bool workload_number(struct span line, char mark, int64_t *out);
 

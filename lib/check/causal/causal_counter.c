@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/array.h"
+#include "base/sort.h"
 #include "lib/check/causal/causal_internal.h"
 
 enum { TOLD_MAX = 8, TOLD_SIZE = 100 };
@@ -81,12 +82,6 @@ bool causal_suspect_path(const struct causal *causal, struct causal_suspects *su
 
 /* ---- shrinking ---- */
 
-static int by_number(const void *a, const void *b)
-{
-    uint32_t first = *(const uint32_t *)a, second = *(const uint32_t *)b;
-    return (first > second) - (first < second);
-}
-
 /* Rising, each once, and what every read saw. */
 static bool complete(const struct causal *causal, struct causal_suspects *suspects)
 {
@@ -96,7 +91,7 @@ static bool complete(const struct causal *causal, struct causal_suspects *suspec
             room = causal_suspect(suspects, causal->list[suspects->list[i]].source);
     if (suspects->count == 0)
         return room;
-    qsort(suspects->list, suspects->count, sizeof *suspects->list, by_number);
+    sort_u32(suspects->list, suspects->count);
     uint32_t kept = 1;
     for (uint32_t i = 1; i < suspects->count; i++)
         if (suspects->list[i] != suspects->list[kept - 1])
@@ -205,7 +200,7 @@ void causal_counter(const struct causal *causal, enum causal_level level, struct
     shrink(causal, level, suspects, room, anomaly);
     for (uint32_t i = 0; i < suspects->count; i++)
         room[i] = causal->list[suspects->list[i]].recorded;
-    qsort(room, suspects->count, sizeof *room, by_number);
+    sort_u32(room, suspects->count);
     heap_free(causal->heap, out->operations);
     out->operations = room;
     out->operation_count = suspects->count;

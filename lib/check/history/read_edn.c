@@ -1,6 +1,7 @@
 /* EDN, the notation of Clojure's data, as far as Jepsen's histories use it (https://github.com/edn-format/edn). */
 #include <string.h>
 
+#include "base/sort.h"
 #include "lib/check/history/read_internal.h"
 
 static uint8_t peek(const struct reading *reading)
@@ -98,13 +99,7 @@ static void set_sort(struct reading *reading, size_t first)
 {
     uint32_t count = (uint32_t)((reading->elements.size - first) / sizeof(uint32_t));
     uint32_t *ids = (uint32_t *)(void *)(reading->elements.data + first);
-    for (uint32_t gap = count / 2; gap > 0; gap /= 2)
-        for (uint32_t at = gap; at < count; at++) {
-            uint32_t id = ids[at], place = at;
-            for (; place >= gap && ids[place - gap] > id; place -= gap)
-                ids[place] = ids[place - gap];
-            ids[place] = id;
-        }
+    sort_u32(ids, count);
 }
 
 static bool set(struct reading *reading, bool keep, unsigned depth, struct read_datum *out)

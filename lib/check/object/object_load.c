@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/number.h"
+#include "base/sort.h"
 #include "lib/check/object/object_internal.h"
 
 enum { BYTES_MAX = NUMBER_DOUBLE_SIZE_MAX };
@@ -114,17 +115,6 @@ static bool fill_register(const struct loader *loader, const struct object_opera
 
 /* ---- sets that are read ---- */
 
-static void ids_sort(uint32_t *ids, uint32_t count)
-{
-    for (uint32_t gap = count / 2; gap > 0; gap /= 2)
-        for (uint32_t at = gap; at < count; at++) {
-            uint32_t id = ids[at], place = at;
-            for (; place >= gap && ids[place - gap] > id; place -= gap)
-                ids[place] = ids[place - gap];
-            ids[place] = id;
-        }
-}
-
 /* The state that a read of all elements saw. One that shows an element twice is a state that no set gets into. */
 static bool fill_elements(const struct loader *loader, const struct object_operation *operation,
                           struct history_operation *added)
@@ -138,7 +128,7 @@ static bool fill_elements(const struct loader *loader, const struct object_opera
     if (ids == NULL)
         return false;
     memcpy(ids, record_elements_of(loader->record, operation->answer), (size_t)count * sizeof *ids);
-    ids_sort(ids, count);
+    sort_u32(ids, count);
     added->answer = intern_id(&loader->history->values, span_of(ids, (size_t)count * sizeof *ids));
     heap_free(loader->history->heap, ids);
     return added->answer != INTERN_NONE;

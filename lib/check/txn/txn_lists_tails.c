@@ -8,6 +8,7 @@
  * can be chosen at once when these stretches do not touch. */
 #include <stdlib.h>
 
+#include "base/sort.h"
 #include "lib/check/txn/txn_lists.h"
 
 enum { ROUNDS_MAX = 200 };
@@ -99,12 +100,6 @@ static bool separate_pair(struct tails *tails, uint32_t first, uint32_t second)
     return true;
 }
 
-static int by_number(const void *left, const void *right)
-{
-    uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
-    return (a > b) - (a < b);
-}
-
 static bool separate_key(struct tails *tails, uint32_t key)
 {
     const struct lists *lists = tails->lists;
@@ -112,7 +107,7 @@ static bool separate_key(struct tails *tails, uint32_t key)
     uint32_t count = lists->tail_writer_first[key + 1] - lists->tail_writer_first[key];
     for (uint32_t at = 0; at < count; at++)
         tails->keys[at] = (uint64_t)commit_of(tails, writers[at]) << 32 | writers[at];
-    qsort(tails->keys, count, sizeof *tails->keys, by_number);
+    sort_u64(tails->keys, count);
     for (uint32_t at = 0; at + 1 < count; at++) {
         uint32_t first = (uint32_t)tails->keys[at], second = (uint32_t)tails->keys[at + 1];
         if (commit_of(tails, first) < start_of(tails, second))

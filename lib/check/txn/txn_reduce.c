@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/sort.h"
 #include "lib/check/txn/txn_internal.h"
 
 /* Larger sets are reported as they are. */
@@ -48,12 +49,6 @@ static bool still_found(struct reduction *reduction, const uint32_t *txns, uint3
     return finding.result == TXN_FOUND;
 }
 
-static int by_number(const void *left, const void *right)
-{
-    uint32_t a = *(const uint32_t *)left, b = *(const uint32_t *)right;
-    return (a > b) - (a < b);
-}
-
 static bool may_go(const struct txn_history *history, uint32_t txn)
 {
     const struct txn_micro *micros = history->micros + history->txns[txn].first;
@@ -67,7 +62,7 @@ static void reduce(struct reduction *reduction, uint32_t *txns, uint32_t *count)
 {
     uint64_t work_max = reduction->bounds->work_max == 0 ? UINT64_C(20000000) : reduction->bounds->work_max;
     uint32_t *rest = txn_take(reduction->history->arena, *count, sizeof *rest);
-    qsort(txns, *count, sizeof *txns, by_number);
+    sort_u32(txns, *count);
     uint32_t unique = 0;
     for (uint32_t at = 0; at < *count; at++)
         if (at == 0 || txns[at] != txns[unique - 1])

@@ -5,6 +5,7 @@
  * for the last writes to begin, and the first to end, make it a few for each read. */
 #include <stdlib.h>
 
+#include "base/sort.h"
 #include "lib/check/txn/txn_registers.h"
 
 struct key_time {
@@ -108,12 +109,6 @@ static void draw_earlier(struct key_time *time, uint32_t reader, uint32_t source
     }
 }
 
-static int by_number(const void *left, const void *right)
-{
-    uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
-    return (a > b) - (a < b);
-}
-
 /* Lists the writers that ended, in that order; `keys` is room for sorting. */
 static void list_ended(struct key_time *time, uint64_t *keys)
 {
@@ -122,7 +117,7 @@ static void list_ended(struct key_time *time, uint64_t *keys)
         if (completed != RECORD_NEVER)
             keys[time->ended_count++] = (uint64_t)completed << 32 | time->begun[at];
     }
-    qsort(keys, time->ended_count, sizeof *keys, by_number);
+    sort_u64(keys, time->ended_count);
     for (uint32_t at = 0; at < time->ended_count; at++)
         time->ended[at] = (uint32_t)keys[at];
 }

@@ -1,6 +1,7 @@
 /* One stream at one member (reliable_member.h): its window, what is delivered from it, and what is said of it. */
 #include <string.h>
 
+#include "base/compare.h"
 #include "base/panic.h"
 #include "lib/protocol/cast/reliable_member.h"
 
@@ -9,16 +10,6 @@ struct kept {
     size_t size;
     uint8_t bundle[];
 };
-
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
 
 /* ---- the window ---- */
 

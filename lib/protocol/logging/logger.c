@@ -83,7 +83,7 @@ uint32_t logger_held_after(const struct logger *self, uint64_t number)
 
 void logger_trim(struct logger_stream *stream, uint64_t offset)
 {
-    uint64_t size = offset > stream->first ? lower(offset - stream->first, stream->bytes.size) : 0;
+    uint64_t size = offset > stream->first ? smaller(offset - stream->first, stream->bytes.size) : 0;
     if (size == 0 || size < stream->bytes.size / 2)
         return;
     buffer_consume(&stream->bytes, size);
@@ -92,8 +92,8 @@ void logger_trim(struct logger_stream *stream, uint64_t offset)
 
 void logger_cut(struct logger_stream *stream, uint64_t offset)
 {
-    stream->first = lower(stream->first, offset);
-    stream->bytes.size = lower(stream->bytes.size, offset - stream->first);
+    stream->first = smaller(stream->first, offset);
+    stream->bytes.size = smaller(stream->bytes.size, offset - stream->first);
 }
 
 /* ---- what the program gives ---- */
@@ -182,7 +182,7 @@ static void replay(struct logger *self, uint64_t stop)
         loop_back(self);
         const struct logger_peer *peer = &self->peers[entry.source];
         uint64_t end = peer->delivered + (entry.end - self->position), there = stream_end(&peer->in);
-        self->counts.replayed += deliver_from(self, entry.source, lower(end, there), stop);
+        self->counts.replayed += deliver_from(self, entry.source, smaller(end, there), stop);
         if (self->position == entry.end)
             continue;
         if (self->position < stop && there >= end)
@@ -299,12 +299,12 @@ static void release(struct logger *self)
     forget_delivered(self);
     for (uint32_t place = 0; place < self->options.count; place++) {
         struct logger_peer *peer = &self->peers[place];
-        uint64_t safe = self->options.at_receiver ? lower(peer->committed, peer->durable) : 0;
+        uint64_t safe = self->options.at_receiver ? smaller(peer->committed, peer->durable) : 0;
         if (logger_is(self, LOGGER_NONE) ||
             (logger_breaks(self, LOGGER_RELEASED_ON_RECEIPT) && place != self->options.self))
             peer->safe = stream_end(&peer->in);
         peer->owed |= safe > peer->safe;
-        peer->safe = higher(peer->safe, safe);
+        peer->safe = larger(peer->safe, safe);
         logger_trim(&peer->out, peer->released);
     }
     if (!self->held_stale)

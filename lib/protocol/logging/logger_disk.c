@@ -18,7 +18,7 @@ enum {
 
 uint64_t logger_checkpoint_interval(const struct logger *self)
 {
-    return higher(self->options.checkpoint_bytes, self->kept.state.size);
+    return larger(self->options.checkpoint_bytes, self->kept.state.size);
 }
 
 static bool is_checkpoint_due(const struct logger *self)
@@ -33,7 +33,7 @@ static bool is_checkpoint_due(const struct logger *self)
         wanted |= self->peers[place].kept.in < self->peers[place].wanted &&
                   self->peers[place].wanted <= self->peers[place].delivered;
     return since + self->next * sizeof(struct logger_entry) >= logger_checkpoint_interval(self) ||
-           (wanted && since >= higher(self->options.checkpoint_bytes / EARLY_PARTS, self->kept.state.size));
+           (wanted && since >= larger(self->options.checkpoint_bytes / EARLY_PARTS, self->kept.state.size));
 }
 
 static void save(struct logger *self, struct logger_checkpoint *checkpoint)
@@ -130,7 +130,7 @@ static void put_checkpoint(struct logger *self)
         logger_put_u64(self, &self->frame, peer->life);
         logger_put_u64(self, &self->frame, peer->kept.in);
         logger_put_u64(self, &self->frame, peer->kept.out);
-        put_bytes(self, stream_part(&peer->out, higher(peer->released, peer->out.first), peer->kept.out));
+        put_bytes(self, stream_part(&peer->out, larger(peer->released, peer->out.first), peer->kept.out));
         peer->written = peer->kept.in;
     }
     self->written = 0;
@@ -164,7 +164,7 @@ static uint64_t loggable_end(const struct logger *self, uint32_t place)
     const struct logger_peer *peer = &self->peers[place];
     if (place == self->options.count)
         return self->options.source_repeats ? peer->written : stream_end(&peer->in);
-    return self->options.at_receiver ? lower(peer->ordered, stream_end(&peer->in)) : peer->written;
+    return self->options.at_receiver ? smaller(peer->ordered, stream_end(&peer->in)) : peer->written;
 }
 
 static bool has_unwritten(const struct logger *self)
@@ -226,9 +226,9 @@ void logger_written(struct logger *self)
     for (uint32_t place = 0; place <= self->options.count; place++) {
         struct logger_peer *peer = &self->peers[place];
         peer->durable = peer->written;
-        peer->logged = writes_order(self) ? higher(peer->logged, peer->logging) : peer->logged;
+        peer->logged = writes_order(self) ? larger(peer->logged, peer->logging) : peer->logged;
         peer->owed |= peer->safe < peer->kept.in;
-        peer->safe = higher(peer->safe, peer->kept.in);
+        peer->safe = larger(peer->safe, peer->kept.in);
     }
     if (self->phase == LOGGER_OPENING) {
         self->phase = LOGGER_ASKING;
@@ -314,7 +314,7 @@ void logger_start(struct logger *self, uint32_t nonce, uint64_t emitted)
 {
     struct logger_peer *own = logger_own(self);
     own->life = ((own->life >> 32) + 1) << 32 | nonce;
-    self->emitted = higher(self->emitted, emitted);
+    self->emitted = larger(self->emitted, emitted);
     for (uint32_t place = 0; place < self->options.count; place++)
         self->peers[place].forgot = self->restored && logger_is(self, LOGGER_SENDER_BASED);
     if (self->restored)

@@ -9,6 +9,7 @@
 #ifndef LOCKSTEP_PROTOCOL_LOGGING_LOGGER_INTERNAL_H
 #define LOCKSTEP_PROTOCOL_LOGGING_LOGGER_INTERNAL_H
 
+#include "base/compare.h"
 #include "base/panic.h"
 #include "lib/protocol/logging/logger.h"
 
@@ -18,16 +19,6 @@ enum { INTERVALS_MAX = 4 }; /* of checkpoints that the log may span before input
 
 /* Positions and offsets that are read are no higher, so sums of them do not wrap around. */
 #define POSITION_MAX (UINT64_C(1) << 62)
-
-static inline uint64_t lower(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static inline uint64_t higher(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
 
 static inline bool logger_is(const struct logger *self, enum logger_scheme scheme)
 {

@@ -73,8 +73,8 @@ static void shorten_order(struct logger *self, uint32_t count)
     self->order.count = 0;
     for (uint32_t i = 0; i < count; i++)
         logger_learn(self, self->order.list[i]);
-    own->stable = lower(own->stable, own->known);
-    self->writing_position = lower(self->writing_position, own->known);
+    own->stable = smaller(own->stable, own->known);
+    self->writing_position = smaller(self->writing_position, own->known);
     self->next = 0;
     self->rewrite = true;
 }
@@ -111,8 +111,8 @@ static void undo_orphans(struct logger *self)
     for (uint32_t place = 0; place < self->options.count; place++) {
         struct logger_peer *peer = &self->peers[place];
         logger_cut(&peer->in, peer->ordered);
-        peer->written = lower(peer->written, peer->ordered);
-        peer->durable = lower(peer->durable, peer->ordered);
+        peer->written = smaller(peer->written, peer->ordered);
+        peer->durable = smaller(peer->durable, peer->ordered);
         peer->needed = peer->wanted = 0;
     }
 }

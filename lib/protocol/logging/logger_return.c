@@ -18,7 +18,7 @@ uint64_t logger_order_kept(const struct logger *self)
 {
     uint64_t kept = logger_own(self)->stable;
     for (uint32_t place = 0; place < self->options.count; place++)
-        kept = higher(kept, self->peers[place].knows[self->options.self]);
+        kept = larger(kept, self->peers[place].knows[self->options.self]);
     return kept;
 }
 

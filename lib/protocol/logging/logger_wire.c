@@ -28,7 +28,7 @@ static bool is_firm(const struct logger *self, unsigned phase)
 
 static uint64_t flight_bytes(const struct logger *self)
 {
-    return lower((uint64_t)self->options.packets_max * self->options.data_bytes_max, self->options.window_bytes);
+    return smaller((uint64_t)self->options.packets_max * self->options.data_bytes_max, self->options.window_bytes);
 }
 
 /* ---- sessions ---- */
@@ -81,7 +81,7 @@ static void hear_status(struct logger *self, struct logger_peer *peer, const str
     peer->congested = congested;
     peer->lazy = (packet->flags & LOGGER_LAZY) != 0;
     self->hurried |= (packet->flags & LOGGER_AWAITS) != 0;
-    peer->phase = (uint8_t)higher(peer->phase, packet->phase);
+    peer->phase = (uint8_t)larger(peer->phase, packet->phase);
     if (packet->released > stream_end(&peer->in))
         logger_fail(self, LOGGER_OUTDATED);
     if (!is_firm(self, packet->phase))
@@ -90,10 +90,10 @@ static void hear_status(struct logger *self, struct logger_peer *peer, const str
         peer->sent = peer->received = packet->received;
     if (!was_firm || packet->received > peer->received || packet->held_received > peer->held_acknowledged)
         peer->stalled = 0;
-    peer->received = higher(peer->received, packet->received);
-    peer->released = higher(peer->released, packet->safe);
-    peer->wanted = higher(peer->wanted, packet->wanted);
-    peer->held_acknowledged = higher(peer->held_acknowledged, packet->held_received);
+    peer->received = larger(peer->received, packet->received);
+    peer->released = larger(peer->released, packet->safe);
+    peer->wanted = larger(peer->wanted, packet->wanted);
+    peer->held_acknowledged = larger(peer->held_acknowledged, packet->held_received);
 }
 
 static void hear_vectors(struct logger *self, struct logger_peer *peer, const uint8_t *vectors, bool firm)
@@ -101,7 +101,7 @@ static void hear_vectors(struct logger *self, struct logger_peer *peer, const ui
     for (uint32_t place = 0; place < self->options.count; place++) {
         struct logger_peer *whose = &self->peers[place];
         uint64_t stable = load_u64(vectors + 16 * place + 8);
-        peer->knows[place] = higher(peer->knows[place], load_u64(vectors + 16 * place));
+        peer->knows[place] = larger(peer->knows[place], load_u64(vectors + 16 * place));
         if (place == self->options.self && stable > whose->stable && logger_holds(self))
             logger_fail(self, LOGGER_OUTDATED);
         if (place == self->options.self || !firm || stable <= whose->stable)
@@ -109,7 +109,7 @@ static void hear_vectors(struct logger *self, struct logger_peer *peer, const ui
         whose->stable = stable;
         self->held_stale = true;
         if (logger_holds(self))
-            whose->known = higher(whose->known, stable);
+            whose->known = larger(whose->known, stable);
     }
 }
 
@@ -124,7 +124,7 @@ static bool hear_determinants(struct logger *self, struct logger_peer *peer, con
         if (logger_read_entry(self, bytes + (size_t)i * LOGGER_ENTRY_SIZE, &entry) &&
             (entry.process != self->options.self || self->phase == LOGGER_ASKING))
             logger_learn(self, entry);
-    peer->held_received = higher(peer->held_received, packet->held_to);
+    peer->held_received = larger(peer->held_received, packet->held_to);
     return true;
 }
 
@@ -136,7 +136,7 @@ static void hear_data(struct logger *self, struct logger_peer *peer, uint64_t of
         return;
     logger_put(self, &peer->in.bytes, data);
     for (uint32_t place = 0; place < self->options.count && logger_is(self, LOGGER_OPTIMISTIC); place++)
-        self->peers[place].needed = higher(self->peers[place].needed, load_u64(vectors + 16 * place));
+        self->peers[place].needed = larger(self->peers[place].needed, load_u64(vectors + 16 * place));
     peer->owed |= stream_end(&peer->in) >= peer->acknowledged + flight_bytes(self) / ACKNOWLEDGEMENTS;
 }
 
@@ -219,7 +219,7 @@ static bool put_determinants(struct logger *self, struct logger_peer *peer, stru
         const struct logger_entry *entry = &self->held.list[i];
         const struct logger_peer *whose = &self->peers[entry->process];
         bool of_third = whose != peer && whose != logger_own(self);
-        if (entry->end <= higher(peer->knows[entry->process], whose->stable) ||
+        if (entry->end <= larger(peer->knows[entry->process], whose->stable) ||
             (of_third && logger_is(self, LOGGER_SENDER_BASED)))
             continue;
         if (self->packet.size + LOGGER_ENTRY_SIZE > self->options.packet_bytes_max) {
@@ -259,9 +259,9 @@ static bool lacks_own_order(const struct logger *self, const struct logger_peer 
 static bool send_next(struct logger *self, uint32_t to)
 {
     struct logger_peer *peer = &self->peers[to];
-    peer->sent = higher(peer->sent, higher(peer->received, peer->out.first));
+    peer->sent = larger(peer->sent, larger(peer->received, peer->out.first));
     bool open = is_firm(self, peer->phase) && (self->phase == LOGGER_RUNNING || logger_is(self, LOGGER_CAUSAL));
-    uint64_t end = open ? lower(sendable_end(self, peer), peer->received + flight_bytes(self)) : 0;
+    uint64_t end = open ? smaller(sendable_end(self, peer), peer->received + flight_bytes(self)) : 0;
     bool collects = peer->phase == LOGGER_ASKING && peer->knows[to] < self->peers[to].known;
     bool returns = lacks_own_order(self, peer), carries = logger_is(self, LOGGER_CAUSAL) && peer->sent < end;
     bool piggybacks = logger_holds(self) && (carries || collects || returns) &&
@@ -272,14 +272,14 @@ static bool send_next(struct logger *self, uint32_t to)
     put_vectors(self, peer, &packet);
     if (piggybacks && !put_determinants(self, peer, &packet))
         end = 0;
-    uint64_t room = lower(self->options.packet_bytes_max - self->packet.size, self->options.data_bytes_max);
-    struct span data = stream_part(&peer->out, peer->sent, lower(end, peer->sent + room));
+    uint64_t room = smaller(self->options.packet_bytes_max - self->packet.size, self->options.data_bytes_max);
+    struct span data = stream_part(&peer->out, peer->sent, smaller(end, peer->sent + room));
     logger_put(self, &self->packet, data);
     if ((!peer->owed && data.size == 0 && packet.determinants == 0) || self->failure != LOGGER_SOUND)
         return false;
     packet.bytes = buffer_span(&self->packet);
     peer->sent += data.size;
-    peer->held_sent = higher(peer->held_sent, packet.held_to);
+    peer->held_sent = larger(peer->held_sent, packet.held_to);
     peer->acknowledged = packet.received;
     peer->owed = peer->asks = peer->lacks_lives = false;
     bool recovers = self->phase != LOGGER_RUNNING || peer->phase <= LOGGER_ASKING;
@@ -337,12 +337,12 @@ void logger_tick(struct logger *self)
 {
     self->sink_busy = false;
     self->hurried = self->lazy;
-    self->taken_ticks = (uint8_t)lower(self->taken_ticks + 1u, TAKEN_TICKS_MAX);
+    self->taken_ticks = (uint8_t)smaller(self->taken_ticks + 1u, TAKEN_TICKS_MAX);
     for (uint32_t place = 0; place < self->options.count; place++) {
         struct logger_peer *peer = &self->peers[place];
         if (waits_for(self, peer))
             peer->owed = peer->asks = true;
-        peer->stalled = is_unacknowledged(peer) ? (uint8_t)lower(peer->stalled + 1u, STALLED_TICKS) : 0;
+        peer->stalled = is_unacknowledged(peer) ? (uint8_t)smaller(peer->stalled + 1u, STALLED_TICKS) : 0;
         if (peer->stalled == STALLED_TICKS && peer->answered) {
             peer->sent = peer->received;
             peer->held_sent = peer->held_acknowledged;

@@ -5,6 +5,7 @@
 #include "front/dns/dns_front.h"
 
 #include "access/option_number.h"
+#include "base/compare.h"
 #include "base/time.h"
 #include "service/names/names.h"
 
@@ -185,11 +186,6 @@ static void disconnected(void *state)
 static int64_t idle_at_ns(const struct dns_connection *connection)
 {
     return connection->broken || connection->lookup_count > 0 ? INT64_MAX : connection->active_ns + IDLE_NS;
-}
-
-static int64_t earlier(int64_t one_ns, int64_t other_ns)
-{
-    return one_ns < other_ns ? one_ns : other_ns;
 }
 
 static bool turn(void *state, int64_t now_ns, int64_t wall_ns)

@@ -15,6 +15,7 @@
  * member's history. So they write whole ones only. */
 #include "node/kernel/node_increment.h"
 
+#include "base/compare.h"
 #include "node/kernel/node_internal.h"
 
 enum {
@@ -22,11 +23,6 @@ enum {
     CHANGED_BYTES_FREE = 64 << 10, /* an increment takes so much anyway */
     BASES_SPENT_MAX = 2,
 };
-
-static uint64_t beyond(uint64_t bytes, uint64_t part)
-{
-    return bytes > part ? bytes - part : 0;
-}
 
 static bool takes_increments(const struct member *member, uint64_t data_bytes)
 {

@@ -23,6 +23,7 @@
  * second, so writes go on even if a checkpoint hangs. */
 #include "node/kernel/node_pressure.h"
 
+#include "base/compare.h"
 #include "base/time.h"
 #include "node/node_rules.h"
 
@@ -30,11 +31,6 @@ enum {
     STEPS = 1024,
     WRITING_STEPS = 768, /* the others are for reading back */
 };
-
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
 
 static uint64_t share(uint64_t steps, uint64_t done, uint64_t all)
 {

@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_NODE_MEMORY_MEMORY_INTERNAL_H
 #define LOCKSTEP_NODE_MEMORY_MEMORY_INTERNAL_H
 
+#include "base/compare.h"
 #include "node/node_members.h"
 #include "node/part.h"
 
@@ -66,21 +67,6 @@ struct member_memory {
     struct member_grant grant;
     struct upkeep upkeep;
 };
-
-static inline uint64_t smaller(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static inline uint64_t larger(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
-static inline uint64_t beyond(uint64_t amount, uint64_t limit)
-{
-    return amount > limit ? amount - limit : 0;
-}
 
 static inline uint64_t data_of(const struct member *member)
 {

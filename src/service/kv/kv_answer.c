@@ -4,17 +4,13 @@
  * behind the gap joins it when the gap grows, so the buffer stays near `built_max`. */
 #include "service/kv/kv_answer.h"
 
+#include "base/compare.h"
 #include "base/panic.h"
 #include "contract/text.h"
 #include "service/kv/kv_room.h"
 #include "service/kv/kv_rules.h"
 
 #define ERROR_ANSWER "ERR the command was executed, but its answer is over the limit of 1 GiB, and was dropped"
-
-static size_t smaller(size_t one, size_t other)
-{
-    return one < other ? one : other;
-}
 
 /* ---- positions ---- */
 

@@ -1,6 +1,7 @@
 /* The meter of commands (kv_meter.h). Logs are executed again by these numbers, so they change only with a level. */
 #include "service/kv/kv_meter.h"
 
+#include "base/compare.h"
 #include "contract/text.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_bound.h"
@@ -16,16 +17,6 @@ enum {
     MARGIN_BYTES_MAX = 8 << 20,
     LEAF_CHARGE = 1536,
 };
-
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t beyond(uint64_t amount, uint64_t limit)
-{
-    return amount > limit ? amount - limit : 0;
-}
 
 static uint64_t factor_of(const struct kv *kv)
 {

@@ -1,4 +1,5 @@
 /* Reading the history, for all watchers at once and for those that are behind (watch.h). */
+#include "base/compare.h"
 #include "base/time.h"
 #include "front/etcd/etcd_memory.h"
 #include "front/etcd/watch/watch.h"
@@ -521,11 +522,6 @@ void watch_feed_turn(struct watch_feed *feed)
         notify_progress(feed);
     if (feed->reply.capacity > 4 * PIECE_BYTES)
         buffer_free(&feed->reply);
-}
-
-static int64_t earlier(int64_t a_ns, int64_t b_ns)
-{
-    return a_ns < b_ns ? a_ns : b_ns;
 }
 
 int64_t watch_feed_next_ns(const struct watch_feed *feed)

@@ -1,6 +1,7 @@
 /* Dividing the reserve among connections (front_reserve.h). */
 #include "front/resp/core/front_reserve.h"
 
+#include "base/compare.h"
 #include "base/time.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_text.h"
@@ -20,20 +21,10 @@ static const int64_t STALL_NS = NS_PER_S;         /* a look that comes so late s
 static const int64_t IDLE_NS = 3 * NS_PER_S;      /* then a client that holds memory may be closed for one that waits */
 static const int64_t PATIENCE_NS = 10 * NS_PER_S; /* of a queue that does not move, beyond the life of a request */
 
-static uint64_t smaller(uint64_t one, uint64_t other)
-{
-    return one < other ? one : other;
-}
-
-static uint64_t left_of(uint64_t limit, uint64_t used)
-{
-    return limit > used ? limit - used : 0;
-}
-
 static uint64_t free_bytes(const struct reserve *reserve)
 {
-    return smaller(left_of(reserve->limit, reserve->held + reserve->promised + reserve->claimed),
-                   left_of(reserve->promised_max, reserve->promised));
+    return smaller(beyond(reserve->limit, reserve->held + reserve->promised + reserve->claimed),
+                   beyond(reserve->promised_max, reserve->promised));
 }
 
 static uint64_t unsent_bytes(const struct connection *connection)
@@ -189,7 +180,7 @@ void reserve_leave(struct connection *connection)
 /* What a connection holds without having asked for it. */
 static uint64_t unforeseen_bytes(const struct connection *connection)
 {
-    return left_of(input_held(connection), UINT64_C(2) * connection->share.claimed) +
+    return beyond(input_held(connection), UINT64_C(2) * connection->share.claimed) +
            (connection->listener != NULL || connection->may_get_pushes ? output_held(connection) : 0);
 }
 
@@ -237,7 +228,7 @@ static void close_largest(struct front *front, enum closing closing, uint64_t (*
                 largest = size > largest ? size : largest;
                 continue;
             }
-            bytes = left_of(bytes, size);
+            bytes = beyond(bytes, size);
             front->counters.evicted++;
             connection_break(connection);
         }
@@ -254,7 +245,7 @@ static uint64_t limit_for_unforeseen(const struct front *front)
     uint64_t untaken = 0;
     for (uint32_t place = 0; place < front->place_count; place++)
         untaken += front->places[place].connection != NULL ? untaken_bytes(front->places[place].connection) : 0;
-    return front->reserve.limit + left_of(untaken, front->reserve.limit / 2);
+    return front->reserve.limit + beyond(untaken, front->reserve.limit / 2);
 }
 
 /* An eighth more is freed than is missing, so that the next message does not look at all connections again. */
@@ -275,7 +266,7 @@ static bool make_space(struct front *front, uint64_t size, uint64_t spared)
 static void close_before_memory_ends(struct front *front)
 {
     const struct reserve *reserve = &front->reserve;
-    uint64_t unused = left_of(2 * reserve->limit, node_data_bytes(front->node)); /* of the data's half of the memory */
+    uint64_t unused = beyond(2 * reserve->limit, node_data_bytes(front->node)); /* of the data's half of the memory */
     uint64_t most = reserve->limit + reserve->limit / 8 + unused / 4 * 3;
     if (reserve->held > most)
         close_largest(front, CLOSE_ANY, abandoned_bytes, SPARED_BYTES, reserve->held - most);
@@ -400,7 +391,7 @@ void reserve_turn(struct front *front, reserve_resume *resume)
     else if (may_judge && stuck_ns >= IDLE_NS)
         close_largest(front, CLOSE_WITHOUT_LOSS, idle_bytes, 2 * SMALL_BYTES, missing);
     if (may_judge && stuck_ns >= PATIENCE_NS && reserve->held == held)
-        close_largest(front, CLOSE_ANY, abandoned_bytes, SPARED_BYTES, missing + left_of(held, reserve->limit));
+        close_largest(front, CLOSE_ANY, abandoned_bytes, SPARED_BYTES, missing + beyond(held, reserve->limit));
 }
 
 int64_t reserve_next_ns(const struct front *front)
@@ -521,7 +512,7 @@ static unsigned bit_length(uint32_t number)
 
 static uint64_t output_left(const struct connection *connection)
 {
-    return left_of(connection->output_bytes_max, unsent_bytes(connection));
+    return beyond(connection->output_bytes_max, unsent_bytes(connection));
 }
 
 uint64_t reserve_answer_max(const struct connection *connection)
@@ -630,7 +621,7 @@ static struct answer_promise widening(const struct connection *connection, const
         return (struct answer_promise){0};
     /* A room can be twice the answer that has asked for it, and so more than the reserve ever has free. */
     uint64_t bytes = smaller(kv_room_bytes(room), connection->front->reserve.single_max);
-    return (struct answer_promise){left_of(bytes, kv_room_bytes(slot->room)), (uint8_t)room};
+    return (struct answer_promise){beyond(bytes, kv_room_bytes(slot->room)), (uint8_t)room};
 }
 
 /* The group cuts the room of a node that is no member to the size of a command (kv_answer_take_room). A gateway may
@@ -654,7 +645,7 @@ bool reserve_awaits_reader(const struct connection *connection, const struct slo
 /* What must be free for it. A large request and its large answer together can be more than the reserve ever has. */
 static uint64_t space_to_widen(const struct reserve *reserve, const struct slot *slot, struct answer_promise more)
 {
-    return smaller(more.bytes, left_of(smaller(reserve->limit, reserve->promised_max), slot->promised) / 4 * 3);
+    return smaller(more.bytes, beyond(smaller(reserve->limit, reserve->promised_max), slot->promised) / 4 * 3);
 }
 
 bool reserve_widen(struct connection *connection, struct slot *slot)

@@ -1,6 +1,7 @@
 /* A Paxos member's state in one line for people (protocol.print): role and promise first, then the slots, then what
  * only some roles have. Ballots are round.node. */
 #include "protocol/consensus/paxos/paxos_internal.h"
+#include "protocol/print_number.h"
 
 static void ballot(struct text *out, struct paxos_ballot value)
 {
@@ -54,21 +55,21 @@ void paxos_print(const void *member, struct text *out)
     consensus_print_role(&self->common, out);
     text_add(out, " promised=");
     ballot(out, self->promised);
-    consensus_print_number(out, "leader", self->common.leader);
-    consensus_print_number(out, "commit", self->commit);
-    consensus_print_number(out, "applied", self->applied);
-    consensus_print_number(out, "index", self->applied_index);
-    consensus_print_number(out, "top", self->window.top);
+    print_number(out, "leader", self->common.leader);
+    print_number(out, "commit", self->commit);
+    print_number(out, "applied", self->applied);
+    print_number(out, "index", self->applied_index);
+    print_number(out, "top", self->window.top);
     print_slots(out, &self->window);
-    consensus_print_number(out, "written", self->common.disk.written);
-    consensus_print_number(out, "stored", self->common.disk.stored);
+    print_number(out, "written", self->common.disk.written);
+    print_number(out, "stored", self->common.disk.stored);
     if (self->common.role == CONSENSUS_LEADER) {
         peers_print(&self->common.peers, out);
-        consensus_print_number(out, "beat", self->common.peers.beat);
+        print_number(out, "beat", self->common.peers.beat);
     } else if (self->common.role == CONSENSUS_CANDIDATE) {
         print_candidate(out, self);
     } else {
-        consensus_print_number(out, "matched", self->matched);
+        print_number(out, "matched", self->matched);
     }
     consensus_print_end(&self->common, self->checkpoint_slot, out);
 }

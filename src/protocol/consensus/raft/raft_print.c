@@ -1,6 +1,7 @@
 /* A Raft member's state in one line for people (protocol.print): role and term first, then the log, then what only
  * some roles have. */
 #include "protocol/consensus/raft/raft_internal.h"
+#include "protocol/print_number.h"
 
 /* log=1.1,2.1,3.2: each entry's last index and its term, after the base; at most the last few of them. */
 static void print_log(struct text *out, const struct raft_log *log)
@@ -41,22 +42,22 @@ void raft_print(const void *member, struct text *out)
 {
     const struct raft *self = member;
     consensus_print_role(&self->common, out);
-    consensus_print_number(out, "term", self->term);
-    consensus_print_number(out, "voted", self->voted_for);
-    consensus_print_number(out, "leader", self->common.leader);
-    consensus_print_number(out, "commit", self->commit);
-    consensus_print_number(out, "applied", self->applied);
-    consensus_print_number(out, "last", raft_log_last_index(&self->log));
+    print_number(out, "term", self->term);
+    print_number(out, "voted", self->voted_for);
+    print_number(out, "leader", self->common.leader);
+    print_number(out, "commit", self->commit);
+    print_number(out, "applied", self->applied);
+    print_number(out, "last", raft_log_last_index(&self->log));
     print_log(out, &self->log);
-    consensus_print_number(out, "written", self->common.disk.written);
-    consensus_print_number(out, "stored", self->common.disk.stored);
+    print_number(out, "written", self->common.disk.written);
+    print_number(out, "stored", self->common.disk.stored);
     if (self->common.role == CONSENSUS_LEADER) {
         peers_print(&self->common.peers, out);
-        consensus_print_number(out, "round", self->common.peers.beat);
+        print_number(out, "round", self->common.peers.beat);
     } else if (self->common.role == CONSENSUS_CANDIDATE || self->common.role == CONSENSUS_PRE_CANDIDATE) {
         print_votes(out, self);
     } else {
-        consensus_print_number(out, "matched", self->matched);
+        print_number(out, "matched", self->matched);
     }
     consensus_print_end(&self->common, self->common.checkpoints.index, out);
 }

@@ -1,6 +1,7 @@
 /* Raft and Paxos: sizes, creation, news of peers, and what a member tells of itself (consensus_internal.h). */
 #include "contract/command.h"
 #include "protocol/consensus/shared/consensus_internal.h"
+#include "protocol/print_number.h"
 
 _Static_assert((int)CONSENSUS_TIMER_READ < THRIFT_TIMER, "the timers have different numbers");
 const struct timer_kind consensus_timers[] = {{"election", CONSENSUS_TIMER_ELECTION, false},
@@ -136,14 +137,6 @@ bool consensus_progress(const void *member, uint32_t place, struct member_progre
     return true;
 }
 
-void consensus_print_number(struct text *out, const char *name, uint64_t value)
-{
-    text_add(out, " ");
-    text_add(out, name);
-    text_add(out, "=");
-    text_add_u64(out, value);
-}
-
 void consensus_print_role(const struct consensus *self, struct text *out)
 {
     text_add(out, "role=");
@@ -153,7 +146,7 @@ void consensus_print_role(const struct consensus *self, struct text *out)
 void consensus_print_end(const struct consensus *self, uint64_t checkpoint_mark, struct text *out)
 {
     if (checkpoint_mark > 0)
-        consensus_print_number(out, "checkpoint", checkpoint_mark);
+        print_number(out, "checkpoint", checkpoint_mark);
     if (self->checkpoints.adopting)
         text_add(out, " adopts=yes");
     lease_print(&self->lease, &self->peers, self->role == CONSENSUS_LEADER, self->now_ns, out);

@@ -89,8 +89,7 @@ bool consensus_may_checkpoint(struct consensus *self, struct effects *out);
 struct member_status consensus_status(const struct consensus *self);
 /* For protocol.progress, with a mark as the stored index. */
 bool consensus_progress(const void *member, uint32_t place, struct member_progress *out);
-/* For protocol.print: " name=value", and the beginning and the end of the line. */
-void consensus_print_number(struct text *out, const char *name, uint64_t value);
+/* For protocol.print: the beginning and the end of the line. */
 void consensus_print_role(const struct consensus *self, struct text *out);
 void consensus_print_end(const struct consensus *self, uint64_t checkpoint_mark, struct text *out);
 

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/compare.h"
 #include "base/number.h"
 #include "contract/command.h"
 #include "contract/level.h"
@@ -124,11 +125,6 @@ static void refuse(const struct intake *intake, const struct event *event, struc
         event->message.incarnation;
 }
 
-static uint64_t highest(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 static const char *on_forward(struct intake *intake, struct intake_role role, const struct event *event,
                               struct effects *out)
 {
@@ -155,14 +151,14 @@ static const char *on_forward(struct intake *intake, struct intake_role role, co
         return NULL;
     }
     if (role.full_node != 0 && bundle.first_number > peer->taken_last) {
-        peer->refused_last = highest(peer->refused_last, last);
+        peer->refused_last = larger(peer->refused_last, last);
         struct span text = disk_full_text(role.full_node, out);
         refuse(intake, event, (struct leader_refuse){bundle.incarnation, bundle.first_number, bundle.count, text}, out);
         return NULL;
     }
     if (!takes_forwarded(intake, role, peer, message->bundle.size))
         return NULL;
-    peer->taken_last = highest(peer->taken_last, last);
+    peer->taken_last = larger(peer->taken_last, last);
     intake->order->append(intake->self, event, message->bundle, bundle.count, peer->node, out);
     return NULL;
 }
@@ -173,7 +169,7 @@ static void on_refuse(struct intake *intake, const struct event *event, struct e
     if (refusal->incarnation != intake->incarnation)
         return;
     if (refusal->count == 0)
-        intake->dropped_last = highest(intake->dropped_last, refusal->first_number);
+        intake->dropped_last = larger(intake->dropped_last, refusal->first_number);
     else if (refusal->first_number > intake->repeated_last)
         effect_reply(out, REPLY_REFUSED, false, refusal->first_number, refusal->count, refusal->text);
 }

@@ -1,6 +1,7 @@
 /* The commands of routes (kv_route.h). */
 #include "service/kv/route/kv_route.h"
 
+#include "base/compare.h"
 #include "proto/mqtt/mqtt_packet.h"
 #include "service/kv/kv_row.h"
 #include "service/kv/queue/kv_queue.h"
@@ -43,11 +44,6 @@ bool kv_route_at(const struct kv *kv, uint64_t rank, struct route *out)
     return true;
 }
 
-static bool begins_with(struct span text, const char *prefix)
-{
-    return text.size >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
-}
-
 uint64_t kv_routes_last_serial(const struct kv *kv, uint64_t limit)
 {
     uint64_t last = 0;
@@ -57,7 +53,7 @@ uint64_t kv_routes_last_serial(const struct kv *kv, uint64_t limit)
             struct table_cursor cursor;
             kv_table_seek(kv->databases[db]->table, item_key_number(item.key, 0, 8), &cursor);
             const struct entry *entry = kv_table_next(kv->databases[db]->table, &cursor);
-            if (entry == NULL || entry->type != TYPE_QUEUE || !begins_with(entry_key(entry), ROUTE_INBOX_PREFIX))
+            if (entry == NULL || entry->type != TYPE_QUEUE || !span_begins_with(entry_key(entry), ROUTE_INBOX_PREFIX))
                 continue;
             uint64_t serial = kv_queue_head(&(struct items){.root = entry_root(entry)}).last_serial;
             if (serial > last && serial < limit)
@@ -71,7 +67,7 @@ uint64_t kv_routes_last_serial(const struct kv *kv, uint64_t limit)
 
 static bool is_inbox(struct span key, const struct route *route)
 {
-    return begins_with(key, ROUTE_INBOX_PREFIX) &&
+    return span_begins_with(key, ROUTE_INBOX_PREFIX) &&
            span_equal(kv_key_name(key, strlen(ROUTE_INBOX_PREFIX)), route->name);
 }
 
@@ -138,12 +134,12 @@ static const char *check_ends(const struct route *route)
 {
     struct span filter = route->source.name, topic = route->target.name, group, inner;
     if (route->source.kind == ROUTE_CHANNEL &&
-        (begins_with(route->source.name, "__keyspace@") || begins_with(route->source.name, "__keyevent@")))
+        (span_begins_with(route->source.name, "__keyspace@") || span_begins_with(route->source.name, "__keyevent@")))
         return "ERR keyspace notifications cannot be a source: a route causes them itself, and might never end";
     bool to_stream = route->target.kind == ROUTE_STREAM;
-    if ((to_stream || route->target.kind == ROUTE_QUEUE) && begins_with(topic, ROUTE_OUTBOX_PREFIX))
+    if ((to_stream || route->target.kind == ROUTE_QUEUE) && span_begins_with(topic, ROUTE_OUTBOX_PREFIX))
         return "ERR keys whose names begin with " ROUTE_OUTBOX_PREFIX " belong to routes; choose another target";
-    if (to_stream && begins_with(topic, ROUTE_INBOX_PREFIX))
+    if (to_stream && span_begins_with(topic, ROUTE_INBOX_PREFIX))
         return "ERR keys whose names begin with " ROUTE_INBOX_PREFIX
                " belong to routes and are queues; choose another target";
     if (route->source.kind == ROUTE_MQTT &&
@@ -229,7 +225,7 @@ static const char ENTRY_TOO_LARGE[] = "ERR the entry is too large: streams whose
 
 static bool is_outbox(const struct kv *kv, struct span key)
 {
-    return begins_with(key, ROUTE_OUTBOX_PREFIX) && (kv->level == 0 || kv->level >= LEVEL_SHARDS);
+    return span_begins_with(key, ROUTE_OUTBOX_PREFIX) && (kv->level == 0 || kv->level >= LEVEL_SHARDS);
 }
 
 const char *kv_route_entry_error(const struct kv *kv, struct span key, struct span fields)
