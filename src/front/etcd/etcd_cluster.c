@@ -65,8 +65,8 @@ static void take_member_list(struct etcd_call *call, const ProtobufCMessage *req
         etcd_call_lacks_memory(call);
         return;
     }
-    uint32_t ids[ROSTER_NODES_MAX],
-        count = node_can(access->node)->trust_one_member ? node_cluster_nodes(access->node, ids) : 0;
+    uint32_t ids[ROSTER_NODES_MAX];
+    uint32_t count = node_can(access->node)->trust_one_member ? node_cluster_nodes(access->node, ids) : 0;
     if (count == 0)
         ids[count++] = node_id(access->node);
     for (uint32_t i = 0; i < count; i++) {

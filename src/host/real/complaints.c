@@ -10,6 +10,7 @@
 #include "host/real/exposure.h"
 #include "host/real/host_internal.h"
 #include "host/real/process.h"
+#include "node/capabilities.h"
 #include "node/node_clocks.h"
 #include "node/node_maxmemory.h"
 
@@ -309,24 +310,24 @@ void host_complain(struct real_host *host)
     taken_names(host);
     exposure_tell(host);
     http(host, now_ns);
-    if (!host->options.gateway)
+    if (node_can(host->node)->keep_data)
         oversized(host, now_ns);
-    if (!host->options.gateway && !lacks_descriptors(host, now_ns)) {
+    if (node_can(host->node)->keep_data && !lacks_descriptors(host, now_ns)) {
         full(host, now_ns);
         cramped(host, now_ns);
         failed_checkpoints(host, now_ns);
     }
     wrong_clock(host, &host->own_clock, host->options.id, now_ns);
-    if (!host->options.gateway)
+    if (node_can(host->node)->see_progress)
         time_ahead(host, now_ns);
     for (uint32_t place = 0; place < PEERS_MAX && node_peer_status(host->node, place, &peer); place++) {
         unproven(host, place, &peer, now_ns);
         follow_run(&host->unproven_runs[place], &peer, now_ns);
         if (!peer.client && (peer.connected || host->clocks[place].told == 0))
             wrong_clock(host, &host->clocks[place], peer.node, now_ns);
-        if (host->options.gateway)
+        if (!node_can(host->node)->trust_one_member)
             wrong_answers(host, place, &peer, now_ns);
-        if (host->options.gateway && spec_proven(&host->spec))
+        if (!node_can(host->node)->trust_one_member && spec_proven(&host->spec))
             silent(host, place, &peer, now_ns);
     }
 }

@@ -13,6 +13,7 @@
 #include "host/real/clock.h"
 #include "host/real/exposure.h"
 #include "host/real/host_internal.h"
+#include "node/capabilities.h"
 
 static void print_text(struct buffer *out, const char *name, const char *text)
 {
@@ -155,7 +156,7 @@ void host_print_figures(void *context, struct buffer *out)
     print_unproven(host, out);
     print_fronts(host, out);
     exposure_print(host, out);
-    if (!options->gateway) {
+    if (node_can(host->node)->keep_data) {
         print_backup(host, out);
         host_print_scrubbing(host, out);
     }

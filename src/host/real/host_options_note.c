@@ -10,6 +10,7 @@
 #include "base/number.h"
 #include "host/real/durable.h"
 #include "host/real/host_internal.h"
+#include "node/capabilities.h"
 #include "node/node_maxmemory.h"
 
 enum { SCRATCH_SIZE = 1 << 20 };
@@ -107,9 +108,9 @@ int host_options_note_begin(struct real_host *host, enum settings_past past, cha
     struct settings_setup setup = {.host = {host, arrival, limit, keep, write_log},
                                    .past = is_alone(host) ? PAST_FOUNDER : past};
     bool serves_etcd = find_etcd_history(host, &setup);
-    if (host->options.gateway && !serves_etcd)
+    if (!node_can(host->node)->keep_data && !serves_etcd)
         return OK;
-    if (!host->options.gateway)
+    if (node_can(host->node)->keep_data)
         setup.note = recall(host, bytes);
     if (cluster_settings_begin(host->front, &setup))
         return OK;

@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "host/real/clock.h"
 #include "host/real/host_internal.h"
+#include "node/capabilities.h"
 #include "node/node_members.h"
 
 /* A note waits for the disk, which is not to lengthen the pause of a succession. */
@@ -56,9 +57,9 @@ static void follow_first(struct real_host *host, const struct roster *roster)
         if (seat_has_key(&roster->seats[i]) && roster->seats[i].node != host->options.id &&
             proof_sodium_key(host->keys, roster->seats[i].node, former))
             proof_sodium_set(host->keys, roster->seats[i].node, roster->seats[i].key);
-    if (host->options.gateway && host->note_members_ns == 0)
+    if (!node_can(host->node)->join_cluster && host->note_members_ns == 0)
         host->note_members_ns = clock_monotone_ns() + NOTE_DELAY_NS;
-    if (!host->options.gateway && node_cluster_nodes(host->node, nodes) > 1 &&
+    if (node_can(host->node)->join_cluster && node_cluster_nodes(host->node, nodes) > 1 &&
         !host_expect_nodes(host, "", why, sizeof why))
         report(&host->report, REPORT_WARNING, "node %u cannot open its port for other nodes, so it dials them: %s",
                host->options.id, why);

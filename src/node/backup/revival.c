@@ -387,9 +387,10 @@ bool revival_refound(struct revival *revival, const struct roster *roster, const
     member_found_instance(member, roster);
     if (member->spec->group != 0 || revival->shard != 0)
         return true;
+    uint32_t end_slot = directory_slots_end(&refounding->directory, 0);
     if (member_keyspace(member) != NULL)
-        kv_shard_assign(member_keyspace(member), 0, 0, directory_slots_end(&refounding->directory, 0));
-    if (directory_is_sharded(&refounding->directory))
+        kv_shard_assign(member_keyspace(member), 0, 0, end_slot);
+    if (end_slot == 0) /* splits have taken its slots */
         kv_shard_settle_splits(member_keyspace(member), refounding->directory.next_number - 1);
     return kv_groups_put_directory(member->service, member->service_self, &refounding->directory);
 }

@@ -117,8 +117,8 @@ void member_execute(struct member *member, const struct delivery *delivery)
     member->has_reports |= out.reports;
     if (out.needs_voice && !delivery->read)
         parts_on_member(member, MEMBER_NEEDS_VOICE);
-    if (out.departed && group_can(member->spec)->trust_one_node) /* where lies are masked, so is this, and no word stops
-                                                                    a member */
+    /* Where lies are masked, so is this, and no word stops a member. */
+    if (out.departed && group_can(member->spec)->trust_one_node)
         node_fail(member->node,
                   "scripts have written other data here than at the majority of group %s (%s); give this node the "
                   "build that the others run, and an empty data directory",

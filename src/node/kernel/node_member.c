@@ -150,7 +150,7 @@ void member_core_free(struct member *member)
 
 void member_status(const struct member *member, struct member_status *out)
 {
-    uint64_t before = !member_has_core(member) ? member->state_index : member->spec->before;
+    uint64_t before = member_has_core(member) ? member->spec->before : member->state_index;
     if (!member_has_core(member))
         *out = (struct member_status){.role = "learner", .orderer = member->orderer, .time_ns = member->state_time_ns};
     else

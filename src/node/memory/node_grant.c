@@ -118,7 +118,7 @@ static uint64_t held(const struct member *member)
 /* Can clients fill `default` without a grant of this node? With shards, that group has no keys. */
 static bool follows_keys(const struct node *node)
 {
-    return node_follows(node, node->options->id) && !directory_is_sharded(&node->directory);
+    return node_follows(node, node->options->id) && directory_slots_end(&node->directory, 0) > 0;
 }
 
 /* The share, and half of the other memory. */

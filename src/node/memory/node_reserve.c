@@ -29,8 +29,8 @@ static uint64_t memory_of_members(const struct node *node)
 /* A gateway's requests and answers pass through its members, so it takes no more than one of them would. */
 static uint64_t memory_for_clients(const struct node *node)
 {
-    uint64_t own = node->options->memory_bytes,
-             members = node_can(node)->keep_data ? UINT64_MAX : memory_of_members(node);
+    uint64_t own = node->options->memory_bytes;
+    uint64_t members = node_can(node)->keep_data ? UINT64_MAX : memory_of_members(node);
     return own < members ? own : members;
 }
 

@@ -292,7 +292,7 @@ static void tell_state(struct guest *guest)
         tell(guest, (struct line_record){.kind = RECORD_SEATS, .value = guest->version, .bytes = bytes});
     }
     /* Terms of a later instance are higher than all of an earlier one. A learner knows none. */
-    uint64_t term = ((uint64_t)member->spec->instance + 1) << 44 | (!member->role->votes ? 0 : member->view_number);
+    uint64_t term = ((uint64_t)member->spec->instance + 1) << 44 | (member->role->votes ? member->view_number : 0);
     uint8_t received[8];
     store_u64(received, guest->line.received);
     tell(guest,

@@ -12,6 +12,7 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "node/backup/node_backup.h"
+#include "node/capabilities.h"
 #include "node/node_members.h"
 
 static void refuse(struct buffer *reply, int error)
@@ -101,7 +102,7 @@ void front_backup(struct front_call *call, struct buffer *reply)
             return;
         }
     }
-    if (route_is_gateway(&call->front->access))
+    if (!node_can(call->front->node)->keep_data)
         (void)reply_error(reply, "ERR a gateway holds no data; ask the nodes");
     else if (is_saved)
         saved(call->front, reply);

@@ -3,6 +3,7 @@
 #include "base/time.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
+#include "node/capabilities.h"
 
 static const int64_t LOOK_NS = 10 * NS_PER_MS, BEGIN_NS_MAX = 10 * NS_PER_S;
 static const char NO_DATA[] = "ERR a gateway holds no data; ask a node";
@@ -48,7 +49,7 @@ enum front_outcome front_save(struct front_call *call)
 {
     struct front *front = call->front;
     struct connection *connection = call->connection;
-    if (route_is_gateway(&front->access))
+    if (!node_can(front->node)->keep_data)
         return front_refuse(call, NO_DATA);
     if (connection_unanswered(connection) > 0)
         return front_stall(connection, STALL_BARRIER);
@@ -77,7 +78,7 @@ void front_bgsave(struct front_call *call, struct buffer *reply)
                                  "and serves its clients while it writes one");
     } else if (call->words.count > 2 || (call->words.count == 2 && !front_same(call_argument(call, 1), "schedule"))) {
         (void)reply_error(reply, "ERR syntax error");
-    } else if (route_is_gateway(&call->front->access)) {
+    } else if (!node_can(call->front->node)->keep_data) {
         (void)reply_error(reply, NO_DATA);
     } else {
         ask(call->front);

@@ -5,6 +5,7 @@
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/cluster/cluster_state.h"
 #include "front/resp/core/front_text.h"
+#include "node/capabilities.h"
 #include "node/node_shards.h"
 
 /* Every second, nodes ask each other for the time, and gateways ask for the users. A paused node stays connected, but
@@ -99,9 +100,10 @@ static void find_who_is_in_all_groups(const struct front *front, struct slot_map
 
 /* ---- who can serve ---- */
 
-static bool reaches_quorum(const struct front *front, const struct node_group_status *status, bool gateway)
+static bool reaches_quorum(const struct front *front, const struct node_group_status *status)
 {
-    uint32_t members = !gateway && route_is_member(&front->access, 0, node_id(front->node)), reached = members;
+    uint32_t members = node_can(front->node)->join_cluster && route_is_member(&front->access, 0, node_id(front->node));
+    uint32_t reached = members;
     struct node_peer_status peer;
     for (uint32_t place = 0; node_peer_status(front->node, place, &peer); place++) {
         if (peer.client || !route_is_member(&front->access, 0, peer.node))
@@ -193,13 +195,14 @@ void slot_map_of(const struct connection *asker, struct slot_map *out)
 {
     const struct front *front = asker->front;
     struct node_group_status status = {0};
-    bool hosted = node_group_status(front->node, 0, &status), gateway = route_is_gateway(&front->access);
+    bool hosted = node_group_status(front->node, 0, &status);
+    bool names_members = node_can(front->node)->trust_one_member;
     memset(out, 0, offsetof(struct slot_map, nodes)); /* the arrays are large, and mostly unused */
     out->epoch = status.member.term;
-    out->by_shards = !gateway && directory_is_sharded(node_directory(front->node));
+    out->by_shards = names_members && directory_is_sharded(node_directory(front->node));
     out->nodes[out->node_count++] = own_node(asker, out, &status);
-    out->has_quorum = hosted && reaches_quorum(front, &status, gateway);
-    if (gateway) { /* its clients must not trust a single member, so it names none */
+    out->has_quorum = hosted && reaches_quorum(front, &status);
+    if (!names_members) {
         out->serves = out->nodes[0].usable = out->has_quorum;
         assign_slots(out, out->serves ? out->nodes[0].id : 0);
         return;

@@ -2,6 +2,7 @@
 #include "front/resp/config/config_state.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/core/front_errand.h"
+#include "node/capabilities.h"
 
 static enum front_outcome settings_fetched(struct front_call *call)
 {
@@ -13,7 +14,7 @@ static enum front_outcome settings_fetched(struct front_call *call)
 static enum front_outcome route(struct front_call *call)
 {
     uint32_t group = 0;
-    if (call->spec->op != OP_CONFIG_GET || !route_is_gateway(&call->front->access) || !front_config_asks_shared(call))
+    if (call->spec->op != OP_CONFIG_GET || node_can(call->front->node)->keep_data || !front_config_asks_shared(call))
         return FRONT_PASSED;
     return errand_begin(call->connection, &group, 1) ? errand_look(call, OP_SETTINGS, settings_fetched) : FRONT_STALL;
 }

@@ -11,6 +11,7 @@
 #include "front/resp/config/config_state.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/settings/cluster_settings.h"
+#include "node/capabilities.h"
 
 /* ---- the host's family ---- */
 
@@ -241,7 +242,7 @@ static bool belongs_in_file(const struct front *front, const struct parameter *p
 {
     if (parameter->family == &config_shared)
         return (config_of(front)->wished_places >> parameter->place & 1) != 0;
-    if (route_is_gateway(&front->access) && strcmp(parameter->name, "maxmemory") == 0)
+    if (!node_can(front->node)->keep_data && strcmp(parameter->name, "maxmemory") == 0)
         return false; /* it is always 0, and no option of a gateway */
     if (parameter->family == &config_idle)
         return (config_of(front)->idle_changed >> parameter->place & 1) != 0;
@@ -321,7 +322,7 @@ bool front_check_setting(struct front *front, const struct front_setting *settin
 static bool wish(struct front *front, uint32_t place, struct span value, char *why)
 {
     snprintf(why, WHY_SIZE_MAX, "%s", NOT_OF_GATEWAY);
-    if (route_is_gateway(&front->access) || !front_settings_choose(&config_of(front)->wished, place, value, why))
+    if (!node_can(front->node)->change_cluster || !front_settings_choose(&config_of(front)->wished, place, value, why))
         return false;
     config_of(front)->wished_places |= UINT64_C(1) << place;
     return true;

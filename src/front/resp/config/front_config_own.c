@@ -9,6 +9,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/log/log_config.h"
 #include "front/resp/settings/cluster_settings.h"
+#include "node/capabilities.h"
 
 enum { MIB = 1 << 20 };
 
@@ -185,7 +186,7 @@ static bool in_range(struct span text, bool parsed, uint64_t value, uint64_t low
 static bool is_within_agreed(const struct front *front, uint64_t bytes, char *why)
 {
     struct node_group_status status;
-    if (!node_group_status(front->node, 0, &status) || !spec_proven(status.spec))
+    if (!node_group_status(front->node, 0, &status) || group_can(status.spec)->admit_at_one_node)
         return true;
     uint64_t agreed = status.spec->tuning.service_bytes_max;
     snprintf(why, WHY_SIZE_MAX, "under pbft it cannot exceed 6 GiB, nor the --maxmemory that the nodes started with");
@@ -240,7 +241,7 @@ static bool number_set(struct front *front, uint32_t place, struct span value, b
     uint64_t number = 0;
     bool parsed = parameter->unit_ns != 0 ? config_time_read(value, parameter->unit_ns, &number)
                                           : config_bytes_read(value, &number);
-    if (kind == PARAMETER_MAXMEMORY && (!parsed || (number != 0 && route_is_gateway(&front->access)))) {
+    if (kind == PARAMETER_MAXMEMORY && (!parsed || (number != 0 && !node_can(front->node)->keep_data))) {
         snprintf(why, WHY_SIZE_MAX, "%s",
                  parsed ? "a gateway holds no data; set it at the nodes" : "argument must be a memory value");
         return false;

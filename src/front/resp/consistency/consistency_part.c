@@ -4,7 +4,7 @@
 
 static bool init(struct front *front)
 {
-    *local_reads_of(front) = (struct local_reads){.at_gateway = route_is_gateway(&front->access), .due_ns = INT64_MAX};
+    *local_reads_of(front) = (struct local_reads){.due_ns = INT64_MAX};
     return true;
 }
 

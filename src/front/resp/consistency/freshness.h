@@ -16,7 +16,6 @@ struct front;
 /* What a front keeps for all its connections' levels. */
 struct local_reads {
     struct consistency level; /* the node's default */
-    bool at_gateway;
     uint64_t answered;         /* reads, from a copy here */
     struct fresh_copy *copies; /* ascending by group */
     uint32_t count, capacity;

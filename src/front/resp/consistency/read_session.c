@@ -4,6 +4,7 @@
 #include "front/resp/consistency/consistency_rules.h"
 #include "front/resp/consistency/consistency_state.h"
 #include "front/resp/core/front_rules.h"
+#include "node/capabilities.h"
 #include "node/node_shards.h"
 
 /* With more floors than these a session forgets them. Only one at the level `session` keeps one for every group. */
@@ -166,7 +167,7 @@ void read_session_hear(struct connection *connection, const struct answer *answe
     struct read_floor *floor = connection->broken ? NULL : floor_of(connection, answer->group);
     if (floor == NULL)
         return;
-    if (answer->source == SOURCE_UNINDEXED || local_reads_of(connection->front)->at_gateway)
+    if (answer->source == SOURCE_UNINDEXED || !node_can(connection->front->node)->see_progress)
         floor->index = NODE_INDEX_UNKNOWN;
     else if (floor->index == NODE_INDEX_UNKNOWN || floor->claimed || answer->index > floor->index)
         floor->index = answer->index;

@@ -13,6 +13,7 @@
 #include "front/resp/consistency/consistency_state.h"
 #include "front/resp/consistency/read_session.h"
 #include "front/resp/core/front_text.h"
+#include "node/capabilities.h"
 #include "node/node_members.h"
 
 enum { CLUSTER_SIZE = 16, CHECKSUM_SIZE = 9 /* with its dash */, TOKEN_SIZE_MAX = 1 << 18 };
@@ -46,7 +47,7 @@ static uint64_t floor_of_default(const struct connection *connection)
     const struct front *front = connection->front;
     struct node_group_status status;
     uint64_t floor = read_session_floor(connection->session, 0);
-    if (local_reads_of(front)->at_gateway || !node_group_status(front->node, 0, &status))
+    if (!node_can(front->node)->see_progress || !node_group_status(front->node, 0, &status))
         return NODE_INDEX_UNKNOWN;
     return status.state_index > floor ? status.state_index : floor;
 }

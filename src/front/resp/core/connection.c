@@ -7,6 +7,7 @@
 #include "base/panic.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/resp_writer.h"
+#include "node/capabilities.h"
 #include "service/kv/kv_room.h"
 
 enum {
@@ -300,7 +301,7 @@ static struct span answer_to_send(struct connection *connection, const struct sl
                                   char text[ANSWER_SMALL])
 {
     /* Members of all versions must say the same to a gateway, so only the gateway can name its own limit. */
-    if (service_left_unbuilt(value) && route_is_gateway(&connection->front->access))
+    if (service_left_unbuilt(value) && !node_can(connection->front->node)->trust_one_member)
         return span_string("-ERR the command was executed, but its answer is larger than a gateway takes (the size of "
                            "the largest command, see max-value-size) or than the members have memory for, and was "
                            "dropped; ask for less at once\r\n");

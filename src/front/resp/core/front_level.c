@@ -7,6 +7,7 @@
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/core/front_wrapper.h"
+#include "node/capabilities.h"
 #include "node/node_shards.h"
 #include "service/kv/dump/rdb.h"
 
@@ -260,7 +261,7 @@ struct span front_explain_error(struct connection *connection, uint16_t op, stru
         return error;
     /* A gateway does not see the level, so it cannot tell which of the two causes it is. ONCE has recorded the error
      * under its token, so trying again would not help. */
-    return span_string(route_is_gateway(&front->access) || op == OP_ONCE
+    return span_string(!node_can(front->node)->see_levels || op == OP_ONCE
                            ? "-ERR syntax error, or the group is below level 9, which this option needs\r\n"
                            : "-" NEEDS_REDIS_8 "\r\n");
 }

@@ -6,6 +6,7 @@
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/tx/tx.h"
+#include "node/capabilities.h"
 #include "node/node_members.h"
 #include "service/kv/kv_room.h"
 
@@ -44,7 +45,7 @@ static void set_limits(struct front *front, uint64_t node_bytes)
     reserve->limit = reserve->promised_max = limit;
     reserve->single_max = node_reserve_single_max(limit);
     reserve->answer_max = smaller(reserve->single_max, UINT64_C(1) << 30);
-    if (reserve->of_gateway) {
+    if (reserve->follows_members) {
         reserve->answer_max = smaller(reserve->answer_max, front->access.command_bytes_max);
         reserve->promised_max = GATEWAY_PROMISED_BYTES + reserve->answer_max;
     }
@@ -52,7 +53,8 @@ static void set_limits(struct front *front, uint64_t node_bytes)
 
 void reserve_init(struct front *front)
 {
-    front->reserve = (struct reserve){.ahead_max = FRONT_AHEAD_MAX, .of_gateway = route_is_gateway(&front->access)};
+    front->reserve = (struct reserve){.ahead_max = FRONT_AHEAD_MAX,
+                                      .follows_members = !node_can(front->node)->trust_one_member};
     set_limits(front, NODE_RESERVE_UNLIMITED);
 }
 
@@ -104,10 +106,10 @@ const char *reserve_error_answer(struct connection *connection, uint64_t size)
         "the limit of one answer to a write at a node that does not vote in the group (see max-value-size),";
     bool cut_by_group = size <= reserve_answer_max(connection);
     uint64_t limit = cut_by_group ? front->access.command_bytes_max : reserve_answer_max(connection);
-    const char *name = cut_by_group && !front->reserve.of_gateway ? without_vote
-                       : limit == connection->output_bytes_max    ? limits_output_name(connection)
-                       : limit == front->reserve.single_max       ? "an eighth of this node's memory,"
-                                                                  : "the limit of one answer here,";
+    const char *name = cut_by_group && !front->reserve.follows_members ? without_vote
+                       : limit == connection->output_bytes_max         ? limits_output_name(connection)
+                       : limit == front->reserve.single_max            ? "an eighth of this node's memory,"
+                                                                       : "the limit of one answer here,";
     front->counters.over_limit[USER_OUTPUT]++;
     buffer_clear(&front->text);
     front_print(&front->text,
@@ -367,7 +369,7 @@ void reserve_turn(struct front *front, reserve_resume *resume)
 {
     struct reserve *reserve = &front->reserve;
     struct connection *first;
-    if (reserve->of_gateway)
+    if (reserve->follows_members)
         set_limits(front, node_reserve_bytes(front->node));
     else if (reserve->held > reserve->limit)
         close_before_memory_ends(front);
@@ -630,7 +632,7 @@ static struct answer_promise widening(const struct connection *connection, const
 bool reserve_never_fits(const struct connection *connection, const struct slot *slot, uint64_t needed)
 {
     const struct front *front = connection->front;
-    uint64_t never_cut = front->reserve.of_gateway ? 0 : front->access.command_bytes_max;
+    uint64_t never_cut = front->reserve.follows_members ? 0 : front->access.command_bytes_max;
     return needed > reserve_answer_max(connection) || (needed > never_cut && needed <= kv_room_bytes(slot->room));
 }
 

@@ -34,7 +34,7 @@ struct reserve {
     uint64_t claimed;      /* for the copies of large requests that are still arriving */
     uint32_t promises;     /* how many requests have bytes promised */
     uint64_t ahead_max;    /* a connection whose output is, or will be, longer than this executes nothing more */
-    bool of_gateway;       /* its limits follow the memory of its members */
+    bool follows_members;  /* its limits follow the memory of the members whose answers it compares */
     bool some_unread;      /* a connection is not read because the reserve was full */
     /* One large request at a time may claim more than is free. Else several that have half arrived could all wait for
      * each other. NULL: none does. */

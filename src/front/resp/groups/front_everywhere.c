@@ -15,6 +15,7 @@
 #include "front/resp/shards/join.h"
 #include "front/resp/shards/sharded.h"
 #include "front/resp/tx/tx.h"
+#include "node/capabilities.h"
 
 /* With ALLGROUPS behind its other options, which come in pairs, SCAN covers all groups whatever the scope is. */
 static bool scans_all_groups(const struct front_call *call)
@@ -68,7 +69,7 @@ bool front_goes_everywhere(const struct front_call *call)
         return front_config_is_shared(call);
     /* A gateway hears of new groups late, so it asks before a change. */
     return front_keys_are_spread(call->front) ||
-           (call->spec->kind == COMMAND_UPDATE && route_is_gateway(&call->front->access));
+           (call->spec->kind == COMMAND_UPDATE && !node_can(call->front->node)->keep_data);
 }
 
 static enum front_outcome answer(struct front_call *call, const struct buffer *value)

@@ -11,6 +11,7 @@
 #include "front/resp/groups/groups_state.h"
 #include "front/resp/members/membership.h"
 #include "front/resp/tx/tx.h"
+#include "node/capabilities.h"
 #include "service/broker/broker.h"
 #include "service/directory/kv_groups.h"
 
@@ -31,7 +32,7 @@ bool front_group_has_directory(const struct front_call *call)
     struct node_group_status status;
     /* A gateway holds none, and asks members that do. */
     return node_group_status(call->front->node, 0, &status) &&
-           (status.spec->service == &kv_groups_service || status.spec->served_by != NULL);
+           (status.spec->service == &kv_groups_service || !node_can(call->front->node)->keep_data);
 }
 
 /* ---- updates ---- */

@@ -4,6 +4,7 @@
 #include "front/resp/groups/groups_state.h"
 #include "front/resp/members/membership.h"
 #include "front/resp/topics/topics.h"
+#include "node/capabilities.h"
 #include "protocol/registry.h"
 #include "service/directory/kv_groups.h"
 
@@ -103,7 +104,7 @@ static void put_default(struct front *front, struct buffer *reply)
     (void)node_group_status(front->node, 0, &status);
     const struct group_spec *spec = status.spec;
     bool asks = spec->served_by != NULL;
-    const struct protocol *protocol = asks ? spec->served_by : spec->protocol;
+    const struct protocol *protocol = group_protocol(spec);
     struct card card = {.name = spec->name,
                         .protocol = protocol->name,
                         .service = front_group_service(front, spec),

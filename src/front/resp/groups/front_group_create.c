@@ -7,6 +7,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/members/membership.h"
 #include "front/resp/topics/topics.h"
+#include "node/capabilities.h"
 #include "protocol/consensus/shared/lease.h"
 #include "protocol/registry.h"
 #include "service/directory/kv_groups.h"
@@ -230,7 +231,7 @@ static const char *check_lease(const struct front *front, const struct group_spe
 
 static const char *check_node(const struct front_call *call)
 {
-    if (route_is_gateway(&call->front->access))
+    if (!node_can(call->front->node)->change_cluster)
         return "ERR a gateway creates no groups, for it does not know what its cluster can host; ask one of the nodes";
     if (!front_group_has_directory(call))
         return "ERR this node has no directory of groups: its group default was not made by lockstep server";

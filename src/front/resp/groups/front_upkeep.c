@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "front/resp/config/front_config.h"
 #include "front/resp/groups/groups_state.h"
+#include "node/capabilities.h"
 #include "node/node_copy.h"
 #include "node/node_members.h"
 #include "node/node_shards.h"
@@ -102,7 +103,7 @@ bool front_unbind_in_shards(struct front *front)
 {
     const struct directory *directory = node_directory(front->node);
     bool done = true;
-    for (uint32_t i = 0; directory_is_sharded(directory) && i < directory->count; i++) {
+    for (uint32_t i = 0; i < directory->count; i++) {
         const struct directory_group *group = &directory->groups[i];
         uint64_t index;
         bool has_prefix = front_group_has_keys(group);
@@ -169,6 +170,6 @@ void front_upkeep_turn(struct front *front)
         tell(front, known);
         untold += (known->marks & MARK_TELLING) == 0 && is_to_inherit(known);
     }
-    groups_of(front)->upkeep_done = untold == 0 || route_is_gateway(&front->access); /* which has nothing to tell */
+    groups_of(front)->upkeep_done = untold == 0 || !node_can(front->node)->keep_data; /* then it has nothing to tell */
     groups_of(front)->upkeep_changes = changes;
 }

@@ -7,6 +7,7 @@
 #include "front/resp/handover/handover.h"
 #include "front/resp/handover/handover_client.h"
 #include "front/resp/handover/handover_format.h"
+#include "node/capabilities.h"
 #include "node/remote/remote_marks.h"
 #include "service/directory/directory_shards.h"
 
@@ -78,7 +79,7 @@ static bool set_marks(struct front *front)
 {
     struct handover *handover = &front->handover;
     const struct directory *directory = node_directory(front->node);
-    uint32_t groups[FRONT_GROUPS_MAX], count = route_is_gateway(&front->access) ? 0 : front_key_groups(front, groups);
+    uint32_t groups[FRONT_GROUPS_MAX], count = node_can(front->node)->keep_data ? front_key_groups(front, groups) : 0;
     struct handover_mark *marks = heap_alloc(front->heap, (count + directory->count) * sizeof *marks);
     if (marks == NULL)
         return false;

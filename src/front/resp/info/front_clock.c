@@ -3,6 +3,7 @@
 
 #include "base/time.h"
 #include "front/resp/core/front_text.h"
+#include "node/capabilities.h"
 
 struct named {
     const char *name;
@@ -67,7 +68,7 @@ int64_t front_wall_ns(const struct front *front)
 
 void front_lockstep_clock(struct front_call *call, struct buffer *reply)
 {
-    if (route_is_gateway(&call->front->access)) {
+    if (!node_can(call->front->node)->join_cluster) {
         (void)reply_error(reply, "ERR this is a gateway, which compares no clocks: ask a node");
         return;
     }

@@ -6,6 +6,7 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/members/membership.h"
+#include "node/capabilities.h"
 
 static bool begins_with(struct span text, const char *beginning)
 {
@@ -59,14 +60,14 @@ uint32_t front_replica_count(const struct front *front)
     struct front_member member;
     while (front_member_next(front, &place, &member))
         count += member.connected;
-    bool outside = route_is_gateway(&front->access) || !route_is_member(&front->access, 0, node_id(front->node));
+    bool outside = !node_can(front->node)->join_cluster || !route_is_member(&front->access, 0, node_id(front->node));
     return outside && count > 0 ? count - 1 : count; /* then one of those is the master */
 }
 
 bool front_replica_next(const struct front *front, uint32_t *place, struct front_member *out)
 {
-    if (route_is_gateway(&front->access))
-        return false; /* its clients must not ask a single member */
+    if (!node_can(front->node)->trust_one_member)
+        return false;
     while (front_member_next(front, place, out)) {
         /* It counts as a replica for all clients, whichever port it has. */
         out->port = out->port.size > 0 ? out->port : out->tls_port;

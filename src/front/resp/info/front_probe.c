@@ -5,6 +5,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/info/info_state.h"
 #include "front/resp/shards/shard_status.h"
+#include "node/capabilities.h"
 
 enum { ERROR_SIZE = 120 };
 
@@ -46,7 +47,7 @@ static bool is_worth_reading(const struct front *front, uint32_t group)
     struct node_group_status status;
     if (!node_group_status(front->node, group, &status) || shard_is_reserved(front, group))
         return false;
-    if (status.spec->served_by != NULL)
+    if (!node_can(front->node)->keep_data)
         return group == 0;
     return !status.rests && protocol_is_consensus(status.spec->protocol);
 }

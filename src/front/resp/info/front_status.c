@@ -212,7 +212,7 @@ static void group_json(const struct front *front, uint32_t group, const struct n
     name_boolean(out, "member", route_is_member(&front->access, group, node_id(front->node)));
     name_boolean(out, "voter", member->voter);
     name_boolean(out, "doubts", member->doubts);
-    name_boolean(out, "ordered", status->spec->protocol->traits.one_log && status->spec->served_by == NULL);
+    name_boolean(out, "ordered", status->spec->protocol->traits.one_log);
     name_boolean(out, "checkpoint_failed", status->saving.failed);
     name_boolean(out, "checkpointing", status->checkpointing);
     name_boolean(out, "adopting", status->adopting);

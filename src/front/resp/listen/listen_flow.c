@@ -33,11 +33,6 @@ static bool messages_may_be_old(const struct front *front)
     return false;
 }
 
-static bool shards_are_heard(const struct front *front)
-{
-    return !shards_move_keys(node_directory(front->node)) || node_notices_flow(front->node);
-}
-
 bool listen_flow_holds(struct connection *connection, enum audience_kind kind)
 {
     struct front *front = connection->front;
@@ -66,7 +61,7 @@ void listen_flow_turn(struct front *front)
     int64_t *until_ns = &front->listening.flow_until_ns;
     if (*until_ns != OVER && *until_ns <= front->now_ns)
         node_notices_stop_waiting(front->node);
-    bool flows = shards_are_heard(front) && !messages_may_be_old(front);
+    bool flows = node_notices_flow(front->node) && !messages_may_be_old(front);
     if (!flows && (*until_ns == OVER || *until_ns > front->now_ns))
         return;
     *until_ns = flows ? 0 : OVER;

@@ -2,6 +2,7 @@
  * hands nothing in, and leaves the front's shared buffers alone. */
 #include "front/resp/core/front_internal.h"
 #include "front/resp/memory/front_node_memory.h"
+#include "node/capabilities.h"
 
 static void cut_all(struct front *front, enum audience_kind kind)
 {
@@ -119,7 +120,7 @@ bool listen_would_overtake(const struct front_call *call)
 
 const char *listen_refusal(const struct connection *connection)
 {
-    if (route_is_gateway(&connection->front->access))
+    if (!node_can(connection->front->node)->keep_data)
         return "ERR a gateway executes nothing, so nobody can listen at it: connect to a node";
     return connection->shared ? "ERR listening needs a connection of its own; lockstep_connect makes one" : NULL;
 }

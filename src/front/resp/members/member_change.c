@@ -2,6 +2,7 @@
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/members/membership.h"
+#include "node/capabilities.h"
 
 static const char bad_number[] = "ERR the number of a node is 1 to 999999999";
 static const char at_gateway[] = "ERR a gateway changes no members; ask one of the nodes";
@@ -143,7 +144,8 @@ enum front_outcome front_member_admit(struct front_call *call)
     const struct front_host *host = &front->options.host;
     struct change change = {0};
     char why[2 * NODE_WHY_SIZE];
-    const char *error = route_is_gateway(&front->access) ? at_gateway : read_seat(call, &change.seat, &change.replica);
+    const char *error = node_can(front->node)->change_cluster ? read_seat(call, &change.seat, &change.replica)
+                                                              : at_gateway;
     if (error == NULL && host->expect_nodes != NULL &&
         !host->expect_nodes(host->context, call->connection->local, why, sizeof why)) {
         buffer_clear(&front->text);
@@ -156,7 +158,7 @@ enum front_outcome front_member_admit(struct front_call *call)
 enum front_outcome front_member_dismiss(struct front_call *call)
 {
     struct change change = {0};
-    if (route_is_gateway(&call->front->access))
+    if (!node_can(call->front->node)->change_cluster)
         return front_group_error(call, at_gateway);
     if (!front_group_node(call_argument(call, 1), &change.seat.node))
         return front_group_error(call, bad_number);
@@ -179,7 +181,7 @@ static const char *read_group(const struct front_call *call, uint32_t *group)
 {
     struct span name = call_argument(call, 1);
     const struct directory_group *listed = directory_find(node_directory(call->front->node), name);
-    if (route_is_gateway(&call->front->access))
+    if (!node_can(call->front->node)->change_cluster)
         return at_gateway;
     if (listed == NULL && !span_equal(name, span_string("default")))
         return "ERR there is no group of that name; GROUP.LIST names those that there are";

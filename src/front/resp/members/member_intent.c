@@ -3,6 +3,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/members/members_state.h"
 #include "front/resp/members/membership.h"
+#include "node/capabilities.h"
 #include "node/node_balance.h"
 
 enum { VERBS = 3, NO_K = 255, NOTE_HEAD_SIZE = 10, NOTE_SIZE_MAX = NOTE_HEAD_SIZE + 8 * ROSTER_MEMBERS_MAX };
@@ -96,7 +97,7 @@ static bool encode_changes(struct buffer *out, const void *changes)
 
 static bool stores_notes(const struct front_call *call)
 {
-    return !route_is_gateway(&call->front->access) && front_group_has_directory(call) &&
+    return node_can(call->front->node)->change_cluster && front_group_has_directory(call) &&
            known_group_has_level(&call->front->access, 0, LEVEL_TOLERANCE);
 }
 

@@ -2,6 +2,7 @@
  * answered without a quorum, and may be old. */
 #include "front/resp/core/front_text.h"
 #include "front/resp/members/membership.h"
+#include "node/capabilities.h"
 #include "protocol/registry.h"
 
 static const char *truth(bool value)
@@ -79,7 +80,7 @@ static void put_group(const struct front *front, uint32_t group, const struct pr
     struct node_group_status status = {0};
     if (!node_roster(front->node, group, &roster))
         return;
-    bool hosted = !route_is_gateway(&front->access) && node_group_status(front->node, group, &status);
+    bool hosted = node_can(front->node)->see_progress && node_group_status(front->node, group, &status);
     front_print(out, "%s{\"group\":%u", group > 0 ? "," : "", group);
     put_text(out, "name", front_name_of_group(front, group));
     put_text(out, "protocol", protocol != NULL ? protocol->name : "");
@@ -122,7 +123,7 @@ void front_member_list(struct front_call *call, struct buffer *reply)
     front_print_intents(front, out);
     const struct directory *directory = node_directory(front->node);
     front_print(out, ",\"directory\":%llu,\"groups\":[", (unsigned long long)directory->version);
-    put_group(front, 0, first.spec->served_by != NULL ? first.spec->served_by : first.spec->protocol, out);
+    put_group(front, 0, group_protocol(first.spec), out);
     for (uint32_t i = 0; i < directory->count; i++)
         put_group(front, directory->groups[i].number, protocol_find(directory->groups[i].protocol), out);
     front_print(out, "]}");

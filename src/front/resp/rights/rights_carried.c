@@ -1,6 +1,7 @@
 /* Whose a connection is, and the rights that its scripts carry to the service (rights.h). */
 #include "front/resp/core/front_internal.h"
 #include "front/resp/rights/rights_state.h"
+#include "node/capabilities.h"
 
 struct span connection_user(const struct connection *connection)
 {
@@ -11,7 +12,7 @@ struct span connection_user(const struct connection *connection)
  * out, because it also exists at the levels whose scripts carry no user. */
 static bool is_carried(const struct front *front, const struct known_user *user)
 {
-    return user->restricted || (route_is_gateway(&front->access) && !span_equal(user->name, span_string("default")));
+    return user->restricted || (!node_can(front->node)->keep_data && !span_equal(user->name, span_string("default")));
 }
 
 /* A route has all rights, but whoever may load functions can replace its converter. So that may call nothing. */

@@ -9,6 +9,7 @@
 #include "front/resp/rights/front_users.h"
 #include "front/resp/rights/rights_state.h"
 #include "front/resp/settings/cluster_settings.h"
+#include "node/capabilities.h"
 
 static const int64_t POLL_NS = NS_PER_S, AGAIN_NS = 50 * NS_PER_MS;
 
@@ -21,7 +22,7 @@ bool rights_cluster_answers(const struct front *front)
 static bool has_own_past(const struct front *front)
 {
     struct node_group_status status;
-    return node_group_status(front->node, 0, &status) && status.spec->served_by == NULL && status.member.voter;
+    return node_group_status(front->node, 0, &status) && node_can(front->node)->keep_data && status.member.voter;
 }
 
 bool rights_unknown(const struct front *front)

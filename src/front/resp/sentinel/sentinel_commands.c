@@ -10,6 +10,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/sentinel/sentinel.h"
 #include "front/resp/sentinel/sentinel_state.h"
+#include "node/capabilities.h"
 
 static const int64_t AGAIN_NS = 20 * NS_PER_MS;
 
@@ -112,11 +113,6 @@ static uint32_t count_listed(const struct connection *connection, bool as_replic
     return count;
 }
 
-static bool is_gateway(const struct front *front)
-{
-    return route_is_gateway(&front->access);
-}
-
 /* This includes members whose address this node has not learned yet, since clients demand a least number. */
 static uint32_t other_sentinels(const struct front *front)
 {
@@ -135,7 +131,7 @@ static void put_master(const struct front_call *call, struct span name, struct b
     put_number(reply, "config-epoch", view->epoch);
     put_number(reply, "num-slaves", count_listed(call->connection, true));
     put_number(reply, "num-other-sentinels", other_sentinels(front));
-    put_number(reply, "quorum", is_gateway(front) ? 1 : view->quorum);
+    put_number(reply, "quorum", node_can(front->node)->trust_one_member ? view->quorum : 1);
     put_number(reply, "failover-timeout", 180000);
     put_number(reply, "parallel-syncs", 1);
 }

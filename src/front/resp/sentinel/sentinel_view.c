@@ -11,6 +11,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/sentinel/sentinel.h"
 #include "front/resp/sentinel/sentinel_state.h"
+#include "node/capabilities.h"
 #include "node/node_members.h"
 #include "node/node_referrals.h"
 #include "node/node_topics.h"
@@ -146,8 +147,8 @@ struct reach {
 static struct reach list_nodes(struct front *front, const struct node_group_status *status)
 {
     struct sentinel_view *view = &sentinel_of(front)->sentinel->view;
-    bool gateway = status->spec->served_by != NULL;
-    bool member = !gateway && route_is_member(&front->access, 0, node_id(front->node));
+    bool names_members = node_can(front->node)->trust_one_member;
+    bool member = names_members && route_is_member(&front->access, 0, node_id(front->node));
     struct reach reach = {member, member, member};
     struct sentinel_node node = {.number = node_id(front->node),
                                  .up = true,
@@ -156,8 +157,8 @@ static struct reach list_nodes(struct front *front, const struct node_group_stat
     const char *own = front->options.client_address;
     set_addresses(&node, span_string(own != NULL ? own : ""), span_string(config_of(front)->tls_address));
     view->count = 0;
-    view->member_count = gateway || member;
-    if (gateway || member || node_is_replica(front->node, node.number))
+    view->member_count = !names_members || member;
+    if (!names_members || member || node_is_replica(front->node, node.number))
         add_node(front, &node);
     int64_t down_after_ns = sentinel_down_after_ns(front);
     struct node_peer_status peer;
@@ -171,9 +172,9 @@ static struct reach list_nodes(struct front *front, const struct node_group_stat
         reach.connected += votes && peer.connected;
         reach.up += votes && node.up;
         reach.prompt += votes && peer.connected && overdue_ns < down_after_ns / ELECTIONS_TO_DOWN;
-        view->member_count += votes && !gateway;
+        view->member_count += votes && names_members;
         set_addresses(&node, peer.plain_closed ? span_string("") : peer.client_address, peer.tls_address);
-        if (!gateway && (node.port[0] != '\0' || node.tls_port[0] != '\0'))
+        if (names_members && (node.port[0] != '\0' || node.tls_port[0] != '\0'))
             add_node(front, &node);
     }
     return reach;
@@ -187,11 +188,11 @@ static const struct sentinel_node *choose_master(const struct front *front, cons
     const struct sentinel_view *view = &sentinel_of(front)->sentinel->view;
     struct view_now now = {.orderer = status->member.orderer, .works = status->member.orderer != 0};
     /* A PBFT member that is alone in a view change is in a view whose primary orders nothing. Its status knows. */
-    if (!spec_proven(status->spec))
+    if (group_can(status->spec)->rely_on_leader)
         (void)node_view_now(front->node, 0, &now);
     const struct sentinel_node *leader = sentinel_find(view, now.orderer), *best = NULL;
     /* A dead leader is about to be replaced. Only PBFT keeps it until a request has waited for it in vain. */
-    if (!now.works || (leader != NULL && !leader->up && !spec_proven(status->spec)))
+    if (!now.works || (leader != NULL && !leader->up && group_can(status->spec)->rely_on_leader))
         return NULL;
     for (const struct sentinel_node *node = view->nodes; node < view->nodes + view->count; node++)
         if (node->up && is_better(node, best))
@@ -232,7 +233,7 @@ struct sentinel *sentinel_look(struct front *front)
     sentinel->roster_changes = changes;
     struct node_group_status status = default_status(front);
     const struct group_spec *spec = status.spec;
-    const struct traits *traits = spec->served_by != NULL ? &spec->served_by->traits : &spec->protocol->traits;
+    const struct traits *traits = &group_protocol(spec)->traits;
     view->quorum = traits->quorum != NULL ? traits->quorum(spec->member_count, spec->k) : 1;
     struct reach reach = list_nodes(front, &status);
     const struct sentinel_node *master = reach.up >= view->quorum ? choose_master(front, &status) : NULL;

@@ -17,6 +17,7 @@
 #include "front/resp/settings/settings_internal.h"
 #include "front/resp/settings/settings_rules.h"
 #include "front/resp/settings/settings_state.h"
+#include "node/capabilities.h"
 
 enum { HEAD_SIZE = 9, LINE_NUMBERS_MAX = 2 + RECORD_VALUE_COUNT };
 
@@ -50,7 +51,7 @@ void settings_note_keep(struct front *front)
     const struct settings_record *record = &settings->record;
     char text[SETTINGS_NOTE_SIZE_MAX], head[HEAD_SIZE + 1];
     _Static_assert(OWN_OPTION_COUNT * 80 + 256 < SETTINGS_NOTE_SIZE_MAX, "the longest note fits");
-    if (route_is_gateway(&front->access))
+    if (!node_can(front->node)->keep_data)
         return;
     size_t size = (size_t)snprintf(text, sizeof text, "%*soptions\n%s", HEAD_SIZE, "",
                                    settings->arrives ? "arrives\n" : "");
@@ -175,14 +176,14 @@ bool cluster_settings_begin(struct front *front, const struct settings_setup *se
     front_wake(front, FRONT_PART_settings);
     settings->host = setup->host;
     settings->usual_etcd_history = setup->usual_etcd_history;
-    bool has_note = cluster_settings_note_is_whole(setup->note), is_gateway = route_is_gateway(&front->access);
+    bool has_note = cluster_settings_note_is_whole(setup->note), keeps_data = node_can(front->node)->keep_data;
     if (has_note)
         read_note(settings, setup->note);
     else
-        settings->arrives = setup->past == PAST_EMPTY && !is_gateway;
+        settings->arrives = setup->past == PAST_EMPTY && keeps_data;
     for (uint32_t place = 0; place < OWN_OPTION_COUNT; place++) {
         struct own_option now = option_now(front, setup, place), *option = &settings->options[place];
-        bool counts = !settings->arrives && !is_gateway;
+        bool counts = !settings->arrives && keeps_data;
         if (counts && !has_note && (now.given || (place == OWN_MAXMEMORY && setup->past == PAST_UNKNOWN)))
             now.state = state_without_note(place, setup->past);
         *option = counts && has_note ? compared(place, *option, now) : now;

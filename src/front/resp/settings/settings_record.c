@@ -7,6 +7,7 @@
 #include "base/time.h"
 #include "front/resp/settings/settings_internal.h"
 #include "front/resp/settings/settings_state.h"
+#include "node/capabilities.h"
 #include "node/node_maxmemory.h"
 #include "node/node_members.h"
 
@@ -125,7 +126,7 @@ void settings_record_apply(struct front *front)
         record = record_wanted(front);
     bool compacts = settings->confirmed && may_bind_others(settings, OWN_ETCD_HISTORY);
     settings->etcd_history = compacts ? value_in(settings, &record, OWN_ETCD_HISTORY) : 0;
-    if (route_is_gateway(&front->access))
+    if (!node_can(front->node)->keep_data)
         return;
     int64_t limit = may_bind_others(settings, OWN_MAXMEMORY) ? value_in(settings, &record, OWN_MAXMEMORY) : 0;
     settings->host.limit(settings->host.context, (uint64_t)limit);
@@ -150,7 +151,7 @@ const int64_t *cluster_settings_etcd_history(const struct front *front)
 void cluster_settings_own_maxmemory(struct front *front)
 {
     struct cluster_settings *settings = settings_of(front)->cluster_settings;
-    if (settings == NULL || route_is_gateway(&front->access))
+    if (settings == NULL || !node_can(front->node)->keep_data)
         return;
     settings->has_own_maxmemory = settings->has_news = true;
     settings->raise_is_due = !node_only_copies(front->node);
@@ -218,7 +219,7 @@ static void read_answered(const struct ask *ask, const struct answer *answer)
 void settings_record_read(struct front *front)
 {
     struct cluster_settings *settings = settings_of(front)->cluster_settings;
-    bool polls = route_is_gateway(&front->access) && settings->read_ns <= front->now_ns;
+    bool polls = !node_can(front->node)->keep_data && settings->read_ns <= front->now_ns;
     if (settings->reads || (settings->confirmed && !settings->wants_read && !polls))
         return;
     buffer_clear(&front->other);

@@ -7,6 +7,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/settings/settings_internal.h"
 #include "front/resp/settings/settings_state.h"
+#include "node/capabilities.h"
 #include "node/node_members.h"
 
 /* A node that is awake anyway looks more often than one that would have to wake up for it. */
@@ -152,7 +153,7 @@ static void ignore_options_of_replica(struct front *front)
 
 bool cluster_settings_allow_users(struct front *front)
 {
-    if (settings_of(front)->cluster_settings == NULL || route_is_gateway(&front->access))
+    if (settings_of(front)->cluster_settings == NULL || !node_can(front->node)->change_cluster)
         return true;
     settings_note_arrival(front);
     ignore_options_of_replica(front);
@@ -162,7 +163,7 @@ bool cluster_settings_allow_users(struct front *front)
 static void look(struct front *front)
 {
     struct cluster_settings *settings = settings_of(front)->cluster_settings;
-    if (settings->confirmed && !settings->arrives && !route_is_gateway(&front->access)) {
+    if (settings->confirmed && !settings->arrives && node_can(front->node)->change_cluster) {
         ignore_options_of_replica(front);
         settings_record_look(front);
         settings_groups_look(front);

@@ -6,6 +6,7 @@
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/shards.h"
+#include "node/capabilities.h"
 #include "node/node_copy.h"
 
 enum { SPLIT_BYTES_MIN = 1 << 20 };
@@ -242,9 +243,9 @@ static bool set(struct request *request)
 static bool may_change(struct request *request)
 {
     struct node_group_status first;
-    if (route_is_gateway(&request->call->front->access) || !node_group_status(request->node, 0, &first))
+    if (!node_can(request->node)->change_cluster || !node_group_status(request->node, 0, &first))
         return refuse(request, "ERR a gateway places no shards; ask one of the nodes");
-    if (spec_proven(first.spec))
+    if (!group_can(first.spec)->serve_outsiders)
         return refuse(request, "ERR shards need Raft or Paxos, and this cluster agrees by %s",
                       first.spec->protocol->name);
     return first.level >= LEVEL_SHARDS ||

@@ -11,6 +11,7 @@
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/shards/all_shards.h"
 #include "front/resp/shards/shards_state.h"
+#include "node/capabilities.h"
 
 static bool has_here(struct front *front, uint32_t group, uint16_t op, const struct span *words, uint32_t count,
                      const char *yes)
@@ -55,7 +56,7 @@ bool shard_script_may_be_missing(const struct front_call *call)
     struct front_call inner = front_innermost(call);
     if (inner.spec->op != OP_EVALSHA && inner.spec->op != OP_EVALSHA_RO)
         return false;
-    if (route_is_gateway(&front->access))
+    if (!node_can(front->node)->keep_data)
         return memory_of(call)->crc != crc_of(call) || memory_of(call)->until_ns <= front->now_ns;
     struct span words[] = {span_string("exists"), sha_of(call)};
     if (has_here(front, 0, OP_SCRIPT_IS_LOADED, &words[1], 1, ":1\r\n"))
@@ -111,7 +112,7 @@ static enum front_outcome default_answered(struct front_call *call)
 
 enum front_outcome shard_script_spread(struct front_call *call, front_control *then)
 {
-    if (!route_is_gateway(&call->front->access))
+    if (node_can(call->front->node)->keep_data)
         return search(call, then);
     if (!errand_begin(call->connection, &(uint32_t){0}, 1))
         return FRONT_STALL;

@@ -3,6 +3,7 @@
 
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/shards.h"
+#include "node/capabilities.h"
 
 bool shard_is_reserved(const struct front *front, uint32_t group)
 {
@@ -75,7 +76,7 @@ static void print_balancer(const struct node *node, const struct shard_standard 
 void shard_print_status(const struct front *front, struct buffer *out)
 {
     const struct directory *directory = node_directory(front->node);
-    if (!directory_is_sharded(directory) || route_is_gateway(&front->access))
+    if (!directory_is_sharded(directory) || !node_can(front->node)->see_progress)
         return;
     front_print(out, ",\"shards\":[");
     const struct shard_standard standard = node_shard_standard(front->node);

@@ -9,6 +9,7 @@
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_text.h"
 #include "node/backup/node_backup.h"
+#include "node/capabilities.h"
 #include "service/kv/dump/rdb_checkpoint.h"
 
 static const int64_t LOOK_NS = NS_PER_MS;
@@ -279,7 +280,7 @@ static enum front_outcome route(struct front_call *call)
     if (connection->listener != NULL || connection->may_get_pushes || connection->embedded ||
         connection->coordinator != NULL)
         return front_refuse(call, "ERR SYNC needs a socket of its own, which gets no pushes and has no transaction");
-    if (route_is_gateway(&call->front->access))
+    if (!node_can(call->front->node)->keep_data)
         return front_refuse(call, "ERR a gateway holds no data; ask a node, or use `lockstep export`");
     if (front_keys_are_spread(call->front))
         return front_refuse_with(call, span_string(ERROR_SPREAD));

@@ -2,6 +2,7 @@
  * delivery: the protocols are virtual synchrony, each with another usual one. */
 #include "front/resp/core/front_text.h"
 #include "front/resp/topics/topics.h"
+#include "node/capabilities.h"
 
 static const char usage[] =
     "ERR syntax error; it is GROUP.CREATE name SERVICE topic PREFIX p: [ORDER "
@@ -87,7 +88,7 @@ static const char *cluster_refusal(const struct front *front)
     struct node_group_status first;
     struct view_now view;
     (void)node_group_status(front->node, 0, &first);
-    if (first.spec->protocol->masks == MASKS_ARBITRARY)
+    if (!protocol_can(first.spec->protocol)->trust_one_node)
         return "ERR a topic masks crashes only, and this cluster is to mask nodes that lie; PUBLISH without a topic "
                "goes through its log";
     if (node_levels(front->node).agreed < LEVEL_TOPICS)

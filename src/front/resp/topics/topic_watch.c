@@ -2,6 +2,7 @@
  * A watcher stands on an audience under the name that it gave. */
 #include "front/resp/core/front_text.h"
 #include "front/resp/topics/topics.h"
+#include "node/capabilities.h"
 
 static const char no_group[] = "ERR this node knows no group of that name; GROUP.LIST names those that there are";
 
@@ -17,7 +18,7 @@ static bool group_named(const struct front *front, struct span name, uint32_t *g
 static const char *view_named(const struct front *front, struct span name, struct view_now *out)
 {
     uint32_t group;
-    if (route_is_gateway(&front->access))
+    if (!node_can(front->node)->see_progress)
         return "ERR a gateway is in no view: ask a node";
     if (!group_named(front, name, &group))
         return no_group;

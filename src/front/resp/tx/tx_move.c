@@ -6,6 +6,7 @@
 #include "front/resp/core/front_rules.h"
 #include "front/resp/shards/shards_rules.h"
 #include "front/resp/tx/coordinator.h"
+#include "node/capabilities.h"
 #include "node/node_shards.h"
 #include "service/directory/directory_shards.h"
 
@@ -111,7 +112,7 @@ bool coordinator_needs_level(const struct coordinator *coordinator, const struct
  * group that lags refuse it alike (coordinator_hear). */
 static bool is_known_to_lag(struct access *access, uint32_t group)
 {
-    return !route_is_gateway(access) && !known_group_has_level(access, group, LEVEL_SHARDS);
+    return node_can(access->node)->see_levels && !known_group_has_level(access, group, LEVEL_SHARDS);
 }
 
 static void make_move(struct coordinator *coordinator)

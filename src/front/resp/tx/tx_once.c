@@ -12,7 +12,6 @@
 #include "front/resp/core/front_errand.h"
 #include "front/resp/memory/front_memory.h"
 #include "front/resp/core/front_text.h"
-#include "front/resp/shards/sharded.h"
 #include "front/resp/tx/coordinator.h"
 #include "node/node_shards.h"
 #include "service/kv/once/kv_once.h"
@@ -122,8 +121,9 @@ static uint32_t count_recorded(const struct front_call *call, uint32_t group)
 
 static bool key_is_of_shard(const struct front_call *call)
 {
-    return shards_hide_groups(call->front) &&
-           directory_owner(node_directory(call->front->node), call_argument(call, 1)) == NULL;
+    const struct directory *directory = node_directory(call->front->node);
+    struct span key = call_argument(call, 1);
+    return directory_range_owner(directory, key) != 0 && directory_owner(directory, key) == NULL;
 }
 
 /* The shard may have the record as well, if that is older than the first split. */

@@ -6,6 +6,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/tx/coordinator.h"
 #include "front/resp/tx/outside.h"
+#include "node/capabilities.h"
 #include "node/node_leadership.h"
 #include "node/node_shards.h"
 
@@ -36,7 +37,7 @@ struct reports {
 static void reports_begin(struct reports *reports, struct front *front)
 {
     *reports = (struct reports){.front = front, .reply.heap = front->heap};
-    reports->count = route_is_gateway(&front->access) ? 0 : front_key_groups(front, reports->groups);
+    reports->count = node_can(front->node)->keep_data ? front_key_groups(front, reports->groups) : 0;
 }
 
 static void reports_begin_for(struct reports *reports, struct front *front, struct span wanted)
@@ -153,7 +154,7 @@ void front_tx_list(struct front_call *call, struct buffer *reply)
     struct buffer list = {.heap = call->front->heap};
     struct reports reports;
     uint64_t count = 0;
-    if (route_is_gateway(&call->front->access)) {
+    if (!node_can(call->front->node)->keep_data) {
         (void)reply_error(reply, "ERR a gateway has no copy of any group; ask a node");
         return;
     }
@@ -383,7 +384,7 @@ static const char *partner_out_of_reach(struct front *front, uint32_t group)
 {
     const struct directory *directory = node_directory(front->node);
     const struct directory_group *dropped = directory_find_number(directory, group);
-    bool may_have_level = route_is_gateway(&front->access) || known_group_has_level(&front->access, 0, LEVEL_SHARDS);
+    bool may_have_level = !node_can(front->node)->see_levels || known_group_has_level(&front->access, 0, LEVEL_SHARDS);
     if (dropped == NULL || !front_group_has_keys(dropped) || !may_have_level)
         return NULL;
     bool runs = runs_elsewhere(front->node, group);
@@ -417,7 +418,7 @@ static enum front_outcome partners_asked(struct front_call *call)
             return refuse_for_doubt(call, report.id);
         if (tx_text_begins(answer, "-OOM"))
             return front_group_error(call, unseen);
-        if (!part->reached && (route_is_gateway(&call->front->access) || has_quorum(call->front, part->group)))
+        if (!part->reached && (!node_can(call->front->node)->see_progress || has_quorum(call->front, part->group)))
             silent = part;
     }
     if (silent != NULL && !is_forced(call))
@@ -537,7 +538,7 @@ static bool may_be_asked(const struct front *front, uint32_t group)
     if (!node_hosts(front->node, group) && node_reaches_remotely(front->node, group))
         return true;
     return node_group_status(front->node, group, &status) && node_calls_hindered(front->node, group, group) == NULL &&
-           (status.spec->served_by != NULL || status.level >= LEVEL_TRANSACTIONS);
+           (!node_can(front->node)->see_levels || status.level >= LEVEL_TRANSACTIONS);
 }
 
 enum front_outcome tx_before_drop(struct front_call *call, uint32_t group, front_control *drop)

@@ -13,6 +13,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/shards_rules.h"
 #include "front/resp/tx/coordinator.h"
+#include "node/capabilities.h"
 #include "node/node_shards.h"
 #include "service/kv/kv_exec.h"
 
@@ -25,7 +26,7 @@ bool read_suits(const struct coordinator *coordinator, const struct command *com
     struct front *front = coordinator->front;
     if ((command->op != OP_MGET && command->op != OP_EXISTS) || coordinator_has_token(coordinator) ||
         coordinator->connection->listener != NULL || (front->door.notices_wanted & WANTS_COMMANDS) != 0 ||
-        route_is_gateway(&front->access))
+        !node_can(front->node)->see_progress)
         return false;
     for (uint32_t i = 0; i < coordinator->party_count; i++)
         if (!plan_is_shard(coordinator, i))

@@ -8,6 +8,7 @@
 #include "front/resp/core/front_wrapper.h"
 #include "front/resp/shards/sharded.h"
 #include "front/resp/tx/coordinator.h"
+#include "node/capabilities.h"
 
 static const char no_memory[] = "OOM no memory left to hold the request";
 
@@ -169,7 +170,7 @@ enum front_outcome tx_span_call(struct front_call *call)
         return FRONT_STALL;
     if (front_encoded_size(&call->words, 1) > call->front->access.command_bytes_max)
         return front_group_error(call, "ERR command larger than the limit command_bytes_max");
-    bool never_waits = call->connection->shared || route_is_gateway(&call->front->access);
+    bool never_waits = call->connection->shared || !node_can(call->front->node)->keep_data;
     if ((call->spec->flags & CMD_BLOCKING) != 0 && (never_waits || front_may_block(call, 0)))
         return span_wait_call(call);
     enum front_outcome outcome = front_encode_call(&command, call) ? tx_span_encoded(call, buffer_span(&command))
