@@ -186,7 +186,7 @@ static uint64_t last_start(const struct node *node)
 static bool has_data(const struct node *node)
 {
     for (uint32_t i = 0; i < node->member_count; i++)
-        if (node->members[i]->kept)
+        if (node->members[i]->kept.is_noted)
             return true;
     return false;
 }
@@ -504,8 +504,8 @@ bool node_waits(const struct node *node, char *out, size_t size)
         members += is_member(node, &node->peers[i]);
         news += is_new(&node->peers[i]);
     }
-    text_add(&text,
-             node->members[0]->kept ? "the data directory has lost its identity. " : "the data directory is empty. ");
+    text_add(&text, node->members[0]->kept.is_noted ? "the data directory has lost its identity. "
+                                                    : "the data directory is empty. ");
     if (node->identity.standing == STANDING_BORN) {
         text_add(&text, "A new cluster begins once all its nodes have stored its first list; missing: ");
         list_silent(node, &text);

@@ -189,7 +189,7 @@ void node_set_door(struct node *node, const struct node_door *door)
     for (uint32_t number = 0; number < NODE_DOORS_MAX; number++)
         node->notices_wanted |= node->doors[number].notices_wanted;
     for (uint32_t i = 0; i < node->member_count; i++)
-        node->members[i]->notices_wanted = node->notices_wanted | node->members[i]->guests_want;
+        node->members[i]->notices_wanted = node->notices_wanted | node->members[i]->guests.wants;
 }
 
 void node_set_observer(struct node *node, const struct node_observer *observer) { node->observer = *observer; }

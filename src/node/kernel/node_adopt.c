@@ -82,19 +82,21 @@ static bool read_from(struct member *member, struct checkpoint_reader *reader, c
 static bool read_chunk(struct member *member, const struct chunk_request *request, struct chunk *out)
 {
     struct node *node = member->node;
-    if (member->serving != NULL && member->serving_index != request->index) {
-        checkpoint_reader_free(member->serving);
-        member->serving = NULL;
+    if (member->lending.reader != NULL && member->lending.index != request->index) {
+        checkpoint_reader_free(member->lending.reader);
+        member->lending.reader = NULL;
     }
-    if (member->serving == NULL) {
-        int error = checkpoint_open(&member->serving, node->heap, node->disk, member->spec->group, request->index,
-                                    &member->serving_head);
-        if (error < 0) member->serving = NULL;
+    if (member->lending.reader == NULL) {
+        int error = checkpoint_open(&member->lending.reader, node->heap, node->disk, member->spec->group,
+                                    request->index, &member->lending.head);
+        if (error < 0)
+            member->lending.reader = NULL;
         replace_if_damaged(member, request->index, error);
-        member->serving_index = request->index;
+        member->lending.index = request->index;
     }
-    member->served_ns = node->now_ns;
-    return member->serving != NULL && read_from(member, member->serving, &member->serving_head, request->offset, out);
+    member->lending.read_ns = node->now_ns;
+    return member->lending.reader != NULL &&
+           read_from(member, member->lending.reader, &member->lending.head, request->offset, out);
 }
 
 /* An open file keeps its room on the disk when it is removed, and many groups would use up the descriptors. */
@@ -107,19 +109,19 @@ static bool closes_file(const struct member *member, const struct chunk *chunk)
 static void chunk_served(struct member *member, const struct chunk *chunk)
 {
     if (closes_file(member, chunk)) {
-        checkpoint_reader_free(member->serving);
-        member->serving = NULL;
+        checkpoint_reader_free(member->lending.reader);
+        member->lending.reader = NULL;
     }
 }
 
 void member_close_unserved(struct member *member)
 {
     member_loans_expire(member, member->node->now_ns);
-    if (member->serving == NULL || member->serving_index == member->checkpoint_index ||
-        member->node->now_ns - member->served_ns < UNSERVED_S * NS_PER_S)
+    if (member->lending.reader == NULL || member->lending.index == member->checkpoint_index ||
+        member->node->now_ns - member->lending.read_ns < UNSERVED_S * NS_PER_S)
         return;
-    checkpoint_reader_free(member->serving);
-    member->serving = NULL;
+    checkpoint_reader_free(member->lending.reader);
+    member->lending.reader = NULL;
 }
 
 static bool serve_member(struct member *member, uint32_t to, const struct chunk_request *request)
@@ -554,7 +556,7 @@ static void load(struct member *member)
     member_checkpoint_kept(member);
     state->phase = ADOPT_NONE;
     state->loaded = 0;
-    member->tick_at_ns = 0;
+    member->tick.at_ns = 0;
     wal_release(member->node->wal, member->spec->group, state->head.keep_from);
     struct event_state event = {.kind = STATE_ADOPTED,
                                 .index = state->head.index,

@@ -406,7 +406,7 @@ static bool prepare(struct node *node, uint32_t place, struct member *member)
     ahead->mark = 1 + place;
     ahead->effect_count = effects_ahead(member);
     ahead->index = member_executed_index(member);
-    ahead->tick_at_ns = member->tick_at_ns;
+    ahead->tick_at_ns = member->tick.at_ns;
     ahead->random = member->random;
     ahead->voice = mute_voice(member);
     ahead->next_read = ahead->taken = ahead->slow_bytes = 0;

@@ -35,7 +35,7 @@ static inline struct delivery delivery_of_update(const struct member *member, co
                                                  const struct bundle *bundle, const struct command *command,
                                                  uint64_t index)
 {
-    bool own = member_sent_bundle(member, bundle) || member->for_guest;
+    bool own = member_sent_bundle(member, bundle) || member->executing.for_guest;
     /* Any replica may have to answer a remote member, if the one that serves it fails. */
     bool awaited = own || deliver->result ||
                    (bundle->flags == BUNDLE_OF_NODE && group_can(member->spec)->serve_outsiders) ||

@@ -95,9 +95,9 @@ static void finished(struct member *member, int result)
         member->checkpoint_digest = head->digest;
         member_checkpoint_kept(member);
         member->checkpoint_head = *head;
-        if (member->serving != NULL && member->serving_index == head->index) { /* that file has been replaced */
-            checkpoint_reader_free(member->serving);
-            member->serving = NULL;
+        if (member->lending.reader != NULL && member->lending.index == head->index) { /* that file has been replaced */
+            checkpoint_reader_free(member->lending.reader);
+            member->lending.reader = NULL;
         }
         member_loans_saved(member);
         member_increment_saved(member);

@@ -709,18 +709,18 @@ static void a_greedy_member_keeps_few_files_open(void **state)
         checkpoint(second, 4 + i);
         asks_for(second, member->checkpoint_index);
     }
-    for (const struct loan *at = member->loans; at != NULL; at = at->next)
+    for (const struct loan *at = member->lending.loans; at != NULL; at = at->next)
         open++;
     assert_int_equal(open, 8 + 1);
     bench_advance(bench, (UNSERVED_S + 2) * NS_PER_S);
-    assert_null(member->loans);
+    assert_null(member->lending.loans);
     asks_for(second, member->checkpoint_index);
-    assert_non_null(member->loans);
+    assert_non_null(member->lending.loans);
     second->disk.capacity = disk_testing_bytes(&second->disk);
     add(second, 1);
     checkpoint(second, 16); /* it finds no room */
     asks_for(second, member->checkpoint_index);
-    assert_null(member->loans);
+    assert_null(member->lending.loans);
 }
 
 static bool counts_requests_for_chunks(struct bench *bench, const struct header *header)

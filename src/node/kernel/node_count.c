@@ -9,29 +9,29 @@ enum { COUNT_DEADLINE_S = 2 };
 void node_request_count(struct node *node, uint32_t group, uint64_t index, uint64_t cookie)
 {
     struct member *member = node_asker_of(node, group);
-    if (member == NULL || member->count_requests == COUNTS_MAX) {
+    if (member == NULL || member->counts.count == COUNTS_MAX) {
         const char *text = member == NULL ? "ERR the group of the last write is no longer on this node"
                                           : "BUSY 1024 WAITs are under way on this node";
         struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(text)};
         node_answer(node, cookie, &answer);
         return;
     }
-    invariant(array_reserve(node->heap, &member->counts, &member->count_capacity, member->count_requests + 1),
+    invariant(array_reserve(node->heap, &member->counts.list, &member->counts.capacity, member->counts.count + 1),
               "a WAIT has room in the node's heap");
-    member->counts[member->count_requests++] = (struct count_request){
-        .id = ++member->next_count_id, .cookie = cookie, .index = index, .deadline_ns = INT64_MAX};
-    member->counts_due = true;
+    member->counts.list[member->counts.count++] = (struct count_request){
+        .id = ++member->counts.last_id, .cookie = cookie, .index = index, .deadline_ns = INT64_MAX};
+    member->counts.due = true;
     member_wake(member);
 }
 
 void member_counts_hand_in(struct member *member)
 {
-    if (!member->counts_due)
+    if (!member->counts.due)
         return;
-    member->counts_due = false;
+    member->counts.due = false;
     /* From the back: an answer that comes at once puts the last one, which was handed in, into its place. */
-    for (uint32_t i = member->count_requests; i > 0; i--) {
-        struct count_request *count = &member->counts[i - 1];
+    for (uint32_t i = member->counts.count; i > 0; i--) {
+        struct count_request *count = &member->counts.list[i - 1];
         if (count->sent)
             continue;
         count->sent = true;
@@ -47,13 +47,13 @@ void member_counts_hand_in(struct member *member)
 
 void member_count_answer(struct member *member, const struct effect_reply *reply)
 {
-    for (uint32_t i = 0; i < member->count_requests; i++) {
-        struct count_request *count = &member->counts[i];
+    for (uint32_t i = 0; i < member->counts.count; i++) {
+        struct count_request *count = &member->counts.list[i];
         if (count->id != reply->first_number)
             continue;
         struct answer answer = {.kind = ANSWER_COUNT, .count = reply->count_stored};
         uint64_t cookie = count->cookie;
-        member->counts[i] = member->counts[--member->count_requests];
+        member->counts.list[i] = member->counts.list[--member->counts.count];
         node_answer(member->node, cookie, &answer);
         return;
     }
@@ -62,33 +62,33 @@ void member_count_answer(struct member *member, const struct effect_reply *reply
 void member_counts_drop(struct member *member)
 {
     struct node *node = member->node;
-    for (uint32_t i = 0; i < member->count_requests; i++) {
+    for (uint32_t i = 0; i < member->counts.count; i++) {
         struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(lane_dropped_refused)};
-        node_answer(node, member->counts[i].cookie, &answer);
+        node_answer(node, member->counts.list[i].cookie, &answer);
     }
-    member->count_requests = 0;
+    member->counts.count = 0;
 }
 
 void member_counts_expire(struct member *member)
 {
     uint32_t kept = 0;
-    for (uint32_t i = 0; i < member->count_requests; i++) {
-        struct count_request *count = &member->counts[i];
+    for (uint32_t i = 0; i < member->counts.count; i++) {
+        struct count_request *count = &member->counts.list[i];
         if (count->deadline_ns <= member->node->now_ns) {
             struct answer answer = {.kind = ANSWER_REFUSED, .bytes = span_string(member_why_unread(member))};
             node_answer(member->node, count->cookie, &answer);
         } else {
-            member->counts[kept++] = *count;
+            member->counts.list[kept++] = *count;
         }
     }
-    member->count_requests = kept;
+    member->counts.count = kept;
 }
 
 int64_t member_counts_next_ns(const struct member *member)
 {
     int64_t next = INT64_MAX;
-    for (uint32_t i = 0; i < member->count_requests; i++)
-        if (member->counts[i].deadline_ns < next)
-            next = member->counts[i].deadline_ns;
+    for (uint32_t i = 0; i < member->counts.count; i++)
+        if (member->counts.list[i].deadline_ns < next)
+            next = member->counts.list[i].deadline_ns;
     return next;
 }

@@ -40,7 +40,7 @@ static void queue_calls(struct member *member, const struct service_out *out)
     for (uint32_t i = 0; i < out->call_count; i++) {
         const struct service_call *call = &out->calls[i];
         size_t size = BUNDLE_HEADER_SIZE + call->bytes.size;
-        uint8_t *entry = buffer_grow(&member->calls, 12 + size);
+        uint8_t *entry = buffer_grow(&member->queued.calls, 12 + size);
         invariant(entry != NULL, "a service's calls have room in the node's heap");
         store_u32(entry, call->to.node);
         store_u32(entry + 4, call->to.group);
@@ -85,22 +85,23 @@ static const struct service_log *log_for(const struct member *member, const stru
     static const struct service_log none = {0};
     if (member->role->is_silent)
         return NULL;
-    return member->of_node && !delivery->asked_here ? &none : &member->node->options->service_log;
+    return member->executing.of_node && !delivery->asked_here ? &none : &member->node->options->service_log;
 }
 
 void member_execute(struct member *member, const struct delivery *delivery)
 {
     struct service_call calls[DELIVER_CALLS_MAX];
-    struct service_out out = {
-        .reply = &member->reply,
-        .built_max = member->node->answer_bytes_max,
-        .tick_at_ns = member->tick_at_ns,
-        .log = log_for(member, delivery),
-        .tally = member->role->is_silent ? NULL : &member->node->doors[member->for_guest ? GUEST_DOOR : 0].tally,
-        .calls = calls,
-        .call_capacity = DELIVER_CALLS_MAX,
-        .notices_wanted = member->notices_wanted,
-        .voice = member->voice};
+    struct service_out out = {.reply = &member->reply,
+                              .built_max = member->node->answer_bytes_max,
+                              .tick_at_ns = member->tick.at_ns,
+                              .log = log_for(member, delivery),
+                              .tally = member->role->is_silent
+                                           ? NULL
+                                           : &member->node->doors[member->executing.for_guest ? GUEST_DOOR : 0].tally,
+                              .calls = calls,
+                              .call_capacity = DELIVER_CALLS_MAX,
+                              .notices_wanted = member->notices_wanted,
+                              .voice = member->executing.voice};
     /* After a restart a tick is due to learn whether the service wants one; without its word it was the last. */
     if (delivery->command.op == OP_TICK && !delivery->read) out.tick_at_ns = SERVICE_NO_TICK;
     buffer_clear(&member->reply);
@@ -124,7 +125,7 @@ void member_execute(struct member *member, const struct delivery *delivery)
                   "build that the others run, and an empty data directory",
                   member->spec->name, ERROR_CORRUPT);
     tamper_answer(member, delivery, &member->reply, 0);
-    member->tick_at_ns = out.tick_at_ns;
+    member->tick.at_ns = out.tick_at_ns;
     if (out.call_count > 0)
         queue_calls(member, &out);
 }
@@ -134,22 +135,20 @@ void member_start_service(struct member *member)
     if (member->service->start == NULL || member->start.kind != START_FIRST || member->spec->instance > 0)
         return;
     struct service_call calls[DELIVER_CALLS_MAX];
-    struct service_out out = {.reply = &member->reply,
-                              .tick_at_ns = member->tick_at_ns,
-                              .calls = calls,
-                              .call_capacity = DELIVER_CALLS_MAX};
+    struct service_out out = {
+        .reply = &member->reply, .tick_at_ns = member->tick.at_ns, .calls = calls, .call_capacity = DELIVER_CALLS_MAX};
     member->service->start(member->service_self, member->node->options->id, &out);
-    member->tick_at_ns = out.tick_at_ns;
+    member->tick.at_ns = out.tick_at_ns;
     queue_calls(member, &out);
 }
 
 static void queue_result(struct member *member, uint64_t tag)
 {
-    uint8_t *entry = buffer_grow(&member->results, 12);
+    uint8_t *entry = buffer_grow(&member->queued.results, 12);
     invariant(entry != NULL, "results have room in the node's heap");
     store_u64(entry, tag);
     store_u32(entry + 8, (uint32_t)member->reply.size);
-    invariant(buffer_append(&member->results, member->reply.data, member->reply.size), "results have room");
+    invariant(buffer_append(&member->queued.results, member->reply.data, member->reply.size), "results have room");
     member->touched = true;
 }
 
@@ -176,10 +175,12 @@ static void execute_update(struct member *member, const struct effect_deliver *d
                            const struct command *command, uint64_t index)
 {
     struct delivery delivery = delivery_of_update(member, deliver, bundle, command, index);
-    member->asked_number = delivery.asked_here && !delivery.read ? bundle->first_number + (index - deliver->index) : 0;
+    member->executing.asked_number = delivery.asked_here && !delivery.read
+                                         ? bundle->first_number + (index - deliver->index)
+                                         : 0;
     if (!parts_take_command(member, &delivery, bundle->incarnation))
         member_execute(member, &delivery);
-    member->asked_number = 0;
+    member->executing.asked_number = 0;
     struct node *node = member->node;
     node->counters.updates++;
     if (node->observer.applied != NULL && !member->role->is_silent)
@@ -190,7 +191,7 @@ static void execute_update(struct member *member, const struct effect_deliver *d
 static void tell_client(struct member *member, const struct peer *client, const struct command *command,
                         const struct client_answer *answer)
 {
-    const struct serving *serving = member->for_guest ? member->node->for_guests : member->node->for_gateways;
+    const struct serving *serving = member->executing.for_guest ? member->node->for_guests : member->node->for_gateways;
     serving->answer(member, client, command, answer);
 }
 
@@ -235,7 +236,7 @@ static void deliver_in_session(struct member *member, const struct effect_delive
             break;
         reply = (struct span){member->reply.data, member->reply.size};
         session_record(&member->sessions, session, number, reply);
-        if (reply.size > SESSION_REPLY_BYTES_MAX && member->of_node)
+        if (reply.size > SESSION_REPLY_BYTES_MAX && member->executing.of_node)
             node->for_guests->keep_large_reply(member, bundle, number, reply);
         node->answering.executed = command;
         if (member_sent_bundle(member, bundle))
@@ -298,7 +299,7 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
     /* Sessions of nodes that have left stay, for their commands may yet come again; they take no client's room. */
     bool has_room = member->sessions.count < SESSION_CLIENTS_MAX + member->instance.roster->departed ||
                     member_seats(member, bundle.node) || takes_any_session(member);
-    member->of_node = bundle.flags != 0 && group_can(member->spec)->serve_outsiders;
+    member->executing.of_node = bundle.flags != 0 && group_can(member->spec)->serve_outsiders;
     struct session *session = ordered && bundle.count > 0 ? session_open(&member->sessions, &bundle, has_room) : NULL;
     if (ordered && session == NULL && bundle.count > 0 && member_sent_bundle(member, &bundle)) {
         parts_on_member(member, MEMBER_OVERTAKEN);
@@ -307,10 +308,10 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
     if (bytes.size > LARGE_BYTES && deliver->record != 0 && session != NULL && member_sent_bundle(member, &bundle) &&
         session_judge(session, bundle.first_number) == SESSION_EXECUTE)
         lane_forget_bytes(member, &bundle);
-    if (member->has_guests)
-        member->for_guest = member->node->for_guests->asks(member, &bundle);
-    const struct peer *client = member->for_guest ? node_peer_of(member->node, bundle.node)
-                                                  : member_client(member, bundle.node, bundle.incarnation);
+    if (member->guests.any)
+        member->executing.for_guest = member->node->for_guests->asks(member, &bundle);
+    const struct peer *client = member->executing.for_guest ? node_peer_of(member->node, bundle.node)
+                                                            : member_client(member, bundle.node, bundle.incarnation);
     struct span rest = bundle.commands;
     struct command command;
     for (uint32_t place = 0; command_next(&rest, &command); place++) {
@@ -322,7 +323,7 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
             deliver_in_session(member, deliver, &bundle, session, &command, place, client);
         else deliver_plain(member, deliver, &bundle, &command, place);
     }
-    member->for_guest = false;
+    member->executing.for_guest = false;
     if (deliver->kind == DELIVER_READ || member->node->failed)
         return;
     uint64_t last = deliver->index + (bundle.count > 0 ? bundle.count - 1 : 0);
@@ -335,8 +336,8 @@ void member_execute_bundle(struct member *member, const struct effect_deliver *d
 
 static bool reads_for_guest(const struct member *member)
 {
-    return member->has_guests && member->asked_number != 0 &&
-           lane_cookie(member, &member->lanes[1], member->asked_number) >> NODE_DOOR_SHIFT == GUEST_DOOR;
+    return member->guests.any && member->executing.asked_number != 0 &&
+           lane_cookie(member, &member->lanes[1], member->executing.asked_number) >> NODE_DOOR_SHIFT == GUEST_DOOR;
 }
 
 /* `ahead`: the service has executed it already. */
@@ -350,11 +351,11 @@ static bool serve_read(struct member *member, struct span command_bytes, int64_t
                               .built_max = member->node->answer_bytes_max,
                               .log = &member->node->options->service_log,
                               .tally = &member->node->doors[reads_for_guest(member) ? GUEST_DOOR : 0].tally,
-                              .tick_at_ns = member->tick_at_ns,
+                              .tick_at_ns = member->tick.at_ns,
                               .notices_wanted = member->notices_wanted};
     size_t from = reply->size, refused = heap_refused(member->service_heap);
     if (ahead)
-        member_ahead_take(member, true, member->asked_number, &out);
+        member_ahead_take(member, true, member->executing.asked_number, &out);
     else
         member->service->deliver(member->service_self, &delivery, &out);
     member->refused_to_reads += heap_refused(member->service_heap) - refused;
@@ -406,11 +407,11 @@ static bool serve_reads(struct member *member, uint64_t number, uint64_t end, in
             if (bytes > bytes_max && member->ahead == NULL)
                 return false;
             buffer_clear(&member->reply);
-            member->asked_number = number;
+            member->executing.asked_number = number;
             serve_read(member, command.whole, time_ns, member->node->options->id, &member->reply,
                        member->ahead != NULL);
             bytes += member->reply.size;
-            member->asked_number = 0;
+            member->executing.asked_number = 0;
             struct answer answer = {.kind = ANSWER_VALUE,
                                     .bytes = {member->reply.data, member->reply.size},
                                     .index = member->state_index};

@@ -388,8 +388,9 @@ void member_view_changed(struct member *member, uint64_t number, uint32_t ordere
     if (!member_postpones_updates(member))
         lane_orderer_changed(&member->lanes[0]);
     lane_orderer_changed(&member->lanes[1]);
-    for (uint32_t i = 0; i < member->count_requests; i++) member->counts[i].sent = false;
-    member->counts_due = member->count_requests > 0;
+    for (uint32_t i = 0; i < member->counts.count; i++)
+        member->counts.list[i].sent = false;
+    member->counts.due = member->counts.count > 0;
 }
 
 static void interpret_suspect(struct member *member, const struct effect_suspect *suspect)

@@ -330,8 +330,8 @@ int64_t member_requests_next_ns(const struct member *member)
 static void hand_in_calls(struct member *member)
 {
     size_t at = 0;
-    while (at < member->calls.size) {
-        const uint8_t *entry = member->calls.data + at;
+    while (at < member->queued.calls.size) {
+        const uint8_t *entry = member->queued.calls.data + at;
         uint32_t size = load_u32(entry + 8);
         struct event event = {.kind = EVENT_REQUEST};
         event.request = (struct event_request){.kind = REQUEST_CALL,
@@ -342,7 +342,7 @@ static void hand_in_calls(struct member *member)
         at += 12 + size;
         member_step(member, &event);
     }
-    buffer_clear(&member->calls);
+    buffer_clear(&member->queued.calls);
 }
 
 void member_requests_turn(struct member *member)

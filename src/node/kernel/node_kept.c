@@ -84,12 +84,12 @@ int64_t node_kept_next_ns(const struct node *node)
 
 void member_checkpoint_kept(struct member *member)
 {
-    member->checkpoint_awaited = member->checkpoint_is_damaged = member->kept = false;
+    member->kept.awaits_checkpoint = member->checkpoint_is_damaged = member->kept.is_noted = false;
 }
 
 bool member_is_noted(const struct member *member)
 {
-    return (member->kept && member->checkpoint_kept == member->checkpoint_index) ||
+    return (member->kept.is_noted && member->kept.checkpoint == member->checkpoint_index) ||
            wal_stored_position(member->node->wal, member->spec->group) == 0;
 }
 
@@ -100,10 +100,10 @@ static bool has_news(struct node *node)
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
         if (member_is_noted(member))
             continue;
-        member->kept = true;
-        member->checkpoint_kept = member->checkpoint_index;
+        member->kept.is_noted = true;
+        member->kept.checkpoint = member->checkpoint_index;
         const struct inventory_group kept = {.group = member->spec->group, .checkpoint = member->checkpoint_index};
-        if (!member->checkpoint_awaited)
+        if (!member->kept.awaits_checkpoint)
             node_keep_group(node, &kept);
         news = true;
     }
@@ -120,7 +120,7 @@ static bool is_whole(const struct node *node)
         const struct member *member = node->members[i];
         struct member_status status;
         member_status(member, &status);
-        if (!member->started || !status.voter || member->adopting.phase != ADOPT_NONE || member->checkpoint_awaited)
+        if (!member->started || !status.voter || member->adopting.phase != ADOPT_NONE || member->kept.awaits_checkpoint)
             return false;
     }
     return true;
@@ -155,7 +155,7 @@ void node_kept_complete(struct node *node, int status)
     if (node->inventory.group_count > INVENTORY_GROUPS_FEW || status != ERROR_NO_SPACE)
         inventory_close(&node->inventory_file);
     for (uint32_t i = 0; i < node->member_count; i++)
-        node->members[i]->kept = false;
+        node->members[i]->kept.is_noted = false;
 }
 
 int node_kept_reopen(struct node *node)

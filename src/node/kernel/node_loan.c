@@ -25,14 +25,14 @@ static int open_loan(struct member *member, uint64_t index, struct loan **out)
         heap_free(node->heap, loan);
         return error;
     }
-    loan->next = member->loans;
-    *out = member->loans = loan;
+    loan->next = member->lending.loans;
+    *out = member->lending.loans = loan;
     return OK;
 }
 
 void member_loan_end(struct member *member, struct loan *loan)
 {
-    struct loan **link = &member->loans;
+    struct loan **link = &member->lending.loans;
     while (*link != loan)
         link = &(*link)->next;
     *link = loan->next;
@@ -43,7 +43,7 @@ void member_loan_end(struct member *member, struct loan *loan)
 int member_lend(struct member *member, uint32_t borrower, uint64_t index, struct loan **out)
 {
     struct loan *own = NULL, *spare = NULL;
-    for (struct loan *at = member->loans, *next; at != NULL; at = next) {
+    for (struct loan *at = member->lending.loans, *next; at != NULL; at = next) {
         next = at->next;
         if (at->borrower == borrower && at->head.index != index)
             member_loan_end(member, at);
@@ -54,7 +54,7 @@ int member_lend(struct member *member, uint32_t borrower, uint64_t index, struct
     }
     int error = own != NULL ? OK : open_loan(member, index, &own);
     if (error == ERROR_NOT_FOUND && index < member->checkpoint_index) {
-        member->spares_until_ns = member->node->now_ns + SPARES_S * NS_PER_S;
+        member->lending.spares_until_ns = member->node->now_ns + SPARES_S * NS_PER_S;
         own = spare;
     }
     if (own == NULL)
@@ -70,7 +70,7 @@ static bool wants_spare(const struct member *member)
 {
     struct node *node = member->node;
     uint64_t size = member->checkpoint_head.size;
-    return node->now_ns < member->spares_until_ns && size <= KEPT_OPEN_BYTES_MAX && member_may_lend(member) &&
+    return node->now_ns < member->lending.spares_until_ns && size <= KEPT_OPEN_BYTES_MAX && member_may_lend(member) &&
            !directory_is_crowded(&node->directory) &&
            node->disk->room(node->disk) >= SPARES_MAX * size + 2 * node->options->log_bytes;
 }
@@ -78,7 +78,7 @@ static bool wants_spare(const struct member *member)
 void member_loans_saved(struct member *member)
 {
     uint32_t spares = 0;
-    for (struct loan *at = member->loans, *next; at != NULL; at = next) {
+    for (struct loan *at = member->lending.loans, *next; at != NULL; at = next) {
         next = at->next;
         bool is_rewritten = at->head.index == member->checkpoint_index;
         if (is_rewritten || (at->borrower == 0 && ++spares >= SPARES_MAX))
@@ -91,7 +91,7 @@ void member_loans_saved(struct member *member)
 
 void member_loans_expire(struct member *member, int64_t at_ns)
 {
-    for (struct loan *at = member->loans, *next; at != NULL; at = next) {
+    for (struct loan *at = member->lending.loans, *next; at != NULL; at = next) {
         next = at->next;
         if (at->until_ns <= at_ns || !member_may_lend(member))
             member_loan_end(member, at);

@@ -88,12 +88,12 @@ static bool may_be_long(struct member *member)
 static uint64_t gap_cut(struct member *member)
 {
     struct member_status status;
-    if (member->mended_from == 0)
+    if (member->kept.mended_from == 0)
         return 0;
-    if (wal_first_position(member->node->wal, member->spec->group) >= member->mended_from)
-        member->mended_from = 0;
+    if (wal_first_position(member->node->wal, member->spec->group) >= member->kept.mended_from)
+        member->kept.mended_from = 0;
     member_status(member, &status);
-    return status.voter || member->role->is_fed ? member->mended_from : 0;
+    return status.voter || member->role->is_fed ? member->kept.mended_from : 0;
 }
 
 /* A PBFT member writes to the log in order to cut it: a few records, or below LEVEL_BOUNDS empty requests up to its

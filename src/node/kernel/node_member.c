@@ -62,10 +62,10 @@ static void make_buffers(struct member *member)
     buffer_init(&member->reply, heap);
     buffer_init(&member->held, heap);
     buffer_init(&member->instance.part, heap);
-    buffer_init(&member->results, heap);
-    buffer_init(&member->calls, heap);
-    buffer_init(&member->to_self, heap);
-    buffer_init(&member->state_part, heap);
+    buffer_init(&member->queued.results, heap);
+    buffer_init(&member->queued.calls, heap);
+    buffer_init(&member->queued.to_self, heap);
+    buffer_init(&member->queued.state_part, heap);
     buffer_init(&member->checkpointing.piece, heap);
 }
 
@@ -176,7 +176,7 @@ bool member_make(struct node *node, struct member *member, const struct group_sp
                               .spec = spec,
                               .protocol = spec->protocol,
                               .service = spec->service,
-                              .tick_at_ns = SERVICE_NO_TICK,
+                              .tick.at_ns = SERVICE_NO_TICK,
                               .runner.timers = {TIMERS_KEEP_PLACE, .list = member->timers, .capacity = TIMERS_MAX}};
     member->notices_wanted = node->notices_wanted;
     member->admits = group_can(spec)->admit_at_one_node;
@@ -207,9 +207,10 @@ void member_close_files(struct member *member)
     if (member->checkpointing.writer != NULL) checkpoint_writer_free(member->checkpointing.writer);
     if (member->adopting.writer != NULL) checkpoint_writer_free(member->adopting.writer);
     if (member->adopting.reader != NULL) checkpoint_reader_free(member->adopting.reader);
-    if (member->serving != NULL) checkpoint_reader_free(member->serving);
+    if (member->lending.reader != NULL)
+        checkpoint_reader_free(member->lending.reader);
     member->checkpointing.writer = member->adopting.writer = NULL;
-    member->adopting.reader = member->serving = NULL;
+    member->adopting.reader = member->lending.reader = NULL;
     member_loans_expire(member, INT64_MAX);
 }
 
@@ -220,10 +221,10 @@ static void free_buffers(struct member *member)
     buffer_free(&member->reply);
     buffer_free(&member->held);
     buffer_free(&member->instance.part);
-    buffer_free(&member->results);
-    buffer_free(&member->calls);
-    buffer_free(&member->to_self);
-    buffer_free(&member->state_part);
+    buffer_free(&member->queued.results);
+    buffer_free(&member->queued.calls);
+    buffer_free(&member->queued.to_self);
+    buffer_free(&member->queued.state_part);
     buffer_free(&member->checkpointing.piece);
     if (member->adopting.front.heap != NULL) buffer_free(&member->adopting.front);
     if (member->adopting.staged.heap != NULL) buffer_free(&member->adopting.staged);
@@ -236,7 +237,7 @@ void member_free(struct member *member)
     free_buffers(member);
     lane_free(member, &member->lanes[0]);
     lane_free(member, &member->lanes[1]);
-    heap_free(heap, member->counts);
+    heap_free(heap, member->counts.list);
     heap_free(heap, member->decoded);
     free_region(member->node, member->service_heap);
     member_core_free(member);

@@ -13,10 +13,10 @@ void node_notices_tell(struct node *node, const struct notices *notices, uint32_
 /* Of the request that is being executed; 0: no front waits for it. */
 static uint64_t asked_cookie(const struct member *member, const struct lane *lane)
 {
-    const struct pending *pending = &lane->ring[member->asked_number & lane->mask];
-    if (!lane_waiting(lane, member->asked_number) || pending->cookie == NODE_COOKIE_OWN)
+    const struct pending *pending = &lane->ring[member->executing.asked_number & lane->mask];
+    if (!lane_waiting(lane, member->executing.asked_number) || pending->cookie == NODE_COOKIE_OWN)
         return 0;
-    return lane_cookie(member, lane, member->asked_number);
+    return lane_cookie(member, lane, member->executing.asked_number);
 }
 
 /* A silent member has a guest if a remote member stands in for it. That guest must not hear its commands either: they
@@ -26,8 +26,8 @@ void member_notices_tell(struct member *member, const struct delivery *delivery,
     bool read = delivery != NULL && delivery->read;
     if (member->role->is_silent && !read)
         return;
-    uint64_t cookie = delivery != NULL && !member->for_guest ? asked_cookie(member, &member->lanes[read]) : 0;
-    if (member->has_guests)
+    uint64_t cookie = delivery != NULL && !member->executing.for_guest ? asked_cookie(member, &member->lanes[read]) : 0;
+    if (member->guests.any)
         member->node->for_guests->notices(member, delivery, notices, cookie);
     /* The notices of a forwarded read belong only to the node of its client. */
     if (read ? cookie >> NODE_DOOR_SHIFT != GUEST_DOOR
@@ -37,7 +37,7 @@ void member_notices_tell(struct member *member, const struct delivery *delivery,
 
 void member_tell_guest(struct member *member, enum guest_news news, const struct asker_id *asker, struct span bytes)
 {
-    if (member->has_guests && !member->role->is_silent)
+    if (member->guests.any && !member->role->is_silent)
         member->node->for_guests->news(member, news, asker, bytes);
 }
 

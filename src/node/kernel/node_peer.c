@@ -124,13 +124,13 @@ void member_tell_peer(struct member *member, uint32_t peer, enum peer_state stat
     if (spec_member_place(member->spec, peer) < 0)
         return;
     parts_on_member(member, MEMBER_PEER_CHANGED);
-    uint32_t room = sizeof(member->peers_changed) / sizeof(member->peers_changed[0]);
+    uint32_t room = sizeof(member->queued.peers) / sizeof(member->queued.peers[0]);
     /* A hint may be lost when a connection flaps many times within one turn: the last ones count. */
-    if (member->peers_changed_count == room) {
-        memmove(member->peers_changed, member->peers_changed + 1, (room - 1) * sizeof(struct queued_peer));
-        member->peers_changed_count--;
+    if (member->queued.peer_count == room) {
+        memmove(member->queued.peers, member->queued.peers + 1, (room - 1) * sizeof(struct queued_peer));
+        member->queued.peer_count--;
     }
-    member->peers_changed[member->peers_changed_count++] = (struct queued_peer){peer, state};
+    member->queued.peers[member->queued.peer_count++] = (struct queued_peer){peer, state};
     member->touched = true;
     member->rest.calm = false; /* one that rests is left to the patrol */
 }
@@ -365,7 +365,8 @@ static void send_to_peer(struct node *node, struct peer *peer, struct span messa
 void node_send(struct node *node, struct member *member, uint32_t to, struct span message, struct blob *blob)
 {
     if (to == node->options->id) {
-        invariant(buffer_append(&member->to_self, message.data, message.size), "an own message has room in the heap");
+        invariant(buffer_append(&member->queued.to_self, message.data, message.size),
+                  "an own message has room in the heap");
         member->touched = true;
         return;
     }

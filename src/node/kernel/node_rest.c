@@ -100,8 +100,8 @@ bool member_hears_node(const struct member *member, uint32_t id)
 
 static bool ticks_soon(struct member *member)
 {
-    return member->tick_at_ns != SERVICE_NO_TICK &&
-           member->tick_at_ns < member_time_ns(member) + 4 * PATROL_MS * NS_PER_MS;
+    return member->tick.at_ns != SERVICE_NO_TICK &&
+           member->tick.at_ns < member_time_ns(member) + 4 * PATROL_MS * NS_PER_MS;
 }
 
 /* No event tells when the checkpoint of another group releases them (node_pressure.c). */
@@ -134,7 +134,7 @@ void member_note_calm(struct member *member)
 /* This can come to a member that rests, and is seen without a look into its core or its service. */
 static bool has_work(struct member *member)
 {
-    bool requests = member->held.size > 0 || member->count_requests > 0;
+    bool requests = member->held.size > 0 || member->counts.count > 0;
     for (const struct lane *lane = member->lanes; lane < member->lanes + 2; lane++)
         requests |= lane->first_incomplete < lane->next_number;
     return requests || is_busy(member) || !member_is_noted(member) || member_chores_next_ns(member) != INT64_MAX ||

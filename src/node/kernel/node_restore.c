@@ -150,7 +150,7 @@ static void restore_part(struct restoring *restoring, const struct checkpoint_he
     restore_step(member, &event);
     buffer_free(&member->adopting.front);
     member->adopting.loaded = 0;
-    member->tick_at_ns = 0;
+    member->tick.at_ns = 0;
 }
 
 /* A node that has left a group and joined it again may not have written the inventory meanwhile. What that says of the
@@ -369,9 +369,9 @@ static void go_on(struct restoring *restoring)
         wal_release(wal, group, restoring->keep_from);
     member->stored_told = wal_stored_position(wal, group);
     member->room_told = wal_room(wal);
-    member->kept = restoring->has_state;
-    member->checkpoint_kept = member->checkpoint_index;
-    member->mended_from = restoring->damaged && !is_alone(member) ? wal_next_position(wal, group) : 0;
+    member->kept.is_noted = restoring->has_state;
+    member->kept.checkpoint = member->checkpoint_index;
+    member->kept.mended_from = restoring->damaged && !is_alone(member) ? wal_next_position(wal, group) : 0;
     end_losses_at(&member->node->inventory, group, wal_next_position(wal, group));
     forget_losses(restoring);
 }
@@ -589,7 +589,7 @@ static int set_aside(struct restoring *restoring, bool is_given_up)
                                            .missed_from = restoring->missed_from};
     const struct inventory_group instead = {.group = group, .checkpoint = restoring->checkpoint};
     node_keep_group(member->node, is_given_up ? &instead : &missed);
-    member->checkpoint_awaited = !is_given_up;
+    member->kept.awaits_checkpoint = !is_given_up;
     return error;
 }
 

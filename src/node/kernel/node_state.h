@@ -119,6 +119,22 @@ struct count_request {
     bool sent;
 };
 
+/* The requests behind WAIT (node_count.c). */
+struct count_requests {
+    struct count_request *list;
+    uint32_t count, capacity;
+    uint64_t last_id;
+    bool due; /* some are not handed in */
+};
+
+/* The ticks that the node proposes for a service (node_tick.c). */
+struct ticking {
+    int64_t at_ns; /* when the service wants the next one, in the group's time */
+    bool pending;
+    uint8_t doublings;   /* of the number that are proposed together */
+    int64_t again_at_ns; /* monotone: none is proposed before */
+};
+
 /* ---- checkpoints ---- */
 
 /* A BASE is whole, as a PLAIN one is, and increments may follow it (node_increment.c). */
@@ -186,6 +202,24 @@ struct adopting {
     uint64_t loaded;
 };
 
+/* Checkpoints that are open for those who fetch them (node_adopt.c, node_loan.h). */
+struct lent_checkpoints {
+    struct checkpoint_reader *reader; /* cached for those who fetch without a loan */
+    uint64_t index;
+    int64_t read_ns; /* when it was last read from */
+    struct checkpoint_head head;
+    struct loan *loans;      /* to members, the newest first */
+    int64_t spares_until_ns; /* so long, new checkpoints are kept open for a member that has asked too late */
+};
+
+/* What the data directory must hold of a member (node_kept.c). */
+struct kept_files {
+    bool is_noted;          /* it is noted that the group has something here, */
+    uint64_t checkpoint;    /* and its youngest checkpoint */
+    uint64_t mended_from;   /* the log has a gap before this position, which is to go; 0: none */
+    bool awaits_checkpoint; /* its youngest checkpoint was lost, and there is none since */
+};
+
 /* What time it is for a group, as this node knows it (node_time.c). */
 struct agreed {
     int64_t time_ns, at_ns; /* at that monotone time */
@@ -199,7 +233,7 @@ struct agreed {
 
 struct queued_result {
     uint64_t tag;
-    uint32_t size; /* bytes follow in member.results */
+    uint32_t size; /* bytes follow in member.queued.results */
 };
 
 struct queued_peer {
@@ -211,6 +245,31 @@ struct queued_peer {
 struct idle_parts {
     uint32_t set;             /* a bit for each; 0: they have not been asked since they were woken */
     int64_t next_ns, poll_ns; /* their earliest deadlines */
+};
+
+struct queued_inputs {
+    struct buffer results; /* RESULTs */
+    struct buffer calls;   /* REQUEST_CALLs: u32 node, u32 group, u32 size, bundle */
+    struct buffer to_self; /* own messages: whole, with header */
+    struct queued_peer peers[64];
+    uint32_t peer_count;
+    bool has_state;
+    struct event_state state;
+    struct buffer state_part;
+};
+
+/* The command that is being executed, and its bundle. */
+struct executing {
+    uint64_t asked_number; /* of the command, if it is this node's own request; else 0 */
+    struct voice *voice;   /* that the service gets for it; NULL: none */
+    bool of_node;          /* the bundle has BUNDLE_OF_NODE */
+    bool for_guest;        /* it is a guest's, which gets its answers from here */
+};
+
+/* What the kernel must know of the remote members of other nodes that are served here (remote/remote_internal.h). */
+struct guest_summary {
+    bool any;
+    uint8_t wants; /* notices */
 };
 
 /* Of an idle group (node_rest.c). WAKES: it has not heard yet what became of its peers meanwhile. */
@@ -274,10 +333,7 @@ struct member {
     struct event_start start;
     uint64_t stored_told;
     uint64_t room_told;
-    bool kept;                /* it is noted that the group has something here, */
-    uint64_t checkpoint_kept; /* and its youngest checkpoint */
-    uint64_t mended_from;     /* the log has a gap before this position, which is to go; 0: none */
-    bool checkpoint_awaited;  /* its youngest checkpoint was lost, and there is none since */
+    struct kept_files kept;
 
     struct effect_arm timers[TIMERS_MAX]; /* the runner's list */
 
@@ -287,15 +343,12 @@ struct member {
     int64_t state_time_ns;
     int64_t executed_ns; /* monotone: when it last executed updates */
     struct agreed agreed;
-    int64_t tick_at_ns;
-    bool tick_pending;
-    uint8_t tick_doublings;        /* of the number that are proposed together */
-    int64_t tick_again_at_ns;      /* monotone: no tick is proposed before */
+    struct ticking tick;
     struct service_memory *memory; /* of its service; NULL: that takes no grants */
     bool has_reports;              /* the service has something to propose through service.upkeep */
     uint64_t steps_noted;          /* of its service, by member_note_work */
     struct buffer reply;
-    struct voice *voice; /* that the service gets for the command which is being executed; NULL: none */
+    struct executing executing;
     struct ahead *ahead; /* NULL unless its service has executed what is delivered next (node_ahead.h) */
     struct random random;
 
@@ -308,25 +361,15 @@ struct member {
     uint64_t noticed_index; /* node_notices_behind */
 
     struct lane lanes[2]; /* updates, reads */
-    struct count_request *counts;
-    uint32_t count_requests, count_capacity;
-    uint64_t next_count_id;
-    bool counts_due; /* some are not handed in */
+    struct count_requests counts;
 
     /* While a step is about a client's numbers, and not those of the lanes: set if the request is not taken. */
     bool *given_back;
 
     struct buffer held;    /* messages and replies that wait for a position */
     size_t held_at;        /* where the first of them begins */
-    struct buffer results; /* queued RESULTs */
-    struct buffer calls;   /* queued REQUEST_CALLs: u32 node, u32 group, u32 size, bundle */
-    struct buffer to_self; /* queued own messages: whole, with header */
-    struct queued_peer peers_changed[64];
-    uint32_t peers_changed_count;
+    struct queued_inputs queued;
 
-    struct event_state state_event;
-    bool state_queued;
-    struct buffer state_part;
     uint64_t checkpoint_index, checkpoint_digest;
     struct checkpoint_head checkpoint_head;
     struct node_saving saving;
@@ -336,29 +379,20 @@ struct member {
     bool checkpoint_is_damaged; /* the youngest one; older ones then stay, however full the disk is */
     struct cutting cutting;
     struct adopting adopting;
-    struct checkpoint_reader *serving; /* cached for those who fetch without a loan */
-    uint64_t serving_index;
-    int64_t served_ns; /* when it was last read from */
-    struct checkpoint_head serving_head;
-    struct loan *loans;      /* to members, the newest first (node_loan.h) */
-    int64_t spares_until_ns; /* so long, new checkpoints are kept open for a member that has asked too late */
+    struct lent_checkpoints lending;
 
     struct instance instance;
     /* A remote member that takes this node's requests while this replica is being filled, or is leaving. */
     struct member *stand_in;
     uint32_t bundle_flags;  /* of this node's own bundles */
-    bool has_guests;        /* remote members of other nodes are served here (remote/remote_internal.h) */
-    bool for_guest;         /* the bundle that is being executed is theirs, and they get its answers from here */
-    bool of_node;           /* that bundle has BUNDLE_OF_NODE */
+    struct guest_summary guests;
     uint8_t notices_wanted; /* by the node's doors or by guests */
-    uint8_t guests_want;
     bool has_stream;       /* what it delivers can be read again (node_stream.h) */
     bool log_is_held;      /* a reader of it keeps records that the checkpoint has made needless */
     bool log_awaits_split; /* that reader is a new shard on this node, and it is advancing */
     uint64_t passed_over;  /* commands since the start that had an index but did not execute: duplicates, mostly */
     uint64_t held_after;   /* a part holds back the deliveries behind this index, up to state_index; 0: none */
     bool releasing;        /* they are being executed now */
-    uint64_t asked_number; /* of the own request that is being executed; else 0 */
 };
 
 /* A message too large for one frame: one copy for all its receivers. */

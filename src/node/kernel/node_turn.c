@@ -149,12 +149,12 @@ bool member_step_for_client(struct member *member, struct event *event)
 
 void member_queue_state(struct member *member, const struct event_state *event, struct span part)
 {
-    invariant(!member->state_queued, "one CHECKPOINT or ADOPT at a time");
-    buffer_clear(&member->state_part);
+    invariant(!member->queued.has_state, "one CHECKPOINT or ADOPT at a time");
+    buffer_clear(&member->queued.state_part);
     if (part.size > 0)
-        invariant(buffer_append(&member->state_part, part.data, part.size), "a checkpoint's part has room");
-    member->state_event = *event;
-    member->state_queued = true;
+        invariant(buffer_append(&member->queued.state_part, part.data, part.size), "a checkpoint's part has room");
+    member->queued.state = *event;
+    member->queued.has_state = true;
     member->touched = true;
 }
 
@@ -193,24 +193,25 @@ void member_step_stored(struct member *member)
 static void step_results(struct member *member)
 {
     size_t at = 0;
-    while (at < member->results.size) {
-        const uint8_t *entry = member->results.data + at;
+    while (at < member->queued.results.size) {
+        const uint8_t *entry = member->queued.results.data + at;
         size_t size = load_u32(entry + 8);
         struct event event = {.kind = EVENT_RESULT};
         event.result = (struct event_result){.tag = load_u64(entry), .bytes = {entry + 12, size}};
         at += 12 + size;
         member_step(member, &event);
     }
-    buffer_clear(&member->results);
+    buffer_clear(&member->queued.results);
 }
 
 static void step_state(struct member *member)
 {
-    if (!member->state_queued) return;
-    member->state_queued = false;
-    struct event event = {.kind = EVENT_STATE, .state = member->state_event};
+    if (!member->queued.has_state)
+        return;
+    member->queued.has_state = false;
+    struct event event = {.kind = EVENT_STATE, .state = member->queued.state};
     event.state.index -= member->spec->before;
-    event.state.part = (struct span){member->state_part.data, member->state_part.size};
+    event.state.part = (struct span){member->queued.state_part.data, member->queued.state_part.size};
     member_step(member, &event);
     if (event.state.kind == STATE_ADOPTED)
         member_time_restored(member);
@@ -239,12 +240,12 @@ static void step_lives(struct node *node)
 static void step_peers(struct member *member)
 {
     member->rest.state = REST_AWAKE;
-    for (uint32_t i = 0; i < member->peers_changed_count; i++) {
+    for (uint32_t i = 0; i < member->queued.peer_count; i++) {
         struct event event = {.kind = EVENT_PEER};
-        event.peer = (struct event_peer){member->peers_changed[i].node, member->peers_changed[i].state};
+        event.peer = (struct event_peer){member->queued.peers[i].node, member->queued.peers[i].state};
         member_step(member, &event);
     }
-    member->peers_changed_count = 0;
+    member->queued.peer_count = 0;
 }
 
 bool member_take_proof(const struct member *member, const struct message_type *type, const struct header *header,
@@ -386,11 +387,11 @@ static void step_inputs(struct node *node, bool clients)
 
 static void step_messages_to_self(struct member *member)
 {
-    if (member->to_self.size == 0)
+    if (member->queued.to_self.size == 0)
         return;
     /* What these steps send to the own member again comes in the next turn. */
-    struct buffer batch = member->to_self;
-    member->to_self = node_buffer_take(member->node);
+    struct buffer batch = member->queued.to_self;
+    member->queued.to_self = node_buffer_take(member->node);
     for (size_t at = 0; at < batch.size; at += HEADER_SIZE + load_u32(batch.data + at + 4))
         node_step_message(member->node, NULL, batch.data + at);
     node_buffer_give(member->node, &batch);
@@ -420,10 +421,11 @@ static bool orders(const struct member *member) { return member->orderer == memb
 static void tick_if_due(struct member *member)
 {
     const struct node *node = member->node;
-    if (member->tick_at_ns == SERVICE_NO_TICK || member->tick_at_ns > member_time_ns(member) || member->tick_pending ||
+    if (member->tick.at_ns == SERVICE_NO_TICK || member->tick.at_ns > member_time_ns(member) || member->tick.pending ||
         !orders(member))
         return;
-    if (member->adopting.phase == ADOPT_NONE && member->tick_again_at_ns <= node->now_ns) member_submit_tick(member);
+    if (member->adopting.phase == ADOPT_NONE && member->tick.again_at_ns <= node->now_ns)
+        member_submit_tick(member);
 }
 
 static void step_turn(struct member *member)
@@ -626,15 +628,15 @@ void node_turn(struct node *node, int64_t now_ns, int64_t wall_ns)
 
 bool member_has_input(const struct member *member)
 {
-    if (!member->started || member->runner.again || member->state_queued || member->touched)
+    if (!member->started || member->runner.again || member->queued.has_state || member->touched)
         return true;
-    if (member->results.size > 0 || member->calls.size > 0 || member->to_self.size > 0)
+    if (member->queued.results.size > 0 || member->queued.calls.size > 0 || member->queued.to_self.size > 0)
         return true;
-    if (member->peers_changed_count > 0 || member->rest.untidy)
+    if (member->queued.peer_count > 0 || member->rest.untidy)
         return true;
     if (wal_stored_position(member->node->wal, member->spec->group) > member->stored_told)
         return true;
-    if (member_hand_in_due(member) || member->counts_due || parts_busy(member, NEEDS_TURN_NOW))
+    if (member_hand_in_due(member) || member->counts.due || parts_busy(member, NEEDS_TURN_NOW))
         return true;
     return member_checkpoint_busy(member) || member_adopt_busy(member);
 }
@@ -655,12 +657,12 @@ bool node_wants_turn(const struct node *node)
 /* A tick is due by the group's time; the host sleeps by the monotone one. */
 static int64_t tick_in_monotone(const struct member *member)
 {
-    bool waits = member->tick_at_ns != SERVICE_NO_TICK && !member->tick_pending && orders(member);
+    bool waits = member->tick.at_ns != SERVICE_NO_TICK && !member->tick.pending && orders(member);
     if (!waits || member->adopting.phase != ADOPT_NONE) return INT64_MAX;
     const struct agreed *agreed = &member->agreed;
-    int64_t wait = member->tick_at_ns - (agreed->time_ns + member->node->now_ns - agreed->at_ns);
+    int64_t wait = member->tick.at_ns - (agreed->time_ns + member->node->now_ns - agreed->at_ns);
     int64_t at_ns = wait <= 0 ? member->node->now_ns : member->node->now_ns + wait;
-    return at_ns > member->tick_again_at_ns ? at_ns : member->tick_again_at_ns;
+    return at_ns > member->tick.again_at_ns ? at_ns : member->tick.again_at_ns;
 }
 
 int64_t member_chores_next_ns(const struct member *member)

@@ -27,9 +27,9 @@ static void sum_up_wants(struct member *member)
     for (uint32_t i = 0; i < guests->count; i++)
         wants |= guests->list[i]->wants;
     guests->journals = wants != 0;
-    member->has_guests = guests->count > 0;
-    member->guests_want = wants & (uint8_t)~WANTS_TIES;
-    member->notices_wanted = member->node->notices_wanted | member->guests_want;
+    member->guests.any = guests->count > 0;
+    member->guests.wants = wants & (uint8_t)~WANTS_TIES;
+    member->notices_wanted = member->node->notices_wanted | member->guests.wants;
 }
 
 static void remove_from(struct guest **list, uint32_t *count, const struct guest *guest)
@@ -71,7 +71,7 @@ static struct guest *guest_of(struct member *member, uint32_t id, uint64_t incar
     guest->came_untied = session_find(&member->sessions, id, incarnation) == NULL;
     guests->journal.heap = node->heap;
     guests->list[guests->count++] = remotes->guests[remotes->guest_count++] = guest;
-    member->has_guests = true;
+    member->guests.any = true;
     if (former != NULL) { /* its listeners may have been handed over */
         guest->wants = former->wants;
         guest->since = former->since;
@@ -255,7 +255,7 @@ void guests_expect(struct member *member)
 void guests_expect_commands(struct member *member, size_t size)
 {
     enum { JOURNAL_BYTES_WITH_COMMANDS = 1 << 20 };
-    if ((member->guests_want & WANTS_COMMANDS) == 0 ||
+    if ((member->guests.wants & WANTS_COMMANDS) == 0 ||
         guests_of(member)->journal.size + size <= JOURNAL_BYTES_WITH_COMMANDS)
         return;
     struct guest *expected = guest_find(member, GUEST_EXPECTED);
@@ -393,7 +393,7 @@ bool guest_has_input(const struct guest *guest)
 
 void guests_warn(struct member *member)
 {
-    for (uint32_t i = 0; member->has_guests && i < guests_of(member)->count; i++)
+    for (uint32_t i = 0; member->guests.any && i < guests_of(member)->count; i++)
         if (guest_has_input(guests_of(member)->list[i]) && takes_requests(guests_of(member)->list[i])) {
             member_warn_for_guest(member);
             return;
@@ -403,7 +403,7 @@ void guests_warn(struct member *member)
 void guests_submit(struct member *member)
 {
     bool any = false;
-    for (uint32_t i = 0; member->has_guests && i < guests_of(member)->count; i++) {
+    for (uint32_t i = 0; member->guests.any && i < guests_of(member)->count; i++) {
         struct guest *guest = guests_of(member)->list[i];
         struct span unit;
         struct line_record record;

@@ -270,9 +270,9 @@ void guest_notices(struct member *member, const struct delivery *delivery, const
         tell(reader, record);
     }
     bool for_stand_in = member->stand_in != NULL && delivery != NULL && delivery->asked_here && !delivery->read;
-    if ((member->for_guest || for_stand_in) && delivery != NULL) {
-        record.number = member->asked_number;
-        record.value = member->for_guest ? guests->asking->incarnation : member->node->incarnation;
+    if ((member->executing.for_guest || for_stand_in) && delivery != NULL) {
+        record.number = member->executing.asked_number;
+        record.value = member->executing.for_guest ? guests->asking->incarnation : member->node->incarnation;
     }
     if (reader == NULL && (delivery == NULL || !delivery->read) && (notices->list.size > 0 || notices->missed))
         publish(member, record);

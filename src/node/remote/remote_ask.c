@@ -74,9 +74,9 @@ static void submit_again(struct remote *remote, uint32_t orderer)
     member->orderer = orderer;
     remote->sent_number = 0;
     member_requests_take_back(member);
-    for (uint32_t i = 0; i < member->count_requests; i++)
-        member->counts[i].sent = false;
-    member->counts_due = member->count_requests > 0;
+    for (uint32_t i = 0; i < member->counts.count; i++)
+        member->counts.list[i].sent = false;
+    member->counts.due = member->counts.count > 0;
 }
 
 static void dial(struct remote *remote)
@@ -177,7 +177,7 @@ static void send_piece(struct remote *remote)
 static bool has_requests(const struct member *member)
 {
     return member->lanes[0].first_incomplete < member->lanes[0].next_number ||
-           member->lanes[1].first_incomplete < member->lanes[1].next_number || member->count_requests > 0;
+           member->lanes[1].first_incomplete < member->lanes[1].next_number || member->counts.count > 0;
 }
 
 static int64_t poll_interval_ns(const struct node *node)

@@ -57,7 +57,7 @@ static void remote_free(struct remote *remote)
     lane_free(member, &member->lanes[0]);
     lane_free(member, &member->lanes[1]);
     member_mirror_free(member);
-    heap_free(member->node->heap, member->counts);
+    heap_free(member->node->heap, member->counts.list);
     heap_free(member->node->heap, remote);
 }
 
@@ -83,7 +83,7 @@ static void describe(struct remote *remote, struct node *node, const struct dire
     member->sessions.level = LEVEL_SHARDS;
     member->bundle_flags = BUNDLE_OF_NODE;
     member->started = member->touched = true;
-    member->calls.heap = node->heap;
+    member->queued.calls.heap = node->heap;
 }
 
 struct remote *remote_make(struct node *node, uint32_t group)
@@ -138,7 +138,7 @@ static void remote_drop(struct remote *remote)
 static bool is_idle(const struct member *member)
 {
     return member->lanes[0].first_incomplete == member->lanes[0].next_number &&
-           member->lanes[1].first_incomplete == member->lanes[1].next_number && member->count_requests == 0 &&
+           member->lanes[1].first_incomplete == member->lanes[1].next_number && member->counts.count == 0 &&
            !member_has_ties(member);
 }
 
@@ -161,21 +161,21 @@ static void move_requests(struct member *to, struct member *from)
     /* The lane that is left empty must not give out these numbers again. */
     number_from(&from->lanes[0], to->lanes[0].next_number);
     number_from(&from->lanes[1], to->lanes[1].next_number);
-    struct count_request *spare = to->counts;
-    uint32_t capacity = to->count_capacity;
-    to->counts = from->counts;
-    to->count_capacity = from->count_capacity;
-    to->count_requests = from->count_requests;
-    to->next_count_id = from->next_count_id;
-    from->counts = spare;
-    from->count_capacity = capacity;
-    from->count_requests = 0;
-    for (uint32_t i = 0; i < to->count_requests; i++)
-        to->counts[i].sent = false;
-    to->counts_due = to->count_requests > 0;
+    struct count_request *spare = to->counts.list;
+    uint32_t capacity = to->counts.capacity;
+    to->counts.list = from->counts.list;
+    to->counts.capacity = from->counts.capacity;
+    to->counts.count = from->counts.count;
+    to->counts.last_id = from->counts.last_id;
+    from->counts.list = spare;
+    from->counts.capacity = capacity;
+    from->counts.count = 0;
+    for (uint32_t i = 0; i < to->counts.count; i++)
+        to->counts.list[i].sent = false;
+    to->counts.due = to->counts.count > 0;
     to->resume_due = from->resume_due;
     to->resume_number = from->resume_number;
-    to->tick_pending = from->tick_pending = from->resume_due = false;
+    to->tick.pending = from->tick.pending = from->resume_due = false;
     to->node->answering.looked_lane = NULL;
     member_ties_move(to, from);
     member_requests_take_back(to);
@@ -510,7 +510,7 @@ void remotes_turn(struct node *node)
     for (uint32_t i = 0; i < node->remote_count;) {
         struct remote *remote = remote_at(node, i);
         uint32_t group = remote->member.spec->group;
-        bool is_due = remote->member.touched || remote->has_news || remote->member.counts_due ||
+        bool is_due = remote->member.touched || remote->has_news || remote->member.counts.due ||
                       !remote->member.rest.calm || remote->due_ns <= node->now_ns ||
                       line_can_send(&remote->line, node, remote->server);
         if (is_due && !keeps(remote))

@@ -127,19 +127,19 @@ static void after_bundle(struct member *member, const struct effect_deliver *del
     (void)deliver;
     if (member->stand_in != NULL)
         replica_advanced(member);
-    if (member->has_guests && guests_of(member)->journals && member->role->votes)
+    if (member->guests.any && guests_of(member)->journals && member->role->votes)
         guests_introduce(member);
 }
 
 static bool blocks_ahead(const struct member *member, const struct bundle *bundle)
 {
-    return bundle == NULL ? member->stand_in != NULL : member->has_guests && guest_find(member, bundle->node) != NULL;
+    return bundle == NULL ? member->stand_in != NULL : member->guests.any && guest_find(member, bundle->node) != NULL;
 }
 
 static int64_t member_deadline_ns(const struct member *member)
 {
     int64_t next = INT64_MAX;
-    for (uint32_t i = 0; member->has_guests && i < guests_of(member)->count; i++)
+    for (uint32_t i = 0; member->guests.any && i < guests_of(member)->count; i++)
         if (guest_has_input(guests_of(member)->list[i]))
             next = earlier_ns(next, guests_of(member)->list[i]->again_ns);
     return next > member->node->now_ns ? next : member->node->now_ns;
@@ -147,7 +147,7 @@ static int64_t member_deadline_ns(const struct member *member)
 
 static int64_t member_idle_until_ns(const struct member *member)
 {
-    return member->has_guests ? PART_STEADY : PART_IDLE;
+    return member->guests.any ? PART_STEADY : PART_IDLE;
 }
 
 static const char *member_check(struct member *member)

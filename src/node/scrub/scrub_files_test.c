@@ -165,7 +165,8 @@ static void recycle_a_bad_segment(bool while_it_is_read)
         assert_true(ms < 60000);
         pass(10);
     }
-    member()->mended_from = wal_position_behind(wal, BENCH_GROUP, first); /* so that it keeps nothing for laggards */
+    member()->kept.mended_from = wal_position_behind(wal, BENCH_GROUP, first); /* so that it keeps nothing for laggards
+                                                                                */
     save();
     assert_false(wal_has_segment(wal, first));
     assert_int_equal(node_scrub_status(machine->node).counters.damaged_files, 0);
@@ -302,9 +303,9 @@ static void state_transfer_lets_go_of_a_checkpoint_that_is_written_again(void **
 {
     (void)state;
     uint64_t index = save_and_damage();
-    member()->serving_index = index;
-    assert_int_equal(checkpoint_open(&member()->serving, machine->node->heap, machine->node->disk, BENCH_GROUP, index,
-                                     &member()->serving_head),
+    member()->lending.index = index;
+    assert_int_equal(checkpoint_open(&member()->lending.reader, machine->node->heap, machine->node->disk, BENCH_GROUP,
+                                     index, &member()->lending.head),
                      OK);
     uint64_t checkpoints = node_counters(machine->node)->checkpoints;
     member_forget_base(member());
@@ -313,7 +314,7 @@ static void state_transfer_lets_go_of_a_checkpoint_that_is_written_again(void **
     pass(200);
     assert_int_equal(node_counters(machine->node)->checkpoints, checkpoints + 1);
     assert_int_equal(member()->checkpoint_index, index);
-    assert_null(member()->serving);
+    assert_null(member()->lending.reader);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)

@@ -130,7 +130,7 @@ static bool is_stuck(struct member *member, uint64_t position)
     }
     state->unreadable.last_ns = now_ns;
     return now_ns - state->unreadable.since_ns > STUCK_S * NS_PER_S && member->checkpointing.writer == NULL &&
-           !member->state_queued;
+           !member->queued.has_state;
 }
 
 void scrub_note_unreadable(void *context, uint32_t segment, uint32_t group, uint64_t position, int error)

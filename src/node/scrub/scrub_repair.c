@@ -78,9 +78,9 @@ static bool replace_checkpoint(struct node *node, const struct repair *repair)
         }
         return false;
     }
-    if (member->serving != NULL) /* it may be the old file */
-        checkpoint_reader_free(member->serving);
-    member->serving = NULL;
+    if (member->lending.reader != NULL) /* it may be the old file */
+        checkpoint_reader_free(member->lending.reader);
+    member->lending.reader = NULL;
     scrub_file_name(&repair->file, name);
     return member_starts_from(member, repair->file.number) || /* the new file has taken its name */
            node->disk->now(node->disk, &(struct disk_request){.op = DISK_REMOVE, .name = name}) == OK;
@@ -102,8 +102,8 @@ static bool replace_segment(struct node *node, const struct repair *repair)
         uint64_t position = wal_position_behind(node->wal, member->spec->group, number);
         if (position <= wal_first_position(node->wal, member->spec->group))
             continue;
-        if (member->mended_from < position)
-            member->mended_from = position;
+        if (member->kept.mended_from < position)
+            member->kept.mended_from = position;
         urge(member, repair);
     }
     for (uint32_t place = 0; wal_segment_number(node->wal, place, &younger); place++)

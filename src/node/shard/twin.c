@@ -290,7 +290,8 @@ void member_execute_divide(struct member *member, const uint32_t *numbers, uint3
     invariant(split_command_encode(&bytes, OP_SPLIT_DIVIDE, numbers, count) &&
                   command_open(buffer_span(&bytes), &delivery.command),
               "a short command has room in the node's heap");
-    member->of_node = false; /* unlike the batch, this command is from no node, so none may enter the view by it */
+    member->executing.of_node = false; /* unlike the batch, this command is from no node, so none may enter the view by
+                                          it */
     /* The division is part of the last entry, so that entry does not count as executed meanwhile. Otherwise the replies
      * to waiting clients would carry the next index, and a remote member would drop the real answers at that index. */
     member->state_index -= delivery.index > 0;

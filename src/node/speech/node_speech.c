@@ -236,7 +236,7 @@ bool member_believes(struct member *member, const struct word *word)
 void member_hear(struct member *member, struct news news)
 {
     struct service_out out = {
-        .tick_at_ns = member->tick_at_ns, .voice = &speech_of(member)->voice, .notices_wanted = member->notices_wanted};
+        .tick_at_ns = member->tick.at_ns, .voice = &speech_of(member)->voice, .notices_wanted = member->notices_wanted};
     out.built_max = member->node->answer_bytes_max;
     if (!member->role->is_silent) { /* news may release a script that has waited */
         out.log = &member->node->options->service_log;
@@ -248,7 +248,7 @@ void member_hear(struct member *member, struct news news)
     member->service->hear(member->service_self, &news, &out);
     member_notices_tell(member, NULL, &out.notices);
     member_ties_flush(member);
-    member->tick_at_ns = out.tick_at_ns;
+    member->tick.at_ns = out.tick_at_ns;
 }
 
 static bool read_word(const struct command *command, uint32_t level, struct word *out)
@@ -308,9 +308,9 @@ void member_speech_execute(struct member *member, const struct delivery *deliver
         return;
     }
     struct word word = {0};
-    bool of_member = member->of_node || member_seats(member, delivery->origin);
+    bool of_member = member->executing.of_node || member_seats(member, delivery->origin);
     speech_of(member)->delivery = delivery;
-    member->voice = &speech_of(member)->voice;
+    member->executing.voice = &speech_of(member)->voice;
     bool is_word = of_member && read_word(&delivery->command, delivery->level, &word);
     bool names_connection = is_word && (word.op == OP_FROM || word.op == OP_ENDED);
     bool enters = of_member && may_speak(member), heard = member_hears(member) || names_connection;
@@ -329,7 +329,7 @@ void member_speech_execute(struct member *member, const struct delivery *deliver
     member_ties_flush(member);
     speech_of(member)->delivery = NULL;
     speech_of(member)->word = NULL;
-    member->voice = NULL;
+    member->executing.voice = NULL;
 }
 
 bool member_word_now(const struct member *member, struct word *word, uint64_t *incarnation)

@@ -81,7 +81,7 @@ void member_push(void *context, const struct asker_id *to, struct span value)
 {
     struct member *member = context;
     bool is_here = member_view_is_here(member, to->node);
-    const struct row *row = is_here || member->has_guests ? row_of(member, to) : NULL;
+    const struct row *row = is_here || member->guests.any ? row_of(member, to) : NULL;
     if (row == NULL || (row->flags & (ASKER_LISTENS | ASKER_DEAF)) != ASKER_LISTENS)
         return;
     if (is_here)

@@ -62,9 +62,9 @@ void member_renew_core(struct member *member, bool with_core)
     member_withdraw_suspicions(member);
     member_core_free(member);
     member_core_changed(member);
-    member->peers_changed_count = member->orderer = 0;
-    member->held.size = member->held_at = member->to_self.size = member->results.size = 0;
-    member->state_queued = false;
+    member->queued.peer_count = member->orderer = 0;
+    member->held.size = member->held_at = member->queued.to_self.size = member->queued.results.size = 0;
+    member->queued.has_state = false;
     member->cutting = (struct cutting){.asked = member->saving.asked};
     member_requests_take_back(member);
     member->instance.checkpoint_orphaned = member->checkpointing.writer != NULL;

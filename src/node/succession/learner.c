@@ -276,7 +276,7 @@ void member_hears_offer(struct fellow *from, const struct fill_offer *offer)
 /* A checkpoint takes records away that may be the only ones to say that an instance has ended. */
 bool member_may_replace_state(const struct member *member)
 {
-    return member->checkpointing.writer == NULL && member->adopting.phase == ADOPT_NONE && !member->state_queued &&
+    return member->checkpointing.writer == NULL && member->adopting.phase == ADOPT_NONE && !member->queued.has_state &&
            node_known_is_noted(member->node);
 }
 

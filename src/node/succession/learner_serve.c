@@ -135,7 +135,7 @@ static void save_state_at_stop(struct member *member)
                begin_position <= wal_stored_position(member->node->wal, spec->group)) {
         member_checkpoint_begin(member, &(struct effect_checkpoint){.keep_from = begin_position});
         member->instance.checkpoint_orphaned = member->checkpointing.writer != NULL;
-        member->state_queued = false; /* nor is it told of a failure */
+        member->queued.has_state = false; /* nor is it told of a failure */
     }
 }
 

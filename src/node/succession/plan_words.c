@@ -257,7 +257,8 @@ static void execute_leave(struct member *member, const struct word *word)
     if (word->number != roster->instance || !roster_has(roster, word->who, SEAT_LEAVES) ||
         (member_word_delivery(member)->origin != word->who && !member_believes(member, word)))
         return;
-    if (!member->of_node || member_word_delivery(member)->origin != word->who) /* else it stays as a remote member */
+    if (!member->executing.of_node || member_word_delivery(member)->origin != word->who) /* else it stays as a remote
+                                                                                            member */
         member_view_leave(member, word->who);
     roster_unseat(roster, word->who);
     settle_followers(member, roster);
