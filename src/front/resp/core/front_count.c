@@ -121,8 +121,8 @@ void front_count_transaction(struct front *front, struct command exec, struct sp
     struct span results = span_from(answer, head_size);
     struct span rest = exec.arguments, argument;
     (void)argument_next(&rest, &argument); /* what is watched */
-    for (struct command inner; count > 0 && argument_next(&rest, &argument) && command_next(&argument, &inner);
-         count--) {
+    for (struct command inner;
+         count > 0 && results.size > 0 && argument_next(&rest, &argument) && command_next(&argument, &inner); count--) {
         struct span result = span_of(results.data, resp_value_size(results));
         results = span_of(results.data + result.size, results.size - result.size);
         front_count_nested(front, inner.op, front_fate_of(result));

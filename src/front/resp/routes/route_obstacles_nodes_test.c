@@ -285,7 +285,7 @@ static void a_function_that_enlarges_messages_passes_maxmemory_only_a_little(voi
     (void)fill(client, "QUEUE.PUT q");
     routes_of(leader_front())->runners->rests_until_ns = 0;
     pass(3000);
-    assert_in_range(front_data_bytes(leader_front()), 1100000, 1400000);
+    assert_in_range(node_data_bytes(leader_front()->node), 1100000, 1400000);
     assert_true(reports("write to s: OOM"));
 }
 
