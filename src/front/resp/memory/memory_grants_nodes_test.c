@@ -219,7 +219,7 @@ static struct connection *begin_to_fill_third(void)
     assert_true(node_plan(node_at(1), &plan, UNHEARD, why));
     pass(500);
     const struct member *learner = node_member_of(node_at(3), 2);
-    assert_true(member_learns(learner) && learner->memory->bound > 1400000);
+    assert_true(learner->role->is_fed && learner->memory->bound > 1400000);
     return client;
 }
 
