@@ -247,7 +247,7 @@ static void a_group_does_not_wait_for_ever_for_a_plan_that_is_stuck(void **state
     send_to(client, "SETRANGE a:k 1400000 x");
     pass(node_request_timeout_ns(node_at(3)) / NS_PER_MS + 1200);
     hears(client, "-OOM *");
-    assert_true(member_learns(node_member_of(node_at(3), 2)) && node_is_filled(node_at(3), 2, 3));
+    assert_true(node_member_of(node_at(3), 2)->role->is_fed && node_is_filled(node_at(3), 2, 3));
     ask(client, "SETRANGE a:k 100000 x", ":100001");
     bench->lose = NULL;
 }
