@@ -84,6 +84,14 @@ def data_of_a_lesson_is_left_alone(alone, folder):
         until("it serves again", lambda: isinstance(ask(node.port, "GROUP.ASK", "permits", "GIVE"), int))
 
 
+def a_backup_leaves_out_no_group_that_it_does_not_know(alone, folder):
+    folder.mkdir()
+    with Cluster(str(folder), "raft", "--lab", "yes", "--log-size", "16mb") as cluster:
+        port = cluster.nodes[0].port
+        until("it is made", lambda: ask(port, *"GROUP.CREATE tills PROTOCOL anti-entropy SERVICE till".split()) == "OK")
+        refuses(alone, "backup", "save", folder / "backup", "-p", str(port))
+
+
 def other_lessons_are_refused(alone):
     module = alone.parent.parent / "lib/lockstep/lessons.so"
     module.parent.mkdir(parents=True)
@@ -106,6 +114,7 @@ def main():
         the_laboratory_is_named(alone)
         pbft_is_named(alone, folder)
         data_of_a_lesson_is_left_alone(alone, folder)
+        a_backup_leaves_out_no_group_that_it_does_not_know(alone, folder / "saved")
         other_lessons_are_refused(alone)
 
 

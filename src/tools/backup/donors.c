@@ -326,6 +326,8 @@ static bool look_at_others(struct donors *donors, bool exact, uint32_t from, str
     uint32_t count = 0;
     for (uint32_t i = from; i < from + PIPELINE_MAX && i < out->directory.count; i++) {
         const struct directory_group *group = &out->directory.groups[i];
+        if (protocol_find(group->protocol) == NULL && lessons_missing() != NULL)
+            moving_fail("group %s runs %s; %s", group->name, group->protocol, lessons_missing());
         if (!group_is_in_points(group))
             continue;
         struct donor_set asked = out->list[0].hosts;

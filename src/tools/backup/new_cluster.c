@@ -154,6 +154,8 @@ static void seat_shard(struct new_cluster *cluster, struct directory_group *shar
 static void seat_group(struct new_cluster *cluster, struct directory_group *group)
 {
     const struct protocol *first = cluster->refounding.protocol;
+    if (protocol_find(group->protocol) == NULL && lessons_missing() != NULL)
+        moving_fail("group %s runs %s; %s", group->name, group->protocol, lessons_missing());
     if (directory_is_shard(group)) {
         seat_shard(cluster, group);
         return;
