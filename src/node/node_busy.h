@@ -18,4 +18,8 @@ void node_busy_message(const struct node *node, uint8_t out[HEADER_SIZE]);
 /* Before a turn: the node has read no messages since that time, because it was busy. */
 void node_was_busy(struct node *node, int64_t since_ns);
 
+/* It has ceased to lead a group, and knows no new leader. So it must not say that it is busy: the other members may
+ * still take it for their leader, and would never elect another. */
+bool node_awaits_successor(const struct node *node);
+
 #endif

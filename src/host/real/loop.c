@@ -42,8 +42,11 @@ void host_fail(struct real_host *host, const char *why)
 /* Everything that was gathered goes through the members; then what waited for it goes in too. */
 static void step(struct real_host *host)
 {
+    struct pulse *pulse = transport_pulse(host->transport);
     for (int i = 0; i < STEPS_PER_ROUND_MAX; i++) {
-        int64_t busy_since_ns = pulse_take_busy(transport_pulse(host->transport));
+        int64_t busy_since_ns = pulse_take_busy(pulse);
+        if (busy_since_ns != 0 || pulse->is_mute)
+            pulse->is_mute = node_awaits_successor(host->node);
         if (busy_since_ns != 0)
             node_was_busy(host->node, busy_since_ns);
         int64_t now_ns = clock_monotone_ns();

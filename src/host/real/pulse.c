@@ -11,7 +11,7 @@
 enum {
     LOOKS_A_TIMEOUT = 8,
     LOOKS_A_MESSAGE = 2,
-    WORK_PARTS = 32, /* of the time: a busy process gets that much of a processor even on a crowded machine */
+    WORK_PARTS = 32, /* of the time: a busy loop gets that much of a processor even on a crowded machine */
     BUSY_S_MAX = 60,
 };
 
@@ -88,13 +88,6 @@ ssize_t pulse_receive(struct pulse *pulse, const struct pulse_line *line, void *
 
 /* ---- the thread ---- */
 
-static int64_t processor_ns(void)
-{
-    struct timespec used;
-    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
-    return used.tv_sec * NS_PER_S + used.tv_nsec;
-}
-
 static void wait_for_next_look(struct pulse *pulse)
 {
     int64_t until_ns = clock_monotone_ns() + pulse->interval_ns;
@@ -115,7 +108,7 @@ static void wait_for_pass(struct pulse *pulse, uint64_t passes)
 static void tell_all(struct pulse *pulse)
 {
     for (struct pulse_line *line = pulse->lines; line != NULL; line = line->next) {
-        if (line->is_between && line->owed == 0)
+        if (line->is_between && line->owed == 0 && !pulse->is_mute)
             line->owed = HEADER_SIZE;
         (void)send_owed(pulse, line); /* the loop will find a broken connection by itself */
     }
@@ -125,7 +118,7 @@ static void tell_all(struct pulse *pulse)
 static void watch_pass(struct pulse *pulse)
 {
     uint64_t passes = pulse->passes;
-    int64_t since_ns = clock_monotone_ns(), used_ns = processor_ns();
+    int64_t since_ns = clock_monotone_ns(), used_ns = clock_processor_ns(pulse->loop_clock);
     for (uint32_t looks = 1;; looks++) {
         wait_for_next_look(pulse);
         if (!pulse->runs || pulse->passes != passes)
@@ -133,7 +126,7 @@ static void watch_pass(struct pulse *pulse)
         if (looks % LOOKS_A_MESSAGE != 0)
             continue;
         int64_t before_ns = used_ns;
-        used_ns = processor_ns();
+        used_ns = clock_processor_ns(pulse->loop_clock);
         bool works = used_ns - before_ns > LOOKS_A_MESSAGE * pulse->interval_ns / WORK_PARTS;
         if ((!works && pulse->polls) || clock_monotone_ns() - since_ns > BUSY_S_MAX * NS_PER_S) {
             wait_for_pass(pulse, passes);
@@ -161,7 +154,8 @@ bool pulse_start(struct pulse *pulse, const uint8_t message[HEADER_SIZE], int64_
     memcpy(pulse->message, message, HEADER_SIZE);
     pulse->interval_ns = election_timeout_ns / LOOKS_A_TIMEOUT;
     pulse->runs = true;
-    if (thread_start_deaf(&pulse->thread, watch_loop, pulse))
+    if (pthread_getcpuclockid(pthread_self(), &pulse->loop_clock) == 0 &&
+        thread_start_deaf(&pulse->thread, watch_loop, pulse))
         return true;
     pulse->runs = false;
     return false;

@@ -1,8 +1,8 @@
 /* Telling the other nodes that this one is busy, while its loop cannot (node/node_busy.h).
  *
- * A thread watches the loop. If one pass takes long and the process uses the processor meanwhile, the thread sends a
- * message on each connection that stands between two messages. A process that is stopped, or that waits for a disk,
- * thus stays silent. So does one that is busy for longer than any command should take. */
+ * A thread watches the loop. If one pass takes long and the loop uses the processor meanwhile, the thread sends a
+ * message on each connection that stands between two messages. A loop that is stopped, or that waits for a disk, thus
+ * stays silent, whatever other threads do. So does one that is busy for longer than any command should take. */
 #ifndef LOCKSTEP_HOST_REAL_PULSE_H
 #define LOCKSTEP_HOST_REAL_PULSE_H
 
@@ -29,16 +29,18 @@ struct pulse {
     struct pulse_line *lines;
     uint8_t message[HEADER_SIZE];
     int64_t interval_ns;
+    clockid_t loop_clock; /* of the processor time that the loop has used */
     _Atomic uint64_t passes;
     _Atomic int64_t busy_since_ns;
-    atomic_bool polls;  /* the loop waits for inputs, or reads them */
-    atomic_bool sleeps; /* the thread does, until the next pass */
+    atomic_bool polls;   /* the loop waits for inputs, or reads them */
+    atomic_bool sleeps;  /* the thread does, until the next pass */
+    atomic_bool is_mute; /* the loop sets this while the other nodes are not to be told */
 };
 
 void pulse_init(struct pulse *pulse);
 void pulse_destroy(struct pulse *pulse);
 
-/* Starts the thread. False: the system has no more. */
+/* Starts the thread, which watches the caller's. False: the system has no more. */
 bool pulse_start(struct pulse *pulse, const uint8_t message[HEADER_SIZE], int64_t election_timeout_ns);
 void pulse_stop(struct pulse *pulse);
 

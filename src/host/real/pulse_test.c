@@ -75,15 +75,34 @@ static void work_is_told_also_after_an_idle_time(void **state)
     assert_memory_equal(bytes, message, HEADER_SIZE);
 }
 
-static void a_pass_that_hangs_is_not(void **state)
+static void *work_beside(void *unused)
+{
+    for (int64_t until_ns = clock_monotone_ns() + TIMEOUT_MS * NS_PER_MS; clock_monotone_ns() < until_ns;)
+        continue;
+    return unused;
+}
+
+static void a_pass_that_hangs_is_not_even_if_another_thread_works(void **state)
 {
     (void)state;
+    pthread_t beside;
     start();
     usleep(TIMEOUT_MS * 1000); /* the thread's own start is work */
     (void)pulse_take_busy(&pulse);
     (void)receive(sizeof bytes);
+    assert_int_equal(pthread_create(&beside, NULL, work_beside, NULL), 0);
     usleep(2 * TIMEOUT_MS * 1000);
+    pthread_join(beside, NULL);
     assert_int_equal(pulse_take_busy(&pulse), 0);
+    assert_int_equal(receive(1), -1);
+}
+
+static void a_mute_thread_tells_only_its_own_node(void **state)
+{
+    (void)state;
+    pulse.is_mute = true;
+    start();
+    work_until_it_is_noticed();
     assert_int_equal(receive(1), -1);
 }
 
@@ -116,7 +135,8 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
     const struct CMUnitTest tests[] = {
         TEST(work_is_told_also_after_an_idle_time),
-        TEST(a_pass_that_hangs_is_not),
+        TEST(a_pass_that_hangs_is_not_even_if_another_thread_works),
+        TEST(a_mute_thread_tells_only_its_own_node),
         TEST(a_message_that_is_partly_sent_is_not_interrupted),
         TEST(what_a_full_socket_did_not_take_goes_before_the_next_message),
     };

@@ -10,6 +10,7 @@
 #include "node/kernel/node_assembly.h"
 
 enum { BULK_NS_A_BYTE = 30 }; /* a slow machine copies, sends or stores 32 MiB in a second */
+enum { OWN_EXCUSES_MAX = 4 }; /* each for at least a quarter of a timeout */
 
 void node_busy_message(const struct node *node, uint8_t out[HEADER_SIZE])
 {
@@ -21,6 +22,19 @@ void node_was_busy(struct node *node, int64_t since_ns)
 {
     node->busy.own_since_ns = since_ns;
     node->busy.has_news = true;
+}
+
+static bool elects(const struct member *member)
+{
+    return member->started && member->protocol->rests && member->role->votes;
+}
+
+bool node_awaits_successor(const struct node *node)
+{
+    for (const struct member *member = node->awake; member != NULL; member = member->rest.next)
+        if (elects(member) && member->orderer == 0 && member->led_view_leader == node->options->id)
+            return true;
+    return false;
 }
 
 void member_note_bulk_record(struct member *member, uint64_t position, size_t size)
@@ -60,6 +74,19 @@ static bool excuses_peer(const struct member *member, uint32_t id)
            (node->now_ns - peer->last_heard_ns > timeout_ns / 2 && sends_bulk(node, peer));
 }
 
+/* A leader that has stepped down is still heard, if only in other groups. So own work excuses only so much. */
+static bool excuses_follower(struct member *member)
+{
+    if (!excuses_peer(member, member->orderer))
+        return false;
+    const struct peer *leader = node_peer_of(member->node, member->orderer);
+    if (leader->is_busy || sends_bulk(member->node, leader))
+        member->own_excuses = 0;
+    else
+        member->own_excuses++;
+    return member->own_excuses <= OWN_EXCUSES_MAX;
+}
+
 /* A leader steps down if its disk hangs, or if no majority answers. */
 static bool excuses_leader(const struct member *member)
 {
@@ -89,9 +116,9 @@ void node_busy_turn(struct node *node)
         return;
     int64_t timeout_ns = node->options->groups[0].tuning.election_timeout_ns;
     for (struct member *member = node->awake; member != NULL; member = member->rest.next) {
-        if (!member->started || !member->protocol->rests || !member->role->votes)
+        if (!elects(member))
             continue;
-        if (member->orderer == node->options->id ? excuses_leader(member) : excuses_peer(member, member->orderer))
+        if (member->orderer == node->options->id ? excuses_leader(member) : excuses_follower(member))
             member_tell_peer(member, member->orderer, PEER_RESTED);
     }
     for (struct peer *peer = node->peers; peer < node->peers + node->peer_count; peer++) {

@@ -66,7 +66,7 @@ static void pass_ms(int64_t ms)
         bench->now_ns += STEP_MS * NS_PER_MS;
         for (uint32_t from = 1; from <= NODES && passed % PULSE_MS == 0; from++)
             for (uint32_t to = 1; to <= NODES && nodes[from].pulses; to++)
-                if (to != from)
+                if (to != from && !node_awaits_successor(node_at(from)))
                     pulse(from, to);
         for (uint32_t id = 1; id <= NODES; id++)
             if (!nodes[id].stands)
@@ -201,11 +201,27 @@ static void a_leader_that_works_again_and_again_still_notices_its_disk(void **st
     (void)state;
     nodes[leader].disk_hangs = true;
     set_value(1);
-    for (int i = 0; i < 8; i++) {
+    for (int i = 0; i < 16; i++) {
         work_ms(1 << leader, 100);
         pass_ms(2 * STEP_MS);
+        assert_true(i < 7 || status_at(leader).orderer != leader);
     }
-    assert_int_not_equal(status_at(leader).orderer, leader);
+    assert_true(status_at(follower(0)).term > term);
+    assert_false(node_awaits_successor(node_at(leader)));
+}
+
+static void followers_that_work_miss_a_leader_that_is_heard_in_other_groups(void **state)
+{
+    (void)state;
+    nodes[leader].disk_hangs = true;
+    set_value(1);
+    for (int i = 0; i < 24; i++) {
+        for (uint32_t place = 0; place < NODES - 1; place++)
+            node_peer_of(node_at(follower(place)), leader)->last_heard_ns = bench->now_ns;
+        work_ms(1 << follower(0) | 1 << follower(1), 100);
+        pass_ms(2 * STEP_MS);
+    }
+    assert_true(status_at(follower(0)).term > term);
 }
 
 static void a_large_write_gets_the_time_that_its_size_needs(void **state)
@@ -259,6 +275,7 @@ int main(void)
         UNDER_BOTH(a_leader_that_hangs_after_its_work_is_replaced_in_time),
         UNDER_BOTH(followers_that_work_again_and_again_still_miss_their_leader),
         UNDER_BOTH(a_leader_that_works_again_and_again_still_notices_its_disk),
+        UNDER_BOTH(followers_that_work_miss_a_leader_that_is_heard_in_other_groups),
         UNDER_BOTH(a_large_write_gets_the_time_that_its_size_needs),
         UNDER_BOTH(so_does_a_large_message_that_stops_halfway),
         UNDER_BOTH(a_message_over_the_bound_of_a_peer_goes_beside_heartbeats),

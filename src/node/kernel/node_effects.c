@@ -189,6 +189,9 @@ static bool send_queued_copy(struct member *member, const struct effect_send *se
 /* Once for all receivers, unless they may be told different things. */
 static void interpret_send(struct member *member, const struct effect_send *send)
 {
+    if (member->own_excuses > 0 && send->slot == 0 && send->type < 32 &&
+        (member->protocol->heartbeat_answers >> send->type & 1) != 0)
+        member->own_excuses = 0; /* it has heard its leader */
     if ((send->repeated && !member_may_repeat(member, send)) ||
         (send->fetches && node_awaits_bulk(member->node, member->spec->group)))
         return;

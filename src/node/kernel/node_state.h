@@ -358,6 +358,7 @@ struct member {
     uint64_t bulk_position;   /* of a very large record that is in the log and not yet delivered, or 0 */
     int64_t view_left_ns;     /* when it last went on to a later view of PBFT (node_crowd.c) */
     uint32_t orderer;
+    uint32_t own_excuses;   /* how often this node's work has excused the orderer since that was heard (node_busy.c) */
     uint64_t noticed_index; /* node_notices_behind */
 
     struct lane lanes[2]; /* updates, reads */
