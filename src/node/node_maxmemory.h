@@ -34,6 +34,9 @@ struct node_shares {
 };
 struct node_shares node_shares(const struct node *node, uint32_t group);
 
+/* Is the node's data more than an eighth over its share? Commands that may pass their group's bound must wait then. */
+bool node_is_overfull(const struct node *node);
+
 /* The second copies that splits have made (memory/node_surplus.c). */
 struct node_surplus {
     uint64_t duplicate_bytes; /* of node_data_bytes */

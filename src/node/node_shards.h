@@ -35,7 +35,9 @@ bool node_reaches_remotely(const struct node *node, uint32_t group);
 /* How the data stands to maxmemory at the node that executes this node's requests for that group. A remote member
  * learns that with each answer. */
 enum node_memory node_group_memory(const struct node *node, uint32_t group);
-/* May that differ from node_memory for some group? */
+/* Is that node overfull (node/node_maxmemory.h)? It is learnt in the same way. */
+bool node_group_is_overfull(const struct node *node, uint32_t group);
+/* May node_group_memory differ from node_memory for some group? */
 bool node_memory_varies(const struct node *node);
 /* Do all remote members get the notices that the doors want, from now on? */
 bool node_notices_flow(const struct node *node);

@@ -307,6 +307,12 @@ enum node_memory node_group_memory(const struct node *node, uint32_t group)
     return MEMORY_ROOM;
 }
 
+bool node_group_is_overfull(const struct node *node, uint32_t group)
+{
+    (void)node, (void)group;
+    return false;
+}
+
 bool node_memory_varies(const struct node *node)
 {
     (void)node;

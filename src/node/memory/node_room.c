@@ -63,3 +63,9 @@ struct node_shares node_shares(const struct node *node, uint32_t group)
     shares.history_bytes = row_store_history_bytes(member->service_self);
     return shares;
 }
+
+bool node_is_overfull(const struct node *node)
+{
+    uint64_t share = node_data_share(node);
+    return grants_of(node)->heap_bytes > share && beyond(node_data_bytes(node), share) > share / 8;
+}

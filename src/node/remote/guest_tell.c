@@ -3,6 +3,7 @@
  * The journal has the notices and the news of ties of the last five to ten seconds, in the order of their indices, as
  * long as any guest watches or is expected. Answers are not in it, since the session table keeps them. */
 #include "base/panic.h"
+#include "node/node_maxmemory.h"
 #include "node/remote/remote_internal.h"
 
 enum { JOURNAL_BYTES_MAX = 8 << 20, SERIAL_SHIFT = 32, SERIAL_BITS = NODE_DOOR_SHIFT - SERIAL_SHIFT };
@@ -298,6 +299,7 @@ static void tell_state(struct guest *guest)
     tell(guest,
          (struct line_record){.kind = RECORD_STATE,
                               .flags = (guest->is_open ? 0u : FLAG_LOST) | (uint32_t)node->memory << MEMORY_SHIFT |
+                                       (node_is_overfull(node) ? FLAG_OVERFULL : 0u) |
                                        (uint32_t)guest->wants << WANTS_SHIFT,
                               .who = replica_leader(member),
                               .number = term,

@@ -167,6 +167,7 @@ static void hear_state(struct remote *remote, const struct line_record *state, u
     if ((state->flags & FLAG_LOST) == 0) {
         remote->is_open = true;
         remote->memory = (enum node_memory)(state->flags >> MEMORY_SHIFT & MEMORY_MASK);
+        remote->is_overfull = (state->flags & FLAG_OVERFULL) != 0;
         hear_wants(remote, state);
         remote->resumes = remote->wants != 0 && remote->phase != REMOTE_PREPARES;
         if (state->who == remote->server || state->value > after)

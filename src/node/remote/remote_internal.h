@@ -79,7 +79,7 @@ enum record_kind {
 };
 /* The flags of RECORD_STATE also have the enum node_memory of the replica's node, and the guest's wants. If
  * those include notices, its bytes are a u64, how many pieces the replica has received; older builds leave that out. */
-enum { FLAG_LOST = 1, MEMORY_SHIFT = 1, MEMORY_MASK = 3, WANTS_SHIFT = 8 };
+enum { FLAG_LOST = 1, MEMORY_SHIFT = 1, MEMORY_MASK = 3, FLAG_OVERFULL = 8, WANTS_SHIFT = 8 };
 
 /* remote_wire.c */
 void remote_send(struct node *node, uint32_t group, uint32_t to, enum remote_message type, const void *body);
@@ -113,7 +113,8 @@ struct remote {
     bool is_open, insists; /* the replica has begun to tell; it is a follower that forwards */
     bool resumes, skipped; /* the next line must go on without a gap; that was given up */
     bool has_news;
-    enum node_memory memory;    /* of the server */
+    enum node_memory memory;    /* of the server, */
+    bool is_overfull;           /* and node_is_overfull there */
     uint32_t refusals, lacking; /* in a row */
     int64_t asked_ns;           /* since when a sign of life is awaited; 0: none is */
     int64_t heard_ns, leaderless_ns, standby_ns, used_ns, dial_ns, due_ns;

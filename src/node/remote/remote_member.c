@@ -5,6 +5,7 @@
  * index, so that no notice or push is lost or comes twice. A replica that gets ahead of its stand-in keeps a journal
  * for it. */
 #include "base/array.h"
+#include "node/node_maxmemory.h"
 #include "node/remote/remote_internal.h"
 #include "node/remote/remote_rules.h"
 #include "node/succession/succession.h"
@@ -354,6 +355,12 @@ enum node_memory node_group_memory(const struct node *node, uint32_t group)
     if (node_member_of(node, group) != NULL && (remote == NULL || node->memory > remote->memory))
         return (enum node_memory)node->memory;
     return remote != NULL ? remote->memory : MEMORY_ROOM;
+}
+
+bool node_group_is_overfull(const struct node *node, uint32_t group)
+{
+    const struct remote *remote = remote_find(node, group);
+    return (remote != NULL && remote->is_overfull) || (node_member_of(node, group) != NULL && node_is_overfull(node));
 }
 
 bool node_expects_updates(const struct node *node, uint32_t group)

@@ -3,17 +3,12 @@
 #include "front/resp/routes/routes_state.h"
 #include "node/node_maxmemory.h"
 #include "node/node_members.h"
-
-static bool is_far_over(uint64_t bytes, uint64_t limit)
-{
-    return limit != 0 && bytes > limit && bytes - limit > limit / 8;
-}
+#include "node/node_shards.h"
 
 static bool keys_are_far_over(const struct node *node)
 {
     const struct node_maxmemory limit = node_maxmemory(node);
-    uint64_t bytes = node_data_bytes(node);
-    return bytes > limit.uncounted && is_far_over(bytes - limit.uncounted, limit.held);
+    return limit.held != 0 && node_data_bytes(node) > limit.uncounted + limit.held + limit.held / 8;
 }
 
 /* A move that adds no more than it removes is always allowed. One whose function has made more of the messages is
@@ -32,14 +27,13 @@ bool routes_drain(const struct connection *connection)
     return false;
 }
 
-/* Producers may fill the source again, and many targets may each pass their bound. So a node allows that only in groups
- * of which it has a copy, and only while its own data is less than an eighth over its share. */
+/* Producers may fill the source again, and many targets may each pass their bound. So that is allowed only while the
+ * node that has the target is not overfull. */
 uint16_t routes_flags(const struct front_call *call)
 {
     const struct node *node = call->front->node;
     bool moves = (call->spec->op == OP_QUEUE_PUT || call->spec->op == OP_ROUTE_APPEND) &&
                  node_levels(node).agreed >= LEVEL_ROUTE_RESULTS && routes_drain(call->connection) &&
-                 node_hosts(node, front_group_of_key(call->front, call_argument(call, 1))) &&
-                 !is_far_over(node_data_bytes(node), node_shares(node, 0).own_bytes);
+                 !node_group_is_overfull(node, front_group_of_key(call->front, call_argument(call, 1)));
     return moves ? KV_FLAG_MOVES : 0;
 }

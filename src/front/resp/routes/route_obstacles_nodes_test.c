@@ -275,6 +275,28 @@ static void a_backlog_that_fills_the_nodes_memory_is_moved_to_another_group(void
     expect_backlog_moved(client, "a:q");
 }
 
+/* With shards, a node forwards the commands of all groups that it does not host. */
+static void a_backlog_that_fills_another_nodes_memory_is_moved(void **state)
+{
+    char line[192];
+    (void)state;
+    prepare(4 << 20);
+    struct connection *client = found_as_prepared();
+    split_first();
+    pass(3000);
+    uint32_t other = node_group_leader(node_at(1), 0) % NODES + 1;
+    snprintf(line, sizeof line,
+             "SHARD.PAUSE;GROUP.CREATE a PROTOCOL raft K 0 MEMBERS %u PREFIX a:;"
+             "GROUP.CREATE s PROTOCOL raft K 0 MEMBERS %u PREFIX s",
+             other, other);
+    send_to(client, line);
+    pass(3000);
+    hears(client, "+OK +OK +OK");
+    set_resting_route(client, "a:q", "");
+    assert_false(node_hosts(leader_front()->node, front_group_of_key(leader_front(), span_string("s"))));
+    expect_backlog_moved(client, "a:q");
+}
+
 static void a_function_that_enlarges_messages_passes_maxmemory_only_a_little(void **state)
 {
     (void)state;
@@ -340,6 +362,7 @@ int main(void)
         TEST(a_backlog_that_fills_maxmemory_is_moved),
         TEST(a_backlog_that_fills_the_nodes_memory_is_moved),
         TEST(a_backlog_that_fills_the_nodes_memory_is_moved_to_another_group),
+        TEST(a_backlog_that_fills_another_nodes_memory_is_moved),
         TEST(a_function_that_enlarges_messages_passes_maxmemory_only_a_little),
         TEST(consumers_go_on_in_a_full_group),
         TEST(a_consumer_that_names_no_count_gets_a_part_of_a_stream_that_fills_its_group),
