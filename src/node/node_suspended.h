@@ -1,8 +1,8 @@
 /* A node that would otherwise run out of memory *suspends* members of groups other than `default`. It frees their
- * memory and keeps their checkpoints and their records in the log. To its group such a member has crashed, and it comes
- * back as a crashed one does, when the node starts again.
+ * memory and keeps their checkpoints and their records in the log. To its group such a member has crashed. When the
+ * node has room again it *resumes* the member, which restores it from the disk as a start would.
  *
- * memory/node_suspend.c chooses the members, and directory/node_groups.c suspends them. */
+ * memory/node_suspend.c chooses the members, and directory/node_groups.c suspends and resumes them. */
 #ifndef LOCKSTEP_NODE_NODE_SUSPENDED_H
 #define LOCKSTEP_NODE_NODE_SUSPENDED_H
 
@@ -14,7 +14,12 @@ struct node;
 
 struct node_suspended {
     uint32_t group;
-    uint64_t bytes; /* of data that the member had */
+    uint64_t bytes;       /* of data that the member had, or had loaded */
+    uint64_t executed;    /* its last index; the node's clients have heard the notices up to there */
+    uint64_t next_number; /* of the node's updates in that group */
+    /* What the node's start has found missing: records before this position, unless it is 0; and a checkpoint. */
+    uint64_t mended_from;
+    bool awaits_checkpoint;
 };
 
 /* NULL behind the last. */

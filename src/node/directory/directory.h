@@ -2,7 +2,7 @@
 #ifndef LOCKSTEP_NODE_DIRECTORY_DIRECTORY_H
 #define LOCKSTEP_NODE_DIRECTORY_DIRECTORY_H
 
-#include "node/kernel/node_internal.h"
+#include "node/kernel/node_start.h"
 
 /* The note was lost, and these groups have something on the disk; more of them may be told. */
 void node_groups_lost(struct node *node, const uint32_t *groups, uint32_t count);
@@ -17,6 +17,9 @@ int node_groups_read(struct node *node);
 int node_groups_note(struct node *node, uint64_t first_from);
 /* Makes the member of a group of the directory; NULL when memory or this build lack what it needs. */
 struct member *node_host_group(struct node *node, const struct directory_group *group);
+/* node_restore_checkpoints, but members that do not fit into the memory are left unloaded; and later suspended. */
+int node_groups_load(struct opening *opening);
+void node_groups_suspend_unloaded(struct opening *opening);
 /* Was the group created while promises of this node may have been lost? */
 bool node_group_was_lost(const struct node *node, uint32_t number);
 /* Is that so for this member's group, and is there no quorum to refill the member? Such a member may never store that

@@ -25,6 +25,7 @@
  *
  * A suspended member (node/node_suspended.h) stays in the note, so the next start restores it like any other. Its files
  * go only when its group is dropped, or this node has lost its seat. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -61,7 +62,8 @@ struct hosting {
     bool groups_undone;       /* the note could not be written, or not all of it be done */
     int64_t groups_again_ns;
     int64_t lazy_ns;         /* when changes are noted that concern other nodes alone; 0: there are none */
-    int64_t suspended_ns;    /* when groups are told again that a member which is to leave them is suspended */
+    int64_t suspended_ns;    /* when the suspended members are looked at again */
+    uint64_t resumed_count;  /* in this start */
     uint64_t replay_end;     /* with undecided groups: the last index of the first group's log when that started */
     struct member **leaving; /* dropped, but the disk still reads their memory */
     uint32_t leaving_count, leaving_capacity;
@@ -307,6 +309,19 @@ static bool is_leaving(const struct node *node, uint32_t group)
     return false;
 }
 
+static void prepare_start(struct member *member, enum start_kind kind)
+{
+    struct node *node = member->node;
+    uint32_t group = member->spec->group;
+    member->start = (struct event_start){
+        .kind = kind, .incarnation = node->incarnation, .position = wal_next_position(node->wal, group) - 1};
+    member->stored_told = wal_stored_position(node->wal, group);
+    member->room_told = wal_room(node->wal);
+    for (uint32_t i = 0; i < node->peer_count; i++)
+        if (node->peers[i].connected)
+            member_tell_peer(member, node->peers[i].id, PEER_CONNECTED);
+}
+
 /* A new member, which has nothing on the disk, unless its note was lost. */
 static bool add_group(struct node *node, const struct directory_group *group)
 {
@@ -319,12 +334,7 @@ static bool add_group(struct node *node, const struct directory_group *group)
         kind = restore_undecided(member);
     else
         member_go_on_from_known(member);
-    member->start = (struct event_start){
-        .kind = kind, .incarnation = node->incarnation, .position = wal_next_position(node->wal, group->number) - 1};
-    member->stored_told = wal_stored_position(node->wal, group->number);
-    member->room_told = wal_room(node->wal);
-    for (uint32_t i = 0; i < node->peer_count; i++)
-        if (node->peers[i].connected) member_tell_peer(member, node->peers[i].id, PEER_CONNECTED);
+    prepare_start(member, kind);
     return true;
 }
 
@@ -412,16 +422,82 @@ static void node_leaving_complete(struct node *node, uint64_t token, int status)
 
 /* ---- suspending ---- */
 
-static void suspend_member(struct member *member)
+static void put_aside(struct member *member, struct node_suspended suspended)
 {
     struct node *node = member->node;
-    const struct node_suspended suspended = {member->spec->group, member->service->bytes_used(member->service_self)};
     invariant(array_append(node->heap, &node->suspended, &node->suspended_count, &node->suspended_capacity, suspended),
               "the list of groups has room in the node's heap");
     uint32_t place = 1;
     while (node->members[place] != member)
         place++;
     drop_member(node, place);
+}
+
+static uint64_t bytes_of(const struct member *member)
+{
+    return member->started ? member->service->bytes_used(member->service_self) : heap_used(member->service_heap);
+}
+
+static void suspend_member(struct member *member)
+{
+    uint64_t executed = member_executed_index(member);
+    node_find(member->node,
+              "group %s is suspended here, since the groups' data does not fit into the node's %" PRIu64
+              " MiB of memory. Nothing is lost. Delete data, or restart the node with more memory",
+              member->spec->name, member->node->options->memory_bytes >> 20);
+    put_aside(member,
+              (struct node_suspended){.group = member->spec->group,
+                                      .bytes = bytes_of(member),
+                                      .executed = executed > member->noticed_index ? executed : member->noticed_index,
+                                      .next_number = member->lanes[0].next_number,
+                                      .mended_from = member->kept.mended_from,
+                                      .awaits_checkpoint = member->kept.awaits_checkpoint});
+}
+
+int node_groups_load(struct opening *opening)
+{
+    return node_restore_checkpoints(opening, member_must_stop_loading);
+}
+
+void node_groups_suspend_unloaded(struct opening *opening)
+{
+    for (uint32_t i = opening->node->member_count; i > 0; i--)
+        if (opening->restoring[i - 1].is_unloaded)
+            suspend_member(opening->restoring[i - 1].member);
+}
+
+/* A start takes all records for durable. */
+static bool can_resume(const struct node *node, const struct node_suspended *suspended)
+{
+    const struct directory_group *listed = directory_find_number(&node->directory, suspended->group);
+    return listed != NULL && node_is_to_host(node, listed) && !node->arriving && !is_leaving(node, suspended->group) &&
+           wal_stored_position(node->wal, suspended->group) + 1 >= wal_next_position(node->wal, suspended->group) &&
+           node_has_room_for(node, suspended->bytes);
+}
+
+static void resume(struct node *node, uint32_t place)
+{
+    enum { NUMBER_BITS = 44 }; /* no member asks so many questions */
+    struct node_suspended was = node->suspended[place];
+    struct member *member = node_host_group(node, directory_find_number(&node->directory, was.group));
+    if (member == NULL)
+        return;
+    node->suspended[place] = node->suspended[--node->suspended_count];
+    member->noticed_index = was.executed;
+    member->lanes[0].next_number = member->lanes[0].first_incomplete = was.next_number;
+    struct restoring restoring = {.member = member, .must_stop_loading = member_must_stop_loading};
+    node_restore_suspended(&restoring, &was);
+    if (restoring.is_unloaded || node->failed) { /* the rest of the turn must not note a damaged member as it is */
+        was.bytes = bytes_of(member);
+        put_aside(member, was);
+        return;
+    }
+    bool has_forgotten = member_may_be_outdated(member, &node->identity) ||
+                         (!restoring.has_state && node_group_was_lost(node, was.group));
+    prepare_start(member, has_forgotten ? START_AMNESIAC : restoring.has_state ? START_RESTARTED : START_FIRST);
+    member->counts.last_id = member->start.numbers_from = ++hosting_of(node)->resumed_count << NUMBER_BITS;
+    node_find(node, "group %s is no longer suspended here, since there is room for it again", member->spec->name);
+    hosting_of(node)->suspended_ns = node->now_ns; /* there may be room for another */
 }
 
 static void drop_suspended(struct node *node, uint32_t place)
@@ -444,6 +520,12 @@ static void suspend_turn(struct node *node)
     hosting_of(node)->suspended_ns = node->now_ns + RETRY_S * NS_PER_S;
     for (uint32_t i = 0; i < node->suspended_count; i++)
         node_tell_suspended(node, node->suspended[i].group);
+    for (uint32_t i = 0; i < node->suspended_count && !node->failed; i++) {
+        if (can_resume(node, &node->suspended[i])) {
+            resume(node, i);
+            return;
+        }
+    }
 }
 
 /* ---- following the directory ---- */
@@ -644,6 +726,8 @@ static const struct directory *directory_kept(struct node *node, const struct di
 static void node_groups_turn(struct node *node)
 {
     suspend_turn(node);
+    if (node->failed)
+        return;
     if (node_learns_directory(node)) follow_heard(node);
     if (!node_has_directory(node)) {
         if (node_known_note_ns(node) <= node->now_ns && node_groups_note(node, node->first_from) != OK)

@@ -441,7 +441,7 @@ static int open_directory(struct opening *opening)
     doubt_lone_side(opening);
     bool recalls_level = opening->alone && opening->identity.standing == STANDING_NEW && node_can(node)->join_cluster;
     if (error == 0)
-        error = node_restore_checkpoints(opening);
+        error = node_groups_load(opening);
     if (error == 0 && recalls_level)
         node_recall_original_level(opening);
     if (error == 0)
@@ -467,6 +467,7 @@ static int open_directory(struct opening *opening)
         renew_identity(opening); /* else the others will tell what it is */
     error = node->arriving ? note_arrival(opening) : node_identity_write(node, &opening->identity);
     if (error < 0) return refuse(opening, error, "the identity file cannot be written: is the disk full or read-only?");
+    node_groups_suspend_unloaded(opening);
     return 0;
 }
 

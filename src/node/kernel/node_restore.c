@@ -90,6 +90,7 @@ static void restore_gap(struct restoring *restoring, uint64_t position)
     if (!restoring->damaged)
         restoring->lost_from = position;
     restoring->damaged = true;
+    restoring->last_gap = position > restoring->last_gap ? position : restoring->last_gap;
     if (is_alone(restoring->member))
         return;
     struct event event = {.kind = EVENT_RESTORE};
@@ -110,6 +111,23 @@ static void miss_checkpoint(struct restoring *restoring, uint64_t position)
     restore_gap(restoring, position);
 }
 
+static bool stops_loading(struct restoring *restoring)
+{
+    restoring->is_unloaded = restoring->must_stop_loading != NULL && restoring->must_stop_loading(restoring->member);
+    return restoring->is_unloaded;
+}
+
+static void leave_unloaded(struct restoring *restoring, const struct checkpoint_head *head)
+{
+    struct adopting *adopting = &restoring->member->adopting;
+    if (adopting->loaded > 0)
+        buffer_free(&adopting->front);
+    adopting->loaded = 0;
+    restoring->checkpoint = head->index;
+    restoring->keep_from = head->keep_from;
+    restoring->has_state = true;
+}
+
 static int load_checkpoint(struct restoring *restoring, struct checkpoint_head *head, char *why, size_t why_size)
 {
     struct member *member = restoring->member;
@@ -117,13 +135,13 @@ static int load_checkpoint(struct restoring *restoring, struct checkpoint_head *
     struct checkpoint_reader *reader = NULL;
     int done = checkpoint_open(&reader, node->heap, node->disk, member->spec->group, head->index, head);
     if (done == 0) {
-        while (done == 0) {
+        while (done == 0 && !stops_loading(restoring)) {
             tell_progress(node, "checkpoint", member->adopting.loaded, head->size);
             done = member_load_piece(member, reader, head);
         }
         checkpoint_reader_free(reader);
     }
-    if (done > 0)
+    if (done >= 0)
         return 0;
     snprintf(
         why, why_size,
@@ -177,10 +195,17 @@ static int restore_checkpoint(struct restoring *restoring, char *why, size_t why
     if (damaged)
         node_find(node, "%s", why);
     why[0] = '\0';
+    const struct inventory_group *noted = node_kept_group(node, member->spec->group);
+    if (damaged || (noted != NULL && noted->checkpoint > head.index))
+        restoring->must_stop_loading = NULL; /* only a member that starts can store its loss */
     if (found)
         error = load_checkpoint(restoring, &head, why, why_size);
     if (found && error < 0)
         return error;
+    if (restoring->is_unloaded) {
+        leave_unloaded(restoring, &head);
+        return 0;
+    }
     PARTS_CALL(restore_begin, restoring, found);
     if (found)
         restore_part(restoring, &head);
@@ -233,8 +258,10 @@ static void restore_found(struct restoring *restoring, const struct wal_found *r
     if (after_losses(member->node, record->group, record->position) != record->position)
         return;
     restoring->next_position = after_losses(member->node, record->group, restoring->next_position);
-    if (!record->gap && record->position > restoring->next_position)
+    if (!record->gap && record->position > restoring->next_position) {
         restore_gap(restoring, restoring->next_position);
+        restoring->last_gap = record->position - 1;
+    }
     if (restoring->damaged && is_alone(member))
         return;
     if (is_of_former_core(restoring, record)) {
@@ -352,6 +379,8 @@ static void forget_losses(const struct restoring *restoring)
 static void finish_parts(struct restoring *restoring)
 {
     struct member *member = restoring->member;
+    if (restoring->is_unloaded)
+        return;
     if (!restoring->damaged)
         restoring->lost_from = wal_next_position(member->node->wal, member->spec->group);
     FOR_PARTS_WITH(restore_end, restoring->damaged |= !part->restore_end(member));
@@ -513,8 +542,22 @@ static void found(void *context, const struct wal_found *record)
     const struct member *member = node_member_of(opening->node, record->group);
     if (member == NULL)
         note_stranger(opening, record->group);
-    else if (!member->restoring->checkpoint_lost)
+    else if (!member->restoring->checkpoint_lost && !member->restoring->is_unloaded)
         restore_found(member->restoring, record);
+}
+
+/* What the log may have lost is known only now, so a member that it concerns is restored whatever the memory says. */
+static int load_if_in_doubt(struct opening *opening, struct restoring *restoring, struct wal *wal)
+{
+    struct member *member = restoring->member;
+    if (opening->condition == WAL_CLEAN && !wal_is_torn(wal) &&
+        !is_short(restoring, wal_next_position(wal, member->spec->group)))
+        return 0;
+    *restoring = (struct restoring){.member = member};
+    int error = restore_checkpoint(restoring, opening->why, opening->why_size);
+    if (error == 0 && !restoring->checkpoint_lost)
+        replay(restoring, wal);
+    return error;
 }
 
 static int judge_log(void *context, struct wal *wal, enum wal_condition condition)
@@ -533,6 +576,11 @@ static int judge_log(void *context, struct wal *wal, enum wal_condition conditio
         node_find(node, "the log is gone: there are no files log-...");
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct restoring *restoring = &opening->restoring[i];
+        int error = restoring->is_unloaded ? load_if_in_doubt(opening, restoring, wal) : 0;
+        if (error < 0)
+            return error;
+        if (restoring->is_unloaded)
+            continue;
         if (restoring->checkpoint_lost)
             replay(restoring, wal);
         look_for_end(restoring, wal, is_log_suspect(opening, restoring, wal));
@@ -593,14 +641,14 @@ static int set_aside(struct restoring *restoring, bool is_given_up)
     return error;
 }
 
-int node_restore_checkpoints(struct opening *opening)
+int node_restore_checkpoints(struct opening *opening, bool (*must_stop_loading)(const struct member *member))
 {
     struct node *node = opening->node;
     opening->first_finding = node->finding_count;
     opening->restoring = heap_alloc(node->heap, node->member_count * sizeof *opening->restoring);
     invariant(opening->restoring != NULL, "the list of groups has room in the node's heap");
     for (uint32_t i = 0; i < node->member_count; i++) {
-        opening->restoring[i] = (struct restoring){.member = node->members[i]};
+        opening->restoring[i] = (struct restoring){.member = node->members[i], .must_stop_loading = must_stop_loading};
         node->members[i]->restoring = &opening->restoring[i];
         int error = restore_checkpoint(&opening->restoring[i], opening->why, opening->why_size);
         if (error < 0)
@@ -653,4 +701,38 @@ enum start_kind node_restore_late(struct node *node, struct member *member)
     go_on(&restoring);
     (void)set_aside(&restoring, is_alone(member));
     return restoring.has_state || restoring.damaged ? START_RESTARTED : START_AMNESIAC;
+}
+
+/* The loss of a checkpoint is told at the position where the member went on. */
+static bool has_new_loss(const struct restoring *restoring, const struct node_suspended *was)
+{
+    if (restoring->checkpoint_lost)
+        return !was->awaits_checkpoint || restoring->last_gap > was->mended_from;
+    return restoring->damaged && restoring->last_gap >= was->mended_from;
+}
+
+/* The other nodes must hear of a loss before they count the member's votes again, and only a start tells them. */
+void node_restore_suspended(struct restoring *restoring, const struct node_suspended *was)
+{
+    struct member *member = restoring->member;
+    struct node *node = member->node;
+    char why[REASON_SIZE] = "";
+    int error = restore_checkpoint(restoring, why, sizeof why);
+    if (restoring->is_unloaded)
+        return;
+    if (error == 0) {
+        replay(restoring, node->wal);
+        look_for_end(restoring, node->wal, false);
+        finish_parts(restoring);
+    }
+    if (error == 0 && !has_new_loss(restoring, was)) {
+        go_on(restoring);
+        (void)set_aside(restoring, false);
+        return;
+    }
+    node->begins_anew |= !node->failed;
+    node_fail(node,
+              "it has room for group %s again, and finds that group's files damaged. It must start again to repair "
+              "them. A server does that by itself",
+              member->spec->name, OK);
 }

@@ -19,6 +19,11 @@ struct restoring {
     uint64_t keep_from;     /* of the checkpoint; 0: there is none */
     uint64_t next_position; /* that must be told next; POSITION_ANY after a gap */
     uint64_t lost_from;     /* alone and damaged: the first position that is missing */
+    uint64_t last_gap;      /* the last one */
+    /* Asked before each piece of the checkpoint, unless it is NULL. If it says yes, the member is left `unloaded`, and
+     * must be suspended before it starts (node/node_suspended.h). */
+    bool (*must_stop_loading)(const struct member *member);
+    bool is_unloaded;
 };
 
 struct opening {
@@ -48,7 +53,9 @@ struct wal_options node_wal_options(const struct node_options *options);
 
 /* These restore all members, in this order. 0; or a negative error with a sentence in `why`, and nothing on the disk
  * that tells anything was changed. */
-int node_restore_checkpoints(struct opening *opening);
+int node_restore_checkpoints(struct opening *opening, bool (*must_stop_loading)(const struct member *member));
 int node_restore_log(struct opening *opening);
+/* Restores a member that was suspended. If it has lost something meanwhile, the node fails and begins anew. */
+void node_restore_suspended(struct restoring *restoring, const struct node_suspended *was);
 
 #endif

@@ -88,12 +88,18 @@ static inline struct upkeep *upkeep_of(const struct member *member)
     return &((struct member_memory *)member->parts[PART_memory])->upkeep;
 }
 
+static inline bool is_too_much(uint64_t memory_bytes, uint64_t heap_bytes, uint64_t data_bytes)
+{
+    return heap_bytes > memory_bytes / 16 * 15 && data_bytes > memory_bytes / 4 * 3;
+}
+
 /* Would the node have to suspend a member, or stop, if its data grew by `more_bytes` and shrank by `freed_bytes`? */
 static inline bool node_is_too_small(const struct node *node, uint64_t more_bytes, uint64_t freed_bytes)
 {
     uint64_t memory = node->options->memory_bytes;
-    return grants_of(node)->heap_bytes + more_bytes > memory / 16 * 15 + freed_bytes &&
-           node_data_bytes(node) + more_bytes > memory / 4 * 3 + freed_bytes;
+    uint64_t heaps = beyond(grants_of(node)->heap_bytes + more_bytes, freed_bytes);
+    return heaps > memory / 2 && /* this spares the sum of the data */
+           is_too_much(memory, heaps, beyond(node_data_bytes(node) + more_bytes, freed_bytes));
 }
 
 /* What all heaps together may hold, with a margin to where the node stops. */

@@ -1,24 +1,34 @@
 /* What a node does when its groups hold more data than it can (memory_internal.h).
  *
  * That happens when writes were ordered before its cap (node_cap.c), or when it had more memory at an earlier start. It
- * suspends members (node/node_suspended.h) until the rest fits, and stops only if that cannot help. */
+ * suspends members (node/node_suspended.h) until the rest fits, and stops only if that cannot help.
+ *
+ * A member may turn out to be larger than it was when it was suspended. It is then suspended again, and its new size
+ * does not pass node_has_room_for. So members do not come and go unless the other groups' data changes much. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "node/memory/memory_internal.h"
+#include "node/memory/memory_rules.h"
 #include "node/memory/suspend.h"
 #include "node/node_maxmemory.h"
 
 enum { REPLICATED_WEIGHT = 4 };
 static const uint64_t MIB = UINT64_C(1) << 20;
 
-/* A twin has limits of its own (node_twins.c). A replica is there to have all of its groups, as a standby or a backup
- * does, so it must not seem to work without one. */
-static bool can_be_suspended(const struct member *member)
+/* A replica is there to have all of its groups, as a standby or a backup does, so it must not seem to work without
+ * one. */
+static bool can_be_spared(const struct member *member)
 {
     const struct node *node = member->node;
-    return member->home != NULL && member->has_stream && member->role->holds_copy && !member->role->is_silent &&
-           node_replica(node, node->options->id) == NULL && data_of(member) > 0;
+    return member->home != NULL && member->has_stream && node_replica(node, node->options->id) == NULL;
+}
+
+/* A twin goes only after its parent, which keeps its log and its keys for the twins that it finds beside it. */
+static bool can_be_suspended(const struct member *member)
+{
+    const struct member *parent = member_twin_parent(member);
+    return can_be_spared(member) && data_of(member) > 0 && (parent == NULL || can_be_suspended(parent));
 }
 
 static bool suspending_helps(const struct node *node)
@@ -70,21 +80,39 @@ struct member *node_member_to_suspend(struct node *node)
     for (uint32_t i = 0; i < node->member_count; i++) {
         struct member *member = node->members[i];
         /* What a member has lost, or doubts, is stored when it starts. */
-        if (can_be_suspended(member) && member->started && (chosen == NULL || weight_of(member) > weight_of(chosen)))
+        if (can_be_suspended(member) && member_twin_parent(member) == NULL && member->started &&
+            (chosen == NULL || weight_of(member) > weight_of(chosen)))
             chosen = member;
     }
     if (chosen == NULL || !suspending_helps(node)) {
         stop_too_small(node);
         return NULL;
     }
-    node_find(node,
-              "group %s is suspended here, since the groups' data takes over %" PRIu64 " of the node's %" PRIu64
-              " MiB of memory. Nothing is lost. Restart the node with more memory, or after deleting data",
-              chosen->spec->name, grants->heap_bytes / MIB, node->options->memory_bytes / MIB);
     /* Its heap is freed only when the disk has done with it, and no other member is to be suspended for that. */
     grants->heap_bytes -= grant_of(chosen)->heap_bytes;
     grant_of(chosen)->heap_bytes = 0;
     return chosen;
+}
+
+/* The node's own sums are not kept during a start. A large value counts as data only when all of it has been loaded. */
+bool member_must_stop_loading(const struct member *member)
+{
+    const struct node *node = member->node;
+    uint64_t memory = node->options->memory_bytes;
+    if (memory == 0 || !can_be_spared(member) || rule_is_off(member->spec, SAFEGUARD_MEMORY_SHARED))
+        return false;
+    /* Each member of a shard is a twin until it has been loaded, so the directory tells whether its split is over. */
+    if (member->spec->is_shard &&
+        directory_find_number(&node->directory, member->spec->group)->shard.standing != SHARD_LISTED)
+        return false;
+    uint64_t data = beyond(node_data_bytes(node), data_of(member)) + heap_used(member->service_heap);
+    return is_too_much(memory, node_load(node).heap_bytes, data);
+}
+
+bool node_has_room_for(const struct node *node, uint64_t bytes)
+{
+    uint64_t data_max = larger(node_data_share(node), node->options->memory_bytes / 8 * 5);
+    return node_data_bytes(node) + bytes <= data_max && node_load(node).heap_bytes + bytes <= node_heaps_max(node);
 }
 
 /* A restart would otherwise pass through the deleted data again, and suspend the same members. */

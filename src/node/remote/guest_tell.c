@@ -296,15 +296,14 @@ static void tell_state(struct guest *guest)
     uint64_t term = ((uint64_t)member->spec->instance + 1) << 44 | (member->role->votes ? member->view_number : 0);
     uint8_t received[8];
     store_u64(received, guest->line.received);
-    tell(guest,
-         (struct line_record){.kind = RECORD_STATE,
-                              .flags = (guest->is_open ? 0u : FLAG_LOST) | (uint32_t)node->memory << MEMORY_SHIFT |
-                                       (node_is_overfull(node) ? FLAG_OVERFULL : 0u) |
-                                       (uint32_t)guest->wants << WANTS_SHIFT,
-                              .who = replica_leader(member),
-                              .number = term,
-                              .value = member_executed_index(member),
-                              .bytes = {received, (guest->wants & ~WANTS_TIES) != 0 ? sizeof received : 0}});
+    tell(guest, (struct line_record){
+                    .kind = RECORD_STATE,
+                    .flags = (guest->is_open ? 0u : FLAG_LOST) | (uint32_t)node->memory << MEMORY_SHIFT |
+                             (node_is_overfull(node) ? FLAG_OVERFULL : 0u) | (uint32_t)guest->wants << WANTS_SHIFT,
+                    .who = replica_leader(member),
+                    .number = term,
+                    .value = member_executed_index(member),
+                    .bytes = {received, (guest->wants & ~WANTS_TIES) != 0 ? sizeof received : 0}});
     line_end_unit(&guest->line);
     guest->state_due = guest->rows_due = false;
 }

@@ -226,7 +226,7 @@ void replica_departs(struct member *replica)
     if (!replica->has_stream || !replica->role->holds_copy)
         return;
     note_numbers(replica);
-    if (replica->stand_in != NULL || !node_reaches_remotely(node, group))
+    if (replica->stand_in != NULL || !node_reaches_remotely(node, group) || (!replica->started && is_idle(replica)))
         return;
     struct remote *remote = remote_find(node, group);
     if (remote == NULL && (remote = remote_make(node, group)) == NULL)

@@ -486,8 +486,8 @@ static void look_at_suspended(const struct exam *exam, const json_t *node, uint3
     struct advice advice = {
         exam, finding_add(exam, FINDING_MEMORY_FULL, id,
                           "node %u has too little memory for its data of at least %s, and has suspended its member "
-                          "of %s\nNothing is lost. Restart the node with more memory, or after deleting data; or move "
-                          "groups to other nodes.",
+                          "of %s\nNothing is lost, and the node goes on with it once it has room. Delete data of its "
+                          "other groups, or move groups to other nodes.",
                           id, amount_of_bytes(bytes).text, tally_groups(groups).text)};
     double memory = fmax(bytes / SAFE_SHARE, HOST_MEMORY_ENOUGH);
     remedy_begin(advice, "If all data must stay, first give its machine or container %s of memory",

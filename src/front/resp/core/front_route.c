@@ -86,7 +86,7 @@ static const char *suspended(struct connection *asker, uint32_t group)
     buffer_clear(&front->text);
     front_print(&front->text,
                 "CLUSTERDOWN this node has too little memory for group '%s', and has suspended its member; nothing was "
-                "executed: restart it with more memory",
+                "executed: delete data of its other groups, or restart it with more memory",
                 front_name_of_group(front, group));
     if (address.size > 0)
         front_print(&front->text, ", or ask %.*s", (int)address.size, (const char *)address.data);

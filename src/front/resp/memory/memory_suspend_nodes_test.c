@@ -87,12 +87,15 @@ static void a_node_goes_on_after_writes_that_were_ordered_before_its_cap(void **
     ask_slowly(3, "STRLEN a:k;STRLEN k", ":2000001 :2000001");
 }
 
-static void a_restart_does_not_pass_through_deleted_data_again(void **state)
+static void a_member_returns_when_data_is_deleted_and_stays_after_a_restart(void **state)
 {
     (void)state;
     fill_default_while_third_is_down("SET small 1", "+OK");
     expect_suspended(A);
+    uint64_t incarnation = node_incarnation(node_at(3));
     ask_slowly(3, "DEL k", ":1");
+    ask_slowly(3, "STRLEN a:k;INCR a:n", ":2000001 :1");
+    assert_int_equal(node_incarnation(node_at(3)), incarnation);
     assert_true(node_at(3)->members[0]->checkpoint_index > 0);
     restart_third_whole(4 * MIB);
     ask_slowly(3, "STRLEN a:k", ":2000001");
@@ -124,6 +127,80 @@ static void a_suspended_member_keeps_what_it_has_acknowledged(void **state)
     start_with_memory(2, 12 * MIB);
     ask_slowly(2, "GET a:last;STRLEN a:k", "$1 v :2700001");
     start_with_memory(1, 12 * MIB);
+}
+
+/* The limit changes while node 3 runs. */
+static void limit_third(uint64_t bytes)
+{
+    bench_machine(bench, 3)->options.memory_bytes = bytes;
+    ask_slowly(1, "SET small 1", "+OK");
+}
+
+static void a_member_that_returns_goes_on_with_its_votes_and_its_nodes_session(void **state)
+{
+    (void)state;
+    fill_two_groups();
+    struct connection *listener = connect_to(3);
+    ask_slowly(1, "SET small 1;CONFIG SET notify-keyspace-events EA", "+OK +OK");
+    ask(listener, "SUBSCRIBE __keyevent@0__:incrby", "* :1");
+    for (int round = 1; round <= 2; round++) {
+        char answer[32];
+        snprintf(answer, sizeof answer, ":%d $1 %d", round, round);
+        ask_slowly(3, "INCR a:n;GET a:n", answer);
+        hears(listener, "*incrby $3 a:n");
+        limit_third(4 * MIB);
+        expect_suspended(A);
+        ask_slowly(1, "APPEND a:log x", ":*");
+        limit_third(12 * MIB);
+        assert_null(node_suspended_at(node_at(3), 0));
+        assert_int_equal(connection_output(listener).size, 0);
+    }
+    stop(1);
+    pass(3000);
+    ask_slowly(3, "APPEND a:log y;GET a:n", ":3 $1 2");
+    start_with_memory(1, 12 * MIB);
+}
+
+static void save_both_groups_at_third(void)
+{
+    fill_two_groups();
+    node_checkpoint_ask(node_at(3), 0);
+    node_checkpoint_ask(node_at(3), A);
+    ask_slowly(3, "SET a:last v", "+OK");
+    assert_true(node_member_of(node_at(3), A)->checkpoint_index > 0);
+}
+
+static void a_start_does_not_load_checkpoints_that_do_not_fit(void **state)
+{
+    (void)state;
+    save_both_groups_at_third();
+    for (int starts = 0; starts < 2; starts++) {
+        stop(3);
+        bench_machine(bench, 3)->options.memory_bytes = 3 * MIB;
+        start(3, false);
+        expect_suspended(A);
+        assert_int_equal(node_suspended_at(node_at(3), 0)->executed, 0);
+    }
+    restart_third(3 * MIB);
+    ask_slowly(3, "STRLEN k", ":1400001");
+    limit_third(12 * MIB);
+    ask_slowly(3, "GET a:last;STRLEN a:k", "$1 v :2700001");
+    restart_third_whole(12 * MIB);
+}
+
+static void a_member_whose_checkpoint_has_gone_meanwhile_does_not_return_in_silence(void **state)
+{
+    (void)state;
+    save_both_groups_at_third();
+    restart_third(3 * MIB);
+    expect_suspended(A);
+    uint64_t since = node_at(3)->identity.since;
+    assert_int_equal(checkpoint_remove_all(node_at(3)->disk, A), OK);
+    limit_third(12 * MIB);
+    assert_true(node_begins_anew(node_at(3)));
+    restart_third(12 * MIB);
+    assert_true(node_at(3)->identity.since > since);
+    ask_slowly(3, "GET a:last", "$1 v");
 }
 
 static void the_log_is_cut_beside_a_suspended_member(void **state)
@@ -201,8 +278,17 @@ static void a_node_forwards_the_commands_of_a_suspended_shard(void **state)
     ask_slowly(3, "INCR {b}n;STRLEN b;STRLEN a;DBSIZE", ":2 :2700001 :1400001 :3");
     struct shard_standard standard = node_shard_standard(node_at(1));
     assert_true(node_shard_is_degraded(node_at(1), &standard, shard));
+    bench_machine(bench, 3)->options.memory_bytes = 12 * MIB;
+    int count = 2;
+    while (count < 100) { /* across its return */
+        snprintf(command, sizeof command, ":%d", ++count);
+        send_to(client, "INCR {b}n");
+        pass(50);
+        hears(client, command);
+    }
+    assert_true(node_hosts(node_at(3), shard));
     restart_third_whole(12 * MIB);
-    ask_slowly(3, "INCR {b}n", ":3");
+    ask_slowly(3, "INCR {b}n", ":101");
 }
 
 /* The others do not wait for heartbeats then, and they still hear its node. */
@@ -233,7 +319,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_node_goes_on_after_writes_that_were_ordered_before_its_cap, tear_down),
-        cmocka_unit_test_teardown(a_restart_does_not_pass_through_deleted_data_again, tear_down),
+        cmocka_unit_test_teardown(a_member_returns_when_data_is_deleted_and_stays_after_a_restart, tear_down),
+        cmocka_unit_test_teardown(a_member_that_returns_goes_on_with_its_votes_and_its_nodes_session, tear_down),
+        cmocka_unit_test_teardown(a_start_does_not_load_checkpoints_that_do_not_fit, tear_down),
+        cmocka_unit_test_teardown(a_member_whose_checkpoint_has_gone_meanwhile_does_not_return_in_silence, tear_down),
         cmocka_unit_test_teardown(a_suspended_member_keeps_what_it_has_acknowledged, tear_down),
         cmocka_unit_test_teardown(the_log_is_cut_beside_a_suspended_member, tear_down),
         cmocka_unit_test_teardown(a_suspended_member_can_leave_its_group_and_join_it_again, tear_down),
