@@ -39,7 +39,8 @@
     FEATURE(options) \
     FEATURE(deletions) \
     FEATURE(reserves) \
-    FEATURE(rivals)
+    FEATURE(rivals) \
+    FEATURE(suspensions)
 /* clang-format on */
 
 #endif

@@ -26,9 +26,10 @@ void greed_turned(struct process *process)
                                                        : 0;
     process->steps_seen = load.steps;
     process->disk.spent_ns += took_ns;
-    if (load.heap_bytes > process->options.memory_bytes)
+    uint64_t machine_bytes = process->machine_bytes != 0 ? process->machine_bytes : process->options.memory_bytes;
+    if (load.heap_bytes > machine_bytes)
         world_fail(process->world, "MEMORY", "node %u takes %llu bytes for its data, and its machine has %llu",
-                   process->id, (unsigned long long)load.heap_bytes, (unsigned long long)process->options.memory_bytes);
+                   process->id, (unsigned long long)load.heap_bytes, (unsigned long long)machine_bytes);
 }
 
 /* ---- asking ---- */

@@ -636,7 +636,7 @@ static bool turn(struct process *process)
     if (process->mirror != NULL && mirrored_dies(process))
         return false;
     /* Suspending is a last resort, which must not hide a fault of the grants. */
-    if (node_suspended_at(process->node, 0) != NULL && !process->turned)
+    if (node_suspended_at(process->node, 0) != NULL && !process->turned && process->machine_bytes == 0)
         world_fail(process->world, "STOP", "node %u suspended its member of group %u for lack of memory", process->id,
                    node_suspended_at(process->node, 0)->group);
     if (node_failure(process->node) != NULL) {

@@ -197,6 +197,8 @@ struct process {
     int64_t died_at_ns;       /* last */
     int64_t paused_until_ns, busy_until_ns;
     uint64_t steps_seen; /* of its node, that have taken their time (world_greed.h) */
+    /* Not 0: a fault has put the node's memory limit below this size of its machine, so it may suspend members. */
+    uint64_t machine_bytes;
     int64_t wake_at_ns;  /* of the scheduled WORLD_WAKE that counts, INT64_MAX: none */
     int64_t timer_at_ns; /* of the scheduled WORLD_TIMER, INT64_MAX: none */
     place_set dialling;  /* with followers: a WORLD_CONNECT is scheduled for those, */
