@@ -191,7 +191,7 @@ if(LOCKSTEP_FUZZ)
   foreach(reader aof rdb_file requests rewrite unsupported) # of the program, which is no library
     target_sources(import_fuzz PRIVATE src/tools/moving/${reader}.c)
   endforeach()
-  foreach(part packed pieces_open pieces_read pieces_write secret)
+  foreach(part packed pieces_lost pieces_open pieces_read pieces_write secret watched)
     target_sources(pieces_fuzz PRIVATE src/tools/backup/pieces/${part}.c)
   endforeach()
   foreach(front IN LISTS fronts)

@@ -2,6 +2,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 
+#include "tools/backup/pieces/watched.h"
 #include "tools/backup/backup_check.h"
 #include "tools/backup/backup_time.h"
 #include "tools/cli.h"
@@ -56,7 +57,9 @@ static int backup(int argc, char **argv)
     wish.paths = backup_paths_of(argv + 2, count - 1, verb == SAVE ? NULL : &wish.secret);
     struct piece_disks disks = {0};
     wish.form.disks = wish.follow && wish.form.m > 0 ? &disks : NULL;
-    struct series *series = series_open(&wish.paths, verb != SAVE, wish.form.disks != NULL ? wish.form.m : 0);
+    uint32_t spare_count = wish.form.disks != NULL ? wish.form.m : 0;
+    watched_begin(spare_count);
+    struct series *series = series_open(&wish.paths, verb != SAVE, spare_count);
     if (series == NULL && wish.new_file_ns > 0)
         moving_fail("%s is no directory; --new-file-every needs one, in which it names the files", argv[2]);
     secret_read(&wish.secret);

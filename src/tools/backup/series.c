@@ -1,17 +1,16 @@
 /* The backups in directories (series.h). */
+#define _GNU_SOURCE /* struct dirent64 */
 #include "tools/backup/series.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <sys/file.h>
-#include <sys/stat.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "base/array.h"
 #include "tools/backup/backup_time.h"
+#include "tools/backup/pieces/watched.h"
 
 static bool is_input(const char *path)
 {
@@ -101,27 +100,40 @@ static void insert(struct series *series, int64_t time_ns)
     series->times[place] = time_ns;
 }
 
-/* False with errno. */
-static bool list_directory(struct series *series, const char *path)
+static void list_file(struct series *series, const char *path, const char *name)
 {
-    DIR *directory = opendir(path);
-    if (directory == NULL)
+    int64_t time_ns;
+    uint64_t cluster;
+    if (!parse_name(name, &time_ns, &cluster))
+        return;
+    if (series->count > 0 && cluster != series->cluster)
+        moving_fail("%s/%s and %s are backups of different clusters; give each cluster its own directories, or name "
+                    "the files",
+                    path, name, name_of(series->times[0], series->cluster).text);
+    series->cluster = cluster;
+    insert(series, time_ns);
+}
+
+/* False with errno. */
+static bool list_directory(struct series *series, uint32_t disk)
+{
+    const char *path = series->directories.list[disk];
+    char entries[8192];
+    int directory = watched_open(disk, path, O_RDONLY | O_DIRECTORY);
+    if (directory < 0)
         return false;
-    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;) {
-        int64_t time_ns;
-        uint64_t cluster;
-        if (!parse_name(entry->d_name, &time_ns, &cluster))
-            continue;
-        if (series->count > 0 && cluster != series->cluster)
-            moving_fail(
-                "%s/%s and %s are backups of different clusters; give each cluster its own directories, or name "
-                "the files",
-                path, entry->d_name, name_of(series->times[0], series->cluster).text);
-        series->cluster = cluster;
-        insert(series, time_ns);
+    ssize_t size;
+    while ((size = watched_getdents(disk, directory, entries, sizeof entries)) > 0) {
+        unsigned short length;
+        for (const char *entry = entries; entry < entries + size; entry += length) {
+            memcpy(&length, entry + offsetof(struct dirent64, d_reclen), sizeof length);
+            list_file(series, path, entry + offsetof(struct dirent64, d_name));
+        }
     }
-    closedir(directory);
-    return true;
+    int error = errno;
+    watched_close(disk, directory);
+    errno = error;
+    return size == 0;
 }
 
 /* Each piece in a directory that is lost is reported when it is needed. */
@@ -133,7 +145,7 @@ static void list_directories(struct series *series, bool reads)
     int error = 0;
     series->count = 0;
     for (uint32_t i = 0; i < paths->count; i++) {
-        if (list_directory(series, paths->list[i]))
+        if (list_directory(series, i))
             continue;
         if (errno == ENOTDIR || paths->count == 1)
             moving_fail("cannot list the directory %s: %s", paths->list[i], strerror(errno));
@@ -146,19 +158,19 @@ static void list_directories(struct series *series, bool reads)
         moving_fail("cannot list the directory %s: %s", lost, strerror(error));
 }
 
-static bool is_directory(const char *path)
+static bool is_directory(uint32_t disk, const char *path)
 {
     struct stat status;
     if (strcmp(path, "-") == 0 || *path == '\0')
         return false;
-    return path[strlen(path) - 1] == '/' || (stat(path, &status) == 0 && S_ISDIR(status.st_mode));
+    return path[strlen(path) - 1] == '/' || (watched_stat(disk, path, &status) == 0 && S_ISDIR(status.st_mode));
 }
 
 struct series *series_open(const struct backup_paths *paths, bool reads, uint32_t spare_count)
 {
     bool any = false;
     for (uint32_t i = 0; i < paths->count; i++)
-        any = any || is_directory(paths->list[i]);
+        any = any || is_directory(i, paths->list[i]);
     if (!any)
         return NULL;
     struct series *series = moving_allocate(sizeof *series);
@@ -174,12 +186,12 @@ struct series *series_open(const struct backup_paths *paths, bool reads, uint32_
 /* ---- writing ---- */
 
 /* The descriptor holds the lock. -1 with errno: the directory cannot be opened. */
-static int lock_directory(const char *path)
+static int lock_directory(uint32_t disk, const char *path)
 {
-    int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (directory < 0 || flock(directory, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
+    int directory = watched_open(disk, path, O_RDONLY | O_DIRECTORY);
+    if (directory < 0 || watched_lock(disk, directory) == 0 || errno != EWOULDBLOCK)
         return directory;
-    close(directory);
+    watched_close(disk, directory);
     errno = EWOULDBLOCK;
     return -1;
 }
@@ -190,11 +202,11 @@ static void lock_directories(struct series *series)
     struct stat statuses[PIECES_MAX] = {0};
     for (uint32_t i = 0; i < directories->count; i++) {
         const char *path = directories->list[i];
-        bool exists = stat(path, &statuses[i]) == 0;
+        bool exists = watched_stat(i, path, &statuses[i]) == 0;
         for (uint32_t j = 0; exists && j < i; j++)
             if (statuses[i].st_dev == statuses[j].st_dev && statuses[i].st_ino == statuses[j].st_ino)
                 moving_fail("%s and %s are the same directory; each piece needs its own", directories->list[j], path);
-        series->locks[i] = lock_directory(path);
+        series->locks[i] = lock_directory(i, path);
         if (series->locks[i] < 0 && errno == EWOULDBLOCK)
             moving_fail("another `lockstep backup save` is writing to %s", path);
         if (series->locks[i] < 0 && series->spare_count == 0)
@@ -207,9 +219,9 @@ void series_follow_losses(struct series *series, const struct pieces *pieces)
     for (uint32_t i = 0; i < series->directories.count; i++) {
         bool is_lost = pieces->files[i].state == PIECE_LOST;
         if (is_lost && series->locks[i] >= 0)
-            close(series->locks[i]);
+            watched_close(i, series->locks[i]);
         if (is_lost || series->locks[i] < 0)
-            series->locks[i] = is_lost ? -1 : lock_directory(series->directories.list[i]);
+            series->locks[i] = is_lost ? -1 : lock_directory(i, series->directories.list[i]);
     }
 }
 
@@ -247,7 +259,7 @@ static bool delete_files(const struct series *series, const struct backup_paths 
     for (uint32_t i = 0; i < paths->count; i++) {
         if (series->locks[i] < 0) {
             deleted = false; /* its disk may return */
-        } else if (unlink(paths->list[i]) != 0 && errno != ENOENT) {
+        } else if (watched_unlink(i, paths->list[i]) != 0 && errno != ENOENT) {
             moving_warn("cannot delete %s: %s", paths->list[i], strerror(errno));
             deleted = false;
         }

@@ -73,6 +73,7 @@ struct piece_flaws {
 
 struct piece_file {
     const char *path;
+    uint32_t disk; /* the place of that path among all (watched.h) */
     int file, error;
     enum piece_state state;
     uint8_t head[PIECE_HEAD_SIZE];

@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "tools/backup/pieces/pieces.h"
+#include "tools/backup/pieces/watched.h"
 
 enum { HEAD_VERSION = 8, HEAD_K = 12, HEAD_M, HEAD_SECRET, HEAD_NUMBER, HEAD_ID };
 enum { HEAD_PASSES = 32, HEAD_MEMORY = 36, HEAD_KEY_CHECK = 40, HEAD_CRC = 60 };
@@ -59,7 +60,7 @@ __attribute__((format(printf, 3, 4))) void piece_lose(struct pieces *pieces, str
                                                       const char *format, ...);
 /* Is there a piece that it may still do without? */
 bool pieces_may_lose(const struct pieces *pieces);
-/* Notes on which file systems the pieces are. */
+/* Notes on which file systems the pieces are, and which are lost. */
 void pieces_note_disks(const struct pieces *pieces);
 
 #endif

@@ -7,14 +7,10 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <stdarg.h>
-#include <sys/file.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/time.h"
 #include "tools/backup/pieces/pieces_internal.h"
 #include "host/real/clock.h"
-#include "host/real/durable.h"
 
 enum { WARN_S = 60, AFTER_FAILURE_S = 10, STEP_BYTES = 8 << 20 };
 
@@ -26,21 +22,29 @@ uint32_t pieces_lost_count(const struct pieces *pieces)
     return count;
 }
 
+static void note_lost(const struct pieces *pieces)
+{
+    uint64_t lost = 0;
+    for (const struct piece_file *file = pieces->files; file < pieces->files + pieces->file_count; file++)
+        lost |= (uint64_t)(file->state == PIECE_LOST) << file->disk;
+    watched_note_lost(lost);
+}
+
 /* ---- file systems ---- */
 
 /* How many of the directories above that file are on the same file system as its own; 0 if that cannot be told. */
-static uint32_t depth_of(const char *path)
+static uint32_t depth_of(const struct piece_file *file)
 {
     char copy[PATH_MAX], up[PATH_MAX];
     struct stat own, below, above;
-    snprintf(copy, sizeof copy, "%s", path);
+    snprintf(copy, sizeof copy, "%s", file->path);
     size_t size = (size_t)snprintf(up, sizeof up, "%s", dirname(copy));
-    if (stat(up, &own) != 0)
+    if (watched_stat(file->disk, up, &own) != 0)
         return 0;
     below = own;
     for (uint32_t depth = 1; size + sizeof "/.." <= sizeof up; depth++, below = above) {
         size += (size_t)snprintf(up + size, sizeof up - size, "/..");
-        if (stat(up, &above) != 0)
+        if (watched_stat(file->disk, up, &above) != 0)
             return 0;
         if (above.st_dev != own.st_dev || above.st_ino == below.st_ino)
             return depth;
@@ -53,16 +57,17 @@ void pieces_note_disks(const struct pieces *pieces)
     if (pieces->disks == NULL)
         return;
     pieces->disks->are_known = true;
+    note_lost(pieces);
     for (uint32_t i = 0; i < pieces->file_count; i++)
         if (pieces->disks->depths[i] == 0 && pieces->files[i].state == PIECE_OURS)
-            pieces->disks->depths[i] = depth_of(pieces->files[i].path);
+            pieces->disks->depths[i] = depth_of(&pieces->files[i]);
 }
 
 /* A piece in the bare mount point would fill the disk that it lies on, and be hidden by the next mount. */
 static bool is_unmounted(const struct pieces *pieces, const struct piece_file *file)
 {
     uint32_t depth = pieces->disks->depths[file - pieces->files];
-    return depth != 0 && depth_of(file->path) > depth;
+    return depth != 0 && depth_of(file) > depth;
 }
 
 /* ---- losing ---- */
@@ -70,7 +75,7 @@ static bool is_unmounted(const struct pieces *pieces, const struct piece_file *f
 static void let_go(struct piece_file *file)
 {
     if (file->file >= 0)
-        close(file->file);
+        watched_close(file->disk, file->file);
     file->file = -1;
 }
 
@@ -78,6 +83,7 @@ static void go_on_without(struct pieces *pieces, struct piece_file *file, uint32
 {
     let_go(file);
     file->state = PIECE_LOST;
+    note_lost(pieces);
     file->warn_ns = clock_monotone_ns() + WARN_S * NS_PER_S;
     uint32_t left = pieces->file_count - pieces_lost_count(pieces);
     moving_warn("%s. The backup goes on with %" PRIu32 " of its %" PRIu32 " pieces, and needs %" PRIu32
@@ -98,11 +104,13 @@ void piece_lose(struct pieces *pieces, struct piece_file *file, const char *form
     va_start(arguments, format);
     vsnprintf(reason, sizeof reason, format, arguments);
     va_end(arguments);
+    if (watched_hangs(file->disk))
+        (void)pieces_trouble(pieces, file, reason);
     if (!pieces_may_lose(pieces))
         moving_fail("%s%s", reason, pieces_lost_count(pieces) > 0 ? ". Too few pieces are left to go on" : "");
     /* The save that is under way may yet be given up, and the other pieces would then go on differently. */
     if (file->state == PIECE_OURS && pieces->written.offset != 0 && file->size > pieces->saved.offset &&
-        ftruncate(file->file, (off_t)pieces->saved.offset) != 0)
+        watched_ftruncate(file->disk, file->file, pieces->saved.offset) != 0)
         file->error = errno;
     if (file->state == PIECE_OURS)
         pieces->numbered[file->number] = NULL;
@@ -141,7 +149,7 @@ static bool may_overwrite(const struct pieces *pieces, struct piece_file *file)
 {
     uint8_t found[PIECE_HEAD_SIZE], own[PIECE_HEAD_SIZE];
     struct stat status;
-    if (fstat(file->file, &status) != 0)
+    if (watched_fstat(file->disk, file->file, &status) != 0)
         return false;
     size_t size = status.st_size < PIECE_HEAD_SIZE ? (size_t)status.st_size : PIECE_HEAD_SIZE;
     piece_head_encode(&pieces->label, file->number, own);
@@ -156,10 +164,11 @@ static bool reopen(struct pieces *pieces, struct piece_file *file)
         errno = ENOMEDIUM;
         return false;
     }
-    file->file = open(file->path, O_RDWR | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600);
+    file->file = watched_open(file->disk, file->path, O_RDWR | O_CREAT | O_NONBLOCK);
     file->sound = STRIPE_FIRST;
-    return file->file >= 0 && (flock(file->file, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) &&
-           may_overwrite(pieces, file) && piece_put_head(pieces, file) && durable_sync_name(file->path);
+    return file->file >= 0 && (watched_lock(file->disk, file->file) == 0 || errno != EWOULDBLOCK) &&
+           may_overwrite(pieces, file) && piece_put_head(pieces, file) &&
+           watched_sync_name(file->disk, file->path) == 0;
 }
 
 /* Writes the next stripes, and reads them back. False with errno. */
@@ -173,7 +182,7 @@ static bool write_again(struct pieces *pieces, struct piece_file *file)
         if (!piece_put_block(pieces, file, &stripe))
             return false;
     }
-    if ((end.offset == pieces->saved.offset && ftruncate(file->file, (off_t)end.offset) != 0) ||
+    if ((end.offset == pieces->saved.offset && watched_ftruncate(file->disk, file->file, end.offset) != 0) ||
         !piece_sync(pieces, file))
         return false;
     bool is_whole = true;
@@ -203,6 +212,7 @@ static bool regain(struct pieces *pieces, struct piece_file *file, int64_t until
         return true;
     file->size = pieces->saved.offset;
     file->state = PIECE_OURS;
+    note_lost(pieces);
     file->error = 0;
     pieces->numbered[file->number] = file;
     fprintf(stderr, "lockstep backup: %s is whole again. `lockstep backup repair` does the same for older files\n",
@@ -222,6 +232,8 @@ void pieces_regain(struct pieces *pieces, int64_t duration_ns)
             continue;
         file->warn_ns = clock_monotone_ns() + WARN_S * NS_PER_S;
         moving_warn("the backup still lacks its piece %s: %s", file->path,
-                    file->file >= 0 ? "it is being written again" : strerror(file->error));
+                    file->file >= 0             ? "it is being written again"
+                    : watched_hangs(file->disk) ? "its disk does not answer"
+                                                : strerror(file->error));
     }
 }

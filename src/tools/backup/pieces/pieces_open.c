@@ -2,9 +2,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
-#include <sys/file.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/heap.h"
 #include "tools/backup/pieces/pieces_internal.h"
@@ -61,7 +58,7 @@ static enum piece_state judge_head(struct piece_file *file)
 
 static enum piece_state judge_file(struct piece_file *file, struct stat *status)
 {
-    if (file->file < 0 || fstat(file->file, status) != 0) {
+    if (file->file < 0 || watched_fstat(file->disk, file->file, status) != 0) {
         file->error = errno;
         return errno == ENOENT ? PIECE_ABSENT : PIECE_UNREADABLE;
     }
@@ -168,7 +165,8 @@ struct pieces *pieces_open(const struct backup_paths *paths, int access, int giv
     for (uint32_t i = 0; i < paths->count; i++) {
         struct piece_file *file = &pieces->files[pieces->file_count++];
         file->path = paths->list[i];
-        file->file = given >= 0 ? given : open(file->path, access | O_CLOEXEC | O_NONBLOCK);
+        file->disk = i;
+        file->file = given >= 0 ? given : watched_open(i, file->path, access | O_NONBLOCK);
         file->state = judge_file(file, &statuses[i]);
         for (uint32_t j = 0; j < i; j++)
             if (strcmp(file->path, paths->list[j]) == 0 ||
@@ -193,7 +191,7 @@ void pieces_close(struct pieces *pieces)
 {
     for (const struct piece_file *file = pieces->files; file < pieces->files + pieces->file_count; file++)
         if (file->file >= 0)
-            close(file->file);
+            watched_close(file->disk, file->file);
     heap_free(moving_heap(), pieces->bytes);
     heap_free(moving_heap(), pieces);
 }
@@ -203,9 +201,10 @@ const char *pieces_lock(struct pieces *pieces)
 {
     for (struct piece_file *file = pieces->files; file < pieces->files + pieces->file_count; file++) {
         struct stat status;
-        if (file->file >= 0 && flock(file->file, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        if (file->file >= 0 && watched_lock(file->disk, file->file) != 0 && errno == EWOULDBLOCK)
             return file->path;
-        if (file->file < 0 || fstat(file->file, &status) != 0 || (uint64_t)status.st_size == file->size)
+        if (file->file < 0 || watched_fstat(file->disk, file->file, &status) != 0 ||
+            (uint64_t)status.st_size == file->size)
             continue;
         if (file->state == PIECE_BLANK)
             return file->path;
@@ -252,6 +251,8 @@ static bool trouble_of_ours(const struct pieces *pieces, const struct piece_file
 
 bool pieces_trouble(const struct pieces *pieces, const struct piece_file *file, char out[PIECES_TEXT_SIZE])
 {
+    if (watched_hangs(file->disk))
+        return say(out, file, "is on a disk that does not answer");
     switch (file->state) {
     case PIECE_OURS:
         break;

@@ -1,6 +1,5 @@
 /* Decoding stripes, and telling a torn end from damage (pieces.h). */
 #include <errno.h>
-#include <unistd.h>
 
 #include "base/error.h"
 #include "base/panic.h"
@@ -16,7 +15,7 @@ static uint32_t count_of(uint64_t set)
 bool piece_read_at(struct piece_file *file, uint64_t offset, uint8_t *out, size_t size)
 {
     for (size_t done = 0; done < size;) {
-        ssize_t count = pread(file->file, out + done, size - done, (off_t)(offset + done));
+        ssize_t count = watched_pread(file->disk, file->file, out + done, size - done, offset + done);
         if (count < 0)
             file->error = errno;
         if (count <= 0)

@@ -7,9 +7,45 @@
 
 #include <cmocka.h>
 
+#include <errno.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdbool.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/heap_system.h"
+
+/* A sync of this file hangs. Time passes only while one does, so no other call can take too long. */
+static atomic_int hanging_file = -1, seconds_waited, hangs_for_s;
+static _Atomic(pthread_mutex_t *) hanging_worker;
+static atomic_bool is_hanging;
+
+static int sync_or_hang(int file)
+{
+    if (file == hanging_file) {
+        for (is_hanging = true; file == hanging_file && seconds_waited < hangs_for_s;)
+            usleep(1000);
+        is_hanging = false;
+    }
+    return fdatasync(file);
+}
+
+static int wait_a_second(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *until)
+{
+    (void)condition, (void)until;
+    bool passes = is_hanging && mutex == hanging_worker;
+    seconds_waited += passes;
+    pthread_mutex_unlock(mutex);
+    usleep(100);
+    pthread_mutex_lock(mutex);
+    return passes ? ETIMEDOUT : 0;
+}
+
+#define fdatasync sync_or_hang
+#define pthread_cond_timedwait wait_a_second
+#include "tools/backup/pieces/watched.c"
+#undef fdatasync
 
 #include "tools/backup/pieces/pieces_lost.c"
 #include "tools/backup/pieces/pieces_open.c"
@@ -24,7 +60,7 @@ static const struct secret SECRET = {.kind = SECRET_KEY, .bytes = "a key of thir
 static struct heap *heap;
 static jmp_buf refused;
 static bool may_refuse;
-static char refusal[PIECES_TEXT_SIZE], folder[PATH_MAX - 10], names[COUNT][PATH_MAX];
+static char refusal[PIECES_TEXT_SIZE], warning[PIECES_TEXT_SIZE], folder[PATH_MAX - 10], names[COUNT][PATH_MAX];
 static struct backup_paths paths;
 static uint8_t key[SECRET_KEY_SIZE], whole[COUNT][FILE_SIZE_MAX];
 static size_t ends[SAVES]; /* of each save, in a piece */
@@ -52,7 +88,10 @@ void moving_fail(const char *format, ...)
 
 void moving_warn(const char *format, ...)
 {
-    (void)format;
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(warning, sizeof warning, format, arguments);
+    va_end(arguments);
 }
 
 void moving_require_memory(bool enough)
@@ -284,6 +323,71 @@ static void a_save_that_a_stale_majority_hides_is_not_taken_for_a_torn_end(void 
     assert_true(outcome_of(&paths).damaged);
 }
 
+static void hang(const struct piece_file *file, int seconds)
+{
+    seconds_waited = 0;
+    hangs_for_s = seconds;
+    hanging_worker = &watch.workers[file->disk]->mutex;
+    hanging_file = file->file;
+}
+
+static void end_hanging(uint32_t disk)
+{
+    hanging_file = -1;
+    while (watched_hangs(disk))
+        usleep(1000);
+}
+
+/* The writer is about to make its last save. */
+static struct pieces *follow_without_one_piece(struct piece_disks *disks)
+{
+    for (uint32_t number = 0; number < COUNT; number++)
+        set_file(number, whole[number], ends[SAVES - 2]);
+    watched_begin(M);
+    struct pieces *pieces = pieces_open(&paths, O_RDWR, -1);
+    pieces->disks = disks;
+    (void)scan(pieces);
+    pieces_cut(pieces);
+    piece_lose(pieces, &pieces->files[0], "it has failed");
+    return pieces;
+}
+
+static void regain_and_expect_all(struct pieces *pieces)
+{
+    pieces_regain(pieces, NS_PER_S);
+    assert_int_equal(pieces_lost_count(pieces), 0);
+    pieces_close(pieces);
+    watched_begin(0);
+    assert_restores(COUNT);
+}
+
+static void a_writer_goes_on_without_a_disk_that_hangs(void **state)
+{
+    struct piece_disks disks = {0};
+    struct pieces *pieces = follow_without_one_piece(&disks);
+    (void)state;
+    hang(&pieces->files[1], INT_MAX);
+    save(pieces, SAVES - 1);
+    assert_non_null(strstr(warning, "/b is on a disk that does not answer. The backup goes on with 3 of its 5"));
+    pieces_regain(pieces, NS_PER_S);
+    assert_true(pieces_lost_count(pieces) == 1 && pieces->files[1].state == PIECE_LOST);
+    end_hanging(1);
+    regain_and_expect_all(pieces);
+}
+
+static void a_writer_waits_for_a_disk_that_it_needs(void **state)
+{
+    struct piece_disks disks = {0};
+    struct pieces *pieces = follow_without_one_piece(&disks);
+    (void)state;
+    piece_lose(pieces, &pieces->files[2], "it has failed");
+    hang(&pieces->files[1], 10 * PATIENCE_S);
+    save(pieces, SAVES - 1);
+    assert_true(seconds_waited >= 10 * PATIENCE_S && pieces->files[1].state == PIECE_OURS);
+    end_hanging(1);
+    regain_and_expect_all(pieces);
+}
+
 static void a_seal_holds_only_in_its_place(void **state)
 {
     const struct stripe sealed = {.place = {64, 1}, .tag = 2, .size = 40};
@@ -341,6 +445,8 @@ int main(void)
         cmocka_unit_test_setup(a_save_completes_the_mark_at_which_the_last_one_was_stopped, make_whole),
         cmocka_unit_test(what_is_not_of_this_backup_is_neither_used_nor_overwritten),
         cmocka_unit_test(a_save_that_a_stale_majority_hides_is_not_taken_for_a_torn_end),
+        cmocka_unit_test(a_writer_goes_on_without_a_disk_that_hangs),
+        cmocka_unit_test(a_writer_waits_for_a_disk_that_it_needs),
         cmocka_unit_test(a_seal_holds_only_in_its_place),
     };
     return cmocka_run_group_tests(tests, begin, end);

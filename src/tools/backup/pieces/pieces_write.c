@@ -1,14 +1,10 @@
 /* Writing stripes, and repairing pieces (pieces.h). */
-#define _GNU_SOURCE /* sync_file_range */
 #include <errno.h>
 #include <fcntl.h>
 #include <sodium.h>
-#include <sys/stat.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #include "tools/backup/pieces/pieces_internal.h"
-#include "host/real/durable.h"
 
 enum { START_STEP = 2 << 20 }; /* the disks write while the next stripes are fetched */
 
@@ -22,20 +18,15 @@ static void require(struct pieces *pieces, bool done, const char *verb, struct p
         piece_lose(pieces, file, "cannot %s %s: %s", verb, file->path, strerror(errno));
 }
 
-static bool put(const struct pieces *pieces, struct piece_file *file, uint64_t offset, struct span head,
-                struct span share)
+static bool put(const struct pieces *pieces, struct piece_file *file, uint64_t offset, struct span bytes)
 {
-    struct iovec parts[] = {{(void *)(uintptr_t)head.data, head.size}, {(void *)(uintptr_t)share.data, share.size}};
-    while (parts[0].iov_len + parts[1].iov_len > 0) {
-        ssize_t count = pieces->stream ? writev(file->file, parts, 2) : pwritev(file->file, parts, 2, (off_t)offset);
+    while (bytes.size > 0) {
+        ssize_t count = pieces->stream ? write(file->file, bytes.data, bytes.size)
+                                       : watched_pwrite(file->disk, file->file, bytes.data, bytes.size, offset);
         if (count <= 0)
             return false;
         offset += (size_t)count;
-        for (struct iovec *part = parts; count > 0; part++) {
-            size_t taken = (size_t)count < part->iov_len ? (size_t)count : part->iov_len;
-            *part = (struct iovec){(uint8_t *)part->iov_base + taken, part->iov_len - taken};
-            count -= (ssize_t)taken;
-        }
+        bytes = span_of(bytes.data + count, bytes.size - (size_t)count);
     }
     file->size = offset > file->size ? offset : file->size;
     return true;
@@ -44,7 +35,7 @@ static bool put(const struct pieces *pieces, struct piece_file *file, uint64_t o
 bool piece_put_head(const struct pieces *pieces, struct piece_file *file)
 {
     piece_head_encode(&pieces->label, file->number, file->head);
-    return put(pieces, file, 0, span_of(file->head, PIECE_HEAD_SIZE), (struct span){0});
+    return put(pieces, file, 0, span_of(file->head, PIECE_HEAD_SIZE));
 }
 
 static void put_head(struct pieces *pieces, struct piece_file *file)
@@ -65,7 +56,8 @@ bool piece_put_block(struct pieces *pieces, struct piece_file *file, const struc
     store_u64(head + BLOCK_TAG_AT, stripe->tag);
     store_u64(head + BLOCK_PREVIOUS_AT, stripe->place.previous);
     store_u32(head, block_crc(pieces, file->number, stripe->place.offset, head, share));
-    return put(pieces, file, stripe->place.offset, span_of(head, sizeof head), share);
+    return put(pieces, file, stripe->place.offset, span_of(head, sizeof head)) &&
+           put(pieces, file, stripe->place.offset + sizeof head, share);
 }
 
 /* Into the pieces that the stripe's `have` lacks. */
@@ -90,7 +82,7 @@ static void create_absent(struct pieces *pieces)
     for (struct piece_file *file = pieces->files; file < pieces->files + pieces->file_count; file++) {
         if (file->state != PIECE_ABSENT)
             continue;
-        file->file = open(file->path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        file->file = watched_open(file->disk, file->path, O_RDWR | O_CREAT | O_EXCL);
         file->error = 0;
         file->state = PIECE_BLANK;
         require(pieces, file->file >= 0, "create", file);
@@ -103,13 +95,13 @@ static void create_absent(struct pieces *pieces)
 static void sync_names(struct pieces *pieces)
 {
     EACH_KEPT (file, pieces)
-        require(pieces, durable_sync_name(file->path), "sync the directory of", file);
+        require(pieces, watched_sync_name(file->disk, file->path) == 0, "sync the directory of", file);
 }
 
 static void cut_all(struct pieces *pieces, uint64_t size)
 {
     EACH_KEPT (file, pieces) {
-        require(pieces, ftruncate(file->file, (off_t)size) == 0, "cut", file);
+        require(pieces, watched_ftruncate(file->disk, file->file, size) == 0, "cut", file);
         file->size = size;
     }
     pieces->started_at = pieces->end = size;
@@ -120,16 +112,15 @@ static void start_disks(struct pieces *pieces)
 {
     for (const struct piece_file *file = pieces->files; file < pieces->files + pieces->file_count; file++)
         if (file->state == PIECE_OURS)
-            (void)sync_file_range(file->file, (off_t)pieces->started_at, 0, SYNC_FILE_RANGE_WRITE);
+            watched_write_out(file->disk, file->file, pieces->started_at);
     pieces->started_at = pieces->written.offset;
 }
 
 bool piece_sync(const struct pieces *pieces, const struct piece_file *file)
 {
-    if (fdatasync(file->file) != 0 && !(pieces->stream && errno == EINVAL))
-        return false;
-    errno = posix_fadvise(file->file, 0, 0, POSIX_FADV_DONTNEED);
-    return errno == 0 || errno == ENOSYS || errno == EINVAL || pieces->stream;
+    if (pieces->stream)
+        return fdatasync(file->file) == 0 || errno == EINVAL;
+    return watched_sync(file->disk, file->file) == 0;
 }
 
 void pieces_sync(struct pieces *pieces)
@@ -149,7 +140,7 @@ static void check_file(struct pieces *pieces, struct piece_file *file)
 {
     uint8_t head[PIECE_HEAD_SIZE];
     struct stat status;
-    if (fstat(file->file, &status) == 0 && status.st_nlink == 0) {
+    if (watched_fstat(file->disk, file->file, &status) == 0 && status.st_nlink == 0) {
         if (!pieces_may_lose(pieces))
             moving_leaves("if enough other pieces remain, `lockstep backup repair` makes it anew; if not, save again");
         piece_lose(pieces, file, "%s was deleted while it was written", file->path);
