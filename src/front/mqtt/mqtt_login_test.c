@@ -136,6 +136,26 @@ static void a_young_connect_does_not_clean_the_session_of_a_later_one(void **sta
     assert_true(found_its_session(connected(FAST)));
 }
 
+static void a_late_connect_opens_no_session_after_a_later_one_has_ended(void **state)
+{
+    (void)state;
+    struct mqtt_connection *late = begin_to_connect(FAST, false);
+    pass(50);
+    struct mqtt_connection *later = begin_to_connect(SLOW, true);
+    release(SLOW);
+    assert_int_equal(later->phase, MQTT_SERVED);
+    say(later, (struct mqtt_packet){.type = MQTT_DISCONNECT});
+    pass(50);
+    release(FAST);
+    assert_true(kind->closing(late) && kind->output(late).size == 0);
+    struct member *broker = rig.bench->machines[FAST].node->members[0];
+    assert_null(broker_check(broker->service_self));
+    assert_true(broker->service->bytes_used(broker->service_self) > 0);
+    pass(61000);
+    assert_int_equal(broker->service->bytes_used(broker->service_self), 0);
+    assert_false(found_its_session(connected(FAST)));
+}
+
 static void a_later_connect_takes_over_from_one_that_its_node_did_not_know_of(void **state)
 {
     (void)state;
@@ -196,6 +216,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(a_young_connect_does_not_clean_the_session_of_a_later_one),
+        TEST(a_late_connect_opens_no_session_after_a_later_one_has_ended),
         TEST(a_later_connect_takes_over_from_one_that_its_node_did_not_know_of),
         TEST(a_forwarded_connect_gets_time_for_its_round_trips),
         TEST(a_ping_that_waits_for_a_stopped_node_is_in_time),

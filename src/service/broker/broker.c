@@ -171,6 +171,8 @@ static enum broker_outcome tick(struct broker *broker)
             broker_retained_remove(broker, broker_letter_load(broker, number).message.topic);
         else if (item_key_number(key, 8, 8) == DEADLINE_ORPHANS)
             broker_end_some_orphans(broker);
+        else if (item_key_number(key, 8, 8) == DEADLINE_ENDED)
+            broker_ended_forget(broker, number);
         else if (!broker_session_settle(broker, number))
             return BROKER_WAITS;
     }

@@ -92,7 +92,7 @@ struct broker_connect {
     uint32_t will_delay_s;
     uint32_t queue_max; /* messages that the session may hold; not 0. Newer ones are dropped */
     /* Unless it is 0: the step is refused as BROKER_OVERTAKEN if the session's last CONNECT has this number or a higher
-     * one. */
+     * one. A session that has ended counts for another minute. */
     uint64_t first_unknown;
     int64_t arrived_us; /* a wall time before which its front did not have it; 0: not told. It is only kept and told */
 };

@@ -136,6 +136,18 @@ static const char *check_messages(struct broker *broker, struct census *census)
     return census->uses == 0 && census->use_sum == 0 ? NULL : "BROKER-14 a message counts what names it";
 }
 
+static const char *check_ended(struct broker *broker, struct census *census)
+{
+    struct items_cursor cursor = items_from(&broker->rows[ROW_LABELS],
+                                            broker_rank(broker, ROW_LABELS, key_of(ENDED_FIRST)));
+    for (struct item item; items_next(&cursor, &item); census->counts[ROW_LABELS]++) {
+        uint64_t place = item_key_number(item.key, 0, 8);
+        if (!has_deadline(broker, census, DEADLINE_ENDED, place, broker_ended_load(broker, place).until_ms))
+            return "BROKER-18 a tick will forget a session that has ended";
+    }
+    return NULL;
+}
+
 const char *broker_check(void *self)
 {
     static const enum broker_row counted[] = {ROW_CONNECTIONS, ROW_CLIENTS, ROW_LABELS, ROW_WILLS,    ROW_RECEIVED,
@@ -150,6 +162,8 @@ const char *broker_check(void *self)
         broken = check_session(broker, &census, item_key_number(item.key, 0, 8));
     if (broken == NULL)
         broken = check_messages(broker, &census);
+    if (broken == NULL)
+        broken = check_ended(broker, &census);
     for (size_t i = 0; broken == NULL && i < sizeof counted / sizeof *counted; i++)
         if (census.counts[counted[i]] != items_count(&broker->rows[counted[i]]))
             broken = "BROKER-15 nothing is left of a session or a message that has gone";

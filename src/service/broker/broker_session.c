@@ -3,6 +3,7 @@
  * However a connection ends, that only sets the session's two times. broker_session_settle acts on them: at once where
  * a step has ended the connection, and else in a tick. A will is removed by the command that publishes it, so it goes
  * once. */
+#include "base/hash.h"
 #include "service/broker/broker_state.h"
 
 /* A session may be resumed with a will of this size even when memory is full, for it may be the one that frees some. */
@@ -45,8 +46,55 @@ static void end_connection(struct broker *broker, struct session *session)
     broker->effort++;
 }
 
+/* These hashes are stored, so this must never change. */
+static uint64_t hash_of_client(struct span client)
+{
+    return hash_keyed((const uint64_t[2]){0}, client.data, client.size);
+}
+
+static uint64_t ended_place(uint64_t client_hash)
+{
+    enum { ENDED_PLACES = 16384 };
+    return ENDED_FIRST + client_hash % ENDED_PLACES;
+}
+
+struct ended broker_ended_load(struct broker *broker, uint64_t place)
+{
+    struct span value;
+    if (!broker_get(broker, ROW_LABELS, key_of(place), &value) || value.size != sizeof(struct ended))
+        return (struct ended){0};
+    return (struct ended){load_u64(value.data), load_u64(value.data + 8), (int64_t)load_u64(value.data + 16),
+                          (int64_t)load_u64(value.data + 24)};
+}
+
+void broker_ended_forget(struct broker *broker, uint64_t place)
+{
+    int64_t until_ms = broker_ended_load(broker, place).until_ms;
+    if (broker_remove(broker, ROW_LABELS, key_of(place)))
+        broker_deadline_move(broker, DEADLINE_ENDED, place, until_ms, NEVER_MS);
+}
+
+/* It takes less memory than the session did. A CONNECT that tells no time, such as a route's, is never late. */
+static void note_ended(struct broker *broker, const struct session *session)
+{
+    enum { ENDED_S = 60 };
+    if (session->arrived_us == 0 || !broker_speaks(broker, LEVEL_SESSION_OWNERS))
+        return;
+    struct wire label = label_of(broker, session->number);
+    uint64_t hash = hash_of_client(wire_bytes(&label)), place = ended_place(hash);
+    int64_t until_ms = after_s(broker, ENDED_S);
+    uint8_t value[sizeof(struct ended)];
+    store_u64(value, hash);
+    store_u64(value + 8, session->last_connect & ~SESSION_REWOUND);
+    wire_put_i64(wire_put_i64(value + 16, session->arrived_us), until_ms);
+    broker_ended_forget(broker, place);
+    broker_set(broker, ROW_LABELS, key_of(place), span_of(value, sizeof value));
+    broker_deadline_move(broker, DEADLINE_ENDED, place, NEVER_MS, until_ms);
+}
+
 static void end_session(struct broker *broker, const struct session *session)
 {
+    note_ended(broker, session);
     struct wire label = label_of(broker, session->number);
     broker_deadline_move(broker, DEADLINE_SESSION, session->number, session_due_ms(session), NEVER_MS);
     broker_unsubscribe_all(broker, session->number);
@@ -270,21 +318,32 @@ static void refuse(struct broker *broker, struct link link, const struct broker_
         &(struct broker_event){.kind = BROKER_CONNECTED, .reason = (uint8_t)reason, .connection = step->connection});
 }
 
+/* The client's last CONNECT, also if its session has just ended. `number` is that of the session, or 0. */
+static struct ended last_connect_of(struct broker *broker, struct span client, uint64_t number)
+{
+    if (number == 0) {
+        uint64_t hash = hash_of_client(client);
+        struct ended ended = broker_ended_load(broker, ended_place(hash));
+        return ended.client_hash == hash ? ended : (struct ended){0};
+    }
+    struct session session;
+    broker_session_load(broker, number, &session);
+    return (struct ended){.last_connect = session.last_connect & ~SESSION_REWOUND, .arrived_us = session.arrived_us};
+}
+
 /* It has been answered then. */
 static bool is_overtaken(struct broker *broker, struct link link, const struct broker_step *step, uint64_t number)
 {
-    struct session session;
-    broker_session_load(broker, number, &session);
-    uint64_t last_connect = session.last_connect & ~SESSION_REWOUND;
-    if (step->connect.first_unknown == 0 || last_connect < step->connect.first_unknown ||
+    struct ended last = last_connect_of(broker, step->connect.client, number);
+    if (step->connect.first_unknown == 0 || last.last_connect < step->connect.first_unknown ||
         rule_is_off(broker->store.spec, SAFEGUARD_BROKER_LATE))
         return false;
     broker_tell(broker, link,
                 &(struct broker_event){.kind = BROKER_CONNECTED,
                                        .reason = BROKER_OVERTAKEN,
                                        .connection = step->connection,
-                                       .last_connect = last_connect,
-                                       .last_arrived_us = session.arrived_us});
+                                       .last_connect = last.last_connect,
+                                       .last_arrived_us = last.arrived_us});
     return true;
 }
 
@@ -312,7 +371,7 @@ bool broker_connect(struct broker *broker, struct link link, const struct broker
         return true;
     }
     uint64_t number = broker_get_number(broker, ROW_CLIENTS, key_of_text(connect->client));
-    if (number != 0 && is_overtaken(broker, link, step, number))
+    if (is_overtaken(broker, link, step, number))
         return true;
     bool is_foreign = number != 0 && !span_equal(owner_of(broker, number), connect->owner);
     if (is_foreign && is_kept_for_owner(broker, link, step, number))

@@ -9,6 +9,7 @@
  *     SESSIONS       session                       struct session
  *     LABELS         session                       bytes client identifier, bytes owner
  *                    0                             the broadcast that is under way, if any (broker_publish.c)
+ *                    ENDED_FIRST + a client's hash struct ended
  *     WILLS          session                       message
  *     RECEIVED       session, packet identifier    (a PUBLISH with QoS 2 whose PUBREL has not come)
  *     SUBSCRIPTIONS  path, session                 u8 options, u32 identifier
@@ -50,7 +51,7 @@ enum broker_row {
     ROW_COUNT
 };
 
-enum deadline { DEADLINE_SESSION, DEADLINE_RETAINED, DEADLINE_ORPHANS };
+enum deadline { DEADLINE_SESSION, DEADLINE_RETAINED, DEADLINE_ORPHANS, DEADLINE_ENDED };
 enum { ORPHANS_DUE_MS = 1 }; /* the time of the one deadline of that kind, so it comes before all others */
 
 enum {
@@ -74,6 +75,14 @@ struct link {
 
 /* The session has gone back in time, and its client has not shown that it knows. What that remembers may be wrong. */
 #define SESSION_REWOUND (UINT64_C(1) << 63)
+
+/* What is kept for a while of a session that has ended, so that a delayed CONNECT is still recognised. There are few
+ * places for these, and a later one takes the place of an earlier one. An item has the fields in this order. */
+struct ended {
+    uint64_t client_hash, last_connect;
+    int64_t arrived_us, until_ms;
+};
+#define ENDED_FIRST (UINT64_C(1) << 62)
 
 /* All fields have 8 bytes, and its item has them in this order. */
 struct session {
@@ -472,6 +481,9 @@ void broker_session_hear(struct broker *broker, uint64_t number, const struct br
 /* Publishes the session's will and ends the session, as far as their times have come. False: the will must wait for
  * memory. */
 bool broker_session_settle(struct broker *broker, uint64_t number);
+/* `place` is a key of the row LABELS from ENDED_FIRST on. All is 0 if nothing is there. */
+struct ended broker_ended_load(struct broker *broker, uint64_t place);
+void broker_ended_forget(struct broker *broker, uint64_t place);
 
 static inline int64_t session_due_ms(const struct session *session)
 {
