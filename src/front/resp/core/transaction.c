@@ -64,6 +64,7 @@ void front_multi_reset(struct connection *connection)
     clear(&transaction->owners);
     transaction->carried_at_version = 0;
     clear(&transaction->watching);
+    reserve_recount(connection);
 }
 
 void front_multi_failed(struct connection *connection)

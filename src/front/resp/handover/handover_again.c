@@ -30,6 +30,7 @@ static void ask_again(struct connection *connection, struct buffer *request)
     resp_parser_free(parser);
     if (!whole || !resp_parser_keep(parser, buffer_span(request)))
         connection_break(connection);
+    reserve_recount(connection);
     buffer_free(request);
 }
 

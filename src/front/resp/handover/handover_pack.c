@@ -153,6 +153,7 @@ static void unpack_one(struct connection *connection, struct span bytes)
         packing_connection(&record, connection);
     if (handover_client_of(connection)->arrival == NULL || record.failed || record.in.size > 0)
         connection_break(connection);
+    reserve_recount(connection);
     cluster_review(connection);
     connection_list_add(connection, LIST_READY);
 }

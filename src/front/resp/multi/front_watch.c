@@ -92,6 +92,7 @@ static bool versions_take(struct connection *connection, uint32_t group, struct 
         if (key.size > 0)
             memcpy(entry + KV_WATCHED_HEAD_SIZE, key.data, key.size);
     }
+    reserve_recount(connection);
     return true;
 }
 
