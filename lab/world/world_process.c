@@ -605,6 +605,15 @@ static bool is_checked(const struct process *process)
            (!is_large || process->runs % LARGE_CHECK_ONE_IN == 0);
 }
 
+static void check_fronts(struct process *process)
+{
+    for (const struct open_front *front = process->fronts; front < process->fronts + process->front_count; front++) {
+        const char *broken = front->kind->broken_invariant != NULL ? front->kind->broken_invariant(front->state) : NULL;
+        if (broken != NULL)
+            world_fail_tagged(process->world, process, broken);
+    }
+}
+
 /* One turn and what it sends. True: another is wanted at once. */
 static bool turn(struct process *process)
 {
@@ -632,6 +641,8 @@ static bool turn(struct process *process)
     link_send(process, at_ns, NULL);
     bool again = fronts_turn(process->fronts, process->front_count, mono_ns, wall_ns);
     wire_collect(process, NULL);
+    if (is_checked(process))
+        check_fronts(process);
     int written = node_write(process->node);
     if (process->mirror != NULL && mirrored_dies(process))
         return false;

@@ -114,6 +114,9 @@ struct front_kind {
     bool (*turn)(void *front, int64_t now_ns, int64_t wall_ns);
     /* The monotone time at which `turn` must be called at the latest; INT64_MAX: none. */
     int64_t (*next_ns)(const void *front);
+    /* NULL, or a tag and a sentence that say which of the front's invariants does not hold. The simulator asks after
+     * each turn. May be NULL. */
+    const char *(*broken_invariant)(const void *front);
     /* Fills in the first entries of an array of zeros. May be NULL. */
     void (*figures)(const void *front, struct front_figure out[FRONT_FIGURES_MAX]);
     /* What it serves and the same front of another node may not, such as zones. The real host tells the other nodes

@@ -5,6 +5,8 @@
 #define LOCKSTEP_TESTING_FAKE_NODE_H
 
 #include "base/heap_system.h"
+#include "base/panic.h"
+#include "front/resp/core/front_check.h"
 #include "node/capabilities.h"
 #include "node/node_admission.h"
 #include "node/node_leadership.h"
@@ -491,7 +493,11 @@ static inline void fake_world_turn(struct fake_world *world)
 {
     for (int i = 0; i < 1000; i++) {
         fake_turn(world->node);
-        if (!front_turn(world->front, world->now_ns, INT64_C(1700000000123456000)))
+        bool handed_in = front_turn(world->front, world->now_ns, INT64_C(1700000000123456000));
+        const char *broken = front_check(world->front);
+        if (broken != NULL)
+            panic_at(__FILE__, __LINE__, broken);
+        if (!handed_in)
             break;
     }
 }

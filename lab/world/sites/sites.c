@@ -5,6 +5,7 @@
 #include <sys/mman.h>
 
 #include "base/panic.h"
+#include "front/resp/core/front_check.h"
 #include "front/resp/handover/handover.h"
 #include "front/resp/core/resp_writer.h"
 #include "lab/world/sites/clock_log.h"
@@ -243,6 +244,9 @@ static void sites_ring(void *context, struct world *world, uint64_t number)
             roster.instance > sites.instance)
             sites.instance = roster.instance;
         (void)front_turn(site->front, site_now_ns(site), world->now_ns);
+        const char *broken = front_check(site->front);
+        if (broken != NULL)
+            world_fail_tagged(world, process, broken);
         for (struct line *line = site->lines; line < site->lines + line_count(); line++) {
             line_carry(line);
             sites.plot.serve(world, line);

@@ -2,6 +2,7 @@
  * those of the server itself. */
 #include "access/front_kind.h"
 
+#include "front/resp/core/front_check.h"
 #include "front/resp/core/front_internal.h"
 
 static void destroy(void *front)
@@ -17,6 +18,11 @@ static bool turn(void *front, int64_t now_ns, int64_t wall_ns)
 static int64_t next_ns(const void *front)
 {
     return front_next_timer_ns(front);
+}
+
+static const char *broken_invariant(const void *front)
+{
+    return front_check(front);
 }
 
 static void *accept_connection(void *front, const char *peer, const char *local, void *data)
@@ -80,6 +86,7 @@ const struct front_kind resp_front_kind = {
     .destroy = destroy,
     .turn = turn,
     .next_ns = next_ns,
+    .broken_invariant = broken_invariant,
     .accept = accept_connection,
     .host_data = host_data,
     .receive = receive,

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "base/heap_system.h"
+#include "front/resp/core/front_check.h"
 #include "front/resp/core/front_internal.h"
 #include "front/resp/core/front_text.h"
 #include "node/node_copy.h"
@@ -22,13 +23,23 @@ static struct bench *bench;
 static struct heap *heap;
 static struct front *fronts[NODES + 1]; /* by node */
 
+/* True: it has handed something to its node. */
+static bool turn_and_check(struct front *front)
+{
+    bool handed_in = front_turn(front, bench->now_ns, bench->now_ns);
+    const char *broken = front_check(front);
+    if (broken != NULL)
+        fail_msg("%s", broken);
+    return handed_in;
+}
+
 static void pass(int64_t ms)
 {
     for (; ms >= 0; ms -= 10) {
         for (int quiet = 0; quiet < 2; quiet++) {
             bench_settle(bench);
             for (int id = 1; id <= NODES; id++)
-                if (fronts[id] != NULL && front_turn(fronts[id], bench->now_ns, bench->now_ns))
+                if (fronts[id] != NULL && turn_and_check(fronts[id]))
                     quiet = -1;
         }
         if (ms > 0)

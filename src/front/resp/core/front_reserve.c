@@ -3,6 +3,7 @@
 
 #include "base/compare.h"
 #include "base/time.h"
+#include "front/resp/core/front_check.h"
 #include "front/resp/core/front_errand.h"
 #include "front/resp/core/front_text.h"
 #include "front/resp/tx/tx.h"
@@ -674,4 +675,44 @@ enum reserve_verdict reserve_widen_or_wait(struct connection *connection, struct
     if (verdict == RESERVE_GRANTED)
         reserve_promise(connection, slot, more);
     return verdict;
+}
+
+/* ---- invariants ---- */
+
+static const char *check_share(const struct connection *connection, struct reserve *sum)
+{
+    const struct reserve_share *share = &connection->share;
+    if (share->held != (connection->broken ? 0 : input_held(connection) + output_held(connection)))
+        return "RESERVE-2 the buffers of a connection differ from what the reserve has counted for them";
+    if (share->owed > unsent_bytes(connection))
+        return "RESERVE-3 a connection is owed more output than it has";
+    sum->held += share->held;
+    sum->waiting += waiting_bytes(connection);
+    sum->claimed += share->claimed;
+    for (uint32_t at = connection->head; at != connection->tail; at++) {
+        uint64_t promised = connection->slots[at & (connection->slot_capacity - 1)].promised;
+        sum->promised += promised;
+        sum->promises += promised != 0;
+    }
+    return NULL;
+}
+
+const char *reserve_check(const struct front *front)
+{
+    const struct reserve *reserve = &front->reserve;
+    struct reserve sum = {0};
+    for (uint32_t place = 0; place < front->place_count; place++) {
+        struct connection *connection = front->places[place].connection;
+        const char *broken = connection != NULL ? check_share(connection, &sum) : NULL;
+        if (broken != NULL)
+            return broken;
+        if (connection != NULL && connection == reserve->overdrawn && connection->share.claimed > 0)
+            sum.overdrawn = connection;
+    }
+    if (sum.held != reserve->held || sum.waiting != reserve->waiting || sum.claimed != reserve->claimed ||
+        sum.promised != reserve->promised || sum.promises != reserve->promises)
+        return "RESERVE-1 the accounts of the reserve differ from the sums over the connections";
+    if (sum.overdrawn != reserve->overdrawn)
+        return "RESERVE-4 the right to overdraw the reserve is with a connection that claims nothing";
+    return NULL;
 }

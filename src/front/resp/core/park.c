@@ -1,6 +1,7 @@
 /* The queues of parked requests (park.h). */
 #include "front/resp/core/park.h"
 
+#include "front/resp/core/front_check.h"
 #include "front/resp/core/front_internal.h"
 
 static int place_of(enum park_reason reason)
@@ -133,4 +134,22 @@ int64_t park_next_ns(const struct front *front)
         next_ns = due_ns < next_ns ? due_ns : next_ns;
     }
     return next_ns;
+}
+
+const char *park_check(const struct front *front)
+{
+    for (int reason = 0; reason < PARK_REASONS; reason++) {
+        const struct park_queue *queue = &front->parked.of[reason];
+        uint32_t count = 0;
+        for (struct link *at = queue->list.next; at != &queue->list && count <= queue->count; at = at->next, count++) {
+            const struct parked *parked = parked_at(at);
+            if (parked->parking == NULL || (int)parked->parking->reason != reason)
+                return "WAITERS-2 a request is in the queue of a reason for which it is not parked";
+            if (parked->due_ns < queue->due_ns)
+                return "WAITERS-2 a parked request is due earlier than its queue knows";
+        }
+        if (count != queue->count)
+            return "WAITERS-2 a queue of parked requests has lost or gained one";
+    }
+    return NULL;
 }
