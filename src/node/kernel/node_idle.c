@@ -98,7 +98,8 @@ static void keep(struct node *node, struct idle_parts *idle, struct poll poll)
 {
     if (poll.until_ns <= node->now_ns) {
         node_wake_parts(node);
-        node->idle_from_turn = node->counters.turns + BUSY_TURNS;
+        if (poll.until_ns == PART_BUSY) /* else only a deadline has come */
+            node->idle_from_turn = node->counters.turns + BUSY_TURNS;
         return;
     }
     *idle = poll.idle;
