@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 # test: quick computes
 # test: quick computes --self-test
-"""Checks by the objects' symbols who calls whom in the node.
+"""Checks by the objects' symbols who calls whom in the node and in the RESP front.
 
 layout_test.py reads includes, so it cannot see a call through one of the public headers in src/node/. Here the kernel
 and the files beside it may use no part, a part may use exactly the parts that ARCHITECTURE.md lists for it, and that
-list may have no circle. With --circle, this prints the largest circle among the objects of the RESP front instead.
+list may have no circle. The front's core reaches a part only through the list of parts and the table of commands,
+unless it is one of FRONT_CORE_CALLS. With --circle, this prints the largest circle among the front's objects instead.
 
 usage: symbols_layout_test.py [--self-test | --circle]
 """
@@ -28,6 +29,11 @@ KERNEL = "kernel"
 
 # The struct by which the kernel calls a part. layout_test.py sees to it that no part names that of another.
 PART_TABLE = re.compile(r"[a-z]+_part")
+
+# The parts of the RESP front that lie on the path of a command, so that its core calls them directly.
+FRONT_CORE_CALLS = {"block", "cluster", "config", "consistency", "groups", "info", "listen", "log", "memory", "multi",
+                    "rights", "scripts", "shards", "topics", "tx"}
+FRONT_COMMAND_TABLE = "core/front_table.c"
 
 
 class Use(typing.NamedTuple):
@@ -85,6 +91,18 @@ def node_complaints(objects: dict[str, str], allowed: dict[str, set[str]]) -> ty
         yield f"the table of parts lets {part} call {other}, which it does not"
 
 
+def front_uses(objects: dict[str, str]) -> list[Use]:
+    """Without the calls through the list of parts."""
+    return [use for use in uses_among(objects) if not use.symbol.endswith("_front_part")]
+
+
+def front_complaints(objects: dict[str, str]) -> typing.Iterator[str]:
+    for use in front_uses(objects):
+        its = folder_of(use.owner)
+        if folder_of(use.user) == "core" and use.user != FRONT_COMMAND_TABLE and its not in {"core", *FRONT_CORE_CALLS}:
+            yield f"src/front/resp/{use.user}: uses {use.symbol}, but must reach {its} through struct front_part"
+
+
 def largest_circle(uses: list[Use]) -> list[str]:
     """The largest set of files each of which uses all the others, directly or not."""
     owners = collections.defaultdict(set)
@@ -104,7 +122,7 @@ def largest_circle(uses: list[Use]) -> list[str]:
 
 def print_front_circle() -> None:
     objects = objects_of("front", "src/front/resp")
-    circle = largest_circle([use for use in uses_among(objects) if not use.symbol.endswith("_front_part")])
+    circle = largest_circle(front_uses(objects))
     print(*circle, sep="\n")
     print(f"{len(circle)} of the RESP front's {len(objects)} objects, leaving out the calls through its list of parts")
 
@@ -137,7 +155,11 @@ def self_test() -> None:
             found = list(node_complaints({**objects, **compiled(second, more)}, allowed))
             assert [words in line for line in found] == [True] if words else not found, (more, allowed, found)
         assert largest_circle(uses_among({**objects, **compiled(second, {"c.c": back})})) == sorted(good)
-    print(f"symbols_layout_test: self-test: {len(cases) - 1} bad trees were noticed")
+        front = {"sync/a.c": "int sync_front_part; void a(void) {}", "tx/b.c": "void b(void) {}",
+                 "core/k.c": "extern int sync_front_part; void k(void) { sync_front_part++; b(); }",
+                 FRONT_COMMAND_TABLE: "void t(void) { a(); }", "core/c.c": back}
+        assert [line.split(":")[0] for line in front_complaints(compiled(first, front))] == ["src/front/resp/core/c.c"]
+    print(f"symbols_layout_test: self-test: {len(cases)} bad trees were noticed")
 
 
 def main() -> None:
@@ -145,7 +167,8 @@ def main() -> None:
         self_test()
     elif "--circle" in sys.argv[1:]:
         print_front_circle()
-    elif found := list(node_complaints(objects_of("node", "src/node"), part_uses(SOURCE))):
+    elif found := [*node_complaints(objects_of("node", "src/node"), part_uses(SOURCE)),
+                   *front_complaints(objects_of("front", "src/front/resp"))]:
         print(*found, sep="\n")
         sys.exit(f"symbols_layout_test: {len(found)} broken rules")
 
