@@ -89,6 +89,17 @@ static enum front_outcome admit(struct front_call *call)
     return paused_ns != 0 ? front_postpone(call->connection, paused_ns) : FRONT_PASSED;
 }
 
+static bool is_idle(const struct front *front)
+{
+    return clients_of(front)->sweep_left == 0 && !closes_clients(front) && front->rights.memory.limit == 0;
+}
+
+static int64_t look_ns(const struct front *front)
+{
+    return front_earlier_ns(clients_of(front)->sweep_ns,
+                            front->writes_paused_ns != 0 ? front->writes_paused_ns : INT64_MAX);
+}
+
 const struct front_part clients_front_part = {
     .name = "clients",
     .front_size = sizeof(struct clients_state),
@@ -96,6 +107,8 @@ const struct front_part clients_front_part = {
     .turn[PHASE_LOOKS] = begin_turn,
     .turn[PHASE_ENDS] = end_turn,
     .next_ns = next_ns,
+    .is_idle = is_idle,
+    .look_ns = look_ns,
     .on_connection[CONNECTION_FREED] = free_wishes,
     .admit = admit,
 };

@@ -67,6 +67,7 @@ void front_client_pause(struct front_call *call, struct buffer *reply)
         (void)reply_error(reply, "ERR timeout is negative");
     } else {
         int64_t until_ns = ms < (INT64_MAX - now_ns) / NS_PER_MS ? now_ns + ms * NS_PER_MS : INT64_MAX;
+        front_wake(front, FRONT_PART_clients);
         if (until_ns > front->writes_paused_ns)
             front->writes_paused_ns = until_ns;
         if (all && until_ns > clients_of(front)->all_paused_ns)

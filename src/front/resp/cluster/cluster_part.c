@@ -1,6 +1,7 @@
 /* Where the front calls the part `cluster` (core/part.h). */
 #include "front/resp/cluster/cluster.h"
 #include "front/resp/cluster/cluster_state.h"
+#include "node/shard/shard_leaders.h"
 
 static void turn(struct front *front)
 {
@@ -28,10 +29,16 @@ static enum front_outcome unknown(struct front_call *call)
     return FRONT_PASSED;
 }
 
+static bool is_idle(const struct front *front)
+{
+    return node_shard_leader_changed_ns(front->node) < front->now_ns;
+}
+
 const struct front_part cluster_front_part = {
     .name = "cluster",
     .connection_size = sizeof(struct cluster_client),
     .turn[PHASE_LOOKS] = turn,
+    .is_idle = is_idle,
     .on_connection[CONNECTION_ACCEPTED] = cluster_accept,
     .admit = admit,
     .route = route,

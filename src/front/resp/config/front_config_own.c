@@ -255,6 +255,8 @@ static bool number_set(struct front *front, uint32_t place, struct span value, b
     if (!commit)
         return true;
     void *field = (char *)front + parameter->offset;
+    if (field == &front->latency.threshold_ms && front->latency.threshold_ms == 0)
+        front->latency.sync_ns = node_counters(front->node)->last_sync_ns; /* earlier writes are no events */
     if (parameter->size == sizeof(uint32_t))
         *(uint32_t *)field = (uint32_t)number;
     else
@@ -271,6 +273,8 @@ static bool number_set(struct front *front, uint32_t place, struct span value, b
 static bool own_set(struct front *front, uint32_t place, struct span value, bool commit, char *why)
 {
     bool ok;
+    if (commit)
+        front_wake_all(front);
     switch (own_parameters[place].kind) {
     case PARAMETER_CHANNELS:
         snprintf(why, WHY_SIZE_MAX, "argument(s) must be one of the following: allchannels, resetchannels");

@@ -174,6 +174,7 @@ bool front_turn(struct front *front, int64_t now_ns, int64_t wall_ns)
     front->wall_ns = wall_ns;
     front->requested = front->access.handed_in;
     access_begin_turn(&front->access, now_ns);
+    front_parts_wake_due(front);
     front_parts_turn(front, PHASE_LOOKS);
     front_parts_turn(front, PHASE_ASKS);
     reserve_turn(front, resume_with_memory);

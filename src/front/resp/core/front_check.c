@@ -136,6 +136,6 @@ const char *front_check(const struct front *front)
     if (broken == NULL)
         broken = park_check(front);
     if (broken == NULL && front_parts_overslept(front) != NULL)
-        broken = "WAITERS-6 a part of the front sleeps although it has work or a deadline";
+        broken = "WAITERS-6 a part of the front sleeps although it has work or a new deadline";
     return broken != NULL ? broken : reserve_check(front);
 }

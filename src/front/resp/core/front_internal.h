@@ -187,6 +187,11 @@ static inline void front_wake(struct front *front, enum front_part_number part)
     front->parts.awake |= 1U << part;
 }
 
+static inline void front_wake_all(struct front *front)
+{
+    front->parts.awake = (1U << FRONT_PART_COUNT) - 1;
+}
+
 static inline int64_t front_earlier_ns(int64_t one_ns, int64_t other_ns)
 {
     return one_ns < other_ns ? one_ns : other_ns;
@@ -311,6 +316,7 @@ void front_count_transaction(struct front *front, struct command exec, struct sp
 void front_print_commands(const struct front *front, struct buffer *out);
 void front_print_errors(const struct front *front, struct buffer *out);
 void front_rates_turn(struct front *front);
+int64_t front_rates_due_ns(const struct front *front);
 /* A second, over the last one to two. */
 struct front_rates {
     double commands, bytes_in, bytes_out;
@@ -415,6 +421,7 @@ struct span front_explain_setting(struct span value);
 
 /* front_upkeep.c */
 void front_upkeep_turn(struct front *front);
+bool front_upkeep_is_done(const struct front *front);
 /* Do this node's copies show a lease that would end with it? */
 bool front_binds_leases(struct front *front);
 /* Unbinds its leases in the other shards. Call it when no client can take one any more, and until it returns true. */

@@ -1,6 +1,13 @@
 /* The states of the parts, and the turns of those that are awake (front_parts.h). */
 #include "front/resp/core/front_parts.h"
 
+#include <string.h>
+
+#include "node/node_members.h"
+#include "node/node_topics.h"
+#include "node/shard/shard_leaders.h"
+#include "service/kv/route/kv_route.h"
+
 /* Places the states behind a struct of `size` bytes, and returns the size of the whole. A state's size is a multiple of
  * its alignment, so those with the largest power of two in their size go first, and no padding is needed. */
 static uint32_t place_states(size_t size, bool of_connection, uint32_t offsets[FRONT_PART_COUNT])
@@ -19,7 +26,7 @@ static uint32_t place_states(size_t size, bool of_connection, uint32_t offsets[F
 
 struct front *front_parts_allocate(struct heap *heap)
 {
-    struct front_parts parts = {.list = front_parts, .awake = (1U << FRONT_PART_COUNT) - 1};
+    struct front_parts parts = {.list = front_parts, .sleepers_next_ns = INT64_MAX};
     uint32_t front_size = place_states(sizeof(struct front), false, parts.front_offsets);
     parts.connection_size = place_states(sizeof(struct connection), true, parts.connection_offsets);
     for (int number = 0; number < FRONT_PART_COUNT; number++) {
@@ -36,15 +43,64 @@ struct front *front_parts_allocate(struct heap *heap)
     if (front != NULL) {
         front->heap = heap;
         front->parts = parts;
+        front_wake_all(front);
     }
     return front;
 }
 
+static struct node_news news_of(const struct node *node)
+{
+    struct node_news news = {.group_changes = node_group_changes(node),
+                             .roster_changes = node_roster_changes(node),
+                             .routes_version = kv_routes_version(node_topics(node)),
+                             .shard_leader_changed_ns = node_shard_leader_changed_ns(node)};
+    if (!node_users_version(node, &news.users_version))
+        news.users_version = UINT64_MAX;
+    return news;
+}
+
+void front_parts_wake_due(struct front *front)
+{
+    struct front_parts *parts = &front->parts;
+    const struct node_news news = news_of(front->node);
+    if (front->now_ns < parts->wake_ns && memcmp(&news, &parts->seen, sizeof news) == 0)
+        return;
+    parts->seen = news;
+    parts->wake_ns = parts->sleepers_next_ns = INT64_MAX;
+    front_wake_all(front);
+}
+
+static int64_t next_ns_of(const struct front *front, const struct front_part *part)
+{
+    return part->next_ns != NULL ? part->next_ns(front) : INT64_MAX;
+}
+
+/* From when on the part has work. */
+static int64_t work_ns_of(const struct front *front, const struct front_part *part)
+{
+    if (!part->is_idle(front))
+        return front->now_ns;
+    return front_earlier_ns(next_ns_of(front, part), part->look_ns != NULL ? part->look_ns(front) : INT64_MAX);
+}
+
 static void let_idle_parts_sleep(struct front *front)
 {
-    for (uint32_t left = front->parts.awake & front->parts.with_sleep; left != 0; left &= left - 1)
-        if (front_parts[__builtin_ctz(left)]->is_idle(front))
-            front->parts.awake &= ~(1U << __builtin_ctz(left));
+    struct front_parts *parts = &front->parts;
+    uint32_t may_sleep = parts->awake & parts->with_sleep;
+    if (may_sleep == 0)
+        return;
+    for (uint32_t left = may_sleep; left != 0; left &= left - 1) {
+        int number = __builtin_ctz(left);
+        int64_t work_ns = work_ns_of(front, front_parts[number]);
+        if (work_ns <= front->now_ns)
+            continue;
+        parts->awake &= ~(1U << number);
+        parts->wake_ns = front_earlier_ns(parts->wake_ns, work_ns);
+        parts->kept_next_ns[number] = next_ns_of(front, front_parts[number]);
+    }
+    parts->sleepers_next_ns = INT64_MAX;
+    for (uint32_t left = parts->with_deadline & ~parts->awake; left != 0; left &= left - 1)
+        parts->sleepers_next_ns = front_earlier_ns(parts->sleepers_next_ns, parts->kept_next_ns[__builtin_ctz(left)]);
 }
 
 void front_parts_turn(struct front *front, enum front_phase phase)
@@ -61,7 +117,7 @@ void front_parts_turn(struct front *front, enum front_phase phase)
 
 int64_t front_parts_next_ns(const struct front *front)
 {
-    int64_t next_ns = INT64_MAX;
+    int64_t next_ns = front->parts.sleepers_next_ns;
     for (uint32_t left = front->parts.awake & front->parts.with_deadline; left != 0; left &= left - 1)
         next_ns = front_earlier_ns(next_ns, front_parts[__builtin_ctz(left)]->next_ns(front));
     return next_ns;
@@ -69,10 +125,14 @@ int64_t front_parts_next_ns(const struct front *front)
 
 const char *front_parts_overslept(const struct front *front)
 {
+    const struct front_parts *parts = &front->parts;
+    const struct node_news news = news_of(front->node);
+    if (memcmp(&news, &parts->seen, sizeof news) != 0)
+        return NULL; /* the next turn wakes them all */
     for (int number = 0; number < FRONT_PART_COUNT; number++) {
         const struct front_part *part = front_parts[number];
-        if ((front->parts.awake >> number & 1) == 0 &&
-            (!part->is_idle(front) || (part->next_ns != NULL && part->next_ns(front) != INT64_MAX)))
+        if ((parts->awake >> number & 1) == 0 &&
+            (work_ns_of(front, part) < parts->wake_ns || next_ns_of(front, part) != parts->kept_next_ns[number]))
             return part->name;
     }
     return NULL;

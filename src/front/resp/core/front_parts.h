@@ -32,10 +32,12 @@ static const struct front_part *const front_parts[FRONT_PART_COUNT] = {FRONT_PAR
 
 /* Allocates a front that is all zeros but for its heap and `parts`. NULL: there is no memory. */
 struct front *front_parts_allocate(struct heap *heap);
+/* Begins a turn: wakes the parts if the time of one has come, or if the node has news. */
+void front_parts_wake_due(struct front *front);
 /* Visits the parts that are awake. After the last phase, those that are idle fall asleep. */
 void front_parts_turn(struct front *front, enum front_phase phase);
 int64_t front_parts_next_ns(const struct front *front);
-/* Asks the sleeping parts too. Returns the name of one that has work or a deadline, or NULL. */
+/* Asks the sleeping parts too. Returns the name of one that has work or a time that the core lacks, or NULL. */
 const char *front_parts_overslept(const struct front *front);
 
 #endif

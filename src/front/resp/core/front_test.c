@@ -203,6 +203,7 @@ static void test_a_client_that_waits_for_memory_is_not_idle(void **state)
     options.reserve_bytes = 8 << 20;
     struct fake_world w = fake_world_create(&options);
     w.front->client_timeout_ns = NS_PER_S;
+    front_wake(w.front, FRONT_PART_clients);
     struct connection *last;
     do {
         static const uint8_t piece[200000];
@@ -343,6 +344,7 @@ static void test_large_updates_wait_for_admission(void **state)
     snprintf(commands, sizeof commands, "SET %0*d 1\r\nINCR n\r\n", ADMISSION_EXEMPT_BYTES, 0);
     w.node->admits_nothing = true;
     w.front->client_timeout_ns = 1;
+    front_wake(w.front, FRONT_PART_clients);
     client_send(&w, gone, commands);
     client_send(&w, large, commands);
     w.front->now_ns = w.now_ns += 1000;

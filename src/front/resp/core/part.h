@@ -5,8 +5,10 @@
  * and one line in part_list.h. Parts are called in the order of that list, and any function may be NULL. Like the core,
  * a part does no I/O of its own.
  *
- * A part with `is_idle` *sleeps* while that is true: no turn visits it, and it has no deadline. Whatever gives it work
- * must call front_wake. A part without `is_idle` watches the state of the node, so every turn visits it. */
+ * A part with `is_idle` *sleeps* if that is true at the end of a turn: later turns do not visit it, and the core keeps
+ * its `next_ns` and `look_ns`. All parts wake when one of those times comes, when something in struct node_news
+ * changes, and when one of the front's own parameters is set. Whatever else gives a part work or changes its times must
+ * call front_wake. Every turn visits a part without `is_idle`. */
 #ifndef LOCKSTEP_FRONT_RESP_CORE_PART_H
 #define LOCKSTEP_FRONT_RESP_CORE_PART_H
 
@@ -59,7 +61,10 @@ struct front_part {
     void (*turn[FRONT_PHASES])(struct front *front);
     /* When it needs a turn at the latest; INT64_MAX: it needs none. */
     int64_t (*next_ns)(const struct front *front);
+    /* True: it has no work before `next_ns` and `look_ns`. */
     bool (*is_idle)(const struct front *front);
+    /* From then on it has work, which can wait until a turn takes place for another reason. */
+    int64_t (*look_ns)(const struct front *front);
 
     void (*on_connection[CONNECTION_MOMENTS])(struct connection *connection);
     /* Bytes of heap that it holds for the connection, beside its state. */
@@ -80,12 +85,23 @@ struct front_part {
                         struct span value);
 };
 
+/* What sleeping parts watch at the node. All of it changes seldom. */
+struct node_news {
+    uint64_t group_changes, roster_changes, routes_version;
+    uint64_t users_version; /* UINT64_MAX: the node has no copy of them */
+    int64_t shard_leader_changed_ns;
+};
+
 /* What a front knows of its parts. In a set of parts, each has the bit of its number. */
 struct front_parts {
     /* Parts use the files of the core that call them, so those find them here, and not by their names. */
     const struct front_part *const *list;
     uint32_t awake;
     uint32_t in_phase[FRONT_PHASES], at_moment[CONNECTION_MOMENTS], with_deadline, with_sleep;
+    struct node_news seen;                  /* when the last turn began */
+    int64_t wake_ns;                        /* no sleeping part has work before then */
+    int64_t sleepers_next_ns;               /* the earliest `next_ns` of the sleeping parts */
+    int64_t kept_next_ns[FRONT_PART_COUNT]; /* of each, when it fell asleep */
     /* Their states lie behind struct front and struct connection. */
     uint32_t front_offsets[FRONT_PART_COUNT], connection_offsets[FRONT_PART_COUNT];
     uint32_t connection_size;

@@ -133,6 +133,7 @@ static void told(const struct ask *ask, const struct answer *answer)
     else
         known->marks |= MARK_INHERITED;
     groups_of(front)->upkeep_done &= !is_to_inherit(known);
+    front_wake(front, FRONT_PART_groups);
 }
 
 static bool encode(struct front *front, const struct known_group *known, struct buffer *out)
@@ -156,12 +157,17 @@ static void tell(struct front *front, struct known_group *known)
         known->marks |= MARK_TELLING;
 }
 
+bool front_upkeep_is_done(const struct front *front)
+{
+    const struct groups_state *groups = groups_of(front);
+    return groups->upkeep_done && groups->upkeep_changes == node_group_changes(front->node) && !front->handover.leaves;
+}
+
 void front_upkeep_turn(struct front *front)
 {
-    uint64_t changes = node_group_changes(front->node);
-    bool done = groups_of(front)->upkeep_done && groups_of(front)->upkeep_changes == changes && !front->handover.leaves;
-    if (done || front->now_ns < groups_of(front)->upkeep_ns)
+    if (front_upkeep_is_done(front) || front->now_ns < groups_of(front)->upkeep_ns)
         return;
+    uint64_t changes = node_group_changes(front->node);
     uint32_t groups[FRONT_GROUPS_MAX], count = front_key_groups(front, groups), untold = 0;
     for (uint32_t i = 0; i < count; i++) {
         struct known_group *known = known_group_of(&front->access, groups[i]);

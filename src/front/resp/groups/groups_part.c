@@ -28,12 +28,18 @@ static struct span hear(struct connection *connection, const struct slot *slot, 
     return front_group_answer(connection, value, meaning);
 }
 
+static bool is_idle(const struct front *front)
+{
+    return front_upkeep_is_done(front) || front->now_ns < groups_of(front)->upkeep_ns;
+}
+
 const struct front_part groups_front_part = {
     .name = "groups",
     .front_size = sizeof(struct groups_state),
     .connection_size = sizeof(struct groups_client),
     .turn[PHASE_ASKS] = front_upkeep_turn,
     .next_ns = next_ns,
+    .is_idle = is_idle,
     .on_connection[CONNECTION_FREED] = free_client,
     .route = route,
     .hear = hear,

@@ -10,7 +10,7 @@
 void handover_leave(struct front *front)
 {
     front->handover.leaves = true;
-    front_wake(front, FRONT_PART_handover);
+    front_wake_all(front); /* others have work before the process ends, too */
     park_wake_all(front, PARK_SPAN_WAIT);
 }
 

@@ -63,6 +63,7 @@ static void packing_front(struct packing *packing, struct front *front)
     front->access.last_caller_id = packing_number(packing, front->access.last_caller_id, INT64_MAX);
     front->writes_paused_ns = packing_time(packing, front->writes_paused_ns);
     clients_of(front)->all_paused_ns = packing_time(packing, clients_of(front)->all_paused_ns);
+    front_wake(front, FRONT_PART_clients);
     handover->directory_version = packing_number(packing, node_directory(front->node)->version, UINT64_MAX);
     uint32_t count = (uint32_t)packing_number(packing, handover->mark_count, 2 * FRONT_GROUPS_MAX);
     packing->failed |= !array_reserve(front->heap, &handover->marks, &handover->mark_capacity, count);

@@ -44,9 +44,14 @@ static struct rate_mark mark_now(const struct front *front)
                               .bytes_out = front->counters.bytes_out};
 }
 
+int64_t front_rates_due_ns(const struct front *front)
+{
+    return info_of(front)->marks[info_of(front)->mark_place].at_ns + RATE_STEP_MS * NS_PER_MS;
+}
+
 void front_rates_turn(struct front *front)
 {
-    if (front->now_ns - info_of(front)->marks[info_of(front)->mark_place].at_ns < RATE_STEP_MS * NS_PER_MS)
+    if (front->now_ns < front_rates_due_ns(front))
         return;
     front_memory_look(front); /* as often as Redis does */
     info_of(front)->mark_place = (info_of(front)->mark_place + 1) % RATE_MARKS;

@@ -21,10 +21,18 @@ static void turn(struct front *front)
     front_latency_turn(front);
 }
 
+/* With a threshold, each turn looks at how long the last write of the log took. */
+static bool is_idle(const struct front *front)
+{
+    return front->latency.threshold_ms == 0;
+}
+
 const struct front_part info_front_part = {
     .name = "info",
     .front_size = sizeof(struct info_state),
     .init = init,
     .free = free_state,
     .turn[PHASE_LOOKS] = turn,
+    .is_idle = is_idle,
+    .look_ns = front_rates_due_ns,
 };

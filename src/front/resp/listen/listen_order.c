@@ -63,6 +63,7 @@ void listen_order_expect(const struct front_call *call)
 {
     if (has_order(call->connection))
         connection_list_add(call->connection, LIST_SUBSCRIBING);
+    front_wake(call->front, FRONT_PART_listen);
     call->front->listening.order.keyspace = true;
     call->front->listening.order.setting_due_ns = 0;
 }
@@ -127,6 +128,7 @@ static void search_stalled(struct front *front)
         if (has_subscription_in_input(connection)) {
             connection_list_add(connection, LIST_SUBSCRIBING);
             front->listening.order.in_input = true;
+            front_wake(front, FRONT_PART_listen);
         }
     }
 }
@@ -159,6 +161,7 @@ bool listen_order_holds(struct connection *connection, bool through_default_log)
     if ((!overtakes && front->queues[LIST_PUBLISHING].first == NULL) || is_off(front) || !has_order(connection))
         return false;
     connection_list_add(connection, LIST_PUBLISHING);
+    front_wake(front, FRONT_PART_listen);
     front_stall(connection, STALL_SUBSCRIBERS);
     return true;
 }

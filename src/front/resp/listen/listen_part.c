@@ -45,6 +45,14 @@ static enum front_outcome route(struct front_call *call)
     return listen_would_overtake(call) ? front_stall(call->connection, STALL_BARRIER) : FRONT_PASSED;
 }
 
+static bool is_idle(const struct front *front)
+{
+    const struct listening *listening = &front->listening;
+    return front->door.notices_wanted == 0 && listening->pool.garbage == NULL && listening->flow_until_ns == 0 &&
+           listening->order.round_end_ns == 0 && !listening->order.in_input &&
+           front->queues[LIST_SUBSCRIBING].first == NULL && front->queues[LIST_PUBLISHING].first == NULL;
+}
+
 const struct front_part listen_front_part = {
     .name = "listen",
     .connection_size = sizeof(struct listen_client),
@@ -52,6 +60,7 @@ const struct front_part listen_front_part = {
     .free = listening_free,
     .turn[PHASE_ENDS] = turn,
     .next_ns = next_ns,
+    .is_idle = is_idle,
     .on_connection[CONNECTION_ANSWERED] = listener_answered,
     .on_connection[CONNECTION_FREED] = listener_free,
     .admit = admit,

@@ -88,6 +88,7 @@ bool listener_join(struct connection *connection, unsigned kind, struct span nam
         items_insert(&listener->names, rank, &key, (struct span){0});
         listener->counts[kind]++;
     }
+    front_wake(connection->front, FRONT_PART_listen);
     listening_want_notices(connection->front);
     return true;
 }
@@ -102,6 +103,7 @@ void listener_leave(struct connection *connection, unsigned kind, struct span na
     audience_remove(&connection->front->listening.audiences[kind], name, connection->place);
     items_erase(&listener->names, rank, 1);
     listener->counts[kind]--;
+    front_wake(connection->front, FRONT_PART_listen);
 }
 
 struct span listener_name(const struct connection *connection, unsigned kind, uint32_t place)

@@ -19,11 +19,17 @@ static enum front_outcome admit(struct front_call *call)
     return elsewhere != NULL ? front_refuse(call, elsewhere) : FRONT_PASSED;
 }
 
+static bool is_idle(const struct front *front)
+{
+    return !route_rosters_changed(&front->access);
+}
+
 const struct front_part members_front_part = {
     .name = "members",
     .front_size = sizeof(struct members_state),
     .turn[PHASE_ASKS] = front_leaving_turn,
     .next_ns = next_ns,
+    .is_idle = is_idle,
     .on_connection[CONNECTION_ACCEPTED] = accepted,
     .admit = admit,
 };

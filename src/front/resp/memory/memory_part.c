@@ -10,6 +10,7 @@ static void free_state(struct front *front)
     heap_free(front->heap, claims_of(front)->list);
 }
 
+/* This part never sleeps: even without maxmemory, any write may use up the memory that a group is allowed. */
 static void turn(struct front *front)
 {
     front_look_at_memory(front);

@@ -76,6 +76,7 @@ bool rights_may_hear(const struct connection *connection, unsigned topic_kind, s
 
 void rights_turn(struct front *front);
 int64_t rights_next_ns(const struct front *front);
+bool rights_are_idle(const struct front *front);
 /* Appends OP_USERS, and takes its answer. False: that is none. */
 bool rights_question(const struct front *front, struct buffer *out);
 bool rights_heard(struct front *front, struct span answer);

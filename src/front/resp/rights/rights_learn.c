@@ -1,7 +1,7 @@
 /* How a front's copy of the users follows the cluster (rights.h).
  *
  * What a node finds on its disk may be old, or nothing. So the copy is *confirmed* by one linearizable read before
- * clients are served by it. From then on a node with a member of `default` looks at that member's state each turn, and
+ * clients are served by it. From then on a node with a member of `default` follows that member's state, and
  * one without asks every second; which of the two it is, is found out each time. A login asks too, so that it sees all
  * changes that were acknowledged before. Any number of connections wait for one question. */
 #include "base/time.h"
@@ -43,6 +43,7 @@ void front_users_recall(struct front *front, struct span kept)
 {
     front->rights.remembers = kept.size > 0 ? table_take(front, kept) : has_own_past(front);
     front->rights.keep_ns = INT64_MAX;
+    front_wake(front, FRONT_PART_rights);
     (void)rights_look_here(front);
 }
 
@@ -51,6 +52,7 @@ static void lose_track(struct front *front)
 {
     bool knew = !rights_unknown(front);
     front->rights.users.confirmed = front->rights.remembers = false;
+    front_wake(front, FRONT_PART_rights);
     if (knew)
         limits_apply_all(front);
 }
@@ -141,6 +143,7 @@ static void answered(const struct ask *question, const struct answer *answer)
 {
     struct front *front = question->context;
     struct users_asking *asking = &front->rights.asking;
+    front_wake(front, FRONT_PART_rights);
     asking->ended++;
     asking->failed = answer->kind != ANSWER_VALUE ||
                      !(asking->loads ? front_fate_of(answer->bytes) == FATE_DONE : read_answered(front, answer->bytes));
@@ -182,6 +185,7 @@ bool rights_await(struct connection *connection, int64_t patience_ns)
     struct front *front = connection->front;
     struct users_asking *asking = &front->rights.asking;
     struct login *login = login_of(connection);
+    front_wake(front, FRONT_PART_rights);
     if (login->waiting_command != connection->commands + 1) {
         login->waiting_command = connection->commands + 1;
         login->question = asking->wanted = asking->begun + 1;
@@ -216,6 +220,7 @@ static void keep(struct front *front)
 
 void front_users_keep_again(struct front *front)
 {
+    front_wake(front, FRONT_PART_rights);
     if (front->rights.users.version != 0)
         front->rights.keep_ns = front->now_ns;
 }
@@ -237,4 +242,17 @@ int64_t rights_next_ns(const struct front *front)
     const struct users_asking *asking = &front->rights.asking;
     int64_t next_ns = front->rights.keep_ns;
     return asking->next_ns > front->now_ns && asking->next_ns < next_ns ? asking->next_ns : next_ns;
+}
+
+bool rights_are_idle(const struct front *front)
+{
+    const struct rights *rights = &front->rights;
+    const struct users_asking *asking = &rights->asking;
+    uint64_t version;
+    bool has_copy = node_users_version(front->node, &version);
+    bool may_bring = rights->named.size > 0 && (rights->overwrites || rights->users.version == 0);
+    if ((has_copy && version > rights->users.version) || asking->wanted > asking->begun || may_bring)
+        return false;
+    bool follows = has_copy || front->options.users_patience_ns == 0;
+    return (follows && rights->users.confirmed && !asking->failed) || front->now_ns < asking->next_ns;
 }

@@ -36,6 +36,7 @@ const struct front_part rights_front_part = {
     .free = rights_free,
     .turn[PHASE_ASKS] = rights_turn,
     .next_ns = rights_next_ns,
+    .is_idle = rights_are_idle,
     .on_connection[CONNECTION_MADE] = front_login_begin,
     .on_connection[CONNECTION_ACCEPTED] = limits_check_address,
     .on_connection[CONNECTION_EMBEDDED] = front_login_begin,

@@ -132,6 +132,7 @@ bool rights_adopt(struct front *front, uint64_t version, struct span list)
 {
     struct rights *rights = &front->rights;
     struct buffer table, old_table = rights->users.table;
+    front_wake(front, FRONT_PART_rights);
     buffer_init(&table, front->heap);
     bool made = table_make(&table, version, version == 0 ? buffer_span(&rights->named) : list);
     list = span_from(buffer_span(&table), USERS_VERSION_SIZE);

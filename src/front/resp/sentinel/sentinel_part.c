@@ -20,6 +20,16 @@ static enum front_outcome admit(struct front_call *call)
     return sentinel_takes(call) ? sentinel_subscription(call) : FRONT_PASSED;
 }
 
+static bool is_idle(const struct front *front)
+{
+    return front->now_ns < sentinel_of(front)->sentinel_ns;
+}
+
+static int64_t look_ns(const struct front *front)
+{
+    return sentinel_of(front)->sentinel_ns;
+}
+
 const struct front_part sentinel_front_part = {
     .name = "sentinel",
     .front_size = sizeof(struct sentinel_state),
@@ -27,5 +37,7 @@ const struct front_part sentinel_front_part = {
     .free = sentinel_free,
     .turn[PHASE_ASKS] = turn,
     .next_ns = next_ns,
+    .is_idle = is_idle,
+    .look_ns = look_ns,
     .admit = admit,
 };

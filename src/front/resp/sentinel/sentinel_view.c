@@ -222,6 +222,7 @@ struct sentinel *sentinel_look(struct front *front)
     if (sentinel_of(front)->sentinel == NULL &&
         (sentinel_of(front)->sentinel = heap_alloc_zero(front->heap, sizeof *sentinel_of(front)->sentinel)) == NULL)
         return NULL;
+    front_wake(front, FRONT_PART_sentinel);
     struct sentinel *sentinel = sentinel_of(front)->sentinel;
     struct sentinel_view *view = &sentinel->view, spare = sentinel->before;
     sentinel->before = *view;

@@ -67,6 +67,7 @@ static void tell_answered(const struct ask *ask, const struct answer *answer)
         if (settings->told.chosen[i])
             settings->options[i].state = OWN_SETTLED;
     settings->has_news = true;
+    front_wake(front, FRONT_PART_settings);
 }
 
 /* False: none is due, or `default` cannot take it yet. */

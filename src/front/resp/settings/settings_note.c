@@ -165,6 +165,7 @@ void settings_note_arrival(struct front *front)
     }
     settings->arrives = false;
     settings->has_news = true;
+    front_wake(front, FRONT_PART_settings);
 }
 
 bool cluster_settings_begin(struct front *front, const struct settings_setup *setup)
@@ -192,5 +193,6 @@ bool cluster_settings_begin(struct front *front, const struct settings_setup *se
     settings_note_keep(front);
     settings_record_apply(front);
     settings->has_news = true;
+    front_wake(front, FRONT_PART_settings);
     return true;
 }

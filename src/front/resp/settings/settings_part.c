@@ -1,5 +1,6 @@
 /* Where the front calls the part `settings` (core/part.h). */
 #include "front/resp/settings/cluster_settings.h"
+#include "front/resp/settings/settings_internal.h"
 #include "front/resp/settings/settings_state.h"
 
 static void free_state(struct front *front)
@@ -9,7 +10,14 @@ static void free_state(struct front *front)
 
 static bool is_idle(const struct front *front)
 {
-    return settings_of(front)->cluster_settings == NULL;
+    const struct cluster_settings *settings = settings_of(front)->cluster_settings;
+    return settings == NULL || (settings->confirmed && !settings->arrives && settings->sweep == SWEEP_IDLE);
+}
+
+static int64_t look_ns(const struct front *front)
+{
+    const struct cluster_settings *settings = settings_of(front)->cluster_settings;
+    return settings != NULL ? settings->look_ns : INT64_MAX;
 }
 
 const struct front_part settings_front_part = {
@@ -18,5 +26,6 @@ const struct front_part settings_front_part = {
     .free = free_state,
     .turn[PHASE_LOOKS] = cluster_settings_turn,
     .next_ns = cluster_settings_next_ns,
+    .look_ns = look_ns,
     .is_idle = is_idle,
 };

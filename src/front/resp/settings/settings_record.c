@@ -154,6 +154,7 @@ void cluster_settings_own_maxmemory(struct front *front)
     if (settings == NULL || !node_can(front->node)->keep_data)
         return;
     settings->has_own_maxmemory = settings->has_news = true;
+    front_wake(front, FRONT_PART_settings);
     settings->raise_is_due = !node_only_copies(front->node);
 }
 
@@ -212,6 +213,7 @@ static void read_answered(const struct ask *ask, const struct answer *answer)
         return;
     settings->has_record &= settings->confirmed || !below_level;
     settings->confirmed = settings->has_news = true;
+    front_wake(front, FRONT_PART_settings);
     settings->wants_read = false;
     settings->read_ns = front->now_ns + GATEWAY_READ_NS;
 }
@@ -240,6 +242,7 @@ static void replace_answered(const struct ask *ask, const struct answer *answer)
     settings->replaces = false;
     if (answer->kind == ANSWER_VALUE && record_heard(front, answer->bytes))
         settings->has_news |= settings->record.version != version;
+    front_wake(front, FRONT_PART_settings);
 }
 
 static void replace(struct front *front, struct settings_record wanted)
