@@ -15,12 +15,16 @@ static int keep(struct http_request *request, struct buffer *buffer, const char 
     return buffer_append(buffer, data, size) ? 0 : fail(request, HTTP_STATUS_SERVICE_UNAVAILABLE);
 }
 
-static int keep_of_head(struct http_request *request, struct buffer *buffer, const char *data, size_t size)
+static int count_of_head(struct http_request *request, size_t size)
 {
     request->head_size += size;
-    if (request->head_size > request->head_size_max)
-        return fail(request, HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE);
-    return keep(request, buffer, data, size);
+    return request->head_size > request->head_size_max ? fail(request, HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE) : 0;
+}
+
+/* parse_head has counted all but the headers behind a body in chunks. */
+static int keep_of_head(struct http_request *request, struct buffer *buffer, const char *data, size_t size)
+{
+    return request->has_head && count_of_head(request, size) != 0 ? -1 : keep(request, buffer, data, size);
 }
 
 static bool is(const struct buffer *buffer, const char *word)
@@ -146,6 +150,9 @@ static size_t parse_head(struct http_request *request, struct span bytes)
     size_t size = 0;
     while (size < bytes.size && bytes.data[size] != '\r' && bytes.data[size] != '\n')
         size++;
+    size_t taken = size > 0 ? size : 1;
+    if (count_of_head(request, taken) != 0) /* also the blank lines and spaces that llhttp skips */
+        return taken;
     if (request->after_return && bytes.data[0] != '\n')
         request->failure = HTTP_STATUS_BAD_REQUEST;
     else if (size > 0)
@@ -153,7 +160,7 @@ static size_t parse_head(struct http_request *request, struct span bytes)
     else if (bytes.data[0] == '\n')
         (void)parse(request, span_string("\r\n"));
     request->after_return = bytes.data[0] == '\r';
-    return size > 0 ? size : 1;
+    return taken;
 }
 
 size_t http_request_read(struct http_request *request, struct span bytes)

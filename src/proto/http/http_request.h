@@ -24,7 +24,7 @@ struct http_request {
     enum llhttp_status failure; /* 0: none. Nothing more can be read from this connection */
 };
 
-/* It must stay in place. The limit is for the bytes of the target and of the headers' names and values. */
+/* It must stay in place. The limit is for all bytes before the body, and for the headers behind one in chunks. */
 void http_request_init(struct http_request *request, struct heap *heap, size_t head_size_max);
 /* Returns how many bytes it has taken: all, unless the request is whole or has failed. */
 size_t http_request_read(struct http_request *request, struct span bytes);

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #define POST "POST /a?b=c HTTP/1.1\r\n"
+#define TIMES_8(text) text text text text text text text text
 
 static const struct {
     const char *text;
@@ -21,7 +22,12 @@ static const struct {
     {POST "Empty:\rxContent-Length: 0\r\n\r\n", .failure = HTTP_STATUS_BAD_REQUEST},
     {POST "Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n", .failure = HTTP_STATUS_BAD_REQUEST},
     {POST "Content-Length: 3145729\r\n\r\n", .failure = HTTP_STATUS_PAYLOAD_TOO_LARGE},
-    {POST "Long: 0123456789012345678901234567890123456789012345678901234567890123456789",
+    {POST "Long: " TIMES_8("0123456789"), .failure = HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE},
+    {"\r\n\n" POST "\r\n", 0, "", ""},
+    {TIMES_8(TIMES_8("\r\n")), .failure = HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE},
+    {TIMES_8(TIMES_8("\n\n")), .failure = HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE},
+    {POST "Spaces:" TIMES_8(TIMES_8("  ")), .failure = HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE},
+    {POST "Transfer-Encoding: chunked\r\n\r\n0\r\nLate: " TIMES_8("0123456789"),
      .failure = HTTP_STATUS_REQUEST_HEADER_FIELDS_TOO_LARGE},
     {"GET / HTTP/3.0\r\n\r\n", .failure = HTTP_STATUS_HTTP_VERSION_NOT_SUPPORTED},
 };
@@ -32,7 +38,7 @@ static void each_case_is_read_in_pieces_of_any_size(void **state)
     (void)state;
     static _Alignas(HEAP_ALIGNMENT) char region[256 << 10];
     struct http_request request;
-    http_request_init(&request, heap_init(region, sizeof region), 64);
+    http_request_init(&request, heap_init(region, sizeof region), 96);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char text[512];
         size_t size = strlen(cases[i].text);
