@@ -594,6 +594,54 @@ static void a_slow_checkpoint_gives_up_deleted_data_that_another_group_needs(voi
     assert_int_equal(slow->checkpoint_index, slow->state_index);
 }
 
+/* As when node 1 gives up unused memory just while a write fills it. */
+static void lower_default_below_its_data(void)
+{
+    struct member *member = node_member_of(node_at(1), 0);
+    struct memory_grant grant = member->memory->own;
+    grant.bytes = 4096;
+    grant.answers = member->memory->wanted_index;
+    assert_true(member->service->grant(&grant, node_request_begin(node_at(1), 0, false)));
+    node_request_commit(node_at(1), 0, false, NODE_COOKIE_OWN);
+    pass(500);
+    assert_int_equal(member->memory->bound, 4096);
+}
+
+static void a_grant_below_the_data_refuses_no_subscription(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {{"SUBSCRIBE c;SUBSCRIBE d", "* c :1 * d :2"},
+                                           {"PSUBSCRIBE c*", "* :1"},
+                                           {"MULTI;SUBSCRIBE c;EXEC", "+OK +QUEUED * c :1"},
+                                           {"SSUBSCRIBE c", "* c :1"}};
+    struct connection *client = create_group_without_memory();
+    ask(client, "SETRANGE k 500000 x", ":500001");
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        lower_default_below_its_data();
+        struct connection *listener = connect_to(2), *publisher = connect_to(2);
+        send_to(listener, cases[i][0]);
+        ask(publisher, "PUBLISH c m", ":*");
+        char pattern[64];
+        snprintf(pattern, sizeof pattern, "%s%s", cases[i][1], i < 3 ? " *message * m" : "");
+        hears(listener, pattern);
+        ask(client, "SET small 1", "+OK");
+    }
+}
+
+static void subscriptions_do_not_go_far_ahead_of_the_grant(void **state)
+{
+    (void)state;
+    char command[20000] = "SUBSCRIBE ";
+    memset(command + strlen(command), 'c', sizeof command - strlen(command) - 1);
+    struct connection *client = create_group_without_memory();
+    ask(client, "SETRANGE k 500000 x", ":500001");
+    lower_default_below_its_data();
+    ask(client, command, "-OOM *");
+    send_to(client, command);
+    pass(100);
+    assert_true(connection_output(client).size > sizeof command); /* the first has asked for more memory */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -623,6 +671,8 @@ int main(void)
         cmocka_unit_test_teardown(so_does_a_node_that_has_not_heard_of_a_deletion, tear_down),
         cmocka_unit_test_teardown(a_node_that_catches_up_frees_memory_before_another_group_takes_it, tear_down),
         cmocka_unit_test_teardown(a_slow_checkpoint_gives_up_deleted_data_that_another_group_needs, tear_down),
+        cmocka_unit_test_teardown(a_grant_below_the_data_refuses_no_subscription, tear_down),
+        cmocka_unit_test_teardown(subscriptions_do_not_go_far_ahead_of_the_grant, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

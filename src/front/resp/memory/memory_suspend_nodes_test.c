@@ -141,7 +141,7 @@ static void a_member_that_returns_goes_on_with_its_votes_and_its_nodes_session(v
     (void)state;
     fill_two_groups();
     struct connection *listener = connect_to(3);
-    ask_slowly(1, "SET small 1;CONFIG SET notify-keyspace-events EA", "+OK +OK");
+    ask_slowly(1, "CONFIG SET notify-keyspace-events EA", "+OK");
     ask(listener, "SUBSCRIBE __keyevent@0__:incrby", "* :1");
     for (int round = 1; round <= 2; round++) {
         char answer[32];

@@ -1,5 +1,8 @@
 /* SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE and their opposites (kv_listen.h). */
+#include "base/compare.h"
 #include "service/kv/kv_answer.h"
+#include "service/kv/kv_bound.h"
+#include "service/kv/kv_meter.h"
 #include "service/kv/listen/kv_listen.h"
 
 enum { SUBSCRIPTION_HEAD_SIZE = 13, SUBSCRIPTION_ROOM = 64 /* in the heap, beside the name */ };
@@ -127,10 +130,29 @@ void kv_listen_left(struct kv *kv, const struct asker_id *asker)
     }
 }
 
+/* A write waits until the nodes have granted more memory. A subscription cannot, since a later PUBLISH would overtake
+ * it. So it asks for more and goes on, unless the nodes have just refused, or all subscriptions together would take
+ * more than a small part of the share. */
+static void go_ahead_of_grant(struct kv_call *call, uint64_t bytes)
+{
+    enum { PARTS = 32, BYTES_MAX = 8 << 20, COPIES = 2 /* a name is also in the row of topics */ };
+    struct kv *kv = call->kv;
+    if ((kv->level != 0 && kv->level < LEVEL_MAXMEMORY) || kv_meter_has_room(kv, bytes))
+        return;
+    struct kv_value subscriptions = kv_value_own(kv, "subscriptions");
+    uint64_t taken = COPIES * items_bytes(&subscriptions.items);
+    kv_value_done(&subscriptions, NULL);
+    /* A transaction may be undone, so it leaves no want. */
+    if (kv_bound_may_grow(kv, kv->bytes + bytes, call->nested) &&
+        taken + bytes <= smaller(kv->memory.share / PARTS, BYTES_MAX))
+        kv->meter.bytes_max = larger(kv->meter.bytes_max, kv->bytes + bytes);
+}
+
 static bool has_room(struct kv_call *call)
 {
-    return !kv_call_failed(call, kv_call_may_grow(call, 0) ? NULL : KV_ERROR_MEMORY) &&
-           kv_call_room(call, (uint64_t)call->argc * SUBSCRIPTION_ROOM + 4 * (uint64_t)call->rest.size);
+    uint64_t bytes = (uint64_t)call->argc * SUBSCRIPTION_ROOM + 4 * (uint64_t)call->rest.size;
+    go_ahead_of_grant(call, bytes);
+    return !kv_call_failed(call, kv_call_may_grow(call, 0) ? NULL : KV_ERROR_MEMORY) && kv_call_room(call, bytes);
 }
 
 static void execute(struct kv_call *call, enum topic_kind kind, bool joins)
