@@ -80,8 +80,9 @@ enum peer_state {
     PEER_ANEW,   /* no hint but a fact: it has lost its disk. What it said and stored in its former life counts no more,
                     and nothing of that life comes after this. Whoever knows it tells so before anything else that it
                     says */
-    PEER_RESTED, /* only where protocol.rests: the group was idle, and its members were not stepped. This one, which
-                    orders, was there meanwhile, so the silence counts for nothing. It may be the member itself */
+    PEER_RESTED, /* only where protocol.rests: the group was idle and its members were not stepped, or a node was busy
+                    with long work. This member, which orders, was there meanwhile, so the silence counts for nothing.
+                    It may be the member itself */
 };
 
 enum state_kind { STATE_DURABLE, STATE_ADOPTED, STATE_FAILED };

@@ -112,7 +112,8 @@ struct protocol {
      * that begins with the tag of the one that does not: "RAFT-6 the term fell". */
     const char *(*check)(void *self);
     void (*status)(const void *self, struct member_status *out);
-    /* The place-th other member; false when there is none or the member does not know. */
+    /* The place-th other member; false when there is none or the member does not know. May be NULL unless the
+     * protocol rests. */
     bool (*progress)(const void *self, uint32_t place, struct member_progress *out);
     /* For a group that has lost its quorum, between RESTORE and START: what the log holds behind the checkpoint,
      * decided or not, in order and up to the first hole. Each call moves `cursor`, at first 0, and sets `record` and
