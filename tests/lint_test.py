@@ -64,6 +64,12 @@ def self_test(root):
     said = lint(1, "--since", "HEAD")
     assert "leak.c:5" in said and "unix.Malloc" in said and "older.c" not in said, said
 
+    git("commit", "-am", "before the move")
+    git("mv", "older.c", "elsewhere.c")
+    git("commit", "-m", "moved")
+    write({"elsewhere.c": leak + "".join(f"int grown_{number};\n" for number in range(50))})
+    lint(0, "--since", "HEAD~", "elsewhere.c")
+
     untyped = "#!/usr/bin/python3\ndef same(x):\n    return x\n"
     write({"tests/a.py": "import os\n", "tests/b.py": untyped, "tools/c": untyped, "tools/d": "#!/bin/sh\nls $1\n"})
     for name, word in (("tests/a.py", "F401"), ("tools/c", "no-untyped-def"), ("tools/d", "SC2086")):
