@@ -10,7 +10,7 @@
 #include "base/time.h"
 #include "protocol/detect/silence.h"
 #include "testing/protocol_driver.h"
-#include "protocol/registry.h"
+#include "protocol/protocol_list.h"
 
 enum { MEMBERS = 3, REGION_SIZE = 256 << 20 };
 
@@ -76,7 +76,7 @@ static struct member_progress later(uint32_t leader)
 
 static void run(const char *name, const struct detector *detector, uint32_t of_ill, uint32_t of_crashed)
 {
-    struct protocol protocol = *protocol_find(name);
+    struct protocol protocol = strcmp(name, "raft") == 0 ? raft_protocol : paxos_protocol;
     protocol.parts[DETECTOR_SLOT] = &detector->part;
     struct tuning tuning;
     spec_defaults(&tuning);
