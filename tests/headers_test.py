@@ -22,7 +22,8 @@ PUBLIC = [
     ["-x", "c", "-std=c99", "-pedantic-errors", "-Wstrict-prototypes"],
     ["-x", "c++", "-std=c++17", "-pedantic-errors"],
 ]
-PRIVATE = [["-x", "c", "-std=c17", "-Wpedantic", "-Wstrict-prototypes", "-D_DEFAULT_SOURCE", "-isystem", GENERATED]]
+PRIVATE = [["-x", "c", "-std=c17", "-Wpedantic", "-Wstrict-prototypes", "-D_DEFAULT_SOURCE", "-isystem", GENERATED,
+            "-isystem", "/usr/share/include/llhttp"]]  # where Debian 12 has it
 
 
 def headers_below(folder):

@@ -60,7 +60,7 @@ def complaints(names, page):
         for wanted in (f"{stem}.h", f"{stem}*_test.c"):
             if not glob.glob(os.path.join(SOURCE, wanted)):
                 yield f"{people}: {wanted} is missing"
-        if ".timers =" not in body:
+        if ".timers =" not in body and "ROUNDS_PROTOCOL(" not in body:  # that macro declares them
             yield f"{people}: {name}_protocol declares no .timers ({path}), so the explorer would never let one run out"
         if definition(exhibits, "exhibit", name) is None:
             yield f"{people}: {name}_exhibit is missing: what the laboratory knows of it (exhibit.h)"
