@@ -193,16 +193,20 @@ static void test_below_the_level_a_room_means_nothing(void **state)
 static void test_a_waiter_without_room_leaves_the_element(void **state)
 {
     (void)state;
-    struct kv_test *t = kv_test_start();
-    struct kv_waiters clients;
-    kv_waiters_join(&clients, t);
-    t->flags = kv_room_flags(KV_ROOM_SMALLEST);
-    kv_waiters_ask(&clients, 1, "BLPOP list 0");
-    t->flags = 0;
-    expect(t, with_large_words("RPUSH list @"), ":1|");
-    assert_non_null(strstr(clients.answers[1], "-ERR nothing was executed: the answer would have"));
-    expect(t, "LLEN list", ":1|");
-    kv_test_free(t);
+    for (uint32_t level = LEVEL_MAXMEMORY - 1; level <= LEVEL_MAXMEMORY; level++) {
+        struct kv_test *t = kv_test_start();
+        struct kv_waiters clients;
+        kv_waiters_join(&clients, t);
+        t->level = level;
+        t->flags = kv_room_flags(KV_ROOM_SMALLEST);
+        kv_waiters_ask(&clients, 1, "BLPOP list 0");
+        t->flags = 0;
+        expect(t, with_large_words("RPUSH list @"), ":1|");
+        const char *answer = level < LEVEL_MAXMEMORY ? "-ERR nothing was executed: the answer would" : SERVICE_DEFERRED;
+        assert_non_null(strstr(clients.answers[1], answer));
+        expect(t, "LLEN list", ":1|");
+        kv_test_free(t);
+    }
 }
 
 /* News has no origin, and a member's last delivery may have been a read of its own, or none since it was restored. */

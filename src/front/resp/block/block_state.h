@@ -14,4 +14,7 @@ static inline struct block_client *block_client_of(const struct connection *conn
     return connection_state(connection, FRONT_PART_block);
 }
 
+/* The command in connection->blocking has waited and is to be handed in again. It keeps the rest of its timeout. */
+void block_shorten_timeout(struct connection *connection);
+
 #endif

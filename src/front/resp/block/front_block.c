@@ -5,6 +5,7 @@
 #include "base/time.h"
 #include "front/resp/block/block_state.h"
 #include "front/resp/block/span_wait.h"
+#include "front/resp/block/span_words.h"
 #include "front/resp/groups/front_group.h"
 #include "front/resp/core/front_text.h"
 #include "service/kv/kv_room.h"
@@ -25,8 +26,9 @@ bool front_may_block(const struct front_call *call, uint32_t group)
 }
 
 /* Nothing is set aside for the answer of a command that may wait, since any number of clients may wait for long. What a
- * pop takes only moves from the data to the output, so it gets the largest room. So does XREAD, whose answer may be
- * dropped. But many groups of consumers can take the same entries, so XREADGROUP must ask again for a large answer. */
+ * pop takes only moves from the data to the output, so it gets the largest room within the limit. So does XREAD, whose
+ * answer may be dropped. But many groups of consumers can take the same entries, so XREADGROUP gets little. A waiter
+ * whose answer needs more is deferred (service/kv/wait/kv_wait.c). */
 static unsigned room_of_waiter(const struct front_call *call)
 {
     enum { CONSUMER_BYTES = 256 << 10 };
@@ -55,6 +57,15 @@ enum front_outcome front_block(struct front_call *call, uint32_t group)
         slot->assured = call->spec->kind == COMMAND_UPDATE;
     }
     return outcome;
+}
+
+void block_shorten_timeout(struct connection *connection)
+{
+    int64_t *held_ns = &block_client_of(connection)->held_ns, now_ns = connection->front->now_ns;
+    if (now_ns <= *held_ns)
+        return;
+    span_words_shorten(&connection->blocking, now_ns - *held_ns);
+    *held_ns = now_ns;
 }
 
 uint32_t front_held_count(const struct front *front)

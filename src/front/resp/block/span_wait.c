@@ -108,8 +108,7 @@ bool span_wait_adopt(struct connection *connection, struct span refusal)
     if (command_waits_by_option(command_by_op(connection_slot(connection, connection->head)->op))) {
         if (connection->held) {
             connection->patience = (struct patience){0};
-            span_words_shorten_lock(&connection->blocking,
-                                    connection->front->now_ns - block_client_of(connection)->held_ns);
+            block_shorten_timeout(connection);
             connection->held = false;
         }
         return false;

@@ -127,20 +127,55 @@ bool span_words_ask(const struct span_words *words, const struct awaited_key *ke
     return true;
 }
 
-/* A name or a value may look like an option. */
-void span_words_shorten_lock(struct buffer *encoded, int64_t waited_ns)
+/* ---- the rest of a timeout ---- */
+
+/* The place of the timeout among the arguments, or their number if there is none. A name or a value may look like an
+ * option, and the last of several timeouts counts. */
+static uint32_t place_of_timeout(struct command command, bool by_option, bool reads_streams)
+{
+    if (!by_option && !reads_streams)
+        return command.op == OP_BLMPOP || command.op == OP_BZMPOP ? 0 : command.argc - 1;
+    uint32_t found = command.argc, next_option = reads_streams ? 0 : 1;
+    struct span word;
+    for (uint32_t place = 0; argument_next(&command.arguments, &word); place++) {
+        if (place < next_option)
+            continue;
+        if (reads_streams && front_same(word, "streams"))
+            break;
+        if (front_same(word, reads_streams ? "block" : "wait"))
+            found = place + 1;
+        else if (front_same(word, reads_streams ? "group" : "value"))
+            next_option = place + (reads_streams ? 3 : 2);
+    }
+    return found;
+}
+
+/* At least a millisecond is left, since 0 means for ever. */
+static struct span time_left(struct span timeout, bool in_ms, int64_t waited_ns, char digits[NUMBER_DOUBLE_SIZE_MAX])
+{
+    int64_t timeout_ns = timeout_of(timeout, in_ms ? NS_PER_MS : NS_PER_S);
+    if (timeout_ns == INT64_MAX)
+        return timeout;
+    int64_t left_ms = timeout_ns > waited_ns ? (timeout_ns - waited_ns + NS_PER_MS - 1) / NS_PER_MS : 1;
+    return span_of(digits,
+                   in_ms ? number_print_i64(digits, left_ms) : number_print_fixed(digits, (double)left_ms / 1000, 3));
+}
+
+void span_words_shorten(struct buffer *encoded, int64_t waited_ns)
 {
     struct buffer out = {.heap = encoded->heap};
     struct command command;
-    struct span word, option = {0};
-    char digits[NUMBER_INTEGER_SIZE_MAX];
-    bool whole = command_open(buffer_span(encoded), &command) &&
-                 command_begin(&out, command.op, command.flags, command.argc) == 0;
+    struct span word;
+    char digits[NUMBER_DOUBLE_SIZE_MAX];
+    if (!command_open(buffer_span(encoded), &command))
+        return;
+    const struct command_spec *spec = command_by_op(command.op);
+    bool by_option = command_waits_by_option(spec), reads_streams = (spec->key_flags & KEYS_AFTER_STREAMS) != 0;
+    uint32_t timeout_place = place_of_timeout(command, by_option, reads_streams);
+    bool whole = command_begin(&out, command.op, command.flags, command.argc) == 0;
     for (uint32_t place = 0; whole && argument_next(&command.arguments, &word); place++) {
-        int64_t wait_ms, waited_ms = waited_ns / NS_PER_MS;
-        if (front_same(option, "wait") && number_parse_i64(word, &wait_ms) && wait_ms > 0)
-            word = span_of(digits, number_print_i64(digits, wait_ms > waited_ms ? wait_ms - waited_ms : 1));
-        option = place == 0 || front_same(option, "value") ? (struct span){0} : word;
+        if (place == timeout_place)
+            word = time_left(word, by_option || reads_streams, waited_ns, digits);
         whole = command_argument(&out, word);
     }
     if (whole)

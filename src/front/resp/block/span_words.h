@@ -35,7 +35,7 @@ bool span_words_encode(const struct span_words *words, bool all, struct buffer *
 /* Appends the KEY_READY for one key. False: the heap is full. */
 bool span_words_ask(const struct span_words *words, const struct awaited_key *key, struct span timeout,
                     struct buffer *out);
-/* Takes the time that a command on a lock has waited off its option WAIT. */
-void span_words_shorten_lock(struct buffer *encoded, int64_t waited_ns);
+/* Takes the time that a command has waited off its timeout. It may also be a command on a lock or queue. */
+void span_words_shorten(struct buffer *encoded, int64_t waited_ns);
 
 #endif

@@ -48,22 +48,6 @@ void handover_withdraw_wait(struct connection *connection)
 
 /* ---- waiting for keys; the service has found these commands faultless ---- */
 
-static void put_timeout(const struct connection *connection, struct span text, int64_t unit_ns, struct buffer *out)
-{
-    const double endless = 1e12, least = (double)NS_PER_MS / (double)unit_ns;
-    char digits[NUMBER_DOUBLE_SIZE_MAX];
-    double timeout;
-    if (number_parse_double(text, &timeout) && timeout > 0 && timeout < endless) {
-        double left = timeout -
-                      (double)(connection->front->now_ns - block_client_of(connection)->held_ns) / (double)unit_ns;
-        if (unit_ns == NS_PER_MS)
-            text = span_of(digits, number_print_i64(digits, left > least ? (int64_t)left : 1));
-        else
-            text = span_of(digits, number_print_fixed(digits, left > least ? left : least, 3));
-    }
-    (void)reply_bulk(out, text);
-}
-
 static bool means_newest(struct span id)
 {
     return front_same(id, "$") || front_same(id, "+");
@@ -108,12 +92,9 @@ static struct span copy_word(struct span *words, struct buffer *out)
 
 static void put_stream_words(const struct connection *connection, struct span words, struct buffer *out)
 {
-    for (struct span word; words.size > 0 && !front_same(word = copy_word(&words, out), "streams");) {
+    for (struct span word; words.size > 0 && !front_same(word = copy_word(&words, out), "streams");)
         for (int names = front_same(word, "group") ? 2 : 0; names > 0; names--)
             copy_word(&words, out);
-        if (front_same(word, "block") && argument_next(&words, &word))
-            put_timeout(connection, word, NS_PER_MS, out);
-    }
     struct span keys = words, key, id;
     for (struct span pairs = words; argument_next(&pairs, &key) && argument_next(&pairs, &id);)
         copy_word(&words, out);
@@ -122,18 +103,6 @@ static void put_stream_words(const struct connection *connection, struct span wo
             put_newest_id(connection, key, out);
         else
             (void)reply_bulk(out, id);
-    }
-}
-
-/* A name or a value may look like an option. */
-static void put_lock_words(const struct connection *connection, struct span words, struct buffer *out)
-{
-    for (copy_word(&words, out); words.size > 0;) {
-        struct span word = copy_word(&words, out);
-        if (front_same(word, "value"))
-            copy_word(&words, out);
-        else if (front_same(word, "wait") && argument_next(&words, &word))
-            put_timeout(connection, word, NS_PER_MS, out);
     }
 }
 
@@ -146,18 +115,8 @@ static void put_request(const struct connection *connection, struct command comm
         put_stream_words(connection, command.arguments, out);
         return;
     }
-    if (command_waits_by_option(spec)) {
-        put_lock_words(connection, command.arguments, out);
-        return;
-    }
-    uint32_t timeout_place = command.op == OP_BLMPOP || command.op == OP_BZMPOP ? 0 : command.argc - 1;
-    struct span word;
-    for (uint32_t place = 0; argument_next(&command.arguments, &word); place++) {
-        if (place == timeout_place)
-            put_timeout(connection, word, NS_PER_S, out);
-        else
-            (void)reply_bulk(out, word);
-    }
+    for (struct span word; argument_next(&command.arguments, &word);)
+        (void)reply_bulk(out, word);
 }
 
 /* ---- asking the group for the ids of a reader of streams ---- */
@@ -244,6 +203,7 @@ void handover_withdrawn(struct connection *connection, const struct answer *answ
         return;
     struct buffer request = {.heap = connection->front->heap};
     struct command command;
+    block_shorten_timeout(connection);
     if (command_open(buffer_span(&connection->blocking), &command))
         put_request(connection, command, &request);
     ask_again(connection, &request);

@@ -130,6 +130,26 @@ static void an_element_that_is_popped_while_its_waiter_is_taken_back_is_not_drop
     hears(reader, "\\*2 $4 list $2000 x*");
 }
 
+static void a_waiter_that_is_deferred_while_it_is_taken_back_is_asked_again(void **state)
+{
+    (void)state;
+    struct connection *reader = connect_to(3);
+    ask(reader, "CONFIG SET client-output-buffer-limit \"normal 15000 0 0\"", "+OK");
+    ask(reader, "BLPOP list 10", "");
+    pass(2000);
+    send_to(writer, "EVAL \"return redis.call('RPUSH', KEYS[1], string.rep('x', 6000))\" 1 list");
+    pass_without_third(50);
+    hears(writer, ":1");
+    handover_leave(fronts[3]);
+    turn_at(3);
+    pass(500);
+    assert_true(handover_rests(fronts[3]));
+    hears(reader, "");
+    struct span again = span_from(buffer_span(&reader->parser.rest), reader->parser.rest_at);
+    assert_true(front_glob(span_string("*list\r\n$?\r\n7.*"), again));
+    ask(writer, "LLEN list", ":1");
+}
+
 static uint64_t name_by_id(void *context, struct connection *connection)
 {
     (void)context;
@@ -365,6 +385,7 @@ int main(void)
         TEST(a_reader_keeps_its_positions_at_a_node_without_a_copy),
         TEST(an_element_that_is_popped_while_its_waiter_is_taken_back_is_not_dropped),
         TEST(nor_is_it_dropped_by_the_next_process),
+        TEST(a_waiter_that_is_deferred_while_it_is_taken_back_is_asked_again),
         TEST(tracking_that_waits_for_a_shard_begins_in_the_next_process),
         TEST(a_watcher_of_views_is_closed_even_if_it_is_in_wait),
         TEST(a_reader_keeps_its_position_after_a_split),

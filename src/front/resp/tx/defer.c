@@ -178,6 +178,10 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
         if (slot->meaning == MEANING_EXEC)
             multi_client_of(connection)->exec_room = slot->room_needed;
         connection->patience = (struct patience){0};
+        if (connection->held && is_blocking(connection, sequence)) { /* another client may take the element first */
+            block_shorten_timeout(connection);
+            forget_command(connection, slot);
+        }
     }
     if (!keep_command(connection, sequence)) {
         refuse(connection, sequence,

@@ -80,6 +80,79 @@ static void a_guests_clients_get_large_answers_at_the_same_time(void **state)
         hears_large(guests[i]);
 }
 
+/* ---- answers between a waiter's room, which is 65 KiB here, and its client's limit ---- */
+
+#define LARGE_TEXT "string.rep('x', 100000)"
+#define PUSH_LARGE(key) "EVAL \"return redis.call('RPUSH', KEYS[1], " LARGE_TEXT ")\" 1 " key
+
+static struct connection *connect_with_limit(uint32_t id, const char *limit)
+{
+    char command[80];
+    snprintf(command, sizeof command, "CONFIG SET client-output-buffer-max %s", limit);
+    struct connection *admin = connect_to(id);
+    ask(admin, command, "+OK");
+    return connect_to(id);
+}
+
+static void a_waiter_gets_whatever_is_within_its_limit(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"BLPOP a:list 0", PUSH_LARGE("a:list")},
+        {"BRPOP a:other a:list 10", PUSH_LARGE("a:list")},
+        {"BLMPOP 10 1 a:list LEFT", PUSH_LARGE("a:list")},
+        {"BLMOVE a:list a:moved LEFT LEFT 10", PUSH_LARGE("a:list")},
+        {"BLPOP list a:list 10", PUSH_LARGE("a:list")},
+        {"BZPOPMIN a:zset 0", "EVAL \"return redis.call('ZADD', KEYS[1], 1, " LARGE_TEXT ")\" 1 a:zset"},
+        {"XREAD BLOCK 0 STREAMS a:s $", "EVAL \"return #redis.call('XADD', KEYS[1], '*', 'f', " LARGE_TEXT ")\" 1 a:s"},
+    };
+    make_two_groups();
+    struct connection *writer = connect_to(1);
+    for (uint32_t id = 1; id <= 2; id++) { /* a member of the group, and a guest */
+        struct connection *waiter = connect_with_limit(id, "200000");
+        for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+            ask(waiter, cases[i][0], "");
+            ask(writer, cases[i][1], ":*");
+            hears_large(waiter);
+            ask(writer, "EXISTS a:list a:zset", ":0");
+        }
+    }
+    ask(writer, "LLEN a:moved", ":2");
+}
+
+static void an_element_over_the_limit_stays(void **state)
+{
+    (void)state;
+    make_two_groups();
+    struct connection *waiter = connect_with_limit(2, "90000"), *writer = connect_to(1);
+    ask(waiter, "BLPOP a:list 0", "");
+    ask(writer, PUSH_LARGE("a:list"), ":1");
+    hears(waiter, "-ERR nothing was executed: * more than client-output-buffer-max 90000 bytes*");
+    ask(writer, "LLEN a:list", ":1");
+    ask(waiter, "XREAD BLOCK 0 STREAMS a:s $", "");
+    ask(writer, "EVAL \"return #redis.call('XADD', KEYS[1], '*', 'f', " LARGE_TEXT ")\" 1 a:s", ":*");
+    hears(waiter, "-ERR * more than client-output-buffer-max 90000 bytes*");
+}
+
+static void the_waiter_that_comes_second_keeps_the_rest_of_its_timeout(void **state)
+{
+    (void)state;
+    static const char *const commands[] = {"BLPOP a:list 3", "BLMPOP 3 1 a:list LEFT"};
+    make_two_groups();
+    struct connection *first = connect_with_limit(2, "200000"), *second = connect_to(2), *writer = connect_to(1);
+    for (size_t i = 0; i < 2; i++) {
+        ask(first, "BLPOP a:list 0", "");
+        ask(second, commands[i], "");
+        pass(2000);
+        ask(writer, PUSH_LARGE("a:list"), ":1");
+        hears_large(first);
+        pass(600);
+        hears(second, "");
+        pass(400);
+        hears(second, "?-1");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -87,6 +160,9 @@ int main(void)
         cmocka_unit_test_teardown(a_guests_transaction_that_waits_for_a_large_value_commits_everywhere, tear_down),
         cmocka_unit_test_teardown(a_transaction_whose_answer_is_dropped_takes_effect_whole_or_not_at_all, tear_down),
         cmocka_unit_test_teardown(a_guests_clients_get_large_answers_at_the_same_time, tear_down),
+        cmocka_unit_test_teardown(a_waiter_gets_whatever_is_within_its_limit, tear_down),
+        cmocka_unit_test_teardown(an_element_over_the_limit_stays, tear_down),
+        cmocka_unit_test_teardown(the_waiter_that_comes_second_keeps_the_rest_of_its_timeout, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

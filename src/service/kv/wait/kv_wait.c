@@ -6,6 +6,7 @@
 #include "base/panic.h"
 #include "service/directory/directory_keys.h"
 #include "service/kv/kv_answer.h"
+#include "service/kv/kv_room.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/tx/tx.h"
@@ -147,6 +148,22 @@ static void go_on_waiting(struct kv *kv, const struct waiter *waiter, uint64_t s
         kv_waiter_set_retry(kv, waiter, retry_ns);
 }
 
+/* A waiter's room is below its client's limit, so a larger answer is deferred and its node asks again with more. XREAD
+ * cannot be asked again, because "$" would then mean a later entry. But it takes nothing, so it gets the largest room,
+ * and its node drops an answer that is over the limit. */
+static void execute_with_room(struct kv_call *call, const struct command *command)
+{
+    bool reaches_limit = call->kv->level == 0 || call->kv->level >= LEVEL_MAXMEMORY;
+    size_t spare_end = call->built_max;
+    bool widens = reaches_limit && command->op == OP_XREAD && kv_room_of(command->flags) != 0;
+    kv_answer_take_room(call, widens ? kv_room_flags(KV_ROOM_LARGEST) : command->flags);
+    if (command->op == OP_XREAD) /* any number of waiters may get the same entries */
+        call->built_max = spare_end;
+    kv_execute(call, command);
+    if (reaches_limit ? command->op != OP_XREAD : command->op == OP_XREADGROUP)
+        (void)kv_answer_defer(call);
+}
+
 /* True: it has its answer. */
 static bool execute_again(struct kv *kv, const struct waiter *waiter)
 {
@@ -160,16 +177,10 @@ static bool execute_again(struct kv *kv, const struct waiter *waiter)
     call.transacts = true; /* what waits has been admitted */
     kv->audit.origin = waiter->ticket.asker.node;
     kv_answer_begin_held(&call, &waiter->ticket);
-    size_t spare_end = call.built_max;
-    kv_answer_take_room(&call, command.flags);
-    if (command.op == OP_XREAD) /* it takes nothing, so any number of waiters may get the same entries */
-        call.built_max = spare_end;
     kv->waiting.serving = true;
     kv->waiting.retry_ns = 0;
-    kv_execute(&call, &command);
+    execute_with_room(&call, &command);
     kv->waiting.serving = false;
-    if (command.op == OP_XREADGROUP) /* it waits with little room, and its node asks again with more */
-        (void)kv_answer_defer(&call);
     kv_answer_end_held(&call, &waiter->ticket);
     bool answered = reply.size > 0;
     if (answered)
