@@ -642,6 +642,23 @@ static void subscriptions_do_not_go_far_ahead_of_the_grant(void **state)
     assert_true(connection_output(client).size > sizeof command); /* the first has asked for more memory */
 }
 
+static void a_transaction_with_such_a_subscription_succeeds_when_it_is_sent_again(void **state)
+{
+    (void)state;
+    char commands[20000];
+    snprintf(commands, sizeof commands, "MULTI;INCR n;SUBSCRIBE %019000d;EXEC", 0);
+    struct connection *client = create_group_without_memory();
+    ask(client, "SETRANGE k 500000 x", ":500001");
+    lower_default_below_its_data();
+    ask(client, commands, "+OK +QUEUED +QUEUED -TRYAGAIN this cannot wait for more memory*");
+    ask(client, "GET n", "$-1");
+    send_to(client, commands);
+    pass(100);
+    assert_true(connection_output(client).size > 19000);
+    struct connection *reader = connect_to(2);
+    ask(reader, "GET n", "$1 1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -673,6 +690,7 @@ int main(void)
         cmocka_unit_test_teardown(a_slow_checkpoint_gives_up_deleted_data_that_another_group_needs, tear_down),
         cmocka_unit_test_teardown(a_grant_below_the_data_refuses_no_subscription, tear_down),
         cmocka_unit_test_teardown(subscriptions_do_not_go_far_ahead_of_the_grant, tear_down),
+        cmocka_unit_test_teardown(a_transaction_with_such_a_subscription_succeeds_when_it_is_sent_again, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -183,9 +183,10 @@ bool defer_hears(struct connection *connection, uint32_t sequence, const struct 
             forget_command(connection, slot);
         }
     }
-    if (!keep_command(connection, sequence)) {
+    if (!keep_command(connection, sequence)) { /* such as a MULTI that subscribes; a deferral does not say its reason */
         refuse(connection, sequence,
-               "TRYAGAIN a key is held by a transaction, and this cannot wait; nothing was executed");
+               "TRYAGAIN this cannot wait for more memory, for a busy group or for a key that a transaction holds; "
+               "nothing was executed, send it again");
         return true;
     }
     connection->scatters = false;
