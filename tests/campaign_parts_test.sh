@@ -53,7 +53,7 @@ sums "$work/alone" >"$work/a"
 sums "$work/ranks" >"$work/b"
 diff "$work/a" "$work/b" || fail "the ranks' report is another one: $(cat "$work/error")"
 # Without its plugin the program says what is missing.
-cp "$program" "$work/lonely"
+cp "$program-lab" "$work/lonely"
 mpi "$work/lonely" sim raft --seeds 1..2 >/dev/null && fail "a program without its plugin ran under mpirun"
 grep -q 'the plugin for Open MPI is neither' "$work/error" || fail "what is missing is not said: $(cat "$work/error")"
 echo "campaigns go on, and ranks agree with one process"
