@@ -1,6 +1,6 @@
-/* A run of a reliable multicast (lib/protocol/cast/reliable.h), judged by the promises "fifo-order" and "reliable-delivery"
- * of check/promise, over what its members handed up. A message that a member says it has lost counts as delivered;
- * whether it may be lost, the exhibit's facts say.
+/* A run of a reliable multicast (lib/protocol/cast/reliable.h), judged by the promises "fifo-order" and
+ * "reliable-delivery" of check/promise, over what its members handed up. A message that a member says it has lost
+ * counts as delivered; whether it may be lost, the exhibit's facts say.
  *
  * A life is a member of its own, and the last lives are judged. One that began after a stream's last message is owed
  * nothing of it. */

@@ -69,11 +69,11 @@ struct clerk {
 
 /* What one lesson adds. */
 struct clerk_lesson {
-    size_t size;               /* of its state */
-    size_t kept_at, kept_size; /* the block in it that is stored, which has no padding and no pointers */
+    size_t size;                 /* of its state */
+    size_t kept_at, kept_size;   /* the block in it that is stored, which has no padding and no pointers */
     size_t plain_at, plain_size; /* the same of a block that is not stored, but that it decides by; may be empty */
-    uint32_t op_first, ops;    /* that it takes, a bit for each from the first on */
-    const char *usage;         /* the error for any other command */
+    uint32_t op_first, ops;      /* that it takes, a bit for each from the first on */
+    const char *usage;           /* the error for any other command */
     /* Fills in the block of a new member. NULL: it is all zeros. */
     void (*found)(struct clerk *self);
     /* Works on the command after each event, until it has ended. `due`: an attempt begins. */

@@ -100,8 +100,7 @@ static void finish(void *self, struct world *world)
 static const struct exhibit_spare spares[] = {{"node", "nothing is stored or delivered"}, {0}};
 
 #define SYNC_EXHIBIT                                                                                                   \
-    .spares = spares, .service = "clock",                                                                              \
-    .faults = WORLD_ALL_FAULTS & ~(WORLD_AMNESIA | WORLD_DISK),                                                        \
+    .spares = spares, .service = "clock", .faults = WORLD_ALL_FAULTS & ~(WORLD_AMNESIA | WORLD_DISK),                  \
     .judge = {create, clear, {.started = started, .stopped = stopped, .stepped = stepped}, finish, sees},              \
     .usual = {.nodes = 2, .timers = {2}, .losses = 1}, .terms = {.purpose = PURPOSE_OBSERVES}
 

@@ -238,7 +238,10 @@ static const struct exhibit_need presumed_commit_needs[] = {
               .symmetry = true}
 
 const struct exhibit two_phase_commit_exhibit = {
-    EXHIBIT, .protocol = &two_phase_commit_protocol, .needs = needs, .spares = spares,
+    EXHIBIT,
+    .protocol = &two_phase_commit_protocol,
+    .needs = needs,
+    .spares = spares,
 };
 
 const struct exhibit presumed_abort_exhibit = {

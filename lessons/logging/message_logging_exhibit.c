@@ -1,5 +1,5 @@
-/* Message logging: the properties of lib/protocol/logging/logger.h across members. Both ends of a channel state a digest of
- * its messages so far, and everybody states its outputs. What a member can see alone is its check(). */
+/* Message logging: the properties of lib/protocol/logging/logger.h across members. Both ends of a channel state a
+ * digest of its messages so far, and everybody states its outputs. What a member can see alone is its check(). */
 #include "lessons/logging/message_logging.h"
 #include "base/hash.h"
 #include "lab/exhibit/facts_run.h"

@@ -135,8 +135,8 @@ static const struct exhibit_need round_needs[] = {
 };
 
 #define CHECKPOINTS_EXHIBIT                                                                                            \
-    .spares = spares, .service = "letters", .faults = WORLD_ALL_FAULTS & ~WORLD_AMNESIA,                               \
-    .nodes = 3, .judge = {.finish = finish}, .property = &property, .terms = {.purpose = PURPOSE_OBSERVES},            \
+    .spares = spares, .service = "letters", .faults = WORLD_ALL_FAULTS & ~WORLD_AMNESIA, .nodes = 3,                   \
+    .judge = {.finish = finish}, .property = &property, .terms = {.purpose = PURPOSE_OBSERVES},                        \
     .usual = {.nodes = 2, .requests = 2, .timers = {1, 1, 1}, .crashes = 1, .restarts = true}
 
 const struct exhibit independent_checkpoints_exhibit = {

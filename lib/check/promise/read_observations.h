@@ -1,5 +1,5 @@
-/* Reads what the members of a group did, in the notations of histories (lib/check/history/read_history.h): JSON Lines, a
- * JSON array, or EDN. One observation is one map, in the order in which things happened, with the members
+/* Reads what the members of a group did, in the notations of histories (lib/check/history/read_history.h): JSON Lines,
+ * a JSON array, or EDN. One observation is one map, in the order in which things happened, with the members
  *
  *   process  1 to 63
  *   type     what happened: OBSERVED in promise.h

@@ -1,8 +1,8 @@
 /* The etcd client of the simulator (access/front_kind.h). It speaks gRPC by nghttp2's client, and reads responses with
  * protobuf-c, so it checks what the front writes by hand.
  *
- * It takes the requests of lib/check/revisions/revisions.h, and gives the words of their answers as an array. A WATCH ends
- * when it has caught up with its node, or with `count` after at least so many events. A status that is none of the
+ * It takes the requests of lib/check/revisions/revisions.h, and gives the words of their answers as an array. A WATCH
+ * ends when it has caught up with its node, or with `count` after at least so many events. A status that is none of the
  * errors named there becomes TRYAGAIN or INDETERMINATE if the group was unavailable, and else ETCD and its text. */
 #include <inttypes.h>
 #include <stdio.h>

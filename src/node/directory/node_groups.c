@@ -59,7 +59,7 @@ _Static_assert(NOTE_HEAD_SIZE + DIRECTORY_BYTES_MAX + ROSTER_BYTES_MAX + FOLLOWE
                "all but the chains of rosters fits");
 
 struct hosting {
-    bool groups_undone;       /* the note could not be written, or not all of it be done */
+    bool groups_undone; /* the note could not be written, or not all of it be done */
     int64_t groups_again_ns;
     int64_t lazy_ns;         /* when changes are noted that concern other nodes alone; 0: there are none */
     int64_t suspended_ns;    /* when the suspended members are looked at again */
@@ -328,7 +328,8 @@ static bool add_group(struct node *node, const struct directory_group *group)
     if (is_leaving(node, group->number))
         return false;
     struct member *member = node_host_group(node, group);
-    if (member == NULL) return false;
+    if (member == NULL)
+        return false;
     enum start_kind kind = group->created <= node->first_from ? START_AMNESIAC : START_FIRST;
     if (node_is_undecided(node, group->number))
         kind = restore_undecided(member);

@@ -1,10 +1,10 @@
 /* Clients' requests that the protocol gave back (REPLY_AGAIN): a leader that has too much under way, say. Those that
  * come before the node's first grant of memory wait here too.
  *
- * They are handed in again after a moment, in their order, as those of the own node are; what comes from the same client
- * meanwhile waits behind them. Else each of them would wait for its client's patience to end, and those behind it for
- * nothing, since sessions are first-in first-out. The room is bounded, and what gets over the bound is dropped, as if it
- * were lost. */
+ * They are handed in again after a moment, in their order, as those of the own node are; what comes from the same
+ * client meanwhile waits behind them. Else each of them would wait for its client's patience to end, and those behind
+ * it for nothing, since sessions are first-in first-out. The room is bounded, and what gets over the bound is dropped,
+ * as if it were lost. */
 #include "base/panic.h"
 #include "base/time.h"
 #include "node/gateway/gateway_internal.h"

@@ -367,8 +367,8 @@ struct member {
     /* While a step is about a client's numbers, and not those of the lanes: set if the request is not taken. */
     bool *given_back;
 
-    struct buffer held;    /* messages and replies that wait for a position */
-    size_t held_at;        /* where the first of them begins */
+    struct buffer held; /* messages and replies that wait for a position */
+    size_t held_at;     /* where the first of them begins */
     struct queued_inputs queued;
 
     uint64_t checkpoint_index, checkpoint_digest;
@@ -385,15 +385,15 @@ struct member {
     struct instance instance;
     /* A remote member that takes this node's requests while this replica is being filled, or is leaving. */
     struct member *stand_in;
-    uint32_t bundle_flags;  /* of this node's own bundles */
+    uint32_t bundle_flags; /* of this node's own bundles */
     struct guest_summary guests;
     uint8_t notices_wanted; /* by the node's doors or by guests */
-    bool has_stream;       /* what it delivers can be read again (node_stream.h) */
-    bool log_is_held;      /* a reader of it keeps records that the checkpoint has made needless */
-    bool log_awaits_split; /* that reader is a new shard on this node, and it is advancing */
-    uint64_t passed_over;  /* commands since the start that had an index but did not execute: duplicates, mostly */
-    uint64_t held_after;   /* a part holds back the deliveries behind this index, up to state_index; 0: none */
-    bool releasing;        /* they are being executed now */
+    bool has_stream;        /* what it delivers can be read again (node_stream.h) */
+    bool log_is_held;       /* a reader of it keeps records that the checkpoint has made needless */
+    bool log_awaits_split;  /* that reader is a new shard on this node, and it is advancing */
+    uint64_t passed_over;   /* commands since the start that had an index but did not execute: duplicates, mostly */
+    uint64_t held_after;    /* a part holds back the deliveries behind this index, up to state_index; 0: none */
+    bool releasing;         /* they are being executed now */
 };
 
 /* A message too large for one frame: one copy for all its receivers. */
@@ -442,9 +442,9 @@ struct peer {
     bool cluster_mode; /* this and the next: node_ports.h */
     uint16_t cluster_port;
     int64_t connected_ns;
-    int64_t last_heard_ns; /* or connected */
+    int64_t last_heard_ns;   /* or connected */
     int64_t unread_until_ns; /* from then until this time the node was too busy to hear it (node_busy.c) */
-    int64_t lost_ns;       /* when its connection was lost, or this node began without one */
+    int64_t lost_ns;         /* when its connection was lost, or this node began without one */
     uint64_t next_stream;
     struct assembly *assembling; /* a fragmented message coming in */
     uint64_t abandoned_stream;   /* a fragmented message whose remaining fragments are ignored, or 0 */
@@ -554,14 +554,14 @@ struct node {
     bool memory_is_scarce; /* checkpoints should hurry, since old versions of the data take memory */
     int64_t patrol_ns;
     struct idle_parts idle;
-    int64_t idle_until_ns;      /* then the parts are woken, for the node and for all members */
-    uint64_t idle_from_turn;    /* they are not asked before this one */
-    struct member *given;       /* the block of the options' members */
-    struct directory directory; /* as noted */
-    uint64_t hosting_changes;   /* how often members of it were made or dropped */
+    int64_t idle_until_ns;             /* then the parts are woken, for the node and for all members */
+    uint64_t idle_from_turn;           /* they are not asked before this one */
+    struct member *given;              /* the block of the options' members */
+    struct directory directory;        /* as noted */
+    uint64_t hosting_changes;          /* how often members of it were made or dropped */
     const struct followers *followers; /* of the first group, the newest that this node knows */
-    uint64_t first_from;        /* members of groups created later start as first ones (node_groups.c) */
-    uint32_t *undecided;        /* groups that have something on the disk, the note that listed them being lost */
+    uint64_t first_from;               /* members of groups created later start as first ones (node_groups.c) */
+    uint32_t *undecided; /* groups that have something on the disk, the note that listed them being lost */
     uint32_t undecided_count, undecided_capacity;
     struct node_suspended *suspended; /* node/node_suspended.h */
     uint32_t suspended_count, suspended_capacity;

@@ -14,7 +14,7 @@ struct watch {
     struct lookout *lookout; /* NULL: there is no --http-port */
     struct socket_address address;
     struct http_server *server; /* NULL: it does not have the port yet */
-    sem_t surveys, diagrams; /* that may begin: the ones take descriptors, the others memory until they are sent */
+    sem_t surveys, diagrams;    /* that may begin: the ones take descriptors, the others memory until they are sent */
 };
 
 /* Would watch_open accept --http-host? Opens no port. 0, or a negative error with a sentence. */

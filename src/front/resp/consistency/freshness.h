@@ -15,7 +15,7 @@ struct front;
 
 /* What a front keeps for all its connections' levels. */
 struct local_reads {
-    struct consistency level; /* the node's default */
+    struct consistency level;  /* the node's default */
     uint64_t answered;         /* reads, from a copy here */
     struct fresh_copy *copies; /* ascending by group */
     uint32_t count, capacity;

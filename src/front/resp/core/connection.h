@@ -57,11 +57,11 @@ struct slot {
 };
 
 enum connection_list {
-    LIST_READY,     /* output to send, or to be closed */
-    LIST_RESUMED,   /* may be read again, which the host does not know yet */
-    LIST_RUNNABLE,  /* was stopped by its own unanswered requests and can go on */
-    LIST_ROOM,      /* stopped because the node's window is full, or until its update is admitted */
-    LIST_MEMORY,    /* waits for space in the reserve (front_reserve.h) */
+    LIST_READY,    /* output to send, or to be closed */
+    LIST_RESUMED,  /* may be read again, which the host does not know yet */
+    LIST_RUNNABLE, /* was stopped by its own unanswered requests and can go on */
+    LIST_ROOM,     /* stopped because the node's window is full, or until its update is admitted */
+    LIST_MEMORY,   /* waits for space in the reserve (front_reserve.h) */
     /* For listen/listen_order.c: */
     LIST_STALLED,     /* has stopped, or got input while it stood, since that was last searched for subscriptions */
     LIST_SUBSCRIBING, /* has subscriptions in its input, or under way. From here on the links are in `order` */
@@ -192,10 +192,10 @@ struct connection {
     bool may_get_pushes; /* it has said GROUP.ASK */
     bool shared;         /* connection_share */
     bool tls;
-    bool asks_again;      /* its input begins with a request that was withdrawn */
-    bool unread : 1;      /* the reserve has no space for more of its input while it is stalled */
-    bool embedded : 1;    /* connection_embed */
-    bool of_route : 1;    /* it has no socket, and the host does not know it (routes/routes.h) */
+    bool asks_again;   /* its input begins with a request that was withdrawn */
+    bool unread : 1;   /* the reserve has no space for more of its input while it is stalled */
+    bool embedded : 1; /* connection_embed */
+    bool of_route : 1; /* it has no socket, and the host does not know it (routes/routes.h) */
 
     bool has_failed_trials : 1; /* they are in their slots (front_trial.h) */
 
@@ -215,12 +215,12 @@ struct connection {
     struct transaction *transaction;
     struct coordinator *coordinator; /* tx/coordinator.h */
     struct wait *wait;
-    struct listener *listener;   /* listen/listening.h */
-    struct input_order *order;   /* NULL until it is needed */
+    struct listener *listener; /* listen/listening.h */
+    struct input_order *order; /* NULL until it is needed */
     struct errand *errand;
     struct audit_entry *audited; /* its changes whose outcome is not known yet (log/audit.h) */
     uint64_t tie;                /* its number for services (front_tie.c); 0: none knows it */
-    struct buffer blocking;  /* its command that may wait, for SLOWLOG: the node does not keep it until the answer */
+    struct buffer blocking; /* its command that may wait, for SLOWLOG: the node does not keep it until the answer */
     struct read_session *session; /* consistency/read_session.h; NULL until it is needed */
     uint64_t last_write_index;
 

@@ -157,8 +157,8 @@ struct front {
     struct command_figures commands[FRONT_OPS_MAX]; /* by op */
     uint64_t takes_long[FRONT_OPS_MAX / 64 + 1];    /* bits, by op */
     struct error_figure error_words[ERROR_WORDS_MAX];
-    uint64_t errors;                    /* all of them */
-    bool error_was_uncertain;           /* the last one was INDETERMINATE */
+    uint64_t errors;          /* all of them */
+    bool error_was_uncertain; /* the last one was INDETERMINATE */
     struct command_log command_logs[COMMAND_LOG_KINDS];
     struct latency latency;
     int64_t writes_paused_ns; /* until then; 0 without a pause */

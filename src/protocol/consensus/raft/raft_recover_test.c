@@ -308,7 +308,7 @@ static void forgetful_member_does_not_count(void **state)
     replica_read(&driver, 0, 1);
     driver_run(&driver, 60);
     assert_int_equal(replica_raft(&driver, 0)->common.peers.list[2].match, 5); /* it follows, */
-    assert_int_equal(raft_commit_index(replica_raft(&driver, 0)), 4);   /* and does not count */
+    assert_int_equal(raft_commit_index(replica_raft(&driver, 0)), 4);          /* and does not count */
     assert_int_equal(driver.members[0].reads_done, 0);
     driver_run(&driver, 300);
     assert_int_equal(replica_leader(&driver), -1);

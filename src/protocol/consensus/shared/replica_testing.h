@@ -30,7 +30,7 @@
 /* What is particular to one protocol: raft_testing.h, paxos_testing.h. */
 struct replica_subject {
     const struct protocol *protocol;
-    uint16_t entry; /* type of the records that are delivered and sent along */
+    uint16_t entry;                        /* type of the records that are delivered and sent along */
     const char *stale_read, *two_at_index; /* tag of the rule, and what happened against it */
     const char *two_orderers;              /* the same; NULL: views of one number may have two */
     /* Checks a record against its delivery; a digest of what must be the same at this index everywhere. */
