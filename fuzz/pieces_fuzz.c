@@ -35,6 +35,11 @@ void moving_warn(const char *format, ...)
     (void)format;
 }
 
+void moving_leaves(const char *sentence)
+{
+    (void)sentence;
+}
+
 struct heap *moving_heap(void)
 {
     return heap;

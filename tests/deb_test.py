@@ -197,7 +197,8 @@ def the_database_alone(packages):
         assert "Install the package lockstep" in machine.attempt("lockstep sim raft 2>&1").stdout
         machine.run(f"{INSTALL}; dpkg --purge lockstep-server; test -e {MODE}; test -e /etc/lockstep/lockstep.conf")
         assert service(machine, "UnitFileState") == "enabled"
-        machine.run("systemctl start lockstep; lockstep sim raft --time 1s; lockstep complete up --protocol pb | grep pbft")
+        machine.run("systemctl start lockstep; lockstep sim raft --time 1s")
+        assert "pbft" in machine.run("lockstep complete up --protocol pb")
         assert machine.insist(f"{ASK} GET kept") == "yes"
 
 

@@ -8,8 +8,8 @@ from pathlib import Path
 
 SOURCE = Path(__file__).resolve().parent.parent
 PAGES = sorted(SOURCE.glob("docs/**/*.md"))
-FOLDERS = "bench cmake docs examples exercises fuzz include lab lessons lib packaging plugins scenarios src tests tools web"
-FOLDERS = FOLDERS.split()
+FOLDERS = """bench cmake docs examples exercises fuzz include lab lessons lib packaging plugins
+    scenarios src tests tools web""".split()
 
 
 def read(path):
