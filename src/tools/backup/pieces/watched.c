@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdlib.h>
 #include <sys/file.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -141,7 +142,10 @@ static struct worker *worker_of(uint32_t disk)
 {
     if (watch.workers[disk] != NULL)
         return watch.workers[disk];
-    struct worker *worker = watch.workers[disk] = moving_allocate(sizeof *worker);
+    /* Its thread never ends, so it cannot lie in a heap that may. */
+    struct worker *worker = watch.workers[disk] = calloc(1, sizeof *worker);
+    if (worker == NULL)
+        moving_fail("there is no memory for the thread of a piece's disk");
     pthread_condattr_t attributes;
     pthread_t thread;
     pthread_mutex_init(&worker->mutex, NULL);
