@@ -72,14 +72,15 @@ install(TARGETS lockstep-lab RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/loc
 include(cmake/plugins.cmake)
 add_custom_target(programs DEPENDS lockstep lockstep-lab lessons)
 
-# Only the slow build, with a profile, optimises the laboratory across files too.
+# Optimising across files compiles a file twice, so only the slow build, with a profile, does it for code that serves no
+# requests.
 if(LOCKSTEP_PROFILE)
   set_target_properties(lockstep-lab PROPERTIES LOCKSTEP_LINKS_WHOLE ON)
   lockstep_use_profile(lockstep)
   lockstep_use_profile(lockstep-lab)
 elseif(LOCKSTEP_LTO)
-  foreach(module lab_cli lab host_replay host_explore host_light host_world lessons library_protocol check group
-      host_stations library)
+  foreach(module tools admin trace lab_cli lab host_replay host_explore host_light host_world lessons library_protocol
+      check group host_embedded host_stations library)
     target_compile_options(lockstep_${module} PRIVATE -fno-lto)
   endforeach()
 endif()
