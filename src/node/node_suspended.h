@@ -2,7 +2,7 @@
  * memory and keeps their checkpoints and their records in the log. To its group such a member has crashed. When the
  * node has room again it *resumes* the member, which restores it from the disk as a start would.
  *
- * memory/node_suspend.c chooses the members, and directory/node_groups.c suspends and resumes them. */
+ * memory/node_suspend.c chooses the members, and directory/groups_suspend.c suspends and resumes them. */
 #ifndef LOCKSTEP_NODE_NODE_SUSPENDED_H
 #define LOCKSTEP_NODE_NODE_SUSPENDED_H
 

@@ -13,7 +13,7 @@
  *             knows the level at which its cluster began: original_level.c.)
  *   groups    The directory of groups is in the state of the first group. Until that is as young as the youngest group
  *             which has something on this disk, such files and records are kept, and nothing is noted; then members are
- *             restored from them (node_groups.c).
+ *             restored from them (directory/groups_lost.c).
  *
  * The identity is written after the log exists, so a directory with an identity and no log has lost its log. */
 #include <stdio.h>

@@ -167,22 +167,27 @@ struct member *member_twin_parent(const struct member *member);
 const struct member *member_splitting_parent(const struct member *member);
 
 /* node_grant.c */
-/* The greater of the group's bound and this node's grant, which may be on its way. */
-uint64_t member_granted(const struct member *member);
-/* The most that it could be granted once the other groups have given up all that they can. */
-uint64_t member_attainable(const struct member *member);
 void member_grant_init(struct member *member);
 void member_grant_free(struct member *member);
 /* Before the node's requests are handed to the member. */
 void member_grant_before_clients(struct member *member);
-/* Before the member executes a bundle of updates. */
-void member_grant_before_update(struct member *member);
 /* After the member's turn. */
 void member_grant_turn(struct member *member);
 void member_grant_checkpoint_begun(struct member *member);
 void member_grant_checkpoint_durable(struct member *member);
 void member_grant_loaded(struct member *member);
 
+/* grant_lower.c */
+/* The most that it could be granted once the other groups have given up all that they can. */
+uint64_t member_attainable(const struct member *member);
+
+/* node_heaps.c */
+/* Before the member executes a bundle of updates. */
+void member_grant_before_update(struct member *member);
+
+/* grant_budget.c */
+/* The greater of the group's bound and this node's grant, which may be on its way. */
+uint64_t member_granted(const struct member *member);
 /* What the data of all groups of the node may take; UINT64_MAX: there is no limit. */
 uint64_t node_data_share(const struct node *node);
 

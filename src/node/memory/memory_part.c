@@ -1,5 +1,8 @@
 /* The part that keeps a node within its memory.
  *     node_grant.c    divides the memory for data among the groups
+ *     grant_budget.c  tells how much there is to divide
+ *     grant_lower.c   takes back what a group does not use
+ *     node_heaps.c    watches what the heaps really hold
  *     node_services.c keeps reserves for the name service, the broker and the keys
  *     node_room.c     tells how much room a group has left
  *     node_cap.c      limits a group in which this node is outvoted

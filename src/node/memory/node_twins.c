@@ -3,7 +3,7 @@
  * A twin executes whatever its parent has executed, and can refuse none of it. So until the split, each byte that the
  * parent may take counts twice. Three rules see to that:
  *
- *   - A node grants a parent no more than fits together with its twin (node_grant.c).
+ *   - A node grants a parent no more than fits together with its twin (grant_budget.c).
  *   - It says that its twin is ready only when the parent's grant fits twice, since a grant may be older than the twin.
  *     A quorum must say so, and any quorum that could raise the bound afterwards has one of those nodes in it.
  *   - A twin takes nothing from its parent while it has no room for all that the parent has held. That protects a node

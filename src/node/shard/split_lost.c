@@ -10,7 +10,7 @@
  * A split whose heir was not yet born is cancelled.
  *
  * If the node has lost its directory too, `default` may have forgotten heirs that their parent remembers. They are
- * given up (directory/node_groups.c), and the parent takes their slots back, without keys. It does so in its log. */
+ * given up (directory/groups_lost.c), and the parent takes their slots back, without keys. It does so in its log. */
 #include "node/shard/shard_internal.h"
 #include "node/succession/succession.h"
 #include "service/directory/kv_groups.h"

@@ -1,0 +1,91 @@
+/* How much memory a node has for data, and how much of it one group could be granted now (node_grant.c).
+ *
+ * A follower of `default` has no say in that group's bound. Rather than refuse a command, it grants what `default` does
+ * not use, but only so much that it can still lend `default` all that the voters may ever grant. */
+#include "node/memory/grant.h"
+
+#include "node/memory/memory_rules.h"
+#include "service/directory/directory_shards.h"
+
+/* On a large machine an operator's maxmemory may take more than half, as long as 4 GiB remain. */
+uint64_t node_data_share(const struct node *node)
+{
+    uint64_t memory = node->options->memory_bytes, maxmemory = grants_of(node)->maxmemory;
+    if (memory == 0)
+        return UINT64_MAX;
+    return larger(memory / 2, smaller(maxmemory + maxmemory / 7 + node_reserves(node), beyond(memory, 4 * GIB)));
+}
+
+uint64_t member_granted(const struct member *member)
+{
+    return member->memory != NULL ? larger(member->memory->bound, own_grant(member)) : 0;
+}
+
+/* Can clients fill `default` without a grant of this node? With shards, that group has no keys. */
+static bool follows_keys(const struct node *node)
+{
+    return node_follows(node, node->options->id) && directory_slots_end(&node->directory, 0) > 0;
+}
+
+/* The share, and half of the other memory. */
+static uint64_t follower_budget(const struct node *node)
+{
+    return node_data_share(node) + beyond(node->options->memory_bytes, node_data_share(node)) / 2;
+}
+
+/* What remains of a follower's budget for this group when `default` is full. */
+static uint64_t room_beside_default(const struct member *member)
+{
+    const struct node *node = member->node;
+    const struct member *first = node->members[0];
+    if (member == first || first->memory == NULL || !follows_keys(node))
+        return UINT64_MAX;
+    uint64_t others = larger(used_by(first), smaller(first->memory->share, node_data_share(node)));
+    for (uint32_t i = 1; i < node->member_count; i++)
+        others += node->members[i] != member ? held(node->members[i]) : 0;
+    return beyond(follower_budget(node), others);
+}
+
+/* Makes `bytes` what a service may have, if `kept_by` says how much the other service keeps. */
+uint64_t member_within_reserves(const struct member *member, uint64_t bytes, uint64_t (*kept_by)(const struct member *))
+{
+    if (!member_is_service(member))
+        return bytes;
+    uint64_t most = node_services_bytes_max(member->node);
+    FOR_SERVICES(member->node, other)
+    most = other != member ? beyond(most, kept_by(other)) : most;
+    return larger(smaller(bytes, most), smaller(member_reserve(member), share_of(member)));
+}
+
+/* The most that this group could be granted now. It must also fit when each twin has grown as far as its parent may,
+ * and the node lends all that it can. As a `last_resort`, a follower counts only what `default` uses. */
+uint64_t member_grantable(const struct member *member, bool last_resort)
+{
+    const struct node *node = member->node;
+    uint64_t others = 0, others_later = 0, copies = 1;
+    for (uint32_t i = 0; i < node->member_count && !rule_is_off(member->spec, SAFEGUARD_MEMORY_SHARED); i++) {
+        const struct member *other = node->members[i], *parent = member_splitting_parent(other);
+        bool yields = last_resort && other->spec->group == 0 && !other->role->votes;
+        uint64_t bytes = other == member ? 0 : yields ? used_by(other) : held(other);
+        others += bytes;
+        if (parent == member)
+            copies++;
+        else
+            others_later += parent != NULL ? larger(bytes, held(parent)) : bytes;
+    }
+    uint64_t now = beyond(member_data_budget(member), others);
+    uint64_t later = beyond(node_budget_max(node), others_later) / copies;
+    uint64_t most = smaller(smaller(now, later), smaller(share_of(member), room_beside_default(member)));
+    return member_within_reserves(member, most, held);
+}
+
+/* Old versions for checkpoints may use what is free of the share, and some of the node's own memory. */
+uint64_t node_heaps_allowed(const struct node *node)
+{
+    uint64_t memory = node->options->memory_bytes;
+    uint64_t allowed = larger(memory / 16 * 11, node_data_share(node) + (memory - node_data_share(node)) / 8 * 3);
+    allowed = larger(allowed, node_data_budget(node) + (grants_of(node)->surplus_bytes > 0 ? memory / 16 : 0));
+    if (grants_of(node)->heap_bytes > node_data_share(node) && follows_keys(node))
+        allowed = larger(allowed, smaller(node_data_bytes(node), follower_budget(node)) + memory / 16);
+    return allowed;
+}

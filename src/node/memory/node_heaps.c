@@ -1,0 +1,69 @@
+/* Watches what the heaps of a node's services really hold. That is more than their data while a checkpoint keeps old
+ * versions, so a checkpoint is given up if a group needs its memory. */
+#include "node/memory/grant.h"
+
+#include "node/memory/memory_rules.h"
+
+void member_watch_heap(struct member *member)
+{
+    struct node *node = member->node;
+    struct member_grant *state = grant_of(member);
+    uint64_t used = heap_used(member->service_heap);
+    grants_of(node)->heap_bytes += used - state->heap_bytes;
+    state->heap_bytes = used;
+    uint64_t room = beyond(node_heaps_allowed(node), grants_of(node)->heap_bytes) / larger(node->checkpoints_open, 1);
+    member->memory->heap_max = smaller(used + room, heap_size(member->service_heap) / 8 * 7);
+    if (node_is_too_small(node, 0, 0) && !rule_is_off(member->spec, SAFEGUARD_MEMORY_SHARED))
+        node_note_too_small(node);
+}
+
+/* Does its running checkpoint keep much data that has been deleted? */
+static bool keeps_deleted(const struct member *member)
+{
+    const struct checkpointing *state = &member->checkpointing;
+    uint64_t much = larger(member->node->options->memory_bytes / LARGE_PARTS, 4 * MIB);
+    return member->memory != NULL && state->service_open && !member->memory->checkpoint_given_up &&
+           smaller(state->data_bytes, heap_used(member->service_heap)) > data_of(member) + much;
+}
+
+/* As the service does when it needs the memory itself. */
+static void give_up_checkpoint(struct member *member)
+{
+    const struct service *service = member->service;
+    service->checkpoint_end(member->service_self);
+    member->memory->checkpoint_given_up = true;
+    uint64_t slack = smaller(MIB, member->node->options->memory_bytes / 64);
+    while (heap_used(member->service_heap) > data_of(member) + slack && service->tidy != NULL &&
+           service->tidy(member->service_self))
+        continue;
+}
+
+/* A twin cannot refuse what its parent has written. The parent's checkpoint may have taken the room for that, with the
+ * old versions of keys that those same commands replaced. */
+static void make_room_for_twin(const struct member *twin)
+{
+    const struct node *node = twin->node;
+    struct member *parent = member_twin_parent(twin);
+    if (parent == NULL || !parent->checkpointing.service_open || parent->memory->checkpoint_given_up)
+        return;
+    uint64_t to_come = beyond(data_of(parent), data_of(twin)), much = node->options->memory_bytes / 16;
+    if (to_come > 0 && heap_used(parent->service_heap) > data_of(parent) + much &&
+        node_load(node).heap_bytes + to_come > node_heaps_max(node))
+        give_up_checkpoint(parent);
+}
+
+/* A quorum grants the memory of deleted data anew when its own checkpoints are done. This node's may still run. */
+void member_grant_before_update(struct member *member)
+{
+    const struct node *node = member->node;
+    uint64_t memory = node->options->memory_bytes;
+    if (node->checkpoints_open == 0 || node->member_count == 1 || member->memory == NULL || memory == 0)
+        return;
+    uint64_t spare = beyond(member->memory->bound, data_of(member));
+    if (spare < memory / 64)
+        return;
+    make_room_for_twin(member);
+    for (struct member *other = node->awake; other != NULL; other = other->rest.next)
+        if (other != member && keeps_deleted(other) && node_load(node).heap_bytes + spare > node_heaps_allowed(node))
+            give_up_checkpoint(other);
+}
