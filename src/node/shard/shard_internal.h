@@ -45,9 +45,6 @@ struct splitting {
     int64_t again_ns;     /* the same one is not repeated before this */
     int64_t next_ns;      /* when there may be something to say */
 
-    bool counts;      /* it has yet to count the keys that are its own after a split, */
-    int64_t count_ns; /* and counts the next piece then */
-
     /* Of a twin. */
     bool caught_up;           /* it has had all that the parent's member had, at some time in this start */
     int64_t piece_ns;         /* it catches up by another piece no earlier, */
@@ -119,8 +116,6 @@ bool member_has_forgotten_heir(const struct member *member);
 /* Notes the heir whose split is the next that the member has to make. */
 void member_note_heir(struct member *parent);
 void member_split_turn(struct member *member);
-/* Has the service count a piece of its keys, if a split needs that. */
-void member_count_turn(struct member *member);
 /* Has the group a split to end, or keys to drop? */
 bool member_splits(const struct member *member);
 /* Does this node know that the latest heir of that parent has committed an entry? */

@@ -127,10 +127,8 @@ static bool forbids_checkpoint(struct member *member)
 static void proposes(struct member *member)
 {
     struct splitting *state = splitting_of(member);
-    if (member_splits(member)) {
-        member_count_turn(member);
+    if (member_splits(member))
         member_split_turn(member);
-    }
     if (state->checkpoint_refused && !forbids_checkpoint(member)) {
         state->checkpoint_refused = false;
         member->cutting.asked = member->touched = true;
@@ -141,10 +139,8 @@ static void stepped(struct member *member)
 {
     if (splitting_of(member)->is_early)
         splitting_of(member)->is_early = heir_is_early(member);
-    if (!member_is_twin(member))
-        return;
-    twin_turn(member);
-    member_count_turn(member);
+    if (member_is_twin(member))
+        twin_turn(member);
 }
 
 static void look_again(struct member *member)
@@ -193,8 +189,6 @@ static int64_t member_deadline_ns(const struct member *member)
     if (!member_is_twin(member) && !member_splits(member))
         return INT64_MAX;
     int64_t next_ns = member_is_twin(member) ? twin_next_ns(member) : state->next_ns;
-    if (state->counts)
-        next_ns = earlier_ns(next_ns, state->count_ns);
     return next_ns > member->node->now_ns ? next_ns : member->node->now_ns;
 }
 

@@ -23,44 +23,6 @@ bool split_say(struct member *in, uint16_t op, const uint32_t *numbers, uint32_t
     return true;
 }
 
-/* ---- counting ---- */
-
-/* The slots that are the member's own after its last split while it drops keys, and otherwise after the next one. */
-static bool slots_to_count(const struct member *member, uint32_t *first_slot, uint32_t *end_slot)
-{
-    const struct splitting *state = splitting_of(member);
-    const struct kv_shard *shard = state->shard;
-    const struct directory_group *heir = directory_find_number(&member->node->directory, state->heir);
-    *first_slot = shard->first_slot;
-    *end_slot = shard->end_slot;
-    if (member_is_twin(member)) {
-        *first_slot = member->spec->first_slot;
-        return state->caught_up && !shard->sheds && shard->has_range;
-    }
-    if (shard->sheds)
-        return true;
-    *end_slot = heir != NULL ? heir->shard.first_slot : 0;
-    return heir != NULL && !split_is_settled(shard, heir->number);
-}
-
-void member_count_turn(struct member *member)
-{
-    struct splitting *state = splitting_of(member);
-    uint32_t first_slot, end_slot;
-    if (state->counts && state->count_ns > member->node->now_ns)
-        return;
-    state->count_ns = member->node->now_ns + NS_PER_MS;
-    state->counts = member->adopting.phase != ADOPT_LOAD && slots_to_count(member, &first_slot, &end_slot) &&
-                    !kv_shard_tally_some(kv_groups_keyspace(member->service, member->service_self), first_slot,
-                                         end_slot);
-}
-
-/* Keys are counted for one range of slots at a time, so those of the last split must be gone. */
-static bool has_counted(const struct member *member)
-{
-    return !splitting_of(member)->counts && !splitting_of(member)->shard->sheds;
-}
-
 /* ---- what is due ---- */
 
 void member_note_heir(struct member *parent)
@@ -82,6 +44,11 @@ void member_note_heir(struct member *parent)
 static bool leads(const struct member *member)
 {
     return member->orderer == member->spec->self && member->role->votes;
+}
+
+static bool sheds(const struct member *member)
+{
+    return splitting_of(member)->shard->sheds;
 }
 
 bool heir_has_committed(const struct member *parent)
@@ -135,7 +102,7 @@ static uint16_t op_while_filling(struct member *parent, const struct directory_g
     const struct member *twin = node_member_of(parent->node, heir->number);
     if (leads(parent) && (is_hopeless(parent, heir) || (twin != NULL && twin_may_differ(twin))))
         return OP_SPLIT_CANCEL;
-    if (twin != NULL && splitting_of(twin)->caught_up && has_counted(twin) && has_counted(parent) &&
+    if (twin != NULL && splitting_of(twin)->caught_up && !sheds(twin) && !sheds(parent) &&
         !has_ready(&splitting_of(parent)->shard->split, heir, parent->spec->self) &&
         node_twin_can_follow(parent->node, heir->number))
         return OP_SPLIT_READY;
@@ -146,7 +113,7 @@ static uint16_t op_while_filling(struct member *parent, const struct directory_g
 static uint16_t op_for_lost_split(const struct member *parent, const struct directory_group *heir)
 {
     const struct member *born = node_member_of(parent->node, heir->number);
-    return leads(parent) && has_counted(parent) && born != NULL && born->role->votes ? OP_SPLIT_NOW : 0;
+    return leads(parent) && !sheds(parent) && born != NULL && born->role->votes ? OP_SPLIT_NOW : 0;
 }
 
 /* An older split that is still reserved ends first, since the slots of that heir are not lost. The checkpoint is for

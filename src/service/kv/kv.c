@@ -391,11 +391,20 @@ static struct service_memory *kv_memory(void *self)
     return &((struct kv *)self)->memory;
 }
 
+/* True: there is more to do. A state that only waits to drop all its keys needs no index. */
+static bool index_slots(struct kv *kv)
+{
+    const struct kv_shard *shard = &kv->shard;
+    bool wanted = shard->has_range ? shard->first_slot < shard->end_slot || !shard->sheds
+                                   : kv->slot_indexing == SLOTS_BEING_INDEXED;
+    return wanted && !kv->restore.running && !kv_slots_build_some(kv);
+}
+
 static bool kv_tidy(void *self)
 {
     struct kv *kv = self;
     kv_collect(kv, 4 * COLLECT_BYTES);
-    return kv->garbage != NULL || kv->pool.garbage != NULL || kv_compact(kv);
+    return kv->garbage != NULL || kv->pool.garbage != NULL || index_slots(kv) || kv_compact(kv);
 }
 
 static uint64_t kv_item_count(const void *self)

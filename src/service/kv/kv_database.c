@@ -48,6 +48,7 @@ bool kv_database_flush(struct kv *kv, uint32_t db)
         struct database *empty = kv_database_create(kv);
         if (empty == NULL)
             return false;
+        empty->slots.end = kv->databases[db]->slots.end;
         kv_database_replace(kv, db, empty);
     }
     kv_notice_database(kv, db);
@@ -74,7 +75,7 @@ static void collect(struct kv *kv, uint64_t bytes)
         struct database *database = kv->garbage;
         if (!kv_deadlines_free_some(&database->deadlines))
             return;
-        if (!kv_table_free_some(database->table, &bytes))
+        if (!slot_index_free_some(&database->slots, kv->heap, &bytes) || !kv_table_free_some(database->table, &bytes))
             continue;
         kv->garbage = database->next;
         heap_free(kv->heap, database);

@@ -18,20 +18,12 @@
 #include "service/kv/kv_table.h"
 #include "service/kv/script/script_audit.h"
 #include "service/kv/shard/kv_shard_state.h"
+#include "service/kv/shard/kv_slots.h"
 #include "service/kv/tx/tx_state.h"
 
 /* Behind the clients' databases is one that they cannot reach. What the service must remember beside their keys are
  * values there, and so in checkpoints and digests like any. */
 enum { KV_OWN = KV_DATABASES, KV_ALL_DATABASES };
-
-/* The entries of a range of slots, counted a piece at a time and then kept up to date (shard/kv_tally.c). This is no
- * part of the state. */
-struct slot_tally {
-    uint32_t first_slot, end_slot; /* both 0: nothing is counted */
-    bool is_whole;
-    uint64_t position; /* until it is whole, entries with lower hashes are counted */
-    uint64_t keys, expiring, bytes;
-};
 
 struct database {
     struct table *table;
@@ -40,7 +32,7 @@ struct database {
     struct items queues; /* the hashes of the keys that are queues; no part of the state */
     uint64_t bytes;      /* charged for the entries */
     uint32_t users;      /* the service, a checkpoint, what undoes a flush */
-    struct slot_tally tally;
+    struct slot_index slots;
     struct changes changes;
     /* While a checkpoint has yet to write some of it (kv_checkpoint.c): */
     bool wanted;
@@ -227,6 +219,7 @@ struct kv {
     /* No part of the state: digest and checkpoints leave them out. */
     struct service_figures figures;
     struct kv_compaction compaction;
+    enum { SLOTS_NOT_INDEXED, SLOTS_BEING_INDEXED, SLOTS_INDEXED } slot_indexing;
     bool change_counted;     /* of the present command */
     bool script_began;       /* since ONCE has reset it */
     struct buffer read_keys; /* since the last report, as arguments (kv_evict.h) */

@@ -47,29 +47,47 @@ uint64_t kv_store_charge_in(struct item_pool *pool, const struct entry *entry)
     return entry == NULL ? 0 : block_charge(entry) + row_charge((struct items){pool, entry_root(entry)});
 }
 
-/* The tally that counts that key, if there is one. */
-static inline struct slot_tally *tally_of(const struct kv *kv, const struct spot *spot)
+/* The index by slot, if it has that key or will. */
+static inline struct slot_index *index_of(const struct kv *kv, const struct spot *spot)
 {
-    struct slot_tally *tally = &kv->databases[spot->db]->tally;
-    return tally->end_slot != 0 && kv_tally_counts(tally, spot) ? tally : NULL;
+    struct slot_index *index = &kv->databases[spot->db]->slots;
+    return slot_index_covers(index, spot->hash) ? index : NULL;
 }
 
-static void tally_key(const struct kv *kv, const struct spot *spot, int keys, int expiring)
+static void count_deadline(const struct kv *kv, const struct spot *spot, int change)
 {
-    struct slot_tally *tally = tally_of(kv, spot);
-    if (tally == NULL)
-        return;
-    tally->keys += (uint64_t)keys;
-    tally->expiring += (uint64_t)expiring;
+    struct slot_index *index = index_of(kv, spot);
+    if (index != NULL && change != 0)
+        slot_index_charge(index, spot->key, spot->hash, (uint64_t)change, 0);
 }
 
 static inline void charge(struct kv *kv, const struct spot *spot, uint64_t before, uint64_t after)
 {
-    struct slot_tally *tally = tally_of(kv, spot);
+    struct slot_index *index = index_of(kv, spot);
     kv->bytes += after - before;
     kv->databases[spot->db]->bytes += after - before;
-    if (tally != NULL)
-        tally->bytes += after - before;
+    if (index != NULL && after != before)
+        slot_index_charge(index, spot->key, spot->hash, 0, after - before);
+}
+
+static inline void unindex(struct kv *kv, const struct spot *spot)
+{
+    struct slot_index *index = index_of(kv, spot);
+    if (index != NULL)
+        slot_index_remove(index, kv->heap, spot->key, spot->hash);
+}
+
+/* Enters a new key into the table and the index by slot. False when the heap is full. */
+static inline bool insert(struct kv *kv, const struct spot *spot, struct entry *entry)
+{
+    struct table *table = kv->databases[spot->db]->table;
+    struct slot_index *index = index_of(kv, spot);
+    if (index != NULL && !slot_index_add(index, table, spot->key, spot->hash))
+        kv->slot_indexing = SLOTS_BEING_INDEXED;
+    if (kv_table_insert(table, spot->hash, entry))
+        return true;
+    unindex(kv, spot);
+    return false;
 }
 
 static void count_fields(struct kv *kv, const struct spot *spot, const struct entry *entry, bool counts)
@@ -139,7 +157,7 @@ static void set_deadline(struct kv *kv, const struct spot *spot, struct entry *e
         kv_deadlines_remove(deadlines, entry);
     else
         kv_deadlines_move(deadlines, entry, deadline_ms);
-    tally_key(kv, spot, 0, (before_ms == KV_NEVER) - (deadline_ms == KV_NEVER));
+    count_deadline(kv, spot, (before_ms == KV_NEVER) - (deadline_ms == KV_NEVER));
     kv->timed |= 1u << spot->db;
 }
 
@@ -199,11 +217,9 @@ bool kv_store_enter(struct kv *kv, uint32_t db, struct entry *entry, int64_t dea
     struct database *database = kv->databases[db];
     struct spot spot = kv_store_find(kv, db, entry_key(entry));
     if (spot.block != NULL || (deadline_ms != KV_NEVER && !kv_deadlines_reserve(&database->deadlines)) ||
-        !kv_table_expect(database->table, spot.hash, kv->restore.count) ||
-        !kv_table_insert(database->table, spot.hash, entry))
+        !kv_table_expect(database->table, spot.hash, kv->restore.count) || !insert(kv, &spot, entry))
         return false;
     set_deadline(kv, &spot, entry, deadline_ms);
-    tally_key(kv, &spot, 1, 0);
     charge(kv, &spot, 0, block_charge(entry));
     count_row(kv, &spot, entry, true);
     if (entry->type == TYPE_QUEUE)
@@ -219,7 +235,7 @@ static void retire(struct kv *kv, const struct spot *spot, bool kept)
     if (at_ms != KV_NEVER) {
         kv_deadlines_remove(&kv->databases[spot->db]->deadlines, old);
         entry_field(old)->at_ms = at_ms;
-        tally_key(kv, spot, 0, -1);
+        count_deadline(kv, spot, -1);
     }
     if (old->type != TYPE_STRING)
         count_row(kv, spot, old, false);
@@ -234,11 +250,8 @@ static void retire(struct kv *kv, const struct spot *spot, bool kept)
 static bool exchange_block(struct kv *kv, const struct spot *spot, struct entry *entry)
 {
     struct table *table = kv->databases[spot->db]->table;
-    if (spot->block == NULL) {
-        bool inserted = kv_table_insert(table, spot->hash, entry);
-        tally_key(kv, spot, inserted, 0);
-        return inserted;
-    }
+    if (spot->block == NULL)
+        return insert(kv, spot, entry);
     bool wanted = checkpoint_wants(kv, spot);
     if (wanted && !kv_checkpoint_keep(kv, spot))
         return false;
@@ -547,7 +560,7 @@ const char *kv_store_drop(struct kv *kv, struct spot *spot)
         note_expired(kv, spot);
     note_changed(kv, spot);
     charge(kv, spot, block_charge(spot->block), 0);
-    tally_key(kv, spot, -1, 0);
+    unindex(kv, spot);
     kv_table_remove(kv->databases[spot->db]->table, spot->hash, spot->block);
     if (spot->db != KV_OWN)
         kv->removals.by_hash[spot->hash % KV_REMOVAL_PLACES] = kv->index;

@@ -24,7 +24,7 @@
  *     kv_shard.c   the state, and refusals
  *     kv_split.c   the commands of a split
  *     kv_shed.c    dropping the keys of other slots
- *     kv_tally.c   counting the keys of its own slots meanwhile
+ *     kv_slots.c   the index of keys by slot
  *     kv_whole.c   commands without keys */
 #ifndef LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_H
 #define LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_H
@@ -58,9 +58,6 @@ bool kv_shard_misses_heirs(const struct kv *kv, const struct command *command);
 bool kv_shard_refuses_database(struct kv_call *call);
 /* Without the hidden keys. */
 struct database_figures kv_shard_count_keys(const struct kv *kv, uint32_t db);
-/* For the store: must a change of that key be entered into the tally? */
-bool kv_tally_counts(const struct slot_tally *tally, const struct spot *spot);
-void kv_shard_tally_end(struct kv *kv);
 /* Makes SPLIT_SHED begin at the first database again, because keys have changed their database. */
 void kv_shard_shed_anew(struct kv *kv);
 

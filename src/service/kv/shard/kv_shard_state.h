@@ -51,10 +51,7 @@ struct kv;
 /* It stays at this address for as long as the service lives. */
 const struct kv_shard *kv_shard_of(const struct kv *kv);
 
-/* Between deliveries: counts a piece of the keys in those slots, which the shard owns or is about to. True: all are
- * counted. This changes no answer, but without it the first DBSIZE after a split would walk all keys. */
-bool kv_shard_tally_some(struct kv *kv, uint32_t first_slot, uint32_t end_slot);
-/* That the hidden keys take. Keys that are not counted yet are taken for hidden. */
+/* That the hidden keys take. Until the index by slot is complete, all keys are taken for hidden. */
 uint64_t kv_shard_hidden_bytes(const struct kv *kv);
 
 static inline bool kv_shard_owns_slot(const struct kv_shard *shard, uint32_t slot)

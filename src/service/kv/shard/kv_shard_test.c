@@ -1,7 +1,6 @@
 /* A keyspace as a shard. A parent and its twin get the same commands until they divide at slot 8192.
  *
  * The keys b and c have slots below that, and a and d above. */
-#include "base/random.h"
 #include "service/directory/directory.h"
 #include "service/kv/kv_evict.h"
 #include "service/kv/kv_exec.h"
@@ -269,65 +268,13 @@ static void test_hidden_keys_are_evicted_first_and_in_silence(void **state)
     test->kv->settings[KV_POLICY] = POLICY_ALLKEYS_RANDOM;
     test->kv->settings[KV_EVENTS] = NOTIFY_KEYSPACE | NOTIFY_EVICTED | NOTIFY_GENERIC;
     test->notices_wanted = WANTS_MESSAGES | WANTS_KEYS;
-    assert_true(kv_shard_tally_some(test->kv, MIDDLE, SLOT_COUNT));
+    assert_true(kv_slots_build_some(test->kv));
     buffer_clear(&test->command);
     assert_true(kv_upkeep_propose(test->kv, kv_bytes(test->kv) - kv_shard_hidden_bytes(test->kv), &test->command));
     kv_test_deliver(test, false);
     assert_int_equal(stored(test), 1);
     assert_int_equal(test->kv->notices.size + test->kv->figures.evicted, 0);
     expect(test, "GET a", "$1|1|");
-    kv_test_free(test);
-}
-
-static void change_some_key(struct kv_test *test, struct random *random)
-{
-    static const char *const lines[][2] = {
-        {"SET", "value"},      {"SET", "v PX 30"},   {"DEL", ""},      {"PEXPIRE", "5000"},
-        {"PERSIST", ""},       {"APPEND", "more"},   {"RPUSH", "a b"}, {"LPOP", "3"},
-        {"HSET", "field 1"},   {"HPEXPIRE", "20 FIELDS 1 field"},
-        {"EVAL redis.call('set',KEYS[1],'undone','px',99);while(true)do(type)(1)end 1", ""}};
-    enum { LINES = sizeof lines / sizeof *lines };
-    const char *const *words = lines[random_below(random, random_chance(random, 1, 50) ? LINES : LINES - 1)];
-    char line[160];
-    snprintf(line, sizeof line, "%s k%u%s%s", words[0], (unsigned)random_below(random, 300) * 20,
-             words[1][0] != '\0' ? " " : "", words[1]);
-    (void)kv_test_run(test, line);
-    kv_test_pass(test, 1);
-}
-
-/* The count is complete at the split, so that no command has to walk the keys, and equals one that is made anew. */
-static void test_own_keys_are_counted_ahead_while_they_change(void **state)
-{
-    (void)state;
-    struct kv_test *test = start(PARENT);
-    struct random random;
-    char line[64];
-    random_seed(&random, 1);
-    test->kv->settings[KV_SCRIPT_STEPS] = 1000;
-    for (int i = 0; i < 6000; i++) {
-        snprintf(line, sizeof line, "SET k%d x", i);
-        expect(test, line, "+OK|");
-    }
-    uint32_t pieces = 0;
-    for (bool is_whole = false; !is_whole; pieces++) {
-        is_whole = kv_shard_tally_some(test->kv, 0, MIDDLE);
-        for (int i = 0; i < 1000; i++)
-            change_some_key(test, &random);
-    }
-    assert_true(pieces > 2);
-    split(test, 2, MIDDLE);
-    confirm(test);
-    for (struct slot_tally *tally = &test->kv->databases[0]->tally; test->kv->shard.sheds; shed(test)) {
-        for (int i = 0; i < 300; i++)
-            change_some_key(test, &random);
-        struct slot_tally kept = *tally;
-        *tally = (struct slot_tally){0};
-        assert_true(kept.is_whole);
-        assert_int_equal(kv_shard_count_keys(test->kv, 0).keys, kept.keys);
-        assert_int_equal(tally->expiring, kept.expiring);
-        assert_int_equal(tally->bytes, kept.bytes);
-    }
-    assert_int_equal(test->kv->databases[0]->tally.end_slot, 0);
     kv_test_free(test);
 }
 
@@ -536,7 +483,6 @@ int main(void)
         cmocka_unit_test(test_only_the_owner_tells_of_an_expiry),
         cmocka_unit_test(test_keys_are_counted_and_dropped_across_a_swap),
         cmocka_unit_test(test_hidden_keys_are_evicted_first_and_in_silence),
-        cmocka_unit_test(test_own_keys_are_counted_ahead_while_they_change),
         cmocka_unit_test(test_an_answer_names_its_slots),
         cmocka_unit_test(test_a_twin_does_not_release_a_lock_that_its_parent_keeps),
         cmocka_unit_test(test_a_shard_that_no_split_has_made_binds_locks),

@@ -1,4 +1,4 @@
-/* Dropping the keys of other slots after a split (kv_shard.h).
+/* Dropping the keys of other slots after a split, and leaving them out of counts meanwhile (kv_shard.h).
  *
  * Each SPLIT_SHED looks at a bounded number of keys, in the order of their hashes, which is the same at all members.
  * No client is told: the keys go on existing in the other shard. */
@@ -62,11 +62,43 @@ void kv_split_shed(struct kv_call *call)
         }
         kv->telling.wanted = wanted;
         shard->sheds = shard->shed_db < KV_DATABASES;
-        if (!shard->sheds) {
+        if (!shard->sheds)
             kv_leases_shed(kv);
-            kv_shard_tally_end(kv);
-        }
         kv_shard_store(kv);
     }
     kv_call_ok(call);
+}
+
+/* ---- counting ---- */
+
+/* Without a complete index, as after a restart, every count would walk the keys. So the first one completes it,
+ * unless a transaction or a script may have put a database aside. */
+static struct slot_figures count_own(const struct kv *kv, uint32_t db)
+{
+    bool builds = kv->shard.first_slot < kv->shard.end_slot && kv->tx.workspace == NULL && !kv->undo.running;
+    while (builds && !kv_slots_build_some((struct kv *)kv))
+        continue;
+    return kv_slots_count(kv, db, kv->shard.first_slot, kv->shard.end_slot);
+}
+
+struct database_figures kv_shard_count_keys(const struct kv *kv, uint32_t db)
+{
+    const struct database *database = kv->databases[db];
+    int64_t mean_ms = kv_deadlines_mean(&database->deadlines);
+    struct slot_figures own = kv->shard.sheds
+                                  ? count_own(kv, db)
+                                  : (struct slot_figures){database->table->count, database->deadlines.count, 0};
+    return (struct database_figures){
+        .keys = own.keys, .expiring = own.expiring, .left_ms = mean_ms > kv->now_ms ? mean_ms - kv->now_ms : 0};
+}
+
+uint64_t kv_shard_hidden_bytes(const struct kv *kv)
+{
+    uint64_t bytes = 0;
+    for (uint32_t db = 0; db < KV_DATABASES && kv->shard.sheds; db++) {
+        bytes += kv->databases[db]->bytes;
+        if (kv->slot_indexing == SLOTS_INDEXED)
+            bytes -= kv_slots_count(kv, db, kv->shard.first_slot, kv->shard.end_slot).bytes;
+    }
+    return bytes;
 }

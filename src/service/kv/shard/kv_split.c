@@ -68,7 +68,6 @@ static void take_back(struct kv *kv, const struct split_command *command)
         end_slot > SLOT_COUNT || shard->sheds)
         return;
     shard->end_slot = end_slot;
-    kv_shard_tally_end(kv);
     kv_shard_settle_splits(kv, heir);
 }
 
@@ -82,8 +81,6 @@ void kv_split_cancel(struct kv_call *call)
         take_back(call->kv, &command);
     } else if ((split = filling_split(call->kv, &command)) != NULL) {
         split->phase = SPLIT_CANCELLED;
-        if (!call->kv->shard.sheds)
-            kv_shard_tally_end(call->kv);
         kv_shard_store(call->kv);
     }
     kv_call_ok(call);
