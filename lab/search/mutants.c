@@ -200,6 +200,7 @@ static const struct exhibit_spare sharded_spares[] = {
     {"time-forgotten", "takes a split: kv_shard_test.c finds it"},
     {"watch-outlives-split", "takes a split: kv_shard_test.c finds it"},
     {"slots-not-covered", "takes a split: points_test.c finds it"},
+    {"absent-shard-counts", "takes a shard that comes back: world_marker_test.c finds it"},
     {"prefix-not-entered", "takes shards: world_prefixes_test.c finds it"},
     {"prefix", "takes shards: world_prefixes_test.c finds it"},
     {"shard", "takes a split: world_shards_test.c finds it"},

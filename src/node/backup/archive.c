@@ -73,6 +73,7 @@ static bool follow_deliveries(struct archive_group *group, struct span rest)
         group->index = delivery.last;
     } while (rest.size > 0);
     group->last_first = delivery.index;
+    group->last_ns = delivery.time_ns;
     group->last_crc = crc32c(0, delivery.whole.data, delivery.whole.size);
     return group->state_have == group->state_size;
 }

@@ -39,6 +39,7 @@ bool archive_base_decode(struct span body, struct archive_base *out);
 struct archive_group {
     uint32_t group, last_crc;   /* of the last delivery, */
     uint64_t last_first, index; /* and its first (0: there is none) and last index */
+    int64_t last_ns;            /* and its time */
     uint64_t state_size, state_have;
 };
 

@@ -41,12 +41,16 @@ static void member_made(struct member *member)
 {
     buffer_init(&marking_of(member)->held, member->node->heap);
     buffer_init(&marking_of(member)->ready, member->node->heap);
+    buffer_init(&marking_of(member)->absent, member->node->heap);
+    buffer_init(&marking_of(member)->silent, member->node->heap);
 }
 
 static void member_freed(struct member *member)
 {
     buffer_free(&marking_of(member)->held);
     buffer_free(&marking_of(member)->ready);
+    buffer_free(&marking_of(member)->absent);
+    buffer_free(&marking_of(member)->silent);
 }
 
 /* The heir of a split has had no round. */

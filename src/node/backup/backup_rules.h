@@ -15,6 +15,8 @@
 #define MARKER_NOTHING_HELD "backup:nothing-held"
 /* A round ends before every group has its marker. */
 #define MARKER_NOBODY_AWAITED "backup:nobody-awaited"
+/* A round can be whole in a shard that it has not waited for. */
+#define MARKER_ABSENT_SHARD_COUNTS "backup:absent-shard-counts"
 /* A round is a point although a shard has given away slots that the round's directory still lists for it. */
 #define MARKER_SLOTS_UNCHECKED "backup:slots-not-covered"
 /* A standby replaces a checkpoint although its disk has no later point. */
@@ -24,6 +26,7 @@
 
 #define BACKUP_RULES                                                                                                   \
     SAFEGUARD_FORMER_TRANSACTIONS, SAFEGUARD_FORMER_CALLS, SAFEGUARD_RECOVERY_HISTORY, MARKER_NOTHING_HELD,            \
-        MARKER_NOBODY_AWAITED, MARKER_SLOTS_UNCHECKED, STANDBY_POINT_NOT_KEPT, STANDBY_POINT_NOT_COPIED
+        MARKER_NOBODY_AWAITED, MARKER_ABSENT_SHARD_COUNTS, MARKER_SLOTS_UNCHECKED, STANDBY_POINT_NOT_KEPT,             \
+        STANDBY_POINT_NOT_COPIED
 
 #endif

@@ -12,6 +12,7 @@ enum {
     HELD_BYTES_MAX = 64 << 20,
     APART_MS_MIN = 100, /* between two rounds, whoever asks for them */
     STORED_SIZE = 52 + 8 * MARKER_MEMBERS_MAX,
+    STORED_ABSENT = 1 << 8, /* in the phase: a u32 size and the list of absent shards follow what is held */
 };
 #define STORED_MARK UINT32_C(0xffff4b4d)
 
@@ -43,6 +44,8 @@ static bool read_word(uint32_t level, const struct command *command, struct mark
     uint32_t time = (uint32_t)(packed & 0xffff) >> 2, time_ms = time & ~(uint32_t)WORD_TRIAL;
     *out = (struct marker_word){(enum marker_kind)(packed & 3), packed >> 16, .group = load_u32(bytes.data + 8)};
     *(time == time_ms ? &out->hold_ms : &out->trial_ms) = time_ms;
+    if (level >= LEVEL_ABSENT_SHARDS && argument_next(&rest, &bytes))
+        out->absent = bytes;
     return level >= LEVEL_DISTANCE ? time_ms <= MARKER_FAR_MS_MAX : time <= MARKER_HOLD_MS_MAX;
 }
 
@@ -65,8 +68,9 @@ static bool hand_in(struct node *node, uint32_t group, const struct marker_word 
     store_u64(bytes, pack(word));
     store_u32(bytes + 8, word->group);
     struct buffer *out = node_request_begin(node, group, false);
-    size_t at = command_begin(out, OP_MARKER, 0, 1);
-    if (at == SIZE_MAX || !command_argument(out, span_of(bytes, sizeof bytes))) {
+    size_t at = command_begin(out, OP_MARKER, 0, word->absent.size > 0 ? 2 : 1);
+    if (at == SIZE_MAX || !command_argument(out, span_of(bytes, sizeof bytes)) ||
+        (word->absent.size > 0 && !command_argument(out, word->absent))) {
         node_request_abandon(node, group, false);
         return false;
     }
@@ -119,6 +123,33 @@ static bool may_begin(struct member *member, const struct delivery *delivery, co
     return word->round == last->round + 1 && delivery->time_ns - last->time_ns >= APART_MS_MIN * NS_PER_MS;
 }
 
+static void note_absent(struct member *first, const struct marker_word *word)
+{
+    struct marking *marking = marking_of(first);
+    member_note_silent_shards(first);
+    if (span_equal(buffer_span(&marking->absent), word->absent))
+        return;
+    marking->absent_since = word->round;
+    buffer_clear(&marking->absent);
+    invariant(word->absent.size == 0 || buffer_append(&marking->absent, word->absent.data, word->absent.size),
+              "a list of shards has room in the node's heap");
+}
+
+static void note_ready(struct member *member, uint32_t origin, uint32_t number)
+{
+    const struct directory *directory = kv_groups_directory(member->service, member->service_self);
+    const struct directory_group *group = directory != NULL ? directory_find_number(directory, number) : NULL;
+    struct buffer *ready = &marking_of(member)->ready;
+    if (group == NULL)
+        return;
+    size_t at = 8 * (size_t)(group - directory->groups);
+    while (ready->size <= at)
+        if (!buffer_append(ready, &(uint64_t){0}, 8))
+            return; /* as if the word were lost */
+    int place = has_place(member, origin) ? member_marker_place(member, origin) : MARKER_FOLLOWERS_PLACE;
+    store_u64(ready->data + at, load_u64(ready->data + at) | UINT64_C(1) << place);
+}
+
 void member_marker_execute(struct member *member, const struct delivery *delivery)
 {
     struct marking *marking = marking_of(member);
@@ -126,7 +157,11 @@ void member_marker_execute(struct member *member, const struct delivery *deliver
     marking->words++;
     buffer_clear(&member->reply);
     invariant(buffer_append(&member->reply, "+OK\r\n", 5), "an answer has room in the node's heap");
-    if (!read_word(delivery->level, &delivery->command, &word) || word.kind != MARKER_BEGIN)
+    if (!read_word(delivery->level, &delivery->command, &word))
+        return;
+    if (word.kind == MARKER_READY && word.round == marking->last.round && marking->last.phase != MARKER_OPEN)
+        note_ready(member, delivery->origin, word.group); /* it is too late, but shows that the group lives */
+    if (word.kind != MARKER_BEGIN)
         return;
     if (!has_place(member, delivery->origin)) {
         if (member->spec->group == 0 && word.round > marking->last.round)
@@ -135,6 +170,8 @@ void member_marker_execute(struct member *member, const struct delivery *deliver
     }
     if (!may_begin(member, delivery, &word))
         return;
+    if (member->spec->group == 0)
+        note_absent(member, &word);
     uint64_t writes = marker_writes_until(member, delivery->index);
     marking->futile = writes == marking->writes_marked && !marker_is_whole(&marking->last) ? marking->futile + 1 : 0;
     marking->whole_before = rounds_seen_from(word.round, marking->last.round, marking_whole_rounds(marking));
@@ -189,21 +226,6 @@ void member_marker_give_up(struct member *member)
 {
     if (marking_of(member)->last.phase == MARKER_OPEN)
         close_round(member, MARKER_GIVEN_UP);
-}
-
-static void note_ready(struct member *member, uint32_t origin, uint32_t number)
-{
-    const struct directory *directory = kv_groups_directory(member->service, member->service_self);
-    const struct directory_group *group = directory != NULL ? directory_find_number(directory, number) : NULL;
-    struct buffer *ready = &marking_of(member)->ready;
-    if (group == NULL)
-        return;
-    size_t at = 8 * (size_t)(group - directory->groups);
-    while (ready->size <= at)
-        if (!buffer_append(ready, &(uint64_t){0}, 8))
-            return; /* as if the word were lost */
-    int place = has_place(member, origin) ? member_marker_place(member, origin) : MARKER_FOLLOWERS_PLACE;
-    store_u64(ready->data + at, load_u64(ready->data + at) | UINT64_C(1) << place);
 }
 
 /* A change of members, or a split, must take effect where it is delivered. */
@@ -284,7 +306,7 @@ bool marking_write(const struct member *member, struct buffer *out)
         return true;
     uint8_t head[STORED_SIZE];
     store_u32(head, STORED_MARK);
-    store_u32(head + 4, marking->last.phase);
+    store_u32(head + 4, marking->last.phase | (marking->absent.size > 0 ? STORED_ABSENT : 0));
     store_u32(head + 8, marking->last.trial_ms << 16 | marking->last.hold_ms);
     store_u64(head + 12, marking->last.round);
     store_u64(head + 20, marking->last.index);
@@ -294,7 +316,14 @@ bool marking_write(const struct member *member, struct buffer *out)
     store_u64(head + 44, marking->last.end);
     for (size_t place = 0; place < MARKER_MEMBERS_MAX; place++)
         store_u64(head + 52 + 8 * place, marking->said[place]);
-    return buffer_append(out, head, sizeof head) && buffer_append(out, marking->held.data, marking->held.size);
+    return buffer_append(out, head, sizeof head) && buffer_append(out, marking->held.data, marking->held.size) &&
+           (marking->absent.size == 0 || command_argument(out, buffer_span(&marking->absent)));
+}
+
+static bool read_absent(struct marking *marking, struct span *rest)
+{
+    struct span absent;
+    return argument_next(rest, &absent) && buffer_append(&marking->absent, absent.data, absent.size);
 }
 
 bool marking_read(struct member *member, struct span *rest)
@@ -303,11 +332,14 @@ bool marking_read(struct member *member, struct span *rest)
     member->held_after = 0;
     const uint8_t *head = rest->data;
     buffer_free(&marking->held);
-    *marking = (struct marking){.held = marking->held, .ready = marking->ready};
+    *marking = (struct marking){
+        .held = marking->held, .absent = marking->absent, .ready = marking->ready, .silent = marking->silent};
+    buffer_clear(&marking->absent);
     buffer_clear(&marking->ready);
+    buffer_clear(&marking->silent);
     if (rest->size < STORED_SIZE || load_u32(head) != STORED_MARK)
         return true;
-    uint32_t phase = load_u32(head + 4), size = load_u32(head + 40);
+    uint32_t phase = load_u32(head + 4) & ~(uint32_t)STORED_ABSENT, size = load_u32(head + 40);
     if (phase > MARKER_GIVEN_UP || size > (phase == MARKER_OPEN ? rest->size - STORED_SIZE : 0))
         return false;
     marking->last = (struct marker){.phase = (enum marker_phase)phase,
@@ -317,11 +349,12 @@ bool marking_read(struct member *member, struct span *rest)
                                     .index = load_u64(head + 20),
                                     .end = load_u64(head + 44),
                                     .time_ns = (int64_t)load_u64(head + 28)};
-    marking->rounds.lost = marking->last.round;
+    marking->rounds.lost = marking->absent_since = marking->last.round;
     marking->instance = load_u32(head + 36);
     for (size_t place = 0; place < MARKER_MEMBERS_MAX; place++)
         marking->said[place] = load_u64(head + 52 + 8 * place);
     member->held_after = size > 0 ? marking->last.index : 0;
     *rest = span_of(head + STORED_SIZE + size, rest->size - STORED_SIZE - size);
-    return marking->last.time_ns >= 0 && buffer_append(&marking->held, head + STORED_SIZE, size);
+    return marking->last.time_ns >= 0 && buffer_append(&marking->held, head + STORED_SIZE, size) &&
+           ((load_u32(head + 4) & STORED_ABSENT) == 0 || read_absent(marking, rest));
 }

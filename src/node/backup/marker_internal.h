@@ -20,6 +20,11 @@
  * fail, since each round wakes all groups. Where lies are masked, k+1 members must say a word; but anybody may begin a
  * round in the first group, since the others end it.
  *
+ * A shard that has missed two rounds in a row is *absent* from the next: the first group's BEGIN lists it, and nobody
+ * waits for it. If it lives after all, it gets the marker of a trial, whenever it learns of the round. So the round is
+ * never whole in it, and is the state of one instant in the groups in which it is whole: a *partial* point. The shard's
+ * READY ends its absence.
+ *
  * A follower of the first group may lead another group, so its words count in the first group too. So may a
  * learner. But released builds ignore a learner's words, so these must not change the replicated state: its READY is
  * only noted, like any other, and its BEGIN only prompts a member to begin a round.
@@ -39,19 +44,20 @@
 #include "node/part.h"
 #include "node/succession/succession.h"
 
-enum { MARKER_MEMBERS_MAX = 64 };
+enum { MARKER_MEMBERS_MAX = 64, LEVEL_ABSENT_SHARDS = 11 };
 /* Followers and learners of the first group share this place. It counts only where nobody lies, as one witness. */
 enum { MARKER_FOLLOWERS_PLACE = MARKER_MEMBERS_MAX - 1 };
 
 enum marker_kind { MARKER_BEGIN, MARKER_READY, MARKER_END, MARKER_NUDGE };
 
-/* The one argument of OP_MARKER. */
+/* The arguments of OP_MARKER. */
 struct marker_word {
     enum marker_kind kind;
     uint64_t round;
     uint32_t hold_ms;  /* BEGIN; 0: a trial */
     uint32_t group;    /* READY */
     uint32_t trial_ms; /* BEGIN of a trial, as in struct marker */
+    struct span absent; /* BEGIN in the first group (marker_lists); it is a second argument, unless it is empty */
 };
 
 struct marking {
@@ -60,6 +66,7 @@ struct marking {
     struct buffer held;                /* deliveries (node_stream.h) */
     uint64_t said[MARKER_MEMBERS_MAX]; /* by place: each member's last word that needs witnesses, */
     uint32_t instance;                 /* among the members of this one */
+    struct buffer absent;              /* in the first group: from the last round (marker_lists) */
 
     /* This node's own. */
     bool news;                     /* followers may be waiting for what was just committed */
@@ -68,6 +75,8 @@ struct marking {
     uint64_t whole_before;         /* bit i: round last.round - i is known to have been whole; bit 0 is clear */
     uint32_t futile;               /* rounds in a row that were no point, with no write in between */
     struct buffer ready;           /* u64 by place in the directory: a bit for each member that said so */
+    struct buffer silent;          /* the shards that have missed the round before the last (marker_lists) */
+    uint64_t absent_since;         /* all rounds from this one on had the same absent shards */
     uint64_t spoken[MARKER_NUDGE]; /* by kind: the last round for which this node has */
     int64_t begin_ns, nudge_ns;    /* monotone: it says these no earlier */
     int64_t ask_ns;                /* monotone: it ignores node_marker_ask until then */
@@ -92,6 +101,12 @@ static inline struct marking *marking_of(const struct member *member)
 static inline uint64_t marking_whole_rounds(const struct marking *marking)
 {
     return marking->whole_before | marker_is_whole(&marking->last);
+}
+
+/* The members that have said READY in the last round for the group at that place of the directory. */
+static inline uint64_t marking_ready_by(const struct marking *marking, size_t place)
+{
+    return 8 * place < marking->ready.size ? load_u64(marking->ready.data + 8 * place) : 0;
 }
 
 /* Repeated commands do not count, or the words that a slow round repeats would call for the next round. */
@@ -125,6 +140,12 @@ bool member_marker_say(struct member *member, const struct marker_word *word);
 /* In a checkpoint; before the first round it takes no bytes. False: no memory, or malformed. */
 bool marking_write(const struct member *member, struct buffer *out);
 bool marking_read(struct member *member, struct span *rest);
+
+/* marker_absent.c, for the first group */
+/* Just before a round begins. */
+void member_note_silent_shards(struct member *first);
+/* Appends those for the next round. True: a shard that was absent has come back. */
+bool member_choose_absent_shards(const struct member *first, struct buffer *out);
 
 /* marker_turn.c: says what is due, and returns when more may be. */
 int64_t node_markers_turn(struct node *node);

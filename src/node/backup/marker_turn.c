@@ -62,15 +62,21 @@ static struct marker_word begin_word(const struct member *member, uint64_t round
                                 .trial_ms = far ? trial_ms : 0};
 }
 
-/* Proposes the next round, or a trial if `hold_ms` is 0. While it is open, the first group's marker and then the
- * others' must be ordered, one after the other. */
-static void propose_round(struct member *first, uint32_t hold_ms)
+/* Proposes the next round. While it is open, the first group's marker and then the others' must be ordered, one after
+ * the other. `asked_ms` is 0 for the nodes' own round, which is a trial if it may well fail. */
+static void propose_round(struct member *first, uint32_t asked_ms)
 {
+    const struct marker *last = &marking_of(first)->last;
+    struct buffer absent = {.heap = first->node->heap};
+    bool one_is_back = member_choose_absent_shards(first, &absent);
+    bool holds = asked_ms > 0 || (last->phase != MARKER_GIVEN_UP && !one_is_back);
     uint32_t travel_ms = (uint32_t)(2 * node_travel_ns(first->node) / NS_PER_MS);
-    uint32_t time_ms = hold_for_all_ms(first->node, hold_ms > 0 ? hold_ms : MARKER_HOLD_MS) + travel_ms;
-    const struct marker_word word = begin_word(first, marking_of(first)->last.round + 1, hold_ms > 0 ? time_ms : 0,
-                                               hold_ms == 0 && time_ms > MARKER_HOLD_MS ? time_ms : 0);
+    uint32_t time_ms = hold_for_all_ms(first->node, asked_ms > 0 ? asked_ms : MARKER_HOLD_MS) + travel_ms;
+    struct marker_word word = begin_word(first, last->round + 1, holds ? time_ms : 0,
+                                         !holds && time_ms > MARKER_HOLD_MS ? time_ms : 0);
+    word.absent = buffer_span(&absent);
     (void)member_marker_say(first, &word);
+    buffer_free(&absent);
 }
 
 bool node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms)
@@ -84,6 +90,11 @@ bool node_marker_ask(struct node *node, uint64_t round, uint32_t hold_ms)
 }
 
 /* ---- who has ordered its marker ---- */
+
+static bool is_absent(const struct member *first, uint32_t group)
+{
+    return marker_lists(buffer_span(&marking_of(first)->absent), group);
+}
 
 static bool has_marked(const struct member *first, const struct directory_group *group, uint64_t said_by)
 {
@@ -111,9 +122,9 @@ static bool all_have_marked(const struct member *first)
         return true;
     if (marking_of(first)->last.phase != MARKER_OPEN || directory == NULL)
         return marking_of(first)->last.phase == MARKER_ENDED;
-    const struct buffer *ready = &marking_of(first)->ready;
     for (size_t i = 0; i < directory->count; i++)
-        if (!has_marked(first, &directory->groups[i], 8 * i < ready->size ? load_u64(ready->data + 8 * i) : 0))
+        if (!has_marked(first, &directory->groups[i], marking_ready_by(marking_of(first), i)) &&
+            !is_absent(first, directory->groups[i].number))
             return false;
     return true;
 }
@@ -126,14 +137,37 @@ static void say_once(struct member *member, struct member *in, struct marker_wor
         marking_of(member)->spoken[word.kind] = word.round;
 }
 
+/* An absent shard answers a round even after its end, since nobody has waited for it. */
+static bool must_join_round(const struct member *member, const struct member *first)
+{
+    const struct marker *own = &marking_of(member)->last, *lead = &marking_of(first)->last;
+    return own->phase != MARKER_OPEN && own->round < lead->round &&
+           (lead->phase == MARKER_OPEN || is_absent(first, member->spec->group));
+}
+
+static struct marker_word joining_word(const struct member *member, const struct member *first)
+{
+    const struct marker *lead = &marking_of(first)->last;
+    if (!is_absent(first, member->spec->group) || rule_is_off(member->spec, MARKER_ABSENT_SHARD_COUNTS))
+        return begin_word(member, lead->round, lead->hold_ms, lead->trial_ms);
+    return begin_word(member, lead->round, 0, 0);
+}
+
+/* A shard that is only slow says so, lest it be taken for absent. */
+static bool answers_late(const struct member *member, const struct member *first)
+{
+    return member->spec->is_shard && member_level(first) >= LEVEL_ABSENT_SHARDS &&
+           (marking_of(first)->last.phase == MARKER_GIVEN_UP || is_absent(first, member->spec->group));
+}
+
 static void speak(struct member *member, struct member *first, bool all_marked)
 {
     const struct marker *own = &marking_of(member)->last, *lead = &marking_of(first)->last;
-    if (lead->phase == MARKER_OPEN && own->phase != MARKER_OPEN && own->round < lead->round)
-        say_once(member, member, begin_word(member, lead->round, lead->hold_ms, lead->trial_ms));
+    if (must_join_round(member, first))
+        say_once(member, member, joining_word(member, first));
     if (own->phase != MARKER_OPEN || own->round != lead->round)
         return;
-    if (member != first && lead->phase == MARKER_OPEN)
+    if (member != first && (lead->phase == MARKER_OPEN || answers_late(member, first)))
         say_once(member, first, (struct marker_word){MARKER_READY, own->round, .group = member->spec->group});
     if (all_marked)
         say_once(member, member, (struct marker_word){MARKER_END, .round = own->round});
@@ -198,7 +232,7 @@ static int64_t begin_round(const struct member *member, struct member *first)
     if (round_due_ns(member, first) > node->now_ns)
         return round_due_ns(member, first);
     if (directory_needs_markers(&node->directory))
-        propose_round(first, marking->last.phase == MARKER_GIVEN_UP ? 0 : MARKER_HOLD_MS);
+        propose_round(first, 0);
     return marking->begin_ns = node->now_ns + marker_interval_ns(node->directory.count);
 }
 
@@ -242,7 +276,7 @@ int64_t node_markers_turn(struct node *node)
     int64_t next_ns = INT64_MAX;
     if (node->directory.count == 0 && marking_of(first)->last.phase != MARKER_OPEN)
         return next_ns;
-    if (marking_of(first)->last.phase == MARKER_OPEN)
+    if (marking_of(first)->last.phase == MARKER_OPEN || marking_of(first)->absent.size > 0)
         wake_for_round(node, marking_of(first)->last.round);
     bool all_marked = sees_rounds(first) && all_have_marked(first);
     uint32_t overdue_groups = 0;

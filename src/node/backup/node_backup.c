@@ -41,7 +41,9 @@ int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *ou
                                  .now_ns = member_time_ns(member),
                                  .slots_end = member_slots_end(member),
                                  .marker = marking_of(member)->last,
-                                 .whole_rounds = marking_whole_rounds(marking_of(member))};
+                                 .whole_rounds = marking_whole_rounds(marking_of(member)),
+                                 .absent = buffer_span(&marking_of(member)->absent),
+                                 .absent_since = marking_of(member)->absent_since};
     memcpy(out->origin.founders, roster.founders, sizeof roster.founders);
     snprintf(out->origin.name, sizeof out->origin.name, "%s", spec->name);
     return OK;

@@ -36,6 +36,9 @@ static inline uint64_t rounds_seen_from(uint64_t round, uint64_t newest, uint64_
     return newest - round < 64 ? bits >> (newest - round) : 0;
 }
 
+/* Is that group in a list of shards, such as those that are absent from a round? The list has a u32 for each. */
+bool marker_lists(struct span shards, uint32_t group);
+
 /* Only such groups have markers, and are in backups. */
 bool group_has_stream(const struct directory_group *group);
 /* A point has a state of each such group, except for a shard that is only reserved. */
@@ -81,6 +84,8 @@ struct backup_offer {
     uint32_t slots_end;        /* as directory_slots_end, but by the group's own state */
     struct marker marker;
     uint64_t whole_rounds; /* bit i: round marker.round - i is known to be whole in this group */
+    struct span absent;    /* in the first group: from the last round; valid until the node's next turn */
+    uint64_t absent_since; /* all rounds from this one on had the same */
 };
 /* 0; ERROR_NOT_FOUND: no whole copy is here; ERROR_INVALID: it has no stream. */
 int node_backup_offer(struct node *node, uint32_t group, struct backup_offer *out);

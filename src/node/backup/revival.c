@@ -145,6 +145,11 @@ const char *revival_apply(struct revival *revival, const struct stream_delivery 
     return failure(member, true);
 }
 
+void revival_give_up_round(struct revival *revival)
+{
+    member_marker_give_up(revival->member);
+}
+
 /* ---- from a data directory ---- */
 
 bool learner_checkpoints_add(struct learner_checkpoints *learners, const struct node *node, struct heap *heap)
@@ -245,6 +250,7 @@ struct revival_status revival_status(const struct revival *revival)
     return (struct revival_status){.origin = &revival->base.origin,
                                    .directory = kv_groups_directory(member->service, member->service_self),
                                    .marker = marking_of(member)->last,
+                                   .absent = buffer_span(&marking_of(member)->absent),
                                    .index = member->state_index,
                                    .time_ns = member->state_time_ns,
                                    .keyspace_ns = kv != NULL ? kv->now_ns : 0,

@@ -27,6 +27,9 @@ void revival_free(struct revival *revival);
 const char *revival_load(struct revival *revival, struct span bytes);
 const char *revival_apply(struct revival *revival, const struct stream_delivery *delivery);
 
+/* For a stream that ends within a round of markers: executes what that round holds back. */
+void revival_give_up_round(struct revival *revival);
+
 /* Where the survivors' learners have their checkpoints. Only there is a digest worth its cost (log_tail.h). */
 struct learner_checkpoints {
     struct learner_checkpoint {
@@ -52,6 +55,7 @@ struct revival_status {
     const struct group_origin *origin;
     const struct directory *directory; /* of the first group */
     struct marker marker;
+    struct span absent; /* in the first group: the shards that this round goes without (marker_lists) */
     uint64_t index;
     int64_t time_ns;     /* of the last delivery; 0: there was none */
     int64_t keyspace_ns; /* of the last update of its keyspace, which a checkpoint keeps; 0: not known */

@@ -95,6 +95,8 @@ static const struct option options[] = {
     {"follow", 0, OPTION_ON, NULL, AT(follow), .help = "go on saving once a second, until Ctrl-C"},
     {"hold", 0, OPTION_TIME, "TIME", AT(hold_ns), NS_PER_MS, MARKER_HOLD_MS_MAX * NS_PER_MS,
      .help = "how long writes may be delayed to get a restore point across several groups, at most 1s"},
+    {"allow-partial", 0, OPTION_ON, NULL, AT(allows_partial),
+     .help = "let `save` and `check` succeed although the backup lacks the latest state of shards that are down"},
     {"pieces", 0, OPTION_OWN, "K+M", AT(form), .take = pieces_take,
      .help = "save to K+M files or directories, any K of which restore it"},
     SECRET_OPTIONS(struct backup_wish),

@@ -19,12 +19,51 @@ static uint32_t count_pieces(const struct pieces *pieces)
 
 /* ---- check ---- */
 
-static void print_period(const struct period *period, bool first, bool json)
+static void print_json_lacks(const struct lacked_shard *lacks, uint32_t count)
 {
-    if (first)
-        fputs(json ? "{\"periods\": [" : "FROM                      TO\n", stdout);
-    printf(json ? "%s{\"from\": \"%s\", \"to\": \"%s\"}" : "%s%s  %s\n", json && !first ? ", " : "",
-           time_text(period->from_ns).text, time_text(period->to_ns).text);
+    fputs(", \"lacks\": [", stdout);
+    for (const struct lacked_shard *lack = lacks; lack < lacks + count; lack++) {
+        printf("%s{\"shard\": \"%s\", \"first_slot\": %" PRIu32 ", \"last_slot\": %" PRId64 ", \"from\": ",
+               lack > lacks ? ", " : "", lack->name, lack->shard.first_slot, (int64_t)lack->shard.end_slot - 1);
+        if (lack->since_ns != 0)
+            printf("\"%s\"}", time_text(lack->since_ns).text);
+        else
+            fputs("null}", stdout);
+    }
+    putchar(']');
+}
+
+/* Programs that know of no partial points must not find them among the whole ones, so they have a list of their own. */
+static void print_json_periods(const struct survey *surveys, uint32_t count, bool partial)
+{
+    const char *comma = "";
+    printf(partial ? ", \"partial_periods\": [" : "{\"periods\": [");
+    for (const struct survey *survey = surveys; survey < surveys + count; survey++) {
+        for (const struct period *each = survey->periods; each < survey->periods + survey->period_count; each++) {
+            if ((each->lack_count > 0) != partial)
+                continue;
+            printf("%s{\"from\": \"%s\", \"to\": \"%s\"", comma, time_text(each->from_ns).text,
+                   time_text(each->to_ns).text);
+            if (partial)
+                print_json_lacks(each->lacks, each->lack_count);
+            putchar('}');
+            comma = ", ";
+        }
+    }
+    putchar(']');
+}
+
+static void print_periods(const struct survey *surveys, uint32_t count)
+{
+    puts("FROM                      TO");
+    for (const struct survey *survey = surveys; survey < surveys + count; survey++) {
+        for (const struct period *each = survey->periods; each < survey->periods + survey->period_count; each++) {
+            printf("%s  %s", time_text(each->from_ns).text, time_text(each->to_ns).text);
+            for (uint32_t i = 0; i < each->lack_count; i++)
+                printf("%s%s", i == 0 ? "  partial: it lacks " : ", ", lacks_text(&each->lacks[i], 1).text);
+            putchar('\n');
+        }
+    }
 }
 
 /* A path that is not UTF-8 is null. */
@@ -56,7 +95,7 @@ static void print_json_pieces(const struct pieces *pieces)
 static void print_end(const struct backup_reader *reader, const char *path, const struct point *last, bool json)
 {
     if (json) {
-        printf("], \"latest\": \"%s\", \"groups\": %" PRIu32 ", \"unfinished_bytes\": %" PRIu64 ", \"file\": ",
+        printf(", \"latest\": \"%s\", \"groups\": %" PRIu32 ", \"unfinished_bytes\": %" PRIu64 ", \"file\": ",
                time_text(last->time_ns).text, last->count, reader->unfinished);
         print_json_text(path);
         if (reader->packed != NULL)
@@ -85,25 +124,33 @@ static void judge_pieces(const struct pieces *pieces, bool json)
 int backup_check(const struct backup_wish *wish, const struct backup_paths *paths)
 {
     struct backup_reader reader;
-    struct survey survey = {0};
-    uint32_t printed = 0;
     backup_read(&reader, paths, &wish->secret);
     if (reader.damaged)
         backup_refuse_damage(&reader, survey_last_time(&reader, INT64_MAX));
+    struct survey *surveys = moving_allocate(reader.chapter_count * sizeof *surveys);
+    const struct point *last = &surveys[reader.chapter_count - 1].last;
     for (uint32_t i = 0; i < reader.chapter_count; i++) {
-        survey_chapter(&reader.chapters[i], INT64_MAX, &survey);
-        revival_free(survey.first);
-        for (uint32_t j = 0; j < survey.period_count; j++)
-            print_period(&survey.periods[j], printed++ == 0, wish->json != 0);
+        survey_with_partial(&reader.chapters[i], INT64_MAX, &surveys[i]);
+        revival_free(surveys[i].first);
     }
-    if (survey.last.count == 0)
+    if (wish->json != 0) {
+        print_json_periods(surveys, reader.chapter_count, false);
+        print_json_periods(surveys, reader.chapter_count, true);
+    } else {
+        print_periods(surveys, reader.chapter_count);
+    }
+    if (last->count == 0)
         moving_fail("the last save of %s has no point over all groups; save again", reader.name);
-    print_end(&reader, paths->list[0], &survey.last, wish->json != 0);
+    print_end(&reader, paths->list[0], last, wish->json != 0);
     if (reader.packed != NULL)
         judge_pieces(reader.packed->pieces, wish->json != 0);
     fflush(stdout);
     if (reader.lacks_magic)
         moving_fail("%s can be restored, but is not whole; check its disk, and save to a new file", reader.name);
+    if (last->lack_count > 0 && !wish->allows_partial)
+        moving_fail("the last save of %s lacks %s. Save again when all shards serve, or accept that with "
+                    "--allow-partial",
+                    reader.name, lacks_text(last->lacks, last->lack_count).text);
     return CLI_OK;
 }
 

@@ -3,7 +3,10 @@
  * A pass that fails is begun again, with whichever nodes are there, from where the archive stands.
  *
  * A follower that begins a new file goes on with the former one until the new one can be restored. The two then
- * overlap, so no second is missing between them. */
+ * overlap, so no second is missing between them.
+ *
+ * While shards are down, rounds of markers go without them, and a save is *partial*. It still takes whatever a
+ * surviving copy has of such a shard. */
 #include "tools/backup/backup_save.h"
 
 #include <signal.h>
@@ -24,6 +27,8 @@ enum { STATE_WINDOW_S = 2, LOG_WINDOW_S = 1 };
 enum { BEHIND_MS = 250 }; /* a log that takes longer to copy gets the widest window, lest the nodes drop it */
 
 enum { TELL_S = 10 }; /* how often a backup that follows tells the nodes, each of which then writes a file */
+
+enum { WHOLE_WAIT_S = 2 }; /* for a whole point where a partial one will do, in case a shard only elects a leader */
 
 enum { PROPOSALS_MAX = 64 }; /* as many rounds as an offer tells of */
 
@@ -54,6 +59,10 @@ struct saving {
     uint64_t failing_ns; /* since when passes fail; 0: the last one did not */
     uint64_t pointless;  /* saves in a row that found neither the last round whole, nor a new one */
     int64_t reached_ns;  /* after an exact save: the time up to which it can be restored */
+    uint64_t partial_ns; /* since when this save has waited although there was a partial point; 0: it has not */
+    bool takes_partial;  /* it waits no longer */
+    uint32_t lack_count; /* of the last save */
+    struct lacked_shard lacks[DIRECTORY_GROUPS_MAX];
     struct proposal proposals[PROPOSALS_MAX];
 };
 
@@ -264,24 +273,58 @@ static bool copy_deliveries(struct saving *saving, const struct offer *offer, ui
 
 /* ---- passes ---- */
 
-/* A group in which the last round is not whole, or NULL. */
+/* A group that is not absent, and in which the last round is not whole; or NULL. */
 static const struct offer *late_group(const struct offers *offers)
 {
     const struct offer *first = offers->list, *late = NULL;
     for (const struct offer *offer = first; offer < first + offers->count; offer++)
-        if (offer->round != first->round || (late == NULL && offer->whole_end == 0))
+        if (!offer->is_absent && (offer->round != first->round || (late == NULL && offer->whole_end == 0)))
             late = offer;
     return late;
 }
 
-/* The last round that is whole in all groups, or 0. The first group is asked before the others, so over a slow link
- * their last rounds may never be the same. */
+/* The last round that is whole in all groups but the absent ones, or 0. The first group is asked before the others, so
+ * over a slow link their last rounds may never be the same. */
 static uint64_t common_round(const struct offers *offers)
 {
     uint64_t last = offers->list[0].round, common = UINT64_MAX;
     for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++)
-        common &= rounds_seen_from(last, offer->round, offer->whole_rounds);
-    return common != 0 ? last - (uint64_t)__builtin_ctzll(common) : 0;
+        if (!offer->is_absent)
+            common &= rounds_seen_from(last, offer->round, offer->whole_rounds);
+    uint64_t round = common != 0 ? last - (uint64_t)__builtin_ctzll(common) : 0;
+    return round >= offers->absent_since ? round : 0;
+}
+
+/* A shard that no node offers, although the rounds still wait for it; or NULL. */
+static const struct offer *unreached_group(const struct offers *offers)
+{
+    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++)
+        if (!offer_has_hosts(offer) && !offer->is_absent)
+            return offer;
+    return NULL;
+}
+
+static const struct offer *absent_group(const struct offers *offers)
+{
+    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++)
+        if (offer->is_absent)
+            return offer;
+    return NULL;
+}
+
+static void note_lacks(struct saving *saving)
+{
+    const struct offers *offers = &saving->offers;
+    saving->lack_count = 0;
+    for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
+        if (!offer->is_absent)
+            continue;
+        const struct archive_group *group = archived(saving, offer);
+        struct lacked_shard *lack = &saving->lacks[saving->lack_count++];
+        *lack = lack_of(directory_find_number(&offers->directory, offer->origin.group));
+        lack->has_state = group != NULL && group->index > 0;
+        lack->since_ns = group != NULL ? group->last_ns : 0;
+    }
 }
 
 /* The archive may end in rounds that have failed or are still open. It cannot be restored to their times. */
@@ -298,9 +341,29 @@ static int64_t end_of_common_round(const struct saving *saving)
 static const struct offer *splitting_group(const struct offers *offers)
 {
     for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++)
-        if (offer->slots_end != directory_slots_end(&offers->directory, offer->origin.group))
+        if (offer_has_hosts(offer) && !offer->is_absent &&
+            offer->slots_end != directory_slots_end(&offers->directory, offer->origin.group))
             return offer;
     return NULL;
+}
+
+static void explain_wait(struct saving *saving, bool has_partial, uint32_t hold_ms)
+{
+    const struct offers *offers = &saving->offers;
+    const struct offer *unreached = unreached_group(offers), *late = late_group(offers);
+    char *why = saving->donors->why;
+    if (unreached != NULL)
+        snprintf(why, sizeof saving->donors->why,
+                 "no node that answers has a copy of %s. See `lockstep status`, or name its members with --address",
+                 unreached->origin.name);
+    else if (has_partial || (late == NULL && absent_group(offers) != NULL))
+        snprintf(why, sizeof saving->donors->why, "%s is down. With --allow-partial, a save does not wait for it",
+                 absent_group(offers)->origin.name);
+    else
+        snprintf(why, sizeof saving->donors->why,
+                 "there is no point over all groups: %s does not end a marker within %u ms. See `lockstep status`; "
+                 "under heavy load, or on slow disks or networks, raise --hold",
+                 (late != NULL ? late : offers->list)->origin.name, hold_ms);
 }
 
 /* Else one is asked for; after a round that was given up only once a second, since each delays the clients. */
@@ -318,18 +381,17 @@ static bool has_point(struct saving *saving)
                  splitting->origin.name);
         return false;
     }
-    if ((late == NULL ? first->round : common_round(offers)) >= saving->round_min)
+    bool found = (late == NULL ? first->round : common_round(offers)) >= saving->round_min;
+    if (found && (saving->takes_partial || absent_group(offers) == NULL))
         return donors_confirm_directory(saving->donors, offers);
+    if (found && saving->partial_ns == 0)
+        saving->partial_ns = uv_hrtime();
     uint32_t hold_ms = (uint32_t)(saving->wish->hold_ns / NS_PER_MS);
     if (first->round < saving->round_min || saving->mark_ns <= uv_hrtime()) {
         donors_mark(saving->donors, first, hold_ms);
         saving->mark_ns = uv_hrtime() + MARKER_INTERVAL_MS * NS_PER_MS * 3 / 4; /* out of step with the nodes' own */
     }
-    snprintf(
-        saving->donors->why, sizeof saving->donors->why,
-        "there is no point over all groups: %s does not end a marker within %u ms. See `lockstep status`; under heavy "
-        "load, or on slow disks or networks, raise --hold",
-        (late != NULL ? late : first)->origin.name, hold_ms);
+    explain_wait(saving, found, hold_ms);
     return false;
 }
 
@@ -366,15 +428,17 @@ static bool open_in_series(struct saving *saving, int64_t begun_ns, bool may_dec
     return backup_append(&saving->writer, &saving->paths, &saving->wish->form, may_decline);
 }
 
-/* Adds to the newest file, unless a new one is due or that one is not whole. */
+/* Adds to the newest file, unless a new one is due or that one is not whole. While a shard is down none is due, since
+ * the newest file may have more of that shard than any node has. */
 static void open_series(struct saving *saving)
 {
     struct series *series = saving->series;
     const struct offer *first = saving->offers.list;
     if (saving->former == NULL)
         series_take(series, first->origin.cluster, &saving->wish->form);
+    bool lacks_shard = absent_group(&saving->offers) != NULL || unreached_group(&saving->offers) != NULL;
     int64_t newest_ns = series->count > 0 ? series->times[series->count - 1] : 0;
-    if (newest_ns > 0 && saving->former == NULL && !is_due(saving, newest_ns)) {
+    if (newest_ns > 0 && saving->former == NULL && (lacks_shard || !is_due(saving, newest_ns))) {
         if (open_in_series(saving, newest_ns, true))
             return;
         moving_warn("%s is not whole, so a new file is begun", saving->paths.list[0]);
@@ -408,6 +472,8 @@ static bool prepare(struct saving *saving)
         moving_fail("%s is a backup of another cluster (a restored one is another, too); save to a new file",
                     saving->writer.name);
     for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
+        if (!offer_has_hosts(offer))
+            continue;
         bool known = archived(saving, offer) != NULL;
         if (known && saving->compared != saving->donors->connections && has_gone_back(saving, offer))
             return begin_anew(saving, offer, "has gone back, and lacks what the backup has");
@@ -430,13 +496,14 @@ static bool pass(struct saving *saving, bool exact)
         return false;
     bool timed = offers->count > 1 && offers->list[0].lacks_markers;
     bool marked = directory_needs_markers(&offers->directory) && !timed &&
-                  (exact || saving->writer.place.saved_ns == 0);
+                  (exact || saving->writer.place.saved_ns == 0 || unreached_group(offers) != NULL);
     /* While it waits, the nodes are relieved of what they keep. */
     bool waits = timed ? !has_reached_cut(saving) : marked && !has_point(saving);
     bool ends_with_round = marked && !waits && late_group(offers) == NULL;
     int64_t now_ns = saving->writer.place.saved_ns;
     for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++) {
-        if (!copy_deliveries(saving, offer, ends_with_round ? offer->whole_end : offer->index))
+        uint64_t last = ends_with_round && !offer->is_absent ? offer->whole_end : offer->index;
+        if (offer_has_hosts(offer) && !copy_deliveries(saving, offer, last))
             return false;
         now_ns = offer->now_ns > now_ns ? offer->now_ns : now_ns;
     }
@@ -444,7 +511,8 @@ static bool pass(struct saving *saving, bool exact)
         return false;
     backup_commit(&saving->writer, timed ? saving->cut_ns : now_ns);
     saving->reached_ns = marked && !ends_with_round ? end_of_common_round(saving) : saving->writer.saved.saved_ns;
-    if (exact || (saving->pointless == 0 && uv_hrtime() >= saving->tell_ns)) {
+    note_lacks(saving);
+    if (saving->lack_count == 0 && (exact || (saving->pointless == 0 && uv_hrtime() >= saving->tell_ns))) {
         donors_tell_saved(saving->donors, offers->list);
         saving->tell_ns = uv_hrtime() + TELL_S * NS_PER_S;
     }
@@ -460,15 +528,31 @@ static void give_up(const struct saving *saving)
     moving_fail("%s%s", donors->why, only_named ? ". If other nodes of the cluster work, name one with --address" : "");
 }
 
+/* A single save that must be whole waits for that as long as it may, and then saves what there is before it fails. */
+static bool stops_waiting_for_shards(const struct saving *saving, int64_t failing_ns)
+{
+    const struct backup_wish *wish = saving->wish;
+    if (saving->partial_ns == 0 || saving->takes_partial)
+        return false;
+    return failing_ns > wish->remote.patience_ns ||
+           ((wish->allows_partial || wish->follow) && uv_hrtime() - saving->partial_ns > WHOLE_WAIT_S * NS_PER_S);
+}
+
 static void save(struct saving *saving, bool exact)
 {
-    saving->round_min = saving->failing_ns = 0;
+    saving->round_min = saving->failing_ns = saving->partial_ns = 0;
+    saving->takes_partial = saving->lack_count > 0 || (!exact && saving->writer.place.saved_ns != 0);
     saving->cut_ns = 0;
     bool told = false;
     while (!pass(saving, exact)) {
         if (saving->failing_ns == 0)
             saving->failing_ns = uv_hrtime();
         int64_t failing_ns = (int64_t)(uv_hrtime() - saving->failing_ns);
+        if (stops_waiting_for_shards(saving, failing_ns)) {
+            saving->takes_partial = true;
+            saving->failing_ns = 0;
+            continue;
+        }
         if (!saving->donors->hopeful || failing_ns > saving->wish->remote.patience_ns)
             give_up(saving);
         if (!told && failing_ns > 2 * NS_PER_S) {
@@ -508,6 +592,32 @@ static void watch_points(struct saving *saving)
                 late->origin.name);
 }
 
+static void warn_of_lacks(const struct saving *saving)
+{
+    moving_warn("%s lacks %s", saving->writer.name, lacks_text(saving->lacks, saving->lack_count).text);
+}
+
+/* Says when a follower loses shards, and when it has them again. */
+static void watch_lacks(const struct saving *saving, uint32_t count_before)
+{
+    if (saving->lack_count > 0 && saving->lack_count != count_before)
+        warn_of_lacks(saving);
+    if (saving->lack_count == 0 && count_before > 0)
+        fputs("lockstep backup: all shards are saved again\n", stderr);
+}
+
+static void judge_lacks(const struct saving *saving)
+{
+    if (saving->lack_count > 0 && saving->wish->allows_partial) {
+        warn_of_lacks(saving);
+    } else if (saving->lack_count > 0) {
+        tell_saved(saving);
+        moving_leaves("all else was saved");
+        moving_fail("%s lacks %s. See `lockstep doctor`, or accept that with --allow-partial", saving->writer.name,
+                    lacks_text(saving->lacks, saving->lack_count).text);
+    }
+}
+
 /* ---- files ---- */
 
 static struct saving *saving_begin(const struct backup_wish *wish, struct donors *donors, struct series *series)
@@ -533,10 +643,10 @@ static void saving_end(struct saving *saving)
 }
 
 /* Only after the first save to a file. All of that file has then just been read from its disks and found whole, and it
- * has a point, so the only whole backup is never dropped. */
+ * has a point with all shards, so the only whole backup is never dropped. */
 static void drop_old_files(const struct saving *saving)
 {
-    if (saving->wish->keep_ns > 0)
+    if (saving->wish->keep_ns > 0 && saving->lack_count == 0)
         series_drop(saving->series, saving->writer.saved.saved_ns - saving->wish->keep_ns);
 }
 
@@ -576,15 +686,19 @@ void backup_save(const struct backup_wish *wish, struct series *series)
         signal(SIGINT, on_signal);
         signal(SIGTERM, on_signal);
         tell_saved(saving);
+        watch_lacks(saving, 0);
         moving_say("following, until Ctrl-C");
     }
     for (bool last = !wish->follow; !last;) {
+        uint32_t lack_count = saving->lack_count;
         pause_between_saves(saving);
         last = interrupted;
         save(saving, last || wish->hold_ns > MARKER_HOLD_MS * NS_PER_MS);
         watch_points(saving);
-        if (!last && saving->pointless == 0 && is_due(saving, saving->begun_ns))
+        if (!last && saving->pointless == 0 && saving->lack_count == 0 && is_due(saving, saving->begun_ns))
             saving = begin_new_file(saving);
+        watch_lacks(saving, lack_count);
     }
+    judge_lacks(saving);
     saving_end(saving);
 }

@@ -7,7 +7,7 @@
 
 struct backup_wish {
     struct remote remote; /* for its options */
-    bool follow;
+    bool follow, allows_partial;
     int64_t hold_ns;
     uint32_t json;
     struct backup_paths paths;

@@ -25,7 +25,9 @@ enum offer_field {
     AT_COUNT,
     AT_LEVEL = AT_COUNT, /* older builds do not send it, nor what follows */
     AT_SLOTS_END,
-    AT_WHOLE_ROUNDS
+    AT_WHOLE_ROUNDS,
+    AT_ABSENT_SINCE,
+    AT_ABSENT
 };
 
 /* ---- believing ---- */
@@ -129,7 +131,28 @@ static uint32_t slots_end(const struct tally *tally, uint32_t witnesses)
     return (uint32_t)lowest;
 }
 
+/* Where nodes may lie there are no shards. */
+static void believe_absent(const struct tally *tally, uint32_t witnesses, struct offers *out)
+{
+    out->absent_size = out->absent_since = 0;
+    for (EACH(i, tally->from)) {
+        if (witnesses > 1 || tally->answers[i].count <= AT_ABSENT ||
+            number_of(tally, i, AT_ROUND) != reached(tally, AT_ROUND, 1))
+            continue;
+        struct span absent = answer_text(&tally->answers[i].items[AT_ABSENT]);
+        out->absent_since = number_of(tally, i, AT_ABSENT_SINCE);
+        if (absent.size > 0 && absent.size <= sizeof out->absent)
+            memcpy(out->absent, absent.data, out->absent_size = absent.size);
+        return;
+    }
+}
+
 /* ---- looking ---- */
+
+bool offer_has_hosts(const struct offer *offer)
+{
+    return count_of(offer->hosts) > 0;
+}
 
 static struct question offer_question(struct donor_set asked, uint32_t group, struct tally *tally)
 {
@@ -241,6 +264,7 @@ static bool look_at_first(struct donors *donors, struct offers *out)
         }
     }
     out->list[0].witnesses = donors->witnesses;
+    believe_absent(&offers, donors->witnesses, out);
     keep_only(&directories, offers.from);
     struct donor_set alike = agreeing(&directories);
     bool believed = count_of(offers.from) > 0 &&
@@ -315,7 +339,11 @@ static bool finish_look(struct donors *donors, struct group_look *look, const st
     bool raised = reached(tally, AT_LIARS, 1) > group->k; /* the directory has the k of its founders */
     uint32_t most = protocol_find(group->protocol)->masks > MASKS_TIMING ? (raised ? DONORS_MAX : 2 * group->k + 1) : 1;
     look->offer->witnesses = donors->witnesses < most ? donors->witnesses : most;
-    return believe_offer(donors, tally, group->name, look->offer->witnesses, look->offer);
+    if (believe_offer(donors, tally, group->name, look->offer->witnesses, look->offer))
+        return true;
+    look->offer->origin = (struct group_origin){.group = group->number};
+    memcpy(look->offer->origin.name, group->name, sizeof group->name);
+    return directory_is_shard(group);
 }
 
 /* Looks at up to PIPELINE_MAX groups, from that place in the directory on. */
@@ -335,6 +363,7 @@ static bool look_at_others(struct donors *donors, bool exact, uint32_t from, str
         if (exact && count_of(current) == 0)
             return false;
         looks[count] = (struct group_look){group, &out->list[out->count++], .eligible = exact ? current : asked};
+        looks[count].offer->is_absent = marker_lists(span_of(out->absent, out->absent_size), group->number);
         questions[count] = first_question(&looks[count]);
         count++;
     }

@@ -33,7 +33,7 @@ struct donors {
 /* What is believed of a group. */
 struct offer {
     struct group_origin origin;
-    struct donor_set hosts; /* that have it */
+    struct donor_set hosts; /* that have it; only a shard may have none, and is then known only by name and number */
     uint32_t witnesses;
     uint64_t checkpoint, index, round;
     uint64_t whole_end;    /* of that round; 0: it is not whole */
@@ -41,13 +41,19 @@ struct offer {
     uint32_t slots_end;    /* the lowest that a host has (directory_slots_end) */
     int64_t now_ns;
     bool lacks_markers; /* its level is too low for them */
+    bool is_absent;     /* it is a shard that the first group's last round goes without */
 };
 
 struct offers {
     struct directory directory;
     struct offer list[1 + DIRECTORY_GROUPS_MAX]; /* of the groups that are in points, the first one first */
     uint32_t count;
+    uint8_t absent[4 * DIRECTORY_GROUPS_MAX]; /* as in backup_offer */
+    size_t absent_size;
+    uint64_t absent_since;
 };
+
+bool offer_has_hosts(const struct offer *offer);
 
 /* From "HOST:PORT,...". */
 void donors_name(struct donors *donors, const char *addresses);

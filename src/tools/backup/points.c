@@ -12,6 +12,9 @@
 #include "host/real/host_heap.h"
 #include "node/backup/backup_rules.h"
 
+/* A transaction that an absent shard lacks may have been decided so long before that shard's state ends. */
+enum { HISTORY_MARGIN_S = 60 };
+
 const struct revival_memory backup_memory = {.region_make = host_make_heap, .region_free = heap_destroy_system};
 static struct revival_memory reading_memory = {.region_make = host_make_heap, .region_free = heap_destroy_system};
 
@@ -99,6 +102,7 @@ struct candidate {
 struct candidates {
     struct candidate *list;
     uint32_t count, capacity;
+    bool takes_partial;
     bool ignores_slots; /* MARKER_SLOTS_UNCHECKED */
 };
 
@@ -121,6 +125,38 @@ static void list_groups(struct candidate *candidate, const struct directory *dir
             candidate->point.groups[candidate->point.count++] =
                 (struct point_group){group->number, .slots_end = directory_slots_end(directory, group->number)};
     candidate->missing = candidate->point.count;
+}
+
+/* A candidate that still waits for its absent shards never becomes a point, since the round is not whole in them. */
+static void excuse_absent(struct candidate *candidate, const struct revival_status *status)
+{
+    struct point *point = &candidate->point;
+    point->lacks = heap_alloc(moving_heap(), status->absent.size / 4 * sizeof *point->lacks);
+    moving_require_memory(point->lacks != NULL);
+    for (struct point_group *group = point->groups + 1; group < point->groups + point->count; group++) {
+        group->is_absent = marker_lists(status->absent, group->group);
+        if (group->is_absent)
+            point->lacks[point->lack_count++] = lack_of(directory_find_number(status->directory, group->group));
+    }
+    candidate->missing -= point->lack_count;
+}
+
+/* Gives that state to the candidates from `*at` on that lack its group, and have begun before it was left. */
+static void note_absent(struct candidates *all, uint32_t *at, const struct revival_status *status, int64_t left_ns)
+{
+    int64_t time_ns = status->time_ns != 0 ? status->time_ns : status->keyspace_ns;
+    for (; *at < all->count && all->list[*at].from_ns < left_ns; ++*at) {
+        struct point *point = &all->list[*at].point;
+        if (point->lack_count == 0 || status->index == 0 || status->of_ancestor || time_ns > all->list[*at].from_ns)
+            continue;
+        for (uint32_t i = 0, lack = 0; i < point->count; lack += point->groups[i++].is_absent) {
+            if (!point->groups[i].is_absent || point->groups[i].group != status->origin->group)
+                continue;
+            point->groups[i].index = status->index;
+            point->lacks[lack].has_state = true;
+            point->lacks[lack].since_ns = time_ns;
+        }
+    }
 }
 
 /* Begins and ends timed stretches by the first group's state. One that has not ended reaches up to `end_ns`. */
@@ -173,6 +209,8 @@ static void note_first(struct candidates *all, const struct revival_status *stat
     } else if (open && (last == NULL || last->round != status->marker.round)) {
         last = add_candidate(all, status->marker.round, status->marker.time_ns, directory->count);
         list_groups(last, directory);
+        if (all->takes_partial && status->absent.size >= 4)
+            excuse_absent(last, status);
     }
 }
 
@@ -186,7 +224,7 @@ static void note_whole(struct candidates *all, uint32_t *at, uint32_t group, con
         return;
     struct candidate *candidate = &all->list[(*at)++];
     for (uint32_t i = 0; i < candidate->point.count; i++) {
-        if (candidate->point.groups[i].group != group ||
+        if (candidate->point.groups[i].group != group || candidate->point.groups[i].is_absent ||
             (candidate->point.groups[i].slots_end != slots_end && !all->ignores_slots))
             continue;
         candidate->point.groups[i].index = marker->index;
@@ -205,7 +243,7 @@ static struct revival *survey_group(const struct chapter *chapter, uint32_t grou
     bool more = next_delivery(&reading, &delivery);
     struct revival_status status = revival_status(reading.revival);
     uint64_t base = status.index;
-    uint32_t at = 0;
+    uint32_t at = 0, absent_at = 0;
     int64_t time_ns = more && (reading.saved_ns == 0 || delivery.time_ns < reading.saved_ns) ? delivery.time_ns
                                                                                              : reading.saved_ns;
     int64_t end_ns = until_ns < chapter->saved_ns ? until_ns : chapter->saved_ns;
@@ -215,6 +253,8 @@ static struct revival *survey_group(const struct chapter *chapter, uint32_t grou
         if (group == 0 && time_ns <= until_ns && time_ns > 0)
             note_first(all, &status, time_ns);
         note_timed(all, group, status.index, status.index > 0 ? time_ns : 0, group != 0 && status.index == base);
+        if (group != 0)
+            note_absent(all, &absent_at, &status, more ? delivery.time_ns : INT64_MAX);
         if (!more || (delivery.time_ns > until_ns && status.marker.phase != MARKER_OPEN))
             return reading.revival;
         const struct revival_status before = status;
@@ -228,13 +268,31 @@ static struct revival *survey_group(const struct chapter *chapter, uint32_t grou
 
 /* ---- points ---- */
 
+static bool lacks_the_same(const struct period *period, const struct point *point)
+{
+    bool same = period->lack_count == point->lack_count;
+    for (uint32_t i = 0; same && i < point->lack_count; i++)
+        same = period->lacks[i].group == point->lacks[i].group && period->lacks[i].since_ns == point->lacks[i].since_ns;
+    return same;
+}
+
+/* For the survey's last point. */
 static void add_period(struct survey *survey, int64_t from_ns, int64_t to_ns)
 {
-    if (survey->period_count > 0 && survey->periods[survey->period_count - 1].to_ns >= from_ns)
-        survey->periods[survey->period_count - 1].to_ns = to_ns;
-    else
-        moving_require_memory(array_append(moving_heap(), &survey->periods, &survey->period_count,
-                                           &survey->period_capacity, (struct period){from_ns, to_ns}));
+    struct period *before = survey->period_count > 0 ? &survey->periods[survey->period_count - 1] : NULL;
+    struct period period = {from_ns, to_ns, .lack_count = survey->last.lack_count};
+    if (before != NULL && before->to_ns >= from_ns && lacks_the_same(before, &survey->last)) {
+        before->to_ns = to_ns;
+        return;
+    }
+    if (before != NULL && before->to_ns >= from_ns)
+        before->to_ns = from_ns - NS_PER_MS;
+    if (period.lack_count > 0) {
+        period.lacks = moving_allocate(period.lack_count * sizeof *period.lacks);
+        memcpy(period.lacks, survey->last.lacks, period.lack_count * sizeof *period.lacks);
+    }
+    moving_require_memory(
+        array_append(moving_heap(), &survey->periods, &survey->period_count, &survey->period_capacity, period));
 }
 
 /* Groups get ascending numbers. */
@@ -266,9 +324,16 @@ static void choose(const struct candidates *all, int64_t saved_ns, int64_t until
     }
 }
 
-void survey_chapter(const struct chapter *chapter, int64_t until_ns, struct survey *out)
+static void free_point(const struct point *point)
 {
-    struct candidates all = {.ignores_slots = rules_include(chapter->rules_off, MARKER_SLOTS_UNCHECKED)};
+    heap_free(moving_heap(), point->groups);
+    heap_free(moving_heap(), point->lacks);
+}
+
+static void find_points(const struct chapter *chapter, int64_t until_ns, bool takes_partial, struct survey *out)
+{
+    struct candidates all = {.takes_partial = takes_partial,
+                             .ignores_slots = rules_include(chapter->rules_off, MARKER_SLOTS_UNCHECKED)};
     struct archive_record record;
     struct revival *revival = NULL;
     *out = (struct survey){0};
@@ -281,13 +346,24 @@ void survey_chapter(const struct chapter *chapter, int64_t until_ns, struct surv
     choose(&all, chapter->saved_ns, until_ns, out);
     for (uint32_t i = 0; i < all.count; i++)
         if (all.list[i].point.groups != out->last.groups)
-            heap_free(moving_heap(), all.list[i].point.groups);
+            free_point(&all.list[i].point);
     heap_free(moving_heap(), all.list);
     struct revival_status status = revival_status(revival);
-    if (out->last.count > 0 && status.origin->group == 0 && status.index == out->last.groups[0].index)
+    if (out->last.count > 0 && out->last.lack_count == 0 && status.origin->group == 0 &&
+        status.index == out->last.groups[0].index)
         out->first = revival;
     else
         revival_free(revival);
+}
+
+void survey_chapter(const struct chapter *chapter, int64_t until_ns, struct survey *out)
+{
+    find_points(chapter, until_ns, false, out);
+}
+
+void survey_with_partial(const struct chapter *chapter, int64_t until_ns, struct survey *out)
+{
+    find_points(chapter, until_ns, true, out);
 }
 
 int64_t survey_last_time(const struct backup_reader *reader, int64_t before_ns)
@@ -308,17 +384,67 @@ int64_t survey_last_time(const struct backup_reader *reader, int64_t before_ns)
 void survey_free(struct survey *survey)
 {
     revival_free(survey->first);
-    heap_free(moving_heap(), survey->last.groups);
+    free_point(&survey->last);
+    for (uint32_t i = 0; i < survey->period_count; i++)
+        heap_free(moving_heap(), survey->periods[i].lacks);
     heap_free(moving_heap(), survey->periods);
+}
+
+/* ---- states ---- */
+
+/* Executes up to that index and time. From `history_ns` on it keeps a history, unless that is INT64_MAX. */
+static struct revival *revive(const struct chapter *chapter, uint32_t group, uint64_t index, int64_t until_ns,
+                              int64_t history_ns)
+{
+    struct reading reading = reading_of(chapter, group);
+    struct stream_delivery delivery;
+    for (;;) {
+        bool more = next_delivery(&reading, &delivery) && delivery.index <= index && delivery.time_ns <= until_ns;
+        if (history_ns != INT64_MAX && reading.revival != NULL && (!more || delivery.time_ns >= history_ns)) {
+            revival_keep_history(reading.revival, moving_heap());
+            history_ns = INT64_MAX;
+        }
+        if (!more)
+            return reading.revival;
+        require(&reading, revival_apply(reading.revival, &delivery));
+    }
+}
+
+static int64_t history_begin_ns(const struct point *point)
+{
+    int64_t begin_ns = point->time_ns;
+    for (uint32_t i = 0; i < point->lack_count; i++)
+        if (point->lacks[i].has_state && point->lacks[i].since_ns < begin_ns)
+            begin_ns = point->lacks[i].since_ns;
+    return begin_ns - HISTORY_MARGIN_S * NS_PER_S;
 }
 
 struct revival *survey_revive(const struct chapter *chapter, struct survey *survey, uint32_t place)
 {
-    const struct point_group *wanted = &survey->last.groups[place];
-    struct reading reading = reading_of(chapter, wanted->group);
+    struct point_group *wanted = &survey->last.groups[place];
     if (place == 0 && survey->first != NULL)
         return survey->first;
-    for (struct stream_delivery delivery; next_delivery(&reading, &delivery) && delivery.index <= wanted->index;)
-        require(&reading, revival_apply(reading.revival, &delivery));
-    return reading.revival;
+    if (wanted->is_absent && wanted->index == 0)
+        return NULL;
+    bool keeps_history = survey->last.lack_count > 0 && !wanted->was_revived;
+    struct revival *revival = revive(chapter, wanted->group, wanted->index, INT64_MAX,
+                                     keeps_history ? history_begin_ns(&survey->last) : INT64_MAX);
+    wanted->was_revived = true;
+    if (wanted->is_absent)
+        revival_give_up_round(revival);
+    return revival;
+}
+
+struct revival *chapter_revive(const struct chapter *chapter, uint32_t group, int64_t until_ns)
+{
+    struct revival *revival = revive(chapter, group, UINT64_MAX, until_ns, INT64_MAX);
+    if (revival == NULL)
+        return NULL;
+    const struct revival_status status = revival_status(revival);
+    if (status.index == 0 || status.of_ancestor || (status.time_ns == 0 && status.keyspace_ns > until_ns)) {
+        revival_free(revival);
+        return NULL;
+    }
+    revival_give_up_round(revival);
+    return revival;
 }

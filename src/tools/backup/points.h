@@ -4,12 +4,16 @@
  * groups (node/backup/marker_internal.h). Its shards must also cover each slot once, which they do not at the end of a
  * split. The point for a time is the last that holds nothing later.
  *
+ * A round that has gone without some shards is a *partial* point. Each of those shards has the last state that the
+ * backup has of it from before that round, if there is one.
+ *
  * Below LEVEL_OPERATED several groups have no markers, and no transactions that span them. There every time is a point,
  * at which each group has executed the deliveries up to that time. */
 #ifndef LOCKSTEP_CLI_BACKUP_POINTS_H
 #define LOCKSTEP_CLI_BACKUP_POINTS_H
 
 #include "tools/backup/backup_file.h"
+#include "tools/backup/lacks.h"
 #include "node/backup/revival.h"
 
 /* A point still stands for this long after the beginning of a round that is no point. */
@@ -21,17 +25,23 @@ struct point_group {
     uint32_t group;
     uint32_t slots_end; /* that the directory gives it */
     uint64_t index;
+    bool is_absent;
+    bool was_revived;
 };
 
 struct point {
     int64_t time_ns;
     uint32_t count; /* 0: there is no point */
     struct point_group *groups;
+    uint32_t lack_count; /* 0: it is whole */
+    struct lacked_shard *lacks;
 };
 
 /* Times for which there is a point that lacks only what came since the last round, or a second more. */
 struct period {
     int64_t from_ns, to_ns;
+    uint32_t lack_count;
+    struct lacked_shard *lacks;
 };
 
 struct survey {
@@ -45,13 +55,21 @@ struct survey {
 
 /* For all that is executed from now on; see revival_memory. */
 void survey_set_command_limit(uint64_t command_bytes_max);
-/* Executes a chapter up to that time, a group at a time. */
+/* Executes a chapter up to that time, a group at a time. It finds only the whole points. */
 void survey_chapter(const struct chapter *chapter, int64_t until_ns, struct survey *out);
+/* The same, with the partial ones too. */
+void survey_with_partial(const struct chapter *chapter, int64_t until_ns, struct survey *out);
 void survey_free(struct survey *survey);
 /* The last time that can be restored from the chapters that were saved before `before_ns`, or 0. A chapter may end in
  * rounds that are no points, so this executes it. */
 int64_t survey_last_time(const struct backup_reader *reader, int64_t before_ns);
-/* The state of the place-th group of the survey's last point, which the caller frees. */
+/* The state of the place-th group of the survey's last point, which the caller frees. NULL: it is an absent shard, and
+ * there is no state of it. At a partial point, the first state that is given of each group has a history of the
+ * transactions that may be torn (revival_keep_history). */
 struct revival *survey_revive(const struct chapter *chapter, struct survey *survey, uint32_t place);
+/* The last state of one group up to that time, whether that is a point or not. The caller frees it. NULL: there is
+ * none.
+ */
+struct revival *chapter_revive(const struct chapter *chapter, uint32_t group, int64_t until_ns);
 
 #endif

@@ -11,10 +11,12 @@
 struct wish {
     struct new_cluster_wish cluster;
     int64_t at_ns;
+    bool allows_partial;
     struct secret secret;
 };
 
 struct chosen {
+    const struct backup_reader *reader;
     const struct chapter *chapter;
     struct survey survey;
     int64_t before_ns; /* the last time that has a point in the chapters that were executed; 0: none */
@@ -29,7 +31,7 @@ static bool choose(const struct backup_reader *reader, int64_t at_ns, struct cho
     for (out->chapter = at_ns == LATEST ? last : reader->chapters; out->chapter <= last; out->chapter++) {
         if (at_ns != LATEST && out->chapter->saved_ns < wanted_ns)
             continue;
-        survey_chapter(out->chapter, at_ns, &out->survey);
+        survey_with_partial(out->chapter, at_ns, &out->survey);
         if (out->survey.period_count == 0)
             break;
         int64_t to_ns = out->survey.periods[out->survey.period_count - 1].to_ns;
@@ -129,14 +131,68 @@ static void find_in_series(const struct series *series, const struct wish *wish,
     refuse_time(reader, wish->at_ns, out->before_ns);
 }
 
+/* ---- partial points ---- */
+
+/* A full save has nothing of a shard whose members were all down, but the saves before it have. */
+static struct revival *revive_from_earlier_save(const struct chosen *chosen, uint32_t group)
+{
+    struct revival *revival = NULL;
+    for (const struct chapter *chapter = chosen->chapter; revival == NULL && chapter > chosen->reader->chapters;)
+        revival = chapter_revive(--chapter, group, chosen->survey.last.time_ns);
+    return revival;
+}
+
+static void look_into_earlier_saves(const struct chosen *chosen)
+{
+    const struct point *point = &chosen->survey.last;
+    for (struct lacked_shard *lack = point->lacks; lack < point->lacks + point->lack_count; lack++) {
+        struct revival *revival = lack->has_state ? NULL : revive_from_earlier_save(chosen, lack->group);
+        if (revival == NULL)
+            continue;
+        lack->has_state = true;
+        lack->since_ns = revival_status(revival).time_ns;
+        revival_free(revival);
+    }
+}
+
+static _Noreturn void refuse_partial(const struct chosen *chosen)
+{
+    const struct survey *survey = &chosen->survey;
+    int64_t whole_ns = 0;
+    for (uint32_t i = 0; i < survey->period_count; i++)
+        whole_ns = survey->periods[i].lack_count == 0 ? survey->periods[i].to_ns : whole_ns;
+    if (whole_ns == 0)
+        whole_ns = survey_last_time(chosen->reader, chosen->chapter->saved_ns);
+    moving_fail("the state of %s lacks %s. Accept that with --allow-partial%s%s", time_text(survey->last.time_ns).text,
+                lacks_text(survey->last.lacks, survey->last.lack_count).text,
+                whole_ns > 0 ? ", or restore the last whole state with --at " : "",
+                whole_ns > 0 ? time_text(whole_ns).text : "");
+}
+
+static void accept_partial(struct wish *wish, const struct chosen *chosen)
+{
+    const struct point *point = &chosen->survey.last;
+    look_into_earlier_saves(chosen);
+    if (!wish->allows_partial)
+        refuse_partial(chosen);
+    for (uint32_t i = 0; i < point->lack_count; i++)
+        moving_say("warning: the new cluster lacks %s", lacks_text(&point->lacks[i], 1).text);
+    wish->cluster.at_one_point = false;
+}
+
+/* ---- the command ---- */
+
 static struct revival *revive(void *context, const struct directory_group *group)
 {
     struct chosen *chosen = context;
     if (!group_is_in_points(group))
         return NULL;
-    for (uint32_t place = 1; place < chosen->survey.last.count; place++)
-        if (chosen->survey.last.groups[place].group == group->number)
-            return survey_revive(chosen->chapter, &chosen->survey, place);
+    for (uint32_t place = 1; place < chosen->survey.last.count; place++) {
+        if (chosen->survey.last.groups[place].group != group->number)
+            continue;
+        struct revival *revival = survey_revive(chosen->chapter, &chosen->survey, place);
+        return revival != NULL ? revival : revive_from_earlier_save(chosen, group->number);
+    }
     moving_fail("the backup lacks group %s", group->name);
 }
 
@@ -162,7 +218,7 @@ static int restore(int argc, char **argv)
 {
     struct wish wish = {.cluster.at_one_point = true, .at_ns = LATEST};
     struct backup_reader reader;
-    struct chosen chosen = {0};
+    struct chosen chosen = {.reader = &reader};
     int count = subcommand_read(&cli_restore, &wish, argc, argv);
     if (count == 0 || wish.cluster.data == NULL)
         subcommand_refuse(&cli_restore, "name one backup, and a new directory with --data");
@@ -177,6 +233,8 @@ static int restore(int argc, char **argv)
         find_in_series(series, &wish, &reader, &chosen);
     else if (!find_in_file(&reader, wish.at_ns, &chosen))
         refuse_time(&reader, wish.at_ns, time_to_suggest(&reader, wish.at_ns, &chosen));
+    if (chosen.survey.last.lack_count > 0)
+        accept_partial(&wish, &chosen);
     moving_say("restoring the state of %s", time_text(chosen.survey.last.time_ns).text);
     struct revival *first = survey_revive(chosen.chapter, &chosen.survey, 0);
     struct archive_base names;
@@ -190,6 +248,8 @@ static const struct option options[] = {
     NEW_CLUSTER_OPTIONS(struct wish),
     {"at", 0, OPTION_OWN, "TIME", OPTION_AT(struct wish, at_ns), .take = time_take,
      .help = "leave out what was written after this time, given as 2027-01-31T14:05:09Z or in seconds since 1970"},
+    {"allow-partial", 0, OPTION_ON, NULL, OPTION_AT(struct wish, allows_partial),
+     .help = "restore a time at which shards were down; they get the last state that the backup has of them, or none"},
     SECRET_OPTIONS(struct wish),
     {0}};
 

@@ -1,7 +1,8 @@
 /* What `lockstep backup save` asks of a node (node/backup/node_backup.h).
  *
  *     BACKUP.OFFER group               origin; node, liars, checkpoint, index, time, last round, its end if whole,
- *                                      changes of rosters, level, end of its slots, the last whole rounds as bits
+ *                                      changes of rosters, level, end of its slots, the last whole rounds as bits,
+ *                                      since which round the same shards are absent; those shards
  *     BACKUP.STATE group index offset  a piece
  *     BACKUP.LOG group after last [n]  deliveries, of the size of one piece or n; those behind them are kept for a while
  *     BACKUP.MARK round milliseconds   OK, whether that round comes about or not
@@ -47,11 +48,13 @@ static void offer(struct node *node, uint32_t group, struct buffer *reply)
                                 node_roster_changes(node),
                                 found.level,
                                 found.slots_end,
-                                found.whole_rounds & INT64_MAX};
-    (void)reply_array(reply, 1 + sizeof numbers / sizeof *numbers);
+                                found.whole_rounds & INT64_MAX,
+                                found.absent_since};
+    (void)reply_array(reply, 2 + sizeof numbers / sizeof *numbers);
     (void)reply_bulk(reply, origin_encode(&found.origin, origin));
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         (void)reply_integer(reply, (int64_t)numbers[i]);
+    (void)reply_bulk(reply, found.absent);
 }
 
 static void mark(struct front *front, uint64_t round, uint64_t hold_ms, struct buffer *reply)
