@@ -1,9 +1,10 @@
 #!/usr/bin/python3
-# test: long --only hot
+# test: long --only hot busy_key full_disk_and_death
 """The balancer on real nodes, as an operator meets it. Without --only all stories run, which takes several minutes."""
 import argparse
 import collections
 import contextlib
+import resource
 import tempfile
 import threading
 import time
@@ -35,10 +36,10 @@ def wait(what, condition):
     return result
 
 
-def fill(operator, count, size, tag=""):
-    """Writes through all running nodes in turn, and returns what it has written."""
+def fill(operator, count, size, tag="", through=None):
+    """Writes through those nodes in turn, or through all that run, and returns what it has written."""
     written = {f"{tag}key:{number}": f"{time.monotonic()} ".ljust(size, "x") for number in range(count)}
-    nodes = operator.running()
+    nodes = through or operator.running()
     for number, (key, value) in enumerate(written.items()):
         port = nodes[number % len(nodes)].port
         until(f"SET {key} at {port}", lambda port=port, key=key, value=value: ask(port, "SET", key, value) == "OK")
@@ -185,6 +186,48 @@ def hot(operator):
     operator.run("shard", "pause")
     settle(operator)
     assert [shard["first_slot"] for shard in operator.shards()][:3] == [0, 8192, 12288], operator.shards()
+
+
+@story()
+def busy_key(operator):
+    operator.run("shard", "split", "--into", 1)
+    with load(operator.node(1).port, ["key"]) as done:
+        began = time.monotonic()
+        wait("the average load has risen", lambda: len(done) >= 150)
+        operator.run("shard", "set", "split-ops", int(sum(done) / (time.monotonic() - began) / 6) + 1)
+        wait("the load has gone on", lambda: len(done) >= 350)
+        assert len(operator.shards()) == 1, operator.shards()
+
+
+def members_of(operator, name):
+    groups = until("a node answers", lambda: listing(operator.running()[0]).get("groups"), despite=ValueError)
+    return [seat["node"] for group in groups if group["name"] == name for seat in group["seats"] if seat["member"]]
+
+
+@story()
+def full_disk_and_death(operator):
+    """A limit on the size of its files fills the disk of node 4. Later it takes the place of a dead node."""
+    def limit_files(size):
+        resource.prlimit(operator.node(4).process.pid, resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
+
+    create = "GROUP.CREATE", "jobs", "PROTOCOL", "raft", "PREFIX", "jobs:"
+    wait("the group exists", lambda: ask(operator.node(1).port, *create) == "OK" or members_of(operator, "jobs"))
+    operator.join(1)
+    operator.run("shard", "split", "--into", 4)
+    assert copies(operator)[4] > 0
+    limit_files(4096)
+    wait("the disk is full", lambda: fill(operator, 60, 100000, through=operator.cluster.nodes)
+          and operator.status()["nodes"][3]["disk_full"])
+    wait("node 4 has given its copies away", lambda: 4 not in operator.hosts())
+    status, text = operator.attempt("shard", "move", operator.shards()[0]["name"], 4)
+    assert status == 1 and "disk of node 4" in text, text
+    limit_files(resource.RLIM_INFINITY)
+    wait("it gets copies again", lambda: 4 in operator.hosts())
+    written = fill(operator, 20, 100, "jobs:")
+    operator.run("shard", "set", "dead-after-ms", 5000)
+    operator.node(1).kill()
+    wait("the dead member is replaced", lambda: members_of(operator, "jobs") == [2, 3, 4])
+    check_keys(operator, written)
 
 
 @story(lambda number: ["--maxmemory", "64mb"])

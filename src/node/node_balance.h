@@ -17,13 +17,16 @@ struct group_figures {
     uint16_t end_slot;  /* of the shard when these were measured */
     bool sheds;         /* it has split, and `bytes` still counts keys of the other half */
     bool lags;          /* a member lacks commands that were committed over a second ago, or does not vote yet */
+    bool has_busy_slot; /* as in placement_group */
 };
 
 struct node_figures {
     uint32_t node, health; /* enum placement_health */
     uint64_t machine, capacity_bytes, used_bytes;
     char zone[ZONE_SIZE];
-    uint64_t split_capacity_bytes, surplus_bytes; /* as in placement_node */
+    /* These are as in placement_node. The disk is known from level 11 on, and its room is a power of two. */
+    uint64_t split_capacity_bytes, surplus_bytes, disk_room_bytes;
+    bool disk_is_full;
 };
 
 /* NULL if nothing is known. Valid until the next turn. */

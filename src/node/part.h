@@ -92,6 +92,8 @@ enum stream_loss {
 
 #define MESSAGE_BIT(type) (UINT64_C(1) << (type))
 
+enum { COMMAND_SAMPLING = 17 }; /* a prime, so that it falls in step with few pipelines */
+
 struct node_part {
     const char *name;
     /* The kernel keeps that many bytes for each node, member and peer, zeroed at first. Only the part looks at them. */
@@ -152,6 +154,8 @@ struct node_part {
     bool (*around_command)(struct member *member, const struct delivery *delivery, uint64_t incarnation);
     /* A bundle of updates has been executed, or taken by before_deliver. */
     void (*after_bundle)(struct member *member, const struct effect_deliver *deliver);
+    /* Sees one in COMMAND_SAMPLING of the updates that the member executes, and of the reads that it is asked for. */
+    void (*samples)(struct member *member, struct span command, bool read);
     /* True if a part must see the commands of that bundle, so that no thread may execute them ahead (node_ahead.h).
      * With NULL it is asked for all bundles. Threads call it, so it only reads. */
     bool (*blocks_ahead)(const struct member *member, const struct bundle *bundle);

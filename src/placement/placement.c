@@ -6,7 +6,11 @@
 #include "base/error.h"
 #include "placement/placement_internal.h"
 
-enum { FLOOR_BYTES = 4 << 20, FLOOR_LOAD = 2000 };
+enum {
+    FLOOR_BYTES = 4 << 20,
+    FLOOR_LOAD = 2000,
+    DISK_TIMES = 3, /* a copy is on the disk in two checkpoints, and in the log */
+};
 
 struct placement_goals placement_usual_goals(void)
 {
@@ -23,6 +27,8 @@ struct placement_goals placement_usual_goals(void)
 bool account_has_room(const struct account *account, uint64_t bytes, uint32_t percent)
 {
     const struct placement_node *node = account->node;
+    if (node->disk_room_bytes != 0 && account->arriving_bytes + bytes > node->disk_room_bytes / DISK_TIMES)
+        return false;
     return node->capacity_bytes == 0 ||
            node->used_bytes + account->arriving_bytes + bytes <= node->capacity_bytes / 100 * percent;
 }
@@ -184,18 +190,23 @@ bool work_begin(struct work *work, const struct placement_cluster *cluster, stru
 
 /* ---- the rules ---- */
 
-/* A reconfiguration of `default` may be the operator's own, so it gets more time. One of a fixed group always is. */
+/* A reconfiguration of a group that is no shard may be the operator's own, so it gets more time. One of a fixed group
+ * always is. */
 static void cancel_if_hopeless(struct work *work, const struct placement_group *group)
 {
-    if (group->planned.count == 0 || (group->kind != PLACEMENT_SHARD && group->kind != PLACEMENT_VOTERS))
+    if (group->planned.count == 0 || group->kind == PLACEMENT_UNSHARDED || group->kind == PLACEMENT_FIXED)
         return;
     enum placement_health limit = group->kind == PLACEMENT_SHARD ? PLACEMENT_DOWN : PLACEMENT_DEAD;
     bool has_quorum = members_have_quorum(work, &group->planned);
     for (uint32_t i = 0; i < group->planned.count; i++) {
-        uint32_t node = group->planned.nodes[i];
-        if (account_of(work, node)->node->health >= limit && (!has_quorum || !placement_has(&group->members, node))) {
+        const struct placement_node *node = account_of(work, group->planned.nodes[i])->node;
+        bool is_new = !placement_has(&group->members, node->id);
+        bool is_away = node->health >= limit && (!has_quorum || is_new);
+        if (is_away || (is_new && node->disk_is_full && group->kind == PLACEMENT_SHARD)) {
             work_take(work, group,
-                      (struct placement_step){.action = PLACEMENT_CANCEL, .reason = PLACEMENT_NODE_DOWN, .node = node});
+                      (struct placement_step){.action = PLACEMENT_CANCEL,
+                                              .reason = is_away ? PLACEMENT_NODE_DOWN : PLACEMENT_DISK_FULL,
+                                              .node = node->id});
             return;
         }
     }
@@ -220,7 +231,7 @@ int placement_next(const struct placement_cluster *cluster, struct heap *heap, s
     for_free_groups(&work, members_rescue);
     for_free_groups(&work, members_restore);
     for_free_groups(&work, split_as_requested);
-    for_free_groups(&work, leave_draining_leader);
+    for_free_groups(&work, replace_unfit_leader);
     if (applies_all_rules(&work)) {
         for_free_groups(&work, members_shape);
         for_free_groups(&work, split_if_overgrown);

@@ -4,12 +4,13 @@
  * clock and uses only integers. The balancer (node/balance/) calls it, and so do the SHARD commands that check or
  * predict its steps. In the order of their priority, its rules are:
  *
- *   1. A reconfiguration that waits for a node which is down is cancelled.
+ *   1. A reconfiguration that waits for a node which is down, or whose disk is full, is cancelled.
  *   2. What the operator has asked for is done: moves, drains and splits. `default` gets back the votes that it needs
  *      to survive as many failures as the operator asked for.
- *   3. Each shard has the wanted number of copies, and none of them is on a dead node. No machine has two copies, unless
- *      the cluster has fewer machines than a shard has copies. No zone holds so many that its loss would stop the
- *      shard, if that can be avoided. The voters of `default` follow the same rules.
+ *   3. Each shard has the wanted number of copies, and none of them is on a dead node or a full disk. No machine has two
+ *      copies, unless the cluster has fewer machines than a shard has copies. No zone holds so many that its loss would
+ *      stop the shard, if that can be avoided. The voters of `default` follow the same rules. In the other groups that
+ *      hold the cluster's data, dead members are replaced.
  *   4. A large or hot shard is split.
  *   5. A node that is nearly full gives copies away.
  *   6. Copies are spread evenly, and so are leaders.
@@ -64,6 +65,8 @@ struct placement_node {
     enum placement_health health;
     bool draining;
     bool is_replica;                     /* it never gets a seat, so its machine does not count; it also drains */
+    bool disk_is_full;                   /* or nearly so: it gets nothing, and gives away what it can */
+    uint64_t disk_room_bytes;            /* that its files may grow by without coming near that; 0: not known */
     uint64_t zone;                       /* equal numbers mean the same zone */
     uint64_t machine;                    /* the same; 0: not known */
     uint64_t capacity_bytes, used_bytes; /* for data; a capacity of 0 means no limit */
@@ -76,6 +79,7 @@ enum placement_kind {
     PLACEMENT_UNSHARDED, /* `default` before the first split, which makes it a shard */
     PLACEMENT_VOTERS,    /* `default` after it */
     PLACEMENT_FIXED,     /* a group whose members the operator chooses, so only its leadership moves */
+    PLACEMENT_TENDED,    /* the same, but its dead members are replaced: `names`, `mqtt`, or a group with a prefix */
 };
 
 struct placement_group {
@@ -90,6 +94,7 @@ struct placement_group {
     bool sheds;  /* it has just split, and its bytes and load still include the other half's */
     bool fresh;  /* its leader is so new that it should stay for now */
     bool pinned; /* the operator has placed it, so it is not moved for the sake of evenness */
+    bool has_busy_slot; /* most of its load is on one slot, as with one busy key, so a split would not spread it */
     uint64_t bytes;
     uint64_t load; /* commands per second, averaged over several seconds */
 };
@@ -156,6 +161,7 @@ enum placement_reason {
     PLACEMENT_NODE_DEAD,
     PLACEMENT_NODE_DRAINS,
     PLACEMENT_NODE_FULL,
+    PLACEMENT_DISK_FULL,
     PLACEMENT_COPY_COUNT,
     PLACEMENT_TOLERANCE, /* `default` survives fewer failures than were asked for */
     PLACEMENT_DOMAINS,   /* zones and machines */

@@ -60,7 +60,7 @@ bool work_begin(struct work *work, const struct placement_cluster *cluster, stru
 void work_end(struct work *work, struct heap *heap);
 /* Appends a step, and enters it into the accounts. */
 void work_take(struct work *work, const struct placement_group *group, struct placement_step step);
-/* Does the node stay within that share of its capacity if it gets so many more bytes? */
+/* Does the node stay within that share of its capacity if it gets so many more bytes? Its disk must have room too. */
 bool account_has_room(const struct account *account, uint64_t bytes, uint32_t percent);
 
 static inline struct account *account_of(const struct work *work, uint32_t id)
@@ -82,7 +82,7 @@ static inline bool account_takes_more(const struct work *work, const struct acco
 /* May it be given copies and leadership? */
 static inline bool is_usable(const struct placement_node *node)
 {
-    return node->health == PLACEMENT_UP && !node->draining;
+    return node->health == PLACEMENT_UP && !node->draining && !node->disk_is_full;
 }
 
 static inline bool applies_all_rules(const struct work *work)
@@ -106,7 +106,7 @@ bool members_have_quorum(const struct work *work, const struct placement_members
 /* Takes the step to these members if the limits on the rate allow it. Either way the group gets no other step. */
 void members_move(struct work *work, const struct placement_group *group, struct placement_step step);
 void members_fulfil_request(struct work *work, const struct placement_group *group);
-/* Replaces members that are dead or drain. */
+/* Replaces members that are dead, drain, or have a full disk. */
 void members_rescue(struct work *work, const struct placement_group *group);
 /* Gives `default` the votes that it lacks to survive goals.asked_k failures. */
 void members_restore(struct work *work, const struct placement_group *group);
@@ -129,7 +129,8 @@ void spread_copies(struct work *work);
 /* The usable one among these members that should lead the group; 0 if there is none. */
 uint32_t leader_among(const struct work *work, const struct placement_group *group,
                       const struct placement_members *members);
-void leave_draining_leader(struct work *work, const struct placement_group *group);
+/* Takes the leadership from a node that drains, or whose disk is full. */
+void replace_unfit_leader(struct work *work, const struct placement_group *group);
 void spread_leaders(struct work *work);
 
 #endif

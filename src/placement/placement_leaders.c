@@ -34,13 +34,14 @@ static void transfer(struct work *work, const struct placement_group *group, uin
                                       .members = group->members});
 }
 
-void leave_draining_leader(struct work *work, const struct placement_group *group)
+void replace_unfit_leader(struct work *work, const struct placement_group *group)
 {
-    if (!account_of(work, group->leader)->node->draining || work->quick_left == 0)
+    const struct placement_node *node = account_of(work, group->leader)->node;
+    if (!(node->draining || (node->disk_is_full && applies_all_rules(work))) || work->quick_left == 0)
         return;
     uint32_t next = leader_among(work, group, &group->members);
     if (next != group->leader && next != 0)
-        transfer(work, group, next, PLACEMENT_NODE_DRAINS);
+        transfer(work, group, next, node->draining ? PLACEMENT_NODE_DRAINS : PLACEMENT_DISK_FULL);
 }
 
 /* Links the groups whose leadership may move now, for each leader. */

@@ -88,9 +88,23 @@ static uint32_t best_newcomer(const struct work *work, const struct placement_gr
     return best != NULL ? best->node->id : 0;
 }
 
-static bool must_go(const struct work *work, const struct placement_node *node)
+static bool is_placed(const struct placement_group *group)
 {
-    return node->draining || (node->health == PLACEMENT_DEAD && applies_all_rules(work));
+    return group->kind == PLACEMENT_SHARD || group->kind == PLACEMENT_VOTERS;
+}
+
+static bool must_go(const struct work *work, const struct placement_group *group, const struct placement_node *node)
+{
+    if (node->health == PLACEMENT_DEAD && applies_all_rules(work))
+        return is_placed(group) || group->kind == PLACEMENT_TENDED;
+    return is_placed(group) && (node->draining || (node->disk_is_full && applies_all_rules(work)));
+}
+
+static enum placement_reason why_it_goes(const struct placement_node *node)
+{
+    if (node->draining)
+        return PLACEMENT_NODE_DRAINS;
+    return node->health == PLACEMENT_DEAD ? PLACEMENT_NODE_DEAD : PLACEMENT_DISK_FULL;
 }
 
 /* The best member to drop, other than `kept`, from a set that is to have `size` members. */
@@ -104,7 +118,7 @@ static uint32_t best_leaver(const struct work *work, const struct placement_grou
         const struct account *at = account_of(work, members->nodes[i]);
         struct placement_members fewer = *members;
         placement_remove(&fewer, at->node->id);
-        uint32_t cost = must_go(work, at->node) ? 0 : 1 + 2 * cost_at(work, &fewer, size) + is_usable(at->node);
+        uint32_t cost = must_go(work, group, at->node) ? 0 : 1 + 2 * cost_at(work, &fewer, size) + is_usable(at->node);
         int64_t weight = 2 * at->weight + (at->node->id != group->leader);
         if (at->node->id != kept && (best == NULL || cost < best_cost || (cost == best_cost && weight > best_weight))) {
             best = at;
@@ -169,6 +183,8 @@ static bool refuses(const struct work *work, const struct placement_group *group
         *reason = PLACEMENT_NODE_DOWN;
     else if (node->draining)
         *reason = PLACEMENT_NODE_DRAINS;
+    else if (node->disk_is_full)
+        *reason = PLACEMENT_DISK_FULL;
     else if (!account_has_room(account_of(work, id), group->bytes, BRIM_PERCENT))
         *reason = PLACEMENT_NO_ROOM;
     else
@@ -195,11 +211,6 @@ void members_fulfil_request(struct work *work, const struct placement_group *gro
         members_move(work, group, (struct placement_step){.reason = PLACEMENT_REQUESTED, .members = *wanted});
 }
 
-static bool is_placed(const struct placement_group *group)
-{
-    return group->kind == PLACEMENT_SHARD || group->kind == PLACEMENT_VOTERS;
-}
-
 /* A group does not shrink because a node is dead, since that node may return. It does for one that drains, as long as
  * enough members remain. */
 static bool may_drop(const struct work *work, const struct placement_group *group,
@@ -207,17 +218,17 @@ static bool may_drop(const struct work *work, const struct placement_group *grou
 {
     if (group->kind == PLACEMENT_SHARD)
         return members->count > work->goals->copies;
-    return node->draining && members->count > PLACEMENT_VOTERS_MIN;
+    return group->kind == PLACEMENT_VOTERS && node->draining && members->count > PLACEMENT_VOTERS_MIN;
 }
 
 void members_rescue(struct work *work, const struct placement_group *group)
 {
     struct placement_step step = {.members = group->members};
-    for (uint32_t i = 0; i < group->members.count && is_placed(group); i++) {
+    for (uint32_t i = 0; i < group->members.count; i++) {
         const struct placement_node *node = account_of(work, group->members.nodes[i])->node;
-        if (!must_go(work, node))
+        if (!must_go(work, group, node))
             continue;
-        enum placement_reason reason = node->draining ? PLACEMENT_NODE_DRAINS : PLACEMENT_NODE_DEAD;
+        enum placement_reason reason = why_it_goes(node);
         struct placement_members next = step.members;
         placement_remove(&next, node->id);
         bool drops = may_drop(work, group, &step.members, node);

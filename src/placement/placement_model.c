@@ -148,7 +148,8 @@ static void print_reason(const struct placement_group *group, const struct place
     static const char *const of_node[PLACEMENT_TOO_MANY + 1] = {[PLACEMENT_NODE_DOWN] = "is down",
                                                                 [PLACEMENT_NODE_DEAD] = "is dead",
                                                                 [PLACEMENT_NODE_DRAINS] = "is being drained",
-                                                                [PLACEMENT_NODE_FULL] = "is nearly full"};
+                                                                [PLACEMENT_NODE_FULL] = "is nearly full",
+[PLACEMENT_DISK_FULL] = "has a full or nearly full disk"};
     static const char *const plain[PLACEMENT_TOO_MANY + 1] = {
         [PLACEMENT_REQUESTED] = "as requested",
         [PLACEMENT_COPY_COUNT] = "to have the right number of members",
@@ -165,7 +166,7 @@ static void print_reason(const struct placement_group *group, const struct place
     else if (step->action == PLACEMENT_REFUSE_MOVE)
         snprintf(out, size,
                  ", because node %" PRIu32 " has no room for a copy of its %" PRIu64
-                 " MiB; raise --maxmemory or --memory-limit there, or free some memory",
+                 " MiB; raise --maxmemory or --memory-limit there, or free some memory or disk space",
                  step->node, (group->bytes >> 20) + 1);
     else
         snprintf(
@@ -198,7 +199,7 @@ bool placement_describe_change(const struct placement_group *group, char out[PLA
         snprintf(out, PLACEMENT_TEXT_SIZE, "splitting %" PRIu64 " MiB", mib);
     else if (group->sheds)
         snprintf(out, PLACEMENT_TEXT_SIZE, "dropping the keys that it has given away in a split");
-    else if (group->kind != PLACEMENT_FIXED && group->leader == 0)
+    else if (group->kind != PLACEMENT_FIXED && group->kind != PLACEMENT_TENDED && group->leader == 0)
         snprintf(out, PLACEMENT_TEXT_SIZE, "waiting for the nodes %s to elect a leader", from);
     else
         return false;

@@ -93,7 +93,7 @@ static bool is_large(const struct work *work, const struct placement_group *grou
 /* A split helps only if the shard alone has clearly more than one node's share of the load. */
 static bool is_hot(const struct work *work, const struct placement_group *group)
 {
-    return work->goals->split_load > 0 && group->load > work->goals->split_load &&
+    return work->goals->split_load > 0 && group->load > work->goals->split_load && !group->has_busy_slot &&
            2 * group->load * work->usable_count > 3 * work->total_load &&
            group->end_slot - group->first_slot >= HOT_SLOTS_MIN;
 }

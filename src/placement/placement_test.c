@@ -345,6 +345,63 @@ static void a_full_node_gives_copies_away(void **state)
     assert_in_range(nodes[0].used_bytes, 80 * MIB, 100 * MIB);
 }
 
+static void a_full_disk_gets_nothing_and_gives_away_what_it_can(void **state)
+{
+    (void)state;
+    found(3, 1, 1);
+    shard(6);
+    for (uint32_t i = 1; i <= 6; i++)
+        fill(&groups[i], 10 * MIB);
+    nodes[0].disk_is_full = true;
+    settle();
+    assert_int_equal(led_by(1) + (groups[0].leader == 1), 0);
+    assert_int_equal(copies_on(1), 6);
+    assert_int_equal(placement_next(&cluster, heap, steps), 7);
+    assert_true(steps[0].action == PLACEMENT_WAIT && steps[0].reason == PLACEMENT_DISK_FULL);
+    add_nodes(1, 1, 1);
+    nodes[3].disk_room_bytes = 20 * MIB;
+    settle();
+    assert_int_equal(copies_on(4), 0);
+    nodes[3].disk_room_bytes = 1000 * MIB;
+    settle();
+    assert_int_equal(copies_on(1) + placement_has(&groups[0].members, 1), 0);
+    groups[1].planned = groups[1].requested = (struct placement_members){3, {1, 2, 4}};
+    assert_int_equal(placement_next(&cluster, heap, steps), 1);
+    assert_true(steps[0].action == PLACEMENT_CANCEL && steps[0].reason == PLACEMENT_DISK_FULL);
+    placement_apply(&cluster, &steps[0]);
+    assert_int_equal(placement_next(&cluster, heap, steps), 1);
+    assert_int_equal(steps[0].action, PLACEMENT_REFUSE_MOVE);
+}
+
+static void dead_members_of_tended_groups_are_replaced(void **state)
+{
+    (void)state;
+    const struct placement_members founders = {3, {1, 2, 3}};
+    found(3, 1, 1);
+    shard(1);
+    add_nodes(1, 1, 1);
+    groups[2] = (struct placement_group){.number = 2, .kind = PLACEMENT_TENDED, .members = founders, .leader = 2};
+    groups[3] = (struct placement_group){.number = 3, .kind = PLACEMENT_FIXED, .members = founders, .leader = 3};
+    cluster.group_count = 4;
+    nodes[0].draining = true;
+    settle();
+    assert_true(placement_same(&groups[2].members, &founders));
+    nodes[0].health = PLACEMENT_DEAD;
+    settle();
+    assert_true(placement_same(&groups[2].members, &(struct placement_members){3, {2, 3, 4}}));
+    assert_true(placement_same(&groups[3].members, &founders));
+}
+
+static void one_busy_key_splits_nothing(void **state)
+{
+    (void)state;
+    found(3, 1, 1);
+    shard(1);
+    groups[1].load = 100000;
+    groups[1].has_busy_slot = true;
+    assert_int_equal(settle(), 0);
+}
+
 static void the_rate_of_moves_is_limited(void **state)
 {
     (void)state;
@@ -433,6 +490,7 @@ static void any_cluster_comes_to_rest(void **state)
             node->health = random_below(&random, 4) == 0 ? (enum placement_health)random_below(&random, 3)
                                                          : PLACEMENT_UP;
             node->draining = random_below(&random, 8) == 0;
+            node->disk_is_full = random_below(&random, 8) == 0;
             node->capacity_bytes = random_below(&random, 8) * 200 * MIB;
         }
         cluster.goals.copies = 1 + (uint32_t)random_below(&random, PLACEMENT_COPIES_MAX);
@@ -514,6 +572,9 @@ int main(void)
         cmocka_unit_test(the_other_half_of_a_split_does_not_count),
         cmocka_unit_test(any_cluster_comes_to_rest),
         cmocka_unit_test(a_full_node_gives_copies_away),
+        cmocka_unit_test(a_full_disk_gets_nothing_and_gives_away_what_it_can),
+        cmocka_unit_test(dead_members_of_tended_groups_are_replaced),
+        cmocka_unit_test(one_busy_key_splits_nothing),
         cmocka_unit_test(the_rate_of_moves_is_limited),
         cmocka_unit_test(leaders_of_fixed_groups_spread),
         cmocka_unit_test(random_clusters_become_safe_and_stay_put),

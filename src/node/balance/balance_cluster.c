@@ -4,7 +4,9 @@
 #include "base/crc32c.h"
 #include "node/balance/balance_internal.h"
 #include "node/balance/balance_rules.h"
+#include "service/broker/broker.h"
 #include "service/commands.h"
+#include "service/names/names.h"
 
 enum { DEAD_AFTER_MS = 60000 };
 
@@ -118,6 +120,8 @@ static struct placement_node describe_node(const struct node *node, uint32_t id)
         described.used_bytes = figures->used_bytes;
         described.split_capacity_bytes = figures->split_capacity_bytes;
         described.surplus_bytes = figures->surplus_bytes;
+        described.disk_is_full = figures->disk_is_full;
+        described.disk_room_bytes = figures->disk_room_bytes;
     }
     return described;
 }
@@ -147,6 +151,7 @@ static void describe_group(const struct node *node, struct placement_cluster *cl
                   (figures->sheds || (group.kind == PLACEMENT_SHARD && figures->end_slot != group.end_slot));
     group.bytes = figures != NULL ? figures->bytes : 0;
     group.load = figures != NULL ? figures->load : 0;
+    group.has_busy_slot = figures != NULL && figures->has_busy_slot;
     cluster->groups[cluster->group_count++] = group;
 }
 
@@ -154,6 +159,24 @@ static void describe_group(const struct node *node, struct placement_cluster *cl
 static bool may_transfer(const struct directory_group *group)
 {
     return strcmp(group->protocol, "raft") == 0 || strcmp(group->protocol, "paxos") == 0;
+}
+
+static bool has_goal_of_kind(const struct node *node, enum goal_kind kind)
+{
+    struct goal_entry goal;
+    for (uint64_t place = 0; node_goal_at(node, place, &goal); place++)
+        if (goal.kind == kind)
+            return true;
+    return false;
+}
+
+static enum placement_kind kind_of(const struct directory_group *group, bool tends)
+{
+    if (directory_is_shard(group))
+        return PLACEMENT_SHARD;
+    bool serves = group->prefix_size > 0 || strcmp(group->service, NAMES_SERVICE) == 0 ||
+                  strcmp(group->service, BROKER_SERVICE) == 0;
+    return serves && tends ? PLACEMENT_TENDED : PLACEMENT_FIXED;
 }
 
 bool node_describe_cluster(const struct node *node, struct heap *heap, struct placement_cluster *out)
@@ -171,12 +194,14 @@ bool node_describe_cluster(const struct node *node, struct heap *heap, struct pl
                    directory_is_sharded(directory)
                        ? (struct placement_group){.kind = PLACEMENT_VOTERS}
                        : (struct placement_group){.kind = PLACEMENT_UNSHARDED, .end_slot = SLOT_COUNT});
+    /* Without shards a node serves only the groups that it hosts. And `lockstep member` chooses members itself. */
+    bool tends = directory_is_sharded(directory) && !has_goal_of_kind(node, GOAL_INTENT);
     for (const struct directory_group *at = directory->groups; at != NULL && at < directory->groups + directory->count;
          at++)
         if (at->shard.standing != SHARD_RESERVED && may_transfer(at))
             describe_group(node, out,
                            (struct placement_group){.number = at->number,
-                                                    .kind = directory_is_shard(at) ? PLACEMENT_SHARD : PLACEMENT_FIXED,
+                                                    .kind = kind_of(at, tends),
                                                     .first_slot = at->shard.first_slot,
                                                     .end_slot = at->shard.end_slot});
     describe_goals(node, out);

@@ -31,12 +31,14 @@ enum {
     GROUP_ROW_SIZE = 36,
     LAG_MS = 1000, /* for which a member may lack a committed command */
     IDLE_REPORT_MS = 1000,
-    REPORT_REPEATS = 2, /* in a large cluster, of a report that has changed */
-    DOWN_MS = 4000,     /* without a report, beside the time between two */
+    REPORT_REPEATS = 2,            /* in a large cluster, of a report that has changed */
+    LEVEL_DISKS = LEVEL_TOLERANCE, /* from then on the row of a node tells of its disk */
+    DOWN_MS = 4000,                /* without a report, beside the time between two */
 };
 
 /* A report and a table have the same form: rows of nodes, then rows of groups. A report has one node, and the groups
- * that it leads or reads. `digest` names the table that the sender has. A table without nodes asks for a report. */
+ * that it leads or reads. In place of a group's load it has the commands per second on the group's busiest slot.
+ * `digest` names the table that the sender has. A table without nodes asks for a report. */
 #define BALANCE_ROWS_FIELDS(FIELD, S) FIELD(S, U32, digest) FIELD(S, U32, node_count) FIELD(S, BYTES, rows)
 /* For the roster of that version. `members` has a u32 for each; none cancels the pending reconfiguration. */
 #define BALANCE_ORDER_FIELDS(FIELD, S)                                                                                 \
@@ -55,10 +57,12 @@ struct reporter {
 
 /* What that leader remembers of one group. */
 struct watch {
+    uint32_t group;
     int64_t led_ns;   /* since when it has had its present leader */
     int64_t quiet_ns; /* until then a step that was ordered counts as pending, */
     uint64_t version; /* unless the roster or the range has changed from this */
     struct placement_step step;
+    uint32_t slot_ops, slot_load; /* the part of the figures `ops` and `load` that falls on one slot */
 };
 
 struct balance {
@@ -66,6 +70,8 @@ struct balance {
     int64_t next_ns, ticked_ns, reported_ns, planned_ns;
     uint32_t report_digest, reported_to, repeats_left;
     uint32_t sent_digest; /* of the last table, without its sizes and loads */
+    int64_t cramped_ns;   /* rises while the log has little room, and falls while it has enough again */
+    bool disk_is_full;
     uint64_t planned_for; /* a sum over the inputs of placement when it last found nothing to do */
     uint64_t goals_end;   /* the number behind this node's last change of the goals, or of a learner */
     /* The table, in ascending order. */
@@ -74,7 +80,7 @@ struct balance {
     struct group_figures *groups;
     struct reporter *reporters;
     uint32_t reporter_count, reporter_capacity;
-    struct watch *watches; /* by the number of the group */
+    struct watch *watches; /* ascending by group */
     uint32_t watch_count, watch_capacity;
 };
 
@@ -85,6 +91,8 @@ struct counted {
     /* At the leader: what was committed at `marked_ns`, and a second before that. The others should have the latter. */
     uint64_t marked_index, due_index;
     int64_t marked_ns;
+    /* The slot that most samples have had lately, by how many it leads, and its samples since the last report. */
+    uint32_t busy_slot, busy_lead, busy_samples;
 };
 
 static inline struct balance *balance_of(const struct node *node)
@@ -100,6 +108,7 @@ int64_t balance_period_ns(const struct node *node);
 
 /* balance_report.c */
 void balance_report(struct node *node);
+void balance_samples(struct member *member, struct span command, bool read);
 
 /* balance_table.c */
 bool node_row_append(struct buffer *out, const struct node_figures *row);
@@ -109,7 +118,7 @@ void balance_hears_table(struct node *node, const struct balance_rows *table);
 void balance_forget_reports(struct node *node);
 /* Makes the table, and sends it to those that lack it. False: some node has not had the time to report. */
 bool balance_make_table(struct node *node);
-/* NULL: the heap is full. */
+/* Valid until the next call. NULL: the heap is full. */
 struct watch *balance_watch(struct node *node, uint32_t group);
 
 /* balance_cluster.c */

@@ -111,6 +111,7 @@ const struct node_part balance_part = {
     .node_state_size = sizeof(struct balance),
     .member_state_size = sizeof(struct counted),
     .on_node = {[TURN_RECEIVED] = turn},
+    .samples = balance_samples,
     .next_ns = next_ns,
     .idle_until_ns = idle_until_ns,
     .messages = MESSAGE_BIT(BALANCE_MESSAGES_END) - MESSAGE_BIT(BALANCE_REPORT),

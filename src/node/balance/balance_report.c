@@ -1,10 +1,67 @@
-/* This node's figures. Commands are counted from numbers that the kernel keeps anyway, so they cost nothing more. */
+/* This node's figures. Commands are counted from numbers that the kernel keeps anyway, so they cost nothing more. Only
+ * a sample of them is looked at, to tell whether most go to one slot. */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/crc32c.h"
 #include "node/balance/balance_internal.h"
 #include "node/node_maxmemory.h"
+#include "service/commands.h"
+
+enum {
+    CRAMPED_SEGMENTS = 4, /* a log with room for fewer, and for less than a quarter of the data, is nearly full */
+    CRAMPED_MS = 2000,    /* for so long, since cutting the log may make room */
+    BUSY_LEAD_MAX = 16,   /* so many samples replace a slot that is no longer busy */
+};
+
+/* The disk counts as full until it has twice the room at which it began to. Only what exceeds that is offered to new
+ * copies, so those that a node has given away do not come back and fill it again. */
+static void look_at_disk(struct node *node, struct node_figures *own)
+{
+    struct balance *balance = balance_of(node);
+    uint64_t room = node_log_room(node);
+    uint64_t little = CRAMPED_SEGMENTS * node->options->wal_segment_bytes + own->used_bytes / 4;
+    bool is_cramped = room < (balance->disk_is_full ? 2 * little : little);
+    balance->cramped_ns += is_cramped ? balance_period_ns(node) : -balance_period_ns(node);
+    if (balance->cramped_ns <= 0 || balance->cramped_ns >= CRAMPED_MS * NS_PER_MS) {
+        balance->disk_is_full = is_cramped;
+        balance->cramped_ns = is_cramped ? CRAMPED_MS * NS_PER_MS : 0;
+    }
+    own->disk_is_full = balance->disk_is_full;
+    own->disk_room_bytes = room > 2 * little ? room - 2 * little : 1;
+}
+
+/* This is the majority vote of Boyer and Moore. The leader counts the updates, as in append_member. */
+void balance_samples(struct member *member, struct span command, bool read)
+{
+    struct counted *counted = member->parts[PART_balance];
+    struct command opened;
+    struct span key;
+    if (!directory_is_sharded(&member->node->directory) || (!read && member->orderer != member->node->options->id) ||
+        !command_open(command, &opened))
+        return;
+    const struct command_spec *spec = command_of_service(opened.op);
+    if (spec == NULL)
+        return;
+    struct command_keys keys = command_keys_of(spec, &opened);
+    if (!command_keys_next(&keys, &key))
+        return;
+    uint32_t slot = slot_of_key(key);
+    if (slot == counted->busy_slot) {
+        counted->busy_samples++;
+        counted->busy_lead += counted->busy_lead < BUSY_LEAD_MAX;
+    } else if (counted->busy_lead > 0) {
+        counted->busy_lead--;
+    } else {
+        counted->busy_slot = slot;
+    }
+}
+
+static uint32_t per_second(uint64_t count, int64_t passed_ns)
+{
+    uint64_t rate = passed_ns > 0 && count < UINT32_MAX ? count * NS_PER_S / (uint64_t)passed_ns : 0;
+    return rate < INT32_MAX ? (uint32_t)rate : INT32_MAX;
+}
 
 static struct node_figures own_figures(const struct node *node)
 {
@@ -70,8 +127,10 @@ static bool append_member(struct buffer *out, struct member *member, int64_t pas
     bool leads = member->orderer == member->node->options->id && member->adopting.phase == ADOPT_NONE;
     uint64_t count = now.reads > last->reads ? now.reads - last->reads : 0;
     count += leads && now.index > last->index ? now.index - last->index : 0;
-    uint64_t ops = last->known && passed_ns > 0 && count < UINT32_MAX ? count * NS_PER_S / (uint64_t)passed_ns : 0;
-    struct group_figures row = {.group = member->spec->group, .ops = ops < INT32_MAX ? (uint32_t)ops : INT32_MAX};
+    struct group_figures row = {.group = member->spec->group,
+                                .ops = last->known ? per_second(count, passed_ns) : 0,
+                                .load = per_second((uint64_t)last->busy_samples * COMMAND_SAMPLING, passed_ns)};
+    now.busy_samples = 0;
     *last = now;
     row.lags = finds_lag(member, leads);
     if (leads) {
@@ -103,6 +162,8 @@ void balance_report(struct node *node)
     struct buffer rows = {.heap = node->heap};
     struct node_figures own = own_figures(node);
     uint32_t to = node->members[0]->orderer;
+    if (member_level(node->members[0]) >= LEVEL_DISKS)
+        look_at_disk(node, &own);
     bool whole = node_row_append(&rows, &own);
     for (uint32_t i = 0; i < node->member_count; i++)
         whole &= append_member(&rows, node->members[i], node->now_ns - balance->ticked_ns);

@@ -41,7 +41,9 @@ static void give_order(struct node *node, const struct placement_group *group, c
     struct watch *watch = balance_watch(node, group->number);
     if (watch == NULL || to == 0 || (watch->quiet_ns > node->now_ns && watch->version == version_of(node, group)))
         return;
-    *watch = (struct watch){watch->led_ns, node->now_ns + ORDER_AGAIN_MS * NS_PER_MS, version_of(node, group), *step};
+    watch->quiet_ns = node->now_ns + ORDER_AGAIN_MS * NS_PER_MS;
+    watch->version = version_of(node, group);
+    watch->step = *step;
     for (uint32_t i = 0; i < step->members.count; i++)
         store_u32(members + (size_t)4 * i, step->members.nodes[i]);
     if (step->action == PLACEMENT_SPLIT)

@@ -7,7 +7,7 @@
 #include "node/balance/balance_rules.h"
 
 enum { AVERAGE_MS = 8000 };
-enum { ROW_SHEDS = 1, ROW_LAGS = 2 /* from LEVEL_TOLERANCE on */ };
+enum { ROW_SHEDS = 1, ROW_LAGS = 2 /* from LEVEL_TOLERANCE on */, ROW_BUSY_SLOT = 4 };
 
 /* ---- rows ---- */
 
@@ -15,7 +15,9 @@ bool node_row_append(struct buffer *out, const struct node_figures *row)
 {
     uint8_t bytes[NODE_ROW_SIZE];
     store_u32(bytes, row->node);
-    store_u32(bytes + 4, row->health);
+    bytes[4] = (uint8_t)row->health;
+    bytes[5] = row->disk_is_full;
+    store_u16(bytes + 6, row->disk_room_bytes != 0 ? (uint16_t)(64 - __builtin_clzll(row->disk_room_bytes)) : 0);
     store_u64(bytes + 8, row->machine);
     store_u64(bytes + 16, row->capacity_bytes);
     store_u64(bytes + 24, row->used_bytes);
@@ -27,10 +29,16 @@ bool node_row_append(struct buffer *out, const struct node_figures *row)
 
 static struct node_figures node_row(const uint8_t *bytes)
 {
-    struct node_figures row = {load_u32(bytes),      load_u32(bytes + 4) % (PLACEMENT_DEAD + 1),
-                               load_u64(bytes + 8),  load_u64(bytes + 16),
-                               load_u64(bytes + 24), "",
-                               load_u64(bytes + 32), load_u64(bytes + 40)};
+    uint32_t room_bits = load_u16(bytes + 6) % 64;
+    struct node_figures row = {.node = load_u32(bytes),
+                               .health = bytes[4] % (PLACEMENT_DEAD + 1),
+                               .disk_is_full = bytes[5] != 0,
+                               .disk_room_bytes = room_bits != 0 ? UINT64_C(1) << (room_bits - 1) : 0,
+                               .machine = load_u64(bytes + 8),
+                               .capacity_bytes = load_u64(bytes + 16),
+                               .used_bytes = load_u64(bytes + 24),
+                               .split_capacity_bytes = load_u64(bytes + 32),
+                               .surplus_bytes = load_u64(bytes + 40)};
     memcpy(row.zone, bytes + 48, ZONE_SIZE - 1);
     return row;
 }
@@ -45,16 +53,24 @@ bool group_row_append(struct buffer *out, const struct group_figures *row)
     store_u32(bytes + 24, row->ops);
     store_u32(bytes + 28, row->load);
     store_u16(bytes + 32, row->end_slot);
-    store_u16(bytes + 34, (row->sheds ? ROW_SHEDS : 0) | (row->lags ? ROW_LAGS : 0));
+    store_u16(bytes + 34,
+              (row->sheds ? ROW_SHEDS : 0) | (row->lags ? ROW_LAGS : 0) | (row->has_busy_slot ? ROW_BUSY_SLOT : 0));
     return buffer_append(out, bytes, sizeof bytes);
 }
 
 static struct group_figures group_row(const uint8_t *bytes)
 {
     uint16_t flags = load_u16(bytes + 34);
-    return (struct group_figures){load_u32(bytes),      load_u32(bytes + 4),      load_u64(bytes + 8),
-                                  load_u64(bytes + 16), load_u32(bytes + 24),     load_u32(bytes + 28),
-                                  load_u16(bytes + 32), (flags & ROW_SHEDS) != 0, (flags & ROW_LAGS) != 0};
+    return (struct group_figures){.group = load_u32(bytes),
+                                  .leader = load_u32(bytes + 4),
+                                  .bytes = load_u64(bytes + 8),
+                                  .keys = load_u64(bytes + 16),
+                                  .ops = load_u32(bytes + 24),
+                                  .load = load_u32(bytes + 28),
+                                  .end_slot = load_u16(bytes + 32),
+                                  .sheds = (flags & ROW_SHEDS) != 0,
+                                  .lags = (flags & ROW_LAGS) != 0,
+                                  .has_busy_slot = (flags & ROW_BUSY_SLOT) != 0};
 }
 
 /* ---- looking in ---- */
@@ -124,11 +140,34 @@ void balance_hears_table(struct node *node, const struct balance_rows *table)
 struct watch *balance_watch(struct node *node, uint32_t group)
 {
     struct balance *balance = balance_of(node);
-    while (balance->watch_count <= group)
-        if (!array_append(node->heap, &balance->watches, &balance->watch_count, &balance->watch_capacity,
-                          (struct watch){0}))
-            return NULL;
-    return &balance->watches[group];
+    uint32_t low = 0, high = balance->watch_count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (balance->watches[middle].group < group)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    if (low < balance->watch_count && balance->watches[low].group == group)
+        return &balance->watches[low];
+    if (array_push(node->heap, &balance->watches, &balance->watch_count, &balance->watch_capacity) == NULL)
+        return NULL;
+    struct watch *watch = &balance->watches[low];
+    memmove(watch + 1, watch, (balance->watch_count - 1 - low) * sizeof *watch);
+    *watch = (struct watch){.group = group};
+    return watch;
+}
+
+static void forget_dropped_groups(struct node *node)
+{
+    struct balance *balance = balance_of(node);
+    uint32_t kept = 0;
+    if (balance->watch_count <= node->directory.count + 1)
+        return;
+    for (const struct watch *at = balance->watches; at < balance->watches + balance->watch_count; at++)
+        if (at->group == 0 || directory_find_number(&node->directory, at->group) != NULL)
+            balance->watches[kept++] = *at;
+    balance->watch_count = kept;
 }
 
 /* A node that has not reported yet is as the former leader's table has it. Its silence counts from now. */
@@ -172,14 +211,16 @@ void balance_hears_report(struct node *node, uint32_t from, const struct balance
 }
 
 /* Each reporter's row of a group is added to the table's. If two claim to lead it, the later report counts. */
-static void add_report(const struct node *node, const struct reporter *reporter, struct group_figures *rows,
+static void add_report(struct node *node, const struct reporter *reporter, struct group_figures *rows,
                        int64_t *claimed_ns, uint32_t count)
 {
     struct span rest = buffer_span(&reporter->groups);
     for (const uint8_t *bytes; (bytes = span_take(&rest, GROUP_ROW_SIZE)) != NULL;) {
         struct group_figures said = group_row(bytes), *row = find_group(rows, count, said.group);
-        if (row == NULL)
+        struct watch *watch = row != NULL ? balance_watch(node, said.group) : NULL;
+        if (watch == NULL)
             continue;
+        watch->slot_ops += said.load;
         row->ops += said.ops;
         row->lags |= said.lags;
         if (said.leader == 0 || (row->leader != 0 && claimed_ns[row - rows] > reporter->heard_ns - node->now_ns))
@@ -217,14 +258,26 @@ static bool judge_health(const struct node *node, struct reporter *reporter, int
     return reporter->heard || is_down;
 }
 
+static uint32_t averaged(uint32_t average, uint32_t now, int64_t period_ms)
+{
+    return (uint32_t)(((int64_t)average * AVERAGE_MS + now * period_ms) / (AVERAGE_MS + period_ms));
+}
+
 static bool append_groups(struct node *node, struct group_figures *rows, uint32_t count, struct buffer *out)
 {
     int64_t period_ms = balance_period_ns(node) / NS_PER_MS;
     for (struct group_figures *row = rows; row != NULL && row < rows + count; row++) {
         const struct group_figures *before = node_group_figures(node, row->group);
         struct watch *watch = balance_watch(node, row->group);
-        row->load = (uint32_t)(((int64_t)row->load * AVERAGE_MS + row->ops * period_ms) / (AVERAGE_MS + period_ms));
-        if (watch == NULL || !group_row_append(out, row))
+        if (watch == NULL)
+            return false;
+        if (watch->slot_load == 0 && before != NULL && before->has_busy_slot) /* by the former leader's table */
+            watch->slot_load = row->load;
+        watch->slot_load = averaged(row->load != 0 ? watch->slot_load : 0, watch->slot_ops, period_ms);
+        watch->slot_ops = 0;
+        row->load = averaged(row->load, row->ops, period_ms);
+        row->has_busy_slot = watch->slot_load > row->load / 3 * 2;
+        if (!group_row_append(out, row))
             return false;
         if (before == NULL || before->leader != row->leader)
             watch->led_ns = node->now_ns;
@@ -248,8 +301,11 @@ static uint32_t digest_without_figures(struct node *node, const uint32_t *ids, u
 {
     const struct balance *balance = balance_of(node);
     uint32_t digest = 0;
-    for (uint32_t i = 0; i < count; i++)
-        digest = crc32c(digest, (uint32_t[]){ids[i], reporter_of(node, ids[i])->figures.health}, 2 * sizeof(uint32_t));
+    for (uint32_t i = 0; i < count; i++) {
+        const struct node_figures *row = &reporter_of(node, ids[i])->figures;
+        const uint32_t facts[] = {row->node, row->health, row->disk_is_full};
+        digest = crc32c(digest, facts, sizeof facts);
+    }
     for (uint32_t i = 0; i < balance->group_count; i++) {
         const struct group_figures *row = &balance->groups[i];
         const uint32_t facts[] = {row->group, row->leader, row->end_slot, row->sheds, row->lags};
@@ -287,6 +343,7 @@ bool balance_make_table(struct node *node)
     int64_t dead_ns = (int64_t)node_balance_setting(node, BALANCE_DEAD_AFTER_MS) * NS_PER_MS;
     struct buffer bytes = {.heap = node->heap};
     bool good = rows != NULL && claimed_ns != NULL, all_heard = true, is_large = balance_is_large(node);
+    forget_dropped_groups(node);
     for (uint32_t i = 0; good && i < count; i++) {
         uint32_t group = i > 0 ? node->directory.groups[i - 1].number : 0;
         const struct group_figures *before = node_group_figures(node, group);

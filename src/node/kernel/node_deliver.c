@@ -183,6 +183,8 @@ static void execute_update(struct member *member, const struct effect_deliver *d
     member->executing.asked_number = 0;
     struct node *node = member->node;
     node->counters.updates++;
+    if (index % COMMAND_SAMPLING == 0)
+        PARTS_CALL(samples, member, command->whole, false);
     if (node->observer.applied != NULL && !member->role->is_silent)
         node->observer.applied(node->observer.context, member->spec->group, &delivery);
     if (deliver->result) queue_result(member, deliver->tag);

@@ -181,6 +181,8 @@ void node_request_commit(struct node *node, uint32_t group, bool read, uint64_t 
         lane->admitted_bytes += pending->admitted_bytes;
         node->admitted_bytes += pending->admitted_bytes;
     }
+    if (read && lane->next_number % COMMAND_SAMPLING == 0)
+        PARTS_CALL(samples, member, span_of(lane->building.data + lane->command_at, size), true);
     lane->next_number++;
     lane->building_count++;
     member->touched = true;

@@ -77,11 +77,12 @@ static void print_status(const json_t *status)
     print_lines("given up: ", json_object_get(status, "failures"));
     puts("\nNODE  SHARDS   LEADS       MIB        OF  ZONE          STATE");
     FOR_EACH (node, nodes) {
-        printf("%4lld %7lld %7lld %9lld %9lld  %-13s %s%s%s\n", figure_integer(node, "node"),
+        printf("%4lld %7lld %7lld %9lld %9lld  %-13s %s%s%s%s\n", figure_integer(node, "node"),
                figure_integer(node, "shards"), figure_integer(node, "leads"), figure_integer(node, "bytes") >> 20,
                figure_integer(node, "capacity") >> 20, text_of(node, "zone"), text_of(node, "state"),
                figure_integer(node, "replica") != 0 ? ", replica" : "",
-               figure_integer(node, "draining") != 0 ? ", draining" : "");
+               figure_integer(node, "draining") != 0 ? ", draining" : "",
+               figure_integer(node, "disk_full") != 0 ? ", disk full" : "");
     }
 }
 

@@ -129,7 +129,7 @@ static void remedy_dismiss(struct advice advice, uint32_t id)
     json_decref(awaiting);
 }
 
-/* The balancer finds other members for a shard, but not for a group such as `names`. */
+/* The balancer finds other members for a shard when its node is removed, but not for a group such as `names`. */
 static bool needs_successor(const struct exam *exam, uint32_t id)
 {
     FOR_EACH (group, exam->groups)

@@ -176,6 +176,8 @@ static bool move(struct request *request)
         return refuse(request, "ERR node %u is a replica, which votes in no shard; name another", to->id);
     if (to->health != PLACEMENT_UP || to->draining)
         return refuse(request, "ERR node %u is %s; name another", to->id, to->draining ? "being drained" : "down");
+    if (to->disk_is_full)
+        return refuse(request, "ERR the disk of node %u is full, or nearly so; name another", to->id);
     struct placement_members members = shard->members;
     placement_remove(&members, from != NULL ? from->id : placement_leaver(&request->cluster, heap, shard, to->id));
     placement_add(&members, to->id);

@@ -112,11 +112,12 @@ static void put_node(struct front *front, const struct placement_cluster *cluste
         leads += at->kind == PLACEMENT_SHARD && at->leader == node->id;
     }
     bool replica = node_is_replica(front->node, node->id); /* to the balancer it is draining for good */
-    (void)reply_map(out, 9);
+    (void)reply_map(out, 10);
     put_number(out, "node", node->id);
     put_text(out, "state", placement_health_name(node->health));
     put_number(out, "draining", node->draining && (!replica || shards > 0));
     put_number(out, "replica", replica);
+    put_number(out, "disk_full", node->disk_is_full);
     put_text(out, "zone", figures != NULL ? figures->zone : "");
     put_number(out, "shards", shards);
     put_number(out, "leads", leads);
