@@ -13,7 +13,7 @@ preset=$2
 build=$LOCKSTEP_BUILD/presets/$preset
 targets=all
 case $preset in
-release) set -- -DLOCKSTEP_PROFILE=ON -DLOCKSTEP_DEBUG_INFO=-g1 ;; # the same machine code as with -g, and quicker to make
+release) set -- -DLOCKSTEP_PROFILE=ON ;;
 # Optimising would take longer than fuzzing. The program is for determinism_test.sh.
 fuzz) set -- -DLOCKSTEP_SANITIZE_OPTIMISATION=-O0 && targets='fuzzers programs' ;;
 *) set -- ;;
