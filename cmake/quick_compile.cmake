@@ -17,3 +17,8 @@ add_compile_options(
   # Warnings are left to the builds for development, since without those passes some would be false. Not looking for
   # them, and passing the assembler its input through a pipe, saves another twentieth of the time.
   -w -ftrack-macro-expansion=0 -pipe)
+
+# Half of the remaining time goes to reading the source. Nearly every file of these two modules includes one large header,
+# which is therefore read only once. The modules are defined later.
+cmake_language(DEFER CALL target_precompile_headers lockstep_front PRIVATE src/front/resp/core/front_internal.h)
+cmake_language(DEFER CALL target_precompile_headers lockstep_node PRIVATE src/node/kernel/node_internal.h)
