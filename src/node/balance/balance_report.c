@@ -37,7 +37,8 @@ void balance_samples(struct member *member, struct span command, bool read)
     struct counted *counted = member->parts[PART_balance];
     struct command opened;
     struct span key;
-    if (!directory_is_sharded(&member->node->directory) || (!read && member->orderer != member->node->options->id) ||
+    if (counted == NULL || /* a remote member has no state of parts */
+        !directory_is_sharded(&member->node->directory) || (!read && member->orderer != member->node->options->id) ||
         !command_open(command, &opened))
         return;
     const struct command_spec *spec = command_of_service(opened.op);
