@@ -113,8 +113,8 @@ def check_refusals(folder):
         assert ask(first.port, "CONFIG", "SET", "maxmemory", str(2 << 20)) == "OK"
         until("the balancer knows", lambda: shown(first, "shard", "status")["nodes"][0]["capacity"] == 2 << 20)
         until("the shard's size is known", lambda: shown(first, "shard", "list")[0]["bytes"] > 4 << 20)
-        status, text = run(first, "site", "switch", "east")
-        assert status == 1 and "would copy all shards" in text and standings(first)[EAST[0]] == "replica", text
+        until("all replicas have the shard", lambda: all(
+            groups_of(node).get("shard-2", {}).get("leader") for node in cluster.processes[3:]))
         check_promotion_after_checkpoint(cluster, cluster.processes[-1])
 
 

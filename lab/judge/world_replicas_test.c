@@ -421,7 +421,8 @@ static void a_replica_that_evicts_is_found(void **state)
 {
     (void)state;
     struct world_result result = run_cluster(2, STORM_NODES, false, REPLICA_EVICTS);
-    assert_true(strcmp(result.property, "SERIAL") == 0 || strcmp(result.property, "COVER") == 0);
+    assert_true(strcmp(result.property, "SERIAL") == 0 || strcmp(result.property, "COVER") == 0 ||
+                strcmp(result.property, "ATOMIC") == 0);
 }
 
 static void thirty_cost_the_leader_at_most_twice_what_one_does(void **state)

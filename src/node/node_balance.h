@@ -49,6 +49,7 @@ enum goal_kind {
     GOAL_SPLIT_MARK,
     /* A `lockstep member` has not finished (front/resp/members/member_intent.h). It does not concern the balancer. */
     GOAL_INTENT,
+    GOAL_SITE_COPIES = 40, /* the replicas that are to hold that shard (balance/balance_site.c) */
 };
 
 enum balance_setting {

@@ -58,9 +58,15 @@ struct replica {
     bool promoted;                    /* it may be given seats after all, since its site has become the main one */
     char site[REPLICA_SITE_SIZE];     /* the replicas of one site feed each other */
     char groups[REPLICA_GROUPS_SIZE]; /* names with commas between, each of which may end in *; empty: all */
+    bool shares; /* of the shards it holds only some, and the other such replicas of its site hold the rest */
 };
 
-/* For a group beside the first, which every replica follows. */
+static inline bool replica_follows_all(const struct replica *replica)
+{
+    return replica->groups[0] == '\0' || (replica->groups[0] == '*' && replica->groups[1] == '\0');
+}
+
+/* For a group beside the first, which every replica follows. One that shares the shards may hold any of them. */
 bool replica_follows(const struct replica *replica, const char *group);
 /* The same, if the group's protocol allows it. */
 struct directory_group;

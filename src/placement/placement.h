@@ -89,6 +89,7 @@ struct placement_group {
     struct placement_members members;
     struct placement_members planned;   /* of a pending reconfiguration, or none */
     struct placement_members requested; /* by the operator, or none */
+    struct placement_members copied;    /* the nodes of a promoted site that have a copy already */
     uint32_t leader;                    /* 0: none; it is the planned one during a reconfiguration */
     bool splitting;
     bool sheds;  /* it has just split, and its bytes and load still include the other half's */

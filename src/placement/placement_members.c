@@ -70,7 +70,7 @@ static uint32_t best_newcomer(const struct work *work, const struct placement_gr
     uint64_t bytes = group != NULL ? group->bytes : 0;
     for (const struct account *at = work->accounts; at < work->accounts + work->cluster->node_count; at++) {
         bool has_copy = group == NULL || group->kind == PLACEMENT_VOTERS ||
-                        placement_has(&group->members, at->node->id);
+                        placement_has(&group->members, at->node->id) || placement_has(&group->copied, at->node->id);
         if (!is_usable(at->node) || placement_has(members, at->node->id) ||
             (!has_copy && !account_has_room(at, bytes, BRIM_PERCENT)))
             continue;
@@ -80,6 +80,7 @@ static uint32_t best_newcomer(const struct work *work, const struct placement_gr
         if (cost / COST_CROWDED > crowded)
             continue;
         cost = 2 * cost + (!has_copy && !account_has_room(at, bytes, ROOMY_PERCENT));
+        cost = 2 * cost + (!has_copy && group->copied.count > 0);
         if (best == NULL || cost < best_cost || (cost == best_cost && at->weight < best->weight)) {
             best = at;
             best_cost = cost;

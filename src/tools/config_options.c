@@ -68,8 +68,8 @@ struct option config_options[CONFIG_OPTIONS_MAX] = {
      .help = "the groups that a replica follows in addition to `default`; a name may end in *, as in shard-* (default: "
              "all)"},
     {"site", 0, OPTION_TEXT, "NAME", AT(site), .only = "server",
-     .help = "the name of a replica's location; the replicas of one site pass the log on to each other, so that it "
-             "travels to the site only once"},
+     .help = "the name of a replica's location; the replicas of one site pass the log on to each other, and share the "
+             "shards unless they have --replica-groups"},
     {"data", 0, OPTION_TEXT, "DIR", AT(data), .help = "the data directory, which only one process can use at a time"},
     {"mirror", 0, OPTION_TEXT, "DIR", AT(mirror), .only = "server",
      .help = "an empty directory on another disk, which gets a second copy of the data; either disk may then fail"},

@@ -17,6 +17,7 @@
 #include "tools/watch/clock_rows.h"
 #include "tools/watch/quorums.h"
 #include "tools/watch/shard_rows.h"
+#include "tools/watch/site_lacks.h"
 #include "tools/watch/survey.h"
 #include "host/real/clock.h"
 #include "admin/table.h"
@@ -327,6 +328,9 @@ static void print_json(const struct cluster *cluster)
             json_object_set_new(object, "last_fsync_us", json_integer(node->last_fsync_us));
             if (node->replica)
                 json_object_set_new(object, "site", json_string(node->site));
+            json_t *lacks = site_lacks_of(cluster->figures, json_array_get(cluster->figures, i));
+            if (lacks != NULL)
+                json_object_set_new(object, "site_lacks", lacks);
             json_object_set_new(object, "groups", groups_json(node));
             json_object_set_new(object, "transactions", transactions_json(node));
             json_object_set_new(object, "clock_error_ms", json_integer(node->clock_error_ms));
@@ -518,6 +522,7 @@ static void print_cluster(const struct cluster *cluster)
     print_table(cluster);
     shard_rows_print(stdout, cluster->shards, SHARD_ROWS_MAX);
     print_replicas(cluster);
+    site_lacks_print(stdout, cluster->figures);
     print_builds(cluster);
     print_fronts(cluster);
     print_waits(cluster);

@@ -38,10 +38,23 @@ static bool has_copy(struct world *world, const struct process *at, struct node 
            UNSETTLED("TREE replica %u does not know that it is current in group %u", at->id, group);
 }
 
+/* Among the replicas that share the shards. */
+static bool site_hosts(const struct world *world, const struct node *informed, const char *site, uint32_t group)
+{
+    for (const struct process *at = world->processes; at < world->processes + world->node_count; at++) {
+        const struct replica *replica = node_replica(informed, at->id);
+        if (replica != NULL && replica->shares && strcmp(replica->site, site) == 0 && at->up &&
+            node_hosts(at->node, group))
+            return true;
+    }
+    return false;
+}
+
 static bool group_is_copied(struct world *world, uint32_t group, const char *name, uint32_t first_replica,
                             int64_t slack_ns)
 {
     struct process *member = draw_member(world, group);
+    const struct directory_group *shard = directory_find_number(newest_directory(world), group);
     bool has_root[UINT8_MAX] = {0}; /* by the first letter of a site */
     if (member == NULL)
         return UNSETTLED("PROGRESS %s has no member", name);
@@ -52,7 +65,10 @@ static bool group_is_copied(struct world *world, uint32_t group, const char *nam
             return UNSETTLED("PROGRESS node %u does not know replica %u", member->id, at->id);
         if (replica == NULL || replica->promoted)
             continue;
-        if (!at->up || node_hosts(at->node, group) != (group == 0 || replica_follows(replica, name)))
+        bool is_shared = at->up && replica->shares && shard != NULL && directory_is_shard(shard);
+        if (is_shared && !site_hosts(world, member->node, replica->site, group))
+            return UNSETTLED("COPY no replica of site %s has %s", replica->site, name);
+        if (!at->up || (!is_shared && node_hosts(at->node, group) != (group == 0 || replica_follows(replica, name))))
             return UNSETTLED("COPY replica %u is wrong about whether it follows %s", at->id, name);
         if (!node_hosts(at->node, group))
             continue;

@@ -1,6 +1,7 @@
 /* What must hold of read replicas, once all has healed.
  *
- *     COPY  each replica has the state of the members of just those groups that it follows
+ *     COPY  each replica has the state of the members of just those groups that it follows; where the replicas of a site
+ *           share the shards, one of them at least has each
  *     TREE  the voters feed one replica of each site, and the lag of all is short */
 #ifndef LOCKSTEP_HOST_WORLD_SITES_COPIES_H
 #define LOCKSTEP_HOST_WORLD_SITES_COPIES_H

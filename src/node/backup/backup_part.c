@@ -18,8 +18,8 @@ static void turn(struct node *node)
 
 static int64_t next_ns(const struct node *node)
 {
-    int64_t copy_ns = point_copy_next_ns(node);
-    return copy_ns < backups_of(node)->markers_next_ns ? copy_ns : backups_of(node)->markers_next_ns;
+    int64_t standby_ns = node_standby_next_ns(node);
+    return standby_ns < backups_of(node)->markers_next_ns ? standby_ns : backups_of(node)->markers_next_ns;
 }
 
 static int64_t idle_until_ns(const struct node *node)
@@ -103,6 +103,8 @@ const struct node_part backup_part = {
     .next_ns = next_ns,
     .idle_until_ns = idle_until_ns,
     .busy = {[NEEDS_WAKING] = member_marker_is_due},
+    .messages = MESSAGE_BIT(STANDBY_SITE_REPORT),
+    .receive = node_site_receive,
     .op_first = OP_MARKER,
     .op_last = OP_MARKER,
     .execute = execute,

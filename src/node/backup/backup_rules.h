@@ -23,10 +23,12 @@
 #define STANDBY_POINT_NOT_KEPT "standby:point-not-kept"
 /* A standby waits for a later point, but does not copy the last one if none comes. */
 #define STANDBY_POINT_NOT_COPIED "standby:point-not-copied"
+/* A replica that shares the shards with its site looks only at its own groups for a later point. */
+#define STANDBY_SITE_IGNORED "standby:site-ignored"
 
 #define BACKUP_RULES                                                                                                   \
     SAFEGUARD_FORMER_TRANSACTIONS, SAFEGUARD_FORMER_CALLS, SAFEGUARD_RECOVERY_HISTORY, MARKER_NOTHING_HELD,            \
         MARKER_NOBODY_AWAITED, MARKER_ABSENT_SHARD_COUNTS, MARKER_SLOTS_UNCHECKED, STANDBY_POINT_NOT_KEPT,             \
-        STANDBY_POINT_NOT_COPIED
+        STANDBY_POINT_NOT_COPIED, STANDBY_SITE_IGNORED
 
 #endif

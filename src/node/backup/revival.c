@@ -285,7 +285,7 @@ bool revival_has_standby(const struct revival *revival, uint32_t node)
     const struct followers *followers = revival->member->instance.followers;
     for (uint32_t i = 0; followers != NULL && i < followers->replica_count; i++)
         if (followers->replicas[i].node == node)
-            return followers->replicas[i].groups[0] == '\0';
+            return replica_follows_all(&followers->replicas[i]);
     return false;
 }
 

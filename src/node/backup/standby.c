@@ -3,9 +3,10 @@
 #include "node/backup/former.h"
 #include "node/backup/marker_internal.h"
 #include "node/backup/standby_point.h"
+#include "node/backup/standby_site.h"
 #include "storage/checkpoint_point.h"
 
-enum { PATIENCE_INTERVALS = 3, LOOK_MS = 100, LONG_LOGS = 4 };
+enum { PATIENCE_INTERVALS = 3, LOOK_MS = 100, LONG_LOGS = 4, UNHEARD_PATIENCES = 10 };
 
 static const struct directory *directory_of(const struct member *member)
 {
@@ -31,38 +32,57 @@ void member_note_whole_round(struct member *member)
     rounds->slots_end = member_slots_end(member);
 }
 
-/* Leaves in `common` only the rounds that are also whole and durable in that group. */
-static void intersect(struct whole_rounds *common, const struct node *node, uint32_t group)
+uint64_t member_kept_rounds(const struct member *member)
+{
+    const struct whole_rounds *own = &marking_of(member)->rounds;
+    if (own->leaves || own->newest <= own->lost || member->adopting.phase != ADOPT_NONE ||
+        wal_stored_position(member->node->wal, member->spec->group) < own->position)
+        return 0;
+    return own->newest - own->lost < 64 ? own->bits & ((UINT64_C(1) << (own->newest - own->lost)) - 1) : own->bits;
+}
+
+/* Bit i stands for `round` - i. */
+static uint64_t own_rounds(const struct node *node, uint32_t group, uint64_t round)
 {
     const struct member *member = node_member_of(node, group);
     const struct whole_rounds *own = member != NULL ? &marking_of(member)->rounds : NULL;
-    if (own == NULL || member->adopting.phase != ADOPT_NONE || wal_stored_position(node->wal, group) < own->position ||
-        own->slots_end != directory_slots_end(directory_of(node->members[0]), group)) {
-        common->bits = 0;
-        return;
-    }
-    uint64_t newest = own->newest < common->newest ? own->newest : common->newest;
-    common->bits = rounds_seen_from(newest, common->newest, common->bits);
-    common->bits &= rounds_seen_from(newest, own->newest, own->bits);
-    common->newest = newest;
-    common->lost = own->lost > common->lost ? own->lost : common->lost;
+    if (own == NULL || own->slots_end != directory_slots_end(directory_of(node->members[0]), group))
+        return 0;
+    return rounds_seen_from(round, own->newest, member_kept_rounds(member));
 }
 
-/* 0: there is none. */
-static uint64_t latest_round(const struct node *node)
+/* A node that holds all shards keeps a point of its own, so that its directory is enough for a promotion. */
+static bool relies_on_site(const struct node *node, const struct directory *directory)
+{
+    for (uint32_t i = 0; node_shares_shards(node) && i < directory->count; i++) {
+        const struct member *member = node_member_of(node, directory->groups[i].number);
+        if (directory->groups[i].shard.standing == SHARD_LISTED &&
+            (member == NULL || marking_of(member)->rounds.leaves))
+            return true;
+    }
+    return false;
+}
+
+/* 0: there is none. With `promised`, the rounds of other nodes count only if they have promised to keep them. */
+static uint64_t latest_round(const struct node *node, bool promised)
 {
     const struct directory *directory = directory_of(node->members[0]);
-    struct whole_rounds common = marking_of(node->members[0])->rounds;
-    if (directory == NULL || directory->version != common.directory_version)
+    const struct whole_rounds *first = &marking_of(node->members[0])->rounds;
+    if (directory == NULL || directory->version != first->directory_version)
         return 0;
-    intersect(&common, node, 0);
-    for (uint32_t i = 0; i < directory->count && common.bits != 0; i++)
-        if (group_is_in_points(&directory->groups[i]))
-            intersect(&common, node, directory->groups[i].number);
-    if (common.bits == 0)
-        return 0;
-    uint64_t latest = common.newest - (uint64_t)__builtin_ctzll(common.bits);
-    return latest > common.lost ? latest : 0;
+    bool asks_site = relies_on_site(node, directory);
+    uint64_t common = own_rounds(node, 0, first->newest);
+    for (uint32_t i = 0; i < directory->count && common != 0; i++) {
+        uint32_t group = directory->groups[i].number;
+        if (!group_is_in_points(&directory->groups[i]) ||
+            (node_member_of(node, group) == NULL && rule_is_off(node->members[0]->spec, STANDBY_SITE_IGNORED)))
+            continue;
+        uint64_t bits = own_rounds(node, group, first->newest);
+        if (asks_site)
+            bits |= node_site_rounds(node, group, directory_slots_end(directory, group), first->newest, promised);
+        common &= bits;
+    }
+    return common != 0 ? first->newest - (uint64_t)__builtin_ctzll(common) : 0;
 }
 
 /* While the first group is alone, each of its states is a point. */
@@ -81,7 +101,7 @@ static bool is_durably_alone(struct member *first)
 
 static bool has_point_after(struct node *node, uint64_t round)
 {
-    return is_durably_alone(node->members[0]) || latest_round(node) > round;
+    return is_durably_alone(node->members[0]) || latest_round(node, true) > round;
 }
 
 void member_standby_save_begun(struct member *member)
@@ -110,6 +130,18 @@ static void remove_file(struct node *node, enum point_place place)
     node_lending_end(node);
     (void)checkpoint_remove_all(node->disk, CHECKPOINT_POINT_GROUP); /* else at the next start */
     backups_of(node)->standby.place = place;
+    backups_of(node)->standby.filed_round = 0;
+    backups_of(node)->standby.promised_ns = 0;
+}
+
+/* The other nodes of the site may count on any round that this one has offered, so only a later one frees the file. */
+static void note_filed(struct node *node, enum point_place place)
+{
+    struct standby *standby = &backups_of(node)->standby;
+    standby->place = place;
+    for (uint32_t i = 0; node_shares_shards(node) && i < node->member_count; i++)
+        if (marking_of(node->members[i])->rounds.newest > standby->filed_round)
+            standby->filed_round = marking_of(node->members[i])->rounds.newest;
 }
 
 static void give_up(struct node *node, int error)
@@ -127,17 +159,19 @@ static void find_place(struct node *node)
     if (backups_of(node)->standby.place != POINT_UNKNOWN)
         return;
     int error = node_point_read(node, 0, 0, &(struct buffer){0});
-    if (error == OK || error == ERROR_BUSY || error == ERROR_NO_MEMORY)
-        backups_of(node)->standby.place = POINT_IN_FILE;
-    else
+    if (error == OK || error == ERROR_BUSY || error == ERROR_NO_MEMORY) {
+        note_filed(node, POINT_IN_FILE);
+        backups_of(node)->standby.promised_ns = node->now_ns; /* it may have, just before it stopped */
+    } else {
         remove_file(node, node->members[0]->state_index > 0 ? POINT_IN_STREAMS : POINT_NOWHERE);
+    }
 }
 
 /* The round reaches the disk with the next inventory, which any loss of a stream brings about. While the file is there,
  * the streams' points are not kept, so they do not count. */
 static void note_point(struct node *node)
 {
-    uint64_t round = backups_of(node)->standby.place == POINT_IN_STREAMS ? latest_round(node) : 0;
+    uint64_t round = backups_of(node)->standby.place == POINT_IN_STREAMS ? latest_round(node, true) : 0;
     if (round > node->inventory.point_round)
         node->inventory.point_round = round;
 }
@@ -170,30 +204,6 @@ static bool adoption_is_due(const struct node *node)
     return false;
 }
 
-void node_standby_turn(struct node *node)
-{
-    struct standby *standby = &backups_of(node)->standby;
-    if (standby->place == POINT_BEING_COPIED) {
-        drive_copy(node);
-        return;
-    }
-    if (standby->look_ns > node->now_ns || node_replica(node, node->options->id) == NULL)
-        return;
-    standby->look_ns = node->now_ns + LOOK_MS * NS_PER_MS;
-    find_place(node);
-    if (!is_standby(node)) {
-        if (standby->place != POINT_NOWHERE)
-            remove_file(node, POINT_NOWHERE);
-    } else if (standby->place != POINT_IN_STREAMS && !adoption_is_due(node) && has_point_after(node, 0)) {
-        remove_file(node, POINT_IN_STREAMS);
-    } else if (standby->place == POINT_IN_FILE && wal_is_short(node->wal)) { /* or it would never get another point */
-        give_up(node, ERROR_NO_SPACE);
-    }
-    note_point(node);
-}
-
-/* ---- waiting ---- */
-
 /* Without writes no round comes by itself. After one that has failed, the leaders know best when to try again. */
 static void ask_for_round(struct node *node)
 {
@@ -204,6 +214,58 @@ static void ask_for_round(struct node *node)
     standby->ask_ns = node->now_ns + marker_interval_ns(node->directory.count);
     (void)node_marker_ask(node, first->last.round + 1, MARKER_HOLD_MS);
 }
+
+static void look_for_point(struct node *node)
+{
+    struct standby *standby = &backups_of(node)->standby;
+    find_place(node);
+    if (!is_standby(node)) {
+        if (standby->place != POINT_NOWHERE)
+            remove_file(node, POINT_NOWHERE);
+    } else if (standby->place != POINT_IN_STREAMS && !adoption_is_due(node) &&
+               has_point_after(node, standby->filed_round)) {
+        remove_file(node, POINT_IN_STREAMS);
+    } else if (standby->place == POINT_IN_FILE && wal_is_short(node->wal)) { /* or it would never get another point */
+        give_up(node, ERROR_NO_SPACE);
+    }
+    note_point(node);
+}
+
+static void report_to_site(struct node *node)
+{
+    struct standby *standby = &backups_of(node)->standby;
+    bool lacks_point = is_standby(node) && (standby->place == POINT_IN_FILE || standby->place == POINT_NOWHERE);
+    bool promises = lacks_point && standby->silent_until_ns <= node->now_ns && !adoption_is_due(node) &&
+                    latest_round(node, false) > standby->filed_round;
+    if (promises)
+        standby->promised_ns = node->now_ns;
+    else if (lacks_point && marking_of(node->members[0])->rounds.newest <= standby->filed_round)
+        ask_for_round(node);
+    node_site_report(node, promises || standby->place == POINT_IN_STREAMS);
+}
+
+void node_standby_turn(struct node *node)
+{
+    struct standby *standby = &backups_of(node)->standby;
+    if (standby->place == POINT_BEING_COPIED)
+        drive_copy(node);
+    if (standby->look_ns > node->now_ns || node_replica(node, node->options->id) == NULL)
+        return;
+    standby->look_ns = node->now_ns + LOOK_MS * NS_PER_MS;
+    if (standby->place != POINT_BEING_COPIED)
+        look_for_point(node);
+    if (node_shares_shards(node))
+        report_to_site(node);
+}
+
+int64_t node_standby_next_ns(const struct node *node)
+{
+    int64_t copy_ns = point_copy_next_ns(node), look_ns = backups_of(node)->standby.look_ns;
+    look_ns = look_ns > node->now_ns ? look_ns : node->now_ns;
+    return node_shares_shards(node) && look_ns < copy_ns ? look_ns : copy_ns;
+}
+
+/* ---- waiting ---- */
 
 /* Many groups take turns with their checkpoints, so the log can grow although none of them waits for long. */
 static bool waits_for_round(struct member *member)
@@ -221,22 +283,38 @@ static bool waits_for_round(struct member *member)
     return true;
 }
 
+/* The others believe a report for less than this node's patience. One that is not heard may have counted on the
+ * promise, and may tell so when it is back. */
+static bool takes_promise_back(struct node *node)
+{
+    struct standby *standby = &backups_of(node)->standby;
+    int64_t patience_ns = PATIENCE_INTERVALS * marker_interval_ns(node->directory.count);
+    if (standby->promised_ns == 0 || wal_is_short(node->wal) ||
+        node->now_ns - standby->promised_ns > (node_site_hears_all(node) ? 1 : UNHEARD_PATIENCES) * patience_ns)
+        return false;
+    standby->silent_until_ns = node->now_ns + NS_PER_S;
+    return true;
+}
+
 static bool must_wait(struct member *member, enum stream_loss loss)
 {
     struct node *node = member->node;
     struct standby *standby = &backups_of(node)->standby;
+    const struct whole_rounds *rounds = &marking_of(member)->rounds;
     find_place(node);
     if (standby->place == POINT_NOWHERE && !adoption_is_due(node) && has_point_after(node, 0)) /* since the last look */
-        standby->place = POINT_IN_STREAMS;
+        remove_file(node, POINT_IN_STREAMS);
     note_point(node);
-    /* Otherwise checkpoints that come more often than rounds could keep it from ever having a point. */
-    if (standby->place == POINT_NOWHERE)
-        return loss == STREAM_CUT && waits_for_round(member);
-    if (standby->place == POINT_IN_FILE && member->cutting.failures > 1) /* the file takes the room that it needs */
+    if (standby->place == POINT_IN_FILE && member->cutting.failures > 1) { /* the file takes the room that it needs */
         give_up(node, ERROR_NO_SPACE);
+        return false;
+    }
+    /* Otherwise checkpoints that come more often than rounds could keep it from ever having a point. */
+    if (standby->place == POINT_NOWHERE || (standby->place == POINT_IN_FILE && node_shares_shards(node)))
+        return (loss == STREAM_CUT && waits_for_round(member)) || takes_promise_back(node);
     if (standby->place != POINT_IN_STREAMS)
         return standby->place == POINT_BEING_COPIED;
-    if (loss != STREAM_REPLACED && has_point_after(node, loss == STREAM_CUT ? marking_of(member)->rounds.saving : 0))
+    if (loss != STREAM_REPLACED && has_point_after(node, loss == STREAM_CUT ? rounds->saving : rounds->offered))
         return false;
     if (loss != STREAM_REPLACED && waits_for_round(member))
         return true;
@@ -244,7 +322,7 @@ static bool must_wait(struct member *member, enum stream_loss loss)
         return false;
     int error = point_copy_begin(node);
     if (error == OK)
-        standby->place = POINT_BEING_COPIED;
+        note_filed(node, POINT_BEING_COPIED);
     else
         give_up(node, error);
     return error == OK;
@@ -263,4 +341,16 @@ bool member_keeps_point(struct member *member, enum stream_loss loss)
     if (loss != STREAM_DROPPED) /* of several dropped groups, each is asked until none waits */
         rounds->waits_ns = 0;
     return false;
+}
+
+/* Two copies that leave at once cannot each rely on the other, since each needs a later round than it has offered. */
+bool member_standby_leaves(struct member *member, bool leaves)
+{
+    struct whole_rounds *rounds = &marking_of(member)->rounds;
+    if (leaves != rounds->leaves) {
+        rounds->leaves = leaves;
+        rounds->offered = leaves ? rounds->newest : 0;
+        rounds->waits_ns = 0;
+    }
+    return leaves && !member_keeps_point(member, STREAM_DROPPED);
 }

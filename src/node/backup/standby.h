@@ -10,7 +10,16 @@
  *     file is there, so the log stays as short as ever. It is removed when the streams have a point again, and no
  *     group is about to adopt a checkpoint.
  *
- * A standby that has no room for the file, or cannot read its own streams, says so and goes on without a point. */
+ * A standby that has no room for the file, or cannot read its own streams, says so and goes on without a point.
+ *
+ * The replicas of a site may *share* the shards. Then the point is the site's: a round that is whole, for each shard,
+ * at one of them at least. They tell each other which rounds they have (standby_site.c), and each *promises* to keep
+ * those until it knows of a later point, in its streams or in its file. A node counts only rounds that were promised.
+ * So the latest round that any node has counted as a point is on the site's disks.
+ *
+ * A node that has the file, or no point yet, promises nothing, since it has no second file to fall back on. Only when
+ * the reports show a round that could be a point does it promise, and its streams wait. If that comes to nothing, it
+ * stops promising, and goes on once the others must have heard of that. */
 #ifndef LOCKSTEP_NODE_BACKUP_STANDBY_H
 #define LOCKSTEP_NODE_BACKUP_STANDBY_H
 
@@ -30,6 +39,23 @@ struct whole_rounds {
     uint64_t alone_from; /* in the first group: it has been seen alone before this position; 0: it has not */
     uint64_t stuck_at;   /* the index that the group lacked when it last needed an adoption; 0: it never did */
     int64_t waits_ns;    /* since when the group waits for a round; 0: it does not */
+    bool leaves;         /* another node of the site takes the shard over, so this copy offers no more rounds */
+    uint64_t offered;    /* the newest round before that */
+};
+
+enum { STANDBY_SITE_REPORT = 44 }; /* of HEADER_NODE */
+
+struct standby_site {
+    struct site_node {
+        uint32_t id;
+        int64_t heard_ns;
+        bool promises;
+        uint64_t capacity_bytes;
+        struct buffer rows;
+    } * nodes; /* the last report of each, this one included */
+    uint32_t count, capacity;
+    uint32_t sent_digest;
+    int64_t repeat_ns;
 };
 
 enum point_place { POINT_UNKNOWN, POINT_IN_STREAMS, POINT_BEING_COPIED, POINT_IN_FILE, POINT_NOWHERE };
@@ -37,6 +63,11 @@ enum point_place { POINT_UNKNOWN, POINT_IN_STREAMS, POINT_BEING_COPIED, POINT_IN
 struct standby {
     enum point_place place;
     int64_t look_ns, ask_ns; /* it looks for a point, and asks for a round, no earlier */
+    /* These four are for a node that shares the shards. */
+    struct standby_site site;
+    uint64_t filed_round; /* the newest that may be in the file and nowhere else */
+    int64_t promised_ns;  /* when it last promised without a point in its streams; 0: it is bound by no such promise */
+    int64_t silent_until_ns; /* it makes no such promise before then */
     struct point_copy {
         struct checkpoint_writer *writer;
         int result; /* as of checkpoint_complete */
@@ -56,6 +87,16 @@ void member_standby_save_begun(struct member *member);
 /* For node_part.keeps_stream. */
 bool member_keeps_point(struct member *member, enum stream_loss loss);
 void node_standby_turn(struct node *node);
+int64_t node_standby_next_ns(const struct node *node);
+/* The rounds that are whole and durable in its stream: bit i stands for round whole_rounds.newest - i. */
+uint64_t member_kept_rounds(const struct member *member);
+
+/* standby_site.c, beside standby_site.h */
+void node_site_report(struct node *node, bool promises);
+void node_site_receive(struct node *node, struct peer *from, const struct header *header, struct span body);
+bool node_site_hears_all(const struct node *node);
+/* The rounds that the other nodes have, or have promised, of that shard with these slots. Bit i: `round` - i. */
+uint64_t node_site_rounds(const struct node *node, uint32_t group, uint32_t slots_end, uint64_t round, bool promised);
 
 /* standby_copy.c */
 /* 0 or a negative error. */

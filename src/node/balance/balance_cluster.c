@@ -75,6 +75,11 @@ static void take_goal(const struct node *node, struct goal_entry goal, struct pl
         group->pinned = true;
     while (goal.kind == GOAL_MOVE && group != NULL && (bytes = span_take(&goal.value, 4)) != NULL)
         placement_add(&group->requested, load_u32(bytes));
+    while (goal.kind == GOAL_SITE_COPIES && group != NULL && (bytes = span_take(&goal.value, 4)) != NULL) {
+        const struct replica *replica = node_replica(node, load_u32(bytes));
+        if (replica != NULL && replica->shares && replica->promoted)
+            placement_add(&group->copied, replica->node);
+    }
 }
 
 static void describe_goals(const struct node *node, struct placement_cluster *out)

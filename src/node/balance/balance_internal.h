@@ -16,7 +16,8 @@
  *     balance_table.c    the table, made of reports or received
  *     balance_cluster.c  goals, table and rosters as the input of placement
  *     balance_health.c   whether a shard is degraded
- *     balance_steps.c    having the steps taken, and deleting goals that are reached */
+ *     balance_steps.c    having the steps taken, and deleting goals that are reached
+ *     balance_site.c     the same for the replicas of a standby site */
 #ifndef LOCKSTEP_NODE_BALANCE_BALANCE_INTERNAL_H
 #define LOCKSTEP_NODE_BALANCE_BALANCE_INTERNAL_H
 
@@ -82,6 +83,8 @@ struct balance {
     uint32_t reporter_count, reporter_capacity;
     struct watch *watches; /* ascending by group */
     uint32_t watch_count, watch_capacity;
+    uint64_t site_digest;   /* at a replica: of the ids at its site, */
+    int64_t site_steady_ns; /* which count as settled from then on */
 };
 
 /* The counters of a member at the last report. */
@@ -126,6 +129,11 @@ uint32_t balance_node_ids(const struct node *node, uint32_t out[BALANCE_NODES_MA
 
 /* balance_steps.c */
 void balance_plan(struct node *node);
+/* Proposes a list of goals, unless the last one is still on its way. */
+void balance_change_goals(struct node *node, struct span changes);
 void balance_hears_order(struct node *node, const struct balance_order *order);
+
+/* balance_site.c */
+void balance_site_turn(struct node *node);
 
 #endif

@@ -82,6 +82,8 @@ static void turn(struct node *node)
         balance_report(node);
     if (leads && balance_make_table(node))
         balance_plan(node);
+    if (balance->active)
+        balance_site_turn(node);
     balance->ticked_ns = node->now_ns;
 }
 

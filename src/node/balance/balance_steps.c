@@ -124,7 +124,7 @@ static bool delete_reached(const struct node *node, const struct placement_clust
 
 /* An operator's request may be ordered before these changes, which would then delete it unseen. So they apply only to
  * the goals that they were made for. Otherwise the next round decides again. */
-static void change_goals(struct node *node, struct span changes)
+void balance_change_goals(struct node *node, struct span changes)
 {
     struct lane *lane = &node->members[0]->lanes[0];
     if (changes.size == 0 || !lane_has_passed(lane, balance_of(node)->goals_end) || !node_request_room(node, 0, false))
@@ -156,7 +156,7 @@ static bool take_steps(struct node *node, struct placement_cluster *cluster, str
     if (!busy && count >= 0 && cluster->goals.thorough)
         good &= delete_goal(&changes, GOAL_SETTING, BALANCE_THOROUGH);
     if (good)
-        change_goals(node, buffer_span(&changes));
+        balance_change_goals(node, buffer_span(&changes));
     busy |= changes.size > 0;
     buffer_free(&changes);
     return !busy;

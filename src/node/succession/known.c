@@ -310,7 +310,7 @@ bool node_known_note(const struct node *node, struct buffer *out, size_t room)
         return false;
     size_t left = out->size < room ? room - out->size : 0;
     out->size = at;
-    return note_all(node, out, left);
+    return note_all(node, out, left) && node_share_note(node, out);
 }
 
 bool node_known_recall(struct node *node, struct span *rest)
@@ -326,7 +326,7 @@ bool node_known_recall(struct node *node, struct span *rest)
         node_known(node, load_u32(head))->next_position = load_u64(head + 4);
     }
     rosters_of(node)->known_note_ns = INT64_MAX;
-    return true;
+    return node_share_recall(node, rest);
 }
 
 bool node_known_is_noted(const struct node *node)

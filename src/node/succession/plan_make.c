@@ -50,8 +50,11 @@ static bool say(struct member *member, const struct roster *roster, const struct
     uint8_t bytes[ROSTER_BYTES_MAX + REPLICA_BYTES_MAX];
     struct word word = plan_word(member, plan);
     word.bytes = roster_encode(roster, bytes);
-    if (replica != NULL)
-        word.bytes.size += replica_encode(replica, bytes + word.bytes.size);
+    if (replica != NULL) {
+        struct replica recorded = *replica;
+        recorded.shares = replica->site[0] != '\0' && replica->groups[0] == '\0' && member_level(member) >= LEVEL_STEPS;
+        word.bytes.size += replica_encode(&recorded, bytes + word.bytes.size);
+    }
     return member_say_anyway(member, &word, cookie) ||
            refuse(why, "TRYAGAIN too many commands are under way at this node");
 }

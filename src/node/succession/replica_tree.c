@@ -10,6 +10,22 @@
 
 enum { ACQUAINTED_S = 2 }; /* after so long a node that has started knows who is up */
 
+void member_set_site_holders(struct member *member, const uint32_t *nodes, uint32_t count)
+{
+    memcpy(succession_of(member)->site_holders, nodes, count * sizeof *nodes);
+    succession_of(member)->site_holder_count = count;
+}
+
+/* Only the replicas that share the shards know who has which. Another one tries, and turns to a voter if it fails. */
+static bool has_copy(const struct member *member, const struct replica *own, const struct replica *replica)
+{
+    const struct succession *state = succession_of(member);
+    for (uint32_t i = 0; i < state->site_holder_count; i++)
+        if (state->site_holders[i] == replica->node)
+            return true;
+    return !own->shares || !replica->shares || !member->spec->is_shard;
+}
+
 static bool is_in_tree(const struct member *member, uint32_t id)
 {
     const struct node *node = member->node;
@@ -37,12 +53,14 @@ uint32_t replica_parent(const struct member *member, const struct roster *known,
     for (const struct replica *at = rosters_of(member->node)->followers.replicas; at < own; at++) {
         if (!is_in_tree(member, at->node))
             continue;
-        if (strcmp(at->site, own->site) == 0)
-            before[count++] = at->node;
-        else if (other_site == NULL)
+        if (strcmp(at->site, own->site) == 0) {
+            if (has_copy(member, own, at))
+                before[count++] = at->node;
+        } else if (other_site == NULL) {
             other_site = at->site;
-        else
+        } else {
             is_led &= strcmp(at->site, other_site) == 0;
+        }
     }
     if (count == 0 || rule_is_off(member->spec, REPLICA_FED_BY_VOTERS))
         return voter_for_root(member, known, is_led);

@@ -4,11 +4,13 @@
  * replica's member there is a learner for good, and submits commands as a remote member does (BUNDLE_OF_NODE).
  *
  *   list    = u32 mark, u32 count, replicas
- *   replica = u32 node, u8 promoted, u8 size of site, u8 size of groups, site, groups */
+ *   replica = u32 node, u8 flags, u8 size of site, u8 size of groups, site, groups */
 #include "node/succession/succession_internal.h"
+#include "service/directory/directory_shards.h"
 
 #define REPLICAS_MARK UINT32_C(0x4c504552)
 enum { LIST_HEAD_SIZE = 8, REPLICA_HEAD_SIZE = 7 };
+enum { FLAG_PROMOTED = 1, FLAG_SHARES = 2 /* from LEVEL_STEPS on */ };
 
 /* ---- the list ---- */
 
@@ -41,8 +43,8 @@ bool replicas_equal(const struct followers *one, const struct followers *other)
     bool equal = one->replica_count == other->replica_count;
     for (uint32_t i = 0; equal && i < one->replica_count; i++) {
         const struct replica *a = &one->replicas[i], *b = &other->replicas[i];
-        equal = a->node == b->node && a->promoted == b->promoted && strcmp(a->site, b->site) == 0 &&
-                strcmp(a->groups, b->groups) == 0;
+        equal = a->node == b->node && a->promoted == b->promoted && a->shares == b->shares &&
+                strcmp(a->site, b->site) == 0 && strcmp(a->groups, b->groups) == 0;
     }
     return equal;
 }
@@ -53,7 +55,7 @@ size_t replica_encode(const struct replica *replica, uint8_t out[REPLICA_BYTES_M
 {
     size_t site = strlen(replica->site), groups = strlen(replica->groups);
     store_u32(out, replica->node);
-    out[4] = replica->promoted;
+    out[4] = (replica->promoted ? FLAG_PROMOTED : 0) | (replica->shares ? FLAG_SHARES : 0);
     out[5] = (uint8_t)site;
     out[6] = (uint8_t)groups;
     memcpy(out + REPLICA_HEAD_SIZE, replica->site, site);
@@ -67,7 +69,8 @@ bool replica_decode(struct span *rest, struct replica *out)
     if (head == NULL || head[5] >= REPLICA_SITE_SIZE || head[6] >= REPLICA_GROUPS_SIZE ||
         span_take(rest, (size_t)head[5] + head[6]) == NULL)
         return false;
-    *out = (struct replica){.node = load_u32(head), .promoted = head[4] != 0};
+    *out = (struct replica){
+        .node = load_u32(head), .promoted = (head[4] & FLAG_PROMOTED) != 0, .shares = (head[4] & FLAG_SHARES) != 0};
     memcpy(out->site, head + REPLICA_HEAD_SIZE, head[5]);
     memcpy(out->groups, head + REPLICA_HEAD_SIZE + head[5], head[6]);
     return true;
@@ -105,12 +108,15 @@ bool replicas_read(struct followers *out, struct span *rest)
 bool node_copies_group(const struct node *node, const struct directory_group *group)
 {
     const struct replica *own = node_replica(node, node->options->id);
-    return own != NULL && replica_copies(own, group);
+    return own != NULL && replica_copies(own, group) &&
+           (!own->shares || !directory_is_shard(group) || node_share_has(node, group));
 }
 
 bool member_is_copied_by(const struct member *member, uint32_t id)
 {
     const struct replica *replica = node_replica(member->node, id);
+    if (id == member->spec->self && succession_of(member)->is_given_up && replica != NULL && replica->shares)
+        return false;
     return replica != NULL && member->has_stream && group_can(member->spec)->serve_outsiders &&
            (member == member->node->members[0] || replica_follows(replica, member->spec->name));
 }

@@ -66,6 +66,11 @@ void node_tell_suspended(struct node *node, uint32_t group);
 bool node_knows_rosters(const struct node *node);
 /* Has it a seat in that group, or does it follow it as a replica? */
 bool node_is_to_host(const struct node *node, const struct directory_group *group);
+/* At a replica that shares the shards with its site: it is to copy that one too; or to drop that one. */
+void node_share_take(struct node *node, uint32_t group);
+void member_share_give_up(struct member *member);
+/* The replicas of its site that hold the member's shard too, at most ROSTER_MEMBERS_MAX. They feed each other. */
+void member_set_site_holders(struct member *member, const uint32_t *nodes, uint32_t count);
 /* Makes a voter of a member that has a core, and a learner of one that has none. */
 void member_vote_or_learn(struct member *member);
 /* What a learner does with an event (member_role.step). */

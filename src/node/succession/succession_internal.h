@@ -30,6 +30,7 @@
  *     learner_serve.c     filling others
  *     followers.c         the nodes that follow the first group without a seat
  *     replicas.c          those of them that follow other groups too
+ *     replica_share.c     which shards this node holds, if the replicas of its site share them
  *     follower_source.c   from which node a follower learns; replica_tree.c has the tree of replicas
  *     follower_lag.c      how old its copy is
  *     learner_read.c      its linearizable reads
@@ -256,6 +257,14 @@ bool member_is_copied_by(const struct member *member, uint32_t id);
 /* For a group without a roster: at a replica in each turn, and at a member that a replica has asked. */
 void member_want_roster(struct member *member);
 void member_give_roster(struct member *member);
+
+/* replica_share.c */
+bool node_share_has(const struct node *node, const struct directory_group *shard);
+/* For a member that is dropped. */
+void member_share_forget(const struct member *member);
+/* As node_known_note and node_known_recall. */
+bool node_share_note(const struct node *node, struct buffer *out);
+bool node_share_recall(struct node *node, struct span *rest);
 
 /* replica_tree.c */
 enum { CHILDREN_MAX = 4 };

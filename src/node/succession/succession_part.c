@@ -65,6 +65,7 @@ static void adopt_failed(struct member *member)
 static void dropped(struct member *member)
 {
     struct node *node = member->node;
+    member_share_forget(member);
     if (node_known_roster(node, member->spec->group) == NULL && !node_has_suspended(node, member->spec->group))
         return;
     node_known(node, member->spec->group)->next_number = member->lanes[0].next_number;

@@ -116,6 +116,8 @@ struct succession {
     struct fellow *fellows; /* ROSTER_SEATS_MAX more whenever all are taken */
     uint32_t fellow_count, fellow_capacity;
     struct source source;
+    bool is_given_up; /* it has left this replica's share, and is to be dropped */
+    uint32_t site_holders[ROSTER_MEMBERS_MAX], site_holder_count; /* see member_set_site_holders */
     struct currency currency;
     struct learner_reads reads;
     bool awaited, awaited_by_seat; /* by some fellows; by one that is no follower */
@@ -165,6 +167,12 @@ struct young_shards {
     uint32_t member_count, place;
 };
 
+/* The shards that a replica is to copy, beside those that it hosts already (replica_share.c). */
+struct share {
+    uint32_t *groups;
+    uint32_t count, capacity;
+};
+
 struct rosters {
     struct known_entry *known; /* ascending by group */
     uint32_t dropped_seen;     /* how many groups had been dropped when their rosters were last forgotten */
@@ -179,6 +187,7 @@ struct rosters {
     struct read_asker *askers;            /* a ring; NULL until the first question */
     uint64_t asker_count;
     struct young_shards young;
+    struct share share;
     bool removed; /* this node has no seat any more, and has stopped */
 };
 

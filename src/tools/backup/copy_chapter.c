@@ -158,7 +158,7 @@ static void add_kept(struct copy_chapter *self, struct node *node)
             moving_say("the file checkpoint-point-... of node %" PRIu32 " cannot be read: %s", node_id(node),
                        error_text(error));
         if (error != OK)
-            self->count = 0;
+            self->chapter.end = self->count = 0;
         if (error != OK || !archive_next(&(struct span){bytes->data, bytes->size}, &record))
             return;
         note_record(self, (struct copy_record){record.kind, record.group, node, at + ARCHIVE_HEAD_SIZE, .kept = true},
@@ -166,17 +166,40 @@ static void add_kept(struct copy_chapter *self, struct node *node)
     }
 }
 
+static struct copy_chapter *chapter_make(struct node *const *nodes, uint32_t count, const struct salvage *salvage,
+                                         bool in_file)
+{
+    struct copy_chapter *copies = heap_alloc(moving_heap(), sizeof *copies);
+    moving_require_memory(copies != NULL);
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): without memory, that call has ended the program */
+    *copies = (struct copy_chapter){{head_at, body_at}, .chapter.source = &copies->source, .body.heap = moving_heap()};
+    if (in_file)
+        add_kept(copies, nodes[0]);
+    else
+        add_streams(copies, nodes, count, salvage);
+    return copies;
+}
+
+struct chapter *copy_chapter_of(struct node *node, bool in_file)
+{
+    return &chapter_make(&node, 1, NULL, in_file)->chapter;
+}
+
+void copy_chapter_free(struct chapter *chapter)
+{
+    struct copy_chapter *copies = (struct copy_chapter *)chapter->source;
+    buffer_free(&copies->body);
+    heap_free(moving_heap(), copies->records);
+    heap_free(moving_heap(), copies);
+}
+
 /* ---- points ---- */
 
 void copied_point_free(struct copied_point *point)
 {
-    struct copy_chapter *copies = point->chapter != NULL ? (struct copy_chapter *)point->chapter->source : NULL;
     survey_free(&point->survey);
-    if (copies != NULL) {
-        buffer_free(&copies->body);
-        heap_free(moving_heap(), copies->records);
-        heap_free(moving_heap(), copies);
-    }
+    if (point->chapter != NULL)
+        copy_chapter_free(point->chapter);
     *point = (struct copied_point){0};
 }
 
@@ -209,15 +232,8 @@ static bool is_outdated(struct copied_point *point, struct node *const *nodes, u
 static void look_for_point(struct copied_point *best, struct node *const *nodes, uint32_t count,
                            const struct salvage *salvage, bool in_file)
 {
-    struct copy_chapter *copies = heap_alloc(moving_heap(), sizeof *copies);
-    moving_require_memory(copies != NULL);
-    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): without memory, that call has ended the program */
-    *copies = (struct copy_chapter){{head_at, body_at}, .chapter.source = &copies->source, .body.heap = moving_heap()};
+    struct copy_chapter *copies = chapter_make(nodes, count, salvage, in_file);
     struct copied_point found = {.chapter = &copies->chapter};
-    if (in_file)
-        add_kept(copies, nodes[0]);
-    else
-        add_streams(copies, nodes, count, salvage);
     bool has_deliveries = copies->chapter.saved_ns != 0;
     if (copies->count > 0 && copies->records[0].group == 0) {
         if (!has_deliveries) /* checkpoints bear no time, and the survey needs one */

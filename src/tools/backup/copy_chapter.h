@@ -18,4 +18,8 @@ bool copied_point_find(struct copied_point *out, struct node *const *nodes, uint
                        const struct salvage *salvage);
 void copied_point_free(struct copied_point *point);
 
+/* All of one node's streams, or else what its file has. The chapter borrows the node, and has no SAVED. */
+struct chapter *copy_chapter_of(struct node *node, bool in_file);
+void copy_chapter_free(struct chapter *chapter);
+
 #endif

@@ -9,7 +9,12 @@
  * Clusters alternate between shards that split, and groups that are created and dropped. Voters and the standby crash,
  * pause and are cut off, so rounds fail for seconds on end and the standby adopts checkpoints. Now and then the main
  * site is lost, and the standby has only what was durable; the voters return later, so that a run has several such
- * losses. No disk is damaged or full. `copy_chapter_test FIRST LAST` runs those seeds. */
+ * losses. No disk is damaged or full. `copy_chapter_test FIRST LAST` runs those seeds.
+ *
+ * The same holds for a site of three replicas that share the shards, and have a point only together. There the balancer
+ * changes the number of shards and of their copies in the storm, so the replicas also hand shards to each other:
+ *
+ *     SHARE   once all has healed, the site has as many copies of each shard as were asked for, and no more */
 #include "base/key_slot.h"
 #include "base/panic.h"
 #include "lab/world/sites/survivors_testing.h"
@@ -20,12 +25,14 @@
 #include "service/directory/kv_groups.h"
 #include "storage/checkpoint.h"
 #include "storage/checkpoint_point.h"
+#include "tools/backup/site_point.h"
 
 #include "tools/backup/copy_chapter.c"
 #include "tools/backup/points.c"
 
 enum { VOTERS = 3, STANDBY = 4, GROUPS_MAX = 4, TAGS = 3 /* {a}, {b} and {c} end in three shards */ };
 enum { WRITES_MAX = 1 << 13, LOSS_MS = 600, REPEATS_MAX = 4 };
+enum { SITE_NODES = 3, SITE_SHARDS_MAX = 6, SITE_GROUPS_MAX = 40, SITE_CHECK_MS = 150 };
 static const int64_t FAULTS_NS = 12 * NS_PER_S, PATIENCE_NS = 60 * NS_PER_S;
 static const uint64_t UNHEARD_COOKIE = (uint64_t)(NODE_DOORS_MAX - 1) << NODE_DOOR_SHIFT;
 
@@ -36,6 +43,8 @@ static struct heap *heap;
 static struct {
     unsigned long long seed;
     bool sharded, latest;
+    uint32_t copies; /* at a site: as last asked for */
+    int64_t check_ns;
     uint32_t faults;
     int64_t again_ns, point_ns; /* of the point that it had before the faults; 0: they have not begun */
     int64_t candidate_ns, healed_ns;
@@ -89,7 +98,7 @@ static uint32_t draw(uint32_t bound)
 
 struct promoted {
     struct refounding refounding;
-    struct revival *groups[2 * GROUPS_MAX + 1]; /* by place in the point */
+    struct revival *groups[SITE_GROUPS_MAX + 1]; /* by place in the point */
     const struct point *point;
 };
 
@@ -263,7 +272,7 @@ static void write_to_shards(struct line *line, struct writer *client)
 static void serve(struct world *world, struct line *line)
 {
     static struct writer nobody;
-    bool writes = line->number != 0 && line->site->process->id != STANDBY;
+    bool writes = line->number != 0 && line->site->process->id <= VOTERS;
     struct writer *client = writes ? &run.clients[line->site->process->place][line->number] : &nobody;
     char reply[SITE_ANSWER_SIZE];
     while (line_hear(line, reply))
@@ -321,9 +330,9 @@ static void grow(struct world *world, struct process *voter, struct process *sta
 /* The standby starts again at once, so check_point sees what `recover` would find in its directory. */
 static void lose_main_site(struct world *world)
 {
-    for (uint32_t id = 1; id <= STANDBY; id++)
+    for (uint32_t id = 1; id <= world->node_count; id++)
         world_do(world, &(struct plan_item){
-                            .kind = PLAN_CRASH, .node = id, .duration_ns = (id == STANDBY ? 1 : LOSS_MS) * NS_PER_MS});
+                            .kind = PLAN_CRASH, .node = id, .duration_ns = (id >= STANDBY ? 1 : LOSS_MS) * NS_PER_MS});
     totals.losses++;
 }
 
@@ -373,28 +382,177 @@ static void attend(struct world *world)
         calm_down(world, voter, standby);
 }
 
-static struct world_result run_cluster(unsigned long long seed, const char *rule_off)
+/* ---- a site that shares the shards ---- */
+
+static bool site_is_up(const struct world *world)
+{
+    for (uint32_t place = VOTERS; place < world->node_count; place++)
+        if (!world->processes[place].up)
+            return false;
+    return true;
+}
+
+/* As find_point. */
+static int64_t find_site_point(struct world *world)
+{
+    struct site_copies *site = site_copies_create(tmpfile());
+    struct copied_point point;
+    int64_t time_ns = 0;
+    bool has_files = false;
+    for (uint32_t place = VOTERS; place < world->node_count; place++) {
+        site_copies_add(site, world->processes[place].node);
+        has_files |= has_file(world->processes[place].node);
+    }
+    if (site_point_find(site, false, &point)) {
+        promote(world, &point);
+        time_ns = point.survey.last.time_ns;
+        totals.points++;
+        totals.in_file += has_files;
+        survey_free(&point.survey);
+    }
+    site_copies_free(site);
+    return time_ns;
+}
+
+static void check_site_point(struct world *world)
+{
+    uint64_t files = 0;
+    for (uint32_t place = VOTERS; place < world->node_count; place++) {
+        struct node *node = world->processes[place].node;
+        files += (node_incarnation(node) << 32) + node_counters(node)->checkpoints + node_counters(node)->adoptions +
+                 node_group_changes(node) + ((uint64_t)has_file(node) << 24);
+    }
+    if (files == run.files || run.check_ns > world->now_ns)
+        return;
+    run.files = files;
+    run.check_ns = world->now_ns + SITE_CHECK_MS * NS_PER_MS;
+    if (find_site_point(world) < run.point_ns)
+        world_fail(world, "POINT", "the site has lost its last point");
+}
+
+static bool is_shared_out(const struct world *world, const struct directory *directory)
+{
+    for (uint32_t i = 0; i < directory->count; i++) {
+        uint32_t copies = 0;
+        for (uint32_t place = VOTERS; place < world->node_count; place++)
+            copies += node_hosts(world->processes[place].node, directory->groups[i].number);
+        if (copies != run.copies)
+            return false;
+    }
+    return true;
+}
+
+/* False: the node cannot take a command now. */
+static bool operate(const struct process *voter, uint32_t shards)
+{
+    struct line *line = sites.list[voter->place].lines;
+    if (!voter->up || !(line_connects(line) || line_is_open(line)) || connection_unanswered(line->connection) > 0)
+        return false;
+    line_say(line, "SHARD.SET copies %u\nSHARD.SPLIT INTO %u\n", run.copies, shards);
+    return true;
+}
+
+static void grow_site(struct world *world, struct process *voter)
+{
+    char why[NODE_WHY_SIZE];
+    uint32_t id = STANDBY;
+    while (id <= world->node_count && node_replica(voter->node, id) != NULL)
+        id++;
+    run.again_ns = world->now_ns + NS_PER_S + 2 * world_round_trip_ns(world);
+    if (id <= world->node_count) {
+        (void)node_admit_replica(voter->node, &(struct seat){.node = id, .flags = SEAT_FOLLOWS},
+                                 &(struct replica){id, .site = "east"}, UNHEARD_COOKIE, why);
+    } else if (node_directory(voter->node)->count < SITE_NODES) {
+        (void)operate(voter, SITE_NODES);
+    } else if (run.candidate_ns != 0) {
+        run.point_ns = run.candidate_ns;
+        world_begin_faults(world, run.faults, FAULTS_NS);
+    } else if (site_is_up(world) && is_shared_out(world, node_directory(voter->node))) {
+        run.candidate_ns = find_site_point(world);
+    }
+}
+
+static void storm_site(struct world *world, struct process *voter)
+{
+    static const enum fault_process faults[] = {FAULT_CRASH, FAULT_CRASH, FAULT_OMISSION, FAULT_PAUSE};
+    run.again_ns = world->now_ns + draw(1000) * NS_PER_MS;
+    if (draw(4) == 0) {
+        run.copies = 1 + draw(2);
+        (void)operate(voter, SITE_NODES + draw(SITE_SHARDS_MAX - SITE_NODES + 1));
+    }
+    if (draw(12) == 0)
+        lose_main_site(world);
+    else if (draw(4) == 0)
+        (void)faults_strike_node(world, faults[draw(4)], VOTERS + draw(SITE_NODES),
+                                 draw(2) * draw(4000) * NS_PER_MS + NS_PER_MS);
+}
+
+static void calm_site_down(struct world *world, struct process *voter)
+{
+    struct backup_offer offer;
+    run.again_ns = world->now_ns + 2 * NS_PER_S;
+    if (!site_is_up(world) || !operate(voter, SITE_NODES))
+        return;
+    if (run.healed_ns == 0 && node_backup_offer(voter->node, 0, &offer) == OK)
+        run.healed_ns = offer.marker.time_ns;
+    for (uint32_t place = VOTERS; place < world->node_count; place++)
+        if (has_file(world->processes[place].node))
+            return;
+    if (run.healed_ns != 0 && is_shared_out(world, node_directory(voter->node)) &&
+        find_site_point(world) > run.healed_ns)
+        world_stop(world);
+}
+
+static void attend_site(struct world *world)
+{
+    struct process *voter = &world->processes[draw(VOTERS)];
+    for (uint32_t place = VOTERS; place < world->node_count; place++)
+        world->processes[place].disk.capacity_bytes = 1 << 30;
+    if (run.point_ns != 0 && site_is_up(world))
+        check_site_point(world);
+    if (world->now_ns > FAULTS_NS + PATIENCE_NS && voter->up && site_is_up(world))
+        world_fail(world, is_shared_out(world, node_directory(voter->node)) ? "FRESH" : "SHARE",
+                   "the site does not settle %s the faults", run.point_ns != 0 ? "after" : "before");
+    if (run.again_ns > world->now_ns)
+        return;
+    if (run.point_ns == 0 && voter->up)
+        grow_site(world, voter);
+    else if (run.point_ns != 0 && !world->healed)
+        storm_site(world, voter);
+    else if (run.point_ns != 0)
+        calm_site_down(world, voter);
+}
+
+/* ---- runs ---- */
+
+static struct world_result run_world(unsigned long long seed, const char *rule_off, bool at_site)
 {
     struct world_options options = sites_stormy(seed / 2 % 2 == 0 ? 0 : 2);
     memset(&run, 0, sizeof run);
     run.seed = options.seed = seed;
-    run.sharded = seed % 2 == 0;
+    run.copies = 1 + seed % 2;
+    run.sharded = at_site || seed % 2 == 0;
     run.faults = options.faults & ~(uint32_t)(WORLD_DISK | WORLD_AMNESIA);
     options.faults = 0;
     options.heal_at_ns = PLAN_FOREVER;
     options.time_ns = FAULTS_NS + 2 * PATIENCE_NS;
     options.service = &kv_groups_service;
-    options.groups_max = 2 * GROUPS_MAX;
-    options.node_count = STANDBY;
+    options.groups_max = at_site ? SITE_GROUPS_MAX : 2 * GROUPS_MAX;
+    options.node_count = at_site ? VOTERS + SITE_NODES : STANDBY;
     options.founders = VOTERS;
     options.followers = true;
     run.latest = rule_off == LATEST;
     options.rules_off[0] = run.latest ? NULL : rule_off;
     heap = heap_create_system(64 << 20);
-    struct world_result result = sites_run(options,
-                                           (struct sites_plot){.serve = serve, .attend = attend, .is_alone = true});
+    const struct sites_plot plot = {.serve = serve, .attend = at_site ? attend_site : attend, .is_alone = true};
+    struct world_result result = sites_run(options, plot);
     heap_destroy_system(heap);
     return result;
+}
+
+static struct world_result run_cluster(unsigned long long seed, const char *rule_off)
+{
+    return run_world(seed, rule_off, false);
 }
 
 static void a_standby_always_has_a_point(void **state)
@@ -411,6 +569,28 @@ static void a_standby_always_has_a_point(void **state)
     assert_int_equal(violations, 0);
     assert_true(first_seed == last_seed || (totals.in_file > 0 && totals.points > totals.in_file));
     assert_true(first_seed == last_seed || (totals.losses > 0 && totals.lacking > 0 && totals.in_doubt > 0));
+}
+
+static void a_standby_site_always_has_a_point(void **state)
+{
+    uint32_t violations = 0;
+    (void)state;
+    memset(&totals, 0, sizeof totals);
+    for (unsigned long long seed = first_seed; seed <= last_seed; seed++)
+        violations += sites_report("copy_chapter_test", seed, run_world(seed, NULL, true));
+    print_message("%" PRIu64 " points of a site, %" PRIu64 " of them while it had files; %" PRIu64 " losses\n",
+                  totals.points, totals.in_file, totals.losses);
+    assert_int_equal(violations, 0);
+    assert_true(first_seed == last_seed || (totals.in_file > 0 && totals.points > totals.in_file));
+}
+
+static void replicas_that_ignore_their_site_lose_its_point(void **state)
+{
+    struct world_result result = {0};
+    (void)state;
+    for (unsigned long long seed = 2; seed <= 20 && !result.violated; seed += 2)
+        result = run_world(seed, STANDBY_SITE_IGNORED, true);
+    assert_string_equal(result.property, "POINT");
 }
 
 /* Seeds are tried until the standby needs a checkpoint while its streams still have a point. */
@@ -710,6 +890,8 @@ int main(int argc, char **argv)
         cmocka_set_test_filter("a_standby_*");
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_standby_always_has_a_point),
+        cmocka_unit_test(a_standby_site_always_has_a_point),
+        cmocka_unit_test(replicas_that_ignore_their_site_lose_its_point),
         cmocka_unit_test(the_file_stays_until_the_adoption_begins),
         cmocka_unit_test(checkpoints_that_do_not_wait_lose_it),
         cmocka_unit_test(without_the_file_it_is_lost_when_no_round_comes),

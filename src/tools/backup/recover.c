@@ -18,6 +18,7 @@
 #include "tools/backup/copy_chapter.h"
 #include "tools/backup/lost_identity.h"
 #include "tools/backup/predecessor.h"
+#include "tools/backup/site_point.h"
 #include "tools/backup/skipping.h"
 #include "tools/cli.h"
 #include "contract/text.h"
@@ -42,7 +43,7 @@ struct wish {
     struct lost_identity_wish lost;
     const char *empty;
     struct skip_wish skip;
-    bool promote, latest;
+    bool promote, latest, allows_partial;
 };
 
 struct survivor {
@@ -53,6 +54,7 @@ struct survivor {
     struct group_spec spec;
     uint32_t peers[ROSTER_MEMBERS_MAX];
     struct node_options options;
+    struct heap *heap;
     struct node *node;
 };
 
@@ -60,7 +62,7 @@ struct recovery {
     struct wish wish;
     struct survivor *survivors;
     struct node *nodes[ROSTER_NODES_MAX]; /* of the survivors */
-    uint32_t count;
+    uint32_t count, opened;               /* a directory may be opened twice */
     struct copies copies;
     struct last_resort *last_resort;
 };
@@ -241,9 +243,9 @@ static void check_same_cluster(const struct recovery *recovery, const struct sur
 static void open_survivor(struct recovery *recovery, const char *path)
 {
     struct survivor *survivor = &recovery->survivors[recovery->count++];
-    struct disk *disk = open_copy(path, recovery->count);
+    struct disk *disk = open_copy(path, ++recovery->opened);
     char why[512] = "";
-    survivor->path = path;
+    *survivor = (struct survivor){.path = path};
     int error = identity_read(disk, moving_heap(), &survivor->identity);
     survivor->lost_identity = error == ERROR_NOT_FOUND || error == ERROR_CORRUPT;
     if (survivor->lost_identity && recovery->wish.promote)
@@ -259,9 +261,9 @@ static void open_survivor(struct recovery *recovery, const char *path)
     check_same_cluster(recovery, survivor);
     describe(survivor, &recovery->wish, disk);
     survivor->options.last_resort = recovery->last_resort;
-    struct heap *heap = backup_memory.region_make(node_heap_size(&survivor->options));
-    moving_require_memory(heap != NULL);
-    error = node_create(&survivor->node, heap, &survivor->options, why, sizeof why);
+    survivor->heap = backup_memory.region_make(node_heap_size(&survivor->options));
+    moving_require_memory(survivor->heap != NULL);
+    error = node_create(&survivor->node, survivor->heap, &survivor->options, why, sizeof why);
     if (error != OK)
         moving_fail("cannot open %s with these --former-nodes: %s", path, why[0] != '\0' ? why : error_text(error));
     recovery->nodes[recovery->count - 1] = survivor->node;
@@ -329,6 +331,14 @@ static void check_none_is_left(const struct recovery *recovery, const struct poi
     }
 }
 
+static void write_point(const struct recovery *recovery, struct copied_point *point)
+{
+    moving_say("all groups go back to their last common point, of %s; what was written later is lost",
+               time_text(point->survey.last.time_ns).text);
+    new_cluster_write(&recovery->wish.cluster, survey_revive(point->chapter, &point->survey, 0),
+                      &(struct group_source){.context = point, .state_of = state_at_point});
+}
+
 static void write_last_point(const struct recovery *recovery)
 {
     struct copied_point point;
@@ -340,10 +350,7 @@ static void write_last_point(const struct recovery *recovery)
                                    : "they lack a group or one has just written a checkpoint",
             recovery->wish.promote ? "add --latest" : "leave --at-point out");
     check_none_is_left(recovery, &point.survey.last);
-    moving_say("all groups go back to their last common point, of %s; what was written later is lost",
-               time_text(point.survey.last.time_ns).text);
-    new_cluster_write(&recovery->wish.cluster, survey_revive(point.chapter, &point.survey, 0),
-                      &(struct group_source){.context = &point, .state_of = state_at_point});
+    write_point(recovery, &point);
 }
 
 static void write_latest(struct recovery *recovery)
@@ -378,7 +385,115 @@ static void prepare_promotion(struct recovery *recovery)
                                                               recovery->survivors[0].identity.name);
 }
 
+/* ---- a site whose replicas share the shards ---- */
+
+/* Only the search for a site's point finds partial ones, so it also serves replicas that hold all shards. */
+static bool needs_site_point(const struct wish *wish, const struct survivor *survivor)
+{
+    return wish->cluster.at_one_point && is_standby(survivor) && node_directory(survivor->node)->shard_count > 0 &&
+           (wish->allows_partial || node_replica(survivor->node, survivor->identity.node)->shares);
+}
+
+static void close_survivor(struct survivor *survivor)
+{
+    node_destroy(survivor->node);
+    backup_memory.region_free(survivor->heap);
+}
+
+/* The first directory is open, and afterwards the last. NULL, with none open: one of them is not a replica's. */
+static struct site_copies *read_site(struct recovery *recovery, char **paths, uint32_t count, uint32_t *best_informed)
+{
+    char path[PATH_MAX];
+    uint64_t version = 0;
+    new_cluster_path(path, "copies", 1);
+    struct site_copies *site = site_copies_create(fopen(path, "w+be"));
+    for (uint32_t i = 0; i < count; i++) {
+        struct survivor *survivor = &recovery->survivors[i];
+        if (i > 0) {
+            close_survivor(survivor - 1);
+            open_survivor(recovery, paths[i]);
+        }
+        if (!is_standby(survivor)) {
+            close_survivor(survivor);
+            site_copies_free(site);
+            return NULL;
+        }
+        copies_add(&(struct copies){0}, &survivor->node, &paths[i], 1); /* it may have lost its file `groups` */
+        site_copies_add(site, survivor->node);
+        if (node_roster_version(survivor->node, 0) >= version) {
+            version = node_roster_version(survivor->node, 0);
+            *best_informed = i;
+        }
+    }
+    return site;
+}
+
+static void say_lack(const char *group, int64_t until_ns)
+{
+    if (until_ns == 0)
+        moving_say("these directories have no copy of %s", group);
+    else
+        moving_say("these directories have %s only up to %s", group, time_text(until_ns).text);
+}
+
+static void find_site_point(struct wish *wish, struct site_copies *site, struct copied_point *out)
+{
+    site_copies_lacks(site, say_lack);
+    bool has_partial = !wish->allows_partial && site_has_later_partial_point(site);
+    if (has_partial)
+        moving_say("shards were down at the end; with --allow-partial the other groups keep their later writes");
+    if (!site_point_find(site, wish->allows_partial, out))
+        moving_fail("these directories have no point that is common to all groups. The replicas of a site share the "
+                    "shards, so name the directories of all of them; or %s, which may tear transactions",
+                    has_partial     ? "add --allow-partial"
+                    : wish->promote ? "add --latest"
+                                    : "leave --at-point out");
+    const struct point *point = &out->survey.last;
+    for (uint32_t i = 0; i < point->lack_count; i++)
+        moving_say("warning: the new cluster lacks %s", lacks_text(&point->lacks[i], 1).text);
+    wish->cluster.at_one_point = point->lack_count == 0;
+}
+
+/* The first directory is open. False, with none open: they are not all replicas'. */
+static bool write_site_point(struct recovery *recovery, char **paths, uint32_t count)
+{
+    uint32_t best_informed = 0;
+    struct copied_point point;
+    struct site_copies *site = read_site(recovery, paths, count, &best_informed);
+    recovery->count = 0;
+    if (site == NULL)
+        return false;
+    close_survivor(&recovery->survivors[count - 1]);
+    open_survivor(recovery, paths[best_informed]);
+    compare_former(recovery);
+    find_site_point(&recovery->wish, site, &point);
+    if (recovery->wish.promote)
+        prepare_promotion(recovery);
+    close_survivor(recovery->survivors);
+    write_point(recovery, &point);
+    return true;
+}
+
 /* ---- the command ---- */
+
+static void write_cluster(struct recovery *recovery, char **paths, uint32_t count)
+{
+    struct wish *wish = &recovery->wish;
+    open_survivor(recovery, paths[0]);
+    if (needs_site_point(wish, recovery->survivors) && write_site_point(recovery, paths, count))
+        return;
+    while (recovery->count < count)
+        open_survivor(recovery, paths[recovery->count]);
+    copies_add(&recovery->copies, recovery->nodes, paths, count);
+    skipping_check(&wish->skip);
+    compare_former(recovery);
+    if (wish->promote)
+        prepare_promotion(recovery);
+    if (wish->cluster.at_one_point)
+        write_last_point(recovery);
+    else
+        write_latest(recovery);
+}
 
 static int recover(int argc, char **argv)
 {
@@ -398,23 +513,16 @@ static int recover(int argc, char **argv)
     if (wish->lost.protocol != NULL && (former == NULL || former->undelivered == NULL))
         subcommand_refuse(&cli_recover, "--former-protocol is raft, paxos or pbft");
     wish->cluster.at_one_point |= wish->promote && !wish->latest;
+    if (wish->allows_partial && !wish->cluster.at_one_point)
+        subcommand_refuse(&cli_recover, "--allow-partial chooses a point, so it goes with --promote or --at-point, and "
+                                        "not with --latest");
     moving_begin_small("recover");
     new_cluster_begin(&wish->cluster);
     recovery.last_resort = skipping_begin(&wish->skip, argv + 1, count);
     recovery.survivors = heap_alloc_zero(moving_heap(), (size_t)count * sizeof *recovery.survivors);
     moving_require_memory(recovery.survivors != NULL);
     recovery.copies.empty = wish->empty;
-    for (int i = 1; i <= count; i++)
-        open_survivor(&recovery, argv[i]);
-    copies_add(&recovery.copies, recovery.nodes, argv + 1, recovery.count);
-    skipping_check(&wish->skip);
-    compare_former(&recovery);
-    if (wish->promote)
-        prepare_promotion(&recovery);
-    if (wish->cluster.at_one_point)
-        write_last_point(&recovery);
-    else
-        write_latest(&recovery);
+    write_cluster(&recovery, argv + 1, (uint32_t)count);
     skipping_end();
     return CLI_OK;
 }
@@ -452,6 +560,8 @@ static const struct option options[] = {
      .help = "promote these replicas of a standby site; the new cluster stops the former one's nodes for good"},
     {"latest", 0, OPTION_ON, NULL, OPTION_AT(struct wish, latest),
      .help = "with --promote: take each group as far as it has come, although that may tear transactions"},
+    {"allow-partial", 0, OPTION_ON, NULL, OPTION_AT(struct wish, allows_partial),
+     .help = "for the replicas of a standby site: take a point at which shards were down; those get their last state"},
     {"skip", 0, OPTION_ON, NULL, OPTION_AT(struct wish, skip.fatal),
      .help = "leave out the commands in which one of these nodes has crashed twice"},
     {"skip-entry", 0, OPTION_LIST, "GROUP:INDEX,...", OPTION_AT(struct wish, skip.entries), 1,

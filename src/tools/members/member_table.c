@@ -101,6 +101,7 @@ static json_t *node_json(const struct listed_group *first, const struct listed_n
                                standing(first, node), "up", (int)node->connected);
     if (node->replica.node != 0) {
         json_object_set_new(object, "site", json_string(node->replica.site));
+        json_object_set_new(object, "shares", json_boolean(node->replica.shares));
         json_object_set_new(object, "follows", json_string(node->replica.groups));
     }
     return object;

@@ -77,6 +77,7 @@ static void node_read(const json_t *object, struct listed_node *out)
     out->follower = figure_holds(object, "follower");
     const json_t *replica = json_object_get(object, "replica");
     out->replica = (struct replica){replica != NULL ? out->seat.node : 0, .promoted = json_is_false(replica)};
+    out->replica.shares = json_is_true(json_object_get(object, "shares"));
     copy_word(object, "site", out->replica.site, sizeof out->replica.site);
     copy_word(object, "follows", out->replica.groups, sizeof out->replica.groups);
 }

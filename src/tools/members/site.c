@@ -16,6 +16,7 @@
 #include "tools/shards/shard_client.h"
 #include "tools/watch/survey.h"
 #include "tools/words.h"
+#include "contract/level.h"
 #include "host/real/clock.h"
 #include "node/node_members.h"
 
@@ -32,7 +33,7 @@ static const struct member_view *cluster_of(const struct pursuit *pursuit)
 
 static bool is_heir(const struct switch_wish *wish, const struct listed_node *node)
 {
-    return node->replica.node != 0 && (node->replica.groups[0] == '\0' || node->replica.promoted) &&
+    return node->replica.node != 0 && (replica_follows_all(&node->replica) || node->replica.promoted) &&
            strcmp(node->replica.site, wish->site) == 0;
 }
 
@@ -134,14 +135,34 @@ static bool is_sharded(const struct pursuit *pursuit)
 
 static bool copies_everything(const struct listed_node *node)
 {
-    return node->replica.node != 0 && node->replica.groups[0] == '\0';
+    return node->replica.node != 0 && replica_follows_all(&node->replica);
 }
 
-/* The present voters begin to copy all shards while they still have the votes. If those did not fit, they would all
- * stop together. */
+/* NULL: it does not answer, or the user may not ask. */
+static json_t *status_of(const struct member_view *view)
+{
+    enum { ANSWER_MS = 5000 };
+    struct cluster_link link = {0};
+    json_t *status = NULL;
+    cluster_link_init(&link, cluster_login_of_process(ANSWER_MS), view->address);
+    bool answered = cluster_open(&link) == CLUSTER_OK && survey_node(&link, &status) == CLUSTER_OK;
+    cluster_close(&link);
+    return answered ? status : NULL;
+}
+
+static bool can_share_shards(const struct pursuit *pursuit)
+{
+    json_t *status = status_of(cluster_of(pursuit));
+    bool can = figure_integer(json_array_get(figure_at(status, "groups"), 0), "level") >= LEVEL_STEPS;
+    json_decref(status);
+    return can;
+}
+
+/* Where replicas cannot share the shards, the present voters begin to copy all of them while they still have the votes.
+ * If those did not fit, they would all stop together. */
 static bool check_memory(struct pursuit *pursuit)
 {
-    if (!is_sharded(pursuit))
+    if (!is_sharded(pursuit) || can_share_shards(pursuit))
         return true;
     const struct shard_client client = {"site", addresses_of_process(), .timeout_ns = pursuit->timeout_ns};
     json_t *shards = shard_ask(&client, (const char *const[]){"SHARD.LIST", NULL});
@@ -166,18 +187,6 @@ static bool check_memory(struct pursuit *pursuit)
     json_decref(shards);
     json_decref(status);
     return fits;
-}
-
-/* NULL: it does not answer, or the user may not ask. */
-static json_t *status_of(const struct member_view *view)
-{
-    enum { ANSWER_MS = 5000 };
-    struct cluster_link link = {0};
-    json_t *status = NULL;
-    cluster_link_init(&link, cluster_login_of_process(ANSWER_MS), view->address);
-    bool answered = cluster_open(&link) == CLUSTER_OK && survey_node(&link, &status) == CLUSTER_OK;
-    cluster_close(&link);
-    return answered ? status : NULL;
 }
 
 /* A replica's maxmemory begins to evict when it is promoted. A full cache is always a little over its limit. */

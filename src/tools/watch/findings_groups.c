@@ -160,7 +160,8 @@ static json_t *with_silent_shards(const struct exam *exam)
 static const char *standby_hint(const struct exam *exam)
 {
     FOR_EACH (node, exam->nodes)
-        if (figure_holds(node, "replica") && figure_text(node, "follows")[0] == '\0')
+        if (figure_holds(node, "replica") &&
+            (figure_text(node, "follows")[0] == '\0' || strcmp(figure_text(node, "follows"), "*") == 0))
             return " If the whole main site is lost, stop the replicas and run `lockstep recover --promote` on their "
                    "directories.";
     return "";

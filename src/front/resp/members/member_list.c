@@ -41,6 +41,8 @@ void front_print_replica(const struct front *front, uint32_t node, struct buffer
     front_print(out, ",\"replica\":%s", truth(!replica->promoted));
     put_text(out, "site", replica->site);
     put_text(out, "follows", replica->groups);
+    if (replica->shares)
+        front_print(out, ",\"shares\":true");
 }
 
 static void put_nodes(const struct front_call *call, const struct roster *roster, struct buffer *out)
