@@ -119,7 +119,7 @@ void await_answered(struct access *access, struct patience *patience)
 
 const char *await_refused(struct access *access, struct span refusal, const struct patience *patience)
 {
-    node_follow_heir(access->node, shard_refusal_heir(refusal));
+    node_follow_refusal(access->node, refusal);
     return patience->until_ns != 0 && access->now_ns >= patience->until_ns
                ? "TRYAGAIN the key has moved to a new shard, which this node has not found within request-timeout; "
                  "nothing was executed"

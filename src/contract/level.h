@@ -20,7 +20,8 @@
  *       ports for clients of Redis Cluster
  *  10   shards; incremental checkpoints; scrubbing; read replicas, consistency levels and leased reads
  *  11   the cluster's settings and the failures that it shall survive are stored once; each service has a reserve of
- *       memory; large work goes in steps; MQTT sessions have owners; routes pass on whatever a function returns
+ *       memory; large work goes in steps; MQTT sessions have owners; routes pass on whatever a function returns;
+ *       keys move between running shards by transfers
  *
  * A directory that holds anything above level 1 says so in its identity, which an older build refuses. */
 #ifndef LOCKSTEP_CONTRACT_LEVEL_H
@@ -52,6 +53,7 @@ enum {
     LEVEL_STEPS = 11,
     LEVEL_SESSION_OWNERS = 11,
     LEVEL_ROUTE_RESULTS = 11,
+    LEVEL_TRANSFERS = 11,
     LEVEL_NEWEST = 11,
 };
 

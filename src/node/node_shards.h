@@ -15,6 +15,9 @@
 bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, uint64_t cookie,
                       char why[NODE_WHY_SIZE]);
 
+/* NULL, or why this node cannot ask for any change of shards. */
+const char *node_shard_hindrance(const struct node *node);
+
 /* What this node's copy of a group says about its slots and its latest split. NULL: it has no copy now, or the group is
  * neither `default` nor a shard. */
 const struct kv_shard *node_shard(const struct node *node, uint32_t group);
@@ -48,6 +51,17 @@ void node_notices_stop_waiting(struct node *node);
 /* A shard has refused a key and named that heir (shard_refusal_heir). The node routes the heir's slots to it from now
  * on, if it can reach it. A door may call this. */
 void node_follow_heir(struct node *node, uint32_t heir);
+/* The same for the slots of a transfer up to that edge. */
+void node_follow_transfer(struct node *node, uint32_t number, uint32_t edge);
+
+/* Follows whatever a shard's refusal names. */
+static inline void node_follow_refusal(struct node *node, struct span refusal)
+{
+    struct shard_pointer pointer = shard_refusal_pointer(refusal);
+    node_follow_heir(node, pointer.heir);
+    node_follow_transfer(node, pointer.transfer, pointer.edge);
+}
+
 /* A front has seen a newer directory than the node's. A gateway then asks for it soon. A door may call this. */
 void node_directory_is_outdated(struct node *node);
 

@@ -23,6 +23,7 @@
     PART(balance)    /* places shards and their leaders */ \
     PART(prefix)     /* makes shards forget the prefixes that no group has */ \
     PART(scrub)      /* reads the files back, and compares the members' states */ \
+    PART(transfer)   /* moves slots from one shard to another */ \
     /* end of the list */
 /* clang-format on */
 

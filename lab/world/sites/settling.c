@@ -2,6 +2,7 @@
 #include "lab/world/sites/settling.h"
 
 #include "base/panic.h"
+#include "service/directory/directory_transfers.h"
 #include "service/directory/kv_groups.h"
 #include "service/kv/kv_state.h"
 
@@ -26,6 +27,8 @@ bool all_are_answered(const struct world *world)
 static bool is_at_rest(struct world *world, const struct process *process, const struct directory_group *group)
 {
     const struct kv_shard *shard = node_shard(process->node, group->number);
+    if (shard != NULL && shard->transfer.role != TRANSFER_ENDED)
+        return UNSETTLED("PROGRESS node %u has not finished a transfer in %s", process->id, group->name);
     if (!directory_is_shard(group))
         return true;
     if (shard == NULL || shard->group != group->number || shard->sheds || shard->split.phase == SPLIT_DIVIDED)
@@ -33,6 +36,9 @@ static bool is_at_rest(struct world *world, const struct process *process, const
     const struct kv *kv = kv_groups_keyspace(&kv_groups_service, node_service(process->node, group->number));
     if (kv->tx.busy || kv->waiting.count > 0)
         return UNSETTLED("LEFT node %u keeps a transaction or a waiter in %s", process->id, group->name);
+    if (shard->transfer.number < group->shard.transfer &&
+        (shard->first_slot != group->shard.first_slot || shard->end_slot != group->shard.end_slot))
+        return UNSETTLED("PROGRESS node %u is behind", process->id);
     if (shard->first_slot != group->shard.first_slot || shard->end_slot < group->shard.end_slot)
         world_fail(world, "SLOTS", "%s has other slots than the directory says", group->name);
     return shard->end_slot == group->shard.end_slot || UNSETTLED("PROGRESS node %u is behind", process->id);
@@ -81,11 +87,15 @@ static const struct directory_group first_group = {.name = "default"};
 
 static bool all_groups_are_settled(struct world *world, const struct directory *directory)
 {
-    if (!directory_is_sharded(directory) && settled_member(world, &first_group) == NULL)
+    if (directory->transfer_count > 0)
+        return UNSETTLED("PROGRESS the transfer from group %u does not end", directory->transfers[0].giver);
+    if (directory_may_own_slots(directory, 0) && settled_member(world, &first_group) == NULL)
         return false;
     for (const struct directory_group *at = directory->groups; at < directory->groups + directory->count; at++) {
         if (at->shard.standing == SHARD_RESERVED)
             return UNSETTLED("PROGRESS the split for %s does not end", at->name);
+        if (directory_is_shard(at) && !directory_may_own_slots(directory, at->number))
+            return UNSETTLED("PROGRESS the empty shard %s is not dropped", at->name);
         if (settled_member(world, at) == NULL)
             return false;
     }
@@ -98,7 +108,7 @@ static struct span read_settled(struct world *world, struct span key, struct buf
 {
     const struct directory *directory = newest_directory(world);
     struct buffer value = {.heap = world->heap};
-    uint32_t group = directory_slot_owner(directory, slot_of_key(key));
+    uint32_t group = directory_range_owner(directory, key);
     struct node *node = level_member(world, group != 0 ? directory_find_number(directory, group) : &first_group, false);
     bool read = command->size > 0 && node_read_local(node, group, buffer_span(command), &value);
     invariant(read && !await_is_deferred(buffer_span(&value)), "a member that has settled answers a read at once");

@@ -11,7 +11,7 @@ static uint32_t shard_of_deed(const struct node *node, const struct deed *deed, 
 {
     uint32_t shard = 0;
     for (uint32_t i = 0; i < deed->count; i++) {
-        uint32_t owner = directory_slot_owner(node_directory(node), slot_of_key(key_name(deed->touches[i].key)));
+        uint32_t owner = directory_range_owner(node_directory(node), key_name(deed->touches[i].key));
         shard = i == 0 || shard == owner ? owner : UINT32_MAX;
         *remote |= !node_hosts(node, owner);
     }

@@ -24,7 +24,7 @@ static uint32_t task_owner(const struct task *task, const char *name, uint32_t n
 {
     char key[32];
     snprintf(key, sizeof key, "%s%u", name, number);
-    return directory_slot_owner(task_directory(task), slot_of_key(span_string(key)));
+    return directory_range_owner(task_directory(task), span_string(key));
 }
 
 static bool is_heir(uint32_t now, uint32_t before)

@@ -58,7 +58,7 @@ bool origin_decode(struct span bytes, struct group_origin *out)
                                  .is_shard = load_u16(in + 50) > 0,
                                  .founder_count = load_u32(in + 52)};
     out->first_slot = out->is_shard ? load_u16(in + 50) - 1u : 0;
-    if (out->first_slot >= SLOT_COUNT || (out->is_shard && out->group == 0))
+    if (out->first_slot > SLOT_COUNT || (out->is_shard && out->group == 0))
         return false;
     if (out->founder_count > DIRECTORY_MEMBERS_MAX || out->k >= out->founder_count || out->birth_level < LEVEL_OLDEST ||
         out->birth_level > LEVEL_NEWEST)

@@ -14,6 +14,7 @@
 #include "node/gateway/gateway.h"
 #include "node/kernel/node_parts.h"
 #include "node/succession/succession.h"
+#include "node/node_shards.h"
 #include "protocol/registry.h"
 #include "service/directory/directory_shards.h"
 #include "service/registry.h"
@@ -45,8 +46,8 @@ static void fill_spec(const struct node *node, struct home *home)
         .tuning = first->tuning,
         .rules_off = first->rules_off,
         .is_shard = directory_is_shard(group),
-        .first_slot = group->shard.first_slot};
-    if (directory_is_shard(group)) /* it begins as a copy of the first group's state */
+        .first_slot = group->shard.birth_slot};
+    if (directory_is_shard(group)) /* keys and their values move between shards as they are */
         memcpy(home->spec.hash_key, first->hash_key, sizeof first->hash_key);
     if (node_learns_directory(node))
         node_learn_spec(node, group, &home->spec);
@@ -92,6 +93,8 @@ struct member *node_host_group(struct node *node, const struct directory_group *
     }
     home->member.home = home;
     home->member.sessions.level = node->identity.birth_level;
+    if (spec_begins_empty(&home->spec) && node->identity.birth_level < LEVEL_TRANSFERS)
+        home->member.sessions.level = LEVEL_TRANSFERS;
     insert(node, &home->member);
     if (node->observer.succeeded != NULL && member_has_core(&home->member))
         node->observer.succeeded(node->observer.context, group->number, home->member.spec);

@@ -98,7 +98,8 @@ static bool do_as_noted(struct node *node)
 static bool is_same_shard(const struct directory_group *group, const struct directory_group *other)
 {
     return other != NULL && group->shard.standing == other->shard.standing &&
-           group->shard.end_slot == other->shard.end_slot;
+           group->shard.end_slot == other->shard.end_slot && group->shard.first_slot == other->shard.first_slot &&
+           group->shard.transfer == other->shard.transfer;
 }
 
 /* Has the directory only gained or changed shards, none of which this node hosts or is to host? */

@@ -7,11 +7,13 @@
 #include "node/shard/shard_leaders.h"
 #include "node/shard/shard_rules.h"
 #include "service/commands.h"
+#include "service/directory/directory_transfers.h"
 
 /* ---- for fronts ---- */
 
-static const char *split_hindrance(const struct member *first)
+const char *node_shard_hindrance(const struct node *node)
 {
+    const struct member *first = node->members[0];
     if (splitting_of(first)->shard == NULL || first->node->options->groups_max == 0)
         return "ERR this node has no directory of groups; ask a node that was started by lockstep server";
     if (!group_can(first->spec)->serve_outsiders)
@@ -24,7 +26,7 @@ static const char *split_hindrance(const struct member *first)
 bool node_shard_split(struct node *node, uint32_t parent, uint32_t first_slot, uint64_t cookie, char why[NODE_WHY_SIZE])
 {
     struct roster roster;
-    const char *error = split_hindrance(node->members[0]);
+    const char *error = node_shard_hindrance(node);
     if (error == NULL && !node_roster(node, parent, &roster))
         error = "ERR there is no such shard; SHARD.LIST names those that there are";
     if (error == NULL) {
@@ -47,6 +49,12 @@ void node_follow_heir(struct node *node, uint32_t heir)
     uint32_t owner = directory_slot_owner(&node->directory, group->shard.first_slot);
     directory_follow_heir(&node->directory, heir);
     shards->heirs_followed += owner != directory_slot_owner(&node->directory, group->shard.first_slot);
+}
+
+void node_follow_transfer(struct node *node, uint32_t number, uint32_t edge)
+{
+    struct shards *shards = node->parts[PART_shard];
+    shards->heirs_followed += directory_follow_transfer(&node->directory, number, edge);
 }
 
 uint32_t node_slot_changes(const struct node *node)
@@ -218,6 +226,7 @@ static const char *member_check(struct member *member)
     if (member_is_twin(member) != member_has_foreign_state(member))
         return "SHARD-2 a member's role does not fit the group whose state it has";
     if (shard != NULL && member->spec->is_shard && !member_is_twin(member) &&
+        member->node->directory.latest_transfer == 0 && shard->transfer.number == 0 &&
         shard->first_slot != member->spec->first_slot)
         return "SHARD-3 a shard has other slots than the directory gave it";
     return NULL;

@@ -19,7 +19,7 @@ static bool is_before_split(const struct member *parent, const struct directory_
 {
     const struct kv_shard *shard = splitting_of(parent)->shard;
     return member_is_twin(parent) ||
-           (!split_is_settled(shard, heir->number) && kv_shard_owns_slot(shard, heir->shard.first_slot));
+           (!split_is_settled(shard, heir->number) && kv_shard_owns_slot(shard, heir->shard.birth_slot));
 }
 
 /* If the note was lost as well, no roster tells of the birth. A bare one stands in, which is older than any other. */
@@ -30,7 +30,7 @@ void twin_recall_birth(struct member *twin, struct member *parent)
         return;
     const struct directory_group *heir = directory_find_number(&node->directory, twin->spec->group);
     bool has_given_slots = !is_before_split(parent, heir) &&
-                           !kv_shard_owns_slot(splitting_of(parent)->shard, heir->shard.first_slot);
+                           !kv_shard_owns_slot(splitting_of(parent)->shard, heir->shard.birth_slot);
     if (heir->shard.standing != SHARD_LISTED && !has_given_slots)
         return;
     member_know_alone(twin);
@@ -60,7 +60,7 @@ void twin_be_born_again(struct member *twin)
 {
     const struct directory *directory = &twin->node->directory;
     const struct directory_group *heir = directory_find_number(directory, twin->spec->group);
-    const uint32_t numbers[] = {heir->number, heir->shard.first_slot, end_slot_at_birth(directory, heir)};
+    const uint32_t numbers[] = {heir->number, heir->shard.birth_slot, end_slot_at_birth(directory, heir)};
     if (twin->sessions.level < LEVEL_SHARDS)
         twin->sessions.level = LEVEL_SHARDS;
     member_execute_divide(twin, numbers, 3, twin->state_time_ns);
@@ -97,7 +97,7 @@ bool twin_may_differ(const struct member *twin)
 
 uint32_t member_lacks_slots_to(const struct member *member)
 {
-    if (!member->spec->is_shard || !member_began_alone(member) || !node_is_alone(member->node))
+    if (!member->spec->is_shard || member->node->directory.latest_transfer != 0 || !member_began_alone(member) || !node_is_alone(member->node))
         return 0;
     const struct directory_group *listed = directory_find_number(&member->node->directory, member->spec->group);
     return listed != NULL && splitting_of(member)->shard->end_slot < listed->shard.end_slot ? listed->shard.end_slot

@@ -5,13 +5,13 @@
 #include "base/error.h"
 #include "contract/text.h"
 #include "service/directory/directory_bytes.h"
-#include "service/directory/directory_shards.h"
+#include "service/directory/directory_transfers.h"
 
 enum { TEXT_SIZE = DIRECTORY_TEXT_SIZE_MAX + 1 };
 
 void directory_init(struct directory *out, struct heap *heap)
 {
-    *out = (struct directory){.heap = heap, .next_number = 1};
+    *out = (struct directory){.heap = heap, .next_number = 1, .first.end_slot = SLOT_COUNT};
 }
 
 void directory_free(struct directory *directory)
@@ -28,6 +28,21 @@ bool directory_reserve(struct directory *directory, uint32_t count)
            array_reserve(directory->heap, &directory->prefixes, &directory->prefix_capacity, count);
 }
 
+/* A node keeps what it has heard of a transfer's progress. */
+static void copy_transfers(struct directory *out, const struct directory *directory)
+{
+    struct directory_transfer transfers[DIRECTORY_TRANSFERS_MAX];
+    for (uint32_t i = 0; i < directory->transfer_count; i++) {
+        const struct directory_transfer *known = directory_find_transfer(out, directory->transfers[i].number);
+        transfers[i] = directory->transfers[i];
+        transfers[i].edge = known != NULL ? known->edge : transfers[i].edge;
+    }
+    memcpy(out->transfers, transfers, directory->transfer_count * sizeof *transfers);
+    out->transfer_count = directory->transfer_count;
+    out->latest_transfer = directory->latest_transfer;
+    out->first = directory->first;
+}
+
 bool directory_copy(struct directory *out, const struct directory *directory)
 {
     if (out == directory)
@@ -41,6 +56,7 @@ bool directory_copy(struct directory *out, const struct directory *directory)
     out->client_count = directory->client_count;
     out->settings_count = directory->settings_count;
     memcpy(out->clients, directory->clients, sizeof out->clients);
+    copy_transfers(out, directory);
     if (out->count > 0) {
         memcpy(out->groups, directory->groups, out->count * sizeof *out->groups);
         memcpy(out->prefixes, directory->prefixes, out->prefix_count * sizeof *out->prefixes);
@@ -135,7 +151,7 @@ bool directory_remove(struct directory *directory, struct span name)
     size_t place = (size_t)(found - directory->groups);
     directory->settings_count -= found->settings[0] != '\0';
     directory->shard_count -= directory_is_shard(found);
-    directory->sharded &= found->shard.standing != SHARD_LISTED;
+    directory->sharded &= directory->shard_count > 0;
     directory->count--;
     memmove(&directory->groups[place], &directory->groups[place + 1],
             (directory->count - place) * sizeof directory->groups[0]);

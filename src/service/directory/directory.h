@@ -22,6 +22,7 @@
 #include "base/bytes.h"
 #include "base/heap.h"
 #include "contract/settings.h"
+#include "service/kv/shard/key_prefix.h"
 
 enum {
     DIRECTORY_GROUPS_MAX = 2000,    /* beside `default`, shards included */
@@ -33,15 +34,33 @@ enum {
     DIRECTORY_CLIENTS_MAX = 16,
     DIRECTORY_KEY_SIZE = 64, /* bytes: an X25519 and an Ed25519 public key, as a file `node-N` of keys has them */
     DIRECTORY_CLIENT_NODE_MAX = 999999999,
-    DIRECTORY_BYTES_MAX = 24 + DIRECTORY_GROUPS_MAX * (216 + 4 + SETTINGS_SIZE) +
-                          DIRECTORY_CLIENTS_MAX * (4 + DIRECTORY_KEY_SIZE),
+    DIRECTORY_TRANSFERS_MAX = 16,
+    DIRECTORY_BYTES_MAX = 24 + DIRECTORY_GROUPS_MAX * (216 + 4 + SETTINGS_SIZE + 44) +
+                          DIRECTORY_CLIENTS_MAX * (4 + DIRECTORY_KEY_SIZE) + DIRECTORY_TRANSFERS_MAX * 68 + 24,
 };
 
 /* What only a shard has (directory_shards.h). */
 struct directory_shard {
     enum { SHARD_NONE, SHARD_RESERVED, SHARD_LISTED } standing; /* reserved: it is being split from its parent */
-    uint32_t parent;                                            /* the group that it was split from */
-    uint32_t first_slot, end_slot;                              /* its slots; the second is behind the last */
+    uint32_t parent;               /* the group that it began as a copy of, or SHARD_NO_PARENT */
+    uint32_t first_slot, end_slot; /* its slots; the second is behind the last, and both are 0 if it has none */
+    uint32_t birth_slot;           /* its first slot when it was split from its parent; SLOT_COUNT without a parent */
+    uint32_t transfer;             /* the latest that was listed for it, or 0 */
+    struct key_prefix prefix;      /* it has only the keys that this claims; empty: the ordinary ones */
+};
+
+#define SHARD_NO_PARENT UINT32_MAX
+
+/* directory_transfers.h */
+struct directory_transfer {
+    uint32_t number; /* from the numbers of groups; it is the receiver's own if that was made for it */
+    uint32_t giver, receiver;
+    uint32_t first_slot, end_slot;
+    struct key_prefix prefix; /* of the keys that move; empty: the ordinary ones */
+    bool downward;            /* the highest slots move first */
+    bool stops;               /* it is to end at the edge that it has reached */
+    uint32_t slice_bytes;     /* 0: the usual */
+    uint32_t edge;            /* how far it has come, as far as this copy's node knows; no part of the bytes */
 };
 
 struct directory_group {
@@ -79,9 +98,15 @@ struct directory {
     struct directory_group *groups; /* ascending by number */
     struct directory_prefix *prefixes;
     uint32_t shard_count;                                   /* reserved ones included */
-    bool sharded;                                           /* the slots have left `default`, */
+    bool sharded;                                           /* the slots have begun to leave `default`, */
     uint32_t *slot_owners;                                  /* and these are their groups' numbers */
     struct directory_client clients[DIRECTORY_CLIENTS_MAX]; /* ascending by node */
+    struct directory_shard first;                           /* the slots that `default` still has */
+    uint32_t latest_transfer;                               /* 0: there has never been one */
+    uint32_t transfer_count;
+    struct directory_transfer transfers[DIRECTORY_TRANSFERS_MAX];
+    struct prefix_claims claims;             /* of the shards that have a prefix, */
+    uint32_t claim_owners[KEY_PREFIXES_MAX]; /* and their numbers */
 };
 
 /* No groups, no clients, version 0. */

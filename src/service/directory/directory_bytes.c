@@ -9,10 +9,17 @@
  * Format 1 has no clients: a table without clients is written as it was before there were any, so that programs of that
  * time read it. One with clients is of format 2, which they refuse. In the same way only a table with settings is of
  * format 3, and only one with shards of format 4. A shard has no prefix. In its place stand u32 standing, parent, first
- * slot and end slot. */
+ * slot and end slot.
+ *
+ * A table that has ever listed a transfer is of format 5, and goes on with this:
+ *
+ *   trailer  = for each shard u32 birth slot, u32 latest transfer, prefix (44 bytes); the transfers; u32 first slot,
+ *              end slot and latest transfer of `default`, u32 latest transfer, u32 transfer count, u32 shard count
+ *   transfer = u32 number, giver, receiver, first slot, end slot, downward, stops and bytes of a slice; prefix (68 bytes)
+ *   prefix   = u32 size, 32 bytes */
 #include "service/directory/directory.h"
 #include "service/directory/directory_bytes.h"
-#include "service/directory/directory_shards.h"
+#include "service/directory/directory_transfers.h"
 
 enum {
     HEAD_SIZE = 24,
@@ -23,11 +30,15 @@ enum {
     FORMAT_CLIENTS = 2,
     FORMAT_SETTINGS = 3,
     FORMAT_SHARDS = 4,
+    FORMAT_TRANSFERS = 5,
+    SHARD_SIZE = 44,
+    TRANSFER_SIZE = 68,
+    TAIL_SIZE = 24,
     TEXT_SIZE = DIRECTORY_TEXT_SIZE_MAX + 1,
 };
 
-_Static_assert(HEAD_SIZE + DIRECTORY_GROUPS_MAX * (GROUP_SIZE + SETTINGS_ENTRY_SIZE) +
-                       DIRECTORY_CLIENTS_MAX * CLIENT_SIZE ==
+_Static_assert(HEAD_SIZE + DIRECTORY_GROUPS_MAX * (GROUP_SIZE + SETTINGS_ENTRY_SIZE + SHARD_SIZE) +
+                       DIRECTORY_CLIENTS_MAX * CLIENT_SIZE + DIRECTORY_TRANSFERS_MAX * TRANSFER_SIZE + TAIL_SIZE ==
                    DIRECTORY_BYTES_MAX,
                "the bound is exact");
 _Static_assert(24 + 4 * DIRECTORY_MEMBERS_MAX + 3 * TEXT_SIZE + DIRECTORY_PREFIX_SIZE_MAX == GROUP_SIZE,
@@ -61,9 +72,12 @@ static bool decode_shard(const uint8_t *in, struct directory_shard *out)
     uint32_t standing = load_u32(in);
     if (standing != SHARD_RESERVED && standing != SHARD_LISTED)
         return standing == SHARD_NONE;
-    *out = (struct directory_shard){standing == SHARD_LISTED ? SHARD_LISTED : SHARD_RESERVED, load_u32(in + 4),
-                                    load_u32(in + 8), load_u32(in + 12)};
-    return out->first_slot < out->end_slot && out->end_slot <= SLOT_COUNT;
+    *out = (struct directory_shard){.standing = standing == SHARD_LISTED ? SHARD_LISTED : SHARD_RESERVED,
+                                    .parent = load_u32(in + 4),
+                                    .first_slot = load_u32(in + 8),
+                                    .end_slot = load_u32(in + 12),
+                                    .birth_slot = load_u32(in + 8)};
+    return out->first_slot <= out->end_slot && out->end_slot <= SLOT_COUNT;
 }
 
 static void encode_group(const struct directory_group *group, uint8_t out[GROUP_SIZE])
@@ -85,14 +99,52 @@ static void encode_group(const struct directory_group *group, uint8_t out[GROUP_
         encode_shard(&group->shard, texts + 3 * TEXT_SIZE);
 }
 
+static uint8_t *encode_numbers(uint8_t *at, const uint32_t *numbers, size_t count, const struct key_prefix *prefix)
+{
+    for (size_t i = 0; i < count; i++, at += 4)
+        store_u32(at, numbers[i]);
+    if (prefix == NULL)
+        return at;
+    store_u32(at, prefix->size);
+    memcpy(at + 4, prefix->bytes, KEY_PREFIX_SIZE_MAX);
+    return at + 4 + KEY_PREFIX_SIZE_MAX;
+}
+
+static uint8_t *encode_trailer(const struct directory *directory, uint8_t *at)
+{
+    for (uint32_t i = 0; i < directory->count; i++) {
+        const struct directory_shard *shard = &directory->groups[i].shard;
+        if (shard->standing != SHARD_NONE)
+            at = encode_numbers(at, (uint32_t[]){shard->birth_slot, shard->transfer}, 2, &shard->prefix);
+    }
+    for (uint32_t i = 0; i < directory->transfer_count; i++) {
+        const struct directory_transfer *one = &directory->transfers[i];
+        const uint32_t numbers[] = {one->number,   one->giver,    one->receiver, one->first_slot,
+                                    one->end_slot, one->downward, one->stops,    one->slice_bytes};
+        at = encode_numbers(at, numbers, 8, &one->prefix);
+    }
+    const uint32_t tail[] = {directory->first.first_slot, directory->first.end_slot, directory->first.transfer,
+                             directory->latest_transfer,  directory->transfer_count, directory->shard_count};
+    return encode_numbers(at, tail, 6, NULL);
+}
+
+static size_t trailer_size(const struct directory *directory)
+{
+    return directory->latest_transfer == 0 ? 0
+                                           : (size_t)directory->shard_count * SHARD_SIZE +
+                                                 (size_t)directory->transfer_count * TRANSFER_SIZE + TAIL_SIZE;
+}
+
 size_t directory_size(const struct directory *directory)
 {
-    return HEAD_SIZE + (size_t)directory->count * GROUP_SIZE + (size_t)directory->client_count * CLIENT_SIZE +
+    return trailer_size(directory) + HEAD_SIZE + (size_t)directory->count * GROUP_SIZE + (size_t)directory->client_count * CLIENT_SIZE +
            (size_t)directory->settings_count * SETTINGS_ENTRY_SIZE;
 }
 
 static uint32_t format_of(const struct directory *directory)
 {
+    if (directory->latest_transfer != 0)
+        return FORMAT_TRANSFERS;
     if (directory->shard_count > 0)
         return FORMAT_SHARDS;
     if (directory->settings_count > 0)
@@ -123,7 +175,7 @@ size_t directory_encode(const struct directory *directory, uint8_t *out)
         memcpy(at + 4, group->settings, strlen(group->settings));
         at += SETTINGS_ENTRY_SIZE;
     }
-    return (size_t)(at - out);
+    return (size_t)((directory->latest_transfer != 0 ? encode_trailer(directory, at) : at) - out);
 }
 
 static bool decode_group(const uint8_t *in, bool has_shards, struct directory_group *out)
@@ -163,7 +215,59 @@ static bool decode_groups(const uint8_t *in, struct directory *out)
         directory_order(out, i);
     }
     directory_nest(out);
-    return directory_index_slots(out);
+    return true;
+}
+
+static bool decode_prefix(const uint8_t *in, struct key_prefix *out)
+{
+    *out = key_prefix_of(span_of(in + 4, load_u32(in)));
+    return out->size == load_u32(in);
+}
+
+static bool decode_transfer(const uint8_t *in, const struct directory *directory, struct directory_transfer *out)
+{
+    *out = (struct directory_transfer){.number = load_u32(in),
+                                       .giver = load_u32(in + 4),
+                                       .receiver = load_u32(in + 8),
+                                       .first_slot = load_u32(in + 12),
+                                       .end_slot = load_u32(in + 16),
+                                       .downward = load_u32(in + 20) != 0,
+                                       .stops = load_u32(in + 24) != 0,
+                                       .slice_bytes = load_u32(in + 28)};
+    out->edge = out->downward ? out->end_slot : out->first_slot;
+    return decode_prefix(in + 32, &out->prefix) && out->first_slot < out->end_slot && out->end_slot <= SLOT_COUNT &&
+           out->receiver != 0 && directory_shard_of(directory, out->giver) != NULL &&
+           directory_shard_of(directory, out->receiver) != NULL;
+}
+
+static bool decode_trailer(const uint8_t *in, struct directory *out)
+{
+    uint32_t left = out->shard_count;
+    for (uint32_t i = 0; i < out->count; i++) {
+        struct directory_shard *shard = &out->groups[i].shard;
+        if (shard->standing == SHARD_NONE)
+            continue;
+        if (left-- == 0 || load_u32(in) > SLOT_COUNT || !decode_prefix(in + 8, &shard->prefix))
+            return false;
+        shard->birth_slot = load_u32(in);
+        shard->transfer = load_u32(in + 4);
+        in += SHARD_SIZE;
+    }
+    for (uint32_t i = 0; i < out->transfer_count && left == 0; i++, in += TRANSFER_SIZE)
+        if (!decode_transfer(in, out, &out->transfers[i]))
+            return false;
+    return left == 0;
+}
+
+static bool decode_tail(const uint8_t *in, struct directory *out)
+{
+    out->first = (struct directory_shard){
+        .first_slot = load_u32(in), .end_slot = load_u32(in + 4), .transfer = load_u32(in + 8)};
+    out->latest_transfer = load_u32(in + 12);
+    out->transfer_count = load_u32(in + 16);
+    out->shard_count = load_u32(in + 20);
+    return out->first.first_slot <= out->first.end_slot && out->first.end_slot <= SLOT_COUNT &&
+           out->transfer_count <= DIRECTORY_TRANSFERS_MAX && out->shard_count <= DIRECTORY_GROUPS_MAX;
 }
 
 static bool decode_clients(const uint8_t *in, struct directory *out)
@@ -205,6 +309,8 @@ static bool decode_head(struct span bytes, struct directory *out)
     out->count = load_u32(bytes.data + 12);
     out->client_count = load_u32(bytes.data + 20);
     out->shard_count = load_u32(bytes.data + 16) == FORMAT_SHARDS; /* until the groups are read */
+    if (load_u32(bytes.data + 16) == FORMAT_TRANSFERS && !decode_tail(bytes.data + bytes.size - TAIL_SIZE, out))
+        return false;
     size_t without_settings = directory_size(out);
     if (bytes.size > without_settings && bytes.size <= DIRECTORY_BYTES_MAX)
         out->settings_count = (uint32_t)((bytes.size - without_settings) / SETTINGS_ENTRY_SIZE);
@@ -215,10 +321,12 @@ static bool decode_head(struct span bytes, struct directory *out)
 bool directory_decode(struct span bytes, struct directory *out)
 {
     directory_free(out);
-    bool good = decode_head(bytes, out) && directory_reserve(out, out->count) &&
-                decode_groups(bytes.data + HEAD_SIZE, out) && load_u32(bytes.data + 16) == format_of(out) &&
-                decode_clients(bytes.data + HEAD_SIZE + (size_t)out->count * GROUP_SIZE, out) &&
-                decode_settings(bytes.data + bytes.size - (size_t)out->settings_count * SETTINGS_ENTRY_SIZE, out);
+    bool good = decode_head(bytes, out) && directory_reserve(out, out->count) && decode_groups(bytes.data + HEAD_SIZE, out);
+    size_t trailer_at = good ? bytes.size - trailer_size(out) : 0;
+    good = good && (out->latest_transfer == 0 || decode_trailer(bytes.data + trailer_at, out)) &&
+           directory_index_slots(out) && load_u32(bytes.data + 16) == format_of(out) &&
+           decode_clients(bytes.data + HEAD_SIZE + (size_t)out->count * GROUP_SIZE, out) &&
+           decode_settings(bytes.data + trailer_at - (size_t)out->settings_count * SETTINGS_ENTRY_SIZE, out);
     if (!good)
         directory_free(out);
     return good;

@@ -16,8 +16,12 @@ void directory_order(struct directory *directory, uint32_t place);
 void directory_nest(struct directory *directory);
 /* Makes room for the table of the slots' owners. False when the heap is full. */
 bool directory_reserve_slots(struct directory *directory);
-/* Fills that table, and counts the shards. False when the heap is full, or the listed shards have some slots but not
- * all. */
+/* Fills that table and the claims, and counts the shards. False when the heap is full, or the listed ranges do not add up
+ * to all slots. */
 bool directory_index_slots(struct directory *directory);
+/* Enters what has moved so far into both. */
+void directory_route_transfer(struct directory *directory, const struct directory_transfer *transfer);
+/* Names a shard that is about to get the next number. */
+void directory_name_shard(const struct directory *directory, struct directory_group *shard);
 
 #endif

@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "contract/text.h"
 #include "service/directory/directory_bytes.h"
+#include "service/directory/directory_transfers.h"
 
 /* ---- the owners of the slots ---- */
 
@@ -21,11 +22,22 @@ static void give_slots(struct directory *directory, const struct directory_group
     directory->sharded = true;
 }
 
+static bool add_claim(struct directory *directory, const struct directory_group *owner)
+{
+    if (directory->claims.count == KEY_PREFIXES_MAX)
+        return false;
+    directory->claim_owners[directory->claims.count] = owner->number;
+    directory->claims.claims[directory->claims.count++] =
+        (struct prefix_claim){owner->shard.prefix, (uint16_t)owner->shard.end_slot};
+    return true;
+}
+
 bool directory_index_slots(struct directory *directory)
 {
     uint32_t owned = 0;
+    bool fits = true;
     directory->sharded = false;
-    directory->shard_count = 0;
+    directory->shard_count = directory->claims.count = 0;
     for (const struct directory_group *at = directory->groups; at != NULL && at < directory->groups + directory->count;
          at++) {
         if (directory_is_shard(at) && directory->shard_count++ == 0) {
@@ -33,20 +45,26 @@ bool directory_index_slots(struct directory *directory)
                 return false;
             memset(directory->slot_owners, 0, SLOT_COUNT * sizeof *directory->slot_owners);
         }
-        if (at->shard.standing == SHARD_LISTED) {
+        if (at->shard.standing == SHARD_LISTED && at->shard.prefix.size == 0) {
             give_slots(directory, at);
             owned += at->shard.end_slot - at->shard.first_slot;
+        } else if (at->shard.prefix.size > 0 && directory_may_own_slots(directory, at->number)) {
+            fits &= add_claim(directory, at);
         }
     }
-    return owned == 0 || owned == SLOT_COUNT;
+    if (directory->latest_transfer == 0)
+        directory->first.end_slot = owned == 0 ? SLOT_COUNT : 0;
+    for (uint32_t i = 0; i < directory->transfer_count && directory->sharded; i++)
+        directory_route_transfer(directory, &directory->transfers[i]);
+    return fits && owned + directory->first.end_slot - directory->first.first_slot == SLOT_COUNT;
 }
 
 uint32_t directory_slots_end(const struct directory *directory, uint32_t number)
 {
-    const struct directory_group *group = directory_find_number(directory, number);
-    if (number == 0)
+    const struct directory_shard *shard = directory_shard_of(directory, number);
+    if (number == 0 && directory->latest_transfer == 0)
         return directory->sharded ? 0 : SLOT_COUNT;
-    return group != NULL && directory_is_shard(group) ? group->shard.end_slot : SLOT_COUNT;
+    return shard != NULL ? shard->end_slot : SLOT_COUNT;
 }
 
 void directory_follow_heir(struct directory *directory, uint32_t heir)
@@ -73,6 +91,8 @@ const struct directory_group *directory_reserved_heir(const struct directory *di
 static const char *find_range(const struct directory *directory, struct directory_shard *heir)
 {
     const struct directory_group *parent = directory_find_number(directory, heir->parent);
+    if (directory->latest_transfer != 0)
+        return "TRYAGAIN shards now split by transfers, which this node has not learnt yet; send it again";
     if (directory_reserved_heir(directory, heir->parent) != NULL)
         return "TRYAGAIN the group is being split already; wait until that has ended";
     if (heir->parent == 0 && directory->sharded)
@@ -92,7 +112,7 @@ static const char *find_range(const struct directory *directory, struct director
 }
 
 /* A user's group may have taken the name. Then a number is appended, until the name is free. */
-static void name_heir(const struct directory *directory, struct directory_group *heir)
+void directory_name_shard(const struct directory *directory, struct directory_group *heir)
 {
     for (uint32_t attempt = 0; attempt == 0 || directory_find(directory, span_string(heir->name)) != NULL; attempt++) {
         struct text text = text_begin(heir->name, sizeof heir->name);
@@ -114,7 +134,8 @@ int directory_prepare_heir(const struct directory *directory, struct directory_g
         return ERROR_INVALID;
     }
     heir->shard.standing = SHARD_RESERVED;
-    name_heir(directory, heir);
+    heir->shard.birth_slot = heir->shard.first_slot;
+    directory_name_shard(directory, heir);
     return directory_check(directory, heir, heir->members, heir->member_count, DIRECTORY_GROUPS_MAX, why, why_size);
 }
 
@@ -136,6 +157,7 @@ void directory_end_split(struct directory *directory, uint32_t heir, bool born)
     struct directory_group *parent = entry_of(directory, group->shard.parent);
     if (parent != NULL)
         parent->shard.end_slot = group->shard.first_slot;
+    directory->first.end_slot = 0;
     group->shard.standing = SHARD_LISTED;
     give_slots(directory, group);
     directory->version++;
@@ -148,4 +170,6 @@ void directory_keep_prefixes(struct directory *directory)
             (void)directory_remove(directory, span_string(directory->groups[i].name));
     while (directory->client_count > 0)
         (void)directory_expel(directory, directory->clients[0].node);
+    directory->latest_transfer = directory->transfer_count = directory->claims.count = 0;
+    directory->first = (struct directory_shard){.end_slot = SLOT_COUNT};
 }

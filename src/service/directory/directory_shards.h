@@ -1,7 +1,8 @@
 /* Shards in the directory of groups: which group owns a slot, and the two changes that a split makes.
  *
- * A shard is a group that owns one range of Redis Cluster's slots. The first split gives all slots of `default` to one
- * shard. Each later one gives the upper part of a shard's range to a new shard, its *heir*. Shards never merge.
+ * A shard is a group that owns one range of Redis Cluster's slots. From LEVEL_TRANSFERS on, the ranges change by
+ * transfers (directory_transfers.h). Below it, the first split gives all slots of `default` to one shard, and each later
+ * one gives the upper part of a shard's range to a new shard, its *heir*.
  *
  * The table is only a hint. Each shard has its range in its own state, and refuses other keys (service/kv/shard/). */
 #ifndef LOCKSTEP_SERVICE_DIRECTORY_DIRECTORY_SHARDS_H
@@ -10,7 +11,7 @@
 #include "base/key_slot.h"
 #include "service/directory/directory.h"
 
-/* Have the slots left `default`? */
+/* Have the slots begun to leave `default`? */
 static inline bool directory_is_sharded(const struct directory *directory)
 {
     return directory->sharded;
@@ -29,10 +30,14 @@ static inline uint32_t directory_slot_owner(const struct directory *directory, u
     return directory->sharded ? directory->slot_owners[slot] : 0;
 }
 
-/* The owner of the key's slot, whatever its prefix. With a single range the slot need not be computed. */
+/* The shard that has the key, unless a group with a prefix has it. With a single range the slot need not be computed. */
 static inline uint32_t directory_range_owner(const struct directory *directory, struct span key)
 {
-    return directory->sharded ? directory->slot_owners[slot_of_key(key)] : 0;
+    if (!directory->sharded)
+        return 0;
+    uint32_t slot = slot_of_key(key);
+    const struct prefix_claim *claim = prefix_claims_find(&directory->claims, key, slot);
+    return claim != NULL ? directory->claim_owners[claim - directory->claims.claims] : directory->slot_owners[slot];
 }
 
 /* The end of the slots that the directory gives to a group; SLOT_COUNT if its keys do not go by slots. A split lowers

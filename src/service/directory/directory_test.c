@@ -283,7 +283,7 @@ static void test_bytes_with_clients(void **state)
         snprintf(name, sizeof name, "g%d", i);
         add(&directory, name, "");
     }
-    size_t largest = DIRECTORY_BYTES_MAX - DIRECTORY_GROUPS_MAX * (4 + SETTINGS_SIZE); /* without settings */
+    size_t largest = 24 + DIRECTORY_GROUPS_MAX * 216 + DIRECTORY_CLIENTS_MAX * 68; /* without settings and transfers */
     assert_int_equal(directory_encode(&directory, bytes), largest);
     assert_true(directory_decode(span_of(bytes, largest), &back));
     assert_same(&back, &directory);

@@ -14,7 +14,7 @@
 #include "contract/text.h"
 #include "service/commands.h"
 #include "service/directory/directory_keys.h"
-#include "service/directory/directory_shards.h"
+#include "service/directory/directory_transfers.h"
 #include "service/directory/kv_groups_seats.h"
 #include "service/kv/kv.h"
 #include "service/kv/kv_bound.h"
@@ -22,7 +22,7 @@
 #include "service/kv/shard/kv_shard_state.h"
 #include "service/topic/kv_topics.h"
 
-enum { HEAD_SIZE = 8, HEAD_MAGIC = 0x5244474c, WHY_SIZE = 192, CHANGE_SIZE_MAX = 256 + SETTINGS_SIZE };
+enum { HEAD_SIZE = 8, HEAD_MAGIC = 0x5244474c, WHY_SIZE = 192, CHANGE_SIZE_MAX = 512 + SETTINGS_SIZE };
 
 static const char no_memory[] = "OOM no memory left for the directory of groups";
 static const char directory_changed[] = KV_GROUPS_CHANGED;
@@ -47,7 +47,8 @@ struct kv_groups {
 /* Room for the bytes of that directory and of its next change, so that neither that nor a checkpoint can fail. */
 static bool make_room(struct kv_groups *self, const struct directory *directory)
 {
-    size_t size = directory_size(directory) + CHANGE_SIZE_MAX;
+    enum { SHARD_GROWTH = 44 }; /* with the first transfer */
+    size_t size = directory_size(directory) + CHANGE_SIZE_MAX + (size_t)directory->shard_count * SHARD_GROWTH;
     return (size <= self->bytes.size || buffer_reserve(&self->bytes, size - self->bytes.size)) &&
            (size <= self->frozen.size || buffer_reserve(&self->frozen, size - self->frozen.size));
 }
@@ -337,6 +338,82 @@ static void divide(struct kv_groups *self, const struct delivery *delivery, stru
     encode(self);
 }
 
+/* ---- transfers ---- */
+
+static bool parse_request(struct span bytes, struct directory_transfer *transfer, struct directory_group *shard)
+{
+    const uint8_t *size = span_take(&bytes, 1), *at;
+    if (size == NULL || *size > KEY_PREFIX_SIZE_MAX || bytes.size < *size)
+        return false;
+    transfer->prefix = key_prefix_of(span_of(bytes.data, *size));
+    (void)span_take(&bytes, *size);
+    while (shard->member_count < DIRECTORY_MEMBERS_MAX && (at = span_take(&bytes, 4)) != NULL)
+        shard->members[shard->member_count++] = load_u32(at);
+    return bytes.size == 0 && (shard->member_count == 0 || shard->members[0] != 0);
+}
+
+static void begin_transfer(struct kv_groups *self, const struct delivery *delivery, const struct transfer_words *words,
+                           struct span bytes, struct buffer *reply)
+{
+    struct directory_transfer transfer = {.giver = (uint32_t)words->group,
+                                          .receiver = (uint32_t)words->partner,
+                                          .first_slot = (uint32_t)words->first_slot,
+                                          .end_slot = (uint32_t)words->end_slot,
+                                          .slice_bytes = (uint32_t)words->bytes};
+    struct directory_group shard = {.k = (uint32_t)words->count, .created = delivery->index};
+    char why[WHY_SIZE];
+    const char *error = parse_request(bytes, &transfer, &shard) && self->spec->protocol != NULL
+                            ? directory_check_transfer(&self->directory, &transfer)
+                            : "ERR a malformed step of a transfer";
+    if (error == NULL) {
+        copy_text(shard.protocol, sizeof shard.protocol, self->spec->protocol->name);
+        copy_text(shard.service, sizeof shard.service, kv_groups_service.name);
+        int status = directory_begin_transfer(&self->directory, &transfer, &shard, why, sizeof why);
+        error = status == OK ? NULL : status == ERROR_INVALID ? why : no_memory;
+    }
+    if (error != NULL)
+        (void)reply_error(reply, error);
+    else
+        (void)reply_simple(reply, directory_find_number(&self->directory, transfer.receiver)->name);
+}
+
+/* Only a shard that has not begun its first transfer takes them, so a late command does nothing. */
+static bool take_prefixes(struct kv_groups *self, struct span bytes)
+{
+    const struct kv_shard *shard = kv_shard_of(self->kv);
+    struct directory prefixes;
+    if (!spec_begins_empty(self->spec) || shard->transfer.number != 0)
+        return true;
+    directory_init(&prefixes, self->directory.heap);
+    bool is_taken = directory_decode(bytes, &prefixes) && prefixes.count == prefixes.prefix_count &&
+                    kv_groups_put_directory(&kv_groups_service, self, &prefixes);
+    directory_free(&prefixes);
+    return is_taken;
+}
+
+static void take_transfer_step(struct kv_groups *self, const struct delivery *delivery, struct buffer *reply)
+{
+    struct transfer_words words;
+    struct span bytes;
+    bool is_listing = delivery->command.op == OP_TRANSFER_LIST;
+    if (!transfer_command_decode(&delivery->command, &words, &bytes) ||
+        !(is_listing ? kv_shard_of(self->kv)->group == 0 : take_prefixes(self, bytes))) {
+        (void)reply_error(reply, "ERR a malformed step of a transfer");
+        return;
+    }
+    if (is_listing && words.verb == TRANSFER_VERB_BEGIN) {
+        begin_transfer(self, delivery, &words, bytes, reply);
+        return;
+    }
+    if (is_listing && words.verb == TRANSFER_VERB_STOP)
+        directory_stop_transfer(&self->directory, (uint32_t)words.number);
+    else if (is_listing && words.verb == TRANSFER_VERB_END)
+        directory_end_transfer(&self->directory, (uint32_t)words.number, (uint32_t)words.first_slot);
+    else if (is_listing && words.verb == TRANSFER_VERB_DROP)
+        directory_drop_shard(&self->directory, (uint32_t)words.group);
+    (void)reply_integer(reply, 0);
+}
+
 /* ---- prefixes among shards ---- */
 
 static void use_up_number(struct directory *directory)
@@ -395,7 +472,7 @@ static void take_prefix_step(struct kv_groups *self, const struct delivery *deli
         enter_in_shard(self, &create, number, reply);
     } else if (!check_group(self, &create, &group, reply)) {
         return;
-    } else if (number != self->directory.next_number) {
+    } else if (number != self->directory.next_number || self->directory.transfer_count > 0) {
         (void)reply_error(reply, directory_changed);
     } else if (op == OP_PREFIX_CLAIM) {
         use_up_number(&self->directory);
@@ -415,6 +492,8 @@ static bool is_prefix_step(uint16_t op)
 static bool is_own(const struct delivery *delivery)
 {
     uint16_t op = delivery->command.op;
+    if (op == OP_TRANSFER_LIST || op == OP_TRANSFER_PREFIXES)
+        return delivery->level == 0 || delivery->level >= LEVEL_TRANSFERS;
     if (op == OP_SPLIT_RESERVE || op == OP_SPLIT_END || is_prefix_step(op))
         return delivery->level == 0 || delivery->level >= LEVEL_SHARDS;
     return op == OP_GROUP_CREATE || op == OP_GROUP_DROP || op == OP_GROUP_LIST || op == OP_GROUP_ENROL ||
@@ -440,6 +519,8 @@ static void deliver_own(struct kv_groups *self, const struct delivery *delivery,
         reserve_heir(self, delivery, reply);
     else if (op == OP_SPLIT_END)
         end_split(self, &delivery->command, reply);
+    else if (op == OP_TRANSFER_LIST || op == OP_TRANSFER_PREFIXES)
+        take_transfer_step(self, delivery, reply);
     else if (is_prefix_step(op))
         take_prefix_step(self, delivery, reply);
     else if (op == OP_GROUP_ENROL)

@@ -16,6 +16,7 @@
  *   GROUP.LIST       (read) the same
  *   SPLIT_RESERVE    parent, first slot, k and the members, as u32 in one argument: the name of the new shard, or an error
  *   SPLIT_END        the same of a reserved shard, and 1 if it was born or 0 if not: OK
+ *   TRANSFER_LIST    begins, stops or ends a transfer, or drops an emptied shard (directory_transfers.h)
  *
  * GROUP.LIST, GROUP.INFO and GROUP.CLIENTS are made of those bytes where the client is connected.
  *
@@ -30,7 +31,9 @@
  *   PREFIX_ENTER     in a shard: enters the prefix under that number, unless the shard has keys with it. Afterwards in
  *                    `default`: creates the group, if that number is still the next one
  *   PREFIX_FORGET    without a second argument. In `default`: uses up that number if it is the next one. In a shard:
- *                    removes the prefix that has it (node/prefix/) */
+ *                    removes the prefix that has it (node/prefix/)
+ *
+ * No prefix is created during a transfer. A shard that begins empty gets the prefixes by TRANSFER_PREFIXES. */
 #ifndef LOCKSTEP_SERVICE_DIRECTORY_KV_GROUPS_H
 #define LOCKSTEP_SERVICE_DIRECTORY_KV_GROUPS_H
 

@@ -19,6 +19,7 @@
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/shard/kv_shard_rules.h"
+#include "service/kv/transfer/transfer.h"
 #include "service/kv/tx/tx.h"
 #include "service/kv/wait/kv_wait.h"
 #include "service/kv/kv_evict.h"
@@ -199,6 +200,7 @@ static void advance(struct kv *kv, const struct delivery *delivery)
         kv->now_ns = delivery->time_ns;
         kv->now_ms = kv->now_ns / NS_PER_MS;
     }
+    transfer_advance(kv);
     if (kv->lease_due_ns <= kv->now_ns)
         kv_leases_expire(kv);
 }
@@ -240,7 +242,7 @@ static void prepare_answers(struct kv *kv, uint32_t level, const struct service_
 static void kv_hear(void *self, const struct news *news, struct service_out *out)
 {
     struct kv *kv = self;
-    kv->asked_here = false;
+    kv->asked_here = kv->shard.serves_read = false;
     kv->log = out->log;
     kv->tally = out->tally;
     prepare_answers(kv, news->level, out);
@@ -308,6 +310,7 @@ static void kv_deliver(void *self, const struct delivery *delivery, struct servi
     kv_notices_begin(kv, out);
     kv->voice = out->voice;
     kv_foresee_step(kv);
+    kv->shard.serves_read = delivery->read;
     if (!delivery->read)
         advance(kv, delivery);
     prepare_answers(kv, delivery->level, out);
@@ -412,7 +415,7 @@ static uint64_t kv_item_count(const void *self)
     const struct kv *kv = self;
     uint64_t count = 0;
     for (uint32_t db = 0; db < KV_DATABASES; db++)
-        count += kv->shard.sheds ? kv_shard_count_keys(kv, db).keys : kv->databases[db]->table->count;
+        count += kv_shard_has_hidden_keys(&kv->shard) ? kv_shard_count_keys(kv, db).keys : kv->databases[db]->table->count;
     return count;
 }
 

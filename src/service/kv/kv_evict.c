@@ -2,6 +2,7 @@
 #include "service/kv/kv_evict.h"
 
 #include "service/kv/kv_use.h"
+#include "service/kv/transfer/transfer.h"
 #include "service/kv/tx/tx.h"
 
 enum {
@@ -47,6 +48,8 @@ struct victim {
 static uint64_t worth_of(struct kv_call *call, const struct entry *entry)
 {
     const struct kv *kv = call->kv;
+    if (transfer_freezes(kv, entry_key(entry)))
+        return UINT64_MAX;
     if (entry_deadline_ms(entry) <= kv->now_ms || kv_shard_hides(&kv->shard, entry_key(entry)))
         return 0;
     if (tx_holds_key(kv, entry_key(entry)))
@@ -101,6 +104,8 @@ static bool choose(struct kv_call *call, struct victim *out)
 static bool take(struct kv *kv, const struct victim *victim)
 {
     struct spot spot = kv_store_find(kv, victim->db, entry_key(victim->entry));
+    if (transfer_freezes(kv, spot.key))
+        return false;
     if (spot.entry != NULL && !kv_shard_hides(&kv->shard, spot.key)) {
         if (!tx_frees_key(kv, spot.key))
             return false;

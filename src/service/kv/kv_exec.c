@@ -23,10 +23,18 @@ enum { DATABASE_SHIFT = 59, EPOCH_SHIFT = 51, ABSENT_SHIFT = 50 };
 
 /* Above the index it names the database, which may be another by the time of EXEC. It also has the low
  * bits of the shard's epoch, so that a WATCH from before a split fails its EXEC. */
-static uint64_t watch_version(const struct kv *kv, uint32_t db, struct span key)
+static uint64_t version_at(const struct kv *kv, uint32_t db, uint64_t index)
 {
     uint64_t epoch = rule_is_off(kv->spec, SHARD_WATCH_KEPT) ? 0 : kv->shard.epoch;
-    return (uint64_t)db << DATABASE_SHIFT | (epoch & 0xff) << EPOCH_SHIFT | kv_store_version(kv, db, key);
+    /* A transfer gives a key an index of another log, which must not be taken for the one that was watched. */
+    if (kv->shard.transfer.number != 0)
+        index ^= hash_mix(1, kv->shard.group) >> (64 - ABSENT_SHIFT);
+    return (uint64_t)db << DATABASE_SHIFT | (epoch & 0xff) << EPOCH_SHIFT | index;
+}
+
+static uint64_t watch_version(const struct kv *kv, uint32_t db, struct span key)
+{
+    return version_at(kv, db, kv_store_version(kv, db, key));
 }
 
 uint32_t kv_watched_database(uint64_t version)
@@ -205,7 +213,7 @@ void kv_watch(struct kv_call *call)
         struct spot spot = kv_store_find(call->kv, call->db, kv_call_next(call));
         uint64_t version = watch_version(call->kv, call->db, spot.key);
         if (tells_absence && spot.entry == NULL)
-            version |= UINT64_C(1) << ABSENT_SHIFT | absent_since(call->kv, &spot);
+            version = version_at(call->kv, call->db, UINT64_C(1) << ABSENT_SHIFT | absent_since(call->kv, &spot));
         kv_call_count(call, (int64_t)version);
     }
 }

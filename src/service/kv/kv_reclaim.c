@@ -1,27 +1,37 @@
 /* Deleting what has expired: keys, and fields of hashes. Both are absent from their deadline on; here they go, a few
  * with each update, in an order that is a function of the state. */
 #include "service/kv/kv_value.h"
+#include "service/kv/transfer/transfer.h"
 
 enum {
     RECLAIM_KEYS = 20, /* of a database, deleted in one delivery */
     RECLAIM_FIELDS = 64,
 };
 
+static int64_t keys_due_ms(const struct kv *kv, uint32_t db)
+{
+    const struct deadline *first = kv_deadlines_first(&kv->databases[db]->deadlines);
+    if (first == NULL)
+        return KV_NEVER;
+    return db == KV_OWN ? first->at_ms : transfer_reclaim_ms(kv, entry_key(first->entry), first->at_ms);
+}
+
 static void reclaim_keys(struct kv *kv, uint32_t db)
 {
-    for (int i = 0; i < RECLAIM_KEYS; i++) {
+    for (int i = 0; i < RECLAIM_KEYS && keys_due_ms(kv, db) <= kv->now_ms; i++) {
         const struct deadline *first = kv_deadlines_first(&kv->databases[db]->deadlines);
-        if (first == NULL || first->at_ms > kv->now_ms)
-            return;
         struct spot spot = {.key = entry_key(first->entry), .hash = first->hash, .block = first->entry, .db = db};
         if (kv_store_drop(kv, &spot) != NULL)
             return;
     }
 }
 
-static int64_t fields_due_ms(const struct database *database)
+static int64_t fields_due_ms(const struct kv *kv, uint32_t db)
 {
-    return database->due.root == NULL ? KV_NEVER : (int64_t)item_key_number(items_at(&database->due, 0).key, 1, 8);
+    if (kv->databases[db]->due.root == NULL)
+        return KV_NEVER;
+    struct span first = items_at(&kv->databases[db]->due, 0).key;
+    return transfer_reclaim_ms(kv, kv_key_name(first, SORTED_HEAD_SIZE), (int64_t)item_key_number(first, 1, 8));
 }
 
 /* Erases expired fields of a hash while the budget lasts. */
@@ -41,7 +51,7 @@ static void reclaim_hash(struct kv *kv, const struct spot *spot, int *budget)
 
 static void reclaim_fields(struct kv *kv, uint32_t db)
 {
-    for (int budget = RECLAIM_FIELDS; budget > 0 && fields_due_ms(kv->databases[db]) <= kv->now_ms; budget--) {
+    for (int budget = RECLAIM_FIELDS; budget > 0 && fields_due_ms(kv, db) <= kv->now_ms; budget--) {
         struct items due = items_copy(&kv->databases[db]->due); /* the key is borrowed from it */
         struct spot spot = kv_store_find(kv, db, kv_key_name(items_at(&due, 0).key, SORTED_HEAD_SIZE));
         if (spot.entry != NULL)
@@ -69,11 +79,10 @@ int64_t kv_reclaim_due_ms(const struct kv *kv)
 {
     int64_t due_ms = KV_NEVER;
     for (uint32_t timed = kv->timed; timed != 0; timed &= timed - 1) {
-        const struct database *database = kv->databases[__builtin_ctz(timed)];
-        const struct deadline *first = kv_deadlines_first(&database->deadlines);
-        int64_t fields_ms = fields_due_ms(database);
-        if (first != NULL && first->at_ms < due_ms)
-            due_ms = first->at_ms;
+        uint32_t db = (uint32_t)__builtin_ctz(timed);
+        int64_t keys_ms = keys_due_ms(kv, db), fields_ms = fields_due_ms(kv, db);
+        if (keys_ms < due_ms)
+            due_ms = keys_ms;
         if (fields_ms < due_ms)
             due_ms = fields_ms;
     }

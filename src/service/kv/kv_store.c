@@ -10,6 +10,7 @@
 #include "service/kv/kv_use.h"
 #include "service/kv/kv_value.h"
 #include "service/kv/shard/kv_shard.h"
+#include "service/kv/transfer/transfer.h"
 #include "service/kv/wait/kv_wait.h"
 
 enum { ROW_CHARGE = 24 };               /* beside its items */
@@ -343,6 +344,7 @@ static inline void mark_write(struct kv *kv, const struct spot *spot)
 static void note_changed(struct kv *kv, const struct spot *spot)
 {
     kv_notice_key(kv, spot);
+    transfer_note_change(kv, spot);
     if (kv->waiting.count > 0)
         kv_wait_stir(kv, spot);
 }

@@ -115,7 +115,7 @@ bool span_wait_adopt(struct connection *connection, struct span refusal)
     }
     if (!begin(connection, command.size > 0 ? command : buffer_span(&connection->blocking)))
         return false;
-    node_follow_heir(connection->front->node, shard_refusal_heir(refusal));
+    node_follow_refusal(connection->front->node, refusal);
     reserve_release(connection, connection_slot(connection, connection->head));
     connection->pending++;
     return true;

@@ -55,6 +55,9 @@ static bool list_known_answers(const struct coordinator *coordinator, struct buf
     struct span answers[FRONT_GROUPS_MAX];
     for (uint32_t i = 0; i < coordinator->party_count; i++)
         answers[i] = buffer_span(&coordinator->parties[i].answers);
+    /* A transfer has brought all keys of the command into one shard since its first attempt. */
+    if (coordinator->once.of_script && awaited > 0 && node_directory(coordinator->front->node)->latest_transfer != 0)
+        return reply_append(out, span_string(ONCE_PLACEHOLDER));
     bool whole = coordinator->once.of_script || reply_array(out, coordinator->route_count);
     for (size_t i = 0; whole && awaited < coordinator->route_count && i < coordinator->route_count; i++) {
         bool to_come = awaited > 0 && routes[i].party == coordinator->home;

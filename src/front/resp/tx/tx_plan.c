@@ -16,6 +16,7 @@
 #include "front/resp/shards/sharded.h"
 #include "front/resp/tx/coordinator.h"
 #include "service/kv/kv_exec.h"
+#include "service/directory/directory_transfers.h"
 
 static const char no_memory[] = "OOM no memory left to hold the request";
 
@@ -296,11 +297,14 @@ static uint32_t descending(const struct coordinator *coordinator, uint32_t place
     return count;
 }
 
+/* `default` counts as one while it gives its slots away. */
 bool plan_is_shard(const struct coordinator *coordinator, uint32_t party)
 {
-    const struct directory_group *group = directory_find_number(node_directory(coordinator->front->node),
-                                                                coordinator->parties[party].group);
-    return group != NULL && directory_is_shard(group);
+    const struct directory *directory = node_directory(coordinator->front->node);
+    uint32_t group = coordinator->parties[party].group;
+    if (group == 0)
+        return directory->latest_transfer != 0 && directory_is_sharded(directory) && directory_may_own_slots(directory, 0);
+    return directory_shard_of(directory, group) != NULL;
 }
 
 /* For once_identify: the shards and `default` count as one group. */

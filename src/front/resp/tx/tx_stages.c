@@ -11,6 +11,7 @@
 #include "front/resp/shards/join.h"
 #include "front/resp/tx/coordinator.h"
 #include "service/kv/once/kv_once.h"
+#include "service/directory/directory_transfers.h"
 
 static const char no_memory[] = "OOM no memory left to hold the request";
 
@@ -148,13 +149,34 @@ static const char *hold(struct coordinator *coordinator, uint32_t group, uint32_
 }
 
 /* Each shard checks that its slots end where this node believes, so no shard can be missed. */
+static const char *hold_ranges(struct coordinator *coordinator, const struct directory *directory)
+{
+    const char *error = NULL;
+    for (uint32_t end = 1; error == NULL && end <= SLOT_COUNT; end++)
+        if (end == SLOT_COUNT || directory_slot_owner(directory, end) != directory_slot_owner(directory, end - 1))
+            error = hold(coordinator, directory_slot_owner(directory, end - 1), end);
+    return error;
+}
+
+static const char *hold_listed_shards(struct coordinator *coordinator, const struct directory *directory)
+{
+    const char *error = NULL;
+    for (uint32_t i = 0; error == NULL && i <= directory->count; i++) {
+        uint32_t group = i > 0 ? directory->groups[i - 1].number : 0;
+        if (directory_may_own_slots(directory, group))
+            error = hold(coordinator, group, tx_transfers_known(directory_shard_of(directory, group)->transfer));
+    }
+    return error;
+}
+
 static const char *hold_groups_of(struct coordinator *coordinator, uint16_t op)
 {
     const struct directory *directory = node_directory(coordinator->front->node);
-    const char *error = tx_is_over_database(op) ? NULL : hold(coordinator, 0, 0);
-    for (uint32_t end = 1; error == NULL && end <= SLOT_COUNT && !coordinator->stages.holds_shards; end++)
-        if (end == SLOT_COUNT || directory_slot_owner(directory, end) != directory_slot_owner(directory, end - 1))
-            error = hold(coordinator, directory_slot_owner(directory, end - 1), end);
+    bool has_transfers = directory->latest_transfer != 0;
+    const char *error = tx_is_over_database(op) ? NULL
+                        : hold(coordinator, 0, has_transfers ? tx_transfers_known(directory->first.transfer) : 0);
+    if (error == NULL && !coordinator->stages.holds_shards)
+        error = has_transfers ? hold_listed_shards(coordinator, directory) : hold_ranges(coordinator, directory);
     coordinator->stages.holds_shards = true;
     for (uint32_t i = 0; error == NULL && i < directory->count; i++)
         if (front_group_has_keys(&directory->groups[i]) && front_covers_prefix_groups(coordinator->front, op))

@@ -3,6 +3,7 @@
 
 #include "base/panic.h"
 #include "service/kv/kv_row.h"
+#include "service/kv/transfer/transfer.h"
 #include "service/kv/wait/kv_wait.h"
 
 enum { RECORD_HEAD_SIZE = 17, RECORD_HEAD_SIZE_MAX = 33, LISTING_HEAD_SIZE = 5, STEPS_A_DELIVERY_MAX = 64 };
@@ -54,18 +55,41 @@ static struct item_key token_key(uint64_t token)
     return key;
 }
 
+static uint64_t last_token_in(const struct items *row)
+{
+    return items_count(row) > 0 ? item_key_number(items_at(row, 0).key, 0, 8) : 0;
+}
+
+static void store_token(struct kv_value *row, uint64_t token)
+{
+    uint64_t count = items_count(&row->items);
+    struct item_key key = token_key(token);
+    items_insert(kv_value_edit(row), count, &key, (struct span){0});
+    if (count > 0)
+        items_erase(kv_value_edit(row), 0, count);
+    kv_value_done(row, NULL);
+}
+
 uint64_t kv_token_next(struct kv *kv)
 {
     struct kv_value row = kv_value_own(kv, TOKEN);
-    uint64_t count = items_count(&row.items), now_us = (uint64_t)(kv->now_ns / NS_PER_US);
-    uint64_t last = count > 0 ? item_key_number(items_at(&row.items, 0).key, 0, 8) : 0;
+    uint64_t now_us = (uint64_t)(kv->now_ns / NS_PER_US), last = last_token_in(&row.items);
     uint64_t token = now_us > last ? now_us : last + 1;
-    struct item_key key = token_key(token);
-    items_insert(kv_value_edit(&row), count, &key, (struct span){0});
-    if (count > 0)
-        items_erase(kv_value_edit(&row), 0, count);
-    kv_value_done(&row, NULL);
+    store_token(&row, token);
     return token;
+}
+
+uint64_t kv_token_last(const struct kv *kv)
+{
+    const struct items row = kv_row_items(kv, TOKEN);
+    return last_token_in(&row);
+}
+
+void kv_token_raise(struct kv *kv, uint64_t token)
+{
+    struct kv_value row = kv_value_own(kv, TOKEN);
+    if (token > last_token_in(&row.items))
+        store_token(&row, token);
 }
 
 void kv_token_forget(struct kv *kv)
@@ -190,8 +214,24 @@ static void stir(const struct lock *lock)
     kv_wait_stir(lock->kv, &spot);
 }
 
-void kv_lease_store(const struct lock *lock, const struct lease *lease)
+/* Shards give out tokens independently, so after a transfer two leases may have the same one. They are then kept apart by
+ * a nanosecond of their time. */
+static struct lease with_own_listing(const struct lock *lock, struct lease lease)
 {
+    for (struct span other; lock->kv->shard.transfer.number != 0; lease.time.due_ns += lease.time.due_ns < SERVICE_NO_TICK / 2 ? 1 : -1) {
+        struct item_key key = {0};
+        item_key_add(&key, (uint64_t)lease.time.due_ns, 8);
+        item_key_add(&key, lease.token, 8);
+        if (!kv_row_get(lock->kv, LEASES, key, &other) ||
+            span_equal(kv_key_name(other, 4), kv_key_name(span_of(lock->key, lock->key_size), LOCK_KEY_HEAD_SIZE - 1)))
+            break;
+    }
+    return lease;
+}
+
+void kv_lease_store(const struct lock *lock, const struct lease *wanted)
+{
+    const struct lease unique = with_own_listing(lock, *wanted), *lease = &unique;
     uint8_t record[RECORD_HEAD_SIZE_MAX + LOCK_VALUE_SIZE_MAX];
     struct span bytes = lease_encode(lease, record);
     struct kv_value row = row_of(lock);
@@ -240,6 +280,13 @@ static struct lease listed_lease(struct kv *kv, struct item listing, struct lock
     return lease;
 }
 
+/* A transfer has closed its name, which must not change now. */
+static bool is_closed(const struct kv *kv, struct item listing)
+{
+    return kv->shard.transfer.phase == SLICE_CLOSED &&
+           transfer_freezes(kv, kv_key_name(listing.value, LISTING_HEAD_SIZE));
+}
+
 static void end_listed(struct kv *kv, struct item listing)
 {
     struct lock lock;
@@ -264,6 +311,9 @@ void kv_leases_load(struct kv *kv)
 {
     struct items all = kv_row_items(kv, LEASES);
     kv->lease_due_ns = items_count(&all) == 0 ? SERVICE_NO_TICK : (int64_t)item_key_number(items_at(&all, 0).key, 0, 8);
+    int64_t opens_ns = kv->shard.transfer.until_ms * NS_PER_MS;
+    if (kv->lease_due_ns < opens_ns && is_closed(kv, items_at(&all, 0)))
+        kv->lease_due_ns = opens_ns;
 }
 
 void kv_leases_expire(struct kv *kv)
@@ -315,7 +365,7 @@ void kv_leases_hear(struct kv *kv, const struct news *news)
     struct kv_row_walk walk = kv_row_walk(kv, LEASES, (struct item_key){0});
     for (struct item listing; kv_row_next(&walk, &listing);) {
         uint32_t node = listed_node(listing);
-        if (node != 0 && !is_in_view(news, node) && !kv_leases_node_is_awaited(kv, node))
+        if (node != 0 && !is_in_view(news, node) && !kv_leases_node_is_awaited(kv, node) && !is_closed(kv, listing))
             end_listed(kv, listing);
     }
 }
@@ -377,7 +427,64 @@ void kv_lock_unbind(struct kv_call *call)
     struct span node = kv_call_next(call);
     struct kv_row_walk walk = kv_row_walk(call->kv, LEASES, (struct item_key){0});
     for (struct item listing; kv_row_next(&walk, &listing);)
-        if (is_bound(listing, node))
+        if (is_bound(listing, node) && !is_closed(call->kv, listing))
             unbind(call->kv, listing);
     kv_call_ok(call);
+}
+
+/* ---- transfers ---- */
+
+bool kv_lock_name_in(struct span row, struct span *name)
+{
+    bool is_lock = row.size >= LOCK_KEY_HEAD_SIZE && row.size <= LOCK_KEY_HEAD_SIZE + LOCK_NAME_SIZE_MAX &&
+                   memcmp(row.data, "lock:", LOCK_KEY_HEAD_SIZE - 1) == 0 &&
+                   row.data[LOCK_KEY_HEAD_SIZE - 1] < KV_DATABASES;
+    if (is_lock)
+        *name = kv_key_name(row, LOCK_KEY_HEAD_SIZE);
+    return is_lock;
+}
+
+static bool open_emptied(struct kv *kv, struct span row, struct lock *lock)
+{
+    struct span name;
+    if (!kv_lock_name_in(row, &name))
+        return false;
+    kv_lock_open(kv, row.data[LOCK_KEY_HEAD_SIZE - 1], name, lock);
+    while (kv_lease_count(lock) > 0) {
+        struct lease lease = kv_lease_at(lock, 0);
+        kv_lease_end(lock, &lease);
+    }
+    return true;
+}
+
+bool kv_lock_forget(struct kv *kv, struct span row)
+{
+    return open_emptied(kv, row, &(struct lock){0});
+}
+
+static bool is_lease(struct item item)
+{
+    size_t size = item.value.size;
+    return item.key.size == 8 && size >= RECORD_HEAD_SIZE &&
+           size >= ((item.value.data[16] & FLAG_GOES_ON) != 0 ? RECORD_HEAD_SIZE_MAX : RECORD_HEAD_SIZE) &&
+           lease_in(item).value.size <= LOCK_VALUE_SIZE_MAX && lease_in(item).time.due_ns >= 0;
+}
+
+/* A step keeps the time that it had left, whatever the two groups' clocks say. */
+bool kv_lock_adopt(struct kv *kv, struct span row, const struct items *leases, int64_t now_ns)
+{
+    struct items_cursor cursor = items_from(leases, 0);
+    struct lock lock;
+    if (now_ns < 0 || !open_emptied(kv, row, &lock))
+        return false;
+    for (struct item item; items_next(&cursor, &item);) {
+        if (!is_lease(item))
+            return false;
+        struct lease lease = lease_in(item);
+        int64_t step_left_ns = lease.time.due_ns > now_ns ? lease.time.due_ns - now_ns : 0;
+        lease.time.due_ns = count_down(step_left_ns, step_left_ns, kv->now_ns).due_ns;
+        lease.node = 0;
+        kv_lease_store(&lock, &lease);
+    }
+    return true;
 }

@@ -33,6 +33,20 @@ bool kv_leases_need_view(const struct kv *kv);
 void kv_leases_unbind_all(struct kv *kv);
 /* Drops the leases of names that belong to another shard. */
 void kv_leases_shed(struct kv *kv);
+
+/* --- for transfers. `row` is a name in the service's own database. --- */
+
+/* False: that is not the row of a lock. */
+bool kv_lock_name_in(struct span row, struct span *name);
+/* Ends all leases of the lock, and returns false if that is no lock's row. */
+bool kv_lock_forget(struct kv *kv, struct span row);
+/* Gives the lock these leases of another group, whose time was `now_ns`. They are bound to no node until they are
+ * renewed. False: they are malformed. */
+bool kv_lock_adopt(struct kv *kv, struct span row, const struct items *leases, int64_t now_ns);
+uint64_t kv_token_last(const struct kv *kv);
+/* Later tokens are higher than that one. */
+void kv_token_raise(struct kv *kv, uint64_t token);
+
 /* Only for SHARD_TOKEN_FORGOTTEN. */
 void kv_token_forget(struct kv *kv);
 

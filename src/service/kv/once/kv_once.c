@@ -6,6 +6,11 @@
  *
  *     record = row of items, whose values together are the reply; the key of the first is u64 fingerprint, user
  *
+ * From LEVEL_TRANSFERS on, a record names the key by which its command was routed, so that it can move with that key.
+ * Its encoding is then ONCE_ROUTED, and the key of its first item goes on with the beginning of that key (nothing if it
+ * has a hash tag), its u16 slot, and the u8 size of that beginning. If a record moves to a shard that has another of the
+ * same token, it is stored under a name with its fingerprint.
+ *
  * The record of a transaction over groups ends in an item without a value, whose key lists the other groups (u32 each).
  *
  * RPC-EO: while a token has a record, nothing executes under it, and every repetition gets that reply.
@@ -14,6 +19,7 @@
  * from another process; so a token is any text, and each record has a lifetime of its own. */
 #include "service/kv/once/kv_once.h"
 
+#include "base/panic.h"
 #include "contract/level.h"
 #include "contract/reply_read.h"
 #include "service/directory/directory_borders.h"
@@ -22,18 +28,22 @@
 #include "service/kv/kv_meter.h"
 #include "service/kv/kv_rules.h"
 #include "service/kv/kv_value.h"
+#include "service/kv/once/kv_once_move.h"
 #include "service/kv/shard/kv_shard_rules.h"
+#include "service/kv/transfer/transfer.h"
 #include "service/kv/tx/tx_internal.h"
 #include "service/users/user.h"
 
 enum {
     PREFIX_SIZE = sizeof ONCE_RECORD_PREFIX - 1,
     FINGERPRINT_SIZE = 8,
+    ROUTE_TAIL_SIZE = 3,
     PIECE_SIZE = 64 << 10, /* of a reply, so that a checkpoint writes a large one in pieces */
 };
 
 static const char ERROR_REUSED[] = "TOKENUSED the token belongs to another command, database or user, and that command "
                                    "was executed; this one was not: give each command a token of its own";
+static const char SECOND_PREFIX[] = "once+"; /* the fingerprint and the token follow */
 static const char REPLY_LOST[] = "-ERR the command was executed, but its answer was too large to keep\r\n";
 
 /* ---- which command it is: what its client said, without what fronts add ---- */
@@ -92,7 +102,7 @@ static uint64_t shared_fingerprint(struct command command)
 
 struct record {
     struct spot spot;
-    uint8_t key[PREFIX_SIZE + ONCE_TOKEN_SIZE_MAX];
+    uint8_t key[ONCE_NAME_SIZE_MAX];
 };
 
 static void record_find(const struct kv *kv, struct span token, struct record *out)
@@ -104,10 +114,41 @@ static void record_find(const struct kv *kv, struct span token, struct record *o
     out->spot = kv_store_find(kv, KV_OWN, span_of(out->key, PREFIX_SIZE + token.size));
 }
 
+static size_t route_size(struct span head, enum kv_encoding encoding)
+{
+    size_t size = encoding == ONCE_ROUTED && head.size > 0 ? ROUTE_TAIL_SIZE + (size_t)head.data[head.size - 1] : 0;
+    return FINGERPRINT_SIZE + size <= head.size ? size : 0;
+}
+
+/* The fingerprint and the user. */
+static struct span head_of(const struct items *row, enum kv_encoding encoding)
+{
+    struct span head = items_at(row, 0).key;
+    return span_of(head.data, head.size - route_size(head, encoding));
+}
+
 static struct span record_head(struct kv *kv, const struct record *record)
 {
     struct items row = entry_items(kv, record->spot.entry);
-    return items_at(&row, 0).key;
+    return head_of(&row, (enum kv_encoding)record->spot.entry->encoding);
+}
+
+static struct span second_name(struct span token, uint64_t fingerprint, uint8_t out[ONCE_NAME_SIZE_MAX])
+{
+    memcpy(out, SECOND_PREFIX, PREFIX_SIZE);
+    store_u64(out + PREFIX_SIZE, fingerprint);
+    memcpy(out + PREFIX_SIZE + FINGERPRINT_SIZE, token.data, token.size);
+    return span_of(out, PREFIX_SIZE + FINGERPRINT_SIZE + token.size);
+}
+
+/* Finds the record of that command, or else whatever has the token's first name. */
+static void record_find_for(const struct kv *kv, struct span token, uint64_t fingerprint, struct record *out)
+{
+    out->spot.entry = NULL;
+    if (kv->shard.transfer.number != 0)
+        out->spot = kv_store_find(kv, KV_OWN, second_name(token, fingerprint, out->key));
+    if (out->spot.entry == NULL)
+        record_find(kv, token, out);
 }
 
 static bool record_is_of(struct kv *kv, const struct record *record, struct span user)
@@ -205,17 +246,59 @@ static void pieces_append(struct items *row, uint64_t fingerprint, struct span u
     } while (rest.size > 0);
 }
 
-static void record_store(struct kv *kv, struct record *record, struct items row)
+static bool is_any_key(void *context, struct span key)
 {
-    kv_store_give_row(kv, &record->spot, row, TYPE_LIST, ENCODING_PACKED, kv->now_ms + ONCE_KEPT_MS);
+    (void)context;
+    (void)key;
+    return true;
 }
 
-static void record_make(struct kv_call *call, struct record *record, uint64_t fingerprint, struct span user)
+/* Of whole commands, one behind the other. False: they have none. */
+static bool find_first_key(struct span commands, struct span *out)
+{
+    for (struct command command; command_next(&commands, &command);)
+        if (command.op != OP_ONCE && command_find_key(&command, is_any_key, NULL, out))
+            return true;
+    return false;
+}
+
+static void add_route(struct items *row, struct span key)
+{
+    struct item first = items_at(row, 0);
+    struct key_prefix begin = key_prefix_of(key_has_tag(key) ? (struct span){0} : key);
+    struct buffer bytes = {.heap = row->pool->heap};
+    uint8_t tail[ROUTE_TAIL_SIZE] = {[2] = begin.size};
+    store_u16(tail, (uint16_t)slot_of_key(key));
+    size_t head_size = first.key.size + begin.size + sizeof tail;
+    invariant(buffer_append(&bytes, first.key.data, first.key.size) && buffer_append(&bytes, begin.bytes, begin.size) &&
+                  buffer_append(&bytes, tail, sizeof tail) && buffer_append(&bytes, first.value.data, first.value.size),
+              "KV-ONCE the heap has the room that the limit of the data leaves");
+    items_erase(row, 0, 1);
+    items_insert(row, 0, &(struct item_key){.tail = span_of(bytes.data, head_size)},
+                 span_from(buffer_span(&bytes), head_size));
+    buffer_free(&bytes);
+}
+
+/* Only `default` and the shards have a directory, and only their keys can move. */
+static void record_store(struct kv *kv, struct record *record, struct items row, struct span commands)
+{
+    struct span key;
+    bool is_routed = (kv->level == 0 || kv->level >= LEVEL_TRANSFERS) && kv->directory != NULL &&
+                     find_first_key(commands, &key) && kv_shard_has(&kv->shard, key, slot_of_key(key));
+    if (is_routed)
+        add_route(&row, key);
+    kv_store_give_row(kv, &record->spot, row, TYPE_LIST, is_routed ? ONCE_ROUTED : ENCODING_PACKED,
+                      kv->now_ms + ONCE_KEPT_MS);
+    transfer_note_change(kv, &record->spot); /* the store has told it before the record had its row */
+}
+
+static void record_make(struct kv_call *call, struct record *record, uint64_t fingerprint, struct span user,
+                        struct span command)
 {
     struct items row = {.pool = &call->kv->pool};
     struct span reply = kv_answer_since(call, call->reply_begin);
     pieces_append(&row, fingerprint, user, may_keep(call, reply.size) ? reply : span_string(REPLY_LOST));
-    record_store(call->kv, record, row);
+    record_store(call->kv, record, row, command);
 }
 
 /* ---- the commands ---- */
@@ -267,9 +350,9 @@ void kv_once(struct kv_call *call)
     if (kv_call_failed(call, once_token_suits(token) ? NULL : ONCE_ERROR_TOKEN))
         return;
     struct record record;
-    record_find(kv, token, &record);
     bool shares = shares_fingerprints(kv);
     uint64_t fingerprint = shares ? shared_fingerprint(command) : fingerprint_of(kv->spec->hash_key, 0, command);
+    record_find_for(kv, token, fingerprint, &record);
     if (record.spot.entry != NULL) {
         if (record_is_refused(call, &record, fingerprint, fingerprint_of(kv->spec->hash_key, 0, command), user))
             return;
@@ -287,7 +370,7 @@ void kv_once(struct kv_call *call)
     kv->script_began = false;
     kv_execute(&inner, &command);
     if (kv->tx.hindrance.kind == HINDERED_NOT && !is_to_be_tried_again(call, command.op))
-        record_make(call, &record, fingerprint, user);
+        record_make(call, &record, fingerprint, user, command.whole);
 }
 
 /* ---- transactions over several groups ---- */
@@ -311,16 +394,20 @@ static struct span answers_of_step(struct span reply)
 }
 
 static void record_make_for_transaction(struct kv_call *call, struct record *record, uint64_t fingerprint,
-                                        struct span user, struct span known, struct span other_groups)
+                                        struct span user, struct span identity, struct span known, struct span other_groups)
 {
     struct items row = {.pool = &call->kv->pool};
     struct span own = answers_of_step(kv_answer_since(call, call->reply_begin));
+    if (span_equal(known, span_string(ONCE_PLACEHOLDER))) { /* the step's one command is all there is */
+        known = own;
+        own.size = 0;
+    }
     bool whole = known.size > 0 && may_keep(call, known.size + own.size);
     pieces_append(&row, fingerprint, user, whole ? known : span_string(REPLY_LOST));
     if (whole && own.size > 0)
         pieces_append(&row, fingerprint, user, own);
     items_insert(&row, items_count(&row), &(struct item_key){.tail = other_groups}, (struct span){0});
-    record_store(call->kv, record, row);
+    record_store(call->kv, record, row, identity.size != FINGERPRINT_SIZE ? identity : (struct span){0});
 }
 
 /* A split can make a repetition span shards although the first attempt did not. Both have the same fingerprint. */
@@ -335,21 +422,11 @@ static uint64_t fingerprint_of_identity(const struct kv *kv, struct span identit
     return once_fingerprint(shares ? (const uint64_t[2]){0, 0} : kv->spec->hash_key, identity);
 }
 
-static bool is_any_key(void *context, struct span key)
-{
-    (void)context;
-    (void)key;
-    return true;
-}
-
-/* Then the record may be in an heir, and its absence here says nothing. */
+/* Then the record may be in another shard, and its absence here says nothing. */
 static bool first_key_has_moved(const struct kv *kv, struct span identity)
 {
     struct span key;
-    for (struct command command; kv->shard.has_range && command_next(&identity, &command);)
-        if (command.op != OP_ONCE && command_find_key(&command, is_any_key, NULL, &key))
-            return !kv_shard_owns(&kv->shard, key);
-    return false;
+    return kv->shard.has_range && find_first_key(identity, &key) && !kv_shard_owns(&kv->shard, key);
 }
 
 void kv_tx_once(struct kv_call *call)
@@ -366,7 +443,7 @@ void kv_tx_once(struct kv_call *call)
         return;
     uint64_t fingerprint = fingerprint_of_identity(kv, identity, shares_fingerprints(kv));
     struct record record;
-    record_find(kv, token, &record);
+    record_find_for(kv, token, fingerprint, &record);
     if (record.spot.entry != NULL) {
         if (!record_is_refused(call, &record, fingerprint, fingerprint_of_identity(kv, identity, false), user))
             record_answer_as_bulk(call, &record);
@@ -387,7 +464,7 @@ void kv_tx_once(struct kv_call *call)
     if (!committed || rule_is_off(kv->spec, SAFEGUARD_TOKEN_AT_HOME))
         return;
     record_find(kv, token, &record); /* the step has changed the table that the spot pointed into */
-    record_make_for_transaction(call, &record, fingerprint, user, known, step.others);
+    record_make_for_transaction(call, &record, fingerprint, user, identity, known, step.others);
 }
 
 /* ---- acknowledging ---- */
@@ -477,4 +554,40 @@ void kv_once_knows(struct kv_call *call)
     if (once_token_suits(token))
         record_find(call->kv, token, &record);
     kv_call_count(call, record.spot.entry != NULL);
+}
+
+/* ---- moving (kv_once_move.h) ---- */
+
+/* Empty if that is not the name of a record. */
+static struct span token_in(struct span name)
+{
+    bool is_first = name.size > PREFIX_SIZE && memcmp(name.data, ONCE_RECORD_PREFIX, PREFIX_SIZE) == 0;
+    bool is_second = name.size > PREFIX_SIZE + FINGERPRINT_SIZE && memcmp(name.data, SECOND_PREFIX, PREFIX_SIZE) == 0;
+    return is_first || is_second ? span_from(name, PREFIX_SIZE + (is_second ? FINGERPRINT_SIZE : 0u)) : (struct span){0};
+}
+
+bool once_record_route(struct kv *kv, const struct entry *entry, uint32_t *slot, struct span *key)
+{
+    if (token_in(entry_key(entry)).size == 0 || entry_root(entry) == NULL)
+        return false;
+    struct items row = entry_items(kv, entry);
+    struct span head = items_at(&row, 0).key;
+    size_t size = route_size(head, (enum kv_encoding)entry->encoding);
+    *slot = size > 0 ? load_u16(head.data + head.size - ROUTE_TAIL_SIZE) % SLOT_COUNT : SLOT_COUNT;
+    *key = size > 0 ? span_of(head.data + head.size - size, size - ROUTE_TAIL_SIZE) : (struct span){0};
+    return true;
+}
+
+struct span once_record_place(struct kv *kv, struct span name, const struct items *row, enum kv_encoding encoding,
+                              uint8_t out[ONCE_NAME_SIZE_MAX])
+{
+    struct span token = token_in(name), head = head_of(row, encoding);
+    struct record first;
+    if (!once_token_suits(token) || head.size < FINGERPRINT_SIZE)
+        return (struct span){0};
+    record_find(kv, token, &first);
+    if (first.spot.entry != NULL && !span_equal(record_head(kv, &first), head))
+        return second_name(token, item_key_number(head, 0, FINGERPRINT_SIZE), out);
+    memcpy(out, first.key, first.spot.key.size);
+    return span_of(out, first.spot.key.size);
 }

@@ -9,7 +9,7 @@
 #include "service/kv/script/library_trial.h"
 #include "service/kv/script/script.h"
 
-static const char LIBRARIES[] = SCRIPT_LIBRARIES, FUNCTIONS[] = "functions", LISTED[] = "library functions";
+static const char LIBRARIES[] = SCRIPT_LIBRARIES, FUNCTIONS[] = SCRIPT_FUNCTIONS, LISTED[] = SCRIPT_LIBRARY_FUNCTIONS;
 
 static struct span behind(struct span bytes, size_t size)
 {

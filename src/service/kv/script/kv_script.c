@@ -6,7 +6,7 @@
 #include "service/kv/kv_meter.h"
 #include "service/kv/script/script.h"
 
-static const char LOADED[] = "loaded scripts", EVALUATED[] = "evaluated scripts", ORDER[] = "evaluated order";
+static const char LOADED[] = SCRIPT_LOADED, EVALUATED[] = SCRIPT_EVALUATED, ORDER[] = "evaluated order";
 static const char NO_SCRIPT[] = "NOSCRIPT No matching script. Please use EVAL.";
 enum { EVALUATED_MAX = 500 };
 
@@ -28,6 +28,19 @@ static void keep_evaluated(struct kv *kv, struct span sha, struct span source)
         items_erase(row, 0, 1);
     }
     kv_value_done(&order, NULL);
+}
+
+void kv_scripts_add(struct kv *kv, const struct items *row, bool are_loaded)
+{
+    struct items_cursor cursor = items_from(row, 0);
+    for (struct item item; items_next(&cursor, &item);) {
+        if (are_loaded) {
+            (void)script_row_remove(kv, EVALUATED, item.key);
+            script_row_add(kv, LOADED, item.key, item.value);
+        } else if (item.key.size == SCRIPT_SHA_SIZE && !source_find(kv, item.key, &(struct span){0})) {
+            keep_evaluated(kv, item.key, item.value);
+        }
+    }
 }
 
 uint64_t kv_script_count(const struct kv *kv)

@@ -8,6 +8,7 @@
 #include "service/kv/script/script_hooks.h"
 #include "service/kv/script/script_machine.h"
 #include "service/users/user.h"
+#include "service/kv/script/script_rows.h"
 
 /* Stored with functions. */
 enum script_flag {
@@ -20,7 +21,6 @@ extern const char *const script_flag_names[SCRIPT_FLAG_COUNT];
 
 enum { SCRIPT_SHA_SIZE = 40, SCRIPT_NAME_SIZE_MAX = 255 };
 
-#define SCRIPT_LIBRARIES "libraries" /* the row of the own database that has the sources of functions */
 
 #define SCRIPT_ERROR_DEBUGGER "ERR there is no debugger of scripts: they run on all members, and none may wait"
 #define SCRIPT_ERROR_NOT_BUSY "NOTBUSY No scripts in execution right now."

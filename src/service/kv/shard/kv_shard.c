@@ -4,12 +4,13 @@
  * then the nodes that are ready, a u32 each. A group that has never been split has no such row. */
 #include "service/kv/shard/kv_shard.h"
 
-#include "base/number.h"
 #include "contract/text.h"
 #include "service/directory/directory_keys.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_row.h"
 #include "service/kv/shard/kv_shard_rules.h"
+#include "service/kv/transfer/transfer.h"
+#include "service/kv/transfer/transfer_rules.h"
 #include "service/kv/tx/tx.h"
 
 #define ROW "shard"
@@ -49,7 +50,10 @@ void kv_shard_load(struct kv *kv)
 {
     struct kv_shard *shard = &kv->shard;
     struct span rest;
-    *shard = (struct kv_shard){.group = kv->spec->is_shard ? 0 : kv->spec->group};
+    bool begins_empty = spec_begins_empty(kv->spec);
+    *shard = (struct kv_shard){.group = kv->spec->is_shard && !begins_empty ? 0 : kv->spec->group,
+                               .has_range = begins_empty};
+    transfer_load(kv);
     if (!kv_row_get(kv, ROW, (struct item_key){0}, &rest) || rest.size < FIELDS_SIZE)
         return;
 #define LOAD(type, field) shard->field = (type)load_u64(span_take(&rest, 8));
@@ -103,8 +107,16 @@ bool kv_shard_drop_keys(struct kv *kv)
 static void print_refusal(const struct kv *kv, uint32_t slot, struct text *text)
 {
     const struct kv_split *split = &kv->shard.split;
+    const struct kv_transfer *transfer = &kv->shard.transfer;
     text_add(text, SHARD_REFUSAL);
-    text_add_u64(text, slot >= split->first_slot && slot < split->end_slot ? kv_shard_latest_heir(&kv->shard) : 0);
+    if (transfer->number == 0) {
+        text_add_u64(text, slot >= split->first_slot && slot < split->end_slot ? kv_shard_latest_heir(&kv->shard) : 0);
+        return;
+    }
+    text_add(text, "0/");
+    text_add_u64(text, transfer->number);
+    text_add(text, "/");
+    text_add_u64(text, transfer_edge(transfer));
 }
 
 struct span kv_shard_refusal(const struct kv *kv, struct span key, char out[SHARD_REFUSAL_SIZE])
@@ -143,20 +155,26 @@ struct span shard_refusal_command(struct span answer)
     return blank != NULL ? span_of(blank + 1, answer.size - (size_t)(blank + 1 - answer.data)) : (struct span){0};
 }
 
-uint32_t shard_refusal_heir(struct span answer)
+struct shard_pointer shard_refusal_pointer(struct span answer)
 {
-    int64_t heir;
-    size_t command_size = shard_refusal_command(answer).size;
-    answer.size -= command_size > 0 ? command_size + 1 : 0;
-    bool named = shard_is_refusal(answer) && span_take(&answer, sizeof SHARD_REFUSAL - 1) != NULL &&
-                 number_parse_i64(answer, &heir);
-    return named ? (uint32_t)heir : 0;
+    uint32_t numbers[3] = {0}, place = 0;
+    for (size_t at = sizeof SHARD_REFUSAL - 1; shard_is_refusal(answer) && at < answer.size && place < 3; at++) {
+        if (answer.data[at] == '/')
+            place++;
+        else if (answer.data[at] >= '0' && answer.data[at] <= '9')
+            numbers[place] = 10 * numbers[place] + (uint32_t)(answer.data[at] - '0');
+        else
+            break;
+    }
+    return (struct shard_pointer){numbers[0], numbers[1], numbers[2]};
 }
 
 static bool is_foreign(void *context, struct span key)
 {
     const struct kv *kv = context;
-    return !kv_shard_owns(&kv->shard, key) ||
+    bool is_own = kv_shard_owns(&kv->shard, key) ||
+                  (rule_is_off(kv->spec, TRANSFER_NOT_CLOSED) && kv_shard_has(&kv->shard, key, slot_of_key(key)));
+    return !is_own ||
            (kv->directory != NULL && kv->directory->prefix_count > 0 && directory_owner(kv->directory, key) != NULL);
 }
 

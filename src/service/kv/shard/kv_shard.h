@@ -39,7 +39,7 @@ void kv_shard_store(struct kv *kv);
  * no twin of one of those may be filled from this state. */
 void kv_shard_settle_splits(struct kv *kv, uint32_t heir_max);
 
-enum { SHARD_REFUSAL_SIZE = sizeof SHARD_REFUSAL + 10 };
+enum { SHARD_REFUSAL_SIZE = sizeof SHARD_REFUSAL + 20 };
 /* The answer to a command with that key, which the shard does not own. */
 struct span kv_shard_refusal(const struct kv *kv, struct span key, char out[SHARD_REFUSAL_SIZE]);
 /* If the command has a key that the shard does not own, this answers with a refusal and returns true. */

@@ -1,10 +1,12 @@
-/* Which slots a group owns, and how far its latest split has come. This is replicated state of the key-value service,
+/* Which slots a group owns, and how far its latest split or transfer has come. This is replicated state of the key-value service,
  * which the node reads in order to drive a split (node/shard/). The commands that change it are in kv_shard.h. */
 #ifndef LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_STATE_H
 #define LOCKSTEP_SERVICE_KV_SHARD_KV_SHARD_STATE_H
 
 #include "base/key_slot.h"
 #include "contract/command.h"
+#include "contract/spec.h"
+#include "service/kv/transfer/transfer_state.h"
 
 enum { SPLIT_MEMBERS_MAX = 16 };
 
@@ -33,7 +35,10 @@ struct kv_split {
 struct kv_shard {
     uint32_t group;                /* whose state this is; in a twin that is not the twin's own group */
     bool has_range;                /* false: it owns all slots, as every group of a cluster without shards does */
-    uint32_t first_slot, end_slot; /* that it owns; both are 0 in `default` after its split */
+    uint32_t first_slot, end_slot; /* that it owns; both are 0 if it has none */
+    struct key_prefix prefix;      /* it owns only the keys that this claims; empty: the ordinary ones */
+    struct prefix_claims claims;   /* of other shards, to ordinary keys in its slots */
+    uint64_t generation;           /* see kv_shard_generation */
     uint64_t epoch;                /* the number of splits in its history, those of its ancestors included */
     uint64_t born;                 /* the index at which it was divided from its parent; 0 in `default` */
     /* Keys of other slots are still stored, and hidden. They are dropped from this database and hash on. */
@@ -41,11 +46,19 @@ struct kv_shard {
     uint32_t shed_db;
     uint64_t shed_position;
     struct kv_split split;
+    struct kv_transfer transfer;
+    bool serves_read; /* the present delivery is one; this is no part of the state */
 
     /* Only between SPLIT_NOW and the end of its batch: the heir's members. The count is 0 otherwise. */
     struct split_nodes due;
     uint32_t due_from; /* the node that said it, which is to lead the heir first */
 };
+
+/* Is it a shard that was made for a transfer, and not as a copy of its parent? */
+static inline bool spec_begins_empty(const struct group_spec *spec)
+{
+    return spec->is_shard && spec->first_slot == SLOT_COUNT;
+}
 
 struct kv;
 /* It stays at this address for as long as the service lives. */
@@ -59,15 +72,40 @@ static inline bool kv_shard_owns_slot(const struct kv_shard *shard, uint32_t slo
     return !shard->has_range || (slot >= shard->first_slot && slot < shard->end_slot);
 }
 
-static inline bool kv_shard_owns(const struct kv_shard *shard, struct span key)
+/* Is that key of that slot the shard's? */
+static inline bool kv_shard_has(const struct kv_shard *shard, struct span key, uint32_t slot)
 {
-    return !shard->has_range || kv_shard_owns_slot(shard, slot_of_key(key));
+    if (!kv_shard_owns_slot(shard, slot))
+        return false;
+    return shard->prefix.size > 0 ? key_prefix_claims(&shard->prefix, key)
+                                  : prefix_claims_find(&shard->claims, key, slot) == NULL;
 }
 
-/* For a key that is stored: is it another shard's, and only waits to be dropped? No client may see it or hear of it. */
+/* May the present delivery use that key? While a transfer has closed its slice, only reads may. */
+static inline bool kv_shard_owns(const struct kv_shard *shard, struct span key)
+{
+    if (!shard->has_range)
+        return true;
+    uint32_t slot = slot_of_key(key);
+    return kv_shard_has(shard, key, slot) && (shard->transfer.phase != SLICE_CLOSED || shard->serves_read ||
+                                              !transfer_slice_has(&shard->transfer, key, slot));
+}
+
+/* Of two states that claim a slot, the one with the higher generation got it later. */
+static inline uint64_t kv_shard_generation(const struct kv_shard *shard)
+{
+    return shard->generation > shard->epoch ? shard->generation : shard->epoch;
+}
+
+static inline bool kv_shard_has_hidden_keys(const struct kv_shard *shard)
+{
+    return shard->sheds || transfer_hides_keys(&shard->transfer);
+}
+
+/* For a key that is stored: is it another shard's, and waits to be dropped or adopted? No client may hear of it. */
 static inline bool kv_shard_hides(const struct kv_shard *shard, struct span key)
 {
-    return shard->sheds && !kv_shard_owns(shard, key);
+    return kv_shard_has_hidden_keys(shard) && !kv_shard_has(shard, key, slot_of_key(key));
 }
 
 /* 0 if the latest split has not divided the shard. The directory lists all earlier heirs. */
@@ -102,7 +140,8 @@ bool kv_shard_drop_keys(struct kv *kv);
 
 /* A command with a key of another slot changes nothing, and gets an answer that begins with this. It is a kind of
  * deferral (SERVICE_DEFERRED), so the commands behind it in its pipeline are deferred too. The number of the group's
- * latest heir follows in decimal if that has the key, and otherwise 0: the directory lists all earlier heirs. */
+ * latest heir follows in decimal if that has the key, and otherwise 0: the directory lists all earlier heirs. A shard
+ * that has been in a transfer goes on with "/", the number of its latest one, "/", and the edge which that has reached. */
 #define SHARD_REFUSAL "?moved "
 
 static inline bool shard_is_refusal(struct span answer)
@@ -110,8 +149,16 @@ static inline bool shard_is_refusal(struct span answer)
     return answer.size >= sizeof SHARD_REFUSAL && memcmp(answer.data, SHARD_REFUSAL, sizeof SHARD_REFUSAL - 1) == 0;
 }
 
-/* The heir that a refusal names, or 0. */
-uint32_t shard_refusal_heir(struct span answer);
+/* Where a refusal says that the key has gone. What it does not name is 0. */
+struct shard_pointer {
+    uint32_t heir, transfer, edge;
+};
+struct shard_pointer shard_refusal_pointer(struct span answer);
+
+static inline uint32_t shard_refusal_heir(struct span answer)
+{
+    return shard_refusal_pointer(answer).heir;
+}
 /* The refusal of an XREAD that was waiting goes on with a blank and that command, with the ids that "$" meant when it
  * began. This returns the command, or nothing. */
 struct span shard_refusal_command(struct span answer);

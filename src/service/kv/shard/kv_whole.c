@@ -1,6 +1,7 @@
 /* Commands without keys in a shard (kv_shard.h). */
 #include "service/kv/kv_answer.h"
 #include "service/kv/shard/kv_shard.h"
+#include "service/kv/transfer/transfer.h"
 
 bool kv_shard_unwrap(const struct command *command, struct command *out)
 {
@@ -41,7 +42,7 @@ void kv_shard_update(struct kv_call *call)
 bool kv_shard_misses_heirs(const struct kv *kv, const struct command *command)
 {
     struct command meant = *command;
-    if (kv->shard.first_slot != kv->shard.end_slot)
+    if (kv->shard.group != 0 || !kv->shard.has_range)
         return false;
     if (tx_is_for_all_groups(meant.op)) /* the others are harmless here, or get an error of their own */
         return !tx_is_over_database(meant.op) && command_of_service(meant.op)->kind == COMMAND_UPDATE;
@@ -59,7 +60,9 @@ bool kv_shard_misses_heirs(const struct kv *kv, const struct command *command)
 bool kv_shard_refuses_database(struct kv_call *call)
 {
     const struct kv_shard *shard = &call->kv->shard;
-    return !call->nested && shard->has_range && shard->first_slot == shard->end_slot &&
+    if (call->spec->kind == COMMAND_UPDATE && !call->kv->undo.running) /* a preview changes nothing */
+        transfer_interrupt(call->kv);
+    return !call->nested && shard->has_range && shard->group == 0 &&
            kv_call_failed(call, "TRYAGAIN the keys have moved to shards, which this node has not learnt yet; nothing "
                                 "was executed, send it again");
 }

@@ -27,6 +27,7 @@
 #ifndef LOCKSTEP_SERVICE_KV_TX_H
 #define LOCKSTEP_SERVICE_KV_TX_H
 
+#include "service/directory/directory_keys.h"
 #include "service/kv/kv_call.h"
 
 /* Leases and the patience of who waits are looked after at the multiples of this. */
@@ -59,6 +60,9 @@ bool tx_holds_prefix(const struct kv *kv, struct span prefix);
 bool tx_holds_key(const struct kv *kv, struct span key);
 /* For eviction: aborts the transaction that holds the key, if any. False: it is prepared. */
 bool tx_frees_key(struct kv *kv, struct span key);
+
+/* Aborts the transactions that hold a key for which `test` returns true. False: some of those are prepared. */
+bool tx_frees_keys(struct kv *kv, key_test *test, void *context);
 
 /* Must a command of a script wait? Then the script is to be undone. */
 bool tx_stops_script(struct kv *kv, const struct command *command);

@@ -192,6 +192,17 @@ bool blind_holds_prefix(const struct kv *kv, struct span prefix)
     return false;
 }
 
+bool blind_holds_any(const struct kv *kv, struct tx_id id, key_test *test, void *context)
+{
+    struct span commands = commands_of(kv, id);
+    if (deletion_has_any(commands, test, context))
+        return true;
+    for (struct write write; next_write(&commands, &write);)
+        if (test(context, write.key))
+            return true;
+    return false;
+}
+
 struct span blind_first_key(const struct kv *kv, struct tx_id id)
 {
     struct span commands = commands_of(kv, id);

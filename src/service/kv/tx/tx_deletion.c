@@ -124,6 +124,15 @@ bool deletion_find_key(struct span commands, struct span prefix, struct span *ou
     return false;
 }
 
+bool deletion_has_any(struct span commands, key_test *test, void *context)
+{
+    struct span key;
+    for (struct key_walk walk = {.commands = commands}; next_key(&walk, &key);)
+        if (test(context, key))
+            return true;
+    return false;
+}
+
 /* ---- the step ---- */
 
 /* A lock does not tell databases apart, so it would count the same name in another one as a repetition. */

@@ -14,6 +14,7 @@
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/shard/kv_shard.h"
+#include "service/kv/transfer/transfer.h"
 #include "service/kv/tx/tx_internal.h"
 
 enum { PLACES_AT = TX_ID_SIZE + 2, NOTE_SIZE = PLACES_AT + KV_DATABASES };
@@ -57,6 +58,7 @@ static struct tx_exclusive held_by(const struct kv *kv, struct tx_id id)
 
 void exclusive_take(struct kv *kv, struct tx_id id)
 {
+    transfer_interrupt(kv);
     kv->tx.exclusive = held_by(kv, id);
     store(kv);
 }
@@ -121,6 +123,7 @@ static void execute_postponed(struct kv *kv)
 
 void exclusive_end(struct kv *kv, bool commits)
 {
+    transfer_interrupt(kv);
     if (commits)
         flush_noted(kv);
     drafts_end(kv, kv->tx.exclusive.holder, commits);

@@ -169,6 +169,7 @@ bool blind_run(struct kv_call *call, const struct tx_step *step, struct tx_part 
 /* Executes the part's commands, or forgets them, and releases their keys. */
 void blind_end(struct kv *kv, const struct tx_part *part, bool commits);
 bool blind_holder(const struct kv *kv, struct span key, struct tx_id *out);
+bool blind_holds_any(const struct kv *kv, struct tx_id id, key_test *test, void *context);
 bool blind_holds_prefix(const struct kv *kv, struct span prefix);
 /* Empty if that is no such part. It is valid until one of them begins or ends. */
 struct span blind_first_key(const struct kv *kv, struct tx_id id);
@@ -185,6 +186,7 @@ void deletion_end(struct kv *kv, struct span commands, bool commits);
 bool deletion_holder(const struct kv *kv, struct span key, struct tx_id *out);
 /* The first key that begins with the prefix, which may be empty. */
 bool deletion_find_key(struct span commands, struct span prefix, struct span *out);
+bool deletion_has_any(struct span commands, key_test *test, void *context);
 void deletion_load(struct kv *kv, struct tx_id id, struct span commands);
 void deletion_forget_locks(struct kv *kv);
 

@@ -143,6 +143,35 @@ bool tx_frees_key(struct kv *kv, struct span key)
     return part.state != TX_PREPARED;
 }
 
+static bool holds_any(struct kv *kv, const struct tx_part *part, key_test *test, void *context)
+{
+    if (part->blind)
+        return blind_holds_any(kv, part->id, test, context);
+    struct kv_row_walk walk = kv_row_walk(kv, TX_HELD, tx_key(part->id));
+    for (struct item held; kv_row_next(&walk, &held);) {
+        if (test(context, kv_key_name(held.key, TX_ID_SIZE))) {
+            kv_row_stop(&walk);
+            return true;
+        }
+    }
+    return false;
+}
+
+bool tx_frees_keys(struct kv *kv, key_test *test, void *context)
+{
+    struct kv_row_walk walk = kv_row_walk(kv, TX_PARTS, (struct item_key){0});
+    bool are_free = true;
+    for (struct item item; kv_row_next(&walk, &item);) {
+        struct tx_part part = part_in(item);
+        if (!holds_any(kv, &part, test, context))
+            continue;
+        are_free &= part.state != TX_PREPARED;
+        if (part.state != TX_PREPARED)
+            part_end(kv, &part, false);
+    }
+    return are_free;
+}
+
 bool tx_holds_prefix(const struct kv *kv, struct span prefix)
 {
     struct item lock;

@@ -2,6 +2,7 @@
 #include "service/directory/directory.h"
 #include "service/kv/kv_exec.h"
 #include "service/kv/shard/kv_shard.h"
+#include "service/kv/transfer/transfer.h"
 #include "service/kv/tx/tx_ablation.h"
 #include "service/kv/tx/tx_internal.h"
 
@@ -70,13 +71,6 @@ static bool may_take_all(struct kv_call *call, const struct tx_step *step)
 
 /* ---- its part ---- */
 
-/* The front does not know all shards, and would leave some keys out. */
-static bool has_other_slots(const struct kv *kv, const struct tx_head *head)
-{
-    return (head->flags & TX_EXCLUSIVE) != 0 &&
-           head->end_slot != (kv->shard.has_range ? kv->shard.end_slot : SLOT_COUNT);
-}
-
 /* Sets the hindrance. */
 static bool must_wait_to_begin(struct kv *kv, const struct tx_head *head)
 {
@@ -102,7 +96,7 @@ static bool find_or_begin(struct kv_call *call, const struct tx_head *head, stru
         return !kv_call_failed(call, kv->level != 0 && kv->level < LEVEL_SHARDS ? ended_before_shards : ended);
     if (mail_is_closed(kv))
         return !kv_call_failed(call, closed);
-    if (kv_shard_is_closed(kv) || has_other_slots(kv, head))
+    if (kv_shard_is_closed(kv) || transfer_refuses_part(kv, (head->flags & TX_EXCLUSIVE) != 0, head->end_slot))
         return !kv_call_failed(call, TX_ERROR_STRAYS);
     if (must_wait_to_begin(kv, head))
         return false;

@@ -1,0 +1,83 @@
+/* The part that drives transfers (service/kv/transfer/transfer.h has the steps). Private to transfer/.
+ *
+ * The leader of a group runs a *driver* while the group has something to do. A driver is only this node's: it says one
+ * step after the other, and after any failure it looks at the group's state again. Another leader does the same, so a
+ * transfer ends whichever nodes die.
+ *
+ *     transfer_part.c   where the kernel and the fronts call; which groups need a driver
+ *     driver.c          saying a step, and hearing its answer
+ *     driver_steps.c    which step is next */
+#ifndef LOCKSTEP_NODE_TRANSFER_TRANSFER_INTERNAL_H
+#define LOCKSTEP_NODE_TRANSFER_TRANSFER_INTERNAL_H
+
+#include "node/node_transfers.h"
+#include "node/part.h"
+
+/* What a driver has said last. */
+enum driver_stage {
+    DRIVER_LOOKS, /* nothing: it goes by the state */
+    DRIVER_SAID_PREFIXES,
+    DRIVER_SAID_TAKE,
+    DRIVER_SAID_OPEN,
+    DRIVER_SAID_RESERVE,
+    DRIVER_COPIES,
+    DRIVER_SAID_CLOSE,
+    DRIVER_COPIES_CHANGES,
+    DRIVER_SAID_SEAL,
+    DRIVER_SAID_ADOPT,
+    DRIVER_SAID_RETIRE,
+};
+
+enum { TROUBLE_SIZE = 128 };
+
+struct driver {
+    uint32_t group;
+    uint32_t round;   /* answers to what was said in earlier ones are ignored */
+    uint32_t awaited; /* answers */
+    enum driver_stage stage;
+    int64_t next_ns;
+    /* What the answers have said since the driver last acted. */
+    bool has_failed, is_to_repeat;
+    bool has_waited;     /* before it repeats the step */
+    uint64_t generation; /* the receiver's; all steps but TRANSFER_SEAL answer 0 */
+
+    uint32_t number; /* of the transfer that the rest is about */
+    bool is_taken;   /* the receiver has noted it */
+    uint64_t adopted;
+    struct transfer_words slice; /* the attempt, its slots and bytes, and the pieces so far */
+    uint64_t failures;           /* in a row */
+    int64_t progress_ns, renewed_ns, empty_since_ns;
+    char trouble[TROUBLE_SIZE];
+};
+
+struct transfers {
+    uint64_t changes_seen; /* node_group_changes */
+    bool looks;            /* a group may have come to need a driver */
+    uint32_t rounds;
+    uint32_t count, capacity;
+    struct driver *drivers;
+};
+
+static inline struct transfers *transfers_of(const struct node *node)
+{
+    return node->parts[PART_transfer];
+}
+
+/* driver.c */
+/* False: there is no room for the request now. */
+bool transfer_say(struct node *node, uint32_t group, uint16_t op, const struct transfer_words *words, struct span bytes,
+                  uint64_t cookie);
+/* Says a step whose answer the driver awaits. If it cannot, that counts as the step's failure. */
+void driver_say(struct node *node, struct driver *driver, uint32_t group, uint16_t op, struct transfer_words words,
+                struct span bytes);
+void driver_fail(struct driver *driver, struct span why);
+/* Forgets the attempt, and all answers that are still to come. */
+void driver_reset(struct node *node, struct driver *driver);
+void driver_hear_answer(void *node, uint64_t cookie, const struct answer *answer);
+
+/* driver_steps.c */
+/* Does this node lead that group, and has the group something to do? */
+bool member_needs_driver(const struct member *member);
+void driver_go_on(struct member *member, struct driver *driver);
+
+#endif

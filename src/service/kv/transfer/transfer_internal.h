@@ -1,0 +1,93 @@
+/* Among the files of transfers (transfer.h). The rows, whose layouts are part of the format of checkpoints:
+ *
+ *   transfer          one item: the fields of struct kv_transfer and the generation, a u64 each, then the prefix
+ *   transfer prefix   one item: the prefix whose keys the shard owns
+ *   transfer claims   prefix  ->  u16 end slot of its claim
+ *   transfer staged   the giver's name of a staged lock or record of ONCE  ->  its name here
+ *   transfer value    the items so far of a value that comes in several records
+ *   transfer rest     the fragments so far of a record that is larger than a piece
+ *
+ * A piece is a list of records, whose layouts are part of the format of logs:
+ *
+ *   record = u32 size of the rest, u8 kind, body
+ *   ITEMS  = items, which belong to the next ENTRY
+ *   ENTRY  = u8 database, u8 type, u8 encoding, u32 use, i64 deadline, u32 key size, key; then a string or more items
+ *   GONE   = u8 database, key
+ *   LOCK   = i64 the giver's time, u32 name size, the name of a lock's row, its items
+ *   FOUNDED has no body. It follows the settings and functions
+ *   item   = u32 key size, key, u32 value size, value */
+#ifndef LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_INTERNAL_H
+#define LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_INTERNAL_H
+
+#include "service/kv/kv_row.h"
+#include "service/kv/script/script_rows.h"
+#include "service/kv/transfer/transfer.h"
+#include "service/kv/transfer/transfer_rules.h"
+
+#define TRANSFER_CLAIMS "transfer claims"
+#define TRANSFER_STAGED "transfer staged"
+#define TRANSFER_VALUE "transfer value"
+#define TRANSFER_REST "transfer rest"
+
+/* The own rows that a new shard gets as they are, and those that any receiver adds to its own. */
+#define TRANSFER_FOUNDING_ROWS                                                                                         \
+    "settings", "settings-record", SCRIPT_LIBRARIES, SCRIPT_FUNCTIONS, SCRIPT_LIBRARY_FUNCTIONS, TRANSFER_CLAIMS
+#define TRANSFER_SCRIPT_ROWS SCRIPT_LOADED, SCRIPT_EVALUATED
+
+#define TRANSFER_ERROR_OUTDATED "ERR the step belongs to another transfer or attempt"
+#define TRANSFER_ERROR_HELD "TRYAGAIN a transaction holds the whole shard"
+
+enum record_kind { RECORD_ITEMS, RECORD_ENTRY, RECORD_GONE, RECORD_LOCK, RECORD_FOUNDED };
+enum { RECORD_ENTRY_HEAD_SIZE = 15 };
+
+enum { SLICE_PATIENCE_MS = 1000 };
+
+/* --- transfer_state.c --- */
+
+void transfer_store(struct kv *kv);
+void transfer_load_claims(struct kv *kv);
+/* 0 removes the claim. */
+void transfer_set_claim(struct kv *kv, const struct key_prefix *prefix, uint32_t end_slot);
+/* Reads the command of a step. False after an answered error. */
+bool transfer_read(struct kv_call *call, struct transfer_words *words, struct span *bytes);
+/* The same, and the state must have that transfer in that role. */
+bool transfer_read_as(struct kv_call *call, enum transfer_role role, struct transfer_words *words, struct span *bytes);
+/* TRANSFER_GIVE and TRANSFER_TAKE. */
+void transfer_take_up(struct kv_call *call, enum transfer_role role);
+/* Do the words name slots at the edge of those that have yet to move? */
+bool transfer_is_next_slice(const struct kv_transfer *transfer, const struct transfer_words *words);
+/* The slice has changed its owner. */
+void transfer_pass_slice(struct kv *kv, uint64_t generation);
+void transfer_answer_again(struct kv_call *call);
+
+/* Between these two the store tells no client of its changes, and counts them as nobody's work. */
+struct quiet {
+    struct service_figures figures;
+    uint8_t wanted;
+};
+struct quiet quiet_begin(struct kv *kv);
+void quiet_end(struct kv *kv, struct quiet quiet);
+
+/* Where a lock or a record of ONCE belongs. */
+struct own_route {
+    uint32_t slot;   /* SLOT_COUNT: a record that names no key, which every receiver gets a copy of */
+    struct span key; /* as much of it as decides which prefix claims it */
+};
+/* False: that entry of the own database is neither. It is NULL if the key is absent. */
+bool own_route_of(struct kv *kv, struct span name, const struct entry *entry, struct own_route *out);
+
+/* --- transfer_end.c --- */
+
+/* The keys of the slice that the shard does not own are to be dropped. */
+void leftovers_begin(struct kv_transfer *transfer);
+/* Drops a bounded number of them, without storing the state. True: none is left. */
+bool leftovers_drop_some(struct kv *kv);
+
+/* --- transfer_stage.c --- */
+
+/* False: a record is malformed, or there is no room. Those before it have been staged. */
+bool stage_records(struct kv *kv, struct span records);
+/* Drops a staged lock or record of ONCE, by the giver's name for it. */
+void stage_drop_own(struct kv *kv, struct span name);
+
+#endif

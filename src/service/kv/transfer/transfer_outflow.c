@@ -1,0 +1,413 @@
+/* Reading a slice at the giver's leader (transfer_outflow.h).
+ *
+ * The first pass walks the slice's keys by the index of slots. A key that changes behind the walk is listed as *due*,
+ * and is sent again. Locks and records of ONCE have no such index, so all of the transfer's are listed as due from the
+ * beginning, in the order of their slots. A long row is sent from a copy, which shares its blocks.
+ *
+ * Only this member does any of that, so it must not count as the work of a command. */
+#include "service/kv/transfer/transfer_outflow.h"
+
+#include "base/heap_growth.h"
+#include "service/kv/lock/kv_lock.h"
+#include "service/kv/shard/kv_slots.h"
+#include "service/kv/transfer/transfer_internal.h"
+
+enum { STEP_KEYS = 4096, DUE_HEAD_SIZE = 3, OWN_ENTRY_BYTES = 256 /* about */ };
+
+struct outflow {
+    uint32_t number; /* of the transfer */
+    bool has_failed;
+    bool is_listed; /* all locks and records are among the due ones */
+    uint64_t list_hash;
+    struct items due; /* slot (2), database (1), key */
+    uint32_t shared;  /* rows that have been sent for the whole transfer */
+
+    /* The attempt that is being read, and the place of its first pass. */
+    uint64_t attempt;
+    uint32_t slot, db;
+    uint64_t hash;
+    uint64_t pass_due; /* so many due keys are still sent in that pass */
+
+    struct buffer records; /* from `sent` on they are in no piece yet */
+    size_t sent;
+    /* A row that is being sent, and the beginning of its last record. */
+    struct items row;
+    uint64_t rank;
+    struct buffer head;
+};
+
+void outflow_end(struct kv *kv)
+{
+    struct outflow *flow = kv->outflow;
+    if (flow == NULL)
+        return;
+    struct item_usage usage = kv->pool.usage;
+    items_clear(&flow->due);
+    items_clear(&flow->row);
+    kv->pool.usage = usage;
+    buffer_free(&flow->records);
+    buffer_free(&flow->head);
+    heap_free(kv->heap, flow);
+    kv->outflow = NULL;
+}
+
+/* ---- due keys ---- */
+
+static struct item_key due_key(uint32_t slot, uint32_t db, struct span key)
+{
+    struct item_key name = {.tail = key};
+    item_key_add(&name, slot, 2);
+    item_key_add(&name, db, 1);
+    return name;
+}
+
+static void add_due(struct kv *kv, uint32_t slot, uint32_t db, struct span key)
+{
+    struct outflow *flow = kv->outflow;
+    struct item_usage usage = kv->pool.usage;
+    struct item_key name = due_key(slot, db, key);
+    uint64_t rank;
+    flow->has_failed |= !heap_has_room(kv->heap, 2 * (key.size + KV_ROOM_MIN));
+    if (!flow->has_failed && !items_search(&flow->due, &name, &rank, NULL))
+        items_insert(&flow->due, rank, &name, (struct span){0});
+    kv->pool.usage = usage;
+}
+
+static uint64_t due_rank(const struct outflow *flow, uint32_t slot)
+{
+    struct item_key name = due_key(slot, 0, (struct span){0});
+    uint64_t rank;
+    (void)items_search(&flow->due, &name, &rank, NULL);
+    return rank;
+}
+
+static uint64_t due_count(const struct outflow *flow, uint32_t first_slot, uint32_t end_slot)
+{
+    return due_rank(flow, end_slot) - due_rank(flow, first_slot);
+}
+
+static void note_own(struct kv *kv, struct span name, const struct entry *entry)
+{
+    const struct kv_transfer *transfer = &kv->shard.transfer;
+    struct item_usage usage = kv->pool.usage;
+    struct own_route route;
+    if (own_route_of(kv, name, entry, &route) &&
+        (route.slot == SLOT_COUNT ||
+         (route.slot >= transfer->first_slot && route.slot < transfer->end_slot &&
+          kv_shard_has(&kv->shard, route.key, route.slot) &&
+          (transfer->prefix.size == 0 || key_prefix_claims(&transfer->prefix, route.key)))))
+        add_due(kv, route.slot, KV_OWN, name);
+    kv->pool.usage = usage;
+}
+
+void outflow_note(struct kv *kv, const struct spot *spot)
+{
+    const struct kv_transfer *transfer = &kv->shard.transfer;
+    const struct outflow *flow = kv->outflow;
+    if (spot->db == KV_OWN) {
+        note_own(kv, spot->key, spot->block);
+        return;
+    }
+    bool is_read = flow->attempt == transfer->attempt &&
+                   (transfer->phase == SLICE_COPYING || transfer->phase == SLICE_CLOSED);
+    if (!is_read || rule_is_off(kv->spec, TRANSFER_CHANGES_LOST))
+        return;
+    uint32_t slot = slot_of_key(spot->key);
+    bool is_ahead = slot != flow->slot ? slot > flow->slot : spot->db != flow->db ? spot->db > flow->db : spot->hash > flow->hash;
+    if (!is_ahead && transfer_slice_has(transfer, spot->key, slot))
+        add_due(kv, slot, spot->db, spot->key);
+}
+
+bool outflow_is_behind(const struct kv *kv)
+{
+    const struct kv_transfer *transfer = &kv->shard.transfer;
+    return kv->outflow != NULL && due_count(kv->outflow, transfer->slice_first, transfer->slice_end) > 0;
+}
+
+/* ---- preparing ---- */
+
+enum outflow_result outflow_prepare(struct kv *kv)
+{
+    if (kv->outflow != NULL && kv->outflow->number != kv->shard.transfer.number)
+        outflow_end(kv);
+    if (kv->outflow == NULL) {
+        if ((kv->outflow = heap_alloc(kv->heap, sizeof *kv->outflow)) == NULL)
+            return OUTFLOW_FAILED;
+        *kv->outflow = (struct outflow){.number = kv->shard.transfer.number,
+                                        .due.pool = &kv->pool,
+                                        .row.pool = &kv->pool,
+                                        .records.heap = kv->heap,
+                                        .head.heap = kv->heap};
+    }
+    if (!kv_slots_build_some(kv))
+        return OUTFLOW_BUSY;
+    struct outflow *flow = kv->outflow;
+    const struct table *table = kv->databases[KV_OWN]->table;
+    struct table_cursor cursor;
+    kv_table_seek(table, flow->list_hash, &cursor);
+    for (uint32_t seen = 0; !flow->is_listed && seen < STEP_KEYS; seen++) {
+        const struct entry *entry = kv_table_next(table, &cursor);
+        flow->is_listed = entry == NULL;
+        if (entry != NULL) {
+            flow->list_hash = kv_table_hash(table, entry_key(entry));
+            note_own(kv, entry_key(entry), entry);
+        }
+    }
+    return flow->has_failed ? OUTFLOW_FAILED : flow->is_listed ? OUTFLOW_DONE : OUTFLOW_BUSY;
+}
+
+/* For the keys of a prefix this is too much, but it is what the first pass must look at. */
+static uint64_t bytes_of(const struct kv *kv, uint32_t first_slot, uint32_t end_slot)
+{
+    uint64_t bytes = OWN_ENTRY_BYTES * due_count(kv->outflow, first_slot, end_slot);
+    for (uint32_t db = 0; db < KV_DATABASES; db++)
+        bytes += kv->databases[db]->table->count > 0 ? kv_slots_count(kv, db, first_slot, end_slot).bytes : 0;
+    return bytes;
+}
+
+static void measure(const struct kv *kv, uint32_t slots, struct transfer_words *out)
+{
+    const struct kv_transfer *transfer = &kv->shard.transfer;
+    out->first_slot = transfer->downward ? transfer->end_slot - slots : transfer->first_slot;
+    out->end_slot = out->first_slot + slots;
+    out->bytes = bytes_of(kv, (uint32_t)out->first_slot, (uint32_t)out->end_slot);
+}
+
+void outflow_choose(const struct kv *kv, uint64_t bytes, struct transfer_words *out)
+{
+    const struct kv_transfer *transfer = &kv->shard.transfer;
+    uint32_t least = 1, most = transfer->end_slot - transfer->first_slot;
+    while (least < most) {
+        uint32_t middle = most - (most - least) / 2;
+        measure(kv, middle, out);
+        if (out->bytes <= bytes)
+            least = middle;
+        else
+            most = middle - 1;
+    }
+    measure(kv, least, out);
+    if (transfer->prefix.size > 0 && kv->shard.prefix.size == 0 && out->bytes > bytes)
+        out->bytes = bytes; /* a large slot has a hash tag, so its keys stay */
+}
+
+uint64_t outflow_held_bytes(const struct kv *kv)
+{
+    uint64_t bytes = 0;
+    for (uint32_t db = 0; db < KV_DATABASES; db++) {
+        const struct database *database = kv->databases[db];
+        if (database->saved != NULL && database->table->count > 0)
+            bytes += database->saved->table->count * (database->bytes / database->table->count);
+    }
+    return bytes;
+}
+
+void outflow_begin_slice(struct kv *kv)
+{
+    const struct kv_transfer *transfer = &kv->shard.transfer;
+    struct outflow *flow = kv->outflow;
+    if (flow == NULL)
+        return;
+    flow->attempt = transfer->attempt;
+    flow->slot = transfer->slice_first;
+    flow->db = 0;
+    flow->hash = 0;
+    flow->pass_due = UINT64_MAX;
+}
+
+/* ---- records ---- */
+
+static void put(struct outflow *flow, struct buffer *out, const void *bytes, size_t size)
+{
+    flow->has_failed |= size > 0 && !buffer_append(out, bytes, size);
+}
+
+static void put_sized(struct outflow *flow, struct buffer *out, struct span bytes)
+{
+    uint8_t size[4];
+    store_u32(size, (uint32_t)bytes.size);
+    put(flow, out, size, sizeof size);
+    put(flow, out, bytes.data, bytes.size);
+}
+
+/* Returns the place for end_record. */
+static size_t begin_record(struct outflow *flow, struct span head)
+{
+    size_t place = flow->records.size;
+    put_sized(flow, &flow->records, head);
+    return place;
+}
+
+static void end_record(struct outflow *flow, size_t place)
+{
+    if (!flow->has_failed)
+        store_u32(flow->records.data + place, (uint32_t)(flow->records.size - place - 4));
+}
+
+/* Writes a record with the row's next items, and lets go of the row after the last. */
+static void write_row(struct outflow *flow, size_t size)
+{
+    struct items_cursor cursor = items_from(&flow->row, flow->rank);
+    uint64_t count = 0;
+    size_t bytes = 0;
+    for (struct item item; bytes < size && items_next(&cursor, &item); count++)
+        bytes += 8 + item.key.size + item.value.size;
+    bool is_last = flow->rank + count == items_count(&flow->row);
+    size_t place = begin_record(flow, is_last ? buffer_span(&flow->head) : span_of(&(uint8_t){RECORD_ITEMS}, 1));
+    cursor = items_from(&flow->row, flow->rank);
+    flow->rank += count;
+    for (struct item item; count-- > 0 && items_next(&cursor, &item);) {
+        put_sized(flow, &flow->records, item.key);
+        put_sized(flow, &flow->records, item.value);
+    }
+    end_record(flow, place);
+    if (is_last)
+        items_clear(&flow->row);
+}
+
+/* Of a row it only takes a copy, for write_row. */
+static void write_entry(struct kv *kv, uint32_t db, const struct entry *entry)
+{
+    struct outflow *flow = kv->outflow;
+    uint8_t head[1 + RECORD_ENTRY_HEAD_SIZE] = {RECORD_ENTRY, (uint8_t)db, entry->type, entry->encoding};
+    size_t head_size = sizeof head;
+    store_u32(head + 4, entry->use);
+    store_u64(head + 8, (uint64_t)entry_deadline_ms(entry));
+    if (db == KV_OWN && kv_lock_name_in(entry_key(entry), &(struct span){0})) {
+        head[0] = RECORD_LOCK;
+        store_u64(head + 1, (uint64_t)kv->now_ns);
+        head_size = 9;
+    }
+    if (entry->type == TYPE_STRING) {
+        size_t place = begin_record(flow, span_of(head, head_size));
+        put_sized(flow, &flow->records, entry_key(entry));
+        put(flow, &flow->records, entry_value(entry).data, entry_value_size(entry));
+        end_record(flow, place);
+        return;
+    }
+    struct items row = entry_items(kv, entry);
+    buffer_clear(&flow->head);
+    put(flow, &flow->head, head, head_size);
+    put_sized(flow, &flow->head, entry_key(entry));
+    flow->row = items_copy(&row);
+    flow->rank = 0;
+}
+
+static void write_key(struct kv *kv, uint32_t db, struct span key)
+{
+    const struct entry *entry = kv_store_find(kv, db, key).block;
+    if (entry != NULL) {
+        write_entry(kv, db, entry);
+        return;
+    }
+    size_t place = begin_record(kv->outflow, span_of((uint8_t[]){RECORD_GONE, (uint8_t)db}, 2));
+    put(kv->outflow, &kv->outflow->records, key.data, key.size);
+    end_record(kv->outflow, place);
+}
+
+/* ---- what comes next. Each of these returns false if it has nothing left. ---- */
+
+static bool write_shared(struct kv *kv)
+{
+    static const char *const rows[] = {TRANSFER_SCRIPT_ROWS, TRANSFER_FOUNDING_ROWS};
+    struct outflow *flow = kv->outflow;
+    const uint32_t count = sizeof rows / sizeof *rows;
+    if (flow->shared > count)
+        return false;
+    const struct entry *entry = flow->shared < count ? kv_store_find(kv, KV_OWN, span_string(rows[flow->shared])).entry
+                                                     : NULL;
+    if (entry != NULL)
+        write_entry(kv, KV_OWN, entry);
+    if (flow->shared++ == count)
+        (void)begin_record(flow, span_of(&(uint8_t){RECORD_FOUNDED}, 1));
+    return true;
+}
+
+/* It stops only between keys of different hashes. */
+static bool write_stored(struct kv *kv, size_t size, uint32_t *left)
+{
+    const struct kv_transfer *transfer = &kv->shard.transfer;
+    struct outflow *flow = kv->outflow;
+    if (flow->slot >= transfer->slice_end)
+        return false;
+    const struct table *table = kv->databases[flow->db]->table;
+    const struct entry *entry = NULL, *last = NULL;
+    struct slot_cursor cursor;
+    if (table->count > 0)
+        kv_slots_seek(kv, flow->db, flow->slot, flow->hash, &cursor);
+    for (; table->count > 0 && (entry = kv_slots_next(&cursor)) != NULL; last = entry) {
+        if (last != NULL && (flow->row.root != NULL || flow->records.size >= size || *left == 0)) {
+            flow->hash = kv_table_hash(table, entry_key(entry));
+            if (flow->hash != kv_table_hash(table, entry_key(last)))
+                return true;
+            add_due(kv, flow->slot, flow->db, entry_key(entry));
+        } else if (transfer_slice_has(transfer, entry_key(entry), flow->slot)) {
+            write_entry(kv, flow->db, entry);
+            if (flow->row.root != NULL)
+                write_row(flow, size);
+        }
+        *left -= *left > 0;
+    }
+    flow->hash = 0;
+    flow->db = (flow->db + 1) % KV_DATABASES;
+    flow->slot += flow->db == 0;
+    return true;
+}
+
+/* A key that keeps changing must not keep the first pass from ending, so that sends only as many as it has found. */
+static bool write_due(struct kv *kv, bool first_pass, uint32_t *left)
+{
+    const struct kv_transfer *transfer = &kv->shard.transfer;
+    struct outflow *flow = kv->outflow;
+    uint64_t of_slice = due_count(flow, transfer->slice_first, transfer->slice_end);
+    uint64_t of_all = due_count(flow, SLOT_COUNT, SLOT_COUNT + 1);
+    if (flow->pass_due == UINT64_MAX)
+        flow->pass_due = of_slice + of_all;
+    if (of_slice + of_all == 0 || (first_pass && flow->pass_due == 0))
+        return false;
+    uint64_t rank = due_rank(flow, of_all > 0 ? SLOT_COUNT : transfer->slice_first);
+    struct span name = items_at(&flow->due, rank).key;
+    write_key(kv, name.data[2], kv_key_name(name, DUE_HEAD_SIZE));
+    items_erase(&flow->due, rank, 1);
+    flow->pass_due -= flow->pass_due > 0;
+    --*left;
+    return true;
+}
+
+static enum outflow_result fill(struct kv *kv, size_t size, bool first_pass)
+{
+    struct outflow *flow = kv->outflow;
+    for (uint32_t left = STEP_KEYS; flow->records.size < size && !flow->has_failed;) {
+        flow->has_failed = !heap_has_room(kv->heap, KV_ROOM_MIN);
+        if (flow->has_failed || left == 0)
+            return OUTFLOW_BUSY;
+        if (flow->row.root != NULL)
+            write_row(flow, size);
+        else if (!write_shared(kv) && !write_stored(kv, size, &left) && !write_due(kv, first_pass, &left))
+            return OUTFLOW_DONE;
+    }
+    return OUTFLOW_BUSY;
+}
+
+enum outflow_result outflow_read(struct kv *kv, size_t size, bool first_pass, struct span *out)
+{
+    enum { FILL_PARTS = 3 }; /* so that the last record, which may be as large again, seldom needs a second piece */
+    struct outflow *flow = kv->outflow;
+    enum outflow_result result = OUTFLOW_BUSY;
+    if (flow == NULL || flow->attempt != kv->shard.transfer.attempt)
+        return OUTFLOW_FAILED;
+    if (flow->sent == flow->records.size) {
+        struct item_usage usage = kv->pool.usage;
+        if (flow->records.capacity > 2 * size)
+            buffer_free(&flow->records);
+        buffer_clear(&flow->records);
+        flow->sent = 0;
+        result = fill(kv, size / FILL_PARTS, first_pass);
+        kv->pool.usage = usage;
+    }
+    size_t left = flow->records.size - flow->sent;
+    if (flow->has_failed || left == 0)
+        return flow->has_failed ? OUTFLOW_FAILED : result;
+    *out = span_of(flow->records.data + flow->sent, left < size ? left : size);
+    flow->sent += out->size;
+    return left > size ? OUTFLOW_FRAGMENT : OUTFLOW_PIECE;
+}
