@@ -49,6 +49,8 @@ static void fill_spec(const struct node *node, struct home *home)
         .first_slot = group->shard.birth_slot};
     if (directory_is_shard(group)) /* keys and their values move between shards as they are */
         memcpy(home->spec.hash_key, first->hash_key, sizeof first->hash_key);
+    if (spec_begins_empty(&home->spec)) /* a transfer waits for its first leader */
+        home->spec.first = group->members[group->number % group->member_count];
     if (node_learns_directory(node))
         node_learn_spec(node, group, &home->spec);
 }

@@ -70,6 +70,8 @@ void driver_hear_answer(void *context, uint64_t cookie, const struct answer *ans
     else
         driver_fail(driver, bytes.size > 0 && bytes.data[0] == '-' ? resp_content(bytes)
                                                                    : span_string("TRYAGAIN the group is busy"));
+    int64_t took_ns = answer->now_ns - answer->taken_ns - node_travel_ns(node);
+    driver->step_ns += ((took_ns > 0 ? took_ns : 0) - driver->step_ns) / 4;
     driver->awaited--;
     driver->next_ns = node->now_ns;
 }

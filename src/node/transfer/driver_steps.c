@@ -14,6 +14,9 @@ enum {
     PIECES_UNDER_WAY = 4,
     HELD_SLICES = 8, /* that a running checkpoint may hold of the dropped keys */
     CLOSED_ROUND_TRIPS = 8,
+    PACE_STEPS = 3, /* while clients are served, a step that moves keys begins once in so many times its duration */
+    PACE_MS_MAX = 50,
+    QUIET_MS = 200,
     RENEW_MS = 250,
     REPEAT_MS = 2,
     REST_MS = 20,
@@ -46,6 +49,24 @@ static void wait_ms(const struct drive *drive, int64_t ms)
 static void note_progress(const struct drive *drive)
 {
     drive->driver->progress_ns = drive->node->now_ns;
+}
+
+/* A step takes longer when the nodes are busy, so the transfer yields to the clients by itself. */
+static bool keeps_pace(const struct drive *drive)
+{
+    struct driver *driver = drive->driver;
+    int64_t now_ns = drive->node->now_ns, rest_ns = PACE_STEPS * driver->step_ns;
+    uint64_t commands = outflow_client_commands(drive->kv);
+    if (driver->commands != commands && driver->commands != 0)
+        driver->commands_ns = now_ns;
+    driver->commands = commands;
+    if (driver->paced_ns > now_ns) {
+        driver->next_ns = driver->paced_ns;
+        return false;
+    }
+    if (driver->commands_ns != 0 && now_ns - driver->commands_ns < QUIET_MS * NS_PER_MS)
+        driver->paced_ns = now_ns + (rest_ns < PACE_MS_MAX * NS_PER_MS ? rest_ns : PACE_MS_MAX * NS_PER_MS);
+    return true;
 }
 
 /* ---- which groups need a driver ---- */
@@ -133,7 +154,7 @@ static void copy(const struct drive *drive)
     struct driver *driver = drive->driver;
     bool is_closed = driver->stage == DRIVER_COPIES_CHANGES;
     struct span piece = {0};
-    if (driver->awaited >= PIECES_UNDER_WAY)
+    if (driver->awaited >= PIECES_UNDER_WAY || (!is_closed && !keeps_pace(drive)))
         return;
     enum outflow_result result = outflow_read(drive->kv, piece_bytes(drive), !is_closed, &piece);
     if (result == OUTFLOW_FAILED) {
@@ -241,6 +262,10 @@ static void look_at_giver(const struct drive *drive)
         driver->is_to_repeat = true; /* the node's directory may follow later than the answer comes */
     } else if (has_begun && state->phase == SLICE_DECIDED && driver->adopted != state->decided) {
         say_adopt(drive);
+    } else if (has_begun && state->has_leftovers) {
+        note_progress(drive);
+        if (keeps_pace(drive))
+            say(drive, driver->group, OP_TRANSFER_SHED, (struct transfer_words){0});
     } else if (listed->stops || (has_begun && state->first_slot == state->end_slot)) {
         uint64_t first_edge = listed->downward ? listed->end_slot : listed->first_slot;
         say(drive, driver->group, OP_TRANSFER_END,
@@ -252,8 +277,6 @@ static void look_at_giver(const struct drive *drive)
         say(drive, 0, OP_TRANSFER_LIST, (struct transfer_words){.verb = TRANSFER_VERB_STOP});
     } else if (!has_begun) {
         say_begin(drive, OP_TRANSFER_GIVE);
-    } else if (state->has_leftovers) {
-        say(drive, driver->group, OP_TRANSFER_SHED, (struct transfer_words){0});
     } else if (driver->is_taken) {
         open_slice(drive);
     } else if (listed->receiver == listed->number && drive->node->directory.prefix_count > 0) {

@@ -47,6 +47,11 @@ struct driver {
     struct transfer_words slice; /* the attempt, its slots and bytes, and the pieces so far */
     uint64_t failures;           /* in a row */
     int64_t progress_ns, renewed_ns, empty_since_ns;
+    /* For the pace. */
+    int64_t step_ns;     /* what a step takes, smoothed, beyond the travel of its messages */
+    int64_t paced_ns;    /* no keys are sent or dropped before this */
+    uint64_t commands;   /* that clients had asked of the giver, */
+    int64_t commands_ns; /* and when that last rose */
     char trouble[TROUBLE_SIZE];
 };
 

@@ -9,7 +9,7 @@
 #include "service/kv/transfer/transfer_internal.h"
 #include "service/kv/tx/tx.h"
 
-enum { STEP_KEYS = 4096, BATCH_KEYS = 256, BYTES_A_KEY = 4096 /* of a large string count as one more key */ };
+enum { STEP_KEYS = 1024, BATCH_KEYS = 256, BYTES_A_KEY = 4096 /* of a large string count as one more key */ };
 
 static void drop(struct kv *kv, uint32_t db, struct span key)
 {

@@ -201,6 +201,11 @@ uint64_t outflow_held_bytes(const struct kv *kv)
     return bytes;
 }
 
+uint64_t outflow_client_commands(const struct kv *kv)
+{
+    return 1 + kv->figures.changes + kv->figures.hits + kv->figures.misses;
+}
+
 void outflow_begin_slice(struct kv *kv)
 {
     const struct kv_transfer *transfer = &kv->shard.transfer;

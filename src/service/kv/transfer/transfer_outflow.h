@@ -29,6 +29,8 @@ enum outflow_result outflow_read(struct kv *kv, size_t size, bool first_pass, st
 bool outflow_is_behind(const struct kv *kv);
 /* About how much a running checkpoint still holds of keys that have changed or gone. */
 uint64_t outflow_held_bytes(const struct kv *kv);
+/* A number that rises with the reads and writes of clients at this member. */
+uint64_t outflow_client_commands(const struct kv *kv);
 /* Must be called after an attempt that has failed. It does nothing if there is no outflow. */
 void outflow_end(struct kv *kv);
 
