@@ -86,8 +86,10 @@ def measure(bench: Bench, kind: Kind) -> None:
             "none": lambda: time.sleep(4 * bench.options.seconds),
             "the leader's copy moves": move,
             "the shard splits": lambda: shard(bench, system, "split", "--into", 2),
+            "none, with two shards": lambda: time.sleep(4 * bench.options.seconds),
             "the halves are merged": lambda: shard(bench, system, "merge", "--into", 1),
         }
+        shard(bench, system, "pause")
         bench.say("shards-split: filling")
         load(bench, system.ports[0], "fill", 16, 16, "-k", bench.options.million, "-d", VALUE_SIZE, "--cluster")
         found = {}
