@@ -253,11 +253,23 @@ static bool is_any_key(void *context, struct span key)
     return true;
 }
 
+/* What a transaction watches does not count. */
+static bool find_first_key_of(struct command command, struct span *out)
+{
+    struct span rest = command.arguments, bytes;
+    if (command.op != OP_EXEC)
+        return command.op != OP_ONCE && command_find_key(&command, is_any_key, NULL, out);
+    for ((void)argument_next(&rest, &bytes); argument_next(&rest, &bytes) && command_open(bytes, &command);)
+        if (command_find_key(&command, is_any_key, NULL, out))
+            return true;
+    return false;
+}
+
 /* Of whole commands, one behind the other. False: they have none. */
 static bool find_first_key(struct span commands, struct span *out)
 {
     for (struct command command; command_next(&commands, &command);)
-        if (command.op != OP_ONCE && command_find_key(&command, is_any_key, NULL, out))
+        if (find_first_key_of(command, out))
             return true;
     return false;
 }
