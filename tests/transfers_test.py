@@ -52,7 +52,7 @@ class Caller:
         return until(str(commands[0])[:80], lambda: self.attempt(commands), 120)
 
     def call(self, *words):
-        return self.many([words])[0]
+        return self.many([tuple(map(str, words))])[0]
 
     def once(self, *words):
         return self.call("ONCE", next(self.tokens), *words)
@@ -70,7 +70,7 @@ class Clients:
             while not self.stops.wait(0.01):
                 work(caller)
                 self.rounds += 1
-        except AssertionError as failure:
+        except Exception as failure:  # the main thread reports it
             self.failures.append(failure)
 
     def pay(self, caller):
