@@ -326,8 +326,7 @@ static void heal_process(struct process *process)
     process_clock_change(process, process->clock.drift_ppb % 50000, 0);
     process->timer_at_ns = INT64_MAX;
     process->paused_until_ns = 0;
-    if (process->busy_until_ns > world->now_ns)
-        process->busy_until_ns = world->now_ns;
+    process->busy_until_ns = process->turned_at_ns > world->now_ns ? process->turned_at_ns : world->now_ns;
     process->wake_at_ns = INT64_MAX;
     process_wake(process, world->now_ns);
     world_disk_well(&process->disk);

@@ -16,24 +16,12 @@ enum { RUNS_A_LOOK = 16 };
 struct world_clock world_clock(const struct world *world, uint32_t place)
 {
     const struct process *process = &world->processes[place];
-    int64_t since_ns = process->clock.since_ns > process->stood_at_ns ? process->clock.since_ns : process->stood_at_ns;
-    since_ns += 2 * process->stood_ahead_ns + NS_PER_US; /* it may catch up at half speed */
     return (struct world_clock){
         .monotone_ns = process_mono_ns(process, world->now_ns),
         .wall_ns = process_wall_ns(process, world->now_ns),
         .drift_ppb = process->clock.drift_ppb,
-        .steady_ns = process->clock.frozen ? -1 : world->now_ns - since_ns,
+        .steady_ns = process->clock.frozen ? -1 : world->now_ns - process->clock.steady_ns - NS_PER_US,
     };
-}
-
-void clocks_turn_begins(struct process *process, int64_t at_ns, int64_t mono_ns)
-{
-    if (mono_ns < process->highest_mono_ns) {
-        process->stood_at_ns = at_ns;
-        process->stood_ahead_ns = process->highest_mono_ns - mono_ns;
-    } else {
-        process->highest_mono_ns = mono_ns;
-    }
 }
 
 /* The age is by a clock that may run at half the speed. */

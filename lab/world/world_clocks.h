@@ -14,8 +14,7 @@ struct world_clock {
 };
 struct world_clock world_clock(const struct world *world, uint32_t place);
 
-/* Before a turn at that world time and that time of its own clock, and after it. */
-void clocks_turn_begins(struct process *process, int64_t at_ns, int64_t mono_ns);
+/* After a turn at that world time. */
 void clocks_turned(const struct process *process, int64_t at_ns);
 
 #endif

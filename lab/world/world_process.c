@@ -74,7 +74,8 @@ static int64_t world_time_of(const struct process *process, int64_t mono_ns)
     return now_ns + wait_ns - drift_of(&process->clock, wait_ns) + 1;
 }
 
-void process_clock_change(struct process *process, int64_t drift_ppb, int64_t wall_step_ns)
+/* The last turn may have read the former clock ahead of the world's time. A slower one is set forward to that. */
+static void replace_clock(struct process *process, int64_t drift_ppb, int64_t wall_step_ns, bool frozen)
 {
     int64_t now_ns = process->world->now_ns;
     process->clock = (struct clock){
@@ -82,14 +83,24 @@ void process_clock_change(struct process *process, int64_t drift_ppb, int64_t wa
         .wall_base_ns = process_wall_ns(process, now_ns) + wall_step_ns,
         .drift_ppb = drift_ppb,
         .since_ns = now_ns,
-        .frozen = process->clock.frozen,
+        .steady_ns = process->turned_at_ns > now_ns ? process->turned_at_ns : now_ns,
+        .frozen = frozen,
     };
+    int64_t behind_ns = process->turned_mono_ns - process_mono_ns(process, process->clock.steady_ns);
+    if (behind_ns > 0) {
+        process->clock.mono_base_ns += behind_ns;
+        process->clock.wall_base_ns += behind_ns;
+    }
+}
+
+void process_clock_change(struct process *process, int64_t drift_ppb, int64_t wall_step_ns)
+{
+    replace_clock(process, drift_ppb, wall_step_ns, process->clock.frozen);
 }
 
 void process_clock_freeze(struct process *process, bool frozen)
 {
-    process_clock_change(process, process->clock.drift_ppb, 0);
-    process->clock.frozen = frozen;
+    replace_clock(process, process->clock.drift_ppb, 0, frozen);
     if (!frozen)
         process_wake(process, process->world->now_ns); /* its timers are set anew */
 }
@@ -101,8 +112,8 @@ static void clock_boot(struct process *process)
     process->clock.wall_base_ns = process_wall_ns(process, world->now_ns);
     struct random dice = world_dice(world->options.seed, KEY_BOOT, process->place, process->boots);
     process->clock.mono_base_ns = random_between(&dice, NS_PER_S, 1000 * NS_PER_S);
-    process->clock.since_ns = world->now_ns;
-    process->highest_mono_ns = process->stood_ahead_ns = 0;
+    process->clock.since_ns = process->clock.steady_ns = world->now_ns;
+    process->turned_at_ns = process->turned_mono_ns = 0;
 }
 
 /* ---- making one ---- */
@@ -620,7 +631,9 @@ static bool turn(struct process *process)
     int64_t at_ns = turn_time(process);
     int64_t mono_ns = process_mono_ns(process, at_ns);
     int64_t wall_ns = mono_ns - process->clock.mono_base_ns + process->clock.wall_base_ns;
-    clocks_turn_begins(process, at_ns, mono_ns);
+    invariant(mono_ns >= process->turned_mono_ns, "a node's monotonic clock never steps back");
+    process->turned_at_ns = at_ns;
+    process->turned_mono_ns = mono_ns;
     node_turn(process->node, mono_ns, wall_ns);
     if (process->mirror != NULL && mirrored_dies(process))
         return false;

@@ -123,6 +123,7 @@ struct clock {
     int64_t mono_base_ns, wall_base_ns;
     int64_t drift_ppb;
     int64_t since_ns; /* world time at which the bases were taken */
+    int64_t steady_ns; /* world time from which on all turns have read this clock, and not the one before a change */
     bool frozen;      /* local = base */
 };
 
@@ -158,9 +159,8 @@ struct process {
     struct world_disk disk;
     struct world_mirror *mirror; /* NULL, or what stands in for that disk */
     struct clock clock;
-    /* A turn is given the time at which the disk lets it begin, so the clock of a later turn can be behind that. The
-     * node's time then stands still. These are the highest time so far, and when it last stood, and how far ahead. */
-    int64_t highest_mono_ns, stood_at_ns, stood_ahead_ns;
+    /* A turn begins when the disk lets it, which can be ahead of the world's time. */
+    int64_t turned_at_ns, turned_mono_ns; /* of the last turn, by the world's clock and by its own */
     uint64_t life; /* counts starts */
     uint64_t boots, connects, runs; /* ordinals of draws: starts that were tried, connections, runs */
     uint64_t turn_key;              /* of the draws of its runs */

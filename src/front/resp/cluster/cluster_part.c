@@ -29,11 +29,9 @@ static enum front_outcome unknown(struct front_call *call)
     return FRONT_PASSED;
 }
 
-/* A change has been followed once any turn has come after it. */
 static bool is_idle(const struct front *front)
 {
-    int64_t changed_ns = node_shard_leader_changed_ns(front->node);
-    return changed_ns < front->now_ns || changed_ns < front->last_turn_ns;
+    return node_shard_leader_changed_ns(front->node) < front->now_ns;
 }
 
 const struct front_part cluster_front_part = {
