@@ -136,7 +136,7 @@ static void watch_slow_node(struct world *world, struct process *process)
     uint64_t under_way = lags ? (1u + run.trial.two_groups) * WINDOW_BYTES : 2 * SITE_LINES * VALUE_BYTES;
     uint64_t bytes = log_bytes(&process->disk);
     uint64_t seconds = run.trial.slow_ms != 0 ? (uint64_t)(world->now_ns / NS_PER_S) : 0;
-    uint64_t size = run.trial.is_crowded || run.has_split ? LOG_BYTES + LOG_BYTES / 2 : LOG_BYTES;
+    uint64_t size = run.has_split ? LOG_BYTES + LOG_BYTES / 2 : LOG_BYTES;
     if (bytes > size + SLACK_BYTES + under_way + seconds * SEGMENT_BYTES)
         world_fail(world, "LOG-SIZE", "node %u has %llu bytes of log", process->id, (unsigned long long)bytes);
 }
@@ -163,7 +163,7 @@ static struct world_result try(struct trial trial)
 {
     struct world_options options = sites_calm();
     options.protocol = protocol_find(trial.protocol);
-    options.time_ns = (trial.is_crowded ? 2 * RUN_S : RUN_S) * NS_PER_S;
+    options.time_ns = (trial.is_crowded ? 3 * RUN_S : RUN_S) * NS_PER_S;
     options.rules_off[0] = trial.rule_off;
     if (trial.two_groups || trial.is_crowded || trial.splits) {
         options.service = &kv_groups_service;

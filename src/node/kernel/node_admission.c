@@ -59,11 +59,14 @@ void node_count_admitted(struct node *node)
 }
 
 /* All groups share the log, so they share a limit too. It is higher for a group that has nothing under way, and higher
- * again if that is no shard, so that the clients of shards cannot keep out those of other fronts. */
+ * again if that is no shard, so that the clients of shards cannot keep out those of other fronts. For the same reason
+ * such a group is exempt from the lower limit of a log that fills up (node_backlog.c). */
 static bool has_share(const struct member *member, const struct lane *lane)
 {
     const struct node *node = member->node;
-    uint64_t shares = NODE_SHARES;
+    uint64_t shares = NODE_SHARES, admits = node->backlog.admits_bytes;
+    if (admits != 0 && node->admitted_bytes >= admits && (member->spec->is_shard || lane->admitted_bytes > 0))
+        return false;
     if (lane->admitted_bytes == 0)
         shares += member->spec->is_shard ? 1 : 2;
     return lane->admitted_bytes < member_admission_bytes(member) &&

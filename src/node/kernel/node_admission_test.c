@@ -104,6 +104,23 @@ static void a_full_window_gets_more_time_before_it_is_repeated(void **state)
     assert_int_equal(node_counters(machine->node)->resubmitted, UPDATES_ADMITTED - 1);
 }
 
+/* The disk completes no write, so the record is never delivered. */
+static void a_bundle_that_awaits_its_commit_is_repeated_only_for_a_new_leader(void **state)
+{
+    static const uint8_t update[UPDATE_BYTES / 2];
+    struct machine *machine = *state;
+    struct member *member = machine->node->members[0];
+    machine_puppet(machine)->updates = PUPPET_TAKE;
+    assert_true(buffer_append(node_request_begin(machine->node, BENCH_GROUP, false), update, sizeof update));
+    node_request_commit(machine->node, BENCH_GROUP, false, 1);
+    for (int turn = 0; turn < 6; turn++, machine->bench->now_ns += machine->spec.tuning.election_timeout_ns)
+        node_turn(machine->node, machine->bench->now_ns, machine->bench->now_ns);
+    assert_int_equal(node_counters(machine->node)->resubmitted, 0);
+    member_view_changed(member, member->view_number + 1, member->orderer);
+    node_turn(machine->node, machine->bench->now_ns, machine->bench->now_ns);
+    assert_int_equal(node_counters(machine->node)->resubmitted, 1);
+}
+
 /* Two replies exceed what a turn may build. */
 static void read_ten(struct machine *machine)
 {
@@ -148,6 +165,7 @@ int main(void)
         TEST(a_small_update_is_handed_in_beside_a_full_window),
         TEST(in_an_outage_all_are_admitted_so_that_they_can_time_out),
         TEST(a_full_window_gets_more_time_before_it_is_repeated),
+        TEST(a_bundle_that_awaits_its_commit_is_repeated_only_for_a_new_leader),
         TEST(large_replies_are_spread_over_turns_and_keep_their_order),
         TEST(a_read_behind_postponed_ones_still_needs_its_confirmation),
     };

@@ -10,6 +10,7 @@
 #include "node/kernel/node_ahead.h"
 #include "node/kernel/node_assembly.h"
 #include "node/kernel/node_crowd.h"
+#include "node/kernel/node_lane.h"
 #include "node/kernel/node_merge.h"
 #include "node/kernel/node_parts.h"
 #include "node/kernel/node_peer.h"
@@ -359,6 +360,8 @@ static void interpret_store(struct member *member, const struct effect_store *st
     invariant(position == store->position, "a STORE gets the position that the member counted");
     if (log->segment_bytes > log_bytes && !group_can(member->spec)->checkpoint_alone)
         member->node->log_proven_bytes += log->segment_bytes - log_bytes;
+    if (store->tail.size > NODE_FRAME_SIZE_MAX)
+        member_note_stored(member, store->tail, position);
     if (store->tail.size >= BULK_BYTES) {
         member->bulk_position = position;
         member_note_bulk_record(member, position, store->tail.size);
@@ -388,6 +391,7 @@ void member_view_changed(struct member *member, uint64_t number, uint32_t ordere
     if (!changed || orderer == 0)
         return;
     note_leader(member);
+    member->lanes[0].passed_record = wal_next_position(member->node->wal, member->spec->group) - 1;
     if (!member_postpones_updates(member))
         lane_orderer_changed(&member->lanes[0]);
     lane_orderer_changed(&member->lanes[1]);
@@ -434,6 +438,8 @@ static void interpret_deliver(struct member *member, struct effect_deliver deliv
         (deliver.record == member->bulk_position ||
          (deliver.record > member->bulk_position && group_can(member->spec)->rely_on_leader)))
         forget_bulk_record(member);
+    if (deliver.record > member->lanes[0].passed_record)
+        member->lanes[0].passed_record = deliver.record;
     deliver = member_deliver_of(member, deliver);
     member_deliver(member, &deliver);
 }

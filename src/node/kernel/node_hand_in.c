@@ -89,6 +89,7 @@ static void hand_in_one(struct member *member, struct lane *lane, struct outgoin
     if (outgoing->bytes.size >> 20 > 0)
         begin_transit(member, lane, outgoing);
     outgoing->with_member = true;
+    outgoing->record = 0;
     uint64_t position = outgoing->position = wal_next_position(member->node->wal, member->spec->group);
     struct event event = {.kind = EVENT_REQUEST};
     event.request = (struct event_request){
@@ -261,13 +262,29 @@ void lane_given_back(struct member *member, struct lane *lane, uint64_t first, u
     }
 }
 
-/* The oldest bundle cannot have been answered yet (node_pressure.c). Repeating it would only make the log longer. */
-static bool is_held(const struct member *member, struct lane *lane)
+void member_note_stored(struct member *member, struct span tail, uint64_t position)
 {
-    if (member->cutting.held_from == 0 || lane->read || lane->bundles_head == lane->bundles_tail)
+    struct lane *lane = &member->lanes[0];
+    struct bundle bundle;
+    bundle_header_read(tail.data, &bundle);
+    if (bundle.node != member->node->options->id || bundle.incarnation != member->node->incarnation ||
+        !member->protocol->traits.needs_leader || !group_can(member->spec)->rely_on_leader)
+        return;
+    for (uint64_t place = lane->bundles_head; place != lane->bundles_tail; place++)
+        if (lane_bundle(lane, place)->first == bundle.first_number)
+            lane_bundle(lane, place)->record = position;
+}
+
+/* The oldest bundle cannot have been answered yet: it is in the log and awaits its commit, or it is held
+ * (node_pressure.c). Repeating it would only make the log longer. */
+static bool is_under_way(const struct member *member, struct lane *lane)
+{
+    if (lane->read || lane->bundles_head == lane->bundles_tail)
         return false;
     const struct outgoing *oldest = lane_bundle(lane, lane->bundles_head);
-    return oldest->with_member && oldest->position >= member->cutting.held_from;
+    bool awaits_commit = oldest->record > lane->passed_record && oldest->record >= member->checkpoint_head.keep_from;
+    bool is_behind_hold = member->cutting.held_from != 0 && oldest->position >= member->cutting.held_from;
+    return oldest->with_member && (awaits_commit || is_behind_hold);
 }
 
 static void retry_lane(struct member *member, struct lane *lane)
@@ -278,7 +295,7 @@ static void retry_lane(struct member *member, struct lane *lane)
         lane->bundles_looked = lane->bundles_head;
     }
     extend_transit(member, lane);
-    if (is_held(member, lane))
+    if (is_under_way(member, lane))
         lane->retry_at_ns = member->node->now_ns + member_patience_ns(member);
     if (lane->retry_at_ns < lane->in_transit_until_ns)
         lane->retry_at_ns = lane->in_transit_until_ns;

@@ -26,6 +26,9 @@ void node_count_admitted(struct node *node);
 /* How long the lane waits for an answer before it hands its bundles in again. */
 int64_t lane_patience_ns(const struct member *member, const struct lane *lane);
 
+/* A record that ends in these bytes has got that position in the log. They may be a bundle of this node. */
+void member_note_stored(struct member *member, struct span tail, uint64_t position);
+
 /* Its window has a free place. Reads that await their order have the first claim to it (node_request_room). */
 bool lane_has_room(const struct member *member, const struct lane *lane);
 /* Turns the unanswered reads into updates, oldest first. Those that find no room set `awaits_order`. */

@@ -70,6 +70,7 @@ struct outgoing {
     uint32_t ticks;  /* failed commands that were replaced; a bundle of nothing else is handed in to fill the gap */
     bool with_member;
     uint64_t position; /* the next of the group's log when it was last handed in */
+    uint64_t record;   /* the position at which the log has had it since then, if it is large; else 0 */
 };
 
 /* The protocol has confirmed all reads before `end`, at that index and time, but they are left for later turns. */
@@ -83,6 +84,7 @@ struct lane {
     int64_t transit_ns, leaving_until_ns; /* the time that it needs once it has left; until when it may be leaving */
     int64_t expected_until_ns; /* until when a very large message or record here is assumed to be that bundle */
     uint64_t transit_number;   /* the first number of that bundle, or 0 */
+    uint64_t passed_record;    /* records up to this position were delivered, or a new leader may have replaced them */
     bool read;
     bool awaits_order; /* reads: all that are left become updates as the window of updates gets room for them */
     struct buffer building;
@@ -515,6 +517,7 @@ struct node {
     uint64_t log_proven_bytes; /* of those, the segments that records of PBFT began */
     struct backlog {           /* as it was when it was last measured (node_backlog.c) */
         uint64_t bytes, held_bytes, log_bytes;
+        uint64_t admits_bytes; /* of large updates that may be under way in all groups; 0: it sets no limit */
         int64_t looked_ns;
     } backlog;
     uint64_t admitted_bytes; /* of the large updates that are under way in all groups (node_admission.c) */
