@@ -2,6 +2,7 @@
  * changes nothing. */
 #include "base/test_seed.h"
 #include "service/kv/kv_families_test.h"
+#include "service/kv/kv_levels.h"
 #include "service/kv/kv_room.h"
 #include "service/kv/wait/kv_wait_test.h"
 
@@ -193,7 +194,7 @@ static void test_below_the_level_a_room_means_nothing(void **state)
 static void test_a_waiter_without_room_leaves_the_element(void **state)
 {
     (void)state;
-    for (uint32_t level = LEVEL_MAXMEMORY - 1; level <= LEVEL_MAXMEMORY; level++) {
+    for (uint32_t level = LEVEL_WAITERS_ROOM - 1; level <= LEVEL_WAITERS_ROOM; level++) {
         struct kv_test *t = kv_test_start();
         struct kv_waiters clients;
         kv_waiters_join(&clients, t);
@@ -202,7 +203,8 @@ static void test_a_waiter_without_room_leaves_the_element(void **state)
         kv_waiters_ask(&clients, 1, "BLPOP list 0");
         t->flags = 0;
         expect(t, with_large_words("RPUSH list @"), ":1|");
-        const char *answer = level < LEVEL_MAXMEMORY ? "-ERR nothing was executed: the answer would" : SERVICE_DEFERRED;
+        const char *answer = level < LEVEL_WAITERS_ROOM ? "-ERR nothing was executed: the answer would"
+                                                        : SERVICE_DEFERRED;
         assert_non_null(strstr(clients.answers[1], answer));
         expect(t, "LLEN list", ":1|");
         kv_test_free(t);

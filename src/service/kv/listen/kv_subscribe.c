@@ -2,6 +2,7 @@
 #include "base/compare.h"
 #include "service/kv/kv_answer.h"
 #include "service/kv/kv_bound.h"
+#include "service/kv/kv_levels.h"
 #include "service/kv/kv_meter.h"
 #include "service/kv/listen/kv_listen.h"
 
@@ -137,7 +138,7 @@ static void go_ahead_of_grant(struct kv_call *call, uint64_t bytes)
 {
     enum { PARTS = 32, BYTES_MAX = 8 << 20, COPIES = 2 /* a name is also in the row of topics */ };
     struct kv *kv = call->kv;
-    if ((kv->level != 0 && kv->level < LEVEL_MAXMEMORY) || kv_meter_has_room(kv, bytes))
+    if ((kv->level != 0 && kv->level < LEVEL_SUBSCRIPTIONS_GROW) || kv_meter_has_room(kv, bytes))
         return;
     struct kv_value subscriptions = kv_value_own(kv, "subscriptions");
     uint64_t taken = COPIES * items_bytes(&subscriptions.items);

@@ -6,6 +6,7 @@
 #include "base/panic.h"
 #include "service/directory/directory_keys.h"
 #include "service/kv/kv_answer.h"
+#include "service/kv/kv_levels.h"
 #include "service/kv/kv_room.h"
 #include "service/kv/lock/kv_lock.h"
 #include "service/kv/shard/kv_shard.h"
@@ -153,7 +154,7 @@ static void go_on_waiting(struct kv *kv, const struct waiter *waiter, uint64_t s
  * and its node drops an answer that is over the limit. */
 static void execute_with_room(struct kv_call *call, const struct command *command)
 {
-    bool reaches_limit = call->kv->level == 0 || call->kv->level >= LEVEL_MAXMEMORY;
+    bool reaches_limit = call->kv->level == 0 || call->kv->level >= LEVEL_WAITERS_ROOM;
     size_t spare_end = call->built_max;
     bool widens = reaches_limit && command->op == OP_XREAD && kv_room_of(command->flags) != 0;
     kv_answer_take_room(call, widens ? kv_room_flags(KV_ROOM_LARGEST) : command->flags);
