@@ -77,7 +77,8 @@ class InCluster(Case):
         said = "".join(line["message"] + "\n" for line in events(gateway.log, "change"))
         self.assertRegex(said, r'"default" at 127.0.0.1:\d+ ran: FLUSHALL\n')
         self.assertIn("ran in a transaction: ACL SETUSER ann\n", said)
-        until("a node tells of the script", lambda: any(f"gateway {gateway.number} ran in a script: FLUSHDB" in line
+        wanted = rf'"default" at 127.0.0.1:\d+ through gateway {gateway.number} ran in a script: FLUSHDB'
+        until("a node tells of the script", lambda: any(re.search(wanted, json.loads(line)["message"])
                                                         for node in cluster.nodes for line in lines(node.log)))
         self.flush_behind_a_transaction(cluster)
         self.story(cluster)
@@ -95,8 +96,8 @@ class InCluster(Case):
                 return ann.hear() == "OK"
 
         until("the script has flushed", flushed)
-        wanted = f'user "ann" at gateway {cluster.gateway.number} ran in a script: FLUSHALL'
-        until("a node names the user", lambda: any(wanted in json.loads(line)["message"]
+        wanted = rf'user "ann" at 127.0.0.1:\d+ through gateway {cluster.gateway.number} ran in a script: FLUSHALL'
+        until("a node names the user", lambda: any(re.search(wanted, json.loads(line)["message"])
                                                    for node in cluster.nodes for line in lines(node.log)))
 
     def test_many_groups_are_summarised(self):

@@ -2,17 +2,29 @@
 #include "front/resp/core/front_internal.h"
 #include "front/resp/rights/rights_state.h"
 #include "node/capabilities.h"
+#include "service/kv/kv_levels.h"
 
 struct span connection_user(const struct connection *connection)
 {
     return span_string(login_of(connection)->name != NULL ? login_of(connection)->name : USER_DEFAULT);
 }
 
-/* A gateway cannot see what a script does, so the members need the name of its user to log a flush. `default` is left
- * out, because it also exists at the levels whose scripts carry no user. */
-static bool is_carried(const struct front *front, const struct known_user *user)
+/* A gateway cannot see what a script does, so the members need its client's address to log a flush. */
+static struct span address_carried(const struct front_call *call)
 {
-    return user->restricted || (!node_can(front->node)->keep_data && !span_equal(user->name, span_string("default")));
+    struct front *front = call->front;
+    bool carries = !node_can(front->node)->keep_data && call->connection->peer != NULL &&
+                   (known_group_has_level(&front->access, 0, LEVEL_SCRIPT_ADDRESSES) ||
+                    node_birth_level(front->node) >= LEVEL_SCRIPT_ADDRESSES);
+    return span_string(carries ? call->connection->peer : "");
+}
+
+/* They need the name of its user too. Without an address `default` is left out, because it also exists at the levels
+ * whose scripts carry no user. */
+static bool is_carried(const struct front_call *call, const struct known_user *user)
+{
+    return user->restricted || address_carried(call).size > 0 ||
+           (!node_can(call->front->node)->keep_data && !span_equal(user->name, span_string("default")));
 }
 
 /* A route has all rights, but whoever may load functions can replace its converter. So that may call nothing. */
@@ -24,9 +36,10 @@ static const struct known_user *user_of_script(const struct front_call *call)
 size_t rights_carried_size(const struct front_call *call)
 {
     const struct known_user *user = user_of_script(call);
-    return front_runs_script(call->spec) && is_carried(call->front, user)
-               ? ARGUMENT_HEADER_SIZE + user->name.size + 1 + user->selectors.size
-               : 0;
+    if (!front_runs_script(call->spec) || !is_carried(call, user))
+        return 0;
+    size_t address_size = address_carried(call).size;
+    return ARGUMENT_HEADER_SIZE + user->name.size + (address_size > 0) + address_size + 1 + user->selectors.size;
 }
 
 void rights_carry(const struct front_call *call, struct buffer *out)
@@ -36,6 +49,11 @@ void rights_carry(const struct front_call *call, struct buffer *out)
     store_u32(size, (uint32_t)(rights_carried_size(call) - sizeof size));
     (void)buffer_append(out, size, sizeof size);
     (void)buffer_append(out, user->name.data, user->name.size);
+    struct span address = address_carried(call);
+    if (address.size > 0) {
+        (void)buffer_append(out, " ", 1);
+        (void)buffer_append(out, address.data, address.size);
+    }
     (void)buffer_append(out, "\n", 1);
     (void)buffer_append(out, user->selectors.data, user->selectors.size);
 }

@@ -211,6 +211,8 @@ static void read_answered(const struct ask *ask, const struct answer *answer)
     bool below_level = span_equal(answer->bytes, span_string("-" KV_ERROR_UNKNOWN "\r\n"));
     if (!below_level && !record_heard(front, answer->bytes))
         return;
+    if (!below_level && !node_can(front->node)->see_levels)
+        known_group_note_level(&front->access, 0, LEVEL_CLUSTER_SETTINGS);
     settings->has_record &= settings->confirmed || !below_level;
     settings->confirmed = settings->has_news = true;
     front_wake(front, FRONT_PART_settings);

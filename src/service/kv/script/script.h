@@ -32,7 +32,9 @@ struct script {
     unsigned flags;
     uint32_t key_count;
     struct span borders;         /* in the command */
-    struct span user, selectors; /* in the command; empty: it may do everything */
+    struct span user, selectors; /* in the command; may be empty */
+    struct span address;         /* of a gateway's client, in the command; may be empty */
+    bool is_checked;             /* false: it may do everything */
 
     uint32_t db;
     bool resp3;

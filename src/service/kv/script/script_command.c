@@ -324,7 +324,7 @@ bool script_command_allowed(lua_State *lua, const struct command_spec *spec)
 {
     struct script *script = script_now();
     struct command command = {0};
-    if (script->user.size == 0)
+    if (!script->is_checked)
         return true;
     script_spend(STEPS_PER_ARGUMENT * (uint64_t)lua_gettop(lua));
     encode(lua, script, spec->op, &command);

@@ -4,7 +4,7 @@
 
 struct denial script_judge(const struct script *script, const struct command_spec *spec, const struct command *command)
 {
-    if (script->user.size == 0)
+    if (!script->is_checked)
         return (struct denial){0};
     /* Each pattern may be held against each key. */
     uint64_t bytes = 16 + (spec->group == GROUP_PUBSUB && command->argc > 0 ? load_u32(command->arguments.data) : 0);

@@ -1,9 +1,26 @@
 /* From a command to the machine and back: arguments, flags, budgets, errors. */
 #include "contract/text.h"
 #include "service/kv/kv_answer.h"
+#include "service/kv/kv_levels.h"
 #include "service/kv/kv_meter.h"
 #include "service/kv/script/script.h"
 #include "service/kv/shard/kv_shard.h"
+
+/* A user's name has no spaces. At a gateway, a space and the client's address follow it. */
+static void take_rights(struct script *script)
+{
+    struct kv_call *call = script->call;
+    script->selectors = directory_borders_take(&call->rest);
+    script->user = user_take_line(&script->selectors);
+    script->is_checked = script->user.size > 0;
+    call->argc--;
+    const uint8_t *space = script->user.size > 0 ? memchr(script->user.data, ' ', script->user.size) : NULL;
+    if (space == NULL || (call->kv->level != 0 && call->kv->level < LEVEL_SCRIPT_ADDRESSES))
+        return;
+    script->address = span_from(script->user, (size_t)(space - script->user.data) + 1);
+    script->user.size -= script->address.size + 1;
+    script->is_checked = !user_may_do_all(script->selectors); /* at a node, such a user is charged no steps for that */
+}
 
 bool script_count_keys(struct script *script, const char *error)
 {
@@ -11,11 +28,8 @@ bool script_count_keys(struct script *script, const char *error)
     int64_t count;
     if (!kv_call_between(call, kv_call_next(call), INT64_MIN, INT64_MAX, error, &count))
         return false;
-    if ((call->command->flags & KV_FLAG_RIGHTS) != 0 && call->operated && kv_call_more(call)) {
-        script->selectors = directory_borders_take(&call->rest);
-        script->user = user_take_line(&script->selectors);
-        call->argc--;
-    }
+    if ((call->command->flags & KV_FLAG_RIGHTS) != 0 && call->operated && kv_call_more(call))
+        take_rights(script);
     if ((call->command->flags & KV_FLAG_BORDERS) != 0 && kv_call_more(call)) {
         script->borders = directory_borders_take(&call->rest);
         call->argc--;

@@ -14,13 +14,16 @@ static void count_error(const struct script *script)
 static void log_gateway_flush(const struct script *script, const char *name)
 {
     const struct kv *kv = script->call->kv;
-    char user[280], bytes[sizeof user + 80];
+    char user[280], address[128], bytes[sizeof user + sizeof address + 80];
     struct text line = text_begin(bytes, sizeof bytes);
     if (script->user.size > 0) {
         (void)escape_text(user, sizeof user, script->user, "\"\\");
+        (void)escape_text(address, sizeof address, script->address, "\"\\");
         text_add(&line, "user \"");
         text_add(&line, user);
-        text_add(&line, "\" at gateway ");
+        text_add(&line, "\" at ");
+        text_add(&line, address);
+        text_add(&line, script->address.size > 0 ? " through gateway " : "gateway ");
     } else {
         text_add(&line, "a client of gateway ");
     }
