@@ -18,7 +18,7 @@ FLOORS = [*(f"src/{name}" for name in ("base", "contract", "protocol", "service"
 
 # A program is never told of these: only servers and gateways have what they are about.
 OF_SERVERS = {"--adversary", "--detector", "--gateways", "--hold-level", "--join", "--keys", "--lab",
-              "--log-size", "--logfile", "--memory-limit", "--mirror", "--retry-entry", "--signatures",
+              "--log-size", "--logfile", "--memory-limit", "--mirror", "--signatures",
               "--threads", "--vote", "--client-mode", "--cluster-client-port", "--sentinel-master-name",
               "--replica", "--replica-groups", "--site", "--tls-port", "--lease", "--latest", "--mqtt-port",
               "--max-value-size", "--override-joined", "--acl-overwrite", "--etcd-port", "--etcd-tls-port"}

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/time.h"
+#include "node/last_resort.h"
 
 /* What programs of the first release were built with; it does not grow. */
 static const size_t SIZE_FIRST = offsetof(struct lockstep_options, protocol);
@@ -95,6 +96,8 @@ int library_options_apply(struct host_options *out, const struct lockstep_option
     out->init_without = options->init_without;
     out->accept_loss = options->accept_loss;
     out->original_level = options->original_level;
+    out->counts_crashes = options->count_crashes != 0;
+    out->retry_entry = options->retry_entry;
     out->password = options->password;
     out->protected_mode = options->open_to_network == 0;
     out->memory_bytes_max = options->memory_bytes_max;
@@ -107,6 +110,11 @@ int library_options_apply(struct host_options *out, const struct lockstep_option
     if (out->election_timeout_ns < 2 * out->heartbeat_ns) {
         snprintf(why, why_size, "options.election_timeout_ms is %u: give at least %d, which is two heartbeats",
                  options->election_timeout_ms, (int)(2 * out->heartbeat_ns / NS_PER_MS));
+        return LOCKSTEP_ERROR_INVALID;
+    }
+    if (options->retry_entry != NULL && !entry_list_is_valid(options->retry_entry)) {
+        snprintf(why, why_size, "options.retry_entry is '%.100s': give entries such as default:1234,orders:7",
+                 options->retry_entry);
         return LOCKSTEP_ERROR_INVALID;
     }
     if (options->clients_max > 0)
@@ -147,6 +155,7 @@ static const struct {
     {"--protocol", "options.protocol"},
     {"--requirepass", "options.password"},
     {"--request-timeout", "options.request_timeout_ms"},
+    {"--retry-entry", "options.retry_entry"},
 };
 
 static bool continues_word(char byte)

@@ -1,5 +1,6 @@
 /* The C library, through its public header alone. */
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -11,6 +12,7 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -445,6 +447,66 @@ static void expect_success(pid_t child)
     assert_int_equal(status, 0);
 }
 
+static void exit_if_entry_is_named(void *context, enum lockstep_log_level level, const char *sentence)
+{
+    (void)context;
+    (void)level;
+    const char *entry = strstr(sentence, "crashed twice in entry default:");
+    if (entry != NULL && strstr(entry, "(set bad)") != NULL && strstr(entry, "options.retry_entry") != NULL)
+        _exit(atoi(strchr(entry, ':') + 1));
+}
+
+/* Returns the status of a process that embeds the node and sends it a fatal command. A second node shares that process.
+ */
+static int run_fatal_command(struct fixture *fixture, const char *retry_entry)
+{
+    int status = -1;
+    pid_t child = fork();
+    if (child == 0) {
+        struct lockstep_options options;
+        struct lockstep *other;
+        char other_data[64];
+        setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+        signal(SIGSEGV, SIG_DFL);
+        setenv("LOCKSTEP_PLANTED_CRASH", "bad", 1);
+        lockstep_options_init(&options);
+        options.data = fixture->data;
+        options.log = exit_if_entry_is_named;
+        options.count_crashes = 1;
+        options.retry_entry = retry_entry;
+        if (lockstep_open(&options, &fixture->node, NULL, 0) != LOCKSTEP_OK)
+            _exit(255);
+        snprintf(other_data, sizeof other_data, "%s/other", fixture->data);
+        options.data = other_data;
+        if (lockstep_open(&options, &other, NULL, 0) != LOCKSTEP_OK)
+            _exit(255);
+        execute(fixture, "SET", "bad", "1");
+        while (fixture->called == 0 && lockstep_poll(fixture->node, 20) >= 0)
+            continue;
+        _exit(0);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    return status;
+}
+
+static void a_command_that_has_crashed_the_program_twice_is_named(void **state)
+{
+    struct fixture *fixture = *state;
+    lockstep_close(fixture->node);
+    fixture->node = NULL;
+    int status = run_fatal_command(fixture, NULL);
+    if (status == 0)
+        skip(); /* only builds for tests can plant a crash */
+    assert_int_equal(WTERMSIG(status), SIGSEGV);
+    assert_int_equal(WTERMSIG(run_fatal_command(fixture, NULL)), SIGSEGV);
+    status = run_fatal_command(fixture, NULL);
+    assert_true(WIFEXITED(status));
+    assert_in_range(WEXITSTATUS(status), 1, 254);
+    char entry[32];
+    snprintf(entry, sizeof entry, "default:%d", WEXITSTATUS(status));
+    assert_int_equal(WTERMSIG(run_fatal_command(fixture, entry)), SIGSEGV);
+}
+
 static void the_child_of_a_fork_leaves_the_node_alone(void **state)
 {
     struct fixture *fixture = *state;
@@ -655,6 +717,7 @@ int main(void)
         LIBRARY_TEST(the_directory_of_a_lone_node_takes_no_peers),
         LIBRARY_TEST(status_shows_the_only_node_as_leader),
         LIBRARY_TEST(a_callback_can_neither_poll_nor_close),
+        LIBRARY_TEST(a_command_that_has_crashed_the_program_twice_is_named),
         LIBRARY_TEST(the_child_of_a_fork_leaves_the_node_alone),
         LIBRARY_TEST(the_child_of_a_fork_may_take_the_node_over),
         LIBRARY_TEST(standard_input_may_be_closed),

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,12 +26,13 @@ struct crash_page {
 static const uint64_t FORMAT = UINT64_C(0x3173656873617263); /* "crashes1" */
 static const int fatal_signals[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT};
 enum { FATAL_SIGNALS = sizeof fatal_signals / sizeof fatal_signals[0], HANDLER_STACK_BYTES = 64 << 10 };
+enum { FILES_MAX = 64 }; /* a program may embed several nodes, each with a thread of its own */
 
 static struct {
-    struct crash_page *volatile page;
+    struct crash_page *_Atomic pages[FILES_MAX];
     void (*last_words)(uint32_t group, uint64_t index);
     struct sigaction former[FATAL_SIGNALS];
-    bool installed;
+    atomic_bool installed;
 } watch;
 
 /* ---- the handler ---- */
@@ -42,19 +44,27 @@ static bool replace_mapping(struct crash_page *page, const void *address)
            mmap(page, sizeof *page, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) == page;
 }
 
+static void note_crash(struct crash_page *page)
+{
+    if (page == NULL)
+        return;
+    page->crashed = 1;
+    const struct entry_mark *mark = &page->notes.marks[0];
+    if (watch.last_words != NULL && mark->index != 0)
+        watch.last_words(mark->group, mark->index);
+}
+
 static void on_fatal_signal(int number, siginfo_t *info, void *context)
 {
-    struct crash_page *page = watch.page;
     bool sent = info->si_code <= 0;
     (void)context;
-    if (page != NULL && number == SIGBUS && !sent && replace_mapping(page, info->si_addr))
-        return;
-    if (page != NULL) {
-        page->crashed = 1;
-        const struct entry_mark *mark = &page->notes.marks[0];
-        if (watch.last_words != NULL && mark->index != 0)
-            watch.last_words(mark->group, mark->index);
+    for (size_t i = 0; i < FILES_MAX && number == SIGBUS && !sent; i++) {
+        struct crash_page *page = watch.pages[i];
+        if (page != NULL && replace_mapping(page, info->si_addr))
+            return;
     }
+    for (size_t i = 0; i < FILES_MAX; i++)
+        note_crash(watch.pages[i]);
     /* The signal takes its usual course: a fault comes again when this returns, and one that was sent is sent again. */
     for (size_t i = 0; i < FATAL_SIGNALS; i++)
         sigaction(fatal_signals[i], &watch.former[i], NULL);
@@ -65,16 +75,27 @@ static void on_fatal_signal(int number, siginfo_t *info, void *context)
 void crash_file_watch(void (*last_words)(uint32_t group, uint64_t index))
 {
     static char stack[HANDLER_STACK_BYTES]; /* so that the handler also runs when the loop's stack has overflowed */
-    watch.last_words = last_words;
-    if (watch.installed)
+    if (last_words != NULL)
+        watch.last_words = last_words;
+    if (atomic_exchange(&watch.installed, true))
         return;
-    watch.installed = true;
     stack_t former;
     if (sigaltstack(NULL, &former) == 0 && (former.ss_flags & SS_DISABLE) != 0)
         sigaltstack(&(stack_t){.ss_sp = stack, .ss_size = sizeof stack}, NULL);
     struct sigaction action = {.sa_sigaction = on_fatal_signal, .sa_flags = SA_SIGINFO | SA_ONSTACK};
     for (size_t i = 0; i < FATAL_SIGNALS; i++)
         sigaction(fatal_signals[i], &action, &watch.former[i]);
+}
+
+/* Puts `page` in the place of `former`. Either may be NULL. False: there is no such place. */
+static bool watch_page(struct crash_page *former, struct crash_page *page)
+{
+    for (size_t i = 0; i < FILES_MAX; i++) {
+        struct crash_page *expected = former;
+        if (atomic_compare_exchange_strong(&watch.pages[i], &expected, page))
+            return true;
+    }
+    return false;
 }
 
 /* ---- a planted crash ---- */
@@ -180,8 +201,12 @@ bool crash_file_open(struct crash_file *file, const char *directory)
                      : mmap(NULL, sizeof *file->page, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (page == MAP_FAILED)
         return false;
+    if (!watch_page(NULL, page)) {
+        munmap(page, sizeof *file->page);
+        errno = EMFILE;
+        return false;
+    }
     file->page = page;
-    watch.page = file->page;
     plant(&file->resort);
     count_last_death(file);
     return true;
@@ -213,8 +238,7 @@ void crash_file_close(struct crash_file *file)
 {
     if (file->page == NULL)
         return;
-    if (watch.page == file->page)
-        watch.page = NULL;
+    (void)watch_page(file->page, NULL);
     munmap(file->page, sizeof *file->page);
     file->page = NULL;
 }

@@ -5,7 +5,7 @@
  *
  * A process has crashed if it got a signal such as SIGSEGV or SIGABRT, which a handler notes in the file. The kernel
  * kills for lack of memory by SIGKILL, which has no handler; that is recognised by the kernel's count of such kills.
- * Signal handlers belong to the whole process, so this is for the program alone, and not for the library. */
+ * Signal handlers belong to the whole process, so the library uses this only if its program asks for it. */
 #ifndef LOCKSTEP_HOST_REAL_CRASH_FILE_H
 #define LOCKSTEP_HOST_REAL_CRASH_FILE_H
 
@@ -32,7 +32,7 @@ void crash_file_close(struct crash_file *file);
 /* Reads the notes of a node that is not running, and changes nothing. False: it has none. */
 bool crash_file_read(const char *directory, struct crash_notes *out);
 
-/* From now on a crash of this process is noted in the file that was opened last. `last_words` may be NULL; otherwise
+/* From now on a crash of this process is noted in all files that are open. `last_words` may be NULL; otherwise
  * the signal handler calls it with the loop's mark, if the loop is inside an entry. */
 void crash_file_watch(void (*last_words)(uint32_t group, uint64_t index));
 

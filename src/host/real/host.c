@@ -75,7 +75,7 @@ static int copy_texts(struct real_host *host)
                             &options->data,   &options->cluster_name, &options->config_file,
                             &options->record, &options->protocol,     &options->keys,        &options->clients,
                             &options->adversary, &options->init_without, &options->accept_loss,
-                            &options->sentinel_names, &options->password, &options->mirror};
+                            &options->sentinel_names, &options->password, &options->mirror, &options->retry_entry};
     _Static_assert(sizeof texts / sizeof texts[0] == HOST_TEXTS, "each copy has its place");
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         if (*texts[i] == NULL)

@@ -85,8 +85,8 @@ struct host_options {
     const char *init_without;   /* "3,4": nodes that need not answer for that; NULL or "": all must */
     const char *accept_loss;    /* hexadecimal: node_options.accept_loss; NULL or "": nothing is accepted */
     uint32_t original_level;    /* node_options.original_level */
-    bool counts_crashes;        /* for the program, since it takes signal handlers (crash_file.h) */
-    const char *retry_entry;    /* last_resort.retried; borrowed */
+    bool counts_crashes;        /* it takes signal handlers (crash_file.h) */
+    const char *retry_entry;    /* last_resort.retried */
     bool lab;                 /* groups may be created with protocols of lab maturity */
     bool protected_mode;      /* clients of other machines are served only where there is a password, and other nodes
                                  never */

@@ -28,7 +28,7 @@
 #include "host/real/vigil.h"
 
 enum {
-    HOST_TEXTS = 17,
+    HOST_TEXTS = 18,
     PEERS_MAX = ROSTER_NODES_MAX + 2 * DIRECTORY_CLIENTS_MAX,
     HOST_PATH_SIZE = 4096,
     HOST_LOG_BYTES_MIN = 16 << 20,
