@@ -9,13 +9,16 @@ blocked clients, which need more descriptors; and 2,000 shards, which tests/addr
 """
 import argparse
 import contextlib
+import glob
 import json
 import os
 import resource
 import socket
+import struct
 import subprocess
 import tempfile
 
+import etcd_limits_test as http2
 from support.cluster import Cluster, Gateway
 from support.etcd import Client as EtcdClient, NamesCluster, Refused
 from support.mqtt import Bare, MqttCluster
@@ -25,6 +28,7 @@ from support.resp import Client, ask
 from support.waiting import make_nodes_patient, until
 
 MIB = 1 << 20
+OUTBOX = os.path.join(os.environ.get("LOCKSTEP_BUILD") or os.path.dirname(PROGRAM), "examples", "outbox.so")
 YEAR_MS = 365 * 24 * 3600 * 1000
 
 
@@ -216,6 +220,97 @@ def other_ports(folder):
         assert device.subscribe("/".join("a" * 200), "/".join("a" * 201)) == [2, 0x8f]
 
 
+def participants(folder):
+    """Each is a pair of folders (examples/participant.c)."""
+    def prepare(name, identifier):
+        open(f"{folder}/{name}/prepared/{identifier}", "w", encoding="utf-8").close()
+
+    names, options = [f"{number:032}" for number in range(16)], []
+    for name in names:
+        os.makedirs(f"{folder}/{name}/prepared")
+        os.makedirs(f"{folder}/{name}/committed")
+        options += ["--participant", f"{name} {OUTBOX} {folder}/{name}"]
+    with Cluster(folder, "raft", *options) as cluster:
+        client = Client(cluster.nodes[0].port)
+        assert client("TX.BEGIN", "SET k v") == ["OK", "OK"]
+        for name in names[8:]:
+            prepare(name, identifier := client(f"TX.ENLIST {name}"))
+        refused(client(f"TX.ENLIST {names[0]}"), "8")
+        accepted(client("TX.COMMIT"))
+        assert [len(os.listdir(f"{folder}/{name}/committed")) for name in names] == [0] * 8 + [1] * 8
+        for number in range(1100):  # more than one scan handles, and the cluster knows none of them
+            prepare(names[-1], f"{identifier.rpartition('-')[0]}-{number + 5000}")
+        until("they are aborted", lambda: not os.listdir(f"{folder}/{names[-1]}/prepared"))
+        assert len(os.listdir(f"{folder}/{names[-1]}/committed")) == 1
+    listen = f"127.0.0.1:{free_ports(1)}"
+    for given, name, words in (options, "more", "16"), ([], "n" * 33, "32"):
+        more = subprocess.run([PROGRAM, "server", "--data", f"{folder}/never", "--listen", listen, *given, "--participant",
+                               f"{name} {OUTBOX} {folder}/{names[0]}"], check=False, capture_output=True, text=True,
+                              timeout=60)
+        assert more.returncode != 0 and words in more.stderr, more.stderr
+
+
+def topics(folder):
+    with Cluster(folder, "raft") as cluster:
+        client, listener = Client(cluster.nodes[0].port, 120), Client(cluster.nodes[1].port, 120)
+        creators = [Client(cluster.nodes[0].port, 120) for _ in range(500)]  # a connection creates one at a time
+        for place, creator in enumerate(creators):
+            creator.send(*[f"GROUP.CREATE t{n} SERVICE topic PREFIX t{n}:" for n in range(place, 100000, 500)])
+        assert {creator.hear() for creator in creators for _ in range(200)} == {"OK"}
+        refused(client("GROUP.CREATE more SERVICE topic PREFIX more:"), "100000")
+        assert listener("SUBSCRIBE t99999:news")[0] == "subscribe"
+        assert isinstance(client("PUBLISH t99999:news hello"), int) and listener.hear()[2] == "hello"
+        assert len(client("GROUP.LIST")) > 100000
+        assert len(client("LOCKSTEP STATUS")) < MIB
+        accepted(client("SAVE"))
+        restart_all(cluster)
+        client = Client(cluster.nodes[2].port, 120)
+        assert client("GROUP.DROP t0", "GROUP.CREATE more SERVICE topic PREFIX more:") == ["OK", "OK"]
+
+
+def watches(folder):
+    """One stream has them all. Half of them watch the same key."""
+    def create(keys):
+        bodies = [http2.field(1, http2.field(1, key)) for key in keys]
+        data = b"".join(struct.pack(">BI", 0, len(body)) + body for body in bodies)
+        connection.sendall(http2.frame(http2.DATA, 0, 1, data))
+        return [next(replies) for _ in keys]
+
+    etcd_port = free_ports(1)
+    with up(folder, 1, "--etcd-port", str(etcd_port)) as port, EtcdClient(etcd_port) as client:
+        until("it serves", lambda: client("Put", key=b"first", value=b"1"), despite=(Refused, OSError))
+        with socket.create_connection(("127.0.0.1", etcd_port), 120) as connection, connection.makefile("rb") as file:
+            window = struct.pack(">I", 1 << 30)
+            connection.sendall(http2.HELLO + http2.begin(1, b"Watch/Watch") +
+                               b"".join(http2.frame(http2.WINDOW_UPDATE, 0, stream, window) for stream in (0, 1)))
+            replies = http2.watch_replies(file, 1)
+            for first in range(0, 250000, 500):
+                created = create([b"k%d" % n if n % 2 else b"all" for n in range(first, first + 500)])
+                assert all(reply["created"] and not reply.get("canceled") for reply in created)
+            assert "250000" in str(create([b"more"])[0]["cancel_reason"])
+            client("Put", key=b"k249999", value=b"1")
+            assert next(replies)["events"][0]["kv"]["key"] == b"k249999"
+            client("Put", key=b"all", value=b"1")
+            assert len({next(replies).get("watch_id", 0) for _ in range(125000)}) == 125000
+        until("they have ended", lambda: http2.figures_of(port)["watches"] == 0)
+
+
+def log_size(folder):
+    """Clients of all nodes write large values to several shards."""
+    size, value = 64 * MIB, b"x" * MIB
+    with up(folder, 3, "--shards", "4", "--log-size", str(size)) as port:
+        clients, peak = [Client(port + place % 3, 120) for place in range(48)], 0
+        for turn in range(8):
+            for place, client in enumerate(clients):
+                assert turn == 0 or client.hear() == "OK"
+                client.send(["SET", f"k{place % 16}", value])
+                for node in os.scandir(os.path.join(folder, "data")):
+                    segments = glob.glob(f"{node.path}/log-*")
+                    peak = max(peak, len(segments) * size // 16)
+        assert size // 2 < peak <= size * 7 // 4, peak / size
+        print(f"the log's peak is {peak / size:.2f} times its size")
+
+
 def one_argument(folder, size, *options):
     with Cluster(folder, "raft", "--request-timeout", "120s", *options) as cluster:
         port = cluster.nodes[0].port
@@ -342,9 +437,9 @@ def nodes(folder):
 
 
 SMALL = [names_and_words, requests_in_progress, arguments, static_gateways, joining_nodes, pending_calls, features,
-         other_ports]
+         other_ports, participants]
 LARGE = [default_argument, largest_argument, long_commands, largest_reply, connections, desk_clients, groups, members,
-         copies, nodes]
+         copies, nodes, topics, watches, log_size]
 
 
 def main():
