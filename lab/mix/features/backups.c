@@ -1,20 +1,29 @@
 /* A backup follows every group through the faults (lab/world/sites/backup.h). At the end one of its points is
- * restored, by the steps of `lockstep restore`, and the sequel runs the new cluster.
+ * restored, by the steps of `lockstep restore`, and the sequel runs the new cluster. The slots may be on their
+ * way between two shards there. So the keys are read from states that have been settled as in a recovery, and the
+ * sequel gets either those or the states as they were.
  *
  *     POINT    once all has healed, a new round of markers becomes whole in all groups
+ *     SLOTS    at a point, each slot is claimed by some shard
  *     ATOMIC   the restored state has each transaction whole or not at all
  *     PREFIX   with a transaction it has all that were acknowledged before that one began
  *     RESTORE  the new cluster keeps that state */
+#include <stdio.h>
+
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "base/panic.h"
 #include "lab/world/sites/backup.h"
 #include "lab/mix/feature.h"
 #include "service/commands.h"
+#include "service/directory/directory_transfers.h"
+
+enum { SETTLED_NUMBERS = 2 }; /* that settling may take: its own, and one for the slots that `default` still has */
 
 static struct {
     struct refounding refounding;
     struct revival *revivals[BACKUP_GROUPS_MAX]; /* by the number of the group */
+    uint64_t first_index;                        /* of `default`, at the point */
     bool has_point;
     uint64_t round_min;            /* the first that begins after all has settled; 0: not known yet */
     uint32_t last_keys[SLOTS_MAX]; /* of the former cluster */
@@ -77,12 +86,14 @@ static bool has_converged(struct mix *mix)
 
 static bool is_cut_in_all_groups(const struct directory *directory, uint32_t round)
 {
+    if (directory->next_number + SETTLED_NUMBERS > BACKUP_GROUPS_MAX)
+        return false;
     for (uint32_t i = 0; i <= directory->count; i++) {
         uint32_t group = i > 0 ? directory->groups[i - 1].number : 0;
         if (i > 0 && !group_is_in_points(&directory->groups[i - 1]))
             continue;
         const struct backup_cut *cut = group < BACKUP_GROUPS_MAX ? &backup.groups[group].cuts[round] : NULL;
-        if (cut == NULL || !cut->whole || cut->slots_end != directory_slots_end(directory, group))
+        if (cut == NULL || !cut->whole || !point_slots_agree(point_slots_end(directory, group), cut->slots_end))
             return false;
     }
     return true;
@@ -116,6 +127,8 @@ static void refound_group(struct directory_group *group)
     struct roster roster;
     struct tx_settled settled;
     group->k = 1;
+    if (directory_is_shard(group))
+        snprintf(group->protocol, sizeof group->protocol, "%s", restore.refounding.protocol->name);
     for (group->member_count = 0; group->member_count < MIX_FOUNDERS; group->member_count++)
         group->members[group->member_count] = group->member_count + 1;
     bool done = roster_found(&roster, group->members, group->member_count, group->k) &&
@@ -124,9 +137,45 @@ static void refound_group(struct directory_group *group)
     invariant(done, "a restore has the memory that it needs");
 }
 
-static void refound(const struct mix *mix, uint32_t round)
+static struct revival *revive_at_point(uint32_t group, uint32_t round)
+{
+    const struct followed *followed = &backup.groups[group];
+    return backup_revive(followed, group == 0 ? restore.first_index : followed->cuts[round].index, false);
+}
+
+/* False: the run has failed. */
+static bool settle(struct world *world, uint32_t round)
+{
+    static struct shard_claim claims[BACKUP_GROUPS_MAX + 1];
+    const struct directory *directory = &restore.refounding.directory;
+    struct ownership ownership;
+    uint32_t count = 0;
+    for (uint32_t group = 0; group < BACKUP_GROUPS_MAX; group++) {
+        if (directory_shard_of(directory, group) == NULL)
+            continue;
+        claims[count++] = revival_claim(restore.revivals[group], false);
+        if (group != 0) {
+            revival_free(restore.revivals[group]);
+            restore.revivals[group] = NULL;
+        }
+    }
+    invariant(refounding_settle(&restore.refounding, claims, count, &ownership),
+              "a restore has the memory that it needs");
+    if (ownership.gap_count > 0) {
+        world_fail(world, "SLOTS", "no shard of the restored point claims slot %u", ownership.gaps[0].first_slot);
+        return false;
+    }
+    for (const struct ownership_share *at = ownership.shares; at < ownership.shares + ownership.share_count; at++)
+        if (at->group != 0)
+            restore.revivals[at->group] = revive_at_point(claims[at->claim].group, round);
+    return true;
+}
+
+static bool refound(const struct mix *mix, uint32_t round, bool settles)
 {
     struct directory *directory = &restore.refounding.directory;
+    forget_revivals();
+    restore.revivals[0] = revive_at_point(0, round);
     restore.refounding = backup_refounding(mix->world, true);
     restore.refounding.rules_off = NULL; /* the world's list ends with its run */
     bool done = directory_copy(directory, revival_status(restore.revivals[0]).directory);
@@ -135,15 +184,17 @@ static void refound(const struct mix *mix, uint32_t round)
             directory_end_split(directory, directory->groups[i].number, false);
     done &= revival_note_commits(restore.revivals[0], &restore.refounding);
     for (uint32_t i = 0; i < directory->count; i++) {
-        const struct followed *followed = &backup.groups[directory->groups[i].number];
-        struct revival *revival = backup_revive(followed, followed->cuts[round].index, false);
-        restore.revivals[directory->groups[i].number] = revival;
-        done &= revival_note_commits(revival, &restore.refounding);
+        uint32_t group = directory->groups[i].number;
+        restore.revivals[group] = revive_at_point(group, round);
+        done &= revival_note_commits(restore.revivals[group], &restore.refounding);
     }
     invariant(done, "a restore has the memory that it needs");
+    if (settles && !settle(mix->world, round))
+        return false;
     for (uint32_t i = 0; i < directory->count; i++)
         refound_group(&directory->groups[i]);
     refound_group(&(struct directory_group){0});
+    return true;
 }
 
 /* ---- judging ---- */
@@ -151,7 +202,7 @@ static void refound(const struct mix *mix, uint32_t round)
 static void read_restored(struct world *world, struct touch *touch)
 {
     struct buffer command = {.heap = world->heap}, value = {.heap = world->heap};
-    uint32_t group = directory_slot_owner(&restore.refounding.directory, slot_of_key(key_name(touch->key)));
+    uint32_t group = directory_range_owner(&restore.refounding.directory, key_name(touch->key));
     bool read = key_compose_read(&command, touch->key) &&
                 revival_read(restore.revivals[group], buffer_span(&command), &value);
     if (!read || !touch_hear(touch, buffer_span(&value)))
@@ -198,11 +249,13 @@ static void judge(struct mix *mix)
     uint32_t round = choose_point();
     if (round == 0)
         return;
-    refound(mix, round);
+    restore.first_index = revival_status(restore.revivals[0]).index;
+    if (!refound(mix, round, true))
+        return;
     check_deeds(mix->world);
     memcpy(restore.last_keys, clients.keys, sizeof restore.last_keys);
     restore.checksum = checksum_former_keys(mix->world, read_restored);
-    restore.has_point = true;
+    restore.has_point = mix->options.seed % 3 == 0 || refound(mix, round, false);
 }
 
 /* ---- the sequel ---- */

@@ -37,44 +37,52 @@ static void configure(struct mix *mix)
 
 /* ---- recovering, by the steps of tools/backup/new_cluster.c ---- */
 
-static const struct salvaged_copy *copy_for(const struct salvage *salvage, const struct directory_group *group)
-{
-    return directory_is_shard(group) ? salvage_of_slots(salvage, &group->shard)
-                                     : salvage_of_group(salvage, group->number);
-}
+struct claimants {
+    struct shard_claim *claims;
+    struct revival **revivals;
+    uint32_t count;
+};
 
-/* Returns false if the survivors lack a group. */
-static bool note_commits(const struct salvage *salvage, struct refounding *refounding)
+/* Returns false if the survivors lack the first group. */
+static bool read_copies(const struct survivors *survivors, struct refounding *refounding, struct claimants *out)
 {
+    const struct salvage *salvage = &survivors->salvage;
     struct directory *directory = &refounding->directory;
-    const struct salvaged_copy *copy = salvage_of_group(salvage, 0);
-    if (copy == NULL)
+    const struct salvaged_copy *first = salvage_of_group(salvage, 0);
+    if (first == NULL)
         return false;
-    bool done = directory_copy(directory, copy->status.directory) && revival_note_commits(copy->revival, refounding);
+    *out = (struct claimants){heap_alloc(survivors->heap, salvage->count * sizeof *out->claims),
+                              .revivals = heap_alloc(survivors->heap, salvage->count * sizeof(struct revival *))};
+    bool done = out->claims != NULL && out->revivals != NULL && directory_copy(directory, first->status.directory);
     for (uint32_t i = directory->count; i-- > 0;)
         if (directory->groups[i].shard.standing == SHARD_RESERVED)
             directory_end_split(directory, directory->groups[i].number,
                                 salvage_has_split(salvage, &directory->groups[i]));
-    for (uint32_t i = 0; i < directory->count && copy != NULL; i++)
-        if (directory_is_shard(&directory->groups[i]) && (copy = copy_for(salvage, &directory->groups[i])) != NULL)
-            done &= revival_note_commits(copy->revival, refounding);
+    for (const struct salvaged_copy *copy = salvage->list; done && copy < salvage->list + salvage->count; copy++) {
+        enum salvaged_use use = salvage_use(salvage, copy, directory);
+        if (use == SALVAGED_UNUSED)
+            continue;
+        out->claims[out->count] = revival_claim(copy->revival, use == SALVAGED_SPARE);
+        out->revivals[out->count++] = copy->revival;
+        done = use == SALVAGED_SPARE || revival_note_commits(copy->revival, refounding);
+    }
     invariant(done, "a recovery has the memory that it needs");
-    return copy != NULL;
+    return true;
 }
 
 /* One copy may serve several shards, so the keys are read before the next is refounded. */
-static void refound_and_read(struct trial *trial, const struct survivors *survivors,
-                             const struct refounding *refounding, const struct directory_group *group)
+static void refound_and_read(struct trial *trial, struct heap *heap, const struct refounding *refounding,
+                             uint32_t group, struct revival *revival)
 {
-    struct revival *revival = copy_for(&survivors->salvage, group)->revival;
     struct roster roster;
     struct tx_settled settled;
     revival_roster(revival, &roster);
-    bool done = (!directory_is_shard(group) || revival_become_shard(revival, group, refounding)) &&
+    bool done = (group == 0 ||
+                 revival_become_shard(revival, directory_find_number(&refounding->directory, group), refounding)) &&
                 revival_refound(revival, &roster, refounding, &settled);
     for (uint32_t key = 0; key < trial->key_count; key++) {
-        struct buffer command = {.heap = survivors->heap}, value = {.heap = survivors->heap};
-        if (directory_slot_owner(&refounding->directory, slot_of_key(key_name(key))) != group->number)
+        struct buffer command = {.heap = heap}, value = {.heap = heap};
+        if (directory_range_owner(&refounding->directory, key_name(key)) != group)
             continue;
         trial->values[key].key = key;
         done = done && key_compose_read(&command, key) && revival_read(revival, buffer_span(&command), &value) &&
@@ -88,26 +96,36 @@ static void ignore(void *context, const struct partial_transaction *partial)
     (void)context, (void)partial;
 }
 
+/* Returns false if the survivors lack some slots. */
 static bool recover(struct world *world, struct trial *trial, const struct survivors *survivors)
 {
     struct heap *heap = survivors->heap;
     struct refounding refounding = {.commits.heap = heap,
                                     .histories = {.clues.heap = heap, .periods.heap = heap},
                                     .rules_off = world->options.rules_off};
-    struct directory *directory = &refounding.directory;
+    struct directory former;
+    struct claimants claimants;
+    struct ownership ownership;
     struct history_period early, late;
-    directory_init(directory, heap);
-    if (!note_commits(&survivors->salvage, &refounding))
+    directory_init(&refounding.directory, heap);
+    directory_init(&former, heap);
+    if (!read_copies(survivors, &refounding, &claimants))
+        return false;
+    bool done = directory_copy(&former, &refounding.directory) &&
+                refounding_settle(&refounding, claimants.claims, claimants.count, &ownership);
+    invariant(done, "a recovery has the memory that it needs");
+    if (ownership.gap_count > 0)
         return false;
     for (uint32_t slot = 0; slot < SLOTS_MAX; slot++)
         trial->key_count = clients.keys[slot] >= trial->key_count ? clients.keys[slot] + 1 : trial->key_count;
     trial->values = heap_alloc_zero(world->heap, trial->key_count * sizeof *trial->values);
-    invariant(trial->values != NULL, "the world's region has room for the recovered values");
-    for (uint32_t i = 0; i < directory->count; i++)
-        if (directory_is_shard(&directory->groups[i]))
-            refound_and_read(trial, survivors, &refounding, &directory->groups[i]);
-    refound_and_read(trial, survivors, &refounding, &(struct directory_group){0});
-    trial->named = histories_find_partial(&refounding.histories, directory, ignore, NULL);
+    done = trial->values != NULL;
+    for (uint32_t i = 0; i < ownership.share_count; i++)
+        done &= revival_note_commits(claimants.revivals[ownership.shares[i].claim], &refounding);
+    invariant(done, "the world's region has room for the recovered values");
+    for (const struct ownership_share *at = ownership.shares; at < ownership.shares + ownership.share_count; at++)
+        refound_and_read(trial, heap, &refounding, at->group, claimants.revivals[at->claim]);
+    trial->named = histories_find_partial(&refounding.histories, &former, ignore, NULL);
     if (histories_have_gap(&refounding.histories, &early, &late))
         trial->named = UINT64_MAX;
     return true;
@@ -132,7 +150,7 @@ static void try_with(struct world *world, uint32_t places, bool has_all)
     if (recover(world, trial, &survivors))
         run.count++;
     else if (has_all && has_acknowledged_write())
-        world_fail(world, "SALVAGE", "no node has a copy of one of the groups");
+        world_fail(world, "SALVAGE", "no node has a copy of the first group, or of some slots");
     survivors_close(&survivors);
 }
 

@@ -8,7 +8,7 @@
 #include "lab/world/world_state.h"
 #include "node/backup/revival.h"
 
-enum { BACKUP_GROUPS_MAX = 32, ROUNDS_MAX = 64 }; /* it follows groups and notes rounds with numbers below these */
+enum { BACKUP_GROUPS_MAX = 96, ROUNDS_MAX = 64 }; /* it follows groups and notes rounds with numbers below these */
 
 struct backup_cut {
     bool whole;

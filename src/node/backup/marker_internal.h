@@ -30,7 +30,7 @@
  * only noted, like any other, and its BEGIN only prompts a member to begin a round.
  *
  * A shard that is only reserved is not awaited. If it has taken its slots already, the round is no point
- * (directory_slots_end).
+ * (point_slots_end).
  *
  * Between distant nodes a round takes several round trips. It is given that much more time, and the nodes' own rounds
  * come less often, so that clients are not held up for most of the time. */
@@ -38,13 +38,14 @@
 #define LOCKSTEP_NODE_BACKUP_MARKER_INTERNAL_H
 
 #include "base/time.h"
+#include "contract/level.h"
 #include "node/backup/node_backup.h"
 #include "node/backup/standby.h"
 #include "node/speech/speech.h"
 #include "node/part.h"
 #include "node/succession/succession.h"
 
-enum { MARKER_MEMBERS_MAX = 64, LEVEL_ABSENT_SHARDS = 11 };
+enum { MARKER_MEMBERS_MAX = 64, LEVEL_ABSENT_SHARDS = LEVEL_TRANSFERS };
 /* Followers and learners of the first group share this place. It counts only where nobody lies, as one witness. */
 enum { MARKER_FOLLOWERS_PLACE = MARKER_MEMBERS_MAX - 1 };
 

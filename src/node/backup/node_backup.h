@@ -46,6 +46,21 @@ bool group_is_in_points(const struct directory_group *group);
 /* Has the first group any group with a stream beside it? */
 bool directory_needs_markers(const struct directory *directory);
 
+/* The end of the slots that a group's state must have at a point. A split below LEVEL_TRANSFERS lowers it before the
+ * directory lists the heir, and a round in between lacks the heir's slots. A transfer goes on from any instant, so once
+ * there has been one, all ends agree with the directory. */
+enum { POINT_SLOTS_ANY = SLOT_COUNT + 1 };
+
+static inline uint32_t point_slots_end(const struct directory *directory, uint32_t group)
+{
+    return directory->latest_transfer != 0 ? POINT_SLOTS_ANY : directory_slots_end(directory, group);
+}
+
+static inline bool point_slots_agree(uint32_t wanted_end, uint32_t own_end)
+{
+    return wanted_end == POINT_SLOTS_ANY || wanted_end == own_end;
+}
+
 /* Between rounds, with so many groups beside the first: each round wakes them all. */
 int64_t marker_interval_ns(uint32_t groups);
 /* Proposes that round, if it is the next and may begin now. False: the level does not allow for markers. */

@@ -23,7 +23,7 @@ struct search {
 
 bool histories_add(struct histories *histories, uint32_t group, const struct tx_history *history)
 {
-    const struct history_period period = {group, history->began_ms, history->ended_ms};
+    const struct history_period period = {group, history->began_ms, history->ended_ms, history->moved_ms};
     return buffer_append(&histories->periods, &period, sizeof period) &&
            (history->clues.size == 0 || buffer_append(&histories->clues, history->clues.data, history->clues.size));
 }
@@ -50,6 +50,11 @@ static bool covers(const struct history_period *period, int64_t from_ms)
     return period->began_ms == 0 || from_ms > period->began_ms + CLOCKS_APART_MS;
 }
 
+static int64_t complete_from_ms(const struct history_period *period)
+{
+    return period->moved_ms > period->began_ms ? period->moved_ms : period->began_ms;
+}
+
 bool histories_have_gap(const struct histories *histories, struct history_period *early, struct history_period *late)
 {
     size_t count;
@@ -57,10 +62,10 @@ bool histories_have_gap(const struct histories *histories, struct history_period
     for (size_t i = 0; i < count; i++) {
         if (i == 0 || periods[i].ended_ms < early->ended_ms)
             *early = periods[i];
-        if (i == 0 || periods[i].began_ms > late->began_ms)
+        if (i == 0 || complete_from_ms(&periods[i]) > complete_from_ms(late))
             *late = periods[i];
     }
-    return count > 0 && early->ended_ms < late->began_ms;
+    return count > 0 && early->ended_ms < complete_from_ms(late);
 }
 
 /* ---- one transaction ---- */
@@ -119,7 +124,7 @@ static bool judge(const struct search *search, struct clues clues, struct summar
     bool lacks = period == NULL || has_clue(clues, group, TX_CLUE_OPEN) || covers(period, summary->from_ms);
     summary->partial.other = group;
     summary->partial.kind = !summary->committed ? PARTIAL_HOME_UNKNOWN : lacks ? PARTIAL_MISSING : PARTIAL_MAY_MISS;
-    if (was_dropped(search->directory, group))
+    if (period == NULL && was_dropped(search->directory, group))
         return false;
     if (!summary->committed)
         return !lacks;

@@ -18,7 +18,7 @@ struct histories {
 /* The time that the history of a group covers. */
 struct history_period {
     uint32_t group;
-    int64_t began_ms, ended_ms;
+    int64_t began_ms, ended_ms, moved_ms;
 };
 
 struct partial_transaction {
@@ -36,13 +36,13 @@ struct partial_transaction {
 /* Returns false when memory is lacking. */
 bool histories_add(struct histories *histories, uint32_t group, const struct tx_history *history);
 
-/* Calls `found` for each transaction and each group that lacks it, in the order of their ids. `directory` is that of
- * the new cluster. Returns the number of transactions. */
+/* Calls `found` for each transaction and each group that lacks it, in the order of their ids. `directory` is the last
+ * of the former cluster. Returns the number of transactions. */
 uint64_t histories_find_partial(struct histories *histories, const struct directory *directory,
                                 void (*found)(void *context, const struct partial_transaction *partial), void *context);
 
-/* True if the copy of one group ends before the history of another begins. Transactions between those two times have
- * left no clue. It gives the group that ends first, and the one that begins last. */
+/* True if the copy of one group ends before the history of another begins, or before that has given or taken keys.
+ * Transactions between those two times may have left no clue. It gives the group that ends first, and that other. */
 bool histories_have_gap(const struct histories *histories, struct history_period *early, struct history_period *late);
 
 #endif

@@ -15,10 +15,11 @@
 #include "node/kernel/node_start.h"
 #include "node/succession/succession.h"
 #include "service/broker/broker_wire.h"
-#include "service/directory/directory_shards.h"
+#include "service/directory/directory_transfers.h"
 #include "service/kv/kv_state.h"
 #include "service/kv/route/kv_route.h"
 #include "service/kv/shard/kv_shard.h"
+#include "service/kv/transfer/transfer_settle.h"
 
 enum { NOBODY = DIRECTORY_CLIENT_NODE_MAX + 1, WINDOW = 16, PIECE_BYTES = 64 << 10, SEGMENT_BYTES = 1 << 20 };
 static const uint64_t DATA_SPACE = UINT64_C(3) << 40, WORKING_BYTES = UINT64_C(8) << 30, FIRST_REGION_BYTES = 2 << 20;
@@ -256,9 +257,14 @@ struct revival_status revival_status(const struct revival *revival)
                                    .keyspace_ns = kv != NULL ? kv->now_ns : 0,
                                    .level = member->sessions.level,
                                    .slots_end = member_slots_end(member),
-                                   .kept_end = kv != NULL ? kv_shard_kept_end(kv_shard_of(kv)) : SLOT_COUNT,
                                    .of_ancestor = !member->role->holds_copy,
                                    .refused_by_own_limit = kv != NULL && kv->tx.refused_by_own_limit};
+}
+
+struct shard_claim revival_claim(const struct revival *revival, bool is_spare)
+{
+    const struct member *member = revival->member;
+    return (struct shard_claim){member->spec->group, *kv_shard_of(member_keyspace(member)), .is_spare = is_spare};
 }
 
 uint64_t revival_items(const struct revival *revival)
@@ -355,14 +361,47 @@ struct revival *revival_put_aside(struct revival *revival)
     return NULL;
 }
 
+bool refounding_settle(struct refounding *refounding, const struct shard_claim *claims, uint32_t count,
+                       struct ownership *out)
+{
+    struct directory *directory = &refounding->directory;
+    struct directory_group model = {.created = 1};
+    snprintf(model.service, sizeof model.service, "%s", kv_groups_service.name);
+    if (!ownership_settle(directory, claims, count, directory->heap, out))
+        return false;
+    if (directory->shard_count == 0 && count == 1 && !claims[0].state.has_range)
+        return true; /* the cluster has never had shards */
+    refounding->generation = out->generation;
+    return ownership_enter(out, &model, directory);
+}
+
+/* At a point each state has its own slots, and a listed transfer simply goes on. Only a split below LEVEL_TRANSFERS
+ * that was under way must be forgotten. */
+static void take_slots(struct kv *kv, uint32_t group, const struct refounding *refounding)
+{
+    const struct directory *directory = &refounding->directory;
+    const struct directory_shard *listed = directory_shard_of(directory, group);
+    if (refounding->generation != 0)
+        kv_shard_settle(kv, &(struct kv_shard){.group = group,
+                                               .first_slot = listed->first_slot,
+                                               .end_slot = listed->end_slot,
+                                               .prefix = listed->prefix,
+                                               .claims = directory->claims,
+                                               .generation = refounding->generation,
+                                               .transfer.number = listed->transfer});
+    else if (directory->latest_transfer == 0)
+        kv_shard_assign(kv, group, listed->first_slot, directory_slots_end(directory, group));
+    if (directory_is_sharded(directory))
+        kv_shard_settle_splits(kv, directory->next_number - 1);
+}
+
 bool revival_become_shard(struct revival *revival, const struct directory_group *shard,
                           const struct refounding *refounding)
 {
     struct member *member = revival->member;
     struct directory prefixes;
     revival->shard = shard->number;
-    kv_shard_assign(member_keyspace(member), shard->number, shard->shard.first_slot, shard->shard.end_slot);
-    kv_shard_settle_splits(member_keyspace(member), refounding->directory.next_number - 1);
+    take_slots(member_keyspace(member), shard->number, refounding);
     directory_init(&prefixes, member->node->heap);
     bool copied = directory_copy(&prefixes, &refounding->directory);
     directory_keep_prefixes(&prefixes);
@@ -393,11 +432,8 @@ bool revival_refound(struct revival *revival, const struct roster *roster, const
     member_found_instance(member, roster);
     if (member->spec->group != 0 || revival->shard != 0)
         return true;
-    uint32_t end_slot = directory_slots_end(&refounding->directory, 0);
     if (member_keyspace(member) != NULL)
-        kv_shard_assign(member_keyspace(member), 0, 0, end_slot);
-    if (end_slot == 0) /* splits have taken its slots */
-        kv_shard_settle_splits(member_keyspace(member), refounding->directory.next_number - 1);
+        take_slots(member_keyspace(member), 0, refounding);
     return kv_groups_put_directory(member->service, member->service_self, &refounding->directory);
 }
 

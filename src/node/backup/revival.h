@@ -5,6 +5,7 @@
 
 #include "node/backup/archive.h"
 #include "node/backup/log_tail.h"
+#include "node/backup/ownership.h"
 #include "node/backup/partial.h"
 #include "node/roster.h"
 #include "service/kv/tx/tx_settle.h"
@@ -61,12 +62,13 @@ struct revival_status {
     int64_t keyspace_ns; /* of the last update of its keyspace, which a checkpoint keeps; 0: not known */
     uint32_t level;
     uint32_t slots_end; /* as directory_slots_end, but by this state */
-    uint32_t kept_end;  /* it has all keys from its first slot up to this one (kv_shard_kept_end) */
     bool of_ancestor;   /* it is a shard, and this is still the state of one of its ancestors */
     /* It has refused a transaction for the limit of a command's size, while the log did not state that limit. */
     bool refused_by_own_limit;
 };
 struct revival_status revival_status(const struct revival *revival);
+/* Of a shard, or of the first group. */
+struct shard_claim revival_claim(const struct revival *revival, bool is_spare);
 uint64_t revival_items(const struct revival *revival);
 /* As node_read_local. */
 bool revival_read(struct revival *revival, struct span command, struct buffer *reply);
@@ -89,6 +91,7 @@ struct refounding {
     int64_t wall_ns;      /* now */
     struct directory directory;
     bool at_one_point;            /* the states are those of one instant, as in a backup; those of survivors are not */
+    uint64_t generation;          /* of all shards, from refounding_settle; 0: each keeps its slots and its transfer */
     struct buffer commits;        /* of transactions, from revival_note_commits */
     struct histories histories;   /* of the revivals that kept one, from revival_note_commits */
     uint64_t routed_serial;       /* the last of the broker's numbers that a route has taken, from the same */
@@ -106,9 +109,13 @@ bool revival_awaits_younger_group(struct revival *revival);
  * revival itself if it lives in a salvaged node. */
 struct revival *revival_put_aside(struct revival *revival);
 
-/* Makes it the state of that shard, which need not be the group that it comes from: a copy from before a split has the
- * keys of both sides. Call it before revival_refound, and again after revival_write for the next shard. The shard gets
- * the prefixes of the new directory. Returns false when memory is lacking. */
+/* For states that are not of one instant: settles who owns which keys, and enters that into the directory. The caller
+ * frees `out` with the directory's heap. Returns false when memory is lacking, or there would be too many groups. */
+bool refounding_settle(struct refounding *refounding, const struct shard_claim *claims, uint32_t count,
+                       struct ownership *out);
+/* Makes it the state of that shard, which after refounding_settle need not be the group that it comes from. Call it
+ * before revival_refound, and again after revival_write for the next shard. The shard gets the prefixes of the new
+ * directory. Returns false when memory is lacking. */
 bool revival_become_shard(struct revival *revival, const struct directory_group *shard,
                           const struct refounding *refounding);
 /* Drops the keys of all databases. Returns false when memory is lacking. */

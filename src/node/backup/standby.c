@@ -24,7 +24,8 @@ void member_note_whole_round(struct member *member)
     if (!member->has_stream || !member->role->is_fed || !member->role->holds_copy)
         return;
     uint64_t version = member->spec->group == 0 && directory_of(member) != NULL ? directory_of(member)->version : 0;
-    bool alike = version == rounds->directory_version && member_slots_end(member) == rounds->slots_end;
+    bool alike = version == rounds->directory_version &&
+                 (member_slots_end(member) == rounds->slots_end || member->node->directory.latest_transfer != 0);
     rounds->bits = (alike ? rounds_seen_from(round, rounds->newest, rounds->bits) : 0) | 1;
     rounds->newest = round;
     rounds->position = wal_next_position(member->node->wal, member->spec->group) - 1;
@@ -46,7 +47,7 @@ static uint64_t own_rounds(const struct node *node, uint32_t group, uint64_t rou
 {
     const struct member *member = node_member_of(node, group);
     const struct whole_rounds *own = member != NULL ? &marking_of(member)->rounds : NULL;
-    if (own == NULL || own->slots_end != directory_slots_end(directory_of(node->members[0]), group))
+    if (own == NULL || !point_slots_agree(point_slots_end(directory_of(node->members[0]), group), own->slots_end))
         return 0;
     return rounds_seen_from(round, own->newest, member_kept_rounds(member));
 }
@@ -79,7 +80,7 @@ static uint64_t latest_round(const struct node *node, bool promised)
             continue;
         uint64_t bits = own_rounds(node, group, first->newest);
         if (asks_site)
-            bits |= node_site_rounds(node, group, directory_slots_end(directory, group), first->newest, promised);
+            bits |= node_site_rounds(node, group, point_slots_end(directory, group), first->newest, promised);
         common &= bits;
     }
     return common != 0 ? first->newest - (uint64_t)__builtin_ctzll(common) : 0;

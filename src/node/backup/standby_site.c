@@ -105,7 +105,7 @@ uint64_t node_site_rounds(const struct node *node, uint32_t group, uint32_t slot
         const struct site_node *at = &site->nodes[i];
         bool counts = at->id != node->options->id && (at->promises || !promised);
         const uint8_t *row = counts ? find_row(node, at, group) : NULL;
-        if (row != NULL && load_u32(row + 4) == slots_end)
+        if (row != NULL && point_slots_agree(slots_end, load_u32(row + 4)))
             bits |= rounds_seen_from(round, load_u64(row + 8), load_u64(row + 16));
     }
     return bits;

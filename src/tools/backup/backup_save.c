@@ -182,7 +182,7 @@ static bool copy_state(struct saving *saving, const struct offer *offer)
 {
     saving->round_min = 0;
     saving->cut_ns = 0;
-    bool crowded = directory_is_crowded(&saving->offers.directory);
+    bool crowded = directory_is_crowded(&saving->offers.directory) || saving->offers.directory.latest_transfer != 0;
     if (saving->writer.place.group_count >= (crowded ? ARCHIVE_GROUPS_MAX : ARCHIVE_GROUPS_FEW))
         return begin_anew(saving, offer,
                           crowded ? "is one more than the 2,048 that can follow one full save"
@@ -321,7 +321,7 @@ static void note_lacks(struct saving *saving)
             continue;
         const struct archive_group *group = archived(saving, offer);
         struct lacked_shard *lack = &saving->lacks[saving->lack_count++];
-        *lack = lack_of(directory_find_number(&offers->directory, offer->origin.group));
+        *lack = lack_of(&offers->directory, offer->origin.group);
         lack->has_state = group != NULL && group->index > 0;
         lack->since_ns = group != NULL ? group->last_ns : 0;
     }
@@ -342,7 +342,7 @@ static const struct offer *splitting_group(const struct offers *offers)
 {
     for (const struct offer *offer = offers->list; offer < offers->list + offers->count; offer++)
         if (offer_has_hosts(offer) && !offer->is_absent &&
-            offer->slots_end != directory_slots_end(&offers->directory, offer->origin.group))
+            !point_slots_agree(point_slots_end(&offers->directory, offer->origin.group), offer->slots_end))
             return offer;
     return NULL;
 }

@@ -38,9 +38,6 @@ void copies_add(struct copies *copies, struct node *const *nodes, char *const *p
 static struct revival *take(const struct salvaged_copy *copy, const char *name)
 {
     const struct revival_status *status = &copy->status;
-    if (strcmp(name, status->origin->name) != 0)
-        moving_say("group %s: no copy of it is left, so its keys come from a copy of %s from before the split", name,
-                   status->origin->name);
     moving_say("group %s: %s reaches index %" PRIu64 " (%s); what was written later is lost", name, copy->source,
                status->index, status->time_ns != 0 ? time_text(status->time_ns).text : "its checkpoint");
     return copy->revival;
@@ -91,33 +88,38 @@ static struct revival *take_listed(const struct copies *copies, const struct sal
     return take(copy, name);
 }
 
-/* A shard's own copy lacks slots if it has been split later than the copy of `default` ends. */
-static struct revival *state_of_shard(const struct copies *copies, const struct directory_group *shard)
-{
-    const struct salvaged_copy *best = salvage_of_slots(&copies->salvage, &shard->shard);
-    const struct salvaged_copy *own = salvage_of_group(&copies->salvage, shard->number);
-    if (best != NULL)
-        return take_listed(copies, best, shard->name);
-    uint32_t first = own != NULL ? own->status.kept_end : shard->shard.first_slot, last = shard->shard.end_slot - 1;
-    if (!may_be_empty(copies, shard->name))
-        moving_fail("these directories have nothing of slots %" PRIu32 " to %" PRIu32 " of %s; add the data directory "
-                    "of one of its members, restore a backup, or give up their keys with --empty %s",
-                    first, last, shard->name, shard->name);
-    moving_say("group %s: the keys of slots %" PRIu32 " to %" PRIu32 " are lost", shard->name, first, last);
-    return own != NULL ? take_listed(copies, own, shard->name) : NULL;
-}
-
+/* Whether a lost shard loses any keys shows only when the slots are settled. */
 static struct revival *state_of(void *context, const struct directory_group *group)
 {
     const struct copies *copies = context;
-    if (directory_is_shard(group))
-        return state_of_shard(copies, group);
     const struct salvaged_copy *best = salvage_of_group(&copies->salvage, group->number);
-    if (best == NULL && !may_be_empty(copies, group->name))
+    if (best == NULL && !directory_is_shard(group) && !may_be_empty(copies, group->name))
         moving_fail("these directories have nothing of group %s; add that of one of its members, or give up its data "
                     "with --empty %s",
                     group->name, group->name);
     return best != NULL ? take_listed(copies, best, group->name) : NULL;
+}
+
+static struct revival *other_state(void *context, uint32_t place, const struct directory *directory, bool *is_spare)
+{
+    const struct salvage *salvage = &((const struct copies *)context)->salvage;
+    enum salvaged_use use = salvage_use(salvage, &salvage->list[place], directory);
+    *is_spare = use == SALVAGED_SPARE;
+    return use == SALVAGED_SPARE || use == SALVAGED_UNLISTED ? salvage->list[place].revival : NULL;
+}
+
+static void take_other(void *context, uint32_t place, const char *name)
+{
+    const struct copies *copies = context;
+    (void)take_listed(copies, &copies->salvage.list[place], name);
+}
+
+static void give_up_slots(void *context, const char *slots, const char *name)
+{
+    if (!may_be_empty(context, name))
+        moving_fail("these directories have nothing of %s of %s; add the data directory of one of its members, restore "
+                    "a backup, or give up their keys with --empty %s",
+                    slots, name, name);
 }
 
 static bool has_taken_slots(void *context, const struct directory_group *heir)
@@ -128,5 +130,6 @@ static bool has_taken_slots(void *context, const struct directory_group *heir)
 
 struct group_source copies_source(struct copies *copies)
 {
-    return (struct group_source){copies, state_of, has_taken_slots};
+    return (struct group_source){copies,      state_of,   has_taken_slots, copies->salvage.count,
+                                 other_state, take_other, give_up_slots};
 }

@@ -100,9 +100,11 @@ struct promoted {
     struct refounding refounding;
     struct revival *groups[SITE_GROUPS_MAX + 1]; /* by place in the point */
     const struct point *point;
+    struct ownership ownership;
+    uint32_t places[SITE_GROUPS_MAX + 1]; /* by claim */
 };
 
-/* The steps of new_cluster.c. */
+/* The steps of new_cluster.c. The slots are settled, since a slice that is between two shards cannot be read. */
 static void refound(struct promoted *new)
 {
     struct directory *directory = &new->refounding.directory;
@@ -115,11 +117,23 @@ static void refound(struct promoted *new)
     for (uint32_t place = 0; place < new->point->count; place++)
         assert_true(revival_note_commits(new->groups[place], &new->refounding));
     assert_true(roster_found(&roster, (const uint32_t[]){1}, 1, 0));
+    static struct shard_claim claims[SITE_GROUPS_MAX + 1];
+    uint32_t count = 0;
     for (uint32_t place = 0; place < new->point->count; place++) {
-        const struct directory_group *shard = directory_find_number(directory, new->point->groups[place].group);
+        if (directory_shard_of(directory, new->point->groups[place].group) == NULL)
+            continue;
+        new->places[count] = place;
+        claims[count++] = revival_claim(new->groups[place], false);
+    }
+    assert_true(refounding_settle(&new->refounding, claims, count, &new->ownership));
+    assert_int_equal(new->ownership.gap_count, 0);
+    for (uint32_t i = 0; i < new->ownership.share_count; i++) {
+        const struct ownership_share *share = &new->ownership.shares[i];
+        const struct directory_group *shard = directory_find_number(directory, share->group);
+        struct revival *revival = new->groups[new->places[share->claim]];
         struct tx_settled settled;
-        assert_true(place == 0 || revival_become_shard(new->groups[place], shard, &new->refounding));
-        assert_true(revival_refound(new->groups[place], &roster, &new->refounding, &settled));
+        assert_true(share->group == 0 || revival_become_shard(revival, shard, &new->refounding));
+        assert_true(revival_refound(revival, &roster, &new->refounding, &settled));
         totals.in_doubt += settled.committed + settled.aborted;
     }
 }
@@ -129,13 +143,13 @@ static bool has_key(struct world *world, const struct promoted *new, uint32_t ta
     struct buffer command = {.heap = heap}, reply = {.heap = heap};
     char key[16];
     snprintf(key, sizeof key, "{%c}%u", 'a' + tag, write);
-    uint32_t owner = directory_slot_owner(&new->refounding.directory, slot_of_key(span_string(key))), place = 0;
-    while (new->point->groups[place].group != owner)
-        assert_true(++place < new->point->count);
+    const struct ownership_share *share = new->ownership.shares;
+    while (share->end_slot <= slot_of_key(span_string(key)))
+        share++;
     size_t at = command_begin(&command, OP_EXISTS, 0, 1);
     assert_true(command_argument(&command, span_string(key)));
     command_end(&command, at);
-    assert_true(revival_read(new->groups[place], buffer_span(&command), &reply));
+    assert_true(revival_read(new->groups[new->places[share->claim]], buffer_span(&command), &reply));
     if (reply.size == 0 || reply.data[0] != ':')
         world_fail(world, "WHOLE", "the promoted cluster has locked a key of write %u for good", write);
     bool exists = span_equal(buffer_span(&reply), span_string(":1\r\n"));
@@ -179,6 +193,7 @@ static void promote(struct world *world, struct copied_point *point)
     if (run.sharded) {
         refound(&new);
         judge_writes(world, &new);
+        ownership_free(&new.ownership, heap);
         directory_free(&new.refounding.directory);
         buffer_free(&new.refounding.commits);
     }

@@ -3,15 +3,34 @@
 
 #include "contract/text.h"
 #include "tools/backup/backup_time.h"
+#include "tools/moving/moving.h"
 
 enum { NAMED_MAX = 6 };
 
+struct lacks_text slots_text(const struct key_prefix *prefix, uint32_t first_slot, uint32_t end_slot)
+{
+    struct lacks_text out;
+    struct text text = text_begin(out.text, sizeof out.text);
+    text_add(&text, "slots ");
+    text_add_u64(&text, first_slot);
+    text_add(&text, " to ");
+    text_add_u64(&text, end_slot - 1);
+    if (prefix->size > 0) {
+        text_add(&text, " for the prefix ");
+        text_add(&text, moving_quoted(key_prefix_span(prefix)));
+    }
+    return out;
+}
+
 static void add_lack(struct text *text, const struct lacked_shard *lack)
 {
-    text_add(text, lack->has_state ? "slots " : "all keys of slots ");
-    text_add_u64(text, lack->shard.first_slot);
-    text_add(text, " to ");
-    text_add_u64(text, lack->shard.end_slot - 1);
+    const struct directory_shard *shard = &lack->shard;
+    if (shard->end_slot == 0) {
+        text_add(text, "the last transactions of an emptied shard");
+    } else {
+        text_add(text, lack->has_state ? "" : "all keys of ");
+        text_add(text, slots_text(&shard->prefix, shard->first_slot, shard->end_slot).text);
+    }
     text_add(text, " (");
     text_add(text, lack->name);
     text_add(text, ")");

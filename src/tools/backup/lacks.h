@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "service/directory/directory.h"
+#include "service/directory/directory_transfers.h"
 
 struct lacked_shard {
     uint32_t group;
@@ -14,10 +14,17 @@ struct lacked_shard {
     int64_t since_ns; /* which is that of this time; 0: of its checkpoint, whose time is not known */
 };
 
-static inline struct lacked_shard lack_of(const struct directory_group *shard)
+/* Its slots include those that it is receiving. */
+static inline struct lacked_shard lack_of(const struct directory *directory, uint32_t group)
 {
-    struct lacked_shard lack = {.group = shard->number, .shard = shard->shard};
-    memcpy(lack.name, shard->name, sizeof lack.name);
+    const struct directory_group *listed = directory_find_number(directory, group);
+    const struct directory_transfer *transfer = directory_transfer_of(directory, group);
+    struct lacked_shard lack = {.group = group, .shard = listed->shard};
+    memcpy(lack.name, listed->name, sizeof lack.name);
+    if (transfer != NULL && (transfer->first_slot < lack.shard.first_slot || lack.shard.end_slot == 0))
+        lack.shard.first_slot = transfer->first_slot;
+    if (transfer != NULL && transfer->end_slot > lack.shard.end_slot)
+        lack.shard.end_slot = transfer->end_slot;
     return lack;
 }
 
@@ -26,5 +33,7 @@ struct lacks_text {
 };
 /* "slots 0 to 8191 (shard-1) from 2027-01-31T14:05:09.250Z on". Of many, it names the first and counts the others. */
 struct lacks_text lacks_text(const struct lacked_shard *lacks, uint32_t count);
+/* "slots 0 to 8191", or "slots 0 to 8191 for the prefix "jobs:"". */
+struct lacks_text slots_text(const struct key_prefix *prefix, uint32_t first_slot, uint32_t end_slot);
 
 #endif

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "tools/backup/partial_report.h"
+#include "tools/backup/settlement.h"
 #include "tools/up_data.h"
 #include "tools/words.h"
 #include "host/real/clock.h"
@@ -30,7 +31,9 @@ struct new_cluster {
     uint32_t voters; /* the first nodes; the others are followers of the first group */
     uint32_t shards_seated;
     struct revival *first;
-    bool is_empty[DIRECTORY_GROUPS_MAX]; /* by its place in the directory */
+    struct directory former;
+    /* By the place in the directory, once that is final. */
+    enum beginning { BEGINS_WRITTEN, BEGINS_EMPTY, BEGINS_AS_FIRST } beginnings[DIRECTORY_GROUPS_MAX];
     struct disk *disks[ROSTER_NODES_MAX];
 };
 
@@ -250,13 +253,24 @@ static void refound_empty(struct new_cluster *cluster, const struct directory_gr
     revival_free(revival);
 }
 
+static void write_seated(struct new_cluster *cluster, const struct directory_group *group, struct revival *revival)
+{
+    refound(cluster, group, revival);
+    moving_say("group %s: %" PRIu64 " keys, under %s on %" PRIu32 " of the nodes", group->name, revival_items(revival),
+               group->protocol, group->member_count);
+}
+
+/* The first group's state holds the members of all others, so those that are made of it are only seated here. */
 static void write_group(struct new_cluster *cluster, struct directory_group *group, struct revival *revival)
 {
     struct roster roster;
-    if (revival == NULL) {
+    if (revival == NULL || (revival == cluster->first && group->number != 0)) {
         seat_group(cluster, group);
-        moving_say("group %s: begins empty, under %s on %" PRIu32 " of the nodes", group->name, group->protocol,
-                   group->member_count);
+        cluster->beginnings[group - cluster->refounding.directory.groups] = revival == NULL ? BEGINS_EMPTY
+                                                                                            : BEGINS_AS_FIRST;
+        if (revival == NULL)
+            moving_say("group %s: begins empty, under %s on %" PRIu32 " of the nodes", group->name, group->protocol,
+                       group->member_count);
         return;
     }
     warn_of_command_limit(group->name, revival);
@@ -264,22 +278,23 @@ static void write_group(struct new_cluster *cluster, struct directory_group *gro
     group->member_count = roster_list(&roster, SEAT_MEMBER, group->members);
     group->k = roster.k;
     seat_group(cluster, group);
-    refound(cluster, group, revival);
-    moving_say("group %s: %" PRIu64 " keys, under %s on %" PRIu32 " of the nodes", group->name, revival_items(revival),
-               group->protocol, group->member_count);
+    write_seated(cluster, group, revival);
     if (revival != cluster->first)
         revival_free(revival);
 }
 
 /* Even an empty shard needs the cluster's scripts, users and parameters, so it is made of the first group's state,
  * after that has been written. */
-static void write_empty_groups(struct new_cluster *cluster)
+static void write_remaining_groups(struct new_cluster *cluster)
 {
     const struct directory *directory = &cluster->refounding.directory;
+    for (uint32_t i = 0; i < directory->count; i++)
+        if (cluster->beginnings[i] == BEGINS_AS_FIRST)
+            write_seated(cluster, &directory->groups[i], cluster->first);
     for (uint32_t i = 0; i < directory->count; i++) {
-        if (cluster->is_empty[i] && counts_on(&directory->groups[i]))
+        if (cluster->beginnings[i] == BEGINS_EMPTY && counts_on(&directory->groups[i]))
             refound_empty(cluster, &directory->groups[i]);
-        if (!cluster->is_empty[i] || !directory_is_shard(&directory->groups[i]))
+        if (cluster->beginnings[i] != BEGINS_EMPTY || !directory_is_shard(&directory->groups[i]))
             continue;
         moving_require_memory(revival_drop_keys(cluster->first));
         refound(cluster, &directory->groups[i], cluster->first);
@@ -299,9 +314,8 @@ static void end_splits(struct directory *directory, const struct group_source *s
 }
 
 /* A group is written once the homes of its transactions in doubt have been read. A few have a home that is younger than
- * themselves. They are put aside until all have been read, so that only one at a time takes memory. In a recovery
- * any group may be the one that knows of a commit, and all are in memory anyway. */
-static void write_listed_groups(struct new_cluster *cluster, const struct group_source *source)
+ * themselves. They are put aside until all have been read, so that only one at a time takes memory. */
+static void write_groups_of_point(struct new_cluster *cluster, const struct group_source *source)
 {
     struct directory *directory = &cluster->refounding.directory;
     struct {
@@ -312,9 +326,8 @@ static void write_listed_groups(struct new_cluster *cluster, const struct group_
     for (uint32_t i = 0; i < directory->count; i++) {
         struct directory_group *group = &directory->groups[i];
         struct revival *revival = group_has_stream(group) ? source->state_of(source->context, group) : NULL;
-        cluster->is_empty[i] = revival == NULL;
         moving_require_memory(revival == NULL || revival_note_commits(revival, &cluster->refounding));
-        if (revival == NULL || (cluster->refounding.at_one_point && !revival_awaits_younger_group(revival))) {
+        if (revival == NULL || !revival_awaits_younger_group(revival)) {
             write_group(cluster, group, revival);
             continue;
         }
@@ -326,7 +339,25 @@ static void write_listed_groups(struct new_cluster *cluster, const struct group_
                     aside[i].revival != NULL ? aside[i].revival : source->state_of(source->context, aside[i].group));
 }
 
+/* The states are not of one instant. Any of them may be the one that knows of a commit, or has a slot, so all are read
+ * before the first is written. */
+static void write_settled_groups(struct new_cluster *cluster, const struct group_source *source)
+{
+    struct directory *directory = &cluster->refounding.directory;
+    struct settlement *settlement = settlement_make(&cluster->refounding, &cluster->former, cluster->first, source);
+    for (uint32_t i = 0; i < directory->count; i++)
+        write_group(cluster, &directory->groups[i], settlement_state(settlement, directory->groups[i].number));
+    settlement_free(settlement);
+}
+
 /* ---- all of it ---- */
+
+static void require_protocol_for_shards(const struct new_cluster *cluster)
+{
+    if (masks_lies(cluster->refounding.protocol))
+        moving_fail("--protocol %s: the cluster has shards, which need raft or paxos",
+                    cluster->refounding.protocol->name);
+}
 
 static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *wish, const struct revival *first)
 {
@@ -348,8 +379,8 @@ static void lay_out(struct new_cluster *cluster, const struct new_cluster_wish *
         .histories = {.clues.heap = moving_heap(), .periods.heap = moving_heap()}};
     directory_init(&cluster->refounding.directory, moving_heap());
     moving_require_memory(directory_copy(&cluster->refounding.directory, status.directory));
-    if (status.directory->shard_count > 0 && masks_lies(cluster->refounding.protocol))
-        moving_fail("--protocol %s: the cluster has shards, which need raft or paxos", wish->protocol);
+    if (status.directory->shard_count > 0)
+        require_protocol_for_shards(cluster);
     if (cluster->voters < cluster->count && masks_lies(cluster->refounding.protocol))
         moving_fail("--nodes %" PRIu32 ": a cluster that runs %s has at most %d nodes", cluster->count,
                     cluster->refounding.protocol->name, ROSTER_MEMBERS_MAX);
@@ -375,7 +406,6 @@ static struct directory_group *add_later_names(struct new_cluster *cluster, cons
     memcpy(group.members, origin->founders, sizeof group.members);
     snprintf(group.protocol, sizeof group.protocol, "%s", origin->protocol->name);
     moving_require_memory(directory_add(directory, &group));
-    cluster->is_empty[directory->count - 1] = true;
     return &directory->groups[directory->count - 1];
 }
 
@@ -423,14 +453,18 @@ void new_cluster_write(const struct new_cluster_wish *wish, struct revival *firs
     lay_out(&cluster, wish, first);
     moving_require_memory(revival_note_commits(first, &cluster.refounding));
     end_splits(&cluster.refounding.directory, source);
-    write_listed_groups(&cluster, source);
+    directory_init(&cluster.former, moving_heap());
+    moving_require_memory(directory_copy(&cluster.former, &cluster.refounding.directory));
+    (wish->at_one_point ? write_groups_of_point : write_settled_groups)(&cluster, source);
+    if (cluster.refounding.directory.shard_count > 0)
+        require_protocol_for_shards(&cluster);
     if (wish->later_names != NULL)
         write_group(&cluster, add_later_names(&cluster, wish->later_names), NULL);
     snprintf(own.protocol, sizeof own.protocol, "%s", cluster.refounding.protocol->name);
     write_group(&cluster, &own, first); /* last, for its state holds the others' members */
-    write_empty_groups(&cluster);
+    write_remaining_groups(&cluster);
     revival_free(first);
-    partial_report(&cluster.refounding);
+    partial_report(&cluster.refounding.histories, &cluster.former);
     write_predecessor(&cluster, wish->predecessor);
     finish(&cluster, wish->data);
 }

@@ -42,12 +42,20 @@ struct disk *new_cluster_disk(const char *path);
 
 struct group_source {
     void *context;
-    /* Gives the state of a group with a stream, which is freed after use; NULL: it begins empty. A shard's state may be
-     * that of an ancestor, if it has all of the shard's keys. It is asked a second time for a group whose state
-     * revival_put_aside has freed. */
+    /* Gives the state of a group with a stream, which is freed after use; NULL: it begins empty. It is asked again for
+     * a group whose state revival_put_aside has freed. */
     struct revival *(*state_of)(void *context, const struct directory_group *group);
     /* Whether the split for which that shard is reserved must be finished. Without this function all are undone. */
     bool (*has_taken_slots)(void *context, const struct directory_group *heir);
+
+    /* The rest may be left out. These are further states of shards, which may have slots that no listed shard has.
+     * They stay in memory. `other_state` gives NULL for a place that has none; `is_spare` is as in struct shard_claim.
+     */
+    uint32_t other_count;
+    struct revival *(*other_state)(void *context, uint32_t place, const struct directory *directory, bool *is_spare);
+    /* These two may end the program. The shard of that name is to get that state; or those slots without their keys. */
+    void (*take_other)(void *context, uint32_t place, const char *name);
+    void (*give_up_slots)(void *context, const char *slots, const char *name);
 };
 void new_cluster_write(const struct new_cluster_wish *wish, struct revival *first, const struct group_source *source);
 

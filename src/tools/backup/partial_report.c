@@ -49,19 +49,22 @@ static void say_partial(void *context, const struct partial_transaction *partial
                group_name(other, directory, partial->other));
 }
 
-void partial_report(struct refounding *refounding)
+void partial_report(struct histories *histories, struct directory *directory)
 {
-    struct directory *directory = &refounding->directory;
     struct history_period early, late;
     char early_name[NAME_SIZE], late_name[NAME_SIZE];
-    uint64_t count = histories_find_partial(&refounding->histories, directory, say_partial, directory);
+    uint64_t count = histories_find_partial(histories, directory, say_partial, directory);
     if (count > 0)
         moving_say("transactions that may not be whole: %" PRIu64 ". These directories lack the rest of them; repair "
                    "their keys, add a survivor that got further, or restore a backup",
                    count);
-    if (histories_have_gap(&refounding->histories, &early, &late))
-        moving_say("group %s ends at %s, and the log of group %s begins only after its checkpoint of %s; if there were "
-                   "transactions over groups in between, they may not be whole, and cannot be named",
-                   group_name(early_name, directory, early.group), time_text(early.ended_ms * NS_PER_MS).text,
-                   group_name(late_name, directory, late.group), time_text(late.began_ms * NS_PER_MS).text);
+    if (!histories_have_gap(histories, &early, &late))
+        return;
+    bool moved = late.moved_ms > late.began_ms;
+    moving_say("group %s ends at %s, and %sgroup %s %s %s; if there were transactions over groups in between, they may "
+               "not be whole, and cannot be named",
+               group_name(early_name, directory, early.group), time_text(early.ended_ms * NS_PER_MS).text,
+               moved ? "" : "the log of ", group_name(late_name, directory, late.group),
+               moved ? "gives or takes keys as late as" : "begins only after its checkpoint of",
+               time_text((moved ? late.moved_ms : late.began_ms) * NS_PER_MS).text);
 }

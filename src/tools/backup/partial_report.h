@@ -5,6 +5,6 @@
 #include "node/backup/revival.h"
 
 /* Call it when the commits of all groups have been noted. */
-void partial_report(struct refounding *refounding);
+void partial_report(struct histories *histories, struct directory *directory);
 
 #endif

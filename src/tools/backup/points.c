@@ -118,12 +118,12 @@ static struct candidate *add_candidate(struct candidates *all, uint64_t round, i
 
 static void list_groups(struct candidate *candidate, const struct directory *directory)
 {
-    candidate->point.groups[0].slots_end = directory_slots_end(directory, 0);
+    candidate->point.groups[0].slots_end = point_slots_end(directory, 0);
     for (const struct directory_group *group = directory->groups;
          group != NULL && group < directory->groups + directory->count; group++)
         if (group_is_in_points(group))
             candidate->point.groups[candidate->point.count++] =
-                (struct point_group){group->number, .slots_end = directory_slots_end(directory, group->number)};
+                (struct point_group){group->number, .slots_end = point_slots_end(directory, group->number)};
     candidate->missing = candidate->point.count;
 }
 
@@ -136,7 +136,7 @@ static void excuse_absent(struct candidate *candidate, const struct revival_stat
     for (struct point_group *group = point->groups + 1; group < point->groups + point->count; group++) {
         group->is_absent = marker_lists(status->absent, group->group);
         if (group->is_absent)
-            point->lacks[point->lack_count++] = lack_of(directory_find_number(status->directory, group->group));
+            point->lacks[point->lack_count++] = lack_of(status->directory, group->group);
     }
     candidate->missing -= point->lack_count;
 }
@@ -225,7 +225,7 @@ static void note_whole(struct candidates *all, uint32_t *at, uint32_t group, con
     struct candidate *candidate = &all->list[(*at)++];
     for (uint32_t i = 0; i < candidate->point.count; i++) {
         if (candidate->point.groups[i].group != group || candidate->point.groups[i].is_absent ||
-            (candidate->point.groups[i].slots_end != slots_end && !all->ignores_slots))
+            (!point_slots_agree(candidate->point.groups[i].slots_end, slots_end) && !all->ignores_slots))
             continue;
         candidate->point.groups[i].index = marker->index;
         candidate->missing--;

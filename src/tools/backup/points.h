@@ -2,7 +2,7 @@
  *
  * While the first group is alone, each of its deliveries ends in one; else each round of markers that is whole in all
  * groups (node/backup/marker_internal.h). Its shards must also cover each slot once, which they do not at the end of a
- * split. The point for a time is the last that holds nothing later.
+ * split below LEVEL_TRANSFERS. The point for a time is the last that holds nothing later.
  *
  * A round that has gone without some shards is a *partial* point. Each of those shards has the last state that the
  * backup has of it from before that round, if there is one.
@@ -23,7 +23,7 @@ extern const struct revival_memory backup_memory;
 
 struct point_group {
     uint32_t group;
-    uint32_t slots_end; /* that the directory gives it */
+    uint32_t slots_end; /* as of point_slots_end */
     uint64_t index;
     bool is_absent;
     bool was_revived;

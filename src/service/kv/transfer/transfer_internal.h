@@ -48,6 +48,10 @@ void transfer_store(struct kv *kv);
 void transfer_load_claims(struct kv *kv);
 /* 0 removes the claim. */
 void transfer_set_claim(struct kv *kv, const struct key_prefix *prefix, uint32_t end_slot);
+/* The prefix's shard now has its keys up to that slot. */
+void transfer_move_claim(struct kv *kv, const struct key_prefix *prefix, uint32_t edge);
+/* The shard has only the keys of that prefix, or the ordinary ones if it is empty. */
+void transfer_set_prefix(struct kv *kv, const struct key_prefix *prefix);
 /* Reads the command of a step. False after an answered error. */
 bool transfer_read(struct kv_call *call, struct transfer_words *words, struct span *bytes);
 /* The same, and the state must have that transfer in that role. */

@@ -6,6 +6,7 @@
 #include "service/kv/shard/kv_shard.h"
 #include "service/kv/transfer/transfer_internal.h"
 #include "service/kv/transfer/transfer_outflow.h"
+#include "service/kv/tx/tx_history.h"
 
 static const char ROW[] = "transfer", PREFIX_ROW[] = "transfer prefix";
 
@@ -89,6 +90,15 @@ void transfer_set_claim(struct kv *kv, const struct key_prefix *prefix, uint32_t
     else
         kv_row_put(kv, TRANSFER_CLAIMS, key, span_of(value, sizeof value));
     transfer_load_claims(kv);
+}
+
+void transfer_set_prefix(struct kv *kv, const struct key_prefix *prefix)
+{
+    kv->shard.prefix = *prefix;
+    if (prefix->size == 0)
+        kv_row_clear(kv, PREFIX_ROW);
+    else
+        kv_row_put(kv, PREFIX_ROW, (struct item_key){0}, key_prefix_span(prefix));
 }
 
 /* ---- commands ---- */
@@ -215,10 +225,8 @@ void transfer_take_up(struct kv_call *call, enum transfer_role role)
     if (kv_call_failed(call, suits(shard, role, &words, &prefix) ? NULL : "ERR the shard has other slots than are listed"))
         return;
     bool is_new = shard->has_range && shard->first_slot == shard->end_slot;
-    if (is_new && prefix.size > 0) {
-        shard->prefix = prefix;
-        kv_row_put(kv, PREFIX_ROW, (struct item_key){0}, key_prefix_span(&prefix));
-    }
+    if (is_new && prefix.size > 0)
+        transfer_set_prefix(kv, &prefix);
     if (!shard->has_range)
         shard->end_slot = SLOT_COUNT;
     shard->has_range = true;
@@ -246,13 +254,10 @@ bool transfer_is_next_slice(const struct kv_transfer *transfer, const struct tra
 }
 
 /* Once a claim covers all of the shard's slots, or none, it says so for any slots that the shard may get later. */
-static void move_claim(struct kv *kv, uint32_t edge)
+void transfer_move_claim(struct kv *kv, const struct key_prefix *prefix, uint32_t edge)
 {
     const struct kv_shard *shard = &kv->shard;
-    transfer_set_claim(kv, &shard->transfer.prefix,
-                       edge >= shard->end_slot     ? SLOT_COUNT
-                       : edge <= shard->first_slot ? 0
-                                                   : edge);
+    transfer_set_claim(kv, prefix, edge >= shard->end_slot ? SLOT_COUNT : edge <= shard->first_slot ? 0 : edge);
 }
 
 static void move_range(struct kv_shard *shard, uint32_t edge)
@@ -279,10 +284,12 @@ void transfer_pass_slice(struct kv *kv, uint64_t generation)
     else
         transfer->first_slot = transfer->slice_end;
     if (transfer->prefix.size > 0 && shard->prefix.size == 0)
-        move_claim(kv, transfer_edge(transfer));
+        transfer_move_claim(kv, &transfer->prefix, transfer_edge(transfer));
     else
         move_range(shard, transfer_edge(transfer));
     shard->generation = generation;
+    if (kv->tx.history != NULL)
+        kv->tx.history->moved_ms = kv->now_ms;
     transfer->decided = transfer->attempt;
     kv_shard_store(kv);
 }

@@ -30,6 +30,7 @@ struct tx_history {
     struct buffer clues; /* struct tx_clue */
     int64_t began_ms;    /* commits up to this time may have left no clue; 0: all have */
     int64_t ended_ms;
+    int64_t moved_ms; /* when keys last came or went by a transfer, which brings no clues along; 0: none did */
 };
 
 /* From now on the commits are noted in `history`, which must stay in its place until tx_history_end. When `heap` is

@@ -1,0 +1,12 @@
+/* Gives a state other slots than its transfers have, while its group does not run: in a recovery, or a repair. */
+#ifndef LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_SETTLE_H
+#define LOCKSTEP_SERVICE_KV_TRANSFER_TRANSFER_SETTLE_H
+
+#include "service/kv/shard/kv_shard_state.h"
+
+/* Takes the group, the slots, the prefix, the claims, the generation and transfer.number from `wanted`, and ends any
+ * split or transfer. The leftovers of a slice are dropped, but a sealed slice stays. Keys that the shard no longer owns
+ * are hidden, and are dropped once it runs. So one state can be given to several shards in turn. */
+void kv_shard_settle(struct kv *kv, const struct kv_shard *wanted);
+
+#endif
