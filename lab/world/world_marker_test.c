@@ -5,6 +5,8 @@
  *
  *     POINT  at a round that is whole in all groups, each has all keys that the writer of any key had seen
  *
+ * If the two are shards, the same must hold among the groups in which a round is whole while one shard is down.
+ *
  * `world_marker_test FIRST LAST` runs those seeds. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -21,6 +23,7 @@
 #include "lab/world/world_state.h"
 #include "node/backup/backup_rules.h"
 #include "node/backup/revival.h"
+#include "node/node_transfers.h"
 #include "protocol/registry.h"
 #include "service/commands.h"
 #include "service/directory/kv_groups.h"
@@ -37,6 +40,7 @@ struct plot {
     const char *rule_off;
     uint32_t groups;
     uint32_t hold_ms; /* of more rounds, which are asked for; 0: none are */
+    bool shards;      /* the other groups are */
     bool restarts;    /* the third node, which takes its checkpoints while deliveries are held */
     bool kills;       /* two members of the last group */
     int64_t lag_ns;   /* with which the leader of the last group hears that of the first */
@@ -100,15 +104,33 @@ static void create_group(struct node *node, const struct protocol *protocol)
     ask(node, 0, false, OP_GROUP_CREATE, 5 + size, arguments);
 }
 
+/* The first shard takes all slots, and the second the upper half. */
+static void create_shard(struct node *node)
+{
+    uint32_t giver = node_directory(node)->count, first = giver == 0 ? 1 : NODES - 2;
+    const struct transfer_request request = {giver, .first_slot = giver * SLOT_COUNT / 2, .end_slot = SLOT_COUNT,
+                                             .member_count = 3, .members = {first, first + 1, first + 2}};
+    char why[NODE_WHY_SIZE];
+    if (node_directory(node)->transfer_count == 0)
+        (void)node_transfer_begin(node, &request, (uint64_t)DOOR << NODE_DOOR_SHIFT, why);
+}
+
+static bool takes_keys(const struct node *node, uint32_t group)
+{
+    const struct directory *directory = node_directory(node);
+    return !run.plot.shards || (group != 0 && directory->count == GROUPS - 1 && directory->transfer_count == 0);
+}
+
 static void work(struct node *node, uint32_t group)
 {
+    uint8_t key[11] = {'{', group == 1 ? 'b' : 'a', '}'}; /* in slots 3300 and 15495 */
     uint8_t count[COMMAND_HEADER_SIZE] = {0};
     store_u16(count + 4, OP_DBSIZE);
     buffer_clear(&run.bytes);
     if (node_read_local(node, group, span_of(count, sizeof count), &run.bytes))
         see(group, buffer_span(&run.bytes));
-    run.written++;
-    ask(node, group, false, OP_SET, 2, (struct span[]){span_of(&run.written, 8), span_of(run.seen, sizeof run.seen)});
+    store_u64(key + 3, ++run.written);
+    ask(node, group, false, OP_SET, 2, (struct span[]){span_of(key, sizeof key), span_of(run.seen, sizeof run.seen)});
     ask(node, group, random_chance(&run.random, 1, 2), OP_DBSIZE, 0, NULL);
 }
 
@@ -199,8 +221,8 @@ static bool attend(struct world *world, struct process *process)
     bool busy = false;
     node_set_door(process->node, &(struct node_door){.number = DOOR, .answer = answered});
     for (uint32_t group = 0; group < GROUPS; group++) {
-        if (node_hosts(process->node, group) && world->now_ns < run.plot.writes_until_ns &&
-            random_chance(&run.random, 1, 6))
+        if (node_hosts(process->node, group) && takes_keys(process->node, group) &&
+            world->now_ns < run.plot.writes_until_ns && random_chance(&run.random, 1, 6))
             work(process->node, group);
         if (node_backup_offer(process->node, group, &offer) != OK)
             continue;
@@ -212,8 +234,12 @@ static bool attend(struct world *world, struct process *process)
             random_chance(&run.random, 1, 8))
             busy |= node_marker_ask(process->node, offer.marker.round + 1, run.plot.hold_ms);
     }
-    if (node_directory(process->node)->count + 1 < run.plot.groups && random_chance(&run.random, 1, 4))
-        create_group(process->node, world->options.protocol);
+    if (node_directory(process->node)->count + 1 < run.plot.groups && random_chance(&run.random, 1, 4)) {
+        if (!run.plot.shards)
+            create_group(process->node, world->options.protocol);
+        else if (process->id == 1)
+            create_shard(process->node);
+    }
     process_wake(process, world->now_ns);
     return busy;
 }
@@ -250,6 +276,8 @@ static void rings(void *context, struct world *world, uint64_t number)
 
 struct verdict {
     uint32_t rounds, points, wrong_points, wrong_others;
+    uint32_t partial_points, wrong_parts; /* without the last group; and among any groups in which a round is whole */
+    bool ends_whole;
 };
 
 static struct verdict judge(void)
@@ -261,10 +289,15 @@ static struct verdict judge(void)
         for (uint32_t group = 0; group <= cuts[0].groups; group++) {
             ordered &= cuts[group].ordered;
             whole &= cuts[group].whole;
-            for (uint32_t other = 0; other < GROUPS; other++)
-                wrong |= cuts[group].needs[other] > cuts[other].keys;
+            for (uint32_t other = 0; other < GROUPS; other++) {
+                bool lacks = cuts[group].needs[other] > cuts[other].keys;
+                wrong |= lacks;
+                verdict.wrong_parts += lacks && cuts[group].whole && cuts[other].whole;
+            }
         }
         verdict.rounds++;
+        verdict.partial_points += cuts[0].whole && cuts[1].whole && !whole;
+        verdict.ends_whole = whole;
         verdict.points += whole && cuts[0].groups + 1 == GROUPS;
         verdict.wrong_points += whole && wrong;
         verdict.wrong_others += ordered && !whole && wrong;
@@ -379,6 +412,36 @@ static void a_group_that_is_down_delays_the_others_once(void **state)
     assert_in_range(run.longest_ns, 50 * NS_PER_MS, 115 * NS_PER_MS);
 }
 
+static struct verdict run_outage_of_shard(int64_t outage_ms, const char *rule_off)
+{
+    return run_calm(14, (struct plot){.rule_off = rule_off,
+                                      .groups = GROUPS,
+                                      .shards = true,
+                                      .kills = true,
+                                      .outage_ns = outage_ms * NS_PER_MS,
+                                      .writes_until_ns = 13 * NS_PER_S});
+}
+
+static void rounds_go_on_without_a_shard_that_is_down(void **state)
+{
+    (void)state;
+    struct verdict verdict = run_outage_of_shard(6000, NULL);
+    assert_true(verdict.partial_points >= 2 && verdict.ends_whole);
+    assert_int_equal(verdict.wrong_parts, 0);
+    assert_int_equal(run.stalls, 1);
+}
+
+/* What the shard has executed before its late marker depends on when it comes back. */
+static void a_shard_that_comes_back_late_must_not_count(void **state)
+{
+    int64_t outage_ms = 6000;
+    (void)state;
+    while (outage_ms < 7000 && run_outage_of_shard(outage_ms, MARKER_ABSENT_SHARD_COUNTS).wrong_parts == 0)
+        outage_ms += 130;
+    assert_true(outage_ms < 7000);
+    assert_int_equal(run_outage_of_shard(outage_ms, NULL).wrong_parts, 0);
+}
+
 static void rounds_that_fail_become_rare_without_writes(void **state)
 {
     (void)state;
@@ -417,6 +480,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(what_is_held_is_in_checkpoints),
         cmocka_unit_test(one_a_second_while_there_are_writes_and_groups),
         cmocka_unit_test(a_group_that_is_down_delays_the_others_once),
+        cmocka_unit_test(rounds_go_on_without_a_shard_that_is_down),
+        cmocka_unit_test(a_shard_that_comes_back_late_must_not_count),
         cmocka_unit_test(rounds_that_fail_become_rare_without_writes),
         cmocka_unit_test(distant_groups_get_points_again_after_an_outage),
         cmocka_unit_test(distant_nodes_pause_after_a_failed_round_although_the_next_is_asked_for),
