@@ -664,6 +664,14 @@ def shards_are_restored(root: str, _protocol: str, _version: int) -> None:
     shards_have_it_all(root, 1)
 
 
+def shards_are_recovered(root: str, _protocol: str, _version: int) -> None:
+    former, ids = os.path.join(root, "former"), range(1, SHARD_NODES + 1)
+    os.rename(os.path.join(root, "data"), former)
+    run("recover", *(os.path.join(former, f"node-{node}") for node in ids), "--former-nodes", ",".join(map(str, ids)),
+        "--data", os.path.join(root, "data"), "--nodes", "1")
+    shards_have_it_all(root, 1)
+
+
 def increments_open(root: str, _protocol: str, _version: int) -> None:
     cluster = Up(root, PORT, "--nodes", "1")
     try:
@@ -738,7 +746,7 @@ def check(archive: str, protocol: str, version: int) -> None:
     held = [stays_at_its_level] * (version == 4) + [streams_wait_for_level_9] * (version == 7)
     held += [is_saved_before_the_level_rises] * (version == 1 and protocol == "raft")
     held += [increments_wait_for_level_10, an_id_is_given_twice_below_level_10] * (version == 8)
-    special = {9: [shards_open, shards_are_restored],
+    special = {9: [shards_open, shards_are_restored, shards_are_recovered],
                10: [increments_open, increments_are_restored, increments_open_without_identity]}
     for part in special.get(version, [opens_whole, opens_alone, *held]):
         if part is opens_alone and protocol == "pbft":
