@@ -394,6 +394,17 @@ def a_drain_takes_a_vote(site):
 
 
 @case
+def a_prefix_outgrows_its_node(site):
+    one, = site.start(1)
+    one.insist("CONFIG", "SET", "maxmemory", "4mb")
+    change(site, "shard", "split", "--into", 2)
+    change(site, "shard", "together", "jobs:")
+    for number in range(25):
+        one.insist("SET", f"jobs:{number}", "x" * 100_000)
+    site.follow("large-prefix", "need not be in one shard", "prefix jobs:")
+
+
+@case
 def one_zone_has_a_quorum(site):
     for number, zone in enumerate("aabc", 1):
         site[number].configure(zone=zone)

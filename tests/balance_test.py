@@ -42,7 +42,7 @@ def check():
     for key in range(20):
         until("a write", lambda key=key: any(ask(PORT + node, "SET", str(key), "1") == "OK" for node in range(4)))
     until("the keys are counted", lambda: sum(shard["keys"] for shard in shards()) == 20)
-    assert "never merge" in run("shard", "split", "--into", 2, status=1)
+    assert "shard merge" in run("shard", "split", "--into", 2, status=1)
     assert "shard-" not in run("shard", "split", "shard-99", status=1), "it suggests a name that may not exist"
     assert "2000" in run("shard", "split", "--into", 2001, status=2)
     run("shard", "pause")

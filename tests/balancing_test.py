@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # test: long --only hot busy_key full_disk_and_death
+# test: long --only growth merges prefix stalled
 """The balancer on real nodes, as an operator meets it. Without --only all stories run, which takes several minutes."""
 import argparse
 import collections
@@ -197,6 +198,123 @@ def busy_key(operator):
         operator.run("shard", "set", "split-ops", int(sum(done) / (time.monotonic() - began) / 6) + 1)
         wait("the load has gone on", lambda: len(done) >= 350)
         assert len(operator.shards()) == 1, operator.shards()
+
+
+@contextlib.contextmanager
+def counting(port, keys):
+    """Increments those keys in turn. No command may fail, and none may be lost or done twice."""
+    def work():
+        with contextlib.closing(Client(port)) as client:
+            while not ending.wait(0.02):
+                rounds.append(client(*[["INCR", key] for key in keys]))
+
+    rounds = []
+    ending, thread = threading.Event(), threading.Thread(target=work, daemon=True)
+    thread.start()
+    try:
+        yield
+        assert thread.is_alive()
+    finally:
+        ending.set()
+        thread.join()
+    for number, replies in enumerate(rounds, 1):
+        assert list(replies) == [number] * len(keys), (number, replies)
+
+
+def refusal(operator, *words):
+    status, text = operator.attempt("shard", *words)
+    assert status == 1, text
+    return text
+
+
+@story(lambda number: ["--memory-limit", "128mb"])
+def growth(operator):
+    """The memory of three nodes is nearly full, and three more come."""
+    written = fill(operator, 57, 999000)
+    wait("three more have joined", lambda: operator.join(3))
+    assert operator.shards() == []
+    with counting(operator.node(1).port, [f"counter:{number}" for number in range(8)]):
+        operator.run("shard", "split", "--into", 6)
+    assert len(operator.shards()) == 6 and set(copies(operator).values()) == {3}, operator.shards()
+    wait("each node has about half", lambda: all(node["bytes"] < 36 * MIB for node in operator.status()["nodes"]))
+    assert "would split the result again" in refusal(operator, "merge", "--into", 1)
+    operator.run("shard", "set", "split-bytes", 0)
+    operator.run("shard", "merge", "--into", 1)
+    assert len(operator.shards()) == 1
+    operator.run("shard", "set", "split-bytes", "2gb")
+    wait("the shard has split onto the empty nodes", lambda: len(operator.hosts()) == 6)
+    settle(operator)
+    for key, value in written.items():
+        until(f"GET {key}", lambda key=key, value=value: ask(operator.node(1).port, "GET", key) == value)
+
+
+@story()
+def merges(operator):
+    def names():
+        return [shard["name"] for shard in operator.shards()]
+
+    operator.join(1)
+    assert "no shards" in refusal(operator, "merge", "--into", 1)
+    written = fill(operator, 200, 10000)
+    with counting(operator.node(1).port, [f"counter:{number}" for number in range(8)]):
+        operator.run("shard", "split", "--into", 8)
+        first, second, third, *_ = names()
+        assert "neighbours" in refusal(operator, "merge", first, third)
+        assert "only 8" in refusal(operator, "merge", "--into", 9)
+        operator.run("shard", "merge", second, first)
+        assert [shard["first_slot"] for shard in operator.shards()][:2] == [0, 4096] and len(names()) == 7
+        operator.run("shard", "merge", "--into", 2)
+        assert [shard["first_slot"] for shard in operator.shards()] == [0, 8192]
+    operator.run("shard", "set", "merge-after-ms", 1000)
+    operator.run("shard", "set", "split-bytes", "1mb")
+    written |= fill(operator, 200, 10000, "more:")
+    wait("large shards have split", lambda: len(names()) >= 4)
+    operator.run("shard", "set", "split-bytes", "2gb")
+    wait("small ones have merged", lambda: len(names()) == 2)
+    time.sleep(4)
+    assert len(names()) == 2, "it has merged below the number that was asked for"
+    check_keys(operator, written)
+
+
+@story()
+def prefix(operator):
+    def together():
+        return [(shard["prefix"], shard["keys"]) for shard in operator.shards() if shard["prefix"]]
+
+    written = fill(operator, 100, 100) | fill(operator, 100, 100, "jobs:")
+    operator.run("shard", "together", "jobs:")  # for the first split
+    operator.run("shard", "split", "--into", 4)
+    wait("the keys are counted", lambda: together() == [("jobs:", 100)])
+    assert "begins with" in refusal(operator, "together", "jobs:mail")
+    assert "not kept together" in refusal(operator, "apart", "key:")
+    assert "neither splits" in refusal(operator, "split", operator.shards()[-1]["name"])
+    with counting(operator.node(1).port, [f"{tag}:n{number}" for tag in ("jobs", "key") for number in range(4)]):
+        operator.run("shard", "together", "key:")
+        operator.run("shard", "merge", "--into", 2)
+        operator.run("shard", "apart", "jobs:")
+    wait("the keys are counted", lambda: together() == [("key:", 104)])
+    assert len(operator.shards()) == 3
+    check_keys(operator, written)
+
+
+@story()
+def stalled(operator):
+    """The only copy of a receiver is on a node that is stopped."""
+    operator.run("shard", "set", "copies", 1)
+    operator.run("shard", "split", "--into", 3)
+    operator.run("shard", "pause")
+    written = fill(operator, 100, 100)
+    victim = operator.node(next(shard["leader"] for shard in operator.shards() if shard["leader"] != 1))
+    victim.stop()
+    with operator.begin("shard", "merge", "--into", 1) as command:
+        wait("the trouble shows", lambda: any("does not answer" in line or "elect a leader" in line
+                                              for line in operator.status()["running"]))
+        operator.run("shard", "cancel")
+        victim.resume()
+        assert "cancelled" in command.communicate(timeout=PATIENCE_S)[0] and command.returncode == 1
+    operator.run("shard", "merge", "--into", 1)
+    assert len(operator.shards()) == 1
+    check_keys(operator, written)
 
 
 def members_of(operator, name):

@@ -35,10 +35,6 @@ def count(port):
     return until("DBSIZE is answered", lambda: isinstance(reply := ask(port, "DBSIZE"), int) and reply)
 
 
-def has_measured(operator, percent):
-    return all(abs(node["bytes"] * 200 / (LIMIT_MIB << 20) - percent) < 5 for node in operator.status()["nodes"][:3])
-
-
 def size_of_default(node):
     return sum(map(os.path.getsize, glob.glob(os.path.join(node.data, "checkpoint-0-*"))))
 
@@ -60,17 +56,6 @@ class Writer(threading.Thread):
                 self.refusals.append(reply)
 
 
-def is_refused_when_too_full(operator, port, before):
-    fill(port, keys_for(70), keys_for(85))
-    status, text = operator.attempt("shard", "split", "--into", 2)
-    assert status != 0 and "no room for a second copy" in text and "--memory-limit" in text, text
-    assert count(port) == before + keys_for(85)
-    for at in range(keys_for(70), keys_for(85), BATCH):
-        keys = [f"key:{number}" for number in range(at, min(at + BATCH, keys_for(85)))]
-        until("keys are deleted", lambda keys=keys: isinstance(ask(port, "DEL", *keys), int))
-    until("the balancer knows the size", lambda: has_measured(operator, 70))
-
-
 def main():
     with tempfile.TemporaryDirectory() as folder:
         cluster = Cluster(folder, "raft", "--memory-limit", f"{LIMIT_MIB}mb", "--log-size", "16mb")
@@ -78,10 +63,9 @@ def main():
         with cluster:
             port = cluster.ports[0]
             before = count(port)
-            fill(port, 0, keys_for(70))
-            is_refused_when_too_full(operator, port, before)
-            # The second copy is over this limit, and must not make the nodes evict.
-            settings = ("maxmemory", str((LIMIT_MIB << 19) * 8 // 10)), ("maxmemory-policy", "allkeys-random")
+            fill(port, 0, keys_for(85))
+            # The keys that are on their way must not make the nodes evict.
+            settings = ("maxmemory", str((LIMIT_MIB << 19) * 9 // 10)), ("maxmemory-policy", "allkeys-random")
             for node, setting in itertools.product(cluster.nodes, settings):
                 until("CONFIG SET", lambda at=node.port, setting=setting: ask(at, "CONFIG", "SET", *setting) == "OK")
             operator.join(3 if IS_LONG else 0)
@@ -93,7 +77,7 @@ def main():
             writer.join(PATIENCE_S)
             assert not writer.refusals, writer.refusals[0]
             assert len(operator.shards()) == SHARDS, operator.shards()
-            assert count(port) == before + keys_for(70), (count(port), ask(port, "INFO", "stats"))
+            assert count(port) == before + keys_for(85), (count(port), ask(port, "INFO", "stats"))
             until("no checkpoint of default holds the keys", lambda: size_of_default(cluster.nodes[0]) < 1 << 20,
                   despite=OSError)
             cluster.check_alive("after the splits")

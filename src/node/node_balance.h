@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_NODE_NODE_BALANCE_H
 #define LOCKSTEP_NODE_NODE_BALANCE_H
 
+#include "base/crc32c.h"
 #include "node/node_shards.h"
 #include "placement/placement.h"
 #include "service/goals/kv_goals.h"
@@ -14,10 +15,11 @@ struct group_figures {
     uint32_t group, leader; /* 0: it has none */
     uint64_t bytes, keys;
     uint32_t ops, load; /* commands per second: now, and averaged over several seconds */
-    uint16_t end_slot;  /* of the shard when these were measured */
-    bool sheds;         /* it has split, and `bytes` still counts keys of the other half */
+    uint16_t slots;     /* that the shard owned when these were measured; below LEVEL_TRANSFERS, the end of them */
+    enum placement_trouble trouble; /* of the transfer in which it gives */
+    bool sheds;                     /* `bytes` still counts keys that it has given away */
     bool lags;          /* a member lacks commands that were committed over a second ago, or does not vote yet */
-    bool has_busy_slot; /* as in placement_group */
+    bool has_busy_slot, held_back; /* as in placement_group */
 };
 
 struct node_figures {
@@ -49,8 +51,18 @@ enum goal_kind {
     GOAL_SPLIT_MARK,
     /* A `lockstep member` has not finished (front/resp/members/member_intent.h). It does not concern the balancer. */
     GOAL_INTENT,
+    /* These need LEVEL_TRANSFERS. */
+    GOAL_JOIN,             /* the slots from that one on are to be in one shard: the end of them, a u32 */
+    GOAL_GATHER,           /* the keys of a prefix are to be in one shard: the prefix, under its goal_number_of */
+    GOAL_SCATTER,          /* the keys of that group's prefix are to return to the ordinary shards: any byte */
+    GOAL_STOP,             /* the transfers up to that number are to end early: any byte */
     GOAL_SITE_COPIES = 40, /* the replicas that are to hold that shard (balance/balance_site.c) */
 };
+
+static inline uint32_t goal_number_of(struct span prefix)
+{
+    return crc32c(0, prefix.data, prefix.size);
+}
 
 enum balance_setting {
     BALANCE_AUTOMATIC, /* 0 or 1; at first it is on exactly if the cluster is sharded */
@@ -60,6 +72,10 @@ enum balance_setting {
     BALANCE_SPLIT_BYTES,
     BALANCE_SPLIT_OPS,
     BALANCE_DEAD_AFTER_MS,
+    /* The number of shards that the operator has asked for. 0: as many as there are, which is stored before the
+     * balancer splits one by itself. */
+    BALANCE_MIN_SHARDS,
+    BALANCE_MERGE_AFTER_MS,
     BALANCE_SETTINGS,
 };
 

@@ -15,6 +15,7 @@ enum {
 struct placement_goals placement_usual_goals(void)
 {
     return (struct placement_goals){.automatic = true,
+                                    .transfers = true,
                                     .copies = 3,
                                     .moves_max = 4,
                                     .groups_max = 1000,
@@ -71,7 +72,7 @@ static void enter_split(struct work *work, const struct placement_group *group)
         account_of(work, group->members.nodes[i])->arriving_bytes += group->bytes;
         account_of(work, group->members.nodes[i])->leaving_bytes += group->bytes;
     }
-    if (split_is_quick(group))
+    if (is_quick(group->bytes))
         work->quick_left = minus_one(work->quick_left);
     else
         work->moves_left = minus_one(work->moves_left);
@@ -84,7 +85,9 @@ void work_take(struct work *work, const struct placement_group *group, struct pl
     struct standing *standing = standing_of(work, group);
     step.group = group->number;
     work->steps[work->step_count++] = step;
-    standing->taken = true;
+    standing->taken = standing->stepped = true;
+    if (step.action == PLACEMENT_TRANSFER)
+        transfer_enter_step(work, group, &step);
     if (step.action == PLACEMENT_SPLIT)
         enter_split(work, group);
     if (step.action != PLACEMENT_MOVE && step.action != PLACEMENT_LEAD)
@@ -92,6 +95,13 @@ void work_take(struct work *work, const struct placement_group *group, struct pl
     enter_move(work, group, &step.members);
     account_of(work, group->leader)->leading -= standing->leading;
     account_of(work, step.leader)->leading += standing->leading;
+}
+
+/* It is about to be dropped. */
+static bool is_emptied(const struct work *work, const struct placement_group *group)
+{
+    return work->goals->transfers && group->kind == PLACEMENT_SHARD && placement_slots(group) == 0 &&
+           group->transfer.number == 0;
 }
 
 static void weigh(struct work *work)
@@ -107,7 +117,8 @@ static void weigh(struct work *work)
     }
     for (uint32_t i = 0; i < cluster->group_count && count > 0; i++) {
         const struct placement_group *group = &cluster->groups[i];
-        if (group->kind == PLACEMENT_VOTERS) /* every node has a copy, and the leader has little to do */
+        /* Every node has a copy of `default`, and its leader has little to do. */
+        if (group->kind == PLACEMENT_VOTERS || is_emptied(work, group))
             continue;
         uint64_t leading = WEIGHT_UNIT + group->load * WEIGHT_UNIT / (work->total_load / count + FLOOR_LOAD);
         work->standings[i].leading = (int64_t)leading;
@@ -118,8 +129,13 @@ static void weigh(struct work *work)
 static void enter_group(struct work *work, const struct placement_group *group)
 {
     struct standing *standing = standing_of(work, group);
-    for (uint32_t i = 0; i < group->members.count; i++)
+    bool is_on_all = group->kind == PLACEMENT_UNSHARDED;
+    for (uint32_t i = 0; i < group->members.count && !is_on_all; i++)
         account_of(work, group->members.nodes[i])->weight += standing->weight;
+    if (placement_is_ordinary(group))
+        work->beginning_at[group->first_slot] = (uint16_t)(group - work->cluster->groups);
+    if (placement_gives(group))
+        transfer_enter_running(work, group);
     if (group->leader != 0)
         account_of(work, group->leader)->leading += standing->leading;
     if (group->planned.count > 0)
@@ -129,7 +145,7 @@ static void enter_group(struct work *work, const struct placement_group *group)
     for (uint32_t i = 0; i < group->members.count && group->sheds; i++)
         account_of(work, group->members.nodes[i])->leaving_bytes += group->bytes;
     work->unsettled |= group->sheds;
-    standing->taken = group->planned.count > 0 || group->splitting || group->leader == 0;
+    standing->taken = group->planned.count > 0 || group->splitting || group->leader == 0 || is_emptied(work, group);
 }
 
 /* A node that has been silent since the others started has named no machine. It counts as one of its own, or else the
@@ -161,6 +177,7 @@ void work_end(struct work *work, struct heap *heap)
     heap_free(heap, work->accounts);
     heap_free(heap, work->standings);
     heap_free(heap, work->order);
+    heap_free(heap, work->beginning_at);
 }
 
 bool work_begin(struct work *work, const struct placement_cluster *cluster, struct heap *heap)
@@ -172,10 +189,11 @@ bool work_begin(struct work *work, const struct placement_cluster *cluster, stru
                           .accounts = heap_alloc_zero(heap, cluster->node_count * sizeof(struct account)),
                           .standings = heap_alloc_zero(heap, cluster->group_count * sizeof(struct standing)),
                           .order = heap_alloc(heap, cluster->node_count * sizeof(struct account *)),
+                          .beginning_at = heap_alloc_zero(heap, SLOT_COUNT * sizeof(uint16_t)),
                           .moves_left = goals->moves_max,
                           .quick_left = goals->moves_max > QUICK_STEPS_MAX ? goals->moves_max : QUICK_STEPS_MAX,
                           .groups_left = goals->groups_max > listed ? goals->groups_max - listed : 0};
-    if (work->accounts == NULL || work->standings == NULL || work->order == NULL) {
+    if (work->accounts == NULL || work->standings == NULL || work->order == NULL || work->beginning_at == NULL) {
         work_end(work, heap);
         return false;
     }
@@ -219,18 +237,38 @@ static void for_free_groups(struct work *work, void (*rule)(struct work *work, c
             rule(work, &work->cluster->groups[i]);
 }
 
+/* A transfer may take long, so the rules before this one apply to its two shards too. */
+static void leave_alone_if_transferring(struct work *work, const struct placement_group *group)
+{
+    standing_of(work, group)->taken = group->transfer.number != 0;
+}
+
+static void fulfil_requests_for_slots(struct work *work)
+{
+    if (!work->goals->transfers) {
+        for_free_groups(work, split_as_requested);
+        return;
+    }
+    transfer_prefix(work);
+    for_free_groups(work, transfer_as_requested);
+    merge_as_requested(work);
+}
+
 int placement_next(const struct placement_cluster *cluster, struct heap *heap, struct placement_step *steps)
 {
     struct work work;
     if (!work_begin(&work, cluster, heap))
         return ERROR_NO_MEMORY;
     work.steps = steps;
-    for (uint32_t i = 0; i < cluster->group_count; i++)
+    for (uint32_t i = 0; i < cluster->group_count; i++) {
         cancel_if_hopeless(&work, &cluster->groups[i]);
+        transfer_stop_if_cancelled(&work, &cluster->groups[i]);
+    }
     for_free_groups(&work, members_fulfil_request);
     for_free_groups(&work, members_rescue);
     for_free_groups(&work, members_restore);
-    for_free_groups(&work, split_as_requested);
+    for_free_groups(&work, leave_alone_if_transferring);
+    fulfil_requests_for_slots(&work);
     for_free_groups(&work, replace_unfit_leader);
     if (applies_all_rules(&work)) {
         for_free_groups(&work, members_shape);
@@ -240,6 +278,8 @@ int placement_next(const struct placement_cluster *cluster, struct heap *heap, s
             spread_copies(&work);
             spread_leaders(&work);
         }
+        if (!work.unsettled && cluster->goals.transfers)
+            merge_if_small(&work);
     }
     for (uint32_t i = 0; i < cluster->group_count; i++)
         if (!work.standings[i].taken && work.standings[i].obstacle.action == PLACEMENT_WAIT)

@@ -4,6 +4,8 @@
  * squares of the nodes' weights, so the moves come to an end. None of them raises the cost of a shard's members. */
 #include "placement/placement_internal.h"
 
+enum { PIECE_PARTS_MAX = 8 }; /* a full node gives away at least an eighth of a shard */
+
 struct shift {
     const struct placement_group *group; /* NULL: none was found */
     struct placement_members members;
@@ -84,12 +86,58 @@ static struct shift largest_shift(const struct work *work, const struct account 
     return best;
 }
 
+/* Finds other nodes for a piece in place of `from`, and if possible in place of the other full ones too. */
+static bool place_piece(const struct work *work, struct placement_group *piece, const struct account *from)
+{
+    const struct placement_members holders = piece->members;
+    struct placement_members members;
+    if (find_taker(work, piece, from, INT64_MAX, &members) == NULL)
+        return false;
+    piece->members = members;
+    for (uint32_t i = 0; i < holders.count; i++) {
+        const struct account *other = account_of(work, holders.nodes[i]);
+        if (other != from && is_full(other) && find_taker(work, piece, other, INT64_MAX, &members) != NULL)
+            piece->members = members;
+    }
+    return true;
+}
+
+/* Splits off the largest piece of the node's largest shard for which others have room. A capacity far below the node's
+ * data is probably a mistyped maxmemory. */
+static void split_onto_others(struct work *work, const struct account *from)
+{
+    const struct placement_group *largest = NULL, *groups = work->cluster->groups;
+    uint64_t capacity = from->node->capacity_bytes;
+    for (const struct placement_group *at = groups; at < groups + work->cluster->group_count; at++)
+        if (at->bytes > (largest != NULL ? largest->bytes : capacity / FILLING_PARTS) && may_leave(work, at, from) &&
+            split_is_possible(work, at))
+            largest = at;
+    if (largest == NULL || !work->goals->transfers || work->goals->split_bytes == 0 ||
+        capacity < from->node->used_bytes / 2)
+        return;
+    for (uint32_t parts = 2; parts <= PIECE_PARTS_MAX; parts *= 2) {
+        uint32_t slots = placement_slots(largest) / parts;
+        struct placement_group piece = {.members = largest->members, .bytes = placement_share(largest, slots)};
+        if (!place_piece(work, &piece, from))
+            continue;
+        transfer_in_turn(work, largest,
+                         (struct placement_step){.reason = PLACEMENT_NODE_FULL,
+                                                 .node = from->node->id,
+                                                 .slot = largest->end_slot - slots,
+                                                 .end_slot = largest->end_slot,
+                                                 .members = piece.members});
+        return;
+    }
+}
+
 void relieve_full_nodes(struct work *work)
 {
     sort_by_weight(work, false);
     for (struct account *from = work->accounts; from < work->accounts + work->cluster->node_count; from++) {
         while (is_usable(from->node) && is_full(from) && work->moves_left > 0) {
             struct shift shift = largest_shift(work, from);
+            if (shift.group == NULL)
+                split_onto_others(work, from);
             if (shift.group == NULL || !take_shift(work, &shift, from, PLACEMENT_NODE_FULL))
                 break;
         }
@@ -97,12 +145,6 @@ void relieve_full_nodes(struct work *work)
 }
 
 /* ---- evenness ---- */
-
-/* A request that has been fulfilled remains until the pin that replaces it is committed. */
-static bool is_placed_by_hand(const struct placement_group *group)
-{
-    return group->pinned || group->requested.count > 0;
-}
 
 static struct shift best_shift(const struct work *work, const struct account *from)
 {

@@ -68,9 +68,10 @@ static uint32_t best_newcomer(const struct work *work, const struct placement_gr
     const struct account *best = NULL;
     uint32_t best_cost = 0, crowded = excess_of(work, members, size).crowded;
     uint64_t bytes = group != NULL ? group->bytes : 0;
+    bool needs_room = group != NULL && group->kind != PLACEMENT_VOTERS;
     for (const struct account *at = work->accounts; at < work->accounts + work->cluster->node_count; at++) {
-        bool has_copy = group == NULL || group->kind == PLACEMENT_VOTERS ||
-                        placement_has(&group->members, at->node->id) || placement_has(&group->copied, at->node->id);
+        bool is_copied = group != NULL && placement_has(&group->copied, at->node->id);
+        bool has_copy = group == NULL || placement_holds(group, at->node->id) || is_copied;
         if (!is_usable(at->node) || placement_has(members, at->node->id) ||
             (!has_copy && !account_has_room(at, bytes, BRIM_PERCENT)))
             continue;
@@ -79,7 +80,7 @@ static uint32_t best_newcomer(const struct work *work, const struct placement_gr
         uint32_t cost = cost_at(work, &more, size);
         if (cost / COST_CROWDED > crowded)
             continue;
-        cost = 2 * cost + (!has_copy && !account_has_room(at, bytes, ROOMY_PERCENT));
+        cost = 2 * cost + (needs_room && !is_copied && !account_has_room(at, has_copy ? 0 : bytes, ROOMY_PERCENT));
         cost = 2 * cost + (!has_copy && group->copied.count > 0);
         if (best == NULL || cost < best_cost || (cost == best_cost && at->weight < best->weight)) {
             best = at;
@@ -146,6 +147,23 @@ static uint32_t least_cost(struct work *work, uint32_t size)
         work->least_cost[size] = 1 + cost_at(work, &ideal, size);
     }
     return work->least_cost[size] - 1;
+}
+
+/* Where too few nodes are fit, it shares the giver's members, and is repaired together with it. */
+struct placement_members members_of_new_shard(const struct work *work, const struct placement_group *giver,
+                                              uint64_t bytes)
+{
+    const struct placement_group piece = {.kind = giver->kind, .members = giver->members, .bytes = bytes};
+    struct placement_members members = {0};
+    uint32_t size = work->goals->copies;
+    for (uint32_t node; members.count < size && (node = best_newcomer(work, &piece, &members, size)) != 0;)
+        placement_add(&members, node);
+    size = size < giver->members.count ? size : giver->members.count;
+    for (enum placement_health health = PLACEMENT_UP; health <= PLACEMENT_DEAD; health++)
+        for (uint32_t i = 0; i < giver->members.count && members.count < size; i++)
+            if (account_of(work, giver->members.nodes[i])->node->health == health)
+                placement_add(&members, giver->members.nodes[i]);
+    return members;
 }
 
 /* ---- steps ---- */

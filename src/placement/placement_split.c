@@ -1,11 +1,11 @@
-/* Splits, and where to cut (rules 2 and 4 of placement.h).
+/* When to split, and where to cut (rules 2 and 4 of placement.h).
  *
- * A shard splits on the nodes that have it, and each of them holds a second copy until the split is done. */
+ * Without transfers a shard splits on the nodes that have it, and each of them holds a second copy until the split is
+ * done. */
 #include "placement/placement_internal.h"
 
 enum {
-    /* Narrower shards do not split by themselves. No split helps against one hot or huge key, and shards never merge.
-     */
+    /* Narrower shards do not split by themselves. No split helps against one huge key. */
     HOT_SLOTS_MIN = 128,
     LARGE_SLOTS_MIN = 16,
     LARGE_BYTES_MIN = 64 << 20, /* a small capacity does not lower the limit of a shard's size below this */
@@ -35,16 +35,21 @@ static void split_in_turn(struct work *work, const struct placement_group *group
                           uint32_t slot)
 {
     standing_of(work, group)->taken = work->unsettled = true;
-    if ((split_is_quick(group) ? work->quick_left : work->moves_left) > 0)
+    if ((is_quick(group->bytes) ? work->quick_left : work->moves_left) > 0)
         work_take(work, group, (struct placement_step){.action = PLACEMENT_SPLIT, .reason = reason, .slot = slot});
 }
 
-/* The middle one of the cuts inside the shard, so that its two halves can go on splitting at the same time; or 0. */
-static uint32_t middle_cut(const struct placement_cuts *cuts, const struct placement_group *group)
+uint32_t cuts_within(const struct placement_cuts *cuts, const struct placement_group *group)
 {
     uint32_t count = 0;
     for (uint32_t slot = group->first_slot + 1; slot < group->end_slot; slot++)
         count += placement_is_cut(cuts, slot);
+    return count;
+}
+
+uint32_t middle_cut(const struct placement_cuts *cuts, const struct placement_group *group)
+{
+    uint32_t count = cuts_within(cuts, group);
     for (uint32_t slot = group->first_slot + 1, seen = 0; count > 0; slot++)
         if (placement_is_cut(cuts, slot) && seen++ == count / 2)
             return slot;
@@ -70,7 +75,7 @@ void split_as_requested(struct work *work, const struct placement_group *group)
         split_in_turn(work, group, PLACEMENT_REQUESTED, slot);
 }
 
-/* A capacity far below the node's data is probably a mistyped maxmemory. That can be undone, but a split cannot. */
+/* A capacity far below the node's data is probably a mistyped maxmemory. That should not split all shards. */
 static uint64_t credible_capacity(const struct placement_node *node)
 {
     bool mistyped = node->capacity_bytes != 0 && node->capacity_bytes < node->used_bytes / 2;
@@ -87,7 +92,7 @@ static bool is_large(const struct work *work, const struct placement_group *grou
         if (quarter > 0 && own < limit)
             limit = own;
     }
-    return limit > 0 && group->bytes > limit && group->end_slot - group->first_slot >= LARGE_SLOTS_MIN;
+    return limit > 0 && group->bytes > limit;
 }
 
 /* A split helps only if the shard alone has clearly more than one node's share of the load. */
@@ -98,17 +103,27 @@ static bool is_hot(const struct work *work, const struct placement_group *group)
            group->end_slot - group->first_slot >= HOT_SLOTS_MIN;
 }
 
+bool split_is_possible(const struct work *work, const struct placement_group *group)
+{
+    return placement_is_ordinary(group) && placement_slots(group) >= LARGE_SLOTS_MIN && !group->sheds &&
+           !group->held_back && !placement_is_cut(&work->goals->joins, group->end_slot - 1) && work->groups_left > 0 &&
+           members_absent(work, &group->members) == 0;
+}
+
 void split_if_overgrown(struct work *work, const struct placement_group *group)
 {
-    if (group->kind != PLACEMENT_SHARD || group->sheds || work->groups_left == 0 ||
-        members_absent(work, &group->members) != 0)
+    if (!split_is_possible(work, group))
         return;
     bool large = is_large(work, group);
     if (!large && !is_hot(work, group))
         return;
-    uint32_t cramped = cramped_member(work, group);
-    if (cramped == 0)
-        split_in_turn(work, group, large ? PLACEMENT_LARGE : PLACEMENT_HOT, (group->first_slot + group->end_slot) / 2);
+    uint32_t cramped = cramped_member(work, group), middle = (group->first_slot + group->end_slot) / 2;
+    enum placement_reason reason = large ? PLACEMENT_LARGE : PLACEMENT_HOT;
+    if (work->goals->transfers)
+        transfer_to_new_shard(work, group,
+                              (struct placement_step){.reason = reason, .slot = middle, .end_slot = group->end_slot});
+    else if (cramped == 0)
+        split_in_turn(work, group, reason, middle);
     else
         standing_of(work, group)->obstacle =
             (struct placement_step){.action = PLACEMENT_WAIT, .reason = PLACEMENT_NO_ROOM, .node = cramped};
@@ -116,7 +131,7 @@ void split_if_overgrown(struct work *work, const struct placement_group *group)
 
 /* ---- where to cut ---- */
 
-static uint32_t next_border(const struct placement_cuts *borders, uint32_t slot, uint32_t end_slot)
+uint32_t next_border(const struct placement_cuts *borders, uint32_t slot, uint32_t end_slot)
 {
     do
         slot++;
@@ -145,7 +160,7 @@ uint32_t placement_divide(struct placement_cluster *cluster, uint32_t first_slot
 {
     struct placement_cuts borders = cluster->goals.cuts;
     for (uint32_t i = 0; i < cluster->group_count; i++)
-        if (cluster->groups[i].kind == PLACEMENT_SHARD)
+        if (placement_is_ordinary(&cluster->groups[i]) || placement_is_halfway(&cluster->groups[i]))
             placement_cut(&borders, cluster->groups[i].first_slot);
     uint32_t before = piece_count(&borders, first_slot, end_slot, SLOT_COUNT);
     if (count < before || count > end_slot - first_slot)

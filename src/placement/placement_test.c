@@ -1,80 +1,5 @@
-/* Placement, on a model of a cluster in which each step succeeds. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-
-#include <cmocka.h>
-
-#include "base/heap_system.h"
-#include "base/random.h"
-#include "base/test_seed.h"
-#include "placement/placement.h"
-
-enum { NODES_MAX = 128, GROUPS_MAX = 1001, MIB = 1 << 20, ROUNDS = 300 };
-
-static struct placement_node nodes[NODES_MAX];
-static struct placement_group groups[GROUPS_MAX];
-static struct placement_step steps[GROUPS_MAX];
-static struct placement_cluster cluster;
-static struct heap *heap;
-
-/* Consecutive nodes share a machine, and the machines go to the zones in turn. */
-static void add_nodes(uint32_t count, uint32_t zones, uint32_t per_machine)
-{
-    for (uint32_t end = cluster.node_count + count; cluster.node_count < end; cluster.node_count++) {
-        uint32_t machine = cluster.node_count / per_machine;
-        nodes[cluster.node_count] =
-            (struct placement_node){.id = cluster.node_count + 1, .zone = machine % zones, .machine = machine + 1};
-    }
-}
-
-static void found(uint32_t count, uint32_t zones, uint32_t per_machine)
-{
-    cluster = (struct placement_cluster){nodes, 0, groups, 1, placement_usual_goals()};
-    add_nodes(count, zones, per_machine);
-    groups[0] = (struct placement_group){.kind = PLACEMENT_UNSHARDED, .end_slot = SLOT_COUNT, .leader = 1};
-    for (uint32_t id = 1; id <= count && id <= 9; id++)
-        placement_add(&groups[0].members, id);
-}
-
-static int settle(void)
-{
-    int count = placement_settle(&cluster, heap, NULL, NULL);
-    assert_true(count >= 0);
-    return count;
-}
-
-static void shard(uint32_t count)
-{
-    (void)placement_divide(&cluster, 0, SLOT_COUNT, count);
-    settle();
-    assert_int_equal(cluster.group_count, count + 1);
-}
-
-static void fill(struct placement_group *group, uint64_t bytes)
-{
-    for (uint32_t i = 0; i < group->members.count; i++)
-        nodes[group->members.nodes[i] - 1].used_bytes += bytes - group->bytes;
-    group->bytes = bytes;
-}
-
-static uint32_t copies_on(uint32_t id)
-{
-    uint32_t count = 0;
-    for (uint32_t i = 1; i < cluster.group_count; i++)
-        count += placement_has(&groups[i].members, id);
-    return count;
-}
-
-static uint32_t led_by(uint32_t id)
-{
-    uint32_t count = 0;
-    for (uint32_t i = 1; i < cluster.group_count; i++)
-        count += groups[i].leader == id;
-    return count;
-}
+/* The placement of copies and leaders. Splits by transfers and merges are in placement_transfers_test.c. */
+#include "placement/placement_testing.h"
 
 /* Every group keeps a quorum without any one zone, and no shard has two copies on a machine. */
 static void assert_safe(void)
@@ -271,11 +196,12 @@ static void a_move_to_a_node_that_is_down_is_given_up(void **state)
     assert_int_equal(steps[0].node, 4);
 }
 
-static void large_and_hot_shards_split_if_there_is_room(void **state)
+static void without_transfers_shards_split_if_there_is_room(void **state)
 {
     (void)state;
     char text[PLACEMENT_TEXT_SIZE];
     found(3, 1, 1);
+    cluster.goals.transfers = false;
     shard(3);
     groups[1].load = groups[2].load = groups[3].load = 100000;
     assert_int_equal(settle(), 0); /* each node has its share already */
@@ -320,6 +246,7 @@ static void the_other_half_of_a_split_does_not_count(void **state)
 {
     (void)state;
     found(3, 1, 1);
+    cluster.goals.transfers = false;
     shard(2);
     add_nodes(1, 1, 1);
     cluster.goals.split_bytes = 300 * MIB;
@@ -496,6 +423,7 @@ static void any_cluster_comes_to_rest(void **state)
         cluster.goals.copies = 1 + (uint32_t)random_below(&random, PLACEMENT_COPIES_MAX);
         cluster.goals.asked_k = (uint32_t)random_below(&random, 5);
         cluster.goals.automatic = random_below(&random, 2) == 0;
+        cluster.goals.transfers = random_below(&random, 2) == 0;
         cluster.goals.thorough = random_below(&random, 2) == 0;
         assert_true(placement_settle(&cluster, heap, count_step, &(int){0}) >= 0);
     }
@@ -567,7 +495,7 @@ int main(void)
         cmocka_unit_test(a_drain_and_a_move_go_on_while_paused),
         cmocka_unit_test(a_finished_move_is_not_undone_before_its_pin),
         cmocka_unit_test(a_move_to_a_node_that_is_down_is_given_up),
-        cmocka_unit_test(large_and_hot_shards_split_if_there_is_room),
+        cmocka_unit_test(without_transfers_shards_split_if_there_is_room),
         cmocka_unit_test(a_mistyped_capacity_splits_nothing),
         cmocka_unit_test(the_other_half_of_a_split_does_not_count),
         cmocka_unit_test(any_cluster_comes_to_rest),

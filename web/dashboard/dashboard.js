@@ -224,21 +224,28 @@ function shardMap(shards, { automatic, nodes }) {
   ];
 }
 
-// A small shard moves between two looks, so finished moves and splits are found by comparing those.
+// A small shard moves between two looks, so finished moves, splits and merges are found by comparing those.
 let earlierShards = new Map();
 let finished = [];
 
 function changeLines(shards) {
   const time = new Date().toLocaleTimeString();
-  for (const { name, members, last_slot } of shards) {
+  for (const { name, members, last_slot, prefix } of shards) {
     const before = earlierShards.get(name);
-    if (before?.last_slot > last_slot) finished.unshift([time, `${name} has split at slot ${last_slot + 1}`]);
+    if (!prefix && before?.last_slot > last_slot)
+      finished.unshift([time, `${name} has split at slot ${last_slot + 1}`]);
     if (before && `${before.members}` !== `${members}`)
       finished.unshift([time, `${name} has moved from ${before.members} to ${members}`]);
   }
+  for (const { name, prefix } of earlierShards.values())
+    if (name !== "default" && shards.length > 0 && !shards.some((shard) => shard.name === name))
+      finished.unshift([time, prefix ? `the prefix ${prefix} is apart again` : `${name} has merged with a neighbour`]);
   earlierShards = new Map(shards.map((shard) => [shard.name, shard]));
   finished = finished.slice(0, CHANGES_MAX);
-  const doing = ({ state, members, moving }) => (state === "moving" ? `moving from ${members} to ${moving}` : state);
+  const doing = ({ state, members, moving, receiver }) => {
+    if (state === "moving") return `moving from ${members} to ${moving}`;
+    return receiver ? `${state}, with keys for shard-${receiver}` : state;
+  };
   const changing = shards.filter(({ state }) => state !== "ok" && state !== "degraded");
   const running = changing.map((shard) => ["now", `${shard.name} is ${doing(shard)}`]);
   const line = ([when, what]) => element("p", {}, element("small", {}, when), " ", what);
@@ -258,7 +265,7 @@ function shardTable(shards, members) {
   const nodesOf = (shard) => [...new Set([...shard.members, ...shard.moving])];
   return table(shards, "", {
     name: (shard) => element("b", {}, shard.name),
-    slots: (shard) => `${shard.first_slot}–${shard.last_slot}`,
+    slots: (shard) => (shard.prefix ? `${shard.prefix}*` : `${shard.first_slot}–${shard.last_slot}`),
     nodes: (shard) => element("span", {}, ...nodesOf(shard).flatMap((node) => [copy(shard, node), " "])),
     keys: (shard) => count(shard.keys),
     data: (shard) => element("span", {}, element("meter", { max, value: shard.bytes ?? 0 }), " ", bytes(shard.bytes)),

@@ -8,7 +8,7 @@
 #include "service/commands.h"
 #include "service/names/names.h"
 
-enum { DEAD_AFTER_MS = 60000 };
+enum { DEAD_AFTER_MS = 60000, MERGE_AFTER_MS = 300000 };
 
 /* ---- goals ---- */
 
@@ -38,7 +38,8 @@ uint64_t node_balance_setting(const struct node *node, enum balance_setting sett
                                                [BALANCE_MOVES] = usual.moves_max,
                                                [BALANCE_SPLIT_BYTES] = usual.split_bytes,
                                                [BALANCE_SPLIT_OPS] = usual.split_load,
-                                               [BALANCE_DEAD_AFTER_MS] = DEAD_AFTER_MS};
+                                               [BALANCE_DEAD_AFTER_MS] = DEAD_AFTER_MS,
+[BALANCE_MERGE_AFTER_MS] = MERGE_AFTER_MS};
     return values[setting];
 }
 
@@ -96,6 +97,7 @@ static void describe_goals(const struct node *node, struct placement_cluster *ou
     struct goal_entry goal;
     for (uint64_t place = 0; node_goal_at(node, place, &goal); place++)
         take_goal(node, goal, out);
+    balance_describe_transfer_goals(node, &out->goals);
 }
 
 /* ---- nodes and groups ---- */
@@ -152,10 +154,14 @@ static void describe_group(const struct node *node, struct placement_cluster *cl
     bool is_measured = figures != NULL ? figures->leader != 0 : !balance_of(node)->active;
     group.leader = fits && (is_measured || group.planned.count > 0) ? leader : 0;
     group.splitting = directory_reserved_heir(&node->directory, group.number) != NULL;
+    uint32_t listed = node_has_transfers(node) ? placement_slots(&group) : group.end_slot;
     group.sheds = group.leader != 0 && figures != NULL &&
-                  (figures->sheds || (group.kind == PLACEMENT_SHARD && figures->end_slot != group.end_slot));
+                  (figures->sheds || (group.kind == PLACEMENT_SHARD && figures->slots != listed));
+    balance_describe_transfer(node, &group);
+    group.sheds &= group.transfer.number == 0;
     group.bytes = figures != NULL ? figures->bytes : 0;
     group.load = figures != NULL ? figures->load : 0;
+    group.held_back = figures != NULL && figures->held_back;
     group.has_busy_slot = figures != NULL && figures->has_busy_slot;
     cluster->groups[cluster->group_count++] = group;
 }
@@ -195,10 +201,12 @@ bool node_describe_cluster(const struct node *node, struct heap *heap, struct pl
         return false;
     for (; out->node_count < count; out->node_count++)
         out->nodes[out->node_count] = describe_node(node, ids[out->node_count]);
-    describe_group(node, out,
-                   directory_is_sharded(directory)
-                       ? (struct placement_group){.kind = PLACEMENT_VOTERS}
-                       : (struct placement_group){.kind = PLACEMENT_UNSHARDED, .end_slot = SLOT_COUNT});
+    const struct directory_shard *own = directory_shard_of(directory, 0);
+    describe_group(
+        node, out,
+        (struct placement_group){.kind = own->first_slot < own->end_slot ? PLACEMENT_UNSHARDED : PLACEMENT_VOTERS,
+                                 .first_slot = own->first_slot,
+                                 .end_slot = own->end_slot});
     /* Without shards a node serves only the groups that it hosts. And `lockstep member` chooses members itself. */
     bool tends = directory_is_sharded(directory) && !has_goal_of_kind(node, GOAL_INTENT);
     for (const struct directory_group *at = directory->groups; at != NULL && at < directory->groups + directory->count;

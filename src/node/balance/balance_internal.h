@@ -3,9 +3,9 @@
  * Each node reports its figures to the leader of `default`. That node makes one table of the reports, and sends it to
  * all nodes when it has changed. It also calls placement_next, and orders the leader of each group to take its step.
  *
- * The balancer keeps nothing that a successor needs. The goals are replicated state of `default`, and a reconfiguration
- * or split that has begun goes on by itself. A lost order is given again. A cluster without shards and goals sends
- * nothing, and arms no timer.
+ * The balancer keeps nothing that a successor needs. The goals are replicated state of `default`, and a
+ * reconfiguration, split or transfer that has begun goes on by itself. A lost order is given again. A cluster without
+ * shards and goals sends nothing, and arms no timer.
  *
  * In a small cluster each node reports at least once a second, which shows that it is up. In a *large* one that would
  * keep all nodes connected with the leader. There a node whose figures stay the same is nearly silent, the leader goes
@@ -17,12 +17,14 @@
  *     balance_cluster.c  goals, table and rosters as the input of placement
  *     balance_health.c   whether a shard is degraded
  *     balance_steps.c    having the steps taken, and deleting goals that are reached
+ *     balance_transfers.c the same for transfers
  *     balance_site.c     the same for the replicas of a standby site */
 #ifndef LOCKSTEP_NODE_BALANCE_BALANCE_INTERNAL_H
 #define LOCKSTEP_NODE_BALANCE_BALANCE_INTERNAL_H
 
 #include "base/time.h"
 #include "node/node_balance.h"
+#include "node/node_transfers.h"
 #include "node/part.h"
 
 enum balance_message { BALANCE_REPORT = 48, BALANCE_TABLE, BALANCE_ORDER, BALANCE_MESSAGES_END };
@@ -63,6 +65,11 @@ struct watch {
     int64_t quiet_ns; /* until then a step that was ordered counts as pending, */
     uint64_t version; /* unless the roster or the range has changed from this */
     struct placement_step step;
+    int64_t busy_ns;                    /* when it last had a transfer, or too much load to merge */
+    int64_t transferred_ns;             /* when it last had a transfer, or 0 */
+    int64_t held_back_ns;               /* until then */
+    struct placement_transfer transfer; /* in which it was last seen to give, with the last trouble */
+    struct key_prefix prefix;           /* of that transfer */
     uint32_t slot_ops, slot_load; /* the part of the figures `ops` and `load` that falls on one slot */
 };
 
@@ -75,6 +82,7 @@ struct balance {
     bool disk_is_full;
     uint64_t planned_for; /* a sum over the inputs of placement when it last found nothing to do */
     uint64_t goals_end;   /* the number behind this node's last change of the goals, or of a learner */
+    uint64_t transfers_end; /* the same behind its last request for a transfer */
     /* The table, in ascending order. */
     uint32_t digest, node_count, node_capacity, group_count, group_capacity;
     struct node_figures *nodes;
@@ -127,7 +135,21 @@ struct watch *balance_watch(struct node *node, uint32_t group);
 /* balance_cluster.c */
 uint32_t balance_node_ids(const struct node *node, uint32_t out[BALANCE_NODES_MAX]);
 
+/* balance_transfers.c. Those that append changes of the goals return false if the heap is full. */
+void balance_describe_transfer(const struct node *node, struct placement_group *group);
+void balance_describe_transfer_goals(const struct node *node, struct placement_goals *goals);
+/* Adds to the groups what only the watches know, and deals with the transfers that have ended early. */
+bool balance_watch_transfers(struct node *node, struct placement_cluster *cluster, struct buffer *changes);
+bool balance_delete_reached_transfers(const struct node *node, const struct placement_cluster *cluster,
+                                      struct buffer *changes);
+/* Deletes the cuts and joins among the group's slots. */
+bool balance_drop_requests(const struct node *node, const struct placement_group *group, struct buffer *changes);
+/* Does the node's directory show all transfers that it has ordered? */
+bool balance_transfers_show(const struct node *node);
+void balance_order_transfer(struct node *node, const struct placement_group *giver, const struct placement_step *step);
+
 /* balance_steps.c */
+bool balance_delete_goal(struct buffer *changes, enum goal_kind kind, uint32_t number);
 void balance_plan(struct node *node);
 /* Proposes a list of goals, unless the last one is still on its way. */
 void balance_change_goals(struct node *node, struct span changes);

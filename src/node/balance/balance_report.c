@@ -118,6 +118,16 @@ static bool finds_lag(const struct member *member, bool leads)
            roster_has(&roster, node->options->id, SEAT_MEMBER);
 }
 
+static enum placement_trouble trouble_of(const struct node *node, uint32_t group)
+{
+    const struct directory_transfer *transfer = directory_transfer_of(&node->directory, group);
+    const char *text = transfer != NULL && transfer->giver == group ? node_transfer_trouble(node, transfer->number)
+                                                                    : NULL;
+    if (text == NULL)
+        return PLACEMENT_NO_TROUBLE;
+    return strncmp(text, "OOM", 3) == 0 || strncmp(text, "MISCONF", 7) == 0 ? PLACEMENT_LACKS_ROOM : PLACEMENT_HINDERED;
+}
+
 /* The leader counts the updates. Each node counts the reads of its own clients, because those stay in the node. */
 static bool append_member(struct buffer *out, struct member *member, int64_t passed_ns)
 {
@@ -136,7 +146,9 @@ static bool append_member(struct buffer *out, struct member *member, int64_t pas
     row.lags = finds_lag(member, leads);
     if (leads) {
         const struct kv_shard *shard = node_shard(member->node, row.group);
-        row.end_slot = shard != NULL ? (uint16_t)shard->end_slot : 0;
+        if (shard != NULL)
+            row.slots = (uint16_t)(shard->end_slot - (node_has_transfers(member->node) ? shard->first_slot : 0));
+        row.trouble = trouble_of(member->node, row.group);
         row.sheds = shard != NULL && shard->sheds;
         row.leader = member->orderer;
         row.bytes = member->service->bytes_used(member->service_self);

@@ -28,9 +28,18 @@ void balance_hears_order(struct node *node, const struct balance_order *order)
 
 /* ---- at the leader of `default` ---- */
 
-static uint64_t version_of(const struct node *node, const struct placement_group *group)
+static bool is_of_transfer(const struct placement_step *step)
 {
-    return node_roster_version(node, group->number) + group->end_slot;
+    return step->action == PLACEMENT_TRANSFER || step->action == PLACEMENT_STOP;
+}
+
+/* It changes when that step shows. */
+static uint64_t version_of(const struct node *node, const struct placement_group *group,
+                           const struct placement_step *step)
+{
+    if (is_of_transfer(step))
+        return node->directory.version;
+    return node_roster_version(node, group->number) + (step->action == PLACEMENT_SPLIT ? group->end_slot : 0);
 }
 
 static void give_order(struct node *node, const struct placement_group *group, const struct placement_step *step)
@@ -39,14 +48,17 @@ static void give_order(struct node *node, const struct placement_group *group, c
     char why[NODE_WHY_SIZE];
     uint32_t to = node_group_leader(node, group->number);
     struct watch *watch = balance_watch(node, group->number);
-    if (watch == NULL || to == 0 || (watch->quiet_ns > node->now_ns && watch->version == version_of(node, group)))
+    if (watch == NULL || (to == 0 && !is_of_transfer(step)) ||
+        (watch->quiet_ns > node->now_ns && watch->version == version_of(node, group, &watch->step)))
         return;
     watch->quiet_ns = node->now_ns + ORDER_AGAIN_MS * NS_PER_MS;
-    watch->version = version_of(node, group);
+    watch->version = version_of(node, group, step);
     watch->step = *step;
     for (uint32_t i = 0; i < step->members.count; i++)
         store_u32(members + (size_t)4 * i, step->members.nodes[i]);
-    if (step->action == PLACEMENT_SPLIT)
+    if (is_of_transfer(step))
+        balance_order_transfer(node, group, step);
+    else if (step->action == PLACEMENT_SPLIT)
         (void)node_shard_split(node, group->number, step->slot, NODE_COOKIE_OWN, why); /* else it is tried again */
     else
         balance_send(node, to, BALANCE_ORDER,
@@ -60,7 +72,9 @@ static void give_order(struct node *node, const struct placement_group *group, c
 static bool is_pending(const struct node *node, const struct placement_group *group, const struct watch *watch)
 {
     const struct placement_step *step = &watch->step;
-    if (watch->version == version_of(node, group))
+    if (is_of_transfer(step)) /* balance_plan waits until it shows */
+        return false;
+    if (watch->version == version_of(node, group, step))
         return watch->quiet_ns > node->now_ns;
     bool awaits_leader = group->leader == step->node || group->leader == 0;
     return watch->quiet_ns + node_travel_ns(node) > node->now_ns && step->action == PLACEMENT_LEAD && awaits_leader &&
@@ -84,27 +98,27 @@ static bool add_recent_orders(struct node *node, struct placement_cluster *clust
         for (uint32_t i = group->planned.count; i-- > 0;) /* a node may have left since the order */
             if (placement_node_of(cluster, group->planned.nodes[i]) == NULL)
                 group->leader = group->planned.count = 0;
-        busy |= group->splitting || group->sheds || group->planned.count > 0 || group->fresh || group->leader == 0;
+        busy |= group->splitting || group->transfer.number != 0 || group->sheds || group->planned.count > 0 ||
+                group->fresh || group->leader == 0;
     }
     return busy;
 }
 
-static bool delete_goal(struct buffer *changes, enum goal_kind kind, uint32_t number)
+bool balance_delete_goal(struct buffer *changes, enum goal_kind kind, uint32_t number)
 {
     return goal_append(changes, (struct goal_entry){(uint8_t)kind, number, {0}});
 }
 
-static bool give_up(const struct placement_cluster *cluster, const struct placement_step *step, struct buffer *changes)
+static bool give_up(const struct node *node, const struct placement_cluster *cluster, const struct placement_step *step,
+                    struct buffer *changes)
 {
     const struct placement_group *group = placement_group_of(cluster, step->group);
     char text[PLACEMENT_TEXT_SIZE];
     bool good = goal_append(
         changes, (struct goal_entry){GOAL_FAILURE, group->number, span_string(placement_describe(group, step, text))});
     if (step->action == PLACEMENT_REFUSE_MOVE)
-        return good && delete_goal(changes, GOAL_MOVE, group->number);
-    for (uint32_t slot = group->first_slot; slot < group->end_slot; slot++)
-        good &= !placement_is_cut(&cluster->goals.cuts, slot) || delete_goal(changes, GOAL_CUT, slot);
-    return good;
+        return good && balance_delete_goal(changes, GOAL_MOVE, group->number);
+    return good && balance_drop_requests(node, group, changes);
 }
 
 static bool delete_reached(const struct node *node, const struct placement_cluster *cluster, struct buffer *changes)
@@ -113,13 +127,14 @@ static bool delete_reached(const struct node *node, const struct placement_clust
     bool good = true;
     store_u64(number, node_cluster_number(node));
     for (const struct placement_group *at = cluster->groups; at < cluster->groups + cluster->group_count; at++) {
-        if (at->kind == PLACEMENT_SHARD && placement_is_cut(&cluster->goals.cuts, at->first_slot))
-            good &= delete_goal(changes, GOAL_CUT, at->first_slot);
+        if (placement_is_ordinary(at) && at->transfer.number == 0 &&
+            placement_is_cut(&cluster->goals.cuts, at->first_slot))
+            good &= balance_delete_goal(changes, GOAL_CUT, at->first_slot);
         if (at->planned.count == 0 && at->requested.count > 0 && placement_same(&at->requested, &at->members))
-            good &= delete_goal(changes, GOAL_MOVE, at->number) &&
+            good &= balance_delete_goal(changes, GOAL_MOVE, at->number) &&
                     goal_append(changes, (struct goal_entry){GOAL_PIN, at->number, span_of(number, sizeof number)});
     }
-    return good;
+    return good && balance_delete_reached_transfers(node, cluster, changes);
 }
 
 /* An operator's request may be ordered before these changes, which would then delete it unseen. So they apply only to
@@ -140,23 +155,44 @@ void balance_change_goals(struct node *node, struct span changes)
     balance_of(node)->goals_end = lane->next_number;
 }
 
+/* Unless the operator has asked for a number of shards, the cluster keeps as many as it had before the balancer split
+ * one by itself. So that number is stored first. */
+static bool must_note_count(const struct placement_cluster *cluster, const struct placement_step *step)
+{
+    return step->action == PLACEMENT_TRANSFER && step->reason != PLACEMENT_REQUESTED && cluster->goals.shards_min == 0;
+}
+
+static bool note_count(struct placement_cluster *cluster, struct buffer *changes)
+{
+    uint8_t count[8];
+    store_u64(count, placement_divide(cluster, 0, SLOT_COUNT, 0));
+    return goal_append(changes, (struct goal_entry){GOAL_SETTING, BALANCE_MIN_SHARDS, span_of(count, sizeof count)});
+}
+
 /* Returns true if nothing is left to do. */
 static bool take_steps(struct node *node, struct placement_cluster *cluster, struct placement_step *steps)
 {
     struct buffer changes = {.heap = node->heap};
-    bool busy = add_recent_orders(node, cluster), good = delete_reached(node, cluster, &changes);
-    int count = placement_next(cluster, node->heap, steps);
+    bool good = balance_watch_transfers(node, cluster, &changes);
+    bool revises = changes.size > 0; /* the goals, so those in `cluster` must not be followed */
+    bool busy = add_recent_orders(node, cluster);
+    good &= revises || delete_reached(node, cluster, &changes);
+    int count = revises ? 0 : placement_next(cluster, node->heap, steps);
     for (int i = 0; i < count; i++) {
-        if (!placement_is_report(&steps[i]))
+        if (must_note_count(cluster, &steps[i]))
+            good &= note_count(cluster, &changes);
+        else if (!placement_is_report(&steps[i]))
             give_order(node, placement_group_of(cluster, steps[i].group), &steps[i]);
         else if (steps[i].action != PLACEMENT_WAIT)
-            good &= give_up(cluster, &steps[i], &changes);
+            good &= give_up(node, cluster, &steps[i], &changes);
         busy |= !placement_is_report(&steps[i]);
     }
-    if (!busy && count >= 0 && cluster->goals.thorough)
-        good &= delete_goal(&changes, GOAL_SETTING, BALANCE_THOROUGH);
+    if (!busy && !revises && count >= 0 && cluster->goals.thorough)
+        good &= balance_delete_goal(&changes, GOAL_SETTING, BALANCE_THOROUGH);
     if (good)
         balance_change_goals(node, buffer_span(&changes));
+    if (revises)
+        balance_of(node)->transfers_end = balance_of(node)->goals_end;
     busy |= changes.size > 0;
     buffer_free(&changes);
     return !busy;
@@ -176,7 +212,8 @@ void balance_plan(struct node *node)
     struct balance *balance = balance_of(node);
     uint64_t inputs = balance->digest + node_group_changes(node) + node_roster_changes(node) +
                       node->members[0]->state_index;
-    if (inputs == balance->planned_for && node->now_ns - balance->planned_ns < LOOK_AGAIN_MS * NS_PER_MS)
+    if ((inputs == balance->planned_for && node->now_ns - balance->planned_ns < LOOK_AGAIN_MS * NS_PER_MS) ||
+        !balance_transfers_show(node))
         return;
     struct placement_cluster cluster;
     bool known = node_describe_cluster(node, node->heap, &cluster);

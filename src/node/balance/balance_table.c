@@ -7,7 +7,13 @@
 #include "node/balance/balance_rules.h"
 
 enum { AVERAGE_MS = 8000 };
-enum { ROW_SHEDS = 1, ROW_LAGS = 2 /* from LEVEL_TOLERANCE on */, ROW_BUSY_SLOT = 4 };
+enum {
+    ROW_SHEDS = 1,
+    ROW_LAGS = 2 /* from LEVEL_TOLERANCE on */,
+    ROW_BUSY_SLOT = 4,
+    ROW_HELD_BACK = 8,
+    ROW_TROUBLE_SHIFT = 4
+};
 
 /* ---- rows ---- */
 
@@ -52,9 +58,10 @@ bool group_row_append(struct buffer *out, const struct group_figures *row)
     store_u64(bytes + 16, row->keys);
     store_u32(bytes + 24, row->ops);
     store_u32(bytes + 28, row->load);
-    store_u16(bytes + 32, row->end_slot);
-    store_u16(bytes + 34,
-              (row->sheds ? ROW_SHEDS : 0) | (row->lags ? ROW_LAGS : 0) | (row->has_busy_slot ? ROW_BUSY_SLOT : 0));
+    store_u16(bytes + 32, row->slots);
+    store_u16(bytes + 34, (row->sheds ? ROW_SHEDS : 0) | (row->lags ? ROW_LAGS : 0) |
+                              (row->has_busy_slot ? ROW_BUSY_SLOT : 0) | (row->held_back ? ROW_HELD_BACK : 0) |
+                              (uint16_t)(row->trouble << ROW_TROUBLE_SHIFT));
     return buffer_append(out, bytes, sizeof bytes);
 }
 
@@ -67,7 +74,9 @@ static struct group_figures group_row(const uint8_t *bytes)
                                   .keys = load_u64(bytes + 16),
                                   .ops = load_u32(bytes + 24),
                                   .load = load_u32(bytes + 28),
-                                  .end_slot = load_u16(bytes + 32),
+                                  .slots = load_u16(bytes + 32),
+                                  .trouble = (flags >> ROW_TROUBLE_SHIFT & 3) % (PLACEMENT_LACKS_ROOM + 1),
+                                  .held_back = (flags & ROW_HELD_BACK) != 0,
                                   .sheds = (flags & ROW_SHEDS) != 0,
                                   .lags = (flags & ROW_LAGS) != 0,
                                   .has_busy_slot = (flags & ROW_BUSY_SLOT) != 0};
@@ -154,7 +163,7 @@ struct watch *balance_watch(struct node *node, uint32_t group)
         return NULL;
     struct watch *watch = &balance->watches[low];
     memmove(watch + 1, watch, (balance->watch_count - 1 - low) * sizeof *watch);
-    *watch = (struct watch){.group = group};
+    *watch = (struct watch){.group = group, .busy_ns = node->now_ns};
     return watch;
 }
 
@@ -227,7 +236,7 @@ static void add_report(struct node *node, const struct reporter *reporter, struc
             continue;
         said.ops = row->ops;
         said.lags = row->lags;
-        said.load = said.end_slot == row->end_slot ? row->load : 0; /* the load may have gone with the heir */
+        said.load = said.slots == row->slots ? row->load : 0; /* the load may have gone with the slots */
         *row = said;
         claimed_ns[row - rows] = reporter->heard_ns - node->now_ns;
     }
@@ -266,6 +275,7 @@ static uint32_t averaged(uint32_t average, uint32_t now, int64_t period_ms)
 static bool append_groups(struct node *node, struct group_figures *rows, uint32_t count, struct buffer *out)
 {
     int64_t period_ms = balance_period_ns(node) / NS_PER_MS;
+    uint64_t quiet_load = placement_quiet_load(node_balance_setting(node, BALANCE_SPLIT_OPS));
     for (struct group_figures *row = rows; row != NULL && row < rows + count; row++) {
         const struct group_figures *before = node_group_figures(node, row->group);
         struct watch *watch = balance_watch(node, row->group);
@@ -277,6 +287,11 @@ static bool append_groups(struct node *node, struct group_figures *rows, uint32_
         watch->slot_ops = 0;
         row->load = averaged(row->load, row->ops, period_ms);
         row->has_busy_slot = watch->slot_load > row->load / 3 * 2;
+        if (directory_transfer_of(&node->directory, row->group) != NULL)
+            watch->transferred_ns = node->now_ns;
+        if (row->load > quiet_load || watch->transferred_ns == node->now_ns)
+            watch->busy_ns = node->now_ns;
+        row->held_back = watch->held_back_ns > node->now_ns;
         if (!group_row_append(out, row))
             return false;
         if (before == NULL || before->leader != row->leader)
@@ -308,7 +323,7 @@ static uint32_t digest_without_figures(struct node *node, const uint32_t *ids, u
     }
     for (uint32_t i = 0; i < balance->group_count; i++) {
         const struct group_figures *row = &balance->groups[i];
-        const uint32_t facts[] = {row->group, row->leader, row->end_slot, row->sheds, row->lags};
+        const uint32_t facts[] = {row->group, row->leader, row->slots, row->sheds, row->lags, row->trouble};
         digest = crc32c(digest, facts, sizeof facts);
     }
     return digest;

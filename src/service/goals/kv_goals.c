@@ -3,7 +3,7 @@
 
 #include "service/kv/kv_row.h"
 
-enum { HEAD_SIZE = 6, CONDITION = 255 };
+enum { HEAD_SIZE = 6 };
 static const char row[] = "goals";
 
 bool goal_append(struct buffer *list, struct goal_entry goal)
@@ -17,7 +17,7 @@ bool goal_append_condition(struct buffer *list, uint64_t version)
 {
     uint8_t bytes[8];
     store_u64(bytes, version);
-    return goal_append(list, (struct goal_entry){CONDITION, 0, span_of(bytes, sizeof bytes)});
+    return goal_append(list, (struct goal_entry){GOAL_CONDITION, 0, span_of(bytes, sizeof bytes)});
 }
 
 bool goal_take(struct span *list, struct goal_entry *out)
@@ -52,7 +52,7 @@ void kv_goals_set(struct kv_call *call)
         struct item_key key = {0};
         item_key_add(&key, head[0], 1);
         item_key_add(&key, load_u32(head + 1), 4);
-        if (head[0] == CONDITION) {
+        if (head[0] == GOAL_CONDITION) {
             if (head[5] != 8 || load_u64(head + HEAD_SIZE) != kv_goals_version(call->kv))
                 break;
         } else if (head[5] > 0) {

@@ -15,6 +15,8 @@
 
 struct kv;
 
+enum { GOAL_CONDITION = 255 }; /* a kind */
+
 struct goal_entry {
     uint8_t kind;
     uint32_t number;

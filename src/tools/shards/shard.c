@@ -47,7 +47,9 @@ static void print_list(const json_t *shards)
         printf("%*s %s%s", width < 15 ? 15 - width : 0, "", text_of(shard, "state"),
                json_array_size(moving) > 0 ? " to " : "");
         print_nodes(moving);
-        putchar('\n');
+        if (*figure_text(shard, "prefix") != '\0')
+            printf("; only keys with the prefix %s", figure_text(shard, "prefix"));
+        printf("%s%s\n", *figure_text(shard, "transfer") != '\0' ? "; " : "", figure_text(shard, "transfer"));
     }
 }
 
@@ -71,6 +73,9 @@ static void print_status(const json_t *status)
     printf("copies %lld, moves %lld, split-bytes %lld, split-ops %lld, dead-after-ms %lld\n",
            figure_integer(status, "copies"), figure_integer(status, "moves"), figure_integer(status, "split-bytes"),
            figure_integer(status, "split-ops"), figure_integer(status, "dead-after-ms"));
+    if (json_object_get(status, "min-shards") != NULL)
+        printf("min-shards %lld, merge-after-ms %lld\n", figure_integer(status, "min-shards"),
+               figure_integer(status, "merge-after-ms"));
     print_lines("now: ", json_object_get(status, "running"));
     print_lines("next: ", json_object_get(status, "next"));
     print_lines("waiting: ", json_object_get(status, "obstacles"));
@@ -151,38 +156,64 @@ static bool move(struct wish *wish, char **arguments, int count)
            show(wish, "SHARD.LIST", NULL, print_list);
 }
 
+/* For a request whose repetition would do more, or be refused. */
+static bool change_once(struct wish *wish, const char *const *words)
+{
+    return shard_tell_once(&wish->client, words) && await(wish);
+}
+
+/* Those that only store something. */
+static const char *plain_command(const char *verb, int count)
+{
+    static const struct {
+        const char *verb, *command;
+        int count;
+    } commands[] = {{"pause", "SHARD.PAUSE", 0},
+                    {"resume", "SHARD.RESUME", 0},
+                    {"cancel", "SHARD.CANCEL", 0},
+                    {"set", "SHARD.SET", 2}};
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
+        if (strcmp(verb, commands[i].verb) == 0 && count == commands[i].count)
+            return commands[i].command;
+    return NULL;
+}
+
 static bool carry_out(struct wish *wish, const char *verb, char **arguments, int count)
 {
     const char *first = count > 0 ? arguments[0] : NULL, *second = count > 1 ? arguments[1] : NULL;
     bool splits = strcmp(verb, "split") == 0, rebalances = strcmp(verb, "rebalance") == 0 && count == 0;
+    bool merges = strcmp(verb, "merge") == 0;
     char into[16];
     snprintf(into, sizeof into, "%u", wish->into != 0 ? wish->into : 2);
-    if ((wish->into != 0 && !splits) || (wish->dry_run && !rebalances))
-        subcommand_refuse(&cli_shard, "--into goes with `split`, and --dry-run with `rebalance`");
+    if ((wish->into != 0 && !splits && !(merges && count == 0)) || (wish->dry_run && !rebalances))
+        subcommand_refuse(&cli_shard,
+                          "--into goes with `split` and with a `merge` of all shards, and --dry-run with `rebalance`");
     wish->client.tells_if_stale = !wish->json && (strcmp(verb, "list") == 0 || strcmp(verb, "status") == 0);
     if (strcmp(verb, "list") == 0 && count == 0)
         return show(wish, "SHARD.LIST", NULL, print_list);
     if (strcmp(verb, "status") == 0 && count == 0)
         return show(wish, "SHARD.STATUS", NULL, print_status);
-    if (splits && count == 0 && wish->into != 0)
-        return change(wish, (const char *const[]){"SHARD.SPLIT", "INTO", into, NULL});
-    if (splits && count == 1) /* a repetition would split the first of the pieces again */
-        return shard_tell_once(&wish->client, (const char *const[]){"SHARD.SPLIT", first, "INTO", into, NULL}) &&
-               await(wish);
+    if ((splits || merges) && count == 0 && wish->into != 0)
+        return change(wish, (const char *const[]){splits ? "SHARD.SPLIT" : "SHARD.MERGE", "INTO", into, NULL});
+    if (splits && count == 1)
+        return change_once(wish, (const char *const[]){"SHARD.SPLIT", first, "INTO", into, NULL});
+    if (merges && count == 2)
+        return change_once(wish, (const char *const[]){"SHARD.MERGE", first, second, NULL});
+    if (strcmp(verb, "together") == 0 && count == 1)
+        return change(wish, (const char *const[]){"SHARD.TOGETHER", first, NULL});
+    if (strcmp(verb, "apart") == 0 && count == 1)
+        return change_once(wish, (const char *const[]){"SHARD.APART", first, NULL});
     if (strcmp(verb, "move") == 0 && (count == 2 || count == 3))
         return move(wish, arguments, count);
     if (rebalances)
         return wish->dry_run ? show(wish, "SHARD.REBALANCE", "DRYRUN", print_steps)
                              : change(wish, (const char *const[]){"SHARD.REBALANCE", NULL});
-    const char *command = NULL;
-    if (count == 0 && (strcmp(verb, "pause") == 0 || strcmp(verb, "resume") == 0))
-        command = verb[0] == 'p' ? "SHARD.PAUSE" : "SHARD.RESUME";
-    else if (count == 2 && strcmp(verb, "set") == 0)
-        command = "SHARD.SET";
-    else
-        subcommand_refuse(&cli_shard,
-                          "it takes `list`, `status`, `split --into N`, `split NAME`, `move NAME [FROM] TO`, "
-                          "`rebalance`, `pause`, `resume` or `set NAME NUMBER`");
+    const char *command = plain_command(verb, count);
+    if (command == NULL)
+        subcommand_refuse(
+            &cli_shard,
+            "it takes `list`, `status`, `split --into N`, `split NAME`, `merge --into N`, `merge NAME NAME`, `together PREFIX`, `apart PREFIX`, `cancel`, `move NAME [FROM] TO`, "
+            "`rebalance`, `pause`, `resume` or `set NAME NUMBER`");
     return shard_tell(&wish->client, (const char *const[]){command, first, second, NULL}) &&
            show(wish, "SHARD.STATUS", NULL, print_status);
 }
@@ -200,7 +231,7 @@ static int shard(int argc, char **argv)
 
 static const struct option options[] = {
     ADDRESS_OPTIONS,
-    {"into", 0, OPTION_NUMBER, "N", AT(into), 1, DIRECTORY_GROUPS_MAX, .help = "how many shards `split` is to produce"},
+    {"into", 0, OPTION_NUMBER, "N", AT(into), 1, DIRECTORY_GROUPS_MAX, .help = "how many shards `split` or `merge` is to produce"},
     {"dry-run", 0, OPTION_ON, NULL, AT(dry_run), .help = "print the steps of `rebalance` without taking them"},
     {"timeout", 0, OPTION_SECONDS, "TIME", AT(client.timeout_ns), NS_PER_MS, 86400 * NS_PER_S,
      .help = "how long to wait for a change; the cluster goes on with it after that"},
@@ -210,9 +241,9 @@ static const struct option options[] = {
 
 const struct subcommand cli_shard = {
     "shard",
-    "list, split, move and balance the shards of a cluster",
+    "list, split, merge, move and balance the shards of a cluster",
     shard,
-    "list|status|split|move|rebalance|pause|resume|set [ARGUMENT]...",
+    "list|status|split|merge|together|apart|cancel|move|rebalance|pause|resume|set [ARGUMENT]...",
     .options = options,
     .about = "Spreads the keys of a running cluster over shards, and the shards over its nodes.\n"
              "\n"
@@ -220,9 +251,15 @@ const struct subcommand cli_shard = {
              "  status                  shows the nodes, the settings and the pending steps\n"
              "  split --into N          splits until the cluster has N shards\n"
              "  split NAME [--into N]   splits one shard into N, or in two\n"
+             "  merge --into N          merges until the cluster has N shards\n"
+             "  merge NAME NAME         merges two neighbours\n"
+             "  together PREFIX         brings all keys with that prefix into one shard\n"
+             "  apart PREFIX            spreads them over the shards again\n"
+             "  cancel                  gives up the pending splits, merges and prefixes\n"
              "  move NAME [FROM] TO     moves one copy of a shard to the node TO\n"
              "  rebalance [--dry-run]   evens out copies and leaders, also while paused\n"
-             "  pause, resume           stops and starts automatic moves and splits\n"
-             "  set NAME NUMBER         sets copies, moves, split-bytes, split-ops or dead-after-ms\n"
+             "  pause, resume           stops and starts automatic moves, splits and merges\n"
+             "  set NAME NUMBER         sets copies, moves, split-bytes, split-ops, dead-after-ms,\n"
+             "                          min-shards or merge-after-ms\n"
              "\n"
              "The cluster stores each request, and finishes it even if this command or a node dies."};

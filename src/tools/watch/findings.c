@@ -185,6 +185,7 @@ static void look_at_rest(const struct exam *exam)
     findings_of_memory(exam);
     findings_of_network(exam);
     findings_of_routes(exam);
+    findings_of_shards(exam);
     findings_of_scrubbing(exam);
     findings_of_settings(exam);
     findings_of_tolerance(exam);

@@ -54,6 +54,7 @@
     X(MAXMEMORY_DIFFERS, "maxmemory-differs", "setting", "warning")                                                    \
     X(OPTIONS_IGNORED, "options-ignored", "setting", "warning")                                                        \
     X(MEMORY_NEARLY_FULL, "memory-nearly-full", "setting", "warning")                                                  \
+    X(LARGE_PREFIX, "large-prefix", "setting", "warning") \
     X(MAXCLIENTS, "maxclients-nearly-used", "setting", "warning")                                                      \
     X(NAME_TAKEN, "group-name-taken", "setting", "warning")                                                            \
     X(DNS_WITHOUT_NAMES, "dns-without-names", "setting", "warning")                                                    \
@@ -117,6 +118,7 @@ void findings_of_network(const struct exam *exam);
 void findings_of_routes(const struct exam *exam);
 void findings_of_scrubbing(const struct exam *exam);
 void findings_of_settings(const struct exam *exam);
+void findings_of_shards(const struct exam *exam);
 void findings_of_tolerance(const struct exam *exam);
 void findings_of_transactions(const struct exam *exam);
 

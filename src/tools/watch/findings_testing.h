@@ -23,6 +23,7 @@
 #include "tools/watch/findings_routes.c"
 #include "tools/watch/findings_scrub.c"
 #include "tools/watch/findings_settings.c"
+#include "tools/watch/findings_shards.c"
 #include "tools/watch/findings_tolerance.c"
 #include "tools/watch/findings_transactions.c"
 #include "tools/watch/quorums.c"

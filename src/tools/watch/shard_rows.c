@@ -100,7 +100,7 @@ static const char *state_of(const json_t *nodes, const json_t *shard, const json
 
 static json_t *row_of(const json_t *nodes, const json_t *shard)
 {
-    static const char *const numbers[] = {"group", "first_slot", "last_slot", "keys", "bytes", "ops", NULL};
+    static const char *const numbers[] = {"group", "first_slot", "last_slot", "keys", "bytes", "ops", "receiver", NULL};
     uint32_t leader = figure_holds(shard, "leader") ? leader_of(nodes, shard) : 0;
     json_t *unfit = unfit_members(nodes, shard);
     const char *name = figure_text(shard, "name"), *state = leader != 0 ? state_of(nodes, shard, unfit) : "leaderless";
@@ -110,6 +110,8 @@ static json_t *row_of(const json_t *nodes, const json_t *shard)
     json_object_set_new(row, "leader", json_integer(leader));
     json_object_set_new(row, "replicas", replicas_of(nodes, shard));
     json_object_set_new(row, "unfit", unfit);
+    const char *prefix = figure_text(shard, "prefix");
+    json_object_set_new(row, "prefix", printable(prefix, strlen(prefix)));
     copy_numbers(row, shard, numbers);
     return row;
 }
@@ -176,6 +178,13 @@ static struct phrase listed(const char *before, const json_t *ids)
     return text;
 }
 
+static struct phrase slots_of(const json_t *row)
+{
+    const char *prefix = figure_text(row, "prefix");
+    return prefix[0] != '\0' ? phrase_of("%s*", prefix)
+                             : phrase_of("%u-%u", figure_id(row, "first_slot"), figure_id(row, "last_slot"));
+}
+
 void shard_rows_print(FILE *out, const json_t *rows, size_t rows_max)
 {
     size_t count = json_array_size(rows);
@@ -185,8 +194,8 @@ void shard_rows_print(FILE *out, const json_t *rows, size_t rows_max)
     table_row(&table, "SHARD\tSLOTS\tMEMBERS\tLEADER\tKEYS\tDATA\tCMD/S\tSTATE");
     json_t *chosen = chosen_rows(rows, rows_max);
     FOR_EACH (row, chosen) {
-        table_row(&table, "%s\t%u-%u\t%s\t%s\t%s\t%s\t%s\t%s%s", figure_text(row, "name"), figure_id(row, "first_slot"),
-                  figure_id(row, "last_slot"), listed("", figure_at(row, "members")).text,
+        table_row(&table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s%s", figure_text(row, "name"), slots_of(row).text,
+                  listed("", figure_at(row, "members")).text,
                   amount_of_count(figure_holds(row, "leader") ? figure(row, "leader") : NAN).text,
                   amount_of_count(figure(row, "keys")).text, amount_of_bytes(figure(row, "bytes")).text,
                   amount_of_count(figure(row, "ops")).text, figure_text(row, "state"),

@@ -101,7 +101,9 @@ static const char *objection_to(struct front *front, uint16_t op)
 {
     if (op == OP_GROUP_ENROL)
         return front_group_enrol_objection(front);
-    return op == OP_SHARD_SPLIT ? shard_split_objection(front) : NULL;
+    bool has_condition = op == OP_SHARD_SPLIT || op == OP_SHARD_MERGE || op == OP_SHARD_TOGETHER ||
+                         op == OP_SHARD_APART;
+    return has_condition ? shard_objection(front) : NULL;
 }
 
 /* Returns the answer that the client gets, which is in `amended` if there is an objection. */

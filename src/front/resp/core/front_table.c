@@ -222,6 +222,10 @@ front_control *front_control_of(uint16_t op)
     case OP_SHARD_PAUSE:
     case OP_SHARD_RESUME:
     case OP_SHARD_SET:
+    case OP_SHARD_MERGE:
+    case OP_SHARD_TOGETHER:
+    case OP_SHARD_APART:
+    case OP_SHARD_CANCEL:
         return front_shard;
     case OP_NAME_PUT:
     case OP_NAME_RENEW:

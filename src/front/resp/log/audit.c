@@ -55,6 +55,10 @@ bool audit_covers(uint16_t op)
     case OP_SHARD_PAUSE:
     case OP_SHARD_RESUME:
     case OP_SHARD_SET:
+    case OP_SHARD_MERGE:
+    case OP_SHARD_TOGETHER:
+    case OP_SHARD_APART:
+    case OP_SHARD_CANCEL:
     case OP_LOCKSTEP_RAISE:
     case OP_LOCKSTEP_SCRUB:
     case OP_TX_RESOLVE:

@@ -1,6 +1,7 @@
 /* SHARD.LIST, SHARD.STATUS and the dry run (shards.h). They ask no group, so they work without a quorum. */
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/shards.h"
+#include "service/directory/directory_transfers.h"
 
 static void put_number(struct buffer *out, const char *name, uint64_t number)
 {
@@ -25,8 +26,9 @@ static void put_shard(struct front *front, const struct shard_standard *standard
     const struct group_figures *known = node_group_figures(front->node, group->number);
     const struct group_figures figures = known != NULL ? *known : (struct group_figures){0};
     uint32_t leader = node_group_leader(front->node, group->number);
+    char text[PLACEMENT_TEXT_SIZE];
     bool moves = group->planned.count > 0 && !placement_same(&group->planned, &group->members);
-    (void)reply_map(out, 11);
+    (void)reply_map(out, 13);
     put_text(out, "name", front_name_of_group(front, group->number));
     put_number(out, "group", group->number);
     put_number(out, "first_slot", group->first_slot);
@@ -38,24 +40,21 @@ static void put_shard(struct front *front, const struct shard_standard *standard
     put_number(out, "keys", figures.keys);
     put_number(out, "ops", figures.ops);
     put_members(out, "moving", moves ? &group->planned : &(struct placement_members){0});
+    (void)(reply_bulk(out, span_string("prefix")) &&
+           reply_bulk(out, key_prefix_span(&directory_shard_of(node_directory(front->node), group->number)->prefix)));
+    put_text(out, "transfer", placement_describe_transfer(group, text) ? text : "");
 }
 
 void shard_reply_list(struct front *front, const struct placement_cluster *cluster, struct buffer *out)
 {
-    const struct placement_group *sorted[DIRECTORY_GROUPS_MAX + 1];
-    uint32_t count = 0;
-    for (const struct placement_group *at = cluster->groups; at < cluster->groups + cluster->group_count; at++) {
-        if (at->kind != PLACEMENT_SHARD)
-            continue;
-        uint32_t place = count++;
-        for (; place > 0 && sorted[place - 1]->first_slot > at->first_slot; place--)
-            sorted[place] = sorted[place - 1];
-        sorted[place] = at;
-    }
+    uint32_t sorted[DIRECTORY_GROUPS_MAX + 1], listed = shards_in_order(node_directory(front->node), sorted), count = 0;
+    for (uint32_t i = 0; i < listed; i++)
+        if (placement_group_of(cluster, sorted[i]) != NULL)
+            sorted[count++] = sorted[i];
     const struct shard_standard standard = node_shard_standard(front->node);
     (void)reply_array(out, count);
     for (uint32_t i = 0; i < count; i++)
-        put_shard(front, &standard, sorted[i], out);
+        put_shard(front, &standard, placement_group_of(cluster, sorted[i]), out);
 }
 
 /* ---- steps, as sentences ---- */
@@ -132,9 +131,11 @@ static uint32_t unfinished(const struct front *front, const struct placement_clu
     bool balances = node_directory(front->node)->sharded;
     struct goal_entry goal;
     for (uint64_t place = 0; node_goal_at(front->node, place, &goal); place++)
-        count += goal.kind == GOAL_CUT;
+        count += goal.kind == GOAL_CUT || goal.kind == GOAL_JOIN || goal.kind == GOAL_SCATTER ||
+                 (goal.kind == GOAL_GATHER && balances);
     for (const struct placement_group *at = cluster->groups; at < cluster->groups + cluster->group_count; at++)
-        count += at->requested.count > 0 && at->planned.count == 0;
+        count += (uint32_t)(at->requested.count > 0 && at->planned.count == 0) +
+                 (placement_is_ordinary(at) && placement_is_cut(&cluster->goals.joins, at->first_slot));
     return count + (balances && !node_figures_are_whole(front->node));
 }
 
@@ -149,13 +150,14 @@ bool shard_reply_status(struct front *front, struct placement_cluster *cluster, 
                  &steps[i]);
     heap_free(front->heap, steps);
     char text[PLACEMENT_TEXT_SIZE];
-    for (const struct placement_group *at = cluster->groups; at < cluster->groups + cluster->group_count; at++)
-        if (placement_describe_change(at, text))
-            add_sentence(&running, at->number, span_string(text));
+    for (int gives = 1; gives >= 0; gives--) /* a line of progress shows the first */
+        for (const struct placement_group *at = cluster->groups; at < cluster->groups + cluster->group_count; at++)
+            if (placement_gives(at) == gives && placement_describe_change(at, text))
+                add_sentence(&running, at->number, span_string(text));
     for (uint64_t place = 0; node_goal_at(front->node, place, &goal); place++)
         if (goal.kind == GOAL_FAILURE)
             add_sentence(&failures, goal.number, goal.value);
-    (void)reply_map(out, 12);
+    (void)reply_map(out, 14);
     put_number(out, "automatic", cluster->goals.automatic);
     for (const struct shard_setting *at = shard_settings; at->name != NULL; at++)
         put_number(out, at->name, node_balance_setting(front->node, at->setting));

@@ -4,6 +4,7 @@
 #include "front/resp/core/front_text.h"
 #include "front/resp/shards/shards.h"
 #include "node/capabilities.h"
+#include "service/directory/directory_transfers.h"
 
 bool shard_is_reserved(const struct front *front, uint32_t group)
 {
@@ -19,33 +20,75 @@ static void print_ids(struct buffer *out, const char *name, const uint32_t *ids,
     front_print(out, "]");
 }
 
+uint32_t shards_in_order(const struct directory *directory, uint32_t out[DIRECTORY_GROUPS_MAX + 1])
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i <= directory->count && directory_is_sharded(directory); i++) {
+        const struct directory_shard *shard = i > 0 ? &directory->groups[i - 1].shard : &directory->first;
+        if ((i > 0 && shard->standing != SHARD_LISTED) || shard->first_slot == shard->end_slot ||
+            shard->prefix.size > 0)
+            continue;
+        uint32_t place = count++;
+        for (; place > 0 && directory_shard_of(directory, out[place - 1])->first_slot > shard->first_slot; place--)
+            out[place] = out[place - 1];
+        out[place] = i > 0 ? directory->groups[i - 1].number : 0;
+    }
+    for (uint32_t i = 0; i < directory->claims.count; i++)
+        if (directory_shard_of(directory, directory->claim_owners[i])->end_slot > 0)
+            out[count++] = directory->claim_owners[i];
+    return count;
+}
+
+static const char *transfer_state(const struct node *node, const struct directory_transfer *transfer)
+{
+    const struct group_figures *giver = node_group_figures(node, transfer->giver);
+    const struct directory_shard *receiver = directory_shard_of(node_directory(node), transfer->receiver);
+    if (giver != NULL && giver->trouble != PLACEMENT_NO_TROUBLE)
+        return "stalled";
+    if (transfer->prefix.size > 0)
+        return transfer->downward ? "scattering" : "gathering";
+    return receiver != NULL && receiver->first_slot < receiver->end_slot ? "merging" : "splitting";
+}
+
 const char *shard_state(const struct node *node, const struct shard_standard *standard, uint32_t group, bool moves)
 {
+    const struct directory_transfer *transfer = directory_transfer_of(node_directory(node), group);
     if (node_group_leader(node, group) == 0)
         return "leaderless";
+    if (transfer != NULL && !moves)
+        return transfer_state(node, transfer);
     if (directory_reserved_heir(node_directory(node), group) != NULL)
         return "splitting";
     return moves ? "moving" : node_shard_is_degraded(node, standard, group) ? "degraded" : "ok";
 }
 
-static void print_shard(const struct node *node, const struct shard_standard *standard,
-                        const struct directory_group *shard, struct buffer *out)
+static void print_shard(const struct front *front, const struct shard_standard *standard, uint32_t group,
+                        struct buffer *out)
 {
+    const struct node *node = front->node;
+    const struct directory_shard *shard = directory_shard_of(node_directory(node), group);
+    const struct directory_transfer *transfer = directory_transfer_of(node_directory(node), group);
     struct roster roster;
-    uint32_t members[ROSTER_MEMBERS_MAX], planned[ROSTER_MEMBERS_MAX], leader = node_group_leader(node, shard->number);
-    bool known = node_roster(node, shard->number, &roster);
+    uint32_t members[ROSTER_MEMBERS_MAX], planned[ROSTER_MEMBERS_MAX], leader = node_group_leader(node, group);
+    bool known = node_roster(node, group, &roster);
     uint32_t member_count = known ? roster_list(&roster, SEAT_MEMBER, members) : 0;
     uint32_t planned_count = known ? roster_list(&roster, SEAT_PLANNED, planned) : 0;
     bool moves = planned_count > 0 &&
                  (planned_count != member_count || memcmp(planned, members, member_count * sizeof *members) != 0);
-    const char *state = shard_state(node, standard, shard->number, moves);
+    const char *state = shard_state(node, standard, group, moves);
     front_print(out, "{\"name\":");
-    front_print_json(out, span_string(shard->name));
-    front_print(out, ",\"group\":%u,\"first_slot\":%u,\"last_slot\":%u,\"state\":\"%s\",\"leader\":%u", shard->number,
-                shard->shard.first_slot, shard->shard.end_slot - 1, state, leader);
+    front_print_json(out, span_string(front_name_of_group(front, group)));
+    front_print(out, ",\"group\":%u,\"first_slot\":%u,\"last_slot\":%u,\"state\":\"%s\",\"leader\":%u", group,
+                shard->first_slot, shard->end_slot - 1, state, leader);
+    if (shard->prefix.size > 0) {
+        front_print(out, ",\"prefix\":");
+        front_print_json(out, key_prefix_span(&shard->prefix));
+    }
+    if (transfer != NULL && transfer->giver == group)
+        front_print(out, ",\"receiver\":%u", transfer->receiver);
     print_ids(out, "members", members, member_count);
     print_ids(out, "moving", planned, moves ? planned_count : 0);
-    const struct group_figures *figures = node_group_figures(node, shard->number);
+    const struct group_figures *figures = node_group_figures(node, group);
     if (figures != NULL)
         front_print(out, ",\"bytes\":%llu,\"keys\":%llu,\"ops\":%u", (unsigned long long)figures->bytes,
                     (unsigned long long)figures->keys, figures->ops);
@@ -80,12 +123,10 @@ void shard_print_status(const struct front *front, struct buffer *out)
         return;
     front_print(out, ",\"shards\":[");
     const struct shard_standard standard = node_shard_standard(front->node);
-    const struct directory_group *shard;
-    for (uint32_t slot = 0;
-         slot < SLOT_COUNT && (shard = directory_find_number(directory, directory_slot_owner(directory, slot))) != NULL;
-         slot = shard->shard.end_slot) {
-        front_print(out, "%s", slot > 0 ? "," : "");
-        print_shard(front->node, &standard, shard, out);
+    uint32_t groups[DIRECTORY_GROUPS_MAX + 1], count = shards_in_order(directory, groups);
+    for (uint32_t i = 0; i < count; i++) {
+        front_print(out, "%s", i > 0 ? "," : "");
+        print_shard(front, &standard, groups[i], out);
     }
     front_print(out, "]");
     print_balancer(front->node, &standard, out);
