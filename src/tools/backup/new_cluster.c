@@ -142,7 +142,9 @@ static bool masks_lies(const struct protocol *protocol)
 /* Shards run the first group's protocol, and are dealt out to the nodes in turn. */
 static void seat_shard(struct new_cluster *cluster, struct directory_group *shard)
 {
-    uint32_t copies = shard->member_count > SHARD_COPIES_MIN ? shard->member_count : SHARD_COPIES_MIN;
+    bool had_spare_nodes = shard->member_count < cluster->former_count; /* then more copies may not fit */
+    uint32_t copies = had_spare_nodes || shard->member_count > SHARD_COPIES_MIN ? shard->member_count
+                                                                                : SHARD_COPIES_MIN;
     uint32_t first = cluster->shards_seated++ % cluster->count;
     memset(shard->protocol, 0, sizeof shard->protocol);
     snprintf(shard->protocol, sizeof shard->protocol, "%s", cluster->refounding.protocol->name);
