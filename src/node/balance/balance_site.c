@@ -138,17 +138,17 @@ static bool describe_nodes(struct node *node, struct placement_cluster *site)
     uint64_t digest = 0;
     bool plans = true;
     for (uint32_t i = 0; i < site->node_count; i++) {
-        const struct placement_node at = site->nodes[i];
+        struct placement_node at = site->nodes[i];
         if (!node_is_at_own_site(node, at.id))
             continue;
         bool is_heard = node_site_hears(node, at.id);
         plans &= is_heard ? at.id >= node->options->id : at.health != PLACEMENT_UP;
         digest = digest * ROSTER_NODES_MAX + at.id;
-        site->nodes[count++] = (struct placement_node){.id = at.id,
-                                                       .health = at.health,
-                                                       .zone = at.zone,
-                                                       .machine = at.machine,
-                                                       .capacity_bytes = node_site_capacity(node, at.id)};
+        at.is_replica = false;
+        at.draining = node_is_drained(node, at.id);
+        at.capacity_bytes = node_site_capacity(node, at.id);
+        at.used_bytes = 0;
+        site->nodes[count++] = at;
     }
     site->node_count = count;
     if (digest != balance->site_digest)
@@ -223,7 +223,7 @@ static uint32_t copies_that_fit(const struct placement_cluster *site, uint32_t c
     for (const struct placement_node *at = site->nodes; at < site->nodes + site->node_count; at++) {
         if (at->health == PLACEMENT_UP && at->capacity_bytes == 0)
             return copies;
-        capacity += at->health != PLACEMENT_DEAD ? at->capacity_bytes : 0;
+        capacity += at->health != PLACEMENT_DEAD && !at->draining ? at->capacity_bytes : 0;
     }
     for (const struct placement_group *at = site->groups; at < site->groups + site->group_count; at++) {
         bytes += at->bytes;

@@ -5,6 +5,7 @@
 #include "admin/addresses.h"
 #include "tools/cli.h"
 #include "tools/members/member_table.h"
+#include "tools/members/site_drain.h"
 #include "tools/shards/shard_client.h"
 #include "tools/words.h"
 #include "host/real/clock.h"
@@ -324,6 +325,12 @@ static bool drain_leavers(struct pursuit *pursuit, const struct wish *wish)
             return pursuit_fail(pursuit,
                                 "node %u still has shards, so no node is removed; `lockstep shard status` says why",
                                 nodes->nodes[i]);
+    /* The main site has all that a replica holds, so that is no reason to refuse. */
+    for (uint32_t i = 0; i < nodes->count; i++)
+        if (site_await_drain(census, nodes->nodes[i], nodes, pursuit->timeout_ns) > 0)
+            printf("warning: the other replicas of its site have not taken all shards of node %u; `lockstep status` "
+                   "says what the site lacks\n",
+                   nodes->nodes[i]);
     /* Only the goals from before the drain show whether a rival has taken a place during it. */
     return wish->verb != REPLACE || pursuit_check(pursuit);
 }
@@ -455,7 +462,19 @@ static bool change(struct pursuit *pursuit, const struct wish *wish)
     return true;
 }
 
-static bool drain(const struct pursuit *pursuit, const char *node, bool undo)
+static bool replica_is_drained(struct pursuit *pursuit, uint32_t node)
+{
+    uint32_t left = pursuit_begin(pursuit)
+                        ? site_await_drain(&pursuit->census, node, &(struct node_set){0}, pursuit->timeout_ns)
+                        : 0;
+    return left == 0 ||
+           pursuit_fail(pursuit,
+                        "replica %u still has shards: %u. They move as soon as another replica of its site "
+                        "can take them, unless you run `lockstep member undrain %u`.",
+                        node, left, node);
+}
+
+static bool drain(struct pursuit *pursuit, const char *node, bool undo)
 {
     struct shard_client client = {"member", addresses_of_process(), .timeout_ns = pursuit->timeout_ns};
     uint32_t id = pursuit_node(pursuit, node);
@@ -463,7 +482,7 @@ static bool drain(const struct pursuit *pursuit, const char *node, bool undo)
         subcommand_refuse(&cli_member, "drain and undrain are for all shards of a node, and take neither --group nor "
                                        "--k; `lockstep shard move` moves a single shard");
     if (!shard_tell(&client, (const char *const[]){"SHARD.DRAIN", node, undo ? "UNDO" : NULL, NULL}) ||
-        (!undo && !(shard_await(&client) && shard_is_drained(&client, id))))
+        (!undo && !(shard_await(&client) && shard_is_drained(&client, id) && replica_is_drained(pursuit, id))))
         return false;
     printf(undo ? "node %s may have shards again\n" : "node %s is drained\n", node);
     return true;
